@@ -31,6 +31,7 @@
 #include "base/slab.h"
 #include "base/version.h"
 #include "sim/lab_floor.h"
+#include "sim/sim_replace.h"
 #include "sim/sim_shards.h"
 
 enum {
@@ -138,8 +139,11 @@ static const char *target_name(void)
 static uint64_t run_seed(uint64_t seed, struct sim_totals *totals, struct buf *history)
 {
     slab_trim_silently();
-    return has_shards ? sim_shards_run(seed, totals, history)
-                      : sim_run(seed, SIM_CLOCKS_DRAWN, totals, history);
+    if (!has_shards) {
+        return sim_run(seed, SIM_CLOCKS_DRAWN, totals, history);
+    }
+    const uint64_t trace = sim_shards_run(seed, totals, history);
+    return trace ^ sim_replace_run(seed, totals);
 }
 
 static bool run_one(struct job *job, uint64_t seed, bool is_twice, struct buf *history)

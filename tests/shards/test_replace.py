@@ -1,0 +1,240 @@
+"""test_replace.py -- quorumctl shard replace with real nodes.
+
+The simulator and tests/unit/client/shard/test_shard_replace.c have the transactions, the moves and
+the crashes. Each test here waits seven seconds until the lost shard counts as silent.
+"""
+
+import shutil
+import ssl
+import subprocess
+from contextlib import ExitStack
+
+import pytest
+
+from lib.cluster import (DIES_WITH_PARENT, Client, Cluster, environment, eventually, free_port,
+                         quorumctl, slot_of)
+
+pytestmark = pytest.mark.one_topology(0, "each test builds the shards that it loses")
+
+OPTIONS = ["--disk-reserve=0"]
+
+
+def control(cluster, *words, status=0):
+    done = cluster.control(*words)
+    assert done.returncode == status, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def replace(cluster, shard, node, *words, status=0):
+    return control(cluster, "shard", "replace", shard, "--with", f"127.0.0.1:{node.port}", *words,
+                   status=status)
+
+
+def start_waiting(nodes):
+    """Starts new nodes, which may be unable to become a shard by themselves."""
+    for node in nodes:
+        node.start()
+    eventually("the new nodes have a leader", lambda: nodes[0].info("raft")["raft_leader_id"])
+    return nodes
+
+
+def write_all_types(client, tag):
+    client.ask("SET", f"{tag}text", "x" * 700000, "PX", 3600000)
+    client.ask("HSET", f"{tag}small", "kept", 1, "timed", 2)
+    client.ask("HPEXPIRE", f"{tag}small", 3600000, "FIELDS", 1, "timed")
+    client.ask("HSET", f"{tag}hash", *(f"{i:020}" for i in range(20000)))
+    client.ask("HPEXPIRE", f"{tag}hash", 3600000, "FIELDS", 1, f"{4:020}")
+    client.ask("PEXPIRE", f"{tag}hash", 7200000)
+    client.ask("RPUSH", f"{tag}list", *range(30000))
+    client.ask("ZADD", f"{tag}zset", *(i // 2 for i in range(20000)))
+    client.ask("SADD", f"{tag}set", *(f"m{i}" for i in range(10000)))
+    client.pipeline([("XADD", f"{tag}stream", "*", "n", i) for i in range(3000)])
+    client.ask("XGROUP", "CREATE", f"{tag}stream", "group", 0)
+    client.ask("XREADGROUP", "GROUP", "group", "me", "COUNT", 5, "STREAMS", f"{tag}stream", ">")
+    for database in reversed(range(16)):
+        client.ask("SELECT", database)
+        client.ask("MSET", *(word for i in range(300) for word in (f"key{i}", database)))
+
+
+def describe(client, tag):
+    names = [tag + name for name in ("text", "small", "hash", "list", "zset", "set", "stream")]
+    return [client.ask("DEBUG", "DIGEST-VALUE", *names), client.ask("INFO", "keyspace"),
+            [client.ask("PEXPIRETIME", name) for name in names],
+            client.ask("HPEXPIRETIME", f"{tag}small", "FIELDS", 2, "kept", "timed"),
+            client.ask("HPEXPIRETIME", f"{tag}hash", "FIELDS", 1, f"{4:020}"),
+            client.ask("XPENDING", f"{tag}stream", "group")]
+
+
+def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path):
+    backup, foreign = tmp_path / "a backup", tmp_path / "foreign"
+    with Cluster(build, 1, options=OPTIONS) as other:
+        control(other, "backup", foreign)
+    with Cluster(build, 3, options=[*OPTIONS, "--enable-debug-command=yes"]) as cluster:
+        client, (old,) = cluster.client(), cluster.shards[1]
+        tag, gone, come = (f"{{{cluster.key_in(shard, name)}}}"
+                           for shard, name in ((1, "stays"), (1, "leaves"), (2, "comes")))
+        write_all_types(client, tag)
+        client.ask("MSET", gone, "old", come, "saved")
+        numbered = [("CLIENT", "SESSION", "writer", 1), ("INCR", f"{tag}count")]
+        assert cluster.client().pipeline(numbered)[-1] == 1
+        control(cluster, "backup", backup)
+        cluster.move(slot_of(gone), 2)
+        cluster.move(slot_of(come), 1)
+        client.ask("DEL", gone)
+        client.ask("FUNCTION", "LOAD", "#!lua name=late\nredis.register_function('f', function() return 7 end)")
+        before = describe(client, tag)
+        client.ask("SET", f"{tag}late", 1)
+        token = client.ask("CLIENT", "INDEX")
+
+        new = start_waiting(cluster.prepare(3))
+        eventually("the new nodes register", lambda: new[0].shards()["standing"] == "member")
+        assert "has a leader" in replace(cluster, 1, new[0], "--empty", "--yes", status=1)
+        old.kill()
+        text = replace(cluster, 1, new[1], "--from", backup, "--dry-run")
+        assert f"1 slot ({slot_of(come)}): the data of" in text and "when shard 2 had them" in text, text
+        assert "another cluster" in replace(cluster, 1, new[1], "--from", foreign, "--yes", status=1)
+        assert "not confirmed" in replace(cluster, 1, new[1], "--from", backup, status=1)
+        assert "have keys or slots" in replace(cluster, 1, cluster.running(2), "--empty", "-y", status=1)
+        assert len(cluster.running().shards()["shards"]) == 4
+
+        assert "generation 2" in replace(cluster, 1, new[2], "--from", backup, "--yes")
+        assert describe(client, tag) == describe(new[0].client(), tag) == before
+        assert client.ask("MGET", gone, come, f"{tag}late") == [None, b"saved", None]
+        assert cluster.client().pipeline(numbered)[-1] == 1
+        assert new[0].ask("FCALL", "f", 1, tag) == 7
+        client.ask("SET", f"{tag}late", 2)
+        assert client.ask("CLIENT", "INDEX") > token + 2**39
+        assert "already replaced" in replace(cluster, 1, new[0], "--empty", "--yes")
+
+        for node in new:
+            node.kill()
+        for node in (old, *new):
+            node.start()
+        eventually("the old node is rejected", lambda: "replaced" in old.text("GET", f"{tag}late"))
+        assert "never" in control(cluster, "shard", "admit", "--force", "-y", "-p", old.port, status=1)
+        old.kill()
+        eventually("the new nodes serve", lambda: client.ask("GET", f"{tag}late") == b"2")
+        control(cluster, "rebalance")
+        control(cluster, "backup", tmp_path / "later")
+        eventually("doctor finds no problem", lambda: cluster.control("doctor").returncode == 0)
+
+
+def test_an_archive_replaces_shards_while_its_archiver_runs(build, tmp_path):
+    archive, secret = tmp_path / "archive", tmp_path / "secret"
+    secret.write_text("0123456789abcdef" * 4)
+    secret.chmod(0o600)
+    keyed = ("--encryption-key", secret)
+
+    def is_archived(value):
+        """Whether the newest point of any of the archive's clusters has it in every shard."""
+        for folder in archive.glob("cluster-*"):
+            done = quorumctl(build, "export", tmp_path / "rdb", "--force", "--from", archive, *keyed,
+                             "--cluster", folder.name.removeprefix("cluster-"))
+            if done.returncode == 0 and (tmp_path / "rdb").read_bytes().count(value) == 2:
+                return True
+        return False
+
+    with Cluster(build, 2, options=OPTIONS) as cluster, ExitStack() as stack:
+        keys, nodes = [cluster.key_in(shard) for shard in range(2)], [s[0] for s in cluster.shards]
+        archiver = stack.enter_context(subprocess.Popen(
+            [*DIES_WITH_PARENT, build / "quorumctl", "backup", "--to", archive, "--follow", *keyed,
+             "-h", "127.0.0.1", "-p", str(nodes[0].port)], env=environment()))
+        stack.callback(archiver.kill)
+        for lost, value in ((1, b"the first value"), (0, b"the second value"), (None, b"the last")):
+            eventually("the write succeeds", lambda: nodes[1].ask("MSET", keys[0], value, keys[1], value))
+            eventually("the archive has it", lambda: is_archived(value))
+            if lost is not None:
+                survivor = nodes[1 - lost]
+                nodes[lost].kill()
+                (nodes[lost],) = start_waiting(
+                    cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False))
+                replace(cluster, lost, nodes[lost], "--from", archive, *keyed, "-y", "-p", survivor.port)
+                assert survivor.ask("MGET", *keys) == [value, value]
+
+
+def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(build, tmp_path):
+    key, certificate = (str(tmp_path / name) for name in ("node.key", "node.crt"))
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+                    "-nodes", "-days", "365", "-subj", "/CN=localhost", "-keyout", key, "-out", certificate, "-addext",
+                    "subjectAltName=DNS:localhost,IP:127.0.0.1"], check=True, capture_output=True)
+    options = [*OPTIONS, f"--tls-cert-file={certificate}", f"--tls-key-file={key}",
+               f"--tls-ca-cert-file={certificate}", "--tls-auth-clients=no", "--tls-replication=required",
+               "--cluster-secret=long-enough-for-the-secret-of-a-cluster", "--cluster-auth=required"]
+    secure, login = ssl.create_default_context(cafile=certificate), ("admin", "password")
+    with Cluster(build, 2, [3, 1], options) as cluster:
+        lost, (survivor,) = cluster.shards
+        kept, saved = cluster.key_in(1), cluster.key_in(0)
+        survivor.ask("MSET", kept, 1, saved, 2)
+        survivor.ask("ACL", "SETUSER", "admin", "on", ">password", "~*", "&*", "+@all")
+        control(cluster, "backup", "--to", tmp_path / "series")
+        digest = survivor.ask("SCRIPT", "LOAD", "return 5")
+        survivor.ask("CONFIG", "SET", "maxmemory", 123456789)
+        Client(survivor.port, login=login).ask("ACL", "SETUSER", "default", "off")
+        ports = {node: free_port() for node in cluster.nodes}
+        for node in cluster.nodes:
+            node.kill()
+            node.options += ["--redis=0", f"--tls-port={ports[node]}"]
+        for node in lost:
+            shutil.rmtree(node.data)
+        for node in cluster.nodes:
+            node.start()
+
+        def connect(node, *, login=login):
+            return Client(ports[node], login=login, tls=secure)
+
+        def run(*words):
+            return quorumctl(build, *words, "--tls", "--cacert", certificate, "--user", "admin",
+                             "-p", ports[survivor], REDISCLI_AUTH="password")
+
+        client = eventually("the survivor serves", lambda: connect(survivor))
+        eventually("the empty nodes are rejected",
+                   lambda: "shard replace" in connect(lost[0], login=()).text("GET", "a"))
+        done = run("shard", "replace", 0, "--with", f"127.0.0.1:{ports[lost[1]]}", "--from",
+                   f"{tmp_path}/series/", "--yes")
+        assert done.returncode == 0, done.stdout + done.stderr
+        assert client.ask("MGET", kept, saved) == [b"1", b"2"]
+        for node in lost:
+            node.kill()
+        for node in lost:
+            node.start()
+        first = eventually("shard 0 serves", lambda: connect(lost[2]))
+        assert eventually("it has the keys", lambda: first.ask("MGET", kept, saved)) == [b"1", b"2"]
+        assert connect(lost[2], login=()).text("GET", saved).startswith("NOAUTH")
+        assert first.ask("EVALSHA", digest, 1, saved) == client.ask("EVALSHA", digest, 1, kept) == 5
+        assert first.ask("CONFIG", "GET", "maxmemory")[1] == b"123456789"
+        client.ask("ACL", "SETUSER", "reader", "on", ">other", "~*", "+get")
+        assert connect(survivor, login=("reader", "other")).ask("GET", saved) == b"2"
+        eventually("doctor finds no problem", lambda: run("doctor").returncode == 0)
+
+
+def test_two_lost_shards_are_replaced_one_after_the_other(build):
+    with Cluster(build, 3, options=OPTIONS) as cluster:
+        keys, (survivor,) = [cluster.key_in(shard) for shard in range(3)], cluster.shards[1]
+        survivor.ask("MSET", keys[0], 0, keys[1], 1, keys[2], 2)
+        cluster.shards[0][0].kill()
+        cluster.shards[2][0].kill()
+        (first,), (third,) = (start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}",
+                                                            joins=False)) for _ in range(2))
+        there = ("--empty", "--yes", "-p", survivor.port)
+        assert "replace it first, with --exclude 2" in replace(cluster, 2, third, *there, status=1)
+        assert "empty. All their keys are lost" in replace(cluster, 0, first, "--exclude", 2, *there)
+        replace(cluster, 2, third, *there)
+        for node in (first, survivor, third):
+            assert node.ask("MGET", *keys) == [None, b"1", None]
+        assert [shard["shard"] for shard in third.shards()["shards"]] == [0, 1, 2]
+        eventually("doctor finds no problem",
+                   lambda: cluster.control("doctor", "-p", third.port).returncode == 0)
+
+
+@pytest.mark.parametrize("words, mistake", [
+    ("replace --with a:1 --empty", "number of the lost shard"),
+    ("replace 64 --with a:1 --empty", "number of the lost shard"),
+    ("replace 1 --empty", "needs --with"),
+    ("replace 1 --with a:1", "either --from"),
+    ("replace 1 --with a:1 --empty --from file", "either --from"),
+    ("replace 1 --with a:1 --from file --cluster 1", "belong to --from ARCHIVE"),
+    ("replace 1 --with a:1 --empty --exclude 0", "replace it first"),
+    ("drain 1 --empty", "only replace takes")])
+def test_a_mistaken_command_line_is_explained(build, words, mistake):
+    done = quorumctl(build, "shard", *words.split())
+    assert done.returncode == 2 and mistake in done.stderr, done.stderr

@@ -1,0 +1,46 @@
+/* lab_replace.h -- quorumctl shard replace in the lab (replica/replace/replace.h). */
+#ifndef QUORUM_TESTS_SIM_LAB_REPLACE_H
+#define QUORUM_TESTS_SIM_LAB_REPLACE_H
+
+#include "replica/replace/replace.h"
+#include "sim/lab_client.h"
+#include "sim/lab_shards.h"
+
+/* A shard's state at one index. It must not move while shard is in use. */
+struct lab_saved {
+    struct lab_image image;
+    struct saved_shard shard;
+};
+
+/* The caller sets the first group of fields, and zeroes the rest. */
+struct lab_replace {
+    struct lab_shards *labs;
+    struct lab *lost;  /* its nodes are never asked, unless it is also the new group */
+    struct lab *group; /* the new one */
+    uint32_t shard;
+    uint64_t also_lost;
+    bool is_forced;
+    const struct lab_saved *saved; /* NULL: --empty */
+    /* Lets time pass in the place of lab_run_for. It may be NULL. */
+    void (*run)(uint64_t ms);
+    /* Called before and after each request. False: quorumctl dies there. It may be NULL. */
+    bool (*survives)(const struct lab_replace *replace);
+
+    /* Of the last run. */
+    enum replace_stage stage;
+    uint32_t requests;
+    struct replace_plan plan;
+    char error[512];
+    struct lab_client client;
+};
+
+/* Has a site's leader write a snapshot, and copies that. False: it has not come about. */
+bool lab_saved_take(struct lab *lab, void (*run)(uint64_t ms), struct lab_saved *out);
+
+/* Cuts or joins all links between a site and the others. */
+void lab_replace_cut(struct lab_shards *labs, struct lab *lab, bool is_cut);
+
+/* One run of quorumctl with --yes. */
+bool lab_replace_run(struct lab_replace *replace);
+
+#endif
