@@ -381,7 +381,8 @@ static void wait_for_tick(struct follower *follower, bool is_current, bool was_d
 {
     struct archiver *archiver = follower->archiver;
     const double now_ms = archiver_now_ms();
-    const double tick_ms = (double)(((int64_t)now_ms / ARCHIVER_TICK_MS + 1) * ARCHIVER_TICK_MS);
+    const int64_t ticks = (int64_t)now_ms / ARCHIVER_TICK_MS;
+    const double tick_ms = (double)(ticks + 1) * ARCHIVER_TICK_MS;
     archiver_lock(archiver);
     if (is_current && was_draining && !follower->is_drained) {
         follower->is_drained = true;
