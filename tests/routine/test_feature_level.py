@@ -87,3 +87,20 @@ def test_one_member_holds_the_level_until_its_cap_is_lifted(new_cluster):
     for node in cluster.shards[0]:
         node.wait_ready()
     assert levels(cluster.shards[0]) == {5}
+
+
+@pytest.mark.one_topology(3, "the shards have different levels")
+def test_shards_that_hold_their_level_follow_a_shard_0_that_does_not(new_cluster):
+    cluster = new_cluster(1, [HOLD])
+    first, second, _ = cluster.nodes
+    first.ask("ACL", "SETUSER", "former", "on", ">secret", "+@all")
+    first.ask("CONFIG", "SET", "max-feature-level", 0)
+    eventually("the level rises", lambda: levels([first]) == {5})
+    assert first.ask("ACL", "DELUSER", "former") == 1
+    assert b"former" not in second.ask("ACL", "USERS")
+    first.ask("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('seven', function() return 7 end)")
+    first.ask("CONFIG", "SET", "maxmemory", "100mb")
+    assert second.ask("FCALL", "seven", 1, cluster.key_in(1)) == 7
+    second.ask("MSET", cluster.key_in(0), 1, cluster.key_in(1), 2)
+    cluster.move("0-99", 1)
+    assert levels(cluster.nodes[1:]) == {4}

@@ -145,6 +145,10 @@ class Story:
         self.assert_declared_scripts_work()
         self.assert_wider_scripts([0, 2], do_work=False)
 
+    def changes_of_users_reach_the_old_shard(self) -> None:
+        self.cluster.leader(0).ask("ACL", "SETUSER", "added", "on", ">secret", "+@all")
+        eventually("it has the user", lambda: b"added" in self.cluster.leader(1).ask("ACL", "USERS"))
+
     def slots_move_between_the_versions(self) -> None:
         for shard in (2, 1):
             self.cluster.move("7365", shard)
@@ -189,6 +193,7 @@ STEPS = [
     Story.scripts_beyond_the_old_limits_change_nothing_on_the_upgraded_shard,
     Story.shard_0_is_upgraded_before_another_shard,
     Story.one_old_shard_keeps_the_old_limits,
+    Story.changes_of_users_reach_the_old_shard,
     Story.slots_move_between_the_versions,
     Story.the_last_shard_is_upgraded,
     Story.scripts_use_any_key,

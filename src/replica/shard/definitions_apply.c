@@ -5,9 +5,9 @@
  * until a step reaches its own version. All of them then take effect in that one entry. `request`
  * names the history of shard 0's log. A shard with versions of another history starts from 0 again.
  *
- * Bytes: shard 0's feature level and the version of its last SCRIPT FLUSH as varints; u8 1 if rows
- * may have been removed; a slice with the keys of all rows but scripts in that case; and a slice
- * with the rows. Keys and values are slices, and a varint index stands between the two.
+ * Bytes: the feature level that the rows need, and the version of the last SCRIPT FLUSH as varints;
+ * u8 1 if rows may have been removed; a slice with the keys of all rows but scripts in that case;
+ * and a slice with the rows. Keys and values are slices, and a varint index stands between the two.
  */
 #include "replica/shard/definitions_internal.h"
 

@@ -8,7 +8,10 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/min_max.h"
+#include "command/acl/acl_user.h"
+#include "command/admin/cluster_options.h"
 #include "command/scripting/script_store.h"
 #include "kv/value.h"
 
@@ -88,6 +91,40 @@ static uint64_t put_rows(struct selection *selection, uint64_t version, struct b
     return version;
 }
 
+static bool is_user_known_at(const struct item *row, uint32_t level)
+{
+    const struct slice rules = keyspace_item_value(row).string;
+    struct acl_user *user = acl_user_create(SLICE_LITERAL("copy"));
+    struct buf error = {0};
+    user->names_level = level;
+    bool is_known = acl_user_apply_line(
+        user, slice_of(rules.bytes + sizeof(uint64_t), rules.size - sizeof(uint64_t)), &error);
+    acl_user_destroy(user);
+    buf_deinit(&error);
+    return is_known;
+}
+
+/* The level that the rows need. Shard 0's own may be higher, and would leave a shard that is not
+ * upgraded yet without any change. */
+static uint32_t find_level(const struct selection *selection)
+{
+    const struct item *const *items = (const struct item *const *)(void *)selection->items.bytes;
+    uint32_t level = LEVEL_SHARDS;
+    for (size_t i = 0; i < buf_size(&selection->items) / sizeof(const struct item *); i++) {
+        const struct slice key = keyspace_item_key(items[i]);
+        const enum definition_kind kind = definitions_kind_of(key);
+        if (kind == DEFINITION_OPTION) {
+            level = (uint32_t)max_u64(
+                level, cluster_options_level_of_name(slice_of(key.bytes + 1, key.size - 1)));
+        }
+        while (kind == DEFINITION_USER && level < LEVEL_LATEST &&
+               !is_user_known_at(items[i], level)) {
+            level++;
+        }
+    }
+    return level;
+}
+
 /* Appends the encoded step. Only in shard 0 is the version an index of the same log as the rows'.
  */
 static void put_step(struct replica *replica, uint64_t base, uint64_t from, struct buf *out)
@@ -107,7 +144,7 @@ static void put_step(struct replica *replica, uint64_t base, uint64_t from, stru
     bool has_names =
         step.chunk == step.definitions &&
         (base == 0 || definitions_read_number(replica, DEFINITIONS_REMOVAL_ROW) > base);
-    bytes_put_varint(&bytes, keyspace_level(replica->keyspace));
+    bytes_put_varint(&bytes, find_level(&selection));
     bytes_put_varint(&bytes, definitions_read_number(replica, DEFINITIONS_FLUSH_ROW));
     bytes_put_u8(&bytes, has_names);
     bytes_put_slice(&bytes, has_names ? buf_slice(&selection.names) : slice_of(NULL, 0));
