@@ -271,6 +271,8 @@ make_beside kubernetes release "$root/release/quorum" test-kubernetes
 # An even seed selects five nodes. The stage "upgrade" has three campaigns with three nodes.
 make_beside chaos release "$root/release/chaos" chaos SECONDS=15 SEED=$((RANDOM * 2))
 make_beside "chaos (shards)" release "$root/release/chaos" chaos SHARDS=3 SECONDS=12
+make_beside "archive" release archive-programs test-archive
+beside "replaced shards" "${pytest[@]}" tests/shards/test_replace.py
 make_beside redis release "$root/release/quorum" test-redis COUNT=14000
 make_beside "redis (shards)" release "$root/release/quorumctl" test-redis SHARDS=3 COUNT=5000 SEED=5
 make_beside programs release "$root/release/quorum" test-programs
@@ -281,6 +283,7 @@ beside "upgrade of shards" tests/shards/upgrade_sharded.py "$root/release"
 make_beside console release "$root/release/quorum" test-console
 make_beside "console of shards" release "$root/release/quorum" test-console SHARDS=3
 make_beside "backup of shards" release "$root/release/wall_clock_preload.so" test-backup-shards
+make_beside "object store" release store-programs test-store
 make_beside proxies release "$root/release/quorum" test-proxies
 make_beside contract release "$root/release/quorum" test-contract
 make_beside quarantine release quarantine-programs test-quarantine

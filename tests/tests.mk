@@ -249,6 +249,10 @@ $(BUILD)/store-driver: $(BUILD)/tests/store/driver.o $(call archives,$(LAYERS_cl
 store-programs: $(BUILD)/store-driver
 test-store: store-programs               ## test the object store in a directory and on a local S3 server; needs Go
 	pytest-3 --build=$(BUILD) tests/store
+.PHONY: archive-programs test-archive
+archive-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(PRELOADED)
+test-archive: archive-programs           ## test the continuous archive and restores from it; needs Go
+	pytest-3 --build=$(BUILD) tests/archive
 .PHONY: test-backup-shards
 test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
 	pytest-3 --build=$(BUILD) tests/shards/test_backup.py tests/shards/test_survivors.py
