@@ -101,6 +101,9 @@ OPTION(server, peer_http, ADDRESSES, "peer-http", NULL, cluster, "LIST",
 OPTION(server, join, STRING, "join", "", cluster, "ADDRESS,...",
        "Raft addresses of members of a running cluster that this new node should join",
        .check = config_check_join)
+OPTION(server, bootstrap_needs_all, BOOLEAN, "bootstrap-needs-all", "no", cluster, "yes|no",
+       "bootstrap a cluster only after all peers have reported that they have no data",
+       .flags = CONFIG_SWITCH)
 OPTION(replica, joins_as_learner, BOOLEAN, "learner", "no", cluster, "yes|no",
        "with join: become a permanent non-voting member instead of a voter",
        .flags = CONFIG_SWITCH)

@@ -8,7 +8,7 @@
  * time that member may be away.
  *
  * One that does not answer in time may still have data of its own. Nothing can tell that from here:
- * it stays apart, and says so when it comes.
+ * it stays apart, and says so when it comes. The option bootstrap-needs-all therefore waits for it.
  */
 #include <string.h>
 
@@ -151,8 +151,23 @@ static void say_torn(struct server *server, const struct survey *survey)
     }
 }
 
+static void log_waiting(struct server *server, const struct raft_member *missing)
+{
+    if (!server->founding.is_waiting) {
+        server->founding.is_waiting = true;
+        logger_log(LOGGER_NOTICE,
+                   "%s at %s is not responding and may have data, so this node waits for it "
+                   "(bootstrap-needs-all)",
+                   missing->name, missing->raft_address);
+    }
+}
+
 static void found(struct server *server, const struct survey *survey)
 {
+    if (survey->missing != NULL && server->config->bootstrap_needs_all) {
+        log_waiting(server, survey->missing);
+        return;
+    }
     server->founding.is_held = false;
     replica_hold_founding(server->loop.replica, false);
     if (survey->missing != NULL) {

@@ -60,6 +60,7 @@ struct server_founding {
     bool is_held;    /* it founds none before the others were heard */
     bool is_marked;  /* with DATA_DIR_JOINS */
     bool is_torn;    /* it was said that there are two clusters */
+    bool is_waiting; /* it has logged that bootstrap-needs-all holds it */
     uint64_t begun_ms;
     uint64_t silent_ms; /* when one was last seen that says nothing yet; 0: never */
 };

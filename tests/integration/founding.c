@@ -132,6 +132,18 @@ void test_late_founder(struct cluster *cluster)
     http_answer_free(&answer);
 }
 
+void test_awaited_founder(struct cluster *cluster)
+{
+    cluster_add_option(cluster, "--bootstrap-needs-all=yes");
+    prepare_one(cluster);
+    cluster_launch(cluster, 1);
+    cluster_launch(cluster, 2);
+    cluster_wait_for_log(cluster, 1, "so this node waits for it");
+    cluster_wait_for_log(cluster, 2, "so this node waits for it");
+    cluster_launch(cluster, 0);
+    check_one_cluster(cluster);
+}
+
 /* A start-up script does not retry: its first commands arrive before any leader is elected. */
 void test_bootstrap_by_two_of_three(struct cluster *cluster)
 {

@@ -103,6 +103,7 @@ static const struct test tests[] = {
     {"who has met a cluster never founds one", test_founding_nothing, 60, OWN},
     {"two of three bootstrap a cluster with all features", test_bootstrap_by_two_of_three, 60, OWN},
     {"a founder that comes late with data says so", test_late_founder, 60, OWN},
+    {"bootstrap-needs-all waits for a founder with data", test_awaited_founder, 60, OWN},
     {"C3 C4 K3 a paused leader answers nothing stale", test_paused_leader, 90, OWN},
     {"C32 nor does one with a lease", test_paused_leader_with_lease, 90, OWN},
     {"P7 clients that leave with writes in flight", test_disconnect_in_flight, 60, OWN | SHARDS},

@@ -122,6 +122,7 @@ void test_joining_by_a_list(struct cluster *cluster);
 void test_founding_nothing(struct cluster *cluster);
 void test_bootstrap_by_two_of_three(struct cluster *cluster);
 void test_late_founder(struct cluster *cluster);
+void test_awaited_founder(struct cluster *cluster);
 
 /* moves.c */
 void test_moved_one_by_one(struct cluster *cluster);
