@@ -51,6 +51,7 @@ TEXTS = \
     $(BUILD)/manual/quorumctl.bash=$(completionsdir)/quorumctl \
     conf/service/quorum.service=$(unitdir)/quorum.service \
     conf/service/quorum.service=$(unitdir)/quorum@.service \
+    conf/service/quorum-archive.service=$(unitdir)/quorum-archive.service \
     conf/quorum.conf=$(docdir)/examples/quorum.conf \
     conf/prometheus/prometheus.yml=$(docdir)/examples/prometheus.yml \
     conf/prometheus/alerts.yml=$(docdir)/examples/alerts.yml \
@@ -58,7 +59,8 @@ TEXTS = \
     LICENSE=$(docdir)/LICENSE
 # The manual is copied unchanged and keeps its layout, so that links between its pages work.
 PAGES         = README.md $(sort $(shell find docs -type f))
-CONFIGURATION = $(sysconfdir)/quorum/quorum.conf
+# The files of conf/service that the operator edits, as name=mode. They may hold secrets.
+SETTINGS      = quorum.conf=640 archive.env=600
 target_of     = $(lastword $(subst =, ,$(1)))
 # quorum@NAME.service is the same for NAME.conf and data of its own.
 fill_unit     = $(if $(findstring quorum@,$(1)),-e 's|/quorum\.conf|/%i.conf|' \
@@ -80,23 +82,28 @@ install: all manual                      ## PREFIX=/usr/local DESTDIR=: programs
 	@echo "  install $(DESTDIR)$(docdir)/README.md $(DESTDIR)$(docdir)/docs"
 	@$(INSTALL) -d $(addprefix $(DESTDIR)$(docdir)/,$(sort $(dir $(PAGES))))
 	@for page in $(PAGES); do $(INSTALL_DATA) $$page $(DESTDIR)$(docdir)/$$page || exit; done
-	@if [ -e $(DESTDIR)$(CONFIGURATION) ]; then \
-	    echo "  $(DESTDIR)$(CONFIGURATION) already exists and was not changed"; \
-	else \
-	    echo "  install $(DESTDIR)$(CONFIGURATION)"; \
-	    $(fill_places) conf/service/quorum.conf | \
-	        $(INSTALL) -m 640 /dev/stdin $(DESTDIR)$(CONFIGURATION); \
-	fi
+	@for setting in $(SETTINGS); do \
+	    name=$${setting%=*}; file=$(DESTDIR)$(sysconfdir)/quorum/$$name; \
+	    if [ -e $$file ]; then \
+	        echo "  $$file already exists and was not changed"; \
+	    else \
+	        echo "  install $$file"; \
+	        $(fill_places) conf/service/$$name | $(INSTALL) -m $${setting#*=} /dev/stdin $$file || exit; \
+	    fi; \
+	done
 
 uninstall:                               ## undo make install; keeps a modified configuration
 	@rm -fv $(addprefix $(DESTDIR),$(PROGRAMS:bin/%=$(bindir)/%) \
 	    $(foreach text,$(TEXTS),$(call target_of,$(text))) $(PAGES:%=$(docdir)/%))
 	@find $(DESTDIR)$(docdir)/docs -type d -empty -delete 2>/dev/null || true
-	@if $(fill_places) conf/service/quorum.conf | cmp -s - $(DESTDIR)$(CONFIGURATION); then \
-	    rm -fv $(DESTDIR)$(CONFIGURATION); \
-	elif [ -e $(DESTDIR)$(CONFIGURATION) ]; then \
-	    echo "$(DESTDIR)$(CONFIGURATION) was modified, so it was not removed"; \
-	fi
+	@for setting in $(SETTINGS); do \
+	    name=$${setting%=*}; file=$(DESTDIR)$(sysconfdir)/quorum/$$name; \
+	    if $(fill_places) conf/service/$$name | cmp -s - $$file; then \
+	        rm -fv $$file; \
+	    elif [ -e $$file ]; then \
+	        echo "$$file was modified, so it was not removed"; \
+	    fi; \
+	done
 	@rmdir $(addprefix $(DESTDIR),$(docdir)/examples $(docdir) $(sysconfdir)/quorum) \
 	    2>/dev/null || true
 

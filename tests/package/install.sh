@@ -49,12 +49,15 @@ units=$prefix/lib/systemd/system
 check 'quorum@N has its own configuration' \
     grep -Fx "ExecStart=$prefix/bin/quorum $prefix/etc/quorum/%i.conf" "$units/quorum@.service"
 check 'and its own state directory' grep -Fx 'StateDirectory=quorum/%i' "$units/quorum@.service"
+sandbox() { sed -n '/^CapabilityBoundingSet=/,/^$/p' "$units/$1" | grep -v -e '^#' -e @chown; }
+check "the archiver has the node's sandbox" prints "$(sandbox quorum.service)" sandbox quorum-archive.service
+check 'only the owner reads its settings' prints 600 stat -c %a "$prefix/etc/quorum/archive.env"
 # systemd-analyze also reports on the machine's own units, and exits with 0 despite unknown settings.
 unit_problems() {
     SYSTEMD_UNIT_PATH=$units: systemd-analyze verify --man=no "$units/$1" 2>&1 | grep quorum
 }
 if command -v systemd-analyze >/dev/null; then
-    for unit in quorum.service quorum@3.service; do
+    for unit in quorum.service quorum@3.service quorum-archive.service; do
         check "systemd accepts $unit" says_nothing unit_problems $unit
     done
 fi

@@ -27,6 +27,7 @@ restart() {
     cp "$1.next" "$1"
     [ "$(cat "$1")" != down ]
 }
+try_restart() { [ ! -e "$1" ] || printf 'archiver ' >>events; }
 sleep() {
     for slow in $(grep -lx slow ./*.service); do
         printf 'waited ' >>events
@@ -35,6 +36,7 @@ sleep() {
 }
 END
     sed -e "s|/run/|$root/run/|g" -e 's/deb-systemd-invoke restart/restart/' \
+        -e 's/deb-systemd-invoke try-restart/try_restart/' \
         -e 's/^WAIT_SECONDS=.*/WAIT_SECONDS=3/' \
         -e 's/^#DEBHELPER#$/restart quorum.service || true/' conf/debian/postinst
 } >"$root/postinst"
@@ -76,4 +78,8 @@ check 'the error names the node' has 'quorum@b.service is not ready' cat "$root/
 check 'a second run restarts no healthy node' prints 'quorum@b 1' upgrade
 echo slow >"$root/quorum@b.service.next"
 check 'it continues once the node works' prints 'quorum@b waited quorum quorum@c 0' upgrade
+
+touch "$root/quorum-archive.service"
+nodes ready:ready ready:ready ready:ready
+check 'the archiver restarts after the nodes' prints 'quorum quorum@b quorum@c archiver 0' upgrade
 checks_end

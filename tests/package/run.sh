@@ -14,6 +14,8 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/shell.sh
 # shellcheck source=tests/lib/debian_image.sh
 . tests/lib/debian_image.sh
+# shellcheck source=tests/lib/archived.sh
+. tests/lib/archived.sh
 
 docker info >/dev/null 2>&1 || skip 'no Docker engine runs here'
 
@@ -113,18 +115,28 @@ done
 all_vote() { prints 3 shell 'quorumctl members | grep -c voter'; }
 check 'joins the first' wait_until 60 all_vote
 
+echo '== the archiver'
+check 'it is not enabled' prints disabled inside systemctl is-enabled quorum-archive
+check 'and does not run' prints inactive inside systemctl is-active quorum-archive
+check 'only root reads its settings' prints '600 root' inside stat -c '%a %U' /etc/quorum/archive.env
+check 'it gets a user with a password' prints OK inside redis-cli ACL SETUSER archiver on '>its secret' '+@all'
+shell 'printf "%s\n" QUORUM_USER=archiver "REDISCLI_AUTH=its secret" >>/etc/quorum/archive.env'
+check 'it starts' inside systemctl enable --now quorum-archive
+check 'and archives a write' wait_until 60 is_archived "$box" world /var/lib/quorum-archive
+check 'as that user' contains user=archiver inside redis-cli CLIENT LIST
+
 echo '== an upgrade'
 # Which process each node is, by when it was started.
-starts() { shell 'for node in quorum quorum@b quorum@c; do
+starts() { shell 'for node in quorum quorum@b quorum@c quorum-archive; do
     journalctl -q -o cat -u "$node" | grep -c "^Started "; done | tr "\n" " "'; }
-check 'each node was started once' prints '1 1 1 ' starts
+check 'each service was started once' prints '1 1 1 1 ' starts
 docker exec -d "$box" sh -c 'n=0
     until [ -e /root/enough ]; do
         redis-cli -p 6382 INCR visits 2>/dev/null | grep -q "^[0-9]" && n=$((n + 1))
     done
     echo $n >/root/written'
 check 'apt installs the next version' apt install /root/next.deb
-check 'each was restarted once' prints '2 2 2 ' starts
+check 'each was restarted once' prints '2 2 2 2 ' starts
 for port in 6379 6381 6382; do
     check "the data are there, on $port" wait_until 30 \
         prints world inside redis-cli -p $port GET hello
@@ -135,10 +147,21 @@ check 'and every write that it was told of is there' \
     shell 'read -r written </root/written && [ "$written" -gt 0 ] &&
         [ "$(redis-cli GET visits)" -ge "$written" ]'
 check 'so are changes of the configuration' contains verbose inside redis-cli CONFIG GET loglevel
+check 'a write after the upgrade' prints OK inside redis-cli SET later after-the-upgrade
+check 'is archived' wait_until 60 is_archived "$box" after-the-upgrade /var/lib/quorum-archive
+
+echo '== an upgrade in which a node does not come back'
+shell 'echo "no-such-option 1" >>/etc/quorum/b.conf'
+check 'apt names the node' contains 'quorum@b.service did not start' apt install --reinstall /root/next.deb
+check 'the services after it were not restarted' has '^3 2 2 2 $' starts
+shell 'sed -i /no-such-option/d /etc/quorum/b.conf'
+check 'dpkg continues after the repair' inside dpkg --configure quorum-server
+# systemd itself may have started the repaired node once more.
+check 'and restarts them' has '^4 [34] 3 3 $' starts
 
 echo '== removed and installed again'
 check 'apt remove' apt remove quorum-server
-check 'no node is left' prints '' inside pgrep -x quorum
+check 'no node and no archiver is left' prints '' inside pgrep quorum
 check 'the data stay' inside test -f /var/lib/quorum/raft.db
 check 'the configuration, too' inside test -f /etc/quorum/quorum.conf
 check 'apt install' apt install /root/next.deb
@@ -169,11 +192,14 @@ for n in 0 1 2; do
 done
 check 'apt installs the package again' apt install --reinstall /root/next.deb
 check 'the shards have their data' wait_until 60 prints bar inside redis-cli -c -p 6380 GET foo
+check 'no upgrade starts a stopped archiver' prints inactive inside systemctl is-active quorum-archive
 inside rm -r /etc/systemd/system/quorum@.service.d
 
 echo '== purged'
 check 'apt purge' apt purge quorum-server
-check 'nothing is left' prints '' shell \
+check 'the archive stays, for root only' prints '700 root' inside stat -c '%a %U' /var/lib/quorum-archive
+inside rm -r /var/lib/quorum-archive
+check 'nothing else is left' prints '' shell \
     'find / -xdev -path /root -prune -o -name "*quorum*" -print | grep -v /var/log/journal'
 check 'nor its user' prints '' shell 'getent passwd quorum'
 
