@@ -9,8 +9,11 @@
 # publish them with PUBLISH=0.0.0.0, set QUORUM_REQUIREPASS, QUORUM_CLUSTER_SECRET and
 # QUORUM_CLUSTER_AUTH=required for each node below. To use other ports, set REDIS_PORT_1,
 # HTTP_PORT_1, RAFT_PORT_1 and so on. Set any option of conf/quorum.conf as QUORUM_OPTION.
+#
+# With COMPOSE_PROFILES=archive, an archiver runs too. It writes to a volume, or to the s3:// URL in
+# ARCHIVE. See docs/install.md, also for how to restore.
 
-x-node: &node
+x-image: &image
   image: ${IMAGE:-quorum}
   build:
     context: .
@@ -18,6 +21,9 @@ x-node: &node
     args:
       BASE: ${BASE:-debian:bookworm-slim}
       COMMIT: ${COMMIT:-}
+
+x-node: &node
+  <<: *image
   restart: unless-stopped
   stop_grace_period: 10s
   healthcheck:
@@ -26,6 +32,19 @@ x-node: &node
     timeout: 5s
     retries: 6
     start_period: 300s
+
+# The nodes announce the host's ports, so the archiver uses the host's network.
+x-archive-tool: &archive-tool
+  <<: *image
+  network_mode: host
+  healthcheck: {disable: true}
+  environment: # passed on from your shell
+    - REDISCLI_AUTH
+    - AWS_ACCESS_KEY_ID
+    - AWS_SECRET_ACCESS_KEY
+    - AWS_SESSION_TOKEN
+    - AWS_REGION
+    - AWS_ENDPOINT_URL
 
 services:
   node-1:
@@ -37,6 +56,7 @@ services:
       QUORUM_HTTP: "8001"
       QUORUM_REDIS: "6379"
       QUORUM_PEERS: node-1=node-1:9001,node-2=node-2:9002,node-3=node-3:9003
+      QUORUM_BOOTSTRAP_NEEDS_ALL: ${RESTORED:-no}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_1:-8001}
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_1:-6379}
     ports:
@@ -55,6 +75,7 @@ services:
       QUORUM_HTTP: "8002"
       QUORUM_REDIS: "6380"
       QUORUM_PEERS: node-1=node-1:9001,node-2=node-2:9002,node-3=node-3:9003
+      QUORUM_BOOTSTRAP_NEEDS_ALL: ${RESTORED:-no}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_2:-8002}
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_2:-6380}
     ports:
@@ -73,6 +94,7 @@ services:
       QUORUM_HTTP: "8003"
       QUORUM_REDIS: "6381"
       QUORUM_PEERS: node-1=node-1:9001,node-2=node-2:9002,node-3=node-3:9003
+      QUORUM_BOOTSTRAP_NEEDS_ALL: ${RESTORED:-no}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_3:-8003}
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_3:-6381}
     ports:
@@ -82,7 +104,24 @@ services:
     volumes:
       - node-3:/data
 
+  archiver:
+    <<: *archive-tool
+    profiles: [archive]
+    command: quorumctl backup --follow --to ${ARCHIVE:-/archive} --keep 7 -p ${REDIS_PORT_1:-6379}
+    user: quorum
+    restart: unless-stopped
+    volumes: ["archive:/archive"]
+    tmpfs: /data # in place of the anonymous volume of the image
+
+  restore:
+    <<: *archive-tool
+    profiles: [restore]
+    entrypoint: >-
+      docker-entrypoint.sh restore ${ARCHIVE:-/archive} --id node-1 --raft node-1:9001
+    volumes: ["node-1:/data", "archive:/archive:ro"]
+
 volumes:
+  archive:
   node-1:
   node-2:
   node-3:

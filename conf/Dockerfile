@@ -33,7 +33,7 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --system --gid 999 quorum \
     && useradd --system --uid 999 --gid quorum --home-dir /data --no-create-home quorum \
-    && mkdir /data && chown quorum:quorum /data && chmod 0700 /data
+    && install -d -m 0700 -o quorum -g quorum /data /archive
 COPY --from=build /src/bin/quorum /src/bin/quorumctl /usr/local/bin/
 COPY conf/docker-entrypoint.sh /usr/local/bin/
 COPY conf/quorum.conf /usr/share/quorum/quorum.conf

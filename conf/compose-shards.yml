@@ -9,6 +9,9 @@
 # ports are published on the loopback address only. To use other ports, set REDIS_PORT_1,
 # PLAIN_PORT_1, HTTP_PORT_1 and so on. Set any option of conf/quorum.conf as QUORUM_OPTION in
 # x-options.
+#
+# With COMPOSE_PROFILES=archive, an archiver runs too. It writes to a volume, or to the s3:// URL in
+# ARCHIVE. See docs/install.md, also for how to restore.
 
 x-image: &image
   image: ${IMAGE:-quorum}
@@ -27,8 +30,22 @@ x-node: &node
 x-options: &options
   # The hosts shard-N-0 to shard-N-2 bootstrap shard N (docker-entrypoint.sh).
   FOUNDERS: "3"
+  QUORUM_BOOTSTRAP_NEEDS_ALL: ${RESTORED:-no}
   QUORUM_CLUSTER_ENABLED: "yes"
   QUORUM_PLAIN_PORT: "6380"
+
+# The nodes announce the host's ports, so the archiver uses the host's network.
+x-archive-tool: &archive-tool
+  <<: *image
+  network_mode: host
+  healthcheck: {disable: true}
+  environment: # passed on from your shell
+    - REDISCLI_AUTH
+    - AWS_ACCESS_KEY_ID
+    - AWS_SECRET_ACCESS_KEY
+    - AWS_SESSION_TOKEN
+    - AWS_REGION
+    - AWS_ENDPOINT_URL
 
 services:
   shard-0-0:
@@ -163,7 +180,41 @@ services:
     healthcheck: {disable: true}
     tmpfs: /data # in place of the anonymous volume of the image
 
+  archiver:
+    <<: *archive-tool
+    profiles: [archive]
+    command: quorumctl backup --follow --to ${ARCHIVE:-/archive} --keep 7 -p ${REDIS_PORT_1:-6379}
+    user: quorum
+    restart: unless-stopped
+    volumes: ["archive:/archive"]
+    tmpfs: /data # in place of the anonymous volume of the image
+
+  restore-0:
+    <<: *archive-tool
+    profiles: [restore]
+    entrypoint: >-
+      docker-entrypoint.sh restore ${ARCHIVE:-/archive} --id shard-0-0 --raft shard-0-0:9001
+      --shard 0/3
+    volumes: ["shard-0-0:/data", "archive:/archive:ro"]
+
+  restore-1:
+    <<: *archive-tool
+    profiles: [restore]
+    entrypoint: >-
+      docker-entrypoint.sh restore ${ARCHIVE:-/archive} --id shard-1-0 --raft shard-1-0:9001
+      --shard 1/3
+    volumes: ["shard-1-0:/data", "archive:/archive:ro"]
+
+  restore-2:
+    <<: *archive-tool
+    profiles: [restore]
+    entrypoint: >-
+      docker-entrypoint.sh restore ${ARCHIVE:-/archive} --id shard-2-0 --raft shard-2-0:9001
+      --shard 2/3
+    volumes: ["shard-2-0:/data", "archive:/archive:ro"]
+
 volumes:
+  archive:
   shard-0-0:
   shard-0-1:
   shard-0-2:

@@ -4,7 +4,14 @@
 # With FOUNDERS=3 in the environment, all containers can use the same settings, as the pods of a
 # StatefulSet do. The node's ID and peers are derived from its host name: NAME-0 to NAME-2 bootstrap
 # the cluster, and later nodes join it. Options that are set in the environment take precedence.
+#
+# 'restore SOURCE OPTION...' runs quorumctl restore into the volume, and can be repeated after a
+# failure. It never replaces data.
 set -eu
+
+data=${QUORUM_DATA-/data/quorum}
+# Holds the arguments of a restore, from its start until the first start of the node.
+request=$data.restore-request
 
 die() {
     echo "$*" >&2
@@ -45,16 +52,48 @@ go_by_host_name() {
     fi
 }
 
+restore() { # source, option...
+    [ $# -gt 0 ] || die 'restore needs an archive or a backup, and the options of quorumctl restore'
+    if [ -e "$data" ]; then
+        [ "$(cat "$request" 2>/dev/null)" = "$*" ] ||
+            die "$data already has data, so nothing was restored. Use a new volume"
+    else
+        printf '%s\n' "$*" >"$request"
+        sync "$request" "${data%/*}"
+        rm -rf "$data.restoring"
+        source=$1
+        shift
+        quorumctl restore "$source" "$data.restoring" "$@"
+        mv "$data.restoring" "$data"
+    fi
+    sync "${data%/*}"
+    echo "The restored data is in $data. The node's container needs no further options to use it."
+}
+
 # If the arguments start with an option or a configuration file, run the server.
 case ${1:-} in
 '' | -* | *.conf) set -- quorum "$@" ;;
 esac
 
-if [ "$1" = quorum ]; then
+case $1 in quorum | restore)
     # If started as root, give the volume to the user quorum and switch to that user.
     if [ "$(id -u)" = 0 ]; then
         find /data ! -user quorum -exec chown quorum:quorum {} +
         exec setpriv --reuid=quorum --regid=quorum --clear-groups -- "$0" "$@"
+    fi
+    umask 0077
+    ;;
+esac
+
+if [ "$1" = restore ]; then
+    shift
+    restore "$@"
+    exit
+elif [ "$1" = quorum ]; then
+    if [ -e "$request" ]; then
+        [ -e "$data" ] ||
+            die 'The restore into this volume has not finished. Repeat it, or use a new volume'
+        rm "$request"
     fi
 
     # A container's loopback is unreachable from outside, so listen on all addresses. The published
@@ -67,11 +106,10 @@ if [ "$1" = quorum ]; then
     if [ "$has_file" = no ]; then
         export QUORUM_BIND="${QUORUM_BIND-* -::*}"
         export QUORUM_PROTECTED_MODE="${QUORUM_PROTECTED_MODE-no}"
-        export QUORUM_DATA="${QUORUM_DATA-/data/quorum}"
+        export QUORUM_DATA="$data"
     fi
     if [ -n "${FOUNDERS:-}" ]; then
         go_by_host_name
     fi
-    umask 0077
 fi
 exec "$@"

@@ -78,6 +78,48 @@ readyCheck:
 # With OnDelete, a pod changes only when you delete it.
 updateStrategy: RollingUpdate
 
+# The archiver, which continuously copies snapshots and the log. It runs if url or claimName is set.
+archive:
+  # Either s3://bucket/prefix, and a Secret with AWS_ACCESS_KEY_ID and the other AWS_ variables. The
+  # keys of that Secret are also files in /credentials, for example for AWS_CA_BUNDLE.
+  url: ""
+  credentialsSecret: ""
+  # Or a PersistentVolumeClaim that you have created, and a directory in it.
+  claimName: ""
+  path: archive
+  # A Secret whose key 'key' holds the encryption key. With "", nothing is encrypted.
+  encryptionSecret: ""
+  # The time between full snapshots, and how many of them to keep. With keep 0, nothing is deleted.
+  every: 1d
+  keep: 7
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+
+# A CronJob that takes full backups. It exists if url or claimName is set. The first five values
+# work as in 'archive', except that only backups in S3 can be encrypted.
+backup:
+  url: ""
+  credentialsSecret: ""
+  claimName: ""
+  path: backups
+  encryptionSecret: ""
+  schedule: "0 3 * * *"
+  # How many backups to keep. With 0, nothing is deleted.
+  keep: 7
+
+# If url or claimName is set, 'helm install' restores the data before it starts the nodes. Upgrades
+# ignore this. The first five values work as in 'archive'; path may also name a backup file.
+restore:
+  url: ""
+  credentialsSecret: ""
+  claimName: ""
+  path: archive
+  encryptionSecret: ""
+  # The time to restore, such as 2026-12-21T17:00:00Z. With "", the newest point.
+  until: ""
+  # The ID of the cluster to restore, if the archive has several.
+  cluster: ""
+
 # Resources of the Jobs and the hooks.
 jobResources:
   requests: {cpu: 50m, memory: 64Mi}

@@ -6,6 +6,8 @@
 . tests/lib/shell.sh
 # shellcheck source=tests/lib/debian_image.sh
 . tests/lib/debian_image.sh
+# shellcheck source=tests/lib/archived.sh
+. tests/lib/archived.sh
 
 docker info >/dev/null 2>&1 || skip 'no Docker engine runs here'
 if docker compose version >/dev/null 2>&1; then
@@ -15,3 +17,7 @@ elif command -v docker-compose >/dev/null 2>&1; then
 else
     skip 'neither docker compose nor docker-compose is here'
 fi
+
+# Prints a Compose file that gives these services no resolver. Docker would otherwise pass the name
+# of a container that is not running on to the host's resolver.
+without_resolver() { echo 'services:' && printf '  %s: {dns: 127.0.0.1}\n' "$@"; }

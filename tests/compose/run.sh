@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # run.sh -- docker-compose.yml for real: builds the image, brings three nodes up, writes and reads on
-# every port, kills the leader's container, reads on. Needs a running Docker engine and, the first
-# time, the package mirror of this machine; without an engine it counts as skipped.
+# every port, kills the leader's container, reads on, and restores from the archive. Needs a running
+# Docker engine and, the first time, the package mirror of this machine; without an engine it counts as
+# skipped.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/compose/compose.sh
@@ -20,19 +21,22 @@ for i in 1 2 3; do
 done
 http=("${free_ports[@]:3:3}")
 redis=("${free_ports[@]:6:3}")
-export IMAGE=quorum-test
+export IMAGE=quorum-test COMPOSE_PROFILES=archive
+unset ARCHIVE
 COMMIT=$(src/base/version.sh) && export COMMIT
 project=quorum-test-$$
-compose+=(--project-name "$project")
+override=$(mktemp) || exit 1
+without_resolver node-{1,2,3} >"$override"
+compose+=(--project-name "$project" -f docker-compose.yml -f "$override")
 
 down() { "${compose[@]}" down --volumes --timeout 10 >/dev/null 2>&1; }
-trap down EXIT
+trap 'down; rm -f "$override"' EXIT
 trap 'exit 130' INT TERM
 
 echo "== building the image on $BASE"
 build_image "$IMAGE" "${compose[@]}" build "${image_flags[@]}" node-1 ||
     give_up 'the image does not build'
-echo '== three containers'
+echo '== three nodes and the archiver'
 "${compose[@]}" up -d --no-build || give_up 'docker-compose up failed'
 
 container() { "${compose[@]}" ps -q "node-$1"; }
@@ -79,11 +83,24 @@ docker start "$(container "$leader")" >/dev/null
 check 'the killed node comes back healthy' wait_until 60 is_healthy "$leader"
 check 'and has caught up' prints value-0 rcli "${redis[leader - 1]}" GET key-0
 
+check 'a last write' prints OK rcli "${redis[0]}" SET last before-the-loss
+check 'reaches the archive' wait_until 60 is_archived "$("${compose[@]}" ps -q archiver)" before-the-loss /archive
+
 echo '== stopping'
 "${compose[@]}" stop --timeout 10 >/dev/null 2>&1
 exits_cleanly() { [ "$(docker inspect --format '{{.State.ExitCode}}' "$(container "$1")")" = 0 ]; }
 for i in 1 2 3; do
     check "node-$i exited with 0" exits_cleanly $i
+done
+
+echo '== restored into new volumes'
+check 'a restore never replaces data' has 'already has data' "${compose[@]}" run --rm -T restore
+check 'docker-compose down' "${compose[@]}" down
+check "the nodes' volumes are deleted" docker volume rm "${project}_node-"{1,2,3}
+check 'the service restore succeeds' "${compose[@]}" run --rm -T restore
+check 'docker-compose up' env RESTORED=yes "${compose[@]}" up -d --no-build
+for i in 0 1 2; do
+    check "node-$((i + 1)) has the last write" wait_until 60 prints before-the-loss rcli "${redis[i]}" GET last
 done
 [ "$checks_failed" -eq 0 ] || "${compose[@]}" logs --tail 30
 checks_end

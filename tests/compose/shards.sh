@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # shards.sh -- starts conf/compose-shards.yml, and uses its shards from the host with redis-cli.
-# Without a running Docker engine, the test counts as skipped.
+# It then restores them from an archive in S3. Without Go or a running Docker engine, the test counts
+# as skipped.
 #
 #     tests/compose/shards.sh build/release        the directory with quorumctl
 #
@@ -11,6 +12,7 @@ cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/compose/compose.sh
 . tests/compose/compose.sh
 
+command -v go >/dev/null || skip 'Go is not installed, which builds the S3 server'
 quorum_image || give_up 'the image does not build'
 export IMAGE=$image
 
@@ -21,12 +23,16 @@ plain=("${free_ports[@]:18}")
 for i in {1..9}; do export "PLAIN_PORT_$i=${plain[i - 1]}"; done
 nodes=(shard-{0,1,2}-{0,1,2})
 
-# Docker would pass the name of a container that is not running on to the host's resolver.
-no_resolver=$(mktemp) || exit 1
-{ echo 'services:' && printf '  %s: {dns: 127.0.0.1}\n' "${nodes[@]}" rebalance; } >"$no_resolver"
-compose+=(--project-name "quorum-shards-$$" -f conf/compose-shards.yml -f "$no_resolver")
-trap '"${compose[@]}" down --volumes --timeout 10 >/dev/null 2>&1; rm -f "$no_resolver"' EXIT
+work=$(mktemp -d) || exit 1
+without_resolver "${nodes[@]}" rebalance >"$work/override.yml"
+compose+=(--project-name "quorum-shards-$$" -f conf/compose-shards.yml -f "$work/override.yml")
+trap '"${compose[@]}" down --volumes --timeout 10 >/dev/null 2>&1; rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
+
+coproc tests/lib/s3_service.py "$build" 127.0.0.1 "$work/aws"
+read -r ARCHIVE <&"${COPROC[0]}" || give_up 'the S3 server does not start'
+for file in "$work"/aws/*; do export "${file##*/}=$(<"$file")"; done
+export ARCHIVE COMPOSE_PROFILES=archive
 
 container() {
     docker ps -aq --filter "label=com.docker.compose.project=quorum-shards-$$" \
@@ -79,5 +85,14 @@ echo '== all containers are replaced, and the volumes stay'
 check 'docker-compose down' "${compose[@]}" down --timeout 10
 bring_up
 check 'all keys are there' wait_until 60 has_all_keys "${redis[8]}"
+
+echo '== all volumes are lost, and the shards are restored'
+check 'a last write' prints OK redis-cli -p "${plain[0]}" SET last before-the-loss
+check 'reaches the archive' wait_until 60 is_archived "$(container archiver)" before-the-loss "$ARCHIVE"
+check 'docker-compose down -v' "${compose[@]}" down --volumes --timeout 10
+for shard in 0 1 2; do check "shard $shard is restored" "${compose[@]}" run --rm -T "restore-$shard"; done
+RESTORED=yes bring_up
+check 'all keys are there' wait_until 60 has_all_keys "${redis[8]}"
+check 'so is the last write' prints before-the-loss redis-cli -p "${plain[4]}" GET last
 [ "$checks_failed" -eq 0 ] || "${compose[@]}" logs --tail 15
 checks_end

@@ -42,6 +42,9 @@ def list_compose(offers: Offers, tree: Path) -> None:
     text = (tree / "docker-compose.yml").read_text()
     offers.words("compose variables", sorted(set(re.findall(r"\$\{(\w+:?-?[^}]*)\}", text))))
     for name, service in yaml.safe_load(text)["services"].items():
+        if "profiles" in service:
+            offers.words(f"compose {name} profiles", service["profiles"])
+            continue
         offers.words(f"compose {name} ports", service["ports"])
         offers.words(f"compose {name} volumes", service["volumes"])
         settings = [f"{key}={value}" for key, value in service["environment"].items()]

@@ -15,7 +15,9 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+from api_mock import api_with
 from chart_pod import environment as pod_environment
+from chart_pod import template_of
 from manifests import ROOT, complaints, model_of
 from pod import scratch_mounts
 
@@ -26,6 +28,8 @@ from lib.cluster import environment  # noqa: E402
 HELM, BUILD = sys.argv[1], Path(sys.argv[2]).resolve()
 CHART = ROOT / "conf/helm"
 Objects = dict[tuple[str, str], dict[str, Any]]
+WORKLOADS = ("StatefulSet", "Job", "CronJob", "Deployment")
+S3 = {"url": "s3://bucket/a prefix/", "credentialsSecret": "aws", "encryptionSecret": "key"}
 
 VALUES: dict[str, dict[str, Any]] = {
     "default": {},
@@ -47,7 +51,10 @@ VALUES: dict[str, dict[str, Any]] = {
         "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "database", "operator": "Exists"}],
         "podAnnotations": {"team": "a"},
         "options": {"maxmemory": 700_000_000, "console": False, "loglevel": "verbose"},
+        "archive": S3, "backup": {"claimName": "backups", "keep": 0},
+        "restore": S3 | {"until": "2026-12-21 17:00:00+01:00", "cluster": "0a1b"},
     },
+    "volumes": {"archive": {"claimName": "archive"}, "backup": S3, "restore": {"claimName": "archive"}},
 }
 
 
@@ -56,8 +63,8 @@ def helm(values: dict[str, Any], *arguments: str | Path) -> subprocess.Completed
                           input=json.dumps(values), capture_output=True, text=True, check=False)
 
 
-def render(values: dict[str, Any], release: str = "quorum") -> Objects:
-    done = helm(values, "template", release, CHART, "--namespace", "default")
+def render(values: dict[str, Any], release: str = "quorum", *arguments: str) -> Objects:
+    done = helm(values, "template", release, CHART, "--namespace", "default", *arguments)
     assert done.returncode == 0, done.stderr
     documents = [each for each in yaml.load_all(done.stdout, yaml.CSafeLoader) if each]
     objects = {(each["kind"], each["metadata"]["name"]): each for each in documents}
@@ -76,9 +83,9 @@ def of_kind(objects: Objects, *kinds: str) -> dict[str, dict[str, Any]]:
 
 
 def selected(objects: Objects, selector: dict[str, str]) -> set[str]:
-    """The StatefulSets and Jobs whose pods have these labels."""
-    return {name for name, spec in of_kind(objects, "StatefulSet", "Job").items()
-            if selector.items() <= spec["template"]["metadata"]["labels"].items()}
+    """The workloads whose pods have these labels."""
+    return {name for name, spec in of_kind(objects, *WORKLOADS).items()
+            if selector.items() <= template_of(spec)["metadata"]["labels"].items()}
 
 
 def container(objects: Objects, name: str) -> dict[str, Any]:
@@ -100,7 +107,7 @@ class Rendering(unittest.TestCase):
             self.assertEqual(done.returncode, 0, name + done.stdout + done.stderr)
 
     def test_the_api_knows_every_field(self) -> None:
-        for values in ("default", "smallest", "everything"):
+        for values in ("default", "smallest", "everything", "volumes"):
             for (kind, name), document in rendered(values).items():
                 if kind != "ServiceMonitor":  # the client library has no model of it
                     self.assertEqual(complaints(document, model_of(document), name), [], values)
@@ -145,15 +152,15 @@ class Rendering(unittest.TestCase):
 
     def test_every_pod_can_write_to_tmp(self) -> None:
         for values in ("default", "everything"):
-            for spec in of_kind(rendered(values), "StatefulSet", "Job").values():
-                self.assertEqual(list(scratch_mounts(spec["template"]["spec"])), ["--tmpfs=/tmp:mode=1777"])
+            for spec in of_kind(rendered(values), *WORKLOADS).values():
+                self.assertEqual(list(scratch_mounts(template_of(spec)["spec"])), ["--tmpfs=/tmp:mode=1777"])
 
     def test_the_manual_selects_the_pods_of_jobs(self) -> None:
         selectors = re.findall(r"kubectl logs .*-l ([\w./]+)=(\w+)", (ROOT / "docs/kubernetes.md").read_text())
         self.assertTrue(selectors)
         for label, value in selectors:
-            [job] = selected(rendered("everything"), {label: value})
-            self.assertIn(value, job)
+            found = selected(rendered("everything"), {label: value})
+            self.assertEqual({name.split("-")[1] for name in found}, {value})
 
     def test_services_and_the_policy_select_all_nodes_and_no_job(self) -> None:
         for objects in map(rendered, ("default", "everything")):
@@ -191,10 +198,10 @@ class Rendering(unittest.TestCase):
                          {"quorum-scale-down-check", "quorum-ready-check"})
 
     def test_the_longest_names_fit_into_labels(self) -> None:
-        objects = render(VALUES["largest"], "x" * 33)
+        objects = render(VALUES["largest"] | VALUES["volumes"], "x" * 33)
         self.assertLessEqual(max(len(name) for _, name in objects), 63)
         # Kubernetes labels the pods with this name and a hash of 11 characters.
-        self.assertLessEqual(max(map(len, of_kind(objects, "StatefulSet"))), 52)
+        self.assertLessEqual(max(map(len, of_kind(objects, "StatefulSet", "CronJob"))), 52)
 
 
 class Options(unittest.TestCase):
@@ -248,6 +255,52 @@ class Options(unittest.TestCase):
                 self.assertIn("sets the option", helm({"options": {option: "1"}}, "template", CHART).stderr)
 
 
+class Backups(unittest.TestCase):
+    def test_nothing_runs_without_a_location(self) -> None:
+        self.assertEqual(of_kind(rendered("default"), "Deployment", "CronJob", "PersistentVolumeClaim"), {})
+
+    def test_the_deployment_selects_only_the_archiver(self) -> None:
+        objects = rendered("volumes")
+        spec = objects["Deployment", "quorum-archiver"]["spec"]
+        self.assertEqual(selected(objects, spec["selector"]["matchLabels"]), {"quorum-archiver"})
+        self.assertEqual((spec["strategy"]["type"], spec["template"]["spec"]["restartPolicy"]), ("Recreate", "Always"))
+
+    def test_the_nodes_know_nothing_of_a_restore(self) -> None:
+        self.assertEqual(of_kind(rendered("volumes"), "StatefulSet"), of_kind(rendered("default"), "StatefulSet"))
+
+    def test_only_an_installation_restores(self) -> None:
+        upgraded = render(VALUES["volumes"], "quorum", "--is-upgrade")
+        only_at_first = rendered("volumes").keys() - upgraded.keys()
+        self.assertEqual({name for _, name in only_at_first},
+                         {name for i in range(3) for name in (f"data-quorum-{i}-0", f"quorum-restore-{i}")})
+        for key in only_at_first:
+            self.assertEqual(rendered("volumes")[key]["metadata"]["annotations"]["helm.sh/hook"], "pre-install")
+
+    def test_each_claim_precedes_its_job_and_suits_its_pod(self) -> None:
+        objects = rendered("everything")
+        for shard in range(3):
+            claim = objects["PersistentVolumeClaim", f"data-quorum-{shard}-0"]
+            nodes = objects["StatefulSet", f"quorum-{shard}"]["spec"]
+            self.assertEqual(claim["spec"], nodes["volumeClaimTemplates"][0]["spec"])
+            self.assertEqual(claim["metadata"]["labels"], nodes["selector"]["matchLabels"])
+            first, second = (each["metadata"]["annotations"] for each in (claim, objects["Job", f"quorum-restore-{shard}"]))
+            self.assertLess(int(first["helm.sh/hook-weight"]), int(second["helm.sh/hook-weight"]))
+            self.assertEqual(first["helm.sh/hook-delete-policy"], "hook-failed")
+
+    def test_a_restore_refuses_the_volumes_of_an_earlier_installation(self) -> None:
+        for name, error in (("data-quorum-1-2", "the claim data-quorum-1-2 exists"), ("data-quorum-b-1-2", "^$")):
+            with api_with([{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name}}]) as api:
+                self.assertRegex(helm(VALUES["volumes"], "template", "quorum", CHART, *api).stderr, error)
+                self.assertEqual(helm({}, "template", "quorum", CHART, *api).stderr, "")
+
+    def test_an_upgrade_cannot_skip_the_rest_of_a_failed_restore(self) -> None:
+        claim = rendered("volumes")["PersistentVolumeClaim", "data-quorum-0-0"]
+        nodes = rendered("volumes")["StatefulSet", "quorum-0"]
+        for existing, error in (([claim], "has not finished"), ([claim, nodes], "^$")):
+            with api_with(existing) as api:
+                self.assertRegex(helm({}, "template", "quorum", CHART, "--is-upgrade", *api).stderr, error)
+
+
 class BadInput(unittest.TestCase):
     def test_the_error_names_the_value(self) -> None:
         cases: list[tuple[dict[str, Any], str]] = [
@@ -259,6 +312,11 @@ class BadInput(unittest.TestCase):
             ({"updateStrategy": "Recreate"}, "updateStrategy"),
             ({"storage": {"size": "10GB"}}, "size"), ({"resources": {"limits": {"memory": "1GB"}}}, "memory"),
             ({"options": {"MAX_MEMORY": "1"}}, "MAX_MEMORY"), ({"options": {"bind": ["a"]}}, "bind"),
+            ({"archive": {"url": "bucket"}}, "url"), ({"archive": {"url": "s3://b"}}, "archive.credentialsSecret"),
+            ({"archive": S3 | {"claimName": "a"}}, "both set"), ({"archive": S3 | {"every": "daily"}}, "every"),
+            ({"archive": S3 | {"keep": -1}}, "keep"), ({"backup": S3 | {"schedule": "3 * *"}}, "schedule"),
+            ({"backup": {"claimName": "a", "encryptionSecret": "key"}}, "cannot be encrypted"),
+            ({"restore": S3 | {"until": "yesterday"}}, "until"), ({"restore": {"until": "@1"}}, "restore.url"),
         ]
         for values, named in cases:
             done = helm(values, "template", CHART)

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """chart_pod.py -- prints the arguments of 'docker run', each ended by a NUL, that make a container
 from a pod of the rendered chart. SECRETS has a directory for each Secret, with a file for each key.
+The claim NAME becomes the volume TAG-NAME.
 
-    helm template ... | tests/kubernetes/chart_pod.py SECRETS IMAGE quorum-1-2
-    helm template ... | tests/kubernetes/chart_pod.py SECRETS IMAGE quorum-rebalance
+    helm template ... | tests/kubernetes/chart_pod.py SECRETS IMAGE TAG quorum-1-2
+    helm template ... | tests/kubernetes/chart_pod.py SECRETS IMAGE TAG quorum-rebalance
 """
 
 import sys
@@ -23,11 +24,32 @@ def environment(container: dict[str, Any], secrets: Path, labels: dict[str, str]
             return (secrets / secret["name"] / secret["key"]).read_text()
         path = item["valueFrom"]["fieldRef"]["fieldPath"]
         return labels.get(path.removeprefix("metadata.labels['").removesuffix("']"), "")
-    return {item["name"]: resolve(item) for item in container["env"]}
+    imported = {key.name: key.read_text() for source in container.get("envFrom", [])
+                for key in (secrets / source["secretRef"]["name"]).iterdir()}
+    return imported | {item["name"]: resolve(item) for item in container["env"]}
 
 
-def arguments(workload: dict[str, Any], secrets: Path, image: str, name: str) -> Iterator[str]:
-    pod = workload["spec"]["template"]["spec"]
+def template_of(spec: dict[str, Any]) -> dict[str, Any]:
+    """The pod template in the spec of any workload."""
+    return spec.get("jobTemplate", {}).get("spec", spec)["template"]
+
+
+def volumes(spec: dict[str, Any], secrets: Path, tag: str, name: str) -> Iterator[str]:
+    pod = template_of(spec)["spec"]
+    sources = {claim["metadata"]["name"]: f"{tag}-{claim['metadata']['name']}-{name}"
+               for claim in spec.get("volumeClaimTemplates", [])}
+    for volume in pod["volumes"]:
+        if "secret" in volume:
+            sources[volume["name"]] = str(secrets / volume["secret"]["secretName"])
+        elif "persistentVolumeClaim" in volume:
+            sources[volume["name"]] = f"{tag}-{volume['persistentVolumeClaim']['claimName']}"
+    for mount in pod["containers"][0]["volumeMounts"]:
+        if mount["name"] in sources:
+            yield f"--volume={sources[mount['name']]}:{mount['mountPath']}:{'ro' if mount.get('readOnly') else 'rw'}"
+
+
+def arguments(workload: dict[str, Any], secrets: Path, image: str, tag: str, name: str) -> Iterator[str]:
+    pod = template_of(workload["spec"])["spec"]
     container = pod["containers"][0]
     yield from privileges(pod)
     yield from scratch_mounts(pod)
@@ -38,10 +60,7 @@ def arguments(workload: dict[str, Any], secrets: Path, image: str, name: str) ->
         yield f"--memory={container['resources']['limits']['memory'].removesuffix('i')}"
     labels = {"topology.kubernetes.io/zone": f"zone-{name[-1]}"}
     yield from (f"--env={key}={value}" for key, value in environment(container, secrets, labels).items())
-    paths = {mount["name"]: mount["mountPath"] for mount in container.get("volumeMounts", [])}
-    for volume in pod["volumes"]:
-        if "secret" in volume:
-            yield f"--volume={secrets / volume['secret']['secretName']}:{paths[volume['name']]}:ro"
+    yield from volumes(workload["spec"], secrets, tag, name)
     command = [word.replace("$$", "$") for word in container.get("command", [])]
     yield from (f"--entrypoint={program}" for program in command[:1])
     yield image
@@ -49,13 +68,13 @@ def arguments(workload: dict[str, Any], secrets: Path, image: str, name: str) ->
 
 
 def runs(document: dict[str, Any], name: str) -> bool:
-    """Whether the document is the StatefulSet of this pod, or a Job whose name starts so."""
+    """Whether the document is the StatefulSet of this pod, or another workload whose name starts so."""
     if document["kind"] == "StatefulSet":
         pods = range(document["spec"]["replicas"])
         return name in (f"{document['metadata']['name']}-{number}" for number in pods)
-    return document["kind"] == "Job" and document["metadata"]["name"].startswith(name)
+    return document["kind"] in ("Job", "CronJob", "Deployment") and document["metadata"]["name"].startswith(name)
 
 
 if __name__ == "__main__":
-    [found] = [each for each in yaml.safe_load_all(sys.stdin) if each and runs(each, sys.argv[3])]
+    [found] = [each for each in yaml.safe_load_all(sys.stdin) if each and runs(each, sys.argv[4])]
     print(*arguments(found, Path(sys.argv[1]), *sys.argv[2:]), sep="\0", end="\0")

@@ -33,7 +33,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- define "quorum.apiName" -}}{{ ternary "https" "http" .Values.tls.enabled }}{{- end -}}
 {{- define "quorum.apiPort" -}}{{ ternary 8443 8001 .Values.tls.enabled }}{{- end -}}
 
-{{/* The fields that the pods of nodes and Jobs share. */}}
+{{/* The fields that all pods share. The caller may append volumes. */}}
 {{- define "quorum.pod" -}}
 automountServiceAccountToken: false
 # The variables that Kubernetes makes for a service named quorum look like options.
@@ -77,6 +77,16 @@ securityContext:
 {{- end }}
 {{- end -}}
 
+{{/* The spec of a node's PersistentVolumeClaim. */}}
+{{- define "quorum.claim" -}}
+accessModes: [ReadWriteOnce]
+{{- with .Values.storage.className }}
+storageClassName: {{ quote . }}
+{{- end }}
+resources:
+  requests: {storage: {{ .Values.storage.size }}}
+{{- end -}}
+
 {{/* An option's value as quoted text. YAML reads a bare yes as a boolean, and Helm prints large
 numbers with an exponent. */}}
 {{- define "quorum.optionValue" -}}
@@ -115,6 +125,8 @@ numbers with an exponent. */}}
 {{/* The variables of a node, except for shard-of. */}}
 {{- define "quorum.nodeEnv" -}}
 - {name: FOUNDERS, value: {{ int .Values.founders | quote }}}
+# Otherwise empty pods could bootstrap a shard while its restored pod is still starting.
+- {name: QUORUM_BOOTSTRAP_NEEDS_ALL, value: "yes"}
 {{ include "quorum.accessEnv" . }}
 {{- with .Values.auth.clusterSecretKey }}
 - {name: QUORUM_CLUSTER_AUTH, value: required}
@@ -153,12 +165,13 @@ numbers with an exponent. */}}
 {{- if and .Values.tls.authClients (not .Values.tls.enabled) -}}
 {{- fail "tls.authClients has no effect without TLS. Set tls.enabled too" -}}
 {{- end -}}
-{{- $managed := splitList " " "id peers join shard-of data port raft-port redis http https tls-port health-port announce-raft availability-zone requirepass cluster-secret cluster-auth tls-cert-file tls-key-file tls-ca-cert-file tls-replication tls-auth-clients tls-peer-names" -}}
+{{- $managed := splitList " " "id peers join bootstrap-needs-all shard-of data port raft-port redis http https tls-port health-port announce-raft availability-zone requirepass cluster-secret cluster-auth tls-cert-file tls-key-file tls-ca-cert-file tls-replication tls-auth-clients tls-peer-names" -}}
 {{- range $option, $_ := .Values.options -}}
 {{- if has $option $managed -}}
 {{- fail (printf "the chart sets the option %s itself. Remove it from options; values.yaml lists the settings of the chart" $option) -}}
 {{- end -}}
 {{- end -}}
+{{- include "quorum.validateStores" . -}}
 {{- /* New pods with another number of founders could bootstrap a second cluster. */ -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-0" (include "quorum.name" .)) -}}
 {{- $founders := dig "metadata" "annotations" "quorum/founders" "" . -}}

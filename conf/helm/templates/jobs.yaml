@@ -1,33 +1,7 @@
 {{- $name := include "quorum.name" . }}
 
-{{- /* The start of a Job's pod template. The caller adds variables and the command.
-The argument is a list of the root context and the Job's component. */}}
-{{- define "quorum.jobTemplate" -}}
-{{- $component := last . }}
-{{- with first . -}}
-metadata:
-  labels:
-    {{- include "quorum.releaseLabels" . | nindent 4 }}
-    app.kubernetes.io/component: {{ $component }}
-spec:
-  {{- include "quorum.pod" . | nindent 2 }}
-  restartPolicy: Never
-  containers:
-    - name: quorumctl
-      {{- include "quorum.container" . | nindent 6 }}
-      resources: {{ .Values.jobResources | default dict | toJson }}
-      volumeMounts:
-        {{- include "quorum.mounts" . | nindent 8 }}
-      env:
-        {{- include "quorum.accessEnv" . | nindent 8 }}
-{{- end }}
-{{- end }}
-
-{{- /* A script as a word of a command. Kubernetes reads $$ as $, and $(NAME) as a variable. */}}
-{{- define "quorum.script" }}{{ replace "$" "$$" . | quote }}{{ end }}
-
 {{- if and .Values.rebalance.enabled (gt (int .Values.shards) 1) }}
-{{- $template := include "quorum.jobTemplate" (list . "rebalance") }}
+{{- $template := include "quorum.toolPod" (dict "root" . "component" "rebalance") }}
 ---
 # This is not a hook, because Helm would wait for it, and a rebalance can outlast Helm's timeout.
 # A Job cannot be changed, so a change of its template gives it a new name.
@@ -53,7 +27,7 @@ spec:
 {{- end }}
 
 {{- if include "quorum.clusterOptions" . }}
-{{- $template := include "quorum.jobTemplate" (list . "options") }}
+{{- $template := include "quorum.toolPod" (dict "root" . "component" "options") }}
 {{- $options := include "quorum.clusterOptions" . | trim }}
 {{- $script := .Files.Get "files/set-options.sh" }}
 ---
@@ -97,7 +71,7 @@ metadata:
 spec:
   backoffLimit: 0
   template:
-    {{- include "quorum.jobTemplate" (list . $hook) | nindent 4 }}
+    {{- include "quorum.toolPod" (dict "root" . "component" $hook) | nindent 4 }}
             - {name: NAME, value: {{ quote $name }}}
             - {name: DOMAIN, value: {{ include "quorum.domain" . }}}
             - {name: SHARDS, value: {{ int .Values.shards | quote }}}

@@ -114,12 +114,6 @@ spec:
   volumeClaimTemplates:
     - metadata:
         name: data
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ .Values.storage.size }}}
+      spec: {{- include "quorum.claim" . | nindent 8 }}
 {{- end }}
 {{- end }}
