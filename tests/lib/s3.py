@@ -17,12 +17,14 @@ import math
 import os
 import random
 import re
+import shutil
 import socket
 import ssl
 import struct
 import subprocess
 import tempfile
 import threading
+import unittest
 from collections.abc import Callable
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
@@ -161,6 +163,8 @@ class Injection:
 
 def build_server(build: Path, is_optimized: bool) -> Path:
     """Without optimization, Go compiles its standard library much faster."""
+    if shutil.which("go") is None:
+        raise unittest.SkipTest("the S3 server needs Go 1.24 or later")
     source = Path(__file__).with_name("s3_server")
     program = build.resolve() / ("s3-server-optimized" if is_optimized else "s3-server")
     with open(program.with_suffix(".lock"), "wb") as lock:
