@@ -24,7 +24,7 @@ enum {
     REFUSAL_MS = 2000, /* a new cluster needs a moment to choose its feature level */
     DRAIN_MS = 3000,
     DEFAULT_EVERY_SECONDS = 24 * 3600,
-    MAPPED_BYTES = 256 << 10,
+    HEAP_BLOCK_BYTES = 16 << 20,
     WORKERS = 3,
 };
 
@@ -408,9 +408,11 @@ static void prepare_process(struct watch *watch)
     (void)pthread_sigmask(SIG_BLOCK, &watch->signals, NULL);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGXFSZ, SIG_IGN);
-    /* Otherwise each thread's heap would keep the largest buffers that it has ever had. */
-    (void)mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
-    (void)mallopt(M_ARENA_MAX, 2);
+    /* All threads reuse the buffers of one heap. A heap for each would multiply the memory, and
+     * fresh pages for each buffer make catching up ten times slower. */
+    (void)mallopt(M_ARENA_MAX, 1);
+    (void)mallopt(M_MMAP_THRESHOLD, HEAP_BLOCK_BYTES);
+    (void)mallopt(M_TRIM_THRESHOLD, 2 * HEAP_BLOCK_BYTES);
     if (getrandom(&archiver->id, sizeof(archiver->id), 0) != sizeof(archiver->id)) {
         archiver->id = (uint64_t)(ctl_clock_ms(CLOCK_REALTIME) * 1000);
     }

@@ -11,7 +11,7 @@
 #include "cli/ctl_info.h"
 #include "cli/ctl_reply.h"
 
-enum { NUMBERS_MAX = 5, INFO_SECONDS = 2 };
+enum { NUMBERS_MAX = 5, INFO_SECONDS = 2, KEPT_BUFFER_BYTES = 32 << 10 };
 
 void link_close(struct archiver_link *link)
 {
@@ -163,6 +163,12 @@ bool link_receive_log(struct archiver_link *link, int timeout_ms, struct log_pie
                          "unexpected reply to BACKUP LOG; use a quorumctl of the node's version");
     }
     piece->entries = slice_of(entries->str, entries->len);
+    /* hiredis keeps its buffer until the next reply, which adds up with many shards. */
+    redisReader *fresh = entries->len > KEPT_BUFFER_BYTES ? redisReaderCreate() : NULL;
+    if (fresh != NULL) {
+        redisReaderFree(link->context->reader);
+        link->context->reader = fresh;
+    }
     return hash_bytes(0, piece->entries) == hash ||
            link_fail(link, "log entries were damaged on their way from the node");
 }
