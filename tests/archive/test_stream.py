@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from lib.cluster import Cluster, Error, eventually, fields, wait_until
+from lib.cluster import Cluster, Error, eventually, fields, quorumctl, wait_until
 
 MB = 1 << 20
 # Log files of 256 KB, and little of the log in memory.
@@ -387,6 +387,7 @@ def test_an_archive_that_lags_is_reported(new_cluster, build, tmp_path):
     node.restart()
     assert "archive" not in cluster.control("status").stdout
     register(cluster, 2)
+    assert "you have backups" not in quorumctl(build, "doctor", "-p", node.port).stdout
     write(node, 1)
     wait_until("the lag grows", lambda: metric(node, "quorum_archive_lag_seconds") > 0)
     assert metric(node, "quorum_archives") == 1
@@ -394,6 +395,8 @@ def test_an_archive_that_lags_is_reported(new_cluster, build, tmp_path):
     for command in ("status", "doctor"):
         eventually(f"{command} reports it", lambda command=command:
                    "quorumctl backup --forget" in cluster.control(command).stdout)
+    node.ask("QUORUM", "BACKUP", "ARCHIVED", 99, 99, 0, 0, 0)
+    wait_until("status counts the archives", lambda: "one of 2 continuous" in cluster.control("status").stdout)
     status = cluster.control("status", "--json")
     view = json.loads(status.stdout)
     assert status.returncode == 0 and view.get("shards", [view])[-1]["archive_lag_ms"] > 600000

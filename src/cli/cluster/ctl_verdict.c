@@ -261,7 +261,22 @@ uint64_t ctl_verdict_archive_lag_ms(const struct ctl_survey *survey)
 void ctl_verdict_archives(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     uint64_t lag_ms = ctl_verdict_archive_lag_ms(survey);
-    if (lag_ms != CTL_UNKNOWN && lag_ms >= ARCHIVE_LAG_MS_MAX) {
+    if (lag_ms == CTL_UNKNOWN || lag_ms < ARCHIVE_LAG_MS_MAX) {
+        return;
+    }
+    uint64_t count = 0;
+    for (int i = 0; i < survey->nodes_count; i++) {
+        const char *info = survey->nodes[i].info;
+        count = max_u64(count, info == NULL ? 0 : ctl_info_number(info, "archives", 0));
+    }
+    if (count > 1) {
+        ctl_findings_add(out, CTL_WARNING,
+                         "one of %llu continuous archives lacks the changes of the last %llu s",
+                         (unsigned long long)count, (unsigned long long)(lag_ms / 1000));
+        ctl_findings_remedy(out, "if a location was abandoned, run quorumctl backup --forget, and "
+                                 "the running archivers register again; otherwise check each "
+                                 "archiver's output");
+    } else {
         ctl_findings_add(out, CTL_WARNING,
                          "a continuous archive lacks the changes of the last %llu s",
                          (unsigned long long)(lag_ms / 1000));

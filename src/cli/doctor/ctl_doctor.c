@@ -88,7 +88,7 @@ static enum ctl_exit run(const struct ctl_options *options)
     doctor_examine_machine(survey, options->data != NULL || options->conf != NULL, &findings);
     bool is_done = options->data == NULL || doctor_measure_disk(options->data, &findings);
     is_done = (options->conf == NULL || doctor_check_config(options->conf, &findings)) && is_done;
-    if (is_answered) {
+    if (is_answered && ctl_verdict_archive_lag_ms(survey) == CTL_UNKNOWN) {
         ctl_findings_add(&findings, CTL_HINT, "doctor cannot check whether you have backups");
         ctl_findings_remedy(&findings,
                             "for regular backups, run quorumctl backup --to DIR --every 1h");
