@@ -94,6 +94,23 @@ def test_points_outlast_a_crash_and_an_outage(new_cluster, in_s3):
     assert value in in_s3.data("--until", time_text(killed)).values()
 
 
+@pytest.mark.one_topology(3, "the check does not depend on the shards")
+def test_an_emptied_archive_is_begun_afresh(new_cluster, archive):
+    cluster = new_cluster()
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    identity = archive.read("quorum-archive")
+    wait_until("a point is published", lambda: archive.names("/points/"))
+    archiver.process.send_signal(signal.SIGSTOP)
+    shutil.rmtree(archive.location)
+    archiver.process.send_signal(signal.SIGCONT)
+    write(cluster)
+    archiver.wait_for_log("starts afresh")
+    archiver.wait_for_set(2)
+    assert_is_whole(archive, cluster)
+    assert archive.read("quorum-archive") == identity and archiver.log().count("starts afresh") == 1
+
+
 def test_a_standby_takes_over_and_both_may_write(new_cluster, archive):
     cluster = new_cluster()
     first = archive.follow(cluster)
@@ -152,7 +169,7 @@ def test_a_shard_that_is_down_leaves_a_gap(new_cluster, archive):
     cluster = new_cluster()
     archiver = archive.follow(cluster)
     archive.catch_up(cluster)
-    key, first = cluster.key_in(1, "meanwhile"), cluster.running()
+    key, later_key, first = cluster.key_in(1, "meanwhile"), cluster.key_in(1, "later"), cluster.running()
     archiver.kill()
     first.kill()
     archiver = archive.follow(cluster, "-p", cluster.running(1).port)
@@ -160,18 +177,45 @@ def test_a_shard_that_is_down_leaves_a_gap(new_cluster, archive):
     value = os.urandom(16)
     cluster.running(1).ask("SET", key, value)
     changed = time.time()
-    wait_until("the other logs are archived", lambda: any(
-        value in archive.read(name) for name in archive.names("shard-01") if "/log/" in name))
+
+    def wait_for_upload(written):
+        wait_until("the other logs are archived", lambda: any(
+            written in archive.read(name) for name in archive.names("shard-01") if "/log/" in name))
+    wait_for_upload(value)
     archiver.wait_for_log("cannot archive shard 0")
     time.sleep(max(0.0, changed + 5.5 - time.time()))  # A shorter wait for a point is no gap.
+    cluster.running(1).ask("SET", later_key, later := os.urandom(16))
+    wait_for_upload(later)
+    archiver.wait_for_log("because shard 0 holds it up")
+    exported = archive.run("export", archive.directory / "old.rdb", "--from", archive.location)
+    with archive.restored() as (_, restored):
+        for output in (restored, exported, archive.verify(),
+                       archive.refusal("--until", time_text(time.time()), status=4)):
+            assert re.search(r"shard 1 reaches \d+ s further. The logs? of (the )?shards? 0.*shard replace", output)
     first.start()
     archiver.wait_for_log("the archive has a gap")
-    [(begin, end)] = ranges(assert_is_whole(archive, cluster), "gap")
+    [(begin, end)] = ranges(output := assert_is_whole(archive, cluster), "gap")
+    assert "lacks later writes" not in output
     assert seconds_of(begin) <= changed + 0.5 < changed + 5 < seconds_of(end)
     refusal = archive.refusal("--until", time_text(changed + 3), status=4)
     before, after = re.findall(r"--until (\S+Z)", refusal)
     assert value not in archive.data("--until", before).values()
     assert value in archive.data("--until", after).values()
+
+
+@NEEDS_SHARDS
+def test_a_long_script_that_holds_up_the_points_is_logged(new_cluster, archive):
+    cluster = new_cluster(options=["--busy-reply-threshold=200"])
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    node, keys = cluster.running(2), [cluster.key_in(shard) for shard in range(3)]
+    with node.client() as client:
+        client.send("EVAL", "while true do end", 1, keys[2])
+        wait_until("the script runs", lambda: node.text("GET", keys[2]).startswith("BUSY"))
+        cluster.running(0).ask("SET", keys[0], 1)
+        archiver.wait_for_log("because shard 2 holds it up")
+        node.ask("SCRIPT", "KILL")
+    archiver.wait_for_log("points form again")
 
 
 @NEEDS_SHARDS
@@ -260,8 +304,11 @@ def test_large_entries_need_little_memory_and_much_log_gets_a_snapshot(new_clust
     archiver.wait_for_log("incremental snapshot")
     assert_is_whole(archive, cluster)
     assert archiver.peak_bytes() - idle_bytes < 40 * MB or "asan" in str(cluster.build)
+    archiver.kill()
     archive.write(archive.names("/snapshots/")[-1], None)  # The restore then replays the entry.
-    assert archive.data()[b"large"] == node.ask("GET", "large")
+    with archive.restored() as (restored, output):
+        assert restored.ask("GET", "large") == node.ask("GET", "large")
+        assert "is missing the snapshot" in output and "trying the older snapshot" in output
     assert len(archive.names("/sets/")) == 1
 
 
@@ -272,7 +319,26 @@ def test_retention(new_cluster, in_s3):
     write(cluster)
     archiver.wait_for_set(3)
     archiver.stop()
+
+    # An older set stands in for a damaged one.
+    sound = ranges(archive.verify())
+    newest_set, expected = archive.names("/sets/")[-1].split("/")[-1][:20], archive.data()
+    files = {name: archive.read(name) for name in archive.names("/files/") if name.split("/")[-1] > newest_set}
+    for name, contents in files.items():
+        archive.write(name, contents[:-1])
+    assert "does not match the hash" in (output := archive.verify(status=1)) and ranges(output) == sound
+    with archive.restored() as (restored, output):
+        assert data_of(restored) == expected
+        assert any(name in output for name in files) and "trying the older snapshot" in output
+    for name, contents in files.items():
+        archive.write(name, contents)
+
+    # Retention seems to delete a segment between its listing and its download.
+    fault = archive.s3.inject(s3.error(404, "NoSuchKey"), "GET [^?]*/log/")
+    assert "# shard" in archive.run("log", archive.location) and fault.hits
+
     folder = archive.names("/sets/")[0].split("/")[0]
+    assert f"--cluster {folder[8:]}" in archive.run("verify", f"{archive.location.rstrip('/')}/{folder}", status=4)
     unrelated = [f"{folder}/sets/notes", f"{archive.names('/log/')[0]}.bak",
                  archive.names("/points/")[0].replace(folder, "cluster-" + "a" * 32)]
     for name in unrelated:
@@ -297,6 +363,8 @@ def test_retention(new_cluster, in_s3):
     assert not keeps_everything()
     assert all("/points/" in name for name in names - set(archive.names()))
     archive.verify(*own)
+    archive.s3.inject(s3.error(404, "NoSuchKey"), "GET [^?]*/files/")
+    assert "verify starts again" in archive.verify(*own)
     fault.times = 0
     archive.s3.ask("POST", f"/{s3.BUCKET}/{archive.prefix}{folder}/abandoned?uploads")
     archive.s3.inject(s3.rewrite(rb"<Initiated>\d+", b"<Initiated>2001"), "GET .*uploads", s3.ALWAYS)

@@ -62,6 +62,10 @@ def test_an_accident_is_undone(new_cluster, shards, in_directory, in_s3, tmp_pat
     assert "precedes the first point" in archive.refusal("--until", "0:1", status=4)
     assert "no recent log of shard 17" in archive.refusal("--until", "17:30", status=4)
     assert "--until takes" in archive.refusal("--until", "yesterday", status=2)
+    folder = archive.names("/sets/")[0].split("/")[0]
+    parent = archive.location.rstrip("/") + "/"
+    assert f"{parent} --cluster {folder[8:]}" in archive.run(
+        "restore", f"{parent}{folder}/", tmp_path / "new", "--id", "a", status=4)
     assert "has no cluster" in archive.refusal("--cluster", "x", status=4)
 
     archive.run("export", tmp_path / "dump.rdb", "--from", archive.location, "--until", before)
@@ -180,6 +184,9 @@ def test_mistakes_end_the_start_with_a_remedy(cluster, in_s3, in_directory, tmp_
                   ("--forget", "--to", tmp_path / "series")):
         in_s3.run("backup", *words, *port, status=2)
     assert not (tmp_path / "file").exists() and not (tmp_path / "series").exists()
+    in_directory.run("backup", "--to", tmp_path / "series", *port)
+    assert "holds a series" in in_directory.run("backup", "--to", tmp_path / "series", "--follow", *port, status=2)
+    assert not (tmp_path / "series/quorum-archive").exists()
     in_directory.write("quorum-archive", b"")
     assert "--follow" in in_directory.run("backup", "--to", in_directory.location, *port, status=2)
 
@@ -194,6 +201,7 @@ def test_backups_without_follow(new_cluster, in_s3):
     assert all(node.info("persistence")["archives"] == "0" for node in cluster.nodes)
     assert re.findall(rf"restorable ({TIME})", in_s3.verify("--full")) == [states[1][0], states[2][0]]
     assert in_s3.data() == states[2][1]
+    assert "has no log" in in_s3.run("log", in_s3.location, status=4)
     assert in_s3.data("--until", time_text(seconds_of(states[2][0]) - 0.002)) == states[1][1]
     assert f"--until {states[1][0]}" in in_s3.refusal("--until", states[0][0], status=4)
     with in_s3.restored("--until", time_text(time.time() + 3600)) as (_, output):

@@ -1,6 +1,7 @@
 /* archive.c -- see archive.h. */
 #include "cli/archive/archive.h"
 
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,10 +31,37 @@ void archive_close(struct archive *archive)
     archive->store = NULL;
 }
 
+/* Returns the last part of the location if that is the name of a cluster's folder, or NULL. */
+static const char *find_cluster_folder(const char *location)
+{
+    const size_t size = strlen(CLUSTER_PREFIX) + ID_DIGITS;
+    size_t end = strlen(location);
+    struct shard_id id;
+    while (end > 0 && location[end - 1] == '/') {
+        end--;
+    }
+    if (end < size || (end > size && location[end - size - 1] != '/')) {
+        return NULL;
+    }
+    const char *name = location + end - size;
+    return strncmp(name, CLUSTER_PREFIX, strlen(CLUSTER_PREFIX)) == 0 &&
+                   archive_id_parse(name + strlen(CLUSTER_PREFIX), &id)
+               ? name
+               : NULL;
+}
+
+static bool is_folder_of_archive(const char *location)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    (void)snprintf(path, sizeof(path), "%s/../" ARCHIVE_ID_NAME, location);
+    return find_cluster_folder(location) != NULL && stat(path, &status) == 0;
+}
+
 bool archive_is_at(const char *location)
 {
     struct stat status;
-    if (object_store_is_url(location)) {
+    if (object_store_is_url(location) || is_folder_of_archive(location)) {
         return true;
     }
     if (stat(location, &status) != 0 || !S_ISDIR(status.st_mode)) {
@@ -150,7 +178,7 @@ static bool draw_id(struct archive *archive, uint64_t *id)
     if (is_listed && clusters.count > 0) {
         return archive_fail(archive, STORE_DAMAGED,
                             "%s has archived clusters, but lacks the object " ARCHIVE_ID_NAME
-                            "; copy it back, or archive to a new location",
+                            "; copy it back, or " ARCHIVE_MOVE_ADVICE,
                             archive->location);
     }
     if (is_listed && getrandom(id, sizeof(*id), 0) != sizeof(*id)) {
@@ -162,10 +190,13 @@ static bool draw_id(struct archive *archive, uint64_t *id)
 
 bool archive_settle_id(struct archive *archive, uint64_t *id)
 {
-    if (!archive_read_id(archive, id) &&
-        (archive->outcome != STORE_MISSING || !draw_id(archive, id))) {
-        return false;
-    }
+    return (archive_read_id(archive, id) ||
+            (archive->outcome == STORE_MISSING && draw_id(archive, id))) &&
+           archive_put_id(archive, id);
+}
+
+bool archive_put_id(struct archive *archive, uint64_t *id)
+{
     struct buf bytes = {0};
     put_header(&(struct shard_id){{0}}, KIND_ID, &bytes);
     bytes_put_u64(&bytes, *id);
@@ -248,6 +279,15 @@ bool archive_find_clusters(struct archive *archive, const char *prefix, struct a
             strncasecmp(archive_id_text(&out->items[i].id).text, prefix, strlen(prefix)) == 0) {
             out->items[out->count++] = out->items[i];
         }
+    }
+    const char *folder = find_cluster_folder(archive->location);
+    if (listed == 0 && folder != NULL) {
+        const int size = (int)(folder - archive->location);
+        return archive_fail(archive, STORE_REFUSED,
+                            "%s is one cluster's folder in an archive; name the archive instead: "
+                            "%.*s --cluster %.32s",
+                            archive->location, size == 0 ? 1 : size,
+                            size == 0 ? "." : archive->location, folder + strlen(CLUSTER_PREFIX));
     }
     if (listed == 0) {
         return archive_fail(archive, STORE_REFUSED,

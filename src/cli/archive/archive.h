@@ -29,6 +29,7 @@
 #include "wire/shard/shard_state.h"
 
 #define ARCHIVE_ID_NAME "quorum-archive"
+#define ARCHIVE_MOVE_ADVICE "run quorumctl backup --forget, and archive to a new location"
 
 enum { ARCHIVE_NAME_BYTES = 256, ARCHIVE_ERROR_BYTES = 2048 };
 
@@ -59,7 +60,8 @@ MUST_CHECK bool archive_open(struct archive *archive, const struct archive_sourc
                              bool (*is_stopping)(void));
 void archive_close(struct archive *archive);
 
-/* Whether a SOURCE of the command line is an archive, and not a file or a series of backups. */
+/* Whether a SOURCE of the command line is an archive, and not a file or a series of backups. A
+ * cluster's folder counts too, so that archive_find_clusters can explain the mistake. */
 bool archive_is_at(const char *location);
 
 /* ---- Failures ---- */
@@ -79,6 +81,8 @@ enum ctl_exit archive_complain(const struct archive *archive);
 MUST_CHECK bool archive_read_id(struct archive *archive, uint64_t *id);
 /* For a writer: creates the ID in a new archive, and tests the permission to write. */
 MUST_CHECK bool archive_settle_id(struct archive *archive, uint64_t *id);
+/* Writes this ID unless the archive has one, and then reads the archive's. */
+MUST_CHECK bool archive_put_id(struct archive *archive, uint64_t *id);
 
 /* The folders of clusters have the number 0. The caller frees items, also after a failure. */
 struct archive_groups {

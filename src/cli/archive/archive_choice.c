@@ -232,9 +232,16 @@ static bool refuse_time(struct choosing *choosing, int64_t time_ms)
                             TIME(time_ms), archive_point_gap_cause(after), TIME(before->time_ms),
                             TIME(after->time_ms));
     }
+    const struct archive_overhang overhang = archive_overhang_find(choosing->archive, before);
+    if (overhang.text[0] != '\0') {
+        return archive_fail(choosing->archive, STORE_REFUSED,
+                            "%s has no point, and %s. To restore that point anyway, use --until "
+                            "%s, or omit --until",
+                            TIME(time_ms), overhang.text, TIME(before->time_ms));
+    }
     return archive_fail(choosing->archive, STORE_REFUSED,
                         "the archive ends %" PRId64 " s before %s. Either nothing changed after "
-                        "its newest point, or later changes were not archived. Restore that point "
+                        "its newest point, or later changes are in no point. Restore that point "
                         "with --until %s, or omit --until",
                         (time_ms - before->time_ms) / 1000, TIME(time_ms), TIME(before->time_ms));
 }
@@ -298,6 +305,13 @@ static bool search_index(struct choosing *choosing, const struct archive_group *
     return find_point(choosing, high_ms < low_ms ? high_ms : low_ms);
 }
 
+static bool refuse_bare_index(struct archive *archive)
+{
+    return archive_fail(archive, STORE_REFUSED,
+                        "the cluster had shards by then, and each has its own indexes; use "
+                        "--until SHARD:INDEX, or a time");
+}
+
 static bool choose_index(struct choosing *choosing)
 {
     struct archive *archive = choosing->archive;
@@ -313,6 +327,9 @@ static bool choose_index(struct choosing *choosing)
         return false;
     }
     const struct archive_part *part = archive_point_part(point, choosing->shard);
+    if (part == NULL && !choosing->names_shard && choosing->after.count > 1) {
+        return refuse_bare_index(archive);
+    }
     if (part == NULL || !shard_id_equals(&part->group.id, &newest->group.id)) {
         return archive_fail(archive, STORE_REFUSED,
                             "entry %" PRIu64 " precedes the first point of shard %u; give --until "
@@ -323,9 +340,7 @@ static bool choose_index(struct choosing *choosing)
         return false;
     }
     if (!choosing->names_shard && (point->count > 1 || part->cut != choosing->moment.index)) {
-        return archive_fail(archive, STORE_REFUSED,
-                            "the cluster had shards by then, and each has its own indexes; use "
-                            "--until SHARD:INDEX, or a time");
+        return refuse_bare_index(archive);
     }
     if (point->count > 1 && choosing->moment.index > newest->end) {
         (void)fprintf(stderr, "quorumctl: the newest point ends at entry %" PRIu64 " of shard %u\n",
@@ -363,8 +378,13 @@ static bool choose(struct choosing *choosing, const char *until)
     bool has_newest = archive_points_find(choosing->archive, INT64_MAX, &choosing->newest, NULL);
     if (until == NULL) {
         out->point = choosing->newest;
-        return has_newest && prefer_backup(choosing, INT64_MAX) &&
-               (out->point.number != 0 || out->backup.key != 0 || refuse_early(choosing));
+        if (!has_newest || !prefer_backup(choosing, INT64_MAX)) {
+            return false;
+        }
+        if (out->backup.key == 0) {
+            out->overhang = archive_overhang_find(choosing->archive, &out->point);
+        }
+        return out->point.number != 0 || out->backup.key != 0 || refuse_early(choosing);
     }
     /* Damage to the newest manifest does not keep an earlier time from being restored. */
     if (parse_until(choosing, until) && choosing->moment.is_time) {
@@ -404,6 +424,7 @@ void archive_choice_print(const struct archive_choice *choice, FILE *to)
     }
     (void)fprintf(to, " of cluster %s\n", archive_id_text(&choice->archive.cluster).text);
     (void)fflush(to);
+    archive_overhang_warn(&choice->overhang);
 }
 
 struct archive_text archive_choice_until(const struct archive_choice *choice)

@@ -4,13 +4,14 @@
 
 #include <stdio.h>
 
-#include "cli/archive/archive_point.h"
+#include "cli/archive/archive_overhang.h"
 
 struct archive_choice {
     struct archive archive;
     struct archive_object backup; /* key 0: the point is chosen */
     /* With one shard, the cut may have been moved past the mark. Its checksum is then 0. */
     struct archive_point point;
+    struct archive_overhang overhang; /* only if the newest point was asked for */
 };
 
 /* Opens the archive and selects its cluster. The caller closes it, also after a failure. */
@@ -21,6 +22,7 @@ MUST_CHECK bool archive_open_cluster(struct archive *archive, const struct archi
 enum ctl_exit archive_choose(const struct archive_source *source, const char *until,
                              struct archive_choice *out);
 
+/* Also warns of the overhang. */
 void archive_choice_print(const struct archive_choice *choice, FILE *to);
 
 /* The --until that selects the same data, also after the archive has grown. */

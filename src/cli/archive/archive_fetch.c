@@ -135,7 +135,7 @@ static void note_progress(void *context, uint64_t bytes)
     archive_progress_add(bytes);
 }
 
-/* RESULT_CONFLICT: an older snapshot is needed. */
+/* RESULT_CONFLICT: an older snapshot is needed, because this one is damaged or does not fit. */
 static enum result replay(struct feeding *feeding, const struct archive_object *snapshot,
                           const char *path)
 {
@@ -144,7 +144,8 @@ static enum result replay(struct feeding *feeding, const struct archive_object *
     feeding->answer =
         fetch_snapshot(feeding->archive, &part->group, snapshot, ctl_scratch_path("base", base));
     if (feeding->answer != CTL_OK) {
-        return RESULT_IO;
+        (void)unlink(base);
+        return feeding->answer == CTL_NO ? RESULT_CONFLICT : RESULT_IO;
     }
     const struct shard_replay input = {.snapshot_path = base,
                                        .last_index = part->cut,
@@ -166,6 +167,14 @@ static enum result replay(struct feeding *feeding, const struct archive_object *
     return result;
 }
 
+static void warn_of_older(const struct archive_part *part, const struct archive_object *snapshot)
+{
+    (void)fprintf(stderr,
+                  "quorumctl: warning: trying the older snapshot of index %" PRIu64
+                  " for shard %u. With the log after it, that gives the same data\n",
+                  snapshot->key, part->group.number);
+}
+
 static enum ctl_exit fetch_part(struct archive *archive, const struct archive_part *part,
                                 const char *path)
 {
@@ -177,17 +186,20 @@ static enum ctl_exit fetch_part(struct archive *archive, const struct archive_pa
         (snapshot.key == 0 && !archive_snapshot_lacks(archive, &part->group, part->snapshot))) {
         return complain(archive);
     }
+    if (snapshot.key < part->snapshot) {
+        (void)archive_snapshot_lacks(archive, &part->group, part->snapshot);
+        (void)complain(archive);
+        warn_of_older(part, &snapshot);
+    }
     while (replay(&feeding, &snapshot, path) == RESULT_CONFLICT) {
         (void)unlink(path);
-        if (!archive_snapshot_find(archive, &part->group, snapshot.key - 1, oldest.key,
-                                   &snapshot)) {
+        if (!archive_snapshot_find_older(archive, &part->group, oldest.key, &snapshot)) {
             return complain(archive);
         }
         if (snapshot.key == 0) {
             break;
         }
-        (void)fprintf(stderr, "quorumctl: trying the older snapshot of index %" PRIu64 "\n",
-                      snapshot.key);
+        warn_of_older(part, &snapshot);
     }
     return feeding.answer;
 }

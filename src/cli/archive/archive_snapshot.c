@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/mem.h"
 
@@ -67,6 +68,39 @@ bool archive_snapshot_find(struct archive *archive, const struct archive_group *
     archive_cursor_begin(&cursor, &tree, 0);
     while (archive_cursor_next(&cursor, &object) && object.key <= index_max) {
         *out = object.detail >= set_min ? object : *out;
+    }
+    return !cursor.has_failed;
+}
+
+bool archive_snapshot_find_older(struct archive *archive, const struct archive_group *group,
+                                 uint64_t set_min, struct archive_object *object)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
+    const struct archive_object newer = *object;
+    struct archive_cursor cursor;
+    struct archive_object listed;
+    *object = (struct archive_object){.key = 0};
+    archive_cursor_begin(&cursor, &tree, 0);
+    while (archive_cursor_next(&cursor, &listed) &&
+           (listed.key != newer.key         ? listed.key < newer.key
+            : listed.detail != newer.detail ? listed.detail < newer.detail
+                                            : listed.hash < newer.hash)) {
+        *object = listed.detail >= set_min ? listed : *object;
+    }
+    return !cursor.has_failed;
+}
+
+bool archive_snapshot_find_files(struct archive *archive, const struct archive_group *group,
+                                 const struct archive_snapshot *snapshot, bool *is_present)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_FILES, group);
+    struct archive_cursor cursor;
+    struct archive_object object;
+    archive_cursor_begin(&cursor, &tree, snapshot->set);
+    while (archive_cursor_next(&cursor, &object) && object.key == snapshot->set) {
+        for (uint32_t i = 0; i < snapshot->count; i++) {
+            is_present[i] |= memcmp(&snapshot->files[i], &object, sizeof(object)) == 0;
+        }
     }
     return !cursor.has_failed;
 }

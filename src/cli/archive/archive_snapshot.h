@@ -35,6 +35,17 @@ MUST_CHECK bool archive_snapshot_find(struct archive *archive, const struct arch
                                       uint64_t index_max, uint64_t set_min,
                                       struct archive_object *out);
 
+/* Replaces the object with the snapshot before it, which may have the same index, or with none. */
+MUST_CHECK bool archive_snapshot_find_older(struct archive *archive,
+                                            const struct archive_group *group, uint64_t set_min,
+                                            struct archive_object *object);
+
+/* Sets is_present for each of the snapshot's files that the archive has. */
+MUST_CHECK bool archive_snapshot_find_files(struct archive *archive,
+                                            const struct archive_group *group,
+                                            const struct archive_snapshot *snapshot,
+                                            bool *is_present);
+
 /* Fails with the error for a manifest that the archive lacks. */
 bool archive_snapshot_lacks(struct archive *archive, const struct archive_group *group,
                             uint64_t index);

@@ -17,6 +17,8 @@
 
 #define TIME(unix_ms) archive_time_text(unix_ms).text
 
+enum { ATTEMPTS = 4 }; /* while retention is at work */
+
 enum fault_kind { FAULT_DAMAGE, FAULT_HOLE, FAULT_GAP };
 
 /* Entries that a restore cannot read. A hole is reported once it is known that a point needs it,
@@ -226,16 +228,25 @@ static bool is_part_sound(struct verifying *verifying, const struct archive_part
 {
     struct checked_group *checked = find_group(verifying, &part->group);
     const struct checked *snapshot = find_snapshot(checked, part->cut);
-    const uint64_t base = snapshot == NULL ? 0 : snapshot->object.key;
-    if (base < part->snapshot && checked->lacked_snapshot != part->snapshot) {
+    const uint64_t newest = snapshot == NULL ? 0 : snapshot->object.key;
+    if (newest < part->snapshot && checked->lacked_snapshot != part->snapshot) {
         checked->lacked_snapshot = part->snapshot;
         (void)note(verifying,
                    archive_snapshot_lacks(verifying->archive, &part->group, part->snapshot));
     }
-    bool is_sound = snapshot != NULL && snapshot->is_sound;
+    /* A restore falls back to an older snapshot. */
+    while (snapshot != NULL && !snapshot->is_sound) {
+        snapshot = snapshot == checked->snapshots.items ? NULL : snapshot - 1;
+    }
+    const uint64_t base = snapshot == NULL ? 0 : snapshot->object.key;
+    bool is_sound = snapshot != NULL;
     for (uint32_t i = 0; i < checked->faults_count && snapshot != NULL; i++) {
         struct fault *fault = &checked->faults[i];
         if (fault->first > fault->last || fault->last <= base || fault->first > part->end) {
+            continue;
+        }
+        is_sound = false;
+        if (fault->kind == FAULT_GAP && fault->last <= newest) {
             continue;
         }
         if (fault->kind != FAULT_DAMAGE) {
@@ -243,7 +254,6 @@ static bool is_part_sound(struct verifying *verifying, const struct archive_part
                                                     max_u64(fault->first, base + 1), fault->last));
         }
         fault->kind = FAULT_DAMAGE;
-        is_sound = false;
     }
     return is_sound;
 }
@@ -460,12 +470,52 @@ static void check_cluster(struct verifying *verifying)
     check_backups(verifying);
     end_groups(verifying);
     mem_free(groups.items);
+}
+
+/* Retention deletes the points of a set first, and its manifest last. */
+static bool is_expiring(struct archive *archive, const struct archive_object *set)
+{
+    struct archive_point point;
+    struct archive_object newest;
+    const struct archive_tree sets = archive_tree_of(archive, ARCHIVE_SETS, NULL);
+    return archive_tree_find_last(&sets, UINT64_MAX, &newest) && newest.key != set->key &&
+           archive_points_find(archive, (int64_t)set->detail, &point, NULL) && point.number == 0;
+}
+
+static void check_live_cluster(struct verifying *verifying)
+{
+    struct archive *archive = verifying->archive;
+    const uint64_t damaged = verifying->damaged;
     struct archive_object oldest;
-    if (verifying->damaged > 0 && !verifying->has_failed &&
-        archive_set_find_oldest(archive, &oldest) && oldest.key != verifying->oldest_set.key) {
-        (void)note(verifying, archive_fail(archive, STORE_UNAVAILABLE,
-                                           "an archiver has deleted old objects meanwhile, which "
-                                           "may explain these findings; run verify again"));
+    struct archive_point newest;
+    for (int attempt = 1;; attempt++) {
+        check_cluster(verifying);
+        if (verifying->has_failed || (verifying->damaged == damaged && verifying->has_any) ||
+            verifying->oldest_set.key == 0) {
+            break;
+        }
+        const bool is_under_way = is_expiring(archive, &verifying->oldest_set);
+        const bool has_expired =
+            archive_set_find_oldest(archive, &oldest) && oldest.key != verifying->oldest_set.key;
+        if (has_expired && attempt == ATTEMPTS) {
+            (void)note(verifying, archive_fail(archive, STORE_UNAVAILABLE,
+                                               "an archiver keeps deleting old objects, which may "
+                                               "explain these findings; raise its --keep or "
+                                               "--every, and run verify again"));
+        }
+        if (attempt == ATTEMPTS || (!has_expired && !is_under_way)) {
+            break;
+        }
+        (void)fflush(stdout);
+        (void)fprintf(stderr, "quorumctl: an archiver has deleted old objects, which may explain "
+                              "these findings, so verify starts again\n");
+        verifying->damaged = damaged;
+    }
+    /* The archive may have grown meanwhile. */
+    if (!verifying->has_failed && archive_points_find(archive, INT64_MAX, &newest, NULL)) {
+        const struct archive_overhang overhang = archive_overhang_find(archive, &newest);
+        archive_progress_hide();
+        archive_overhang_warn(&overhang);
     }
 }
 
@@ -501,7 +551,7 @@ enum ctl_exit archive_verify(const struct archive_source *source, archive_check_
     (void)note(verifying, verifying->has_failed || archive_read_id(archive, &id));
     for (uint32_t i = 0; i < clusters.count && !verifying->has_failed; i++) {
         archive->cluster = clusters.items[i].id;
-        check_cluster(verifying);
+        check_live_cluster(verifying);
     }
     const enum ctl_exit answer = conclude(verifying);
     if (check != NULL) {

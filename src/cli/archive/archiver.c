@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "cli/archive/archive_log.h"
 #include "cli/archive/archiver_internal.h"
 
@@ -100,6 +101,18 @@ static void stop_session(struct watch *watch)
     tracks_sweep(&session->tracks, true);
     memset(session, 0, sizeof(*session));
     archiver_set_stopping(watch->archiver, false);
+}
+
+/* The new session uses no earlier snapshot, so its first point completes a new set. */
+static void start_afresh(struct watch *watch)
+{
+    struct archiver_session *session = &watch->archiver->session;
+    archiver_lock(watch->archiver);
+    const uint64_t set = max_u64(session->set + 1, (uint64_t)ctl_clock_ms(CLOCK_REALTIME));
+    archiver_unlock(watch->archiver);
+    stop_session(watch);
+    session->set = session->oldest_set = set;
+    start_session(watch);
 }
 
 /* With the lock held. Sets are due at fixed intervals, so all archivers give them the same name. */
@@ -434,7 +447,11 @@ static enum ctl_exit watch_cluster(struct watch *watch)
         archiver_lock(archiver);
         (void)archiver_wait(archiver, archiver_now_ms() + POLL_MS);
         failure = archiver->failure;
+        const bool is_emptied = archiver->session.is_emptied;
         archiver_unlock(archiver);
+        if (is_emptied) {
+            start_afresh(watch);
+        }
     }
     if (failure == CTL_OK && has_session(watch)) {
         drain(archiver);

@@ -240,10 +240,9 @@ static enum follower_match try_source(struct follower *follower, struct archiver
     } else if (match == MATCH_DIFFERENT || match == MATCH_BEHIND) {
         follower->problem[0] = link->leads ? '\0' : follower->problem[0];
         note_problem(follower, link,
-                     match == MATCH_DIFFERENT
-                         ? FOLLOWER_DIFFERS
-                         : "its log ends before the archived log. If the cluster was rolled back, "
-                           "archive it to a new location");
+                     match == MATCH_DIFFERENT ? FOLLOWER_DIFFERS
+                                              : "its log ends before the archived log. If the "
+                                                "cluster was rolled back, " ARCHIVE_MOVE_ADVICE);
     } else {
         note_problem(follower, link, link->error);
     }

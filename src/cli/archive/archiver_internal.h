@@ -7,6 +7,7 @@
  *     archiver_ship.c       that thread's uploads of the log
  *     archiver_snapshots.c  uploads snapshots, one at a time
  *     archiver_points.c     publishes points and sets, and has a second thread for retention
+ *     archiver_presence.c   that second thread's check that the archive still exists
  *
  * A session starts from what the archive holds, so it can end at any moment. No thread buffers a
  * backlog: after a failed upload, it asks a node again.
@@ -68,10 +69,10 @@ struct follower {
 struct archiver {
     const struct ctl_options *options;
     struct archive_source source;
-    uint64_t archive_id;
     uint64_t id;
     pthread_mutex_t lock; /* for all that follows, and for the tracks */
     pthread_cond_t changed;
+    uint64_t archive_id;
     enum ctl_exit failure; /* not CTL_OK: the program ends */
     bool has_started;      /* it has uploaded something, so errors no longer end it */
     struct ctl_shards view;
@@ -81,13 +82,15 @@ struct archiver {
         struct shard_id cluster; /* zero: there is no session */
         bool is_loaded;          /* the fields below have been read from the archive */
         bool is_draining;
+        bool is_emptied;       /* a snapshot has vanished, so a new session has to start afresh */
         double hurry_until_ms; /* a new snapshot waits for its point */
         struct tracks tracks;
         struct archive_point published; /* the newest point that is in the archive */
-        uint64_t oldest_set;
-        uint64_t complete_set; /* the newest that has a point */
-        uint64_t set;          /* to which new snapshots belong; 0: none yet */
+        uint64_t oldest_set;            /* the snapshots of earlier sets are not used */
+        uint64_t complete_set;          /* the newest that has a point */
+        uint64_t set;                   /* to which new snapshots belong; 0: none yet */
         struct complaint store_complaint;
+        struct complaint point_complaint;
         struct follower *followers[LIMIT_SHARDS];
         struct archive handles[ARCHIVER_HANDLES];
         bool is_taken[ARCHIVER_HANDLES];
@@ -97,6 +100,12 @@ struct archiver {
 static inline double archiver_now_ms(void)
 {
     return ctl_clock_ms(CLOCK_MONOTONIC);
+}
+
+/* With the lock held. The points from before a fresh start do not count. */
+static inline bool archiver_has_point(const struct archiver_session *session)
+{
+    return session->published.number != 0 && session->published.set >= session->oldest_set;
 }
 
 /* ---- archiver_shared.c ---- */
@@ -151,9 +160,8 @@ MUST_CHECK bool follower_take_handle(struct follower *follower);
 void follower_release_handle(struct follower *follower);
 
 #define FOLLOWER_DIFFERS                                                                           \
-    "its log differs from the archived log, so the cluster was rolled back, or is a copy. "        \
-    "Archive "                                                                                     \
-    "it to a new location"
+    "its log differs from the archived log, so the cluster was rolled back, or is a "              \
+    "copy; " ARCHIVE_MOVE_ADVICE
 
 enum follower_match {
     MATCH_SAME,
@@ -170,6 +178,22 @@ enum follower_shipment { SHIPPED_ALL, SHIPPED_SOME, SHIPPING_NODE_FAILED, SHIPPI
 
 /* Uploads the next segment from the source. */
 enum follower_shipment follower_ship(struct follower *follower);
+
+/* ---- archiver_presence.c ---- */
+
+/* Zeroed memory is the state before the first check. */
+struct presence {
+    uint64_t point;     /* the newest that it has seen */
+    uint32_t unchecked; /* shards, since that point */
+    uint32_t turn;
+    double due_ms;
+    struct complaint complaint;
+};
+
+/* Every few seconds after a new point, checks the ID object and the snapshot of one shard, in turn.
+ * It may set is_emptied. It is called with the lock held, and releases it meanwhile. */
+void archiver_check_presence(struct archiver *archiver, struct archive *archive,
+                             struct presence *presence);
 
 /* ---- Threads ---- */
 

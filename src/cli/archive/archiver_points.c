@@ -33,7 +33,11 @@ static bool load_session(struct archiver *archiver, struct archive *archive)
     struct archiver_session *session = &archiver->session;
     struct archive_point newest;
     struct archive_object oldest;
+    const struct archive_tree points = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
+    const bool is_afresh = session->oldest_set != 0; /* Only this thread changes it. */
+    /* The points that went into an emptied archive have no set, and would count as damage. */
     if (!archiver_read_sets(archiver, archive) || !archive_set_find_oldest(archive, &oldest) ||
+        (is_afresh && oldest.key == 0 && !archive_tree_delete(&points, UINT64_MAX, UINT64_MAX)) ||
         !archive_points_find(archive, INT64_MAX, &newest, NULL)) {
         return archiver_note_resumption(archiver, archive, false);
     }
@@ -43,7 +47,7 @@ static bool load_session(struct archiver *archiver, struct archive *archive)
     archiver_lock(archiver);
     session->published = session->tracks.newest = newest;
     session->tracks.next_number = newest.number + 1;
-    session->oldest_set = oldest.key;
+    session->oldest_set = max_u64(session->oldest_set, oldest.key);
     session->is_loaded = true;
     archiver_unlock_changed(archiver);
     return true;
@@ -75,6 +79,19 @@ static bool read_marks(struct archiver *archiver, struct archive *archive, struc
     return is_read;
 }
 
+/* With the lock held, while no point can be made. */
+static void note_delay(struct archiver_session *session)
+{
+    uint32_t shard;
+    if (archiver_has_point(session) && tracks_find_delay(&session->tracks, &shard)) {
+        archiver_complain(&session->point_complaint, ARCHIVE_GAP_MS,
+                          "changes have waited for a point for over %d s, because shard %u holds "
+                          "it up. That shard may be running a long script, be down, or have no "
+                          "snapshot in the archive yet",
+                          ARCHIVE_GAP_MS / 1000, shard);
+    }
+}
+
 /* Waits for points, and returns how many it has put into the batch. */
 static uint32_t collect(struct archiver *archiver, struct archive *archive,
                         struct archive_point *batch)
@@ -92,6 +109,7 @@ static uint32_t collect(struct archiver *archiver, struct archive *archive,
             is_read = read_marks(archiver, archive, unscanned);
         } else if (count == 0) {
             tracks_sweep(tracks, false);
+            note_delay(&archiver->session);
             (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
         } else {
             break;
@@ -136,6 +154,7 @@ static bool publish(struct archiver *archiver, struct archive *archive,
         return archiver_note_store(archiver, archive, false);
     }
     archiver_relieve(&session->store_complaint, "the archive can be written again");
+    archiver_relieve(&session->point_complaint, "points form again");
     say_news(batch, count, completing);
     archiver_lock(archiver);
     session->published = batch[count - 1];
@@ -196,11 +215,13 @@ void *archiver_expire(void *context)
     uint64_t done_set = 0;
     uint64_t tried_set = 0;
     double retry_ms = 0;
+    struct presence presence = {.point = 0};
     if (!archiver_open(archiver, &archive)) {
         return NULL;
     }
     archiver_lock(archiver);
     while (!archiver_is_stopping()) {
+        archiver_check_presence(archiver, &archive, &presence);
         const uint64_t set = archiver->session.is_loaded ? archiver->session.complete_set : 0;
         if (set == done_set || (set == tried_set && archiver_now_ms() < retry_ms)) {
             (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);

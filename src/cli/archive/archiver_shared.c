@@ -203,14 +203,14 @@ double archiver_outage_ms(struct archiver *archiver)
 /* The last archived entry has to stay, because the archiver compares it on each new connection. */
 int archiver_report(struct archiver *archiver, struct archiver_link *leader)
 {
-    uint64_t numbers[5] = {archiver->archive_id, archiver->id};
     archiver_lock(archiver);
+    uint64_t numbers[5] = {archiver->archive_id, archiver->id};
     const struct archiver_session *session = &archiver->session;
     const struct follower *follower = session->followers[leader->shard];
     const struct track *track = follower == NULL ? NULL : follower->track;
     if (track != NULL && shard_id_equals(&track->group.id, &leader->group)) {
         numbers[2] = minus_u64(track->durable, 1);
-        numbers[3] = session->published.number;
+        numbers[3] = archiver_has_point(session) ? session->published.number : 0;
         numbers[4] = (uint64_t)session->published.time_ms;
     }
     archiver_unlock(archiver);

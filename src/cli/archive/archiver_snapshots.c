@@ -156,29 +156,13 @@ static bool read_file(void *context, uint8_t *out, size_t size)
 
 /* ---- The archive ---- */
 
-/* Marks each file that the set has already. */
-static bool find_present(const struct upload *upload, const struct archive_tree *tree,
-                         bool *is_present)
-{
-    const struct archive_snapshot *snapshot = &upload->snapshot;
-    struct archive_cursor cursor;
-    struct archive_object object;
-    archive_cursor_begin(&cursor, tree, snapshot->set);
-    while (archive_cursor_next(&cursor, &object) && object.key == snapshot->set) {
-        for (uint32_t i = 0; i < snapshot->count; i++) {
-            is_present[i] |= memcmp(&snapshot->files[i], &object, sizeof(object)) == 0;
-        }
-    }
-    return !cursor.has_failed;
-}
-
 static bool put_snapshot(struct upload *upload)
 {
     const struct archive_snapshot *snapshot = &upload->snapshot;
     const struct archive_group *group = &upload->track->group;
     const struct archive_tree tree = archive_tree_of(upload->archive, ARCHIVE_FILES, group);
     bool *is_present = mem_alloc_zeroed(snapshot->count, sizeof(*is_present));
-    bool is_put = find_present(upload, &tree, is_present);
+    bool is_put = archive_snapshot_find_files(upload->archive, group, snapshot, is_present);
     for (uint32_t i = 0; i < snapshot->count && is_put; i++) {
         const struct archive_object *file = &snapshot->files[i];
         upload->offset = upload->end;

@@ -281,6 +281,7 @@ static bool gather(struct tracks *tracks, const struct shard_mark *first, struct
         const struct shard_mark *mark = &answer.queued.mark;
         if (answer.track == NULL) {
             is_whole = false;
+            tracks->awaited = answer.waits ? shard : tracks->awaited;
             skip_to = answer.waits ? skip_to
                                    : max_u64(skip_to, min_u64(answer.skip_to, first->number + 1));
             continue;
@@ -359,4 +360,20 @@ bool tracks_advance(struct tracks *tracks, bool may_replace)
         }
     }
     return false;
+}
+
+bool tracks_find_delay(const struct tracks *tracks, uint32_t *shard)
+{
+    const struct track *changed = NULL;
+    bool has_mark = false;
+    struct queued_mark first;
+    for (const struct track *track = tracks->first; track != NULL; track = track->next) {
+        changed = !track->is_ended && track->change_index > track->cut ? track : changed;
+        has_mark |= buf_size(&track->marks) > 0;
+    }
+    /* The shard that has changed begins a mark, and all others have to follow. */
+    *shard = find_first_mark(tracks, &first) ? tracks->awaited
+             : has_mark || changed == NULL   ? SHARD_FIRST
+                                             : changed->group.number;
+    return changed != NULL;
 }

@@ -47,6 +47,7 @@ struct tracks {
     struct shard_mark roster; /* the newest mark of shard 0 that lists the shards */
     uint64_t next_number;     /* lower points are published or skipped */
     int64_t changed_ms;       /* the time of the first change that no point has; 0: none */
+    uint32_t awaited;         /* the shard that the last attempt at a point had to wait for */
     struct archive_point newest;
 };
 
@@ -71,5 +72,9 @@ struct track *tracks_find_unscanned(const struct tracks *tracks);
 /* Makes the next point the newest. False: there is none yet, or a track is unscanned. If the point
  * is no later than the newest and may_replace is set, it takes that point's place and time. */
 MUST_CHECK bool tracks_advance(struct tracks *tracks, bool may_replace);
+
+/* After tracks_advance has failed: whether archived changes wait for a point, and for which shard.
+ */
+MUST_CHECK bool tracks_find_delay(const struct tracks *tracks, uint32_t *shard);
 
 #endif

@@ -14,6 +14,7 @@
 #include "cli/data/ctl_series.h"
 #include "cli/data/ctl_survivors.h"
 #include "cli/data/ctl_upload.h"
+#include "storage/offline/backup_series.h"
 
 enum { PATH_BYTES = 4096 };
 
@@ -63,13 +64,28 @@ static enum ctl_exit pipe_out(const struct ctl_options *options)
     return answer;
 }
 
+static bool holds_only_series(const char *location)
+{
+    struct backup_series series;
+    if (archive_is_at(location) || access(location, R_OK | X_OK) != 0) {
+        return false;
+    }
+    const bool has_backups = backup_series_open(&series, location) == RESULT_OK && series.count > 0;
+    backup_series_close(&series);
+    return has_backups;
+}
+
 static enum ctl_exit run_to(const struct ctl_options *options)
 {
     if (options->excluded_shards != 0) {
         return ctl_usage("backup", "--exclude needs a FILE, because --to keeps only whole backups");
     }
     if (ctl_options_has(options, CTL_OPTION_FOLLOW)) {
-        return archiver_run(options);
+        return holds_only_series(options->directory)
+                   ? ctl_usage("backup", "that directory holds a series of backups, which could "
+                                         "not be continued beside an archive; name another "
+                                         "directory for --follow")
+                   : archiver_run(options);
     }
     if (object_store_is_url(options->directory)) {
         return ctl_series_repeat(options, ctl_upload_once);

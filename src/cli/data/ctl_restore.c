@@ -176,7 +176,10 @@ static void print_resharded(const struct offline_restore *restore, const char *f
                       strcmp(file, "-") == 0 ? "standard input" : file, restore->directory);
     ctl_text_time(&out, meta->clock_ms);
     if (place.count == 1) {
-        buf_append_format(&out, ".\nIt has all data, as an unsharded cluster");
+        buf_append_format(&out, ".\nIt has %s, as an unsharded cluster",
+                          slot_set_count(&reshard->parts->missing) == 0
+                              ? "all data"
+                              : "no keys of the excluded shards, and all other data");
     } else {
         struct shard_id cluster = ctl_reshard_cluster(reshard->parts, place.count);
         struct slot_range slots = reshard_place_slots(place);

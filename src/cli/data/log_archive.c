@@ -47,9 +47,13 @@ static bool print_group(struct printing *printing, struct archive *archive,
     bool is_read = true;
     printing->index = minus_u64(printing->options->from, 1);
     archive_cursor_begin(&cursor, &tree, printing->index + 1);
-    for (bool is_first = true;
-         is_read && printing->index < printing->to && archive_cursor_next(&cursor, &object);
-         is_first = false) {
+    bool is_first = true;
+    while (is_read && printing->index < printing->to && archive_cursor_next(&cursor, &object)) {
+        is_read = archive_segment_load(archive, group, &object, &segment);
+        if (!is_read && archive->outcome == STORE_MISSING) {
+            is_read = true; /* Retention has deleted it since the listing. */
+            continue;
+        }
         if (is_first) {
             (void)printf("# shard %u, group %s, entries from %" PRIu64 " on\n", group->number,
                          archive_id_text(&group->id).text,
@@ -59,13 +63,13 @@ static bool print_group(struct printing *printing, struct archive *archive,
                          object.detail - 1);
         }
         printing->index = max_u64(printing->index, object.detail - 1);
-        is_read =
-            archive_segment_load(archive, group, &object, &segment) &&
-            (print_entries(printing, &segment) ||
-             archive_fail(archive, STORE_REFUSED,
-                          "entry %" PRIu64 " of shard %u cannot be read; use the quorumctl of "
-                          "the nodes' version",
-                          printing->index, group->number));
+        is_first = false;
+        is_read = is_read && (print_entries(printing, &segment) ||
+                              archive_fail(archive, STORE_REFUSED,
+                                           "entry %" PRIu64
+                                           " of shard %u cannot be read; use the quorumctl of "
+                                           "the nodes' version",
+                                           printing->index, group->number));
     }
     buf_deinit(&segment.bytes);
     return is_read && !cursor.has_failed;
@@ -77,7 +81,12 @@ enum ctl_exit log_archive_print(const struct ctl_options *options, size_t shown_
     struct archive archive;
     struct archive_groups groups = {.items = NULL};
     bool is_read =
-        archive_open_cluster(&archive, &source) && archive_list_groups(&archive, &groups);
+        archive_open_cluster(&archive, &source) && archive_list_groups(&archive, &groups) &&
+        (groups.count > 0 ||
+         archive_fail(&archive, STORE_REFUSED,
+                      "%s has no log, which only quorumctl backup --follow archives; quorumctl "
+                      "verify lists its backups",
+                      archive.location));
     for (uint32_t i = 0; i < groups.count && is_read; i++) {
         struct printing printing = {
             .options = options,
