@@ -312,6 +312,21 @@ def test_large_entries_need_little_memory_and_much_log_gets_a_snapshot(new_clust
     assert len(archive.names("/sets/")) == 1
 
 
+def settle_sets(archive, cluster):
+    """Completes or removes the set that a stopped archiver has begun, and returns the newest set."""
+    def sets_of(kind, field=0):
+        return {name: name.split("/")[-1].split("-")[field] for name in archive.names(f"/{kind}/")}
+    if max(sets_of("snapshots", 1).values()) > max(sets_of("sets").values()):
+        archiver = archive.follow(cluster)
+        archiver.wait_for_set()
+        archiver.stop()
+    newest = max(sets_of("sets").values())
+    for name, its_set in sets_of("files").items():
+        if its_set > newest:
+            archive.write(name, None)
+    return newest
+
+
 def test_retention(new_cluster, in_s3):
     archive, cluster = in_s3, new_cluster()
     archiver = archive.follow(cluster, "--every", "1s")
@@ -319,11 +334,12 @@ def test_retention(new_cluster, in_s3):
     write(cluster)
     archiver.wait_for_set(3)
     archiver.stop()
+    newest_set = settle_sets(archive, cluster)
 
     # An older set stands in for a damaged one.
     sound = ranges(archive.verify())
-    newest_set, expected = archive.names("/sets/")[-1].split("/")[-1][:20], archive.data()
-    files = {name: archive.read(name) for name in archive.names("/files/") if name.split("/")[-1] > newest_set}
+    expected = archive.data()
+    files = {name: archive.read(name) for name in archive.names("/files/") if newest_set in name}
     for name, contents in files.items():
         archive.write(name, contents[:-1])
     assert "does not match the hash" in (output := archive.verify(status=1)) and ranges(output) == sound
@@ -372,6 +388,7 @@ def test_retention(new_cluster, in_s3):
     archiver = archive.follow(cluster, "--keep", 1)
     archiver.wait_for_log("deleted the archive before")
     wait_until("the abandoned upload is aborted", lambda: not archive.s3.uploads(archive.prefix))
+    assert "starts afresh" not in archiver.log()
     [kept] = (name.split("/")[-1].split("-") for name in archive.names("/sets/0"))
     assert all(kept[0] in name for name in archive.names("/files/") + archive.names("/snapshots/"))
     assert set(unrelated) <= set(archive.names()) and unrelated[1].removesuffix(".bak") not in archive.names()
