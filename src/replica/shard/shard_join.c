@@ -21,8 +21,8 @@ static const char *const problems[SHARD_REFUSALS] = {
         "this is already a shard of another cluster. Correct the address, or start these nodes "
         "with empty data directories. Restored shards must come from the same backup, with the "
         "same number of shards",
-    [SHARD_REFUSAL_LEVEL] = "some nodes of that cluster run an older version of Quorum. Upgrade "
-                            "all of them first",
+    [SHARD_REFUSAL_LEVEL] = "some nodes of that cluster run an older version of Quorum, or have a "
+                            "max-feature-level below 4. Upgrade them, or raise that option",
     [SHARD_REFUSAL_FULL] = "that cluster already has the most shards that Quorum supports",
     [SHARD_REFUSAL_HAS_DATA] =
         "this cluster already has keys, and a new shard must be empty. Start it with empty data "
@@ -43,6 +43,25 @@ static const char stale_first[] =
     "To restore one shard of a running cluster, start it with empty data directories, and run "
     "quorumctl shard replace";
 
+static const char held_back[] =
+    "some nodes of this new shard have a max-feature-level below 4, or run an older version of "
+    "Quorum. Raise that option, or upgrade them";
+
+static bool is_held_back(const struct replica *replica)
+{
+    if (keyspace_level(replica->keyspace) >= LEVEL_SHARDS || !shard_join_is_pending(replica)) {
+        return false;
+    }
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        uint32_t level = settings_level_of(replica, configuration->members[i].id);
+        if (level != 0 && level < LEVEL_SHARDS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const char *shards_join_problem(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
@@ -54,18 +73,39 @@ const char *shards_join_problem(const struct replica *replica)
     if (shards->join.is_disowned && shards->is_restoring) {
         return stale_first;
     }
+    /* A refusal for the other cluster's level is not withdrawn while this one is held back. */
+    if (shards->join.is_held_back &&
+        (refusal == SHARD_REFUSAL_NONE || refusal == SHARD_REFUSAL_LEVEL)) {
+        return held_back;
+    }
     /* A follower is not told when such a refusal ends. */
     bool is_over =
-        !is_alone && (refusal == SHARD_REFUSAL_ADDRESS || refusal == SHARD_REFUSAL_PASSWORD);
+        !is_alone && (refusal == SHARD_REFUSAL_ADDRESS || refusal == SHARD_REFUSAL_PASSWORD ||
+                      refusal == SHARD_REFUSAL_LEVEL);
     return is_over ? NULL : problems[refusal];
+}
+
+static void log_problem(const struct replica *replica, const char *problem)
+{
+    logger_log(LOGGER_ERROR, "cannot become a shard of %s (shard-of): %s",
+               replica->options.shard_of, problem);
+}
+
+static void note_held_back(struct replica *replica)
+{
+    struct shard_join *join = &replica->shards->join;
+    bool was_held_back = join->is_held_back;
+    join->is_held_back = is_held_back(replica);
+    if (join->is_held_back && !was_held_back) {
+        log_problem(replica, held_back);
+    }
 }
 
 static void note_refusal(struct replica *replica, enum shard_refusal refusal)
 {
     struct shard_join *join = &replica->shards->join;
     if (refusal != join->refusal && refusal != SHARD_REFUSAL_NONE) {
-        logger_log(LOGGER_ERROR, "cannot become a shard of %s (shard-of): %s",
-                   replica->options.shard_of, problems[refusal]);
+        log_problem(replica, problems[refusal]);
     }
     join->refusal = refusal;
 }
@@ -150,6 +190,7 @@ void shard_join_turn(struct replica *replica)
     struct shard_join *join = &replica->shards->join;
     enum shard_standing standing = replica->shards->state.standing;
     bool is_final = join->refusal == SHARD_REFUSAL_SELF || join->refusal == SHARD_REFUSAL_HAS_DATA;
+    note_held_back(replica);
     if (is_final || standing == SHARD_REMOVED || replica->applied_index == 0 ||
         (standing == SHARD_MEMBER && (join->is_confirmed || !shards_is_leading(replica)))) {
         return;

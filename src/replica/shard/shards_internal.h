@@ -59,8 +59,9 @@ struct shard_join {
     enum shard_refusal refusal;
     bool is_confirmed; /* the cluster at shard-of has this shard in its catalog */
     uint64_t due_ms;
-    bool is_disowned; /* it is restored, and the other shards follow another shard 0 */
-    uint32_t relays;  /* of other clusters' requests */
+    bool is_held_back; /* a member keeps this cluster below the level of shards; it was logged */
+    bool is_disowned;  /* it is restored, and the other shards follow another shard 0 */
+    uint32_t relays;   /* of other clusters' requests */
 };
 
 /* The leader of a move's source. */
