@@ -32,6 +32,8 @@ struct host_facts {
     uint16_t http_port;
     uint16_t https_port;        /* 0: none */
     int64_t certificate_ends_s; /* of TLS, in Unix seconds; 0: there is none */
+    int64_t certificate_begins_s;
+    bool has_refused_tls_files;
     uint16_t raft_port;
     int64_t started_wall_ms;
     uint64_t uptime_ms;

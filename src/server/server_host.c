@@ -129,25 +129,28 @@ static void fill_storage(struct server *server, struct host_facts *facts)
 static void host_get_facts(void *context, struct host_facts *facts)
 {
     struct server *server = context;
-    *facts = (struct host_facts){.version = QUORUM_VERSION,
-                                 .os = server->os,
-                                 .is_address_limit_low = address_limit_is_low(),
-                                 .executable = server->executable,
-                                 .config_file = server->config->file,
-                                 .data_directory = server->config->data,
-                                 .malloc_name = "libc",
-                                 .run_id = server->run_id,
-                                 .process_id = (uint32_t)getpid(),
-                                 .redis_port = resp_server_port(server->resp, DOOR_PLAIN),
-                                 .redis_tls_port = resp_server_port(server->resp, DOOR_TLS),
-                                 .http_port = http_server_port(server->http, DOOR_PLAIN),
-                                 .https_port = http_server_port(server->http, DOOR_TLS),
-                                 .certificate_ends_s = server_tls_expires_s(server),
-                                 .raft_port = peer_net_port(server->peers),
-                                 .started_wall_ms = server->started_wall_ms,
-                                 .uptime_ms = loop_monotonic_us() / 1000 - server->started_ms,
-                                 .memory_startup_bytes = server->startup_bytes,
-                                 .clients_max = server->config->maxclients};
+    *facts =
+        (struct host_facts){.version = QUORUM_VERSION,
+                            .os = server->os,
+                            .is_address_limit_low = address_limit_is_low(),
+                            .executable = server->executable,
+                            .config_file = server->config->file,
+                            .data_directory = server->config->data,
+                            .malloc_name = "libc",
+                            .run_id = server->run_id,
+                            .process_id = (uint32_t)getpid(),
+                            .redis_port = resp_server_port(server->resp, DOOR_PLAIN),
+                            .redis_tls_port = resp_server_port(server->resp, DOOR_TLS),
+                            .http_port = http_server_port(server->http, DOOR_PLAIN),
+                            .https_port = http_server_port(server->http, DOOR_TLS),
+                            .certificate_ends_s = server_tls_expires_s(server),
+                            .certificate_begins_s = server_tls_begins_s(&server->tls),
+                            .has_refused_tls_files = server_tls_has_refused_files(&server->tls),
+                            .raft_port = peer_net_port(server->peers),
+                            .started_wall_ms = server->started_wall_ms,
+                            .uptime_ms = loop_monotonic_us() / 1000 - server->started_ms,
+                            .memory_startup_bytes = server->startup_bytes,
+                            .clients_max = server->config->maxclients};
     fill_process(facts);
     fill_network(server, facts);
     fill_storage(server, facts);

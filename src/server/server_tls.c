@@ -7,6 +7,7 @@
 #include "base/address.h"
 #include "base/hash.h"
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "server/server_internal.h"
 
 enum {
@@ -267,11 +268,22 @@ int64_t server_tls_expires_s(const struct server *server)
     return end_s == INT64_MAX ? 0 : end_s;
 }
 
-static void format_end(int64_t end_s, char *out, size_t size)
+int64_t server_tls_begins_s(const struct server_tls *tls)
 {
-    struct tm end;
-    time_t end_time = (time_t)end_s;
-    if (gmtime_r(&end_time, &end) == NULL || strftime(out, size, "%Y-%m-%d %H:%M UTC", &end) == 0) {
+    const struct tls_context *const all[] = {tls->clients, tls->peers, tls->dialled, tls->targets};
+    int64_t last_s = 0;
+    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+        int64_t begins_s = all[i] == NULL ? 0 : tls_context_begins_s(all[i]);
+        last_s = begins_s > last_s ? begins_s : last_s;
+    }
+    return last_s;
+}
+
+static void format_date(int64_t unix_s, char *out, size_t size)
+{
+    struct tm date;
+    time_t at = (time_t)unix_s;
+    if (gmtime_r(&at, &date) == NULL || strftime(out, size, "%Y-%m-%d %H:%M UTC", &date) == 0) {
         out[0] = '\0';
     }
 }
@@ -281,10 +293,20 @@ bool server_tls_is_better(const struct server *server, const struct config *next
 {
     int64_t now_s = server->loop.wall_ms / 1000;
     const struct tls_expiry *expiry = first_expiry(fresh);
-    if (expiry->at_s <= now_s && first_expiry(&server->tls)->at_s > now_s) {
-        char date[DATE_BYTES];
-        format_end(expiry->at_s, date, sizeof(date));
+    bool has_expired = first_expiry(&server->tls)->at_s <= now_s;
+    char date[DATE_BYTES];
+    if (expiry->at_s <= now_s && !has_expired) {
+        format_date(expiry->at_s, date, sizeof(date));
         buf_append_format(reason, "%s expired on %s; replace it", expiry->what, date);
+        return false;
+    }
+    int64_t begins_s = server_tls_begins_s(&server->tls);
+    if (server_tls_begins_s(fresh) > now_s && begins_s != 0 && begins_s <= now_s && !has_expired) {
+        format_date(server_tls_begins_s(fresh), date, sizeof(date));
+        buf_append_format(reason,
+                          "the new certificate is not valid before %s; wait until then, or check "
+                          "this machine's clock",
+                          date);
         return false;
     }
     return find_without_usage(&server->tls) != NULL || check_usage(next, fresh, reason);
@@ -293,7 +315,7 @@ bool server_tls_is_better(const struct server *server, const struct config *next
 static void warn_of_expiry(const struct tls_expiry *expiry, int64_t now_s, enum logger_level level)
 {
     char date[DATE_BYTES];
-    format_end(expiry->at_s, date, sizeof(date));
+    format_date(expiry->at_s, date, sizeof(date));
     logger_log(level, "%s %s on %s: replace it", expiry->what,
                expiry->at_s > now_s ? "expires" : "expired", date);
 }
@@ -312,6 +334,26 @@ void server_tls_warn_of_expiry(const struct server_tls *tls, int64_t now_s)
 
 /* ---- Changed files ---- */
 
+bool server_tls_has_refused_files(const struct server_tls *tls)
+{
+    return tls->refused_stamp != 0 && tls->refused_stamp == tls->seen_stamp;
+}
+
+/* A certificate that is not valid yet is taken as soon as it is, because the old one may end then.
+ */
+static uint64_t find_retry_delay_ms(const struct server *server)
+{
+    struct server_tls refused;
+    struct buf reason = {0};
+    int64_t wait_ms = 0;
+    if (server_tls_read(server->config, &refused, &reason)) {
+        wait_ms = server_tls_begins_s(&refused) * 1000 - server->loop.wall_ms;
+        server_tls_free(&refused);
+    }
+    buf_deinit(&reason);
+    return wait_ms > 0 ? min_u64((uint64_t)wait_ms, RETRY_MS) : RETRY_MS;
+}
+
 static void follow_files(struct server *server)
 {
     struct server_tls *tls = &server->tls;
@@ -323,7 +365,7 @@ static void follow_files(struct server *server)
     bool was_refused = stamp == tls->refused_stamp;
     tls->seen_stamp = stamp;
     if (stamp == tls->read_stamp || !is_settled || server->stop_begun_ms != 0 ||
-        (was_refused && server->loop.now_ms - tls->refused_ms < RETRY_MS)) {
+        (was_refused && server->loop.now_ms < tls->retry_ms)) {
         return;
     }
     struct buf reason = {0};
@@ -331,10 +373,9 @@ static void follow_files(struct server *server)
         logger_log(LOGGER_NOTICE, "the TLS files have changed, and new connections use them");
     } else {
         tls->refused_stamp = stamp;
-        tls->refused_ms = server->loop.now_ms;
+        tls->retry_ms = server->loop.now_ms + find_retry_delay_ms(server);
         logger_log(was_refused ? LOGGER_VERBOSE : LOGGER_WARNING,
-                   "the TLS files have changed, but the previous certificates stay in use until "
-                   "the files are corrected: %.*s",
+                   "the TLS files have changed, but the previous certificates stay in use: %.*s",
                    (int)buf_size(&reason), (const char *)buf_slice(&reason).bytes);
     }
     buf_deinit(&reason);

@@ -21,7 +21,7 @@ struct server_tls {
     uint64_t warned_ms;          /* that one ends soon; 0: never */
     /* Stamps of the files: before they were read, at the last tick, and when last refused. */
     uint64_t read_stamp, seen_stamp, refused_stamp;
-    uint64_t refused_ms;
+    uint64_t retry_ms; /* when refused files are read again */
 };
 
 /* Reads the files that next names. False with a reason, and nothing is to be freed. */
@@ -36,8 +36,9 @@ void server_tls_warn_of_links(const struct config *config, const struct server_t
 /* Logs a warning if a certificate has expired or will expire soon. */
 void server_tls_warn_of_expiry(const struct server_tls *tls, int64_t now_s);
 
-/* Whether fresh may replace the certificates in use. An expired certificate, or one whose key usage
- * breaks the links between nodes, never replaces one that works. False with a reason. */
+/* Whether fresh may replace the certificates in use. A certificate that has expired or is not valid
+ * yet, or whose key usage breaks the links between nodes, never replaces one that works. False with
+ * a reason. */
 bool server_tls_is_better(const struct server *server, const struct config *next,
                           const struct server_tls *fresh, struct buf *reason);
 
@@ -58,5 +59,11 @@ void server_tls_tick(struct server *server);
 
 /* When the first of the certificates ends, in Unix seconds; 0: there is none. */
 int64_t server_tls_expires_s(const struct server *server);
+
+/* When the last of the node's own certificates becomes valid, in Unix seconds; 0: there is none. */
+int64_t server_tls_begins_s(const struct server_tls *tls);
+
+/* Whether the files have changed, and the node has refused to load them as they are now. */
+bool server_tls_has_refused_files(const struct server_tls *tls);
 
 #endif

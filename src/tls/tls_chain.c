@@ -125,6 +125,15 @@ const struct tls_expiry *tls_context_expiry(const struct tls_context *context)
     return &context->expiry;
 }
 
+int64_t tls_context_begins_s(const struct tls_context *context)
+{
+    const X509 *own = SSL_CTX_get0_certificate(context->ssl);
+    struct tm begin;
+    return own != NULL && ASN1_TIME_to_tm(X509_get0_notBefore(own), &begin) == 1
+               ? (int64_t)timegm(&begin)
+               : 0;
+}
+
 /* ---- Use ---- */
 
 static int purpose_of(const struct tls_context *context)

@@ -60,6 +60,9 @@ struct tls_expiry {
 };
 const struct tls_expiry *tls_context_expiry(const struct tls_context *context);
 
+/* The Unix time from which the context's own certificate is valid; 0: it has none. */
+int64_t tls_context_begins_s(const struct tls_context *context);
+
 /* Whether the key usage of the context's certificate allows its role: serverAuth or clientAuth. */
 bool tls_context_has_usage(const struct tls_context *context);
 

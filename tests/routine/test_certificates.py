@@ -4,6 +4,7 @@ import shutil
 import socket
 import ssl
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -20,6 +21,19 @@ def issue(directory: Path) -> Path:
     subprocess.run(["bash", "-c", '. "$0" && make_authority ca && make_certificate node ca 90',
                     Path(__file__).parents[1] / "tls/certificates.sh"], cwd=directory, check=True)
     return directory
+
+
+def postdate(directory: Path, seconds: int) -> None:
+    """Issues the certificate again, valid only from that many seconds on."""
+    (directory / "index").touch()
+    (directory / "ca.cnf").write_text(
+        "[ca]\ndefault_ca=own\n[own]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\nunique_subject=no\n"
+        "default_md=sha256\npolicy=any\nx509_extensions=names\n[any]\ncommonName=supplied\n"
+        "[names]\nsubjectAltName=IP:127.0.0.1\n")
+    start = time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + seconds))
+    subprocess.run(["openssl", "ca", "-batch", "-notext", "-config", "ca.cnf", "-cert", "ca.crt",
+                    "-keyfile", "ca.key", "-startdate", start, "-days", "90", "-in", "node.csr",
+                    "-out", "node.crt"], cwd=directory, check=True, capture_output=True)
 
 
 def ping(port: int, server: Path, client: Path) -> bool:
@@ -59,6 +73,7 @@ def test_changed_files_are_reloaded(build, tmp_path):
                    lambda: int(node.info("server")["uptime_in_seconds"]) > logged_s + 2)
         assert ping(port, second, second)
         assert (node.log().count(RELOADED), node.log().count(REFUSED)) == (1, 1)
+        assert "has rejected its changed TLS files" in cluster.control("doctor", "-p", node.port).stdout
 
         (tmp_path / "live/node.key").write_bytes((third / "node.key").read_bytes())
         node.wait_for_log(RELOADED, 2)
@@ -66,4 +81,14 @@ def test_changed_files_are_reloaded(build, tmp_path):
 
         (tmp_path / "live/ca.crt").write_bytes((third / "ca.crt").read_bytes())
         node.wait_for_log(RELOADED, 3)
+        assert ping(port, third, third)
+        assert node.info("server")["tls_files_rejected"] == "0"
+
+        postdate(third, 3600)
+        (tmp_path / "live/node.crt").write_bytes((third / "node.crt").read_bytes())
+        node.wait_for_log("is not valid before")
+        assert node.info("server")["tls_files_rejected"] == "1"
+        postdate(third, 4)
+        (tmp_path / "live/node.crt").write_bytes((third / "node.crt").read_bytes())
+        node.wait_for_log(RELOADED, 4)
         assert ping(port, third, third)

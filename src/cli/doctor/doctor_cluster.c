@@ -25,6 +25,19 @@ static int count_answering(const struct ctl_survey *survey)
 
 /* ---- Versions ---- */
 
+/* Whether the max-feature-level of this member keeps the cluster at its level. */
+static bool is_capped(const struct ctl_survey *survey, const char *id, uint64_t level)
+{
+    for (int i = 0; i < survey->nodes_count; i++) {
+        const struct ctl_node *node = &survey->nodes[i];
+        if (node->is_reachable && strcmp(node->member.id, id) == 0) {
+            uint64_t cap = ctl_info_number(node->info, "raft_level_max", 0);
+            return cap != 0 && cap <= level;
+        }
+    }
+    return false;
+}
+
 static void judge_versions(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     const struct ctl_node *first = NULL;
@@ -54,7 +67,12 @@ static void judge_versions(const struct ctl_survey *survey, struct ctl_findings 
     if (waits_for[0] != '\0') {
         ctl_findings_add(out, CTL_WARNING, "feature level %llu: the next level is waiting for %s",
                          (unsigned long long)level, waits_for);
-        ctl_findings_remedy(out, "upgrade, start or remove that node");
+        if (is_capped(survey, waits_for, level)) {
+            ctl_findings_remedy(out, "its max-feature-level holds the level; when you no longer "
+                                     "need to downgrade, set that option to 0 on every node");
+        } else {
+            ctl_findings_remedy(out, "upgrade, start or remove that node");
+        }
     }
 }
 
@@ -177,10 +195,32 @@ static void judge_memory_limits(const struct ctl_survey *survey, struct ctl_find
 
 /* ---- Certificates ---- */
 
+/* False: it has reported a finding. */
+static bool judge_tls_files(const struct ctl_node *node, struct ctl_findings *out)
+{
+    uint64_t wait_s = ctl_info_number(node->info, "tls_certificate_valid_in_seconds", 0);
+    bool is_rejected = ctl_info_number(node->info, "tls_files_rejected", 0) != 0;
+    if (wait_s > 0) {
+        ctl_findings_add(out, CTL_PROBLEM, "the certificate of %s is not valid for another %llu s",
+                         node->member.id, (unsigned long long)wait_s);
+        ctl_findings_remedy(out, "check the node's clock, or give it a certificate that is valid");
+    }
+    if (is_rejected) {
+        ctl_findings_add(out, CTL_WARNING,
+                         "%s has rejected its changed TLS files, and keeps the previous "
+                         "certificates",
+                         node->member.id);
+        ctl_findings_remedy(out, "the node's log shows the cause; correct the files before the "
+                                 "node restarts");
+    }
+    return wait_s == 0 && !is_rejected;
+}
+
 static void judge_certificates(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     long long least = CERTIFICATE_DAYS;
     bool has_any = false;
+    bool are_usable = true;
     for (int i = 0; i < survey->nodes_count; i++) {
         const struct ctl_node *node = &survey->nodes[i];
         char text[32];
@@ -191,6 +231,7 @@ static void judge_certificates(const struct ctl_survey *survey, struct ctl_findi
         long long days = strtoll(text, NULL, 10); /* One that has ended has fewer than none. */
         least = !has_any || days < least ? days : least;
         has_any = true;
+        are_usable = judge_tls_files(node, out) && are_usable;
         if (days < CERTIFICATE_DAYS) {
             ctl_findings_add(out, days < 0 ? CTL_PROBLEM : CTL_WARNING,
                              days < 0 ? "the certificate of %s expired %lld days ago"
@@ -200,7 +241,7 @@ static void judge_certificates(const struct ctl_survey *survey, struct ctl_findi
                                      "a CA's; replace its file, which the node then reloads");
         }
     }
-    if (has_any && least >= CERTIFICATE_DAYS) {
+    if (has_any && are_usable && least >= CERTIFICATE_DAYS) {
         ctl_findings_add(out, CTL_WELL, "all certificates are valid for %lld days or more", least);
     }
 }

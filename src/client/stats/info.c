@@ -76,6 +76,9 @@ static void server(struct info *info)
     if (facts->certificate_ends_s != 0) {
         LINE("tls_certificate_days_left:%lld\r\n",
              (facts->certificate_ends_s - wall_us / 1000000) / 86400);
+        long long wait_s = facts->certificate_begins_s - wall_us / 1000000;
+        LINE("tls_certificate_valid_in_seconds:%lld\r\ntls_files_rejected:%d\r\n",
+             wait_s > 0 ? wait_s : 0, facts->has_refused_tls_files);
     }
     LINE("server_time_usec:%lld\r\n", wall_us);
     LINE("uptime_in_seconds:%llu\r\nuptime_in_days:%llu\r\n", (u64)facts->uptime_ms / 1000,

@@ -88,6 +88,10 @@ UNIT_TEST(doctor_cluster, finds_certificates_that_end)
     CU_ASSERT_STRING_EQUAL(text(4), "the certificate of c expires in 29 days");
     CU_ASSERT_EQUAL(judge(HEALTHY, HEALTHY "tls_certificate_days_left:-2\r\n"), CTL_PROBLEM);
     CU_ASSERT_STRING_EQUAL(text(4), "the certificate of c expired 2 days ago");
+    CU_ASSERT_EQUAL(judge(HEALTHY, HEALTHY "tls_certificate_days_left:90\r\n"
+                                           "tls_certificate_valid_in_seconds:7\r\n"),
+                    CTL_PROBLEM);
+    CU_ASSERT_STRING_EQUAL(text(4), "the certificate of c is not valid for another 7 s");
     ctl_findings_clear(&findings);
 }
 
