@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from lib.cluster import PATIENCE_SECONDS, Client, Cluster, environment, redis_server, slot_of
+from lib.cluster import PATIENCE_SECONDS, Client, Cluster, environment, eventually, redis_server, slot_of
 
 CLUSTER = {"options": ["--disk-reserve=0"]}
 LATER_MS = int(time.time() + 86400) * 1000
@@ -215,6 +215,25 @@ def test_ttls_of_hash_fields_need_version_12(exporter, build):
     assert b"dropped the TTLs of 4 hash fields" in errors
     with exporter.redis() as redis:
         assert contents(redis) == contents(client)
+
+
+def test_version_10_leaves_out_fields_that_expired_since_the_backup(exporter):
+    client, backup = exporter.cluster.client(), exporter.directory / "backup.db"
+    names = [f"{field}{PADDING}" for field in range(LARGE)]
+    hashes = {"{a}part": (names[:2], 1), "{b}whole": (names[:2], 2),
+              "{c}large part": (names, LARGE - 1), "{a}large whole": (names, LARGE)}
+    for key, (fields, _) in hashes.items():
+        client.ask("HSET", key, *(word for field in fields for word in (field, "v")))
+    end = int(time.time()) + 3
+    for key, (fields, count) in hashes.items():
+        client.ask("HEXPIREAT", key, end, "FIELDS", count, *fields[:count])
+    exporter.live("backup", backup)
+    eventually("the fields have expired", lambda: time.time() > end)
+    client.ask("DEL", *hashes)
+    exporter.run("export", exporter.file, "--from", backup, "--rdb-version", 10)
+    assert b"whole" not in exporter.file.read_bytes()
+    with exporter.redis() as redis:
+        assert [redis.ask("HLEN", key) for key in hashes] == [1, 0, 1, 0]
 
 
 @pytest.mark.one_topology(3, "one shard serves redis-cli --rdb itself")

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/level.h"
+#include "cli/ctl_clock.h"
 #include "cli/data/ctl_input.h"
 #include "cli/data/reshard_values.h"
 #include "command/rdb/rdb_convert.h"
@@ -69,6 +70,22 @@ static enum result describe(struct ctl_parts *parts, uint32_t at, struct rdb_sou
     return RESULT_OK;
 }
 
+/* Without their times, the fields that have expired since the backup would come back for good. So
+ * the sources are read as of now, and the fields that are left are counted again. */
+static enum result skip_expired(struct rdb_source *sources, uint32_t count, uint64_t *timed_count)
+{
+    const int64_t unix_ms = (int64_t)ctl_clock_ms(CLOCK_REALTIME);
+    enum result result = RESULT_OK;
+    *timed_count = 0;
+    for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
+        if (sources[i].meta.clock_ms < unix_ms + sources[i].epoch_ms) {
+            sources[i].meta.clock_ms = unix_ms + sources[i].epoch_ms;
+        }
+        result = rdb_convert_count_timed(&sources[i], timed_count);
+    }
+    return result;
+}
+
 enum result export_rdb_write(struct ctl_parts *parts, struct export_rdb *rdb)
 {
     struct rdb_source sources[LIMIT_SHARDS];
@@ -82,6 +99,9 @@ enum result export_rdb_write(struct ctl_parts *parts, struct export_rdb *rdb)
     }
     if (rdb->version == 0) {
         rdb->version = rdb->timed_count > 0 ? RDB_FILE_TIMED : RDB_FILE_PLAIN;
+    }
+    if (result == RESULT_OK && rdb->version == RDB_FILE_PLAIN && rdb->timed_count > 0) {
+        result = skip_expired(sources, parts->count, &rdb->timed_count);
     }
     struct rdb_output output = {.write = write_bytes, .context = rdb};
     rdb_file_begin(&output.file, (enum rdb_file_version)rdb->version, (int64_t)time(NULL));
