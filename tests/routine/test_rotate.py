@@ -1,12 +1,15 @@
 """test_rotate.py -- quorumctl rotate secret."""
 
+import fcntl
+import os
+import signal
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from lib.cluster import Cluster, Node, eventually
+from lib.cluster import Cluster, Node, environment, eventually
 
 OLD, NEW, OTHER = "the-old-secret-0123", "the-new-secret-4567", "another-secret-8901"
 
@@ -46,9 +49,9 @@ def guarded(build: Path, shards: int) -> Iterator[Cluster]:
 
 def test_an_interrupted_rotation_is_finished_and_survives_a_restart(guarded):
     first, second, third = guarded.shards[0]
-    for text in ("", "short", f"{NEW} {OTHER}", f"{NEW}\n{OTHER}\n", "x" * 129):
+    for text in ("", "short", f"{NEW} {OTHER}", f"{NEW}\n{OTHER}\n", "x" * 129, f'"{NEW}"'):
         done = rotate(guarded, text)
-        assert done.returncode in (1, 2) and "16 to 128" in done.stderr
+        assert done.returncode == 2 and "16 to 128" in done.stderr
     done = guarded.control("rotate", "secret", NEW)
     assert done.returncode == 4 and NEW not in done.stderr
     first.stop()
@@ -62,7 +65,7 @@ def test_an_interrupted_rotation_is_finished_and_survives_a_restart(guarded):
     assert (done := rotate(guarded)).returncode == 0, done.stderr
     assert secrets(guarded) == {NEW}
     third.ask("CONFIG", "SET", "cluster-secret", f"{OLD} {NEW}")  # interrupted in phase 2
-    assert (done := rotate(guarded)).returncode == 0, done.stderr
+    assert (done := rotate(guarded, f"\ufeff{NEW}\r\n")).returncode == 0, done.stderr
     assert secrets(guarded) == {NEW}
 
     for node in guarded.nodes:
@@ -71,6 +74,22 @@ def test_an_interrupted_rotation_is_finished_and_survives_a_restart(guarded):
         assert OLD not in records and NEW not in records
     guarded.nodes[-1].restart()
     assert_serves(guarded)
+
+
+@pytest.mark.one_topology(1, "only quorumctl is concerned")
+def test_ctrl_c_asks_for_another_run(guarded):
+    (file := guarded.directory / "secret").write_text(NEW)
+    reader, writer = os.pipe()  # a full pipe stops the command when it reports phase 1
+    os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+    with subprocess.Popen([guarded.build / "quorumctl", "rotate", "secret", file, "-p", str(guarded.nodes[0].port)],
+                          stdout=writer, stderr=subprocess.PIPE, text=True,
+                          env=environment()) as process, open(reader, "rb") as output:
+        os.close(writer)
+        eventually("phase 1 has run", lambda: secrets(guarded) == {f"{OLD} {NEW}"})
+        process.send_signal(signal.SIGINT)
+        output.read()
+        assert "it was interrupted, so run the command again" in process.communicate()[1]
+    assert process.returncode == 1
 
 
 @pytest.mark.one_topology(3, "the nodes are in different shards")

@@ -13,9 +13,11 @@
 #include "cli/cluster/ctl_survey.h"
 #include "cli/ctl_clock.h"
 #include "cli/ctl_commands.h"
+#include "cli/ctl_interrupt.h"
 #include "cli/ctl_reply.h"
 
 enum {
+    SECRET_BYTES_MIN = 16,
     SECRET_BYTES = 128 + 1,
     SECRETS_MAX = 2,
     NAME_BYTES = LIMIT_NODE_NAME_BYTES + 32,
@@ -43,7 +45,16 @@ struct rotation {
 
 /* ---- Reading the file and the nodes ---- */
 
-/* The nodes check the rest of the secret's syntax. */
+/* The length of the word at the start of text that has only the characters of a secret. */
+static size_t measure_secret(const char *text)
+{
+    size_t length = 0;
+    while (text[length] > ' ' && text[length] <= '~' && strchr("\"'\\", text[length]) == NULL) {
+        length++;
+    }
+    return length;
+}
+
 static enum ctl_exit read_secret(const char *path, char out[SECRET_BYTES])
 {
     char text[4 * SECRET_BYTES];
@@ -60,13 +71,17 @@ static enum ctl_exit read_secret(const char *path, char out[SECRET_BYTES])
         return CTL_FAILED;
     }
     text[size] = '\0';
-    size_t length = strcspn(text, " \t\r\n");
-    if (length == 0 || length >= SECRET_BYTES || size == sizeof(text) - 1 ||
-        length + strspn(text + length, " \t\r\n") != size) {
+    const char *secret =
+        text + (strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0); /* byte order mark */
+    secret += strspn(secret, " \t\r\n");
+    size_t length = measure_secret(secret);
+    if (length < SECRET_BYTES_MIN || length >= SECRET_BYTES || size == sizeof(text) - 1 ||
+        secret + length + strspn(secret + length, " \t\r\n") != text + size) {
         return ctl_usage("rotate", "the file must contain only the new secret, of 16 to 128 "
-                                   "characters; generate one with 'openssl rand -hex 32'");
+                                   "printable characters without quotes or backslashes; "
+                                   "generate one with 'openssl rand -hex 32'");
     }
-    memcpy(out, text, length);
+    memcpy(out, secret, length);
     out[length] = '\0';
     return CTL_OK;
 }
@@ -243,7 +258,7 @@ static bool add_new_secret(struct rotation *rotation)
                                 "it has two other secrets, and needs both to reach all nodes; "
                                 "first finish that rotation, with the file of its secret");
             }
-            if (!set_secrets(rotation, node, kept)) {
+            if (ctl_is_interrupted() || !set_secrets(rotation, node, kept)) {
                 return false;
             }
         }
@@ -257,7 +272,7 @@ static bool remove_old_secret(struct rotation *rotation)
     char error[CTL_ERROR_BYTES];
     for (uint32_t i = 0; i < rotation->count; i++) {
         const struct node *node = &rotation->nodes[i];
-        if (!set_secrets(rotation, node, "")) {
+        if (ctl_is_interrupted() || !set_secrets(rotation, node, "")) {
             return false;
         }
         if (!save(node, error)) {
@@ -282,7 +297,7 @@ static uint32_t count_without_auth(const struct rotation *rotation)
 static bool check_phase(struct rotation *rotation, bool allows_old)
 {
     double end_ms = ctl_clock_ms(CLOCK_MONOTONIC) + LINKS_WAIT_MS;
-    while (read_nodes(rotation)) {
+    while (!ctl_is_interrupted() && read_nodes(rotation)) {
         const struct node *unlinked = NULL;
         bool needs_proof = count_without_auth(rotation) == 0;
         for (uint32_t i = 0; i < rotation->count; i++) {
@@ -313,6 +328,7 @@ static enum ctl_exit rotate(struct rotation *rotation)
         (void)fprintf(stderr, "quorumctl: nothing was changed\n");
         return CTL_NO;
     }
+    ctl_interrupt_catch();
     bool is_done = add_new_secret(rotation) && check_phase(rotation, true);
     if (is_done) {
         (void)printf("phase 1 of 2: all nodes (%u) accept the new secret\n", rotation->count);
@@ -320,8 +336,8 @@ static enum ctl_exit rotate(struct rotation *rotation)
         is_done = remove_old_secret(rotation) && check_phase(rotation, false);
     }
     if (!is_done) {
-        (void)fprintf(stderr, "quorumctl: the rotation is not finished; correct the cause, and run "
-                              "the command again\n");
+        (void)fprintf(stderr, "quorumctl: the rotation is not finished; %s run the command again\n",
+                      ctl_is_interrupted() ? "it was interrupted, so" : "correct the cause, and");
         return CTL_NO;
     }
     (void)printf("phase 2 of 2: all nodes (%u) have only the new secret\n", rotation->count);

@@ -229,12 +229,14 @@ enum ctl_exit ctl_cut_take(const struct ctl_target *asked, bool is_patient, uint
         }
         (void)nanosleep(&pause, NULL);
     }
-    (void)fprintf(stderr, "quorumctl: cannot back up all shards at one instant: %s. %s\n", error,
-                  has_conflict
-                      ? "A recovery has lost part of a move. Try a node of each other shard, which "
-                        "may know more shards, or else restore an earlier backup; see "
-                        "docs/recovery.md"
-                      : "Every shard needs a leader that this machine can reach; check with "
-                        "quorumctl shards, and try again. --exclude N leaves a lost shard out");
+    (void)fprintf(
+        stderr, "quorumctl: cannot back up all shards at one instant: %s. %s\n", error,
+        has_conflict
+            ? "A recovery has lost part of a move. Try a node of each other shard, which "
+              "may know more shards, or else restore an earlier backup; see "
+              "docs/recovery.md"
+            : "Every shard needs a leader that this machine can reach; check with "
+              "quorumctl shards, and try again. If shard N is lost, 'quorumctl backup FILE "
+              "--exclude N' saves the others");
     return CTL_NO;
 }
