@@ -20,6 +20,7 @@ struct pan {
     const struct ctl_shard *shard;
     struct slot_set slots; /* its own that have not moved */
     uint64_t total;
+    uint64_t largest; /* the value of its heaviest slot */
     uint64_t room;
     uint64_t tried; /* a bit for each shard to which it has offered slots */
     bool is_full;
@@ -141,7 +142,8 @@ static bool choose_pair(struct pan *pans, uint32_t count, struct transfer *trans
         if (giver->total > transfer->mean && taker->total < transfer->mean &&
             giver->total - taker->total > widest &&
             (giver->tried >> taker->shard->number & 1) == 0 &&
-            (is_uneven(giver, transfer->mean) || is_uneven(taker, transfer->mean))) {
+            (is_uneven(giver, max_u64(transfer->mean, giver->largest)) ||
+             is_uneven(taker, transfer->mean))) {
             widest = giver->total - taker->total;
             transfer->giver = giver;
             transfer->taker = taker;
@@ -190,6 +192,34 @@ static void judge(const struct shard_balance *balance, const struct pan *pans, u
     }
 }
 
+static uint64_t find_largest(const uint64_t *values, const struct slot_set *slots)
+{
+    uint64_t largest = 0;
+    for (uint32_t slot = 0; slot < HASH_SLOTS; slot++) {
+        largest = values[slot] > largest && slot_set_has(slots, slot) ? values[slot] : largest;
+    }
+    return largest;
+}
+
+/* A shard with a slot that is too heavy cannot come down to the mean, so the others cannot all
+ * reach it. Returns the mean that they can reach, if such shards keep only their heaviest slot. */
+static uint64_t find_reachable_mean(const struct pan *pans, uint32_t count, uint64_t total)
+{
+    uint64_t mean = total / max_u64(count, 1);
+    for (uint32_t round = 0; round < count; round++) {
+        uint64_t rest = total;
+        uint32_t others = count;
+        for (const struct pan *pan = pans; pan < pans + count; pan++) {
+            if (pan->largest > mean + mean * SHARD_BALANCE_PERCENT / 100) {
+                rest -= pan->largest;
+                others--;
+            }
+        }
+        mean = others == 0 ? mean : rest / others;
+    }
+    return mean;
+}
+
 void shard_balance_plan(const struct shard_balance *balance, struct shard_plan *out,
                         struct shard_balance_result *result)
 {
@@ -202,12 +232,14 @@ void shard_balance_plan(const struct shard_balance *balance, struct shard_plan *
             pans[count] = (struct pan){.shard = shard,
                                        .slots = shard->slots,
                                        .total = shard_weights_sum(balance->values, &shard->slots),
+                                       .largest = find_largest(balance->values, &shard->slots),
                                        .room = shard_weights_room(balance->weights, shard)};
             total += pans[count++].total;
         }
     }
     *result = (struct shard_balance_result){.mean = total / max_u64(count, 1)};
-    struct transfer transfer = {.balance = balance, .mean = result->mean};
+    struct transfer transfer = {.balance = balance,
+                                .mean = find_reachable_mean(pans, count, total)};
     add_transfers(pans, count, &transfer, false, out);
     add_transfers(pans, count, &transfer, true, out);
     judge(balance, pans, count, result);

@@ -23,7 +23,8 @@ struct shard_balance_result {
 };
 
 /* Fills an empty plan. Slots go from the heaviest shards to the lightest, as far as those have
- * room, until all are within SHARD_BALANCE_PERCENT of the mean or no slot helps. */
+ * room, until all are within SHARD_BALANCE_PERCENT of the mean or no slot helps. If a slot is
+ * too heavy for that, the other shards share the rest evenly. */
 void shard_balance_plan(const struct shard_balance *balance, struct shard_plan *out,
                         struct shard_balance_result *result);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/min_max.h"
+#include "wire/shard/move_room.h"
 
 static void spread(uint64_t total, const struct slot_set *slots, uint64_t *values)
 {
@@ -40,9 +41,8 @@ uint64_t shard_weights_sum(const uint64_t *values, const struct slot_set *slots)
 
 uint64_t shard_weights_capacity(const struct ctl_shard *shard)
 {
-    enum { RESERVED_PART = 20 }; /* as in replica/shard/move_target.c */
     uint64_t limit = shard->memory_limit_bytes;
-    return limit == 0 ? UINT64_MAX : limit - limit / RESERVED_PART;
+    return limit == 0 ? UINT64_MAX : move_room_ceiling(limit);
 }
 
 uint64_t shard_weights_room(const struct shard_weights *weights, const struct ctl_shard *shard)
@@ -53,5 +53,5 @@ uint64_t shard_weights_room(const struct shard_weights *weights, const struct ct
     }
     uint64_t used = max_u64(shard_weights_sum(weights->bytes, &shard->slots),
                             shard->is_purging ? 0 : shard->memory_bytes);
-    return minus_u64(shard_weights_capacity(shard), used);
+    return move_room_left(shard->memory_limit_bytes, used);
 }

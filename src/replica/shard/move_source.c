@@ -11,9 +11,9 @@
 #include "replica/call/calls.h"
 #include "replica/call/locks.h"
 #include "replica/resources/recency.h"
+#include "wire/shard/move_room.h"
 
 enum {
-    CHUNK_BYTES = 64 * 1024,
     /* The slots are frozen when the target lacks no more than this, or when it has tried to catch
      * up for so long. Clients then wait a little longer. */
     FREEZE_BYTES = 64 * 1024,
@@ -197,7 +197,7 @@ static bool send_keys(struct replica *replica)
                                    log_clock_estimate(&replica->clock, replica->now_ms));
     }
     transfer_sender_step(source->sender, &source->records,
-                         CHUNK_BYTES - buf_size(&source->records) / 2);
+                         MOVE_CHUNK_BYTES - buf_size(&source->records) / 2);
     struct transfer_progress progress = transfer_sender_progress(source->sender);
     source->keys_sent = progress.keys;
     if (is_final && progress.is_level && !progress.is_spoiled) {
@@ -205,7 +205,7 @@ static bool send_keys(struct replica *replica)
         return false;
     }
     bool is_idle = source->chunks_sent == source->chunks_applied;
-    if (buf_size(&source->records) >= CHUNK_BYTES / 2 ||
+    if (buf_size(&source->records) >= MOVE_CHUNK_BYTES / 2 ||
         (progress.is_level && is_idle && buf_size(&source->records) > 0)) {
         cut_chunk(replica, (struct shard_step){.type = STEP_DATA});
     }

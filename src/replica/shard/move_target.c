@@ -5,6 +5,7 @@
 #include "replica/shard/shards_internal.h"
 #include "replica/write/pace.h"
 #include "replica/write/throttle.h"
+#include "wire/shard/move_room.h"
 
 #include <stdio.h>
 
@@ -66,13 +67,12 @@ enum room { ROOM_ENOUGH, ROOM_AFTER_EVICTION, ROOM_LACKING };
  * other import stops short of the limit, so that this shard's own keys keep their room. */
 static enum room find_room(const struct replica *replica, uint64_t more_bytes)
 {
-    enum { RESERVED_PART = 20, GROWTH = 4 };
     const struct memory_guard *guard = memory_guard_of(replica);
     uint64_t limit = shard_status_memory_limit(replica);
     uint64_t bytes = keyspace_lasting_bytes(replica->keyspace);
-    uint64_t grown_bytes = bytes + GROWTH * more_bytes;
+    uint64_t grown_bytes = bytes + move_room_for_chunk(more_bytes);
     if (limit == 0 || (more_bytes == 0 && replica->shards->state.move.chunks == 0) ||
-        grown_bytes <= limit - limit / RESERVED_PART) {
+        grown_bytes <= move_room_ceiling(limit)) {
         return ROOM_ENOUGH;
     }
     if (!eviction_has_victims(replica->keyspace, replica->self_info.eviction)) {
@@ -82,7 +82,7 @@ static enum room find_room(const struct replica *replica, uint64_t more_bytes)
     if (guard->is_known && grown_bytes > guard->full_bytes) {
         return due_bytes > 0 ? ROOM_AFTER_EVICTION : ROOM_LACKING;
     }
-    return due_bytes > limit / RESERVED_PART ? ROOM_AFTER_EVICTION : ROOM_ENOUGH;
+    return due_bytes > limit / MOVE_RESERVED_PART ? ROOM_AFTER_EVICTION : ROOM_ENOUGH;
 }
 
 /* As find_room, and rejects the move if the room is lacking. */

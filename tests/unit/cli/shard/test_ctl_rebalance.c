@@ -136,9 +136,12 @@ UNIT_TEST(ctl_rebalance, refuses_an_offline_shard_and_a_target_without_memory)
     fake.shards[0].memory_bytes = UINT64_C(5562) * MIB;
     fake.shards[1].memory_bytes = 10 * MIB;
     fake.shards[1].memory_limit_bytes = 115 * MIB;
-    fake_run("rebalance", CTL_NO, "Plan...", "...shard 1 ...100.0 MiB, but has room for 99.2...");
+    fake_run("rebalance", CTL_NO, "Plan...", "...shard 1 ...100.0 MiB, but has room for 99.0...");
     CU_ASSERT(fake.moves_count == 0 && !fake.is_locked);
     fake_run("rebalance --dry-run --ignore-memory", CTL_OK, "Plan...", "");
+    fake.shards[1].memory_limit_bytes += MIB;
+    fake_run("rebalance --dry-run", CTL_NO, "Plan...",
+             "...but has room for..."); /* not for the last chunk */
     fake.shards[1].memory_limit_bytes += MIB;
     fake_run("rebalance --dry-run", CTL_OK, "Plan...", "");
     fake_close();

@@ -226,6 +226,18 @@ UNIT_TEST(shard_plan, balancing_names_a_heavy_slot_and_leaves_it)
     EXPECT_TEXT(balance(weights.bytes, 0), "");
 }
 
+UNIT_TEST(shard_plan, the_shards_beside_a_heavy_slot_share_the_rest_evenly)
+{
+    lay_out(THIRDS);
+    weigh(weights.bytes, 0, HASH_SLOTS - 1, 600);
+    weights.bytes[7] = 8 * MIB;
+    (void)balance(weights.bytes, 0);
+    for (uint32_t shard = 1; shard < 3; shard++) {
+        CU_ASSERT_EQUAL((result.totals[shard] + 5000) / 10000, 491);
+    }
+    EXPECT_TEXT(balance(weights.bytes, 0), "");
+}
+
 UNIT_TEST(shard_plan, balancing_stops_at_the_memory_limit)
 {
     lay_out("0-8191|8192-16383");
