@@ -301,7 +301,10 @@ def test_writes_win_on_a_small_disk(new_cluster):
     node.wrapper = ["unshare", "-rm", "sh", "-c", mount, "sh"]
     node.restart()
     first = register(cluster)
-    values = write(node, 400, 100000)
+    for _ in range(40):  # Without pauses, the log that waits for a slow snapshot could fill the disk.
+        index = commit_index(node)
+        values = write(node, 10, 100000)
+        wait_until("a snapshot is saved", lambda least=index: int(node.info()["snapshot_index"]) > least)
     node.wait_for_log("the archive will have a gap")
     assert node.text("QUORUM", "BACKUP", "LOG", first).startswith("NOLOG")
     assert_has(read_log(node, commit_index(node) - 5), values[-1:])
