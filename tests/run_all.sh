@@ -240,7 +240,7 @@ each_idle_stage() {
     "$1" lint tests/tidy/lint.py --recent
 }
 run_idle() { ! is_selected "$1" || stage_seconds=3600 run_stage "$1" "${idle[@]}" "${@:2}"; }
-count_idle() { ! is_selected "$1" || count_stage "$1"; }
+count_if_selected() { ! is_selected "$1" || count_stage "$1"; }
 
 if [ ${#selected[@]} -eq 0 ]; then
     echo '== building'
@@ -248,7 +248,7 @@ if [ ${#selected[@]} -eq 0 ]; then
     # run at once. A stage reports the packages that it lacks.
     "${make[@]}" deps
     for scope in format lint lint-c suite; do deps/install.sh $scope; done &
-    "${release[@]}" integration-programs upgrade-programs quarantine-programs \
+    "${release[@]}" integration-programs upgrade-programs quarantine-programs archive-programs store-programs \
         "$root/release/make-manual" "$root/release/sim-storage" >"$logs/build.log" 2>&1
     wait
     exec {idle_work}< <(
@@ -256,6 +256,26 @@ if [ ${#selected[@]} -eq 0 ]; then
         echo built
         each_idle_stage run_idle
     )
+fi
+
+# These wait for uploads and timeouts nearly all the time, so they run in a lane of their own.
+each_waiting_stage() {
+    local part
+    "$1" "object store" "${pytest[@]}" tests/store
+    for part in stream restore archiver bank; do
+        "$1" "archive ($part)" "${pytest[@]}" "tests/archive/test_$part.py"
+    done
+    "$1" "replaced shards" "${pytest[@]}" tests/shards/test_replace.py
+}
+run_waiting() {
+    is_selected "$1" || return 0
+    [ ${#selected[@]} -eq 0 ] || "${release[@]}" archive-programs store-programs >>"$logs/build.log" 2>&1
+    run_stage "$@"
+}
+if [ ${#selected[@]} -eq 0 ]; then
+    exec {waiting_work}< <(each_waiting_stage run_waiting)
+else
+    each_waiting_stage run_waiting
 fi
 
 # Real processes. Those that need an old release come late, when it is built.
@@ -271,8 +291,6 @@ make_beside kubernetes release "$root/release/quorum" test-kubernetes
 # An even seed selects five nodes. The stage "upgrade" has three campaigns with three nodes.
 make_beside chaos release "$root/release/chaos" chaos SECONDS=15 SEED=$((RANDOM * 2))
 make_beside "chaos (shards)" release "$root/release/chaos" chaos SHARDS=3 SECONDS=12
-make_beside "archive" release archive-programs test-archive
-beside "replaced shards" "${pytest[@]}" tests/shards/test_replace.py
 make_beside redis release "$root/release/quorum" test-redis COUNT=14000
 make_beside "redis (shards)" release "$root/release/quorumctl" test-redis SHARDS=3 COUNT=5000 SEED=5
 make_beside programs release "$root/release/quorum" test-programs
@@ -283,7 +301,6 @@ beside "upgrade of shards" tests/shards/upgrade_sharded.py "$root/release"
 make_beside console release "$root/release/quorum" test-console
 make_beside "console of shards" release "$root/release/quorum" test-console SHARDS=3
 make_beside "backup of shards" release "$root/release/wall_clock_preload.so" test-backup-shards
-make_beside "object store" release store-programs test-store
 make_beside proxies release "$root/release/quorum" test-proxies
 make_beside contract release "$root/release/quorum" test-contract
 make_beside quarantine release quarantine-programs test-quarantine
@@ -327,6 +344,8 @@ beside "test helpers" tests/tools/test_helpers.sh
 beside version tests/version/run.sh
 together
 lanes=$((lanes - 1))
+[ ${#selected[@]} -ne 0 ] || read -r -u "$waiting_work" # until the end of the pipe
+each_waiting_stage count_if_selected
 
 [ ${#selected[@]} -ne 0 ] || read -r -u "$idle_work" # two makes must not build the same files
 stage "integration alone" "${release[@]}" test-integration PART=alone
@@ -346,5 +365,5 @@ if [ ${#selected[@]} -eq 0 ]; then
 else
     each_idle_stage run_idle
 fi
-each_idle_stage count_idle
+each_idle_stage count_if_selected
 summarize
