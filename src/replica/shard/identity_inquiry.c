@@ -2,9 +2,10 @@
  *
  * SHARD_MESSAGE_INQUIRY has one byte: 1 if the receiver should look for a leader of that shard.
  * SHARD_MESSAGE_RECORD answers it, and any message of an outdated generation. It has the ID of the
- * shard that it concerns. Within a cluster, the known position follows, and as varints the
- * milliseconds since the last report of that shard's leader and the generation of its last
- * replacement. For a node of another cluster, the roster follows that lists the node's address.
+ * shard that it concerns, and one byte: 1 if it answers a node of the same cluster. In that case
+ * the known position follows, and as varints the milliseconds since the last report of that shard's
+ * leader and the generation of its last replacement. Otherwise the roster follows that lists the
+ * node's address.
  */
 #include "replica/shard/shards_internal.h"
 
@@ -155,6 +156,7 @@ void identity_answer(struct replica *replica, const struct shard_message *messag
     }
     buf_clear(&shards->body);
     shard_id_encode(&shards->catalog->shards[shard].id, &shards->body);
+    bytes_put_u8(&shards->body, is_of_cluster);
     if (is_of_cluster) {
         put_known(replica, shard, &shards->body);
     } else {
@@ -224,7 +226,11 @@ void identity_receive_answer(struct replica *replica, const struct shard_message
     struct bytes_reader reader = bytes_reader_of(message->body);
     struct shard_id id;
     shard_id_decode(&reader, &id);
-    if (is_of_own_cluster(replica, message)) {
+    const bool is_for_member = bytes_get_u8(&reader) != 0;
+    if (is_for_member != is_of_own_cluster(replica, message)) {
+        return; /* this node has joined or left that cluster since it asked */
+    }
+    if (is_for_member) {
         identity->inquiry.answered |= UINT64_C(1) << message->from;
         if (shard_id_equals(&id, &own)) {
             take_known(replica, &reader);

@@ -143,6 +143,7 @@ static void adopt(struct replica *replica, const struct shard_step *step)
     /* The rest is what this node remembers of the group's former role. */
     identity_load(replica);
     shards->identity.missing.generation.number = 0;
+    shards->identity.is_replaced = false;
     shards->join = (struct shard_join){.refusal = SHARD_REFUSAL_NONE};
     shards->checked.move = shards->checked.token_offset = shards->checked.catalog_version = 0;
     shards->losses++;
