@@ -89,22 +89,31 @@ def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path)
         new = start_waiting(cluster.prepare(3))
         eventually("the new nodes register", lambda: new[0].shards()["standing"] == "member")
         assert "has a leader" in replace(cluster, 1, new[0], "--empty", "--yes", status=1)
+        client.ask("CONFIG", "SET", "maxmemory", "1mb")
+        source = ("--from", backup, "--ignore-memory")
         old.kill()
-        text = replace(cluster, 1, new[1], "--from", backup, "--dry-run")
+        assert "no shard 7" in replace(cluster, 7, new[0], "--empty", "--yes", status=1)
+        assert "shard 2 has a leader" in replace(cluster, 2, new[0], "--empty", "--yes", status=1)
+        text = replace(cluster, 1, new[1], *source, "--dry-run")
         assert f"1 slot ({slot_of(come)}): the data of" in text and "when shard 2 had them" in text, text
+        text = control(cluster, "doctor", status=1)
+        assert "to replace the offline shard" in text and "rebalance, or" not in text, text
+        assert "Raise the cluster's maxmemory" in replace(cluster, 1, new[1], "--from", backup, "-y", status=1)
         assert "another cluster" in replace(cluster, 1, new[1], "--from", foreign, "--yes", status=1)
-        assert "not confirmed" in replace(cluster, 1, new[1], "--from", backup, status=1)
+        assert "not confirmed" in replace(cluster, 1, new[1], *source, status=1)
         assert "have keys or slots" in replace(cluster, 1, cluster.running(2), "--empty", "-y", status=1)
         assert len(cluster.running().shards()["shards"]) == 4
 
-        assert "generation 2" in replace(cluster, 1, new[2], "--from", backup, "--yes")
+        assert "generation 2" in replace(cluster, 1, new[2], *source, "--yes")
+        eventually("all shards lift the limit", lambda: client.ask("CONFIG", "SET", "maxmemory", 0))
         assert describe(client, tag) == describe(new[0].client(), tag) == before
         assert client.ask("MGET", gone, come, f"{tag}late") == [None, b"saved", None]
         assert cluster.client().pipeline(numbered)[-1] == 1
         assert new[0].ask("FCALL", "f", 1, tag) == 7
         client.ask("SET", f"{tag}late", 2)
         assert client.ask("CLIENT", "INDEX") > token + 2**39
-        assert "already replaced" in replace(cluster, 1, new[0], "--empty", "--yes")
+        text = replace(cluster, 1, new[0], "--empty", "--yes")
+        assert "already replaced" in text and "loads nothing" in text, text
 
         for node in new:
             node.kill()
@@ -208,16 +217,21 @@ def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(bu
 
 
 def test_two_lost_shards_are_replaced_one_after_the_other(build):
-    with Cluster(build, 3, options=OPTIONS) as cluster:
+    with Cluster(build, 3, [1, 1, 2], options=OPTIONS) as cluster:
         keys, (survivor,) = [cluster.key_in(shard) for shard in range(3)], cluster.shards[1]
         survivor.ask("MSET", keys[0], 0, keys[1], 1, keys[2], 2)
         cluster.shards[0][0].kill()
         cluster.shards[2][0].kill()
+        remnant = cluster.shards[2][1]
+        eventually("shard 2 has no leader", lambda: remnant.info("raft")["raft_role"] != "leader")
         (first,), (third,) = (start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}",
                                                             joins=False)) for _ in range(2))
         there = ("--empty", "--yes", "-p", survivor.port)
         assert "replace it first, with --exclude 2" in replace(cluster, 2, third, *there, status=1)
         assert "empty. All their keys are lost" in replace(cluster, 0, first, "--exclude", 2, *there)
+        text = replace(cluster, 2, third, *there, status=1)
+        assert f":{remnant.port} still runs" in text and "quorumctl recover" in text, text
+        remnant.kill()
         replace(cluster, 2, third, *there)
         for node in (first, survivor, third):
             assert node.ask("MGET", *keys) == [None, b"1", None]

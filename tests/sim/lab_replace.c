@@ -190,7 +190,8 @@ bool lab_replace_run(struct lab_replace *lab)
     }
     lab->stage = REPLACE_AWAITS_SILENCE;
     lab->requests = 0;
-    const bool is_surveyed = replace_survey(replace);
+    const bool is_surveyed =
+        replace_survey(replace) && (!lab->checks_contact || replace_check_contact(replace));
     const bool plans = is_surveyed && !replace_is_open(replace);
     const bool is_done = is_surveyed && (!plans || replace_plan(replace)) && replace_run(replace);
     lab->plan = plans ? replace->plan : lab->plan;

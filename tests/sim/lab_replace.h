@@ -20,6 +20,7 @@ struct lab_replace {
     uint32_t shard;
     uint64_t also_lost;
     bool is_forced;
+    bool checks_contact;           /* with replace_check_contact */
     const struct lab_saved *saved; /* NULL: --empty */
     /* Lets time pass in the place of lab_run_for. It may be NULL. */
     void (*run)(uint64_t ms);

@@ -12,7 +12,18 @@ enum { UNEVEN_SLOTS_PERCENT = 10, UNEVEN_MEMORY_BYTES = 64 * 1024 * 1024 };
 
 #define OFFLINE_REMEDY                                                                             \
     "start its nodes; if they run, ask one of them with quorumctl doctor, and check that all "     \
-    "shards reach each other's Raft ports; if all are lost, run quorumctl shard replace"
+    "shards reach each other's Raft ports; if all are lost, or their replacement is "              \
+    "unfinished, run quorumctl shard replace"
+
+static bool has_offline_slots(const struct ctl_shards *shards)
+{
+    for (uint32_t i = 0; i < shards->count; i++) {
+        if (!shards->shards[i].is_online && slot_set_count(&shards->shards[i].slots) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
 
 static void judge_shard(const struct ctl_shards *shards, const struct ctl_shard *shard,
                         struct ctl_findings *out)
@@ -36,8 +47,13 @@ static void judge_shard(const struct ctl_shards *shards, const struct ctl_shard 
         ctl_findings_remedy(out, "to keep it empty, use --exclude 0 when you rebalance or drain");
     } else {
         ctl_findings_add(out, CTL_WARNING, "shard %u owns no slots", shard->number);
-        ctl_findings_remedy(out, "run quorumctl rebalance, or quorumctl shard remove %u",
-                            shard->number);
+        if (has_offline_slots(shards)) {
+            ctl_findings_remedy(out, "if its nodes are to replace the offline shard, name one of "
+                                     "them with --with in quorumctl shard replace");
+        } else {
+            ctl_findings_remedy(out, "run quorumctl rebalance, or quorumctl shard remove %u",
+                                shard->number);
+        }
     }
 }
 

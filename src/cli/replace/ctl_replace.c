@@ -7,6 +7,7 @@
 #include "cli/archive/archive.h"
 #include "cli/ctl_clock.h"
 #include "cli/ctl_commands.h"
+#include "cli/ctl_interrupt.h"
 #include "cli/ctl_text.h"
 #include "cli/replace/replace_link.h"
 #include "cli/replace/replace_text.h"
@@ -71,7 +72,8 @@ static void show_progress(void *context, enum replace_stage stage, uint64_t keys
 
 static enum ctl_exit fail(const struct job *job)
 {
-    const struct slice error = buf_slice(&job->replace.error);
+    const struct slice error =
+        ctl_is_interrupted() ? SLICE_LITERAL("interrupted") : buf_slice(&job->replace.error);
     shard_progress_hide();
     (void)shard_complain("%.*s", (int)error.size, (const char *)error.bytes);
     return shard_complain("%s",
@@ -83,6 +85,7 @@ static enum ctl_exit fail(const struct job *job)
 static bool fits_memory(const struct job *job)
 {
     const uint64_t limit = job->replace.group->memory_limit_bytes;
+    const bool is_maxmemory = limit == replace_maxmemory(&job->replace);
     char needed[CTL_SIZE_BYTES];
     char available[CTL_SIZE_BYTES];
     if (limit == 0 || job->replace.plan.memory_bytes <= limit ||
@@ -93,8 +96,9 @@ static bool fits_memory(const struct job *job)
     ctl_text_size(available, limit);
     (void)shard_complain(
         "the data takes about %s, and the new nodes can hold %s; nothing was changed. "
-        "Give them more memory, or try with --ignore-memory",
-        needed, available);
+        "%s, or try with --ignore-memory",
+        needed, available,
+        is_maxmemory ? "Raise the cluster's maxmemory" : "Give them more memory");
     return false;
 }
 
@@ -106,10 +110,34 @@ static void print_plan(const struct job *job)
     buf_deinit(&text);
 }
 
+/* After a fence, no former node can be recovered any more. */
+static bool has_remnant(const struct job *job)
+{
+    const struct shard_id group = replace_lost_group(&job->replace);
+    struct ctl_target node;
+    if (replace_is_pending(&job->replace) ||
+        !replace_link_find_remnant(&job->link, &group, &node)) {
+        return false;
+    }
+    (void)shard_complain(
+        "the node at %s:%d still runs with the data of shard %u, which may be newer than any "
+        "backup; nothing was changed. To keep that data, start the shard's other nodes, or use "
+        "quorumctl recover; see docs/recovery.md. To discard it, stop that node, and run this "
+        "command again",
+        node.host, node.port, job->replace.shard);
+    return true;
+}
+
 /* Returns CTL_OK if the operator wants the plan, and with --dry-run. */
 static enum ctl_exit propose(struct job *job)
 {
     struct replace *replace = &job->replace;
+    if (has_remnant(job)) {
+        return CTL_NO;
+    }
+    if (!replace_check_contact(replace)) {
+        return fail(job);
+    }
     const enum ctl_exit answer = job->options->backup == NULL
                                      ? CTL_OK
                                      : replace_source_open(&job->source, job->options, replace);
@@ -138,6 +166,13 @@ static enum ctl_exit run_job(struct job *job)
     for (uint32_t i = 0; i < job->link.view.count; i++) {
         replace->known_shards |= UINT64_C(1) << job->link.view.shards[i].number;
     }
+    /* The survey would first complain about the shard that is really lost. */
+    if (ctl_shards_find(&job->link.view, replace->shard) == NULL) {
+        return shard_complain(REPLACE_NO_SUCH_SHARD, replace->shard);
+    }
+    if (replace_link_finds_leader(&job->link)) {
+        return shard_complain(REPLACE_NOT_LOST, replace->shard);
+    }
     job->link.patience_ms = SURVEY_PATIENCE_MS;
     if (!replace_survey(replace)) {
         return fail(job);
@@ -145,7 +180,9 @@ static enum ctl_exit run_job(struct job *job)
     const bool was_open = replace_is_open(replace);
     const enum ctl_exit answer = was_open ? CTL_OK : propose(job);
     if (was_open) {
-        printf("These nodes have already replaced shard %u, and keep their data.\n",
+        printf("These nodes have already replaced shard %u. They keep their data, and this run "
+               "loads nothing.\nTo replace the shard again with other data, stop these nodes, and "
+               "start empty ones.\n",
                replace->shard);
     }
     if (answer != CTL_OK || ctl_options_has(job->options, CTL_OPTION_DRY_RUN)) {
@@ -153,6 +190,7 @@ static enum ctl_exit run_job(struct job *job)
     }
     const struct slot_set planned = replace->plan.slots;
     job->link.patience_ms = SHARD_LINK_PATIENCE_MS;
+    ctl_interrupt_catch();
     if (!replace_run(replace)) {
         return fail(job);
     }

@@ -6,9 +6,12 @@
 #include <string.h>
 
 #include "cli/ctl_clock.h"
+#include "cli/ctl_info.h"
+#include "cli/ctl_interrupt.h"
+#include "cli/ctl_text.h"
 #include "cli/shard/shard_link.h"
 
-enum { ANSWER_SECONDS = 20 };
+enum { ANSWER_SECONDS = 20, INFO_SECONDS = 2 };
 
 static bool begins(const char *text, const char *start)
 {
@@ -73,6 +76,62 @@ void replace_link_close(struct replace_link *link)
     redisFree(link->group.context);
     ctl_shards_release(&link->view);
     ctl_shards_release(&link->group_view);
+}
+
+/* ---- The former nodes ---- */
+
+bool replace_link_finds_leader(const struct replace_link *link)
+{
+    const struct ctl_shard *lost = ctl_shards_find(&link->view, link->lost_shard);
+    const struct ctl_shards *group = &link->group_view;
+    if (lost == NULL || !lost->is_online ||
+        (group->standing != CTL_STANDING_ALONE && group->own == link->lost_shard)) {
+        return false;
+    }
+    char error[CTL_ERROR_BYTES];
+    struct ctl_target at;
+    redisContext *context = ctl_shards_connect_leader(&link->view, lost, &at, error);
+    const bool is_found = context != NULL;
+    redisFree(context);
+    return is_found;
+}
+
+static bool has_data_of(const struct ctl_target *node, const struct shard_id *group)
+{
+    static const char *words[] = {"INFO", "raft"};
+    char error[CTL_ERROR_BYTES];
+    char id[2 * sizeof(group->bytes) + 1] = "";
+    char has_state[sizeof("yes")] = "";
+    redisContext *context = ctl_connect(node, error, sizeof(error));
+    redisReply *info = context == NULL ? NULL : ctl_call(context, INFO_SECONDS, 2, words, error);
+    if (info != NULL && info->str != NULL) {
+        (void)ctl_info_value(info->str, "raft_cluster_id", id, sizeof(id));
+        (void)ctl_info_value(info->str, "raft_has_state", has_state, sizeof(has_state));
+    }
+    freeReplyObject(info);
+    redisFree(context);
+    struct buf wanted = {0};
+    ctl_text_hex(&wanted, slice_of(group->bytes, sizeof(group->bytes)));
+    const bool is_member = slice_equals(buf_slice(&wanted), slice_of_string(id));
+    buf_deinit(&wanted);
+    return is_member && strcmp(has_state, "no") != 0;
+}
+
+bool replace_link_find_remnant(const struct replace_link *link, const struct shard_id *group,
+                               struct ctl_target *out)
+{
+    const struct ctl_shard *lost = ctl_shards_find(&link->view, link->lost_shard);
+    struct ctl_target targets[CTL_SHARD_TARGETS_MAX];
+    const int count = lost == NULL || shard_id_is_zero(group)
+                          ? 0
+                          : ctl_shards_targets(&link->view, lost, targets);
+    for (int i = 0; i < count; i++) {
+        if (has_data_of(&targets[i], group)) {
+            *out = targets[i];
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- Requests ---- */
@@ -152,7 +211,7 @@ enum replace_answer replace_link_ask(struct replace_link *link, uint32_t shard,
     struct leader_link *leader = is_new_group ? &link->group : &link->shards[shard];
     const double until_ms = ctl_clock_ms(CLOCK_MONOTONIC) + (double)link->patience_ms;
     char error[CTL_ERROR_BYTES] = "no address of its nodes is known";
-    do {
+    while (!ctl_is_interrupted() && ctl_clock_ms(CLOCK_MONOTONIC) < until_ms) {
         struct ctl_target targets[1 + CTL_SHARD_TARGETS_MAX];
         const uint32_t count = (uint32_t)find_targets(link, shard, targets);
         if (leader->context == NULL && count > 0) {
@@ -177,7 +236,7 @@ enum replace_answer replace_link_ask(struct replace_link *link, uint32_t shard,
             shard_link_pause();
             refresh_view(is_new_group ? &link->group_view : &link->view, is_new_group);
         }
-    } while (ctl_clock_ms(CLOCK_MONOTONIC) < until_ms);
+    }
     put_cause(error, reply);
     return REPLACE_NO_LEADER;
 }

@@ -30,7 +30,15 @@ bool replace_link_open(struct replace_link *link, const struct ctl_target *survi
                        const struct ctl_target *new_node);
 void replace_link_close(struct replace_link *link);
 
-/* The ask of struct replace_host. */
+/* Whether the named survivor hears from the lost shard, and other nodes than the new ones lead it.
+ */
+bool replace_link_finds_leader(const struct replace_link *link);
+
+/* Looks at the lost shard's addresses for a node that runs with the data of this Raft group. */
+bool replace_link_find_remnant(const struct replace_link *link, const struct shard_id *group,
+                               struct ctl_target *out);
+
+/* The ask of struct replace_host. It gives up once ctl_is_interrupted. */
 enum replace_answer replace_link_ask(struct replace_link *link, uint32_t shard,
                                      const struct slice *words, struct buf *reply);
 

@@ -458,8 +458,9 @@ static enum ctl_exit run_shard(const struct ctl_options *options)
     return mistake != NULL ? ctl_usage("shard", mistake) : run_job(&job);
 }
 
-static const char exits[] = "0 success, or nothing to do; 1 refused, failed or interrupted, as\n"
-                            "the message explains; 2 invalid command line.";
+#define EXITS                                                                                      \
+    "0 success, or nothing to do; 1 refused, failed or interrupted, as\n"                          \
+    "the message explains; 2 invalid command line"
 
 #define HELP_OF_MOVES                                                                              \
     "  --dry-run            print and check the plan, but move nothing. Also name\n"               \
@@ -490,7 +491,7 @@ const struct ctl_command ctl_command_rebalance = {
             "                       N may be a list, such as 0,4-5\n"
             "  --wait-for-shards N  first wait, without a time limit, until a node responds\n"
             "                       and N shards are online\n" HELP_OF_MOVES,
-    .exits = exits,
+    .exits = EXITS ".",
     .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | CTL_BIT(CTL_OPTION_EXCLUDE) |
                CTL_BIT(CTL_OPTION_WAIT_FOR_SHARDS) | CTL_BIT(CTL_OPTION_BY),
     .run = run_rebalance,
@@ -530,7 +531,7 @@ const struct ctl_command ctl_command_shard = {
             "  --to N               drain to shard N only\n"
             "  --exclude N          do not drain to shard N, which may be a list: 0,4-5.\n"
             "                       For replace: shard N is lost for good too\n" HELP_OF_MOVES,
-    .exits = exits,
+    .exits = EXITS "; 4 replace cannot read its source,\nor write a temporary file.",
     .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | OPTIONS_OF_DRAIN | OPTIONS_OF_REPLACE |
                CTL_BIT(CTL_OPTION_FORCE),
     .arguments_min = 1,

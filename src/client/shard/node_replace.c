@@ -69,9 +69,10 @@ enum execute_result node_quorum_replace_shard(struct session *session,
     const struct slice data = arguments[4];
     const bool is_report = slice_is_word(arguments[2], "report");
     const bool is_step = slice_is_word(arguments[2], "step");
+    const bool is_greeting = slice_is_word(arguments[2], "greet");
     uint64_t lost = 0;
     uint64_t maxmemory_bytes = 0;
-    if (!(is_report || is_step || slice_is_word(arguments[2], "definitions")) ||
+    if (!(is_report || is_step || is_greeting || slice_is_word(arguments[2], "definitions")) ||
         !number_parse_uint64(arguments[3], &lost) || lost >= LIMIT_SHARDS ||
         (is_report && !number_parse_uint64(data, &maxmemory_bytes))) {
         return refuse(session, "ERR syntax error. This command is for quorumctl shard replace");
@@ -87,6 +88,10 @@ enum execute_result node_quorum_replace_shard(struct session *session,
     }
     if (is_step) {
         return take_step(session, (uint32_t)lost, data);
+    }
+    if (is_greeting) {
+        return shard_replace_greet(replica, data) ? report(session, (uint32_t)lost, 0)
+                                                  : refuse(session, ERROR_DATA);
     }
     struct buf step = {0};
     return shard_replace_put_definitions(replica, data, &step) ? answer(session, &step)

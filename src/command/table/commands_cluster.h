@@ -291,7 +291,7 @@ SUBCOMMAND(QUORUM_REPLACE_SHARD, "quorum", "replace-shard", NODE,
         .since = "7.0.15", .group = "cluster",
         .complexity = "O(N), N being the size of the data.",
         .tips = "nondeterministic_output",
-        .syntax = "(request=REPORT|DEFINITIONS|STEP) shard:integer data",
+        .syntax = "(request=REPORT|GREET|DEFINITIONS|STEP) shard:integer data",
         .summary = "Takes one step of replacing a lost shard.")
 SUBCOMMAND(QUORUM_RETRY, "quorum", "retry", NODE, ON_NODE(node_quorum_retry), -3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,

@@ -87,12 +87,25 @@ struct replace {
     struct buf error;     /* cause and remedy, after a function has returned false */
 };
 
+/* Two of the survey's errors, for a caller that sees them earlier. Each takes the shard. */
+#define REPLACE_NO_SUCH_SHARD "there is no shard %u. quorumctl shards lists the shards"
+#define REPLACE_NOT_LOST                                                                           \
+    "shard %u has a leader, so it is not lost. To move it to other nodes, use quorumctl add and "  \
+    "remove"
+
 MUST_CHECK bool replace_survey(struct replace *replace);
+
+/* After replace_survey: checks that a survivor's messages reach the new group's leader. */
+MUST_CHECK bool replace_check_contact(struct replace *replace);
 
 /* After replace_survey: whether the new group already serves as that shard. */
 bool replace_is_open(const struct replace *replace);
+/* Whether a survivor has shut out the former nodes for a replacement that is not complete. */
+bool replace_is_pending(const struct replace *replace);
 /* The Raft group that the survivors last knew as the shard; zero: they know none. */
 struct shard_id replace_lost_group(const struct replace *replace);
+/* The cluster's option; 0: there is no limit. */
+uint64_t replace_maxmemory(const struct replace *replace);
 /* The slots that the shard will own, given the saved shards so far. */
 void replace_find_slots(const struct replace *replace, struct slot_set *out);
 

@@ -131,11 +131,16 @@ static bool ask_for_report(struct replace *replace, uint32_t shard, const char *
     return is_taken;
 }
 
+uint64_t replace_maxmemory(const struct replace *replace)
+{
+    const struct replacement_report *newest = replace_newest(replace);
+    return newest == NULL ? 0 : newest->maxmemory_bytes;
+}
+
 bool replace_refresh(struct replace *replace, uint32_t shard)
 {
     char digits[NUMBER_INT64_BYTES];
-    const struct replacement_report *newest = replace_newest(replace);
-    const size_t size = number_format_uint64(newest == NULL ? 0 : newest->maxmemory_bytes, digits);
+    const size_t size = number_format_uint64(replace_maxmemory(replace), digits);
     return ask_for_report(replace, shard, "REPORT", slice_of(digits, size));
 }
 
@@ -206,6 +211,11 @@ struct shard_id replace_lost_group(const struct replace *replace)
     return latest.is_pending ? latest.lost_group : known.group;
 }
 
+bool replace_is_pending(const struct replace *replace)
+{
+    return replace_latest(replace, replace->shard).is_pending;
+}
+
 static bool is_chosen(const struct replace *replace)
 {
     const struct catalog_replacement latest = replace_latest(replace, replace->shard);
@@ -255,8 +265,7 @@ static bool check_cluster(struct replace *replace)
 {
     const struct shard_catalog *catalog = replace_newest(replace)->catalog;
     if (!catalog->shards[replace->shard].exists) {
-        return replace_fail(replace, "there is no shard %u. quorumctl shards lists the shards",
-                            replace->shard);
+        return replace_fail(replace, REPLACE_NO_SUCH_SHARD, replace->shard);
     }
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         if (catalog->shards[i].exists && shard_id_is_zero(&catalog->shards[i].id)) {
@@ -329,7 +338,7 @@ static bool check_group(struct replace *replace)
  * fence, the former nodes no longer count. */
 static bool may_have_leader(const struct replace *replace, const struct replacement_report *report)
 {
-    return report != NULL && !replace_latest(replace, replace->shard).is_pending &&
+    return report != NULL && !replace_is_pending(replace) &&
            (report->silent_ms <= SHARD_SILENT_MS_MAX || report->is_awaiting);
 }
 
@@ -348,10 +357,7 @@ static bool await_silence(struct replace *replace)
             if (replace->survivors[i]->silent_ms <
                     minus_u64(waited_ms - waited_ms / 8, UNDER_WAY_MS) ||
                 waited_ms > WAIT_MS_MAX) {
-                return replace_fail(replace,
-                                    "shard %u has a leader, so it is not lost. To move it to "
-                                    "other nodes, use quorumctl add and remove",
-                                    replace->shard);
+                return replace_fail(replace, REPLACE_NOT_LOST, replace->shard);
             }
         }
     }
@@ -379,4 +385,27 @@ bool replace_survey(struct replace *replace)
     }
     return replace_is_open(replace) ||
            (await_silence(replace) && check_rivals(replace) && check_group(replace));
+}
+
+bool replace_check_contact(struct replace *replace)
+{
+    enum { WAIT_MS_MAX = 10000 };
+    const uint32_t shard = replace_newest(replace)->state.number;
+    const uint64_t until_ms = replace->host.pause(replace->host.context) + WAIT_MS_MAX;
+    struct buf roster = {0};
+    bool is_well = true;
+    shard_roster_encode(&replace->group->roster, &roster);
+    while (is_well && !replace->group->is_reachable) {
+        is_well = ask_for_report(replace, shard, "GREET", buf_slice(&roster));
+        if (is_well && replace->host.pause(replace->host.context) > until_ms) {
+            is_well = replace_fail(replace,
+                                   "shard %u cannot reach the new nodes. They need the cluster's "
+                                   "secret or certificates, and their Raft ports must be open to "
+                                   "all nodes. The logs of both sides name the cause",
+                                   shard);
+        }
+        is_well = is_well && replace_refresh(replace, REPLACE_NEW_GROUP);
+    }
+    buf_deinit(&roster);
+    return is_well;
 }

@@ -22,11 +22,11 @@ bool shard_replace_is_led(const struct replica *replica)
 
 /* ---- Reports ---- */
 
-/* The cluster's maxmemory raises the limit, and a new group does not have that option yet. */
+/* A new group may not have the cluster's maxmemory yet. */
 static uint64_t find_memory_limit(const struct replica *replica, uint64_t maxmemory_bytes)
 {
     const struct raft_configuration *configuration = replica_configuration(replica);
-    uint64_t limit = UINT64_MAX;
+    uint64_t limit = maxmemory_bytes == 0 ? UINT64_MAX : maxmemory_bytes;
     for (uint32_t i = 0; i < configuration->members_count; i++) {
         const struct peer_node_info *info =
             replica_peer_info(replica, configuration->members[i].id);
@@ -63,6 +63,7 @@ void shard_replace_put_report(struct replica *replica, uint32_t lost, uint64_t m
                                             find_memory_limit(replica, maxmemory_bytes),
                                         .silent_ms = shards_silent_ms(replica, lost),
                                         .is_awaiting = shards_is_awaited(replica, lost),
+                                        .is_reachable = shards->identity.is_reachable,
                                         .load = replace_load_progress(replica),
                                         .state = shards->state,
                                         .generations = shards->identity.logged,
@@ -86,6 +87,20 @@ bool shard_replace_put_definitions(struct replica *replica, struct slice state, 
     }
     definitions_put_copy(replica, &lacking, out);
     return true;
+}
+
+bool shard_replace_greet(struct replica *replica, struct slice roster)
+{
+    struct bytes_reader reader = bytes_reader_of(roster);
+    struct shard_roster greeted = {.count = 0};
+    shard_roster_decode(&reader, &greeted);
+    /* An inquiry changes nothing, whatever the receiver is. */
+    shard_send_begin(replica, SHARD_MESSAGE_INQUIRY, SHARD_FIRST, SLICE_LITERAL("\0"));
+    for (uint32_t i = 0; i < greeted.count; i++) {
+        shard_send_to(replica, greeted.nodes[i].raft_address);
+    }
+    shard_roster_deinit(&greeted);
+    return !reader.bad;
 }
 
 /* ---- Steps ---- */

@@ -59,6 +59,10 @@ void shard_replace_put_report(struct replica *replica, uint32_t lost, uint64_t m
 MUST_CHECK bool shard_replace_put_definitions(struct replica *replica, struct slice state,
                                               struct buf *out);
 
+/* Sends a message to each node of an encoded roster, whose reports then show whether it has
+ * arrived. False: the roster is malformed. */
+MUST_CHECK bool shard_replace_greet(struct replica *replica, struct slice roster);
+
 /* An error reply if this group takes no such step; else NULL. text is scratch space. */
 enum { SHARD_REPLACE_REFUSAL_BYTES = 512 };
 const char *shard_replace_find_refusal(const struct replica *replica, const struct shard_step *step,

@@ -84,6 +84,7 @@ void replacement_report_encode(const struct replacement_report *report, struct b
                                 report->memory_limit_bytes,
                                 report->silent_ms,
                                 report->is_awaiting,
+                                report->is_reachable,
                                 report->load.chunks,
                                 report->load.hash};
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
@@ -117,6 +118,7 @@ struct replacement_report *replacement_report_decode(struct slice bytes)
     report->memory_limit_bytes = bytes_get_varint(&reader);
     report->silent_ms = bytes_get_varint(&reader);
     report->is_awaiting = bytes_get_varint(&reader) != 0;
+    report->is_reachable = bytes_get_varint(&reader) != 0;
     report->load.chunks = bytes_get_varint(&reader);
     report->load.hash = bytes_get_varint(&reader);
     report->catalog = get_rows(&reader, &report->state, &report->generations);

@@ -65,6 +65,7 @@ struct replacement_report {
     uint64_t memory_limit_bytes; /* for the data, under the maxmemory of the question; 0: unknown */
     uint64_t silent_ms;          /* since the lost shard's last status; UINT64_MAX: none has come */
     bool is_awaiting;            /* none has come because this node has only just started */
+    bool is_reachable;           /* a message from another Raft group has arrived at this node */
     struct load_progress load;
     struct shard_state state;
     struct shard_generations

@@ -57,3 +57,18 @@ UNIT_TEST(shard_replace_contact, an_answer_for_their_former_role_does_not_reject
     buf_deinit(&late_answer);
     shard_lab_close();
 }
+
+UNIT_TEST(shard_replace_contact, new_nodes_that_no_message_reaches_are_refused_before_the_fence)
+{
+    lose_shard();
+    replace.checks_contact = true;
+    lab_replace_cut(&shard_lab, replace.group, true);
+    CU_ASSERT(!lab_replace_run(&replace));
+    CU_ASSERT(strstr(replace.error, "shard 0 cannot reach the new nodes") != NULL);
+    CU_ASSERT_EQUAL(shards_replacement(shard_lab_leader(0)->replica, 1).generation, 0);
+    shard_lab_expect(0, "QUORUM REPLACE-SHARD GREET 1 x", "-ERR the data is malformed");
+    lab_replace_cut(&shard_lab, replace.group, false);
+    CU_ASSERT(lab_replace_run(&replace));
+    shard_lab_expect(NEW_SITE, "SET a 2", "+OK");
+    shard_lab_close();
+}
