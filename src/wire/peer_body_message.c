@@ -17,8 +17,9 @@ void peer_body_put_forward(struct buf *out, const struct peer_forward *forward)
 bool peer_body_get_forward(struct bytes_reader *reader, struct peer_forward *out)
 {
     bool is_batch = batch_get_header(reader, &out->header, &out->commands) == RESULT_OK;
-    out->mark = is_batch && bytes_left(reader) > 0 ? bytes_get_u64(reader) : 0;
-    return is_batch && !reader->bad;
+    const bool has_mark = is_batch && bytes_left(reader) > 0;
+    out->mark = has_mark ? bytes_get_u64(reader) : 0;
+    return is_batch && !reader->bad && has_mark == (out->mark != 0);
 }
 
 void peer_body_put_forward_refused(struct buf *out, const struct peer_forward_refused *refused)
