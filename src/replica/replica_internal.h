@@ -47,15 +47,17 @@ struct replica {
     uint64_t now_ms;
     int64_t wall_ms;
     bool is_in_turn;
-    bool has_started; /* what was known to be committed at the start is applied */
-    bool is_corrupt;  /* raft found a contradiction: the process has to stop */
-    bool is_outdated; /* a committed entry needs a later version of Quorum: likewise */
+    bool has_started;           /* what was known to be committed at the start is applied */
+    bool is_corrupt;            /* raft found a contradiction: the process has to stop */
+    bool is_outdated;           /* a committed entry needs a later version of Quorum: likewise */
+    bool role_changed;          /* since the last end of a turn */
+    bool configuration_changed; /* likewise */
+    bool has_new_requests;      /* from this node's own clients */
+    bool is_own_first;          /* our own batches came first in the last entry */
 
     struct raft_status status; /* as of the last raft step */
     uint64_t commit_index;
     uint64_t raft_deadline_ms;
-    bool role_changed;          /* since the last end of a turn */
-    bool configuration_changed; /* likewise */
     struct outbox outbox;
 
     /* Applied state, besides the keyspace. */
@@ -66,8 +68,8 @@ struct replica {
     uint64_t hash_seed; /* of the keyspace */
     struct change_log changes;
     struct shards *shards; /* shard/shards.h */
-    bool lacks_slots;      /* some slots are foreign or frozen */
     struct calls *calls;   /* call/calls.h */
+    bool lacks_slots;      /* some slots are foreign or frozen */
     bool has_locks;        /* transactions over several shards have locked some keys */
 
     /* Snapshots of it: snapshot.h. */
@@ -91,7 +93,6 @@ struct replica {
     struct round_trips *round_trips;
     struct log_clock clock;
     int64_t proposed_stamp_ms; /* of the newest entry this leader proposed */
-    bool keeps_due;            /* its entries leave due keys in memory (DEBUG SET-ACTIVE-EXPIRE) */
     struct expiry_pace *expiry;
     struct due_reads *due_reads;
     struct recency *recency;
@@ -106,7 +107,6 @@ struct replica {
     uint64_t forwarded_us;    /* when the newest batch was first sent to the leader */
     uint64_t refused_wait_ms; /* from a refusal to the next sending */
     struct read_rounds rounds;
-    bool has_new_requests;
     uint64_t give_up_again_ms; /* give_up.c: not before this while a command is paused */
 
     struct inbox inbox;
@@ -114,7 +114,6 @@ struct replica {
     struct throttle *throttle;
     struct log_debt *debt;
     uint64_t highest_mark; /* that this node has applied or received: shard/shard_marks.h */
-    bool is_own_first;     /* our own batches came first in the last entry */
     /* Nodes whose clients have waited for elements: a leader tells them of every commit at once,
      * for they are to see a push when its client sees the reply. Only a hint, and never taken back.
      */
@@ -144,6 +143,7 @@ struct replica {
     uint32_t peers_count;
     uint64_t leader_changes;
     uint64_t known_leader;
+    bool keeps_due;            /* a leader leaves due keys in memory (DEBUG SET-ACTIVE-EXPIRE) */
     bool is_ready;             /* at the last look: announce.c */
     bool is_unready;           /* at the last two looks, or it is stopping */
     uint64_t former_leader;    /* the last one that was lost, or gave way */

@@ -15,8 +15,8 @@
 struct log_past_file {
     uint32_t number;
     bool is_kept;
-    bool is_known;         /* the next two are */
-    uint64_t after_index;  /* its rows begin after it; UINT64_MAX: it has none that can be used */
+    bool is_known;        /* the next two are */
+    uint64_t after_index; /* its rows begin after it; UINT64_MAX: it has none that can be used */
     uint64_t commit_index;
 };
 
