@@ -16,7 +16,7 @@
 #include "cli/ctl_scratch.h"
 #include "cli/replay/shard_replay.h"
 #include "storage/log/log_checksum.h"
-#include "storage/state/state_bundle.h"
+#include "storage/state/state_db.h"
 
 static enum ctl_exit complain(const struct archive *archive)
 {
@@ -67,26 +67,17 @@ static bool download(const struct archive_tree *tree, const struct archive_objec
                               strerror(output.error));
 }
 
-/* Leaves one whole state file at path. */
+/* Leaves a bundle (storage/state/state_bundle.h) at path. */
 static enum ctl_exit fetch_snapshot(struct archive *archive, const struct archive_group *group,
                                     const struct archive_object *object, const char *path)
 {
     const struct archive_tree files = archive_tree_of(archive, ARCHIVE_FILES, group);
     struct archive_snapshot snapshot;
-    char bundle[PATH_MAX];
     bool is_fetched = archive_snapshot_load(archive, group, object, &snapshot);
-    const char *target = snapshot.count == 1 ? path : ctl_scratch_path("bundle", bundle);
     archive_progress_begin(snapshot.bytes, "shard %u: downloading the snapshot", group->number);
-    is_fetched = is_fetched && download(&files, snapshot.files, snapshot.count, target);
+    is_fetched = is_fetched && download(&files, snapshot.files, snapshot.count, path);
     mem_free(snapshot.files);
-    if (!is_fetched || target == path) {
-        return is_fetched ? CTL_OK : complain(archive);
-    }
-    bool is_merged;
-    archive_progress_begin(0, "shard %u: merging the snapshot's files", group->number);
-    enum result result = state_bundle_merge(bundle, path, &is_merged);
-    (void)unlink(bundle);
-    return exit_of(result);
+    return is_fetched ? CTL_OK : complain(archive);
 }
 
 /* ---- One shard ---- */

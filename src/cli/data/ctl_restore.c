@@ -218,9 +218,16 @@ static enum ctl_exit restore_resharded(const struct ctl_options *options, struct
 
 /* ---- The command ---- */
 
-/* The file first: a bad one must not leave half a directory. */
+static enum result move_state(void *context, const char *path)
+{
+    return state_file_put_in_place(((const struct offline_restore *)context)->state_path, path);
+}
+
+/* The file first: a bad one must not leave half a directory. is_spare: the file is whole, lies in
+ * the new directory, and may be used up. */
 static enum ctl_exit restore(const struct ctl_options *options, const char *state_path,
-                             struct reshard_place place, const struct ctl_until *until)
+                             struct reshard_place place, const struct ctl_until *until,
+                             bool is_spare)
 {
     uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
     struct reshard reshard = {.backup = state_path, .place = place};
@@ -241,6 +248,10 @@ static enum ctl_exit restore(const struct ctl_options *options, const char *stat
     if (!prepare(options, state_path, &restore)) {
         return CTL_FAILED;
     }
+    if (is_spare) {
+        restore.write_state = move_state;
+        restore.context = &restore;
+    }
     if (until != NULL) {
         restore.log_directory = options->log;
         restore.until_index = until->index;
@@ -258,8 +269,9 @@ static enum ctl_exit restore_until(const struct ctl_options *options, const char
 {
     struct ctl_until until;
     enum ctl_exit answer = ctl_until_find(options, backup, &until);
-    answer = answer == CTL_OK ? restore(options, until.backup, (struct reshard_place){0, 1}, &until)
-                              : answer;
+    answer = answer == CTL_OK
+                 ? restore(options, until.backup, (struct reshard_place){0, 1}, &until, false)
+                 : answer;
     mem_free(until.later_indexes);
     return answer;
 }
@@ -283,7 +295,7 @@ static enum ctl_exit restore_choice(const struct ctl_options *options,
     answer = archive_fetch_backup(choice, path);
     if (answer == CTL_OK) {
         archive_progress_announce("verifying the rows, and writing the data directory");
-        answer = restore(options, path, place, NULL);
+        answer = restore(options, path, place, NULL, choice->backup.key == 0);
     }
     restore_claim_release();
     if (answer == CTL_OK && place.count > 1) {
@@ -342,7 +354,7 @@ static enum ctl_exit run(const struct ctl_options *options)
     if (!is_free(options->arguments[1]) || !ctl_input_open(&input, options->arguments[0])) {
         return CTL_FAILED;
     }
-    enum ctl_exit answer = options->until == NULL ? restore(options, input.path, place, NULL)
+    enum ctl_exit answer = options->until == NULL ? restore(options, input.path, place, NULL, false)
                                                   : restore_until(options, input.path);
     ctl_input_close(&input);
     return answer;
@@ -353,7 +365,7 @@ const struct ctl_command ctl_command_restore = {
     .summary = "create a single-node cluster from a backup or an archive",
     .usage = "FILE|- DIR --id NAME [--raft ADDRESS] [--http ADDRESS] [--redis ADDRESS]\n"
              "                         [--shard I/N | --until TIME|INDEX --log DATA]\n"
-             "       quorumctl restore ARCHIVE DIR --id NAME [--until TIME|INDEX|SHARD:INDEX]\n"
+             "                       | ARCHIVE DIR --id NAME [--until TIME|INDEX|SHARD:INDEX]\n"
              "                         [--shard I/N] [--cluster ID] [--encryption-key FILE]",
     .help = "Verifies the backup FILE (made by quorumctl backup) row by row and creates the\n"
             "data directory DIR for a new single-node cluster. The cluster gets a new ID, so\n"

@@ -76,7 +76,7 @@ static enum result read_records(struct settling *settling, uint32_t at)
 {
     struct state_db db;
     settling->shard = SHARD_FIRST;
-    enum result result = replay_file_open(&db, settling->point->paths[at]);
+    enum result result = state_db_open_still(&db, settling->point->paths[at]);
     if (result == RESULT_OK) {
         result = state_db_load_library(&db, SHARD_STATE_ROW.bytes[0], read_standing, settling);
     }
@@ -93,7 +93,7 @@ static enum result read_locks(struct settling *settling, uint32_t at)
     struct state_db db;
     settling->shard = (uint32_t)settling->set.parts[at].shard;
     settling->has_shares = false;
-    enum result result = replay_file_open(&db, settling->point->paths[at]);
+    enum result result = state_db_open_still(&db, settling->point->paths[at]);
     if (result == RESULT_OK) {
         result = state_db_load_library(&db, CALL_ROW_LOCK, read_lock, settling);
     }

@@ -14,7 +14,7 @@
 #include "base/state_meta_convert.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "storage/file/file_copy.h"
-#include "storage/state/state_merge.h"
+#include "storage/state/state_bundle.h"
 #include "storage/state/state_save.h"
 
 enum {
@@ -26,11 +26,14 @@ enum {
 
 static const struct state_store_options owner = {.node_name = "backup"};
 
-enum result replay_file_open(struct state_db *db, const char *path)
+enum result replay_file_open(const struct shard_replay *source, struct state_merge **out)
 {
-    enum result result = state_db_open_still(db, path);
-    if (result == RESULT_OK && (db->holds_changes || db->meta.index == 0)) {
-        logger_log(LOGGER_ERROR, "%s is not a whole snapshot; use another one", path);
+    *out = NULL;
+    enum result result = state_bundle_open_rows(&source->snapshot_path, 1, out);
+    if (result == RESULT_OK &&
+        (state_merge_built_on(*out) != NULL || state_merge_meta(*out)->index == 0)) {
+        logger_log(LOGGER_ERROR, "%s is not a whole snapshot; use another one",
+                   source->snapshot_path);
         return RESULT_INVALID;
     }
     return result;
@@ -67,27 +70,32 @@ static enum result restore_rows(struct loading *loading)
     return result;
 }
 
-static enum result load_row(const struct state_row *row, void *context)
+static enum result load_rows(struct loading *loading, struct state_merge *merge)
 {
-    struct loading *loading = context;
-    state_row_encode(row, &loading->rows);
-    return buf_size(&loading->rows) < STEP_BYTES ? RESULT_OK : restore_rows(loading);
+    const struct state_row *row = NULL;
+    enum result result = RESULT_OK;
+    while (result == RESULT_OK && (result = state_merge_next(merge, &row)) == RESULT_OK &&
+           row != NULL) {
+        state_row_encode(row, &loading->rows);
+        result = buf_size(&loading->rows) < STEP_BYTES ? RESULT_OK : restore_rows(loading);
+    }
+    return result;
 }
 
 enum result replay_file_load(const struct shard_replay *source, struct replica_restore **out)
 {
     struct loading loading = {.source = source};
-    struct state_db db;
-    enum result result = replay_file_open(&db, source->snapshot_path);
+    struct state_merge *merge;
+    enum result result = replay_file_open(source, &merge);
     if (result == RESULT_OK) {
         struct replica_state_meta meta;
-        STATE_META_CONVERT(&meta, &db.meta);
+        STATE_META_CONVERT(&meta, state_merge_meta(merge));
         result = replica_restore_begin(&meta, &loading.restore);
     }
-    result = result == RESULT_OK ? state_db_load(&db, load_row, &loading) : result;
+    result = result == RESULT_OK ? load_rows(&loading, merge) : result;
     result = result == RESULT_OK ? restore_rows(&loading) : result;
     result = result == RESULT_OK ? replica_restore_end(loading.restore) : result;
-    state_db_close(&db, false);
+    state_merge_close(merge);
     buf_deinit(&loading.rows);
     *out = loading.restore;
     return result;
@@ -162,28 +170,21 @@ static enum result write_merged(const struct saving *saving, struct state_merge 
 static enum result merge_files(const struct saving *saving)
 {
     const uint32_t count = saving->files_count + 1;
-    struct held_file *files = mem_alloc(count * sizeof(*files));
+    const char **paths = mem_alloc(count * sizeof(*paths));
     char(*names)[NAME_BYTES] = mem_alloc(count * sizeof(*names));
     struct state_merge *merge = NULL;
-    enum result result = RESULT_OK;
-    uint64_t bytes = 0;
-    uint32_t held = 0;
-    for (; held < count && result == RESULT_OK; held++) {
-        if (held > 0) {
-            name_changes(saving, held - 1, names[held]);
-        }
-        const char *name = held == 0 ? saving->source->snapshot_path : names[held];
-        bytes += file_bytes(name);
-        result = state_file_hold(name, &files[held]);
+    paths[0] = saving->source->snapshot_path;
+    uint64_t bytes = file_bytes(paths[0]);
+    for (uint32_t i = 1; i < count; i++) {
+        name_changes(saving, i - 1, names[i]);
+        paths[i] = names[i];
+        bytes += file_bytes(names[i]);
     }
-    result = result == RESULT_OK ? state_merge_open_held(files, count, &merge) : result;
+    enum result result = state_bundle_open_rows(paths, count, &merge);
     result = result == RESULT_OK ? write_merged(saving, merge, bytes) : result;
     state_merge_close(merge);
-    while (held > 0) {
-        file_ownership_release(files[--held].descriptor);
-    }
     mem_free(names);
-    mem_free(files);
+    mem_free(paths);
     return result;
 }
 

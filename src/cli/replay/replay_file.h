@@ -7,10 +7,11 @@
 
 #include "cli/replay/shard_replay.h"
 #include "replica/replay/replay.h"
-#include "storage/state/state_db.h"
+#include "storage/state/state_merge.h"
 
-/* Opens a whole state file for reading. The caller closes db, also after a failure. */
-MUST_CHECK enum result replay_file_open(struct state_db *db, const char *path);
+/* Opens the snapshot's rows. The caller closes *out, also after a failure. */
+MUST_CHECK enum result replay_file_open(const struct shard_replay *source,
+                                        struct state_merge **out);
 
 /* Loads the snapshot. The caller destroys *out, also after a failure. */
 MUST_CHECK enum result replay_file_load(const struct shard_replay *source,

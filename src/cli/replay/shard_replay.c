@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "cli/replay/replay_file.h"
 #include "storage/file/file_copy.h"
+#include "storage/state/state_bundle.h"
 #include "wire/entry_payload.h"
 #include "wire/shard/shard_mark.h"
 
@@ -62,10 +63,12 @@ static bool follow_idle(struct idle_state *state, const struct raft_entry *entry
 /* Advances the state up to the first entry that may change data. */
 static enum result read_idle(struct reading *reading, struct idle_state *state)
 {
-    struct state_db db;
-    enum result result = replay_file_open(&db, reading->source->snapshot_path);
-    *state = (struct idle_state){db.meta.index, db.meta.term, db.meta.clock_ms};
-    state_db_close(&db, false);
+    struct state_merge *merge;
+    enum result result = replay_file_open(reading->source, &merge);
+    const struct state_meta *meta = result == RESULT_OK ? state_merge_meta(merge) : NULL;
+    *state = meta == NULL ? (struct idle_state){0, 0, 0}
+                          : (struct idle_state){meta->index, meta->term, meta->clock_ms};
+    state_merge_close(merge);
     for (bool is_idle = true; is_idle && result == RESULT_OK &&
                               state->index < reading->source->last_index &&
                               reading->ahead_count < IDLE_ENTRIES_MAX;) {
@@ -89,7 +92,9 @@ static void put_idle_state(struct state_meta *meta, const void *context)
 static enum result copy_snapshot(const struct shard_replay *source, const struct idle_state *state,
                                  const char *path)
 {
-    const enum result result = file_copy(source->snapshot_path, path);
+    bool is_merged;
+    enum result result = state_bundle_merge(source->snapshot_path, path, &is_merged);
+    result = result == RESULT_OK && !is_merged ? file_copy(source->snapshot_path, path) : result;
     replay_file_note_progress(source, 2 * file_bytes(path)); /* as if loaded and written */
     return result == RESULT_OK ? replay_file_change_meta(path, put_idle_state, state) : result;
 }

@@ -24,7 +24,7 @@ struct replay_log {
 };
 
 struct shard_replay {
-    const char *snapshot_path; /* one whole state file; it is not changed */
+    const char *snapshot_path; /* storage/state/state_bundle.h; it is not changed */
     /* The last entry that counts; not below the snapshot's index. The log may go on, and is then
      * searched for entries that decide the outcome of those that count (wire/entry_decision.h). */
     uint64_t last_index;

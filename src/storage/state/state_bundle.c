@@ -266,11 +266,22 @@ static uint64_t length_of(const uint8_t head[HEAD_BYTES])
     return page_bytes * (uint32_t)bytes_read_u64_big_endian(head + 24);
 }
 
+struct spans {
+    struct state_span *items;
+    uint32_t count;
+    uint32_t capacity;
+};
+
+static void add_span(struct spans *spans, const char *path, struct still_span span)
+{
+    spans->items = mem_grow(spans->items, spans->count, &spans->capacity, sizeof(*spans->items));
+    spans->items[spans->count++] = (struct state_span){path, span};
+}
+
 /* The files that lie in one, as far as one follows the other; if the first is none, that is found
  * out when it is read. */
-static enum result find_spans(const char *path, struct still_span **spans, uint32_t *count)
+static enum result find_spans(const char *path, struct spans *spans)
 {
-    uint32_t capacity = 0;
     uint64_t offset = 0;
     uint64_t bytes;
     uint8_t head[HEAD_BYTES];
@@ -280,13 +291,28 @@ static enum result find_spans(const char *path, struct still_span **spans, uint3
     }
     errno = ENODATA;
     while (file_read_at(descriptor, offset, head, sizeof(head)) && (bytes = length_of(head)) > 0) {
-        *spans = mem_grow(*spans, *count, &capacity, sizeof(**spans));
-        (*spans)[(*count)++] = (struct still_span){offset, bytes};
+        add_span(spans, path, (struct still_span){offset, bytes});
         offset += bytes;
         errno = ENODATA;
     }
     enum result result = errno == ENODATA ? RESULT_OK : failed("read", path);
     (void)close(descriptor);
+    if (offset == 0) {
+        add_span(spans, path, (struct still_span){0, 0});
+    }
+    return result;
+}
+
+enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
+                                   struct state_merge **out)
+{
+    struct spans spans = {.count = 0};
+    enum result result = RESULT_OK;
+    for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
+        result = find_spans(paths[i], &spans);
+    }
+    result = result == RESULT_OK ? state_merge_open_spans(spans.items, spans.count, out) : result;
+    mem_free(spans.items);
     return result;
 }
 
@@ -309,19 +335,18 @@ static enum result write_whole(struct state_merge *merge, const char *path, uint
 
 enum result state_bundle_merge(const char *path, const char *whole_path, bool *is_merged)
 {
-    struct still_span *spans = NULL;
+    struct spans spans = {.count = 0};
     struct state_merge *merge = NULL;
-    uint32_t count = 0;
-    enum result result = find_spans(path, &spans, &count);
-    if (result == RESULT_OK && count > 1) {
-        result = state_merge_open_spans(path, spans, count, &merge);
+    enum result result = find_spans(path, &spans);
+    if (result == RESULT_OK && spans.count > 1) {
+        result = state_merge_open_spans(spans.items, spans.count, &merge);
         result = result == RESULT_OK ? write_whole(merge, whole_path, file_bytes(path)) : result;
     }
-    *is_merged = result == RESULT_OK && count > 1;
+    *is_merged = result == RESULT_OK && spans.count > 1;
     if (!*is_merged) {
         (void)state_file_remove(whole_path);
     }
     state_merge_close(merge);
-    mem_free(spans);
+    mem_free(spans.items);
     return result;
 }

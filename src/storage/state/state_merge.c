@@ -162,15 +162,16 @@ enum result state_merge_open_held(const struct held_file *held, uint32_t count,
     return begin(merge, result, out);
 }
 
-enum result state_merge_open_spans(const char *path, const struct still_span *spans, uint32_t count,
+enum result state_merge_open_spans(const struct state_span *spans, uint32_t count,
                                    struct state_merge **out)
 {
     struct state_merge *merge = create(count);
     enum result result = RESULT_OK;
     for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
         struct state_db *db = &merge->sources[merge->count++].db;
-        result = i < OPEN_SOURCES_MAX ? state_db_open_span(db, path, spans[i])
-                                      : state_db_open_per_read(db, path, spans[i]);
+        result = i < OPEN_SOURCES_MAX && spans[i].span.bytes > 0
+                     ? state_db_open_span(db, spans[i].path, spans[i].span)
+                     : state_db_open_per_read(db, spans[i].path, spans[i].span);
     }
     return begin(merge, result, out);
 }

@@ -22,9 +22,15 @@ MUST_CHECK enum result state_merge_open(const struct state_files *files, uint32_
 MUST_CHECK enum result state_merge_open_held(const struct held_file *held, uint32_t count,
                                              struct state_merge **out);
 
-/* The same with parts of one file. */
-MUST_CHECK enum result state_merge_open_spans(const char *path, const struct still_span *spans,
-                                              uint32_t count, struct state_merge **out);
+/* A state file that lies within a file. The path is borrowed until the merge is closed. */
+struct state_span {
+    const char *path;
+    struct still_span span; /* without bytes: the whole file */
+};
+
+/* The same with parts of files. */
+MUST_CHECK enum result state_merge_open_spans(const struct state_span *spans, uint32_t count,
+                                              struct state_merge **out);
 
 /* The next row in the order of slots and keys, borrowed until the next call; *row is NULL at the
  * end. Every row of every part is verified on the way. */
