@@ -29,7 +29,7 @@
 /* The row of the keyspace's library with a struct load_progress, as two u64. */
 #define SHARD_LOAD_ROW SLICE_LITERAL("P")
 
-/* No shard commits so many entries, so the jump exceeds every token that nobody has seen. */
+/* No shard commits this many entries, so new fencing tokens exceed those in the lost log. */
 #define REPLACEMENT_TOKEN_JUMP (UINT64_C(1) << 40)
 
 enum load_kind {
