@@ -11,6 +11,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "base/slab.h"
 #include "base/state_meta_convert.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "storage/file/file_copy.h"
@@ -146,27 +147,6 @@ static enum result gather_rows(void *context, struct slice rows)
                : write_changes(saving, &(struct state_meta){.index = 0});
 }
 
-static enum result write_merged(const struct saving *saving, struct state_merge *merge,
-                                uint64_t bytes_expected)
-{
-    const struct state_row *row = NULL;
-    struct state_db db;
-    uint64_t bytes = 0;
-    enum result result = state_db_create(&db, saving->path, &owner, bytes_expected);
-    while (result == RESULT_OK && (result = state_merge_next(merge, &row)) == RESULT_OK &&
-           row != NULL) {
-        result = state_db_add_row(&db, row);
-        bytes += row->key.size + row->value.size;
-        if (bytes >= STEP_BYTES) {
-            replay_file_note_progress(saving->source, bytes);
-            bytes = 0;
-        }
-    }
-    result = result == RESULT_OK ? state_db_finish(&db, state_merge_meta(merge), NULL) : result;
-    state_db_close(&db, false);
-    return result;
-}
-
 static enum result merge_files(const struct saving *saving)
 {
     const uint32_t count = saving->files_count + 1;
@@ -181,7 +161,9 @@ static enum result merge_files(const struct saving *saving)
         bytes += file_bytes(names[i]);
     }
     enum result result = state_bundle_open_rows(paths, count, &merge);
-    result = result == RESULT_OK ? write_merged(saving, merge, bytes) : result;
+    const struct state_progress progress = {saving->source->on_progress, saving->source->context};
+    result = result == RESULT_OK ? state_bundle_write_rows(merge, saving->path, bytes, progress)
+                                 : result;
     state_merge_close(merge);
     mem_free(names);
     mem_free(paths);
@@ -205,6 +187,7 @@ enum result replay_file_save(const struct shard_replay *source, struct replay *r
     }
     buf_deinit(&saving.rows);
     replay_destroy(replay);
+    slab_trim_all(); /* the page cache of the new file can then reuse the keyspace's memory */
     result = result == RESULT_OK ? merge_files(&saving) : result;
     for (uint32_t i = 0; i < saving.files_count; i++) {
         char name[NAME_BYTES];

@@ -18,6 +18,7 @@
 
 enum {
     HASH_PIECE_BYTES = 1024 * 1024,
+    PROGRESS_BYTES = 256 * 1024,
     OPEN_FILES_MAX = 4, /* the others are opened per read */
 };
 
@@ -316,15 +317,22 @@ enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
     return result;
 }
 
-static enum result write_whole(struct state_merge *merge, const char *path, uint64_t bytes)
+enum result state_bundle_write_rows(struct state_merge *merge, const char *path,
+                                    uint64_t bytes_expected, struct state_progress progress)
 {
     static const struct state_store_options nobody = {.node_name = "received"};
     struct state_db db;
     const struct state_row *row = NULL;
-    enum result result = state_db_create(&db, path, &nobody, bytes);
+    uint64_t unreported = 0;
+    enum result result = state_db_create(&db, path, &nobody, bytes_expected);
     while (result == RESULT_OK && (result = state_merge_next(merge, &row)) == RESULT_OK &&
            row != NULL) {
         result = state_db_add_row(&db, row);
+        unreported += row->key.size + row->value.size;
+        if (unreported >= PROGRESS_BYTES && progress.report != NULL) {
+            progress.report(progress.context, unreported);
+            unreported = 0;
+        }
     }
     if (result != RESULT_OK) {
         state_db_close(&db, false);
@@ -340,7 +348,10 @@ enum result state_bundle_merge(const char *path, const char *whole_path, bool *i
     enum result result = find_spans(path, &spans);
     if (result == RESULT_OK && spans.count > 1) {
         result = state_merge_open_spans(spans.items, spans.count, &merge);
-        result = result == RESULT_OK ? write_whole(merge, whole_path, file_bytes(path)) : result;
+        if (result == RESULT_OK) {
+            result = state_bundle_write_rows(merge, whole_path, file_bytes(path),
+                                             (struct state_progress){NULL, NULL});
+        }
     }
     *is_merged = result == RESULT_OK && spans.count > 1;
     if (!*is_merged) {

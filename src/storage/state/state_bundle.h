@@ -67,4 +67,16 @@ struct state_merge;
 MUST_CHECK enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
                                               struct state_merge **out);
 
+/* report, unless it is NULL, often gets the bytes that were written since its last call. */
+struct state_progress {
+    void (*report)(void *context, uint64_t bytes);
+    void *context;
+};
+
+/* Writes all rows of a merge into one state file. Failures are logged, and the caller then removes
+ * the file. */
+MUST_CHECK enum result state_bundle_write_rows(struct state_merge *merge, const char *path,
+                                               uint64_t bytes_expected,
+                                               struct state_progress progress);
+
 #endif
