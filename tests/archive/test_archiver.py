@@ -94,23 +94,6 @@ def test_points_outlast_a_crash_and_an_outage(new_cluster, in_s3):
     assert value in in_s3.data("--until", time_text(killed)).values()
 
 
-@pytest.mark.one_topology(3, "the check does not depend on the shards")
-def test_an_emptied_archive_is_begun_afresh(new_cluster, archive):
-    cluster = new_cluster()
-    archiver = archive.follow(cluster)
-    archiver.wait_for_set()
-    identity = archive.read("quorum-archive")
-    wait_until("a point is published", lambda: archive.names("/points/"))
-    archiver.process.send_signal(signal.SIGSTOP)
-    shutil.rmtree(archive.location)
-    archiver.process.send_signal(signal.SIGCONT)
-    write(cluster)
-    archiver.wait_for_log("starts afresh")
-    archiver.wait_for_set(2)
-    assert_is_whole(archive, cluster)
-    assert archive.read("quorum-archive") == identity and archiver.log().count("starts afresh") == 1
-
-
 def test_a_standby_takes_over_and_both_may_write(new_cluster, archive):
     cluster = new_cluster()
     first = archive.follow(cluster)

@@ -124,8 +124,8 @@ def test_damage_is_named_and_never_skipped(new_cluster, archive):
     archive.write(points[-1], original)
 
     # A sound object of another log has the right hash in its name, and the wrong place.
-    last, first, _ = log[-2].split("/")[-1].split("-")
-    foreign = f"{log[-2].rsplit('/', 1)[0]}/{last}-{first}-{log[-1].split('-')[-1]}"
+    last, first, *_ = log[-2].split("/")[-1].split("-")
+    foreign = f"{log[-2].rsplit('/', 1)[0]}/{last}-{first}-{log[-1].split('/')[-1].split('-', 2)[-1]}"
     original = archive.read(log[-2])
     archive.write(log[-2], None)
     archive.write(foreign, archive.read(log[-1]))

@@ -63,14 +63,16 @@ static bool write_file(void *context, struct slice bytes)
            fwrite(bytes.bytes, 1, bytes.size, transfer->file) == bytes.size;
 }
 
-static bool print_child(void *context, const char *child)
+static bool print_child(void *context, const char *child, uint64_t bytes)
 {
+    (void)bytes;
     (void)context;
     return printf("- %s\n", child) > 0;
 }
 
-static bool delete_child(void *context, const char *child)
+static bool delete_child(void *context, const char *child, uint64_t bytes)
 {
+    (void)bytes;
     const struct object_listing *listing = context;
     char name[PATH_MAX];
     const char *names[] = {name};

@@ -14,6 +14,9 @@
 
 #define MAGIC SLICE_LITERAL("QARC")
 #define CLUSTER_PREFIX "cluster-"
+#define DAMAGE_REMEDY                                                                              \
+    "; repair that from a copy of the archive, or use a time that quorumctl verify lists as "      \
+    "restorable"
 
 enum { FORMAT = 1, KIND_ID = 'a', ID_OBJECT_BYTES_MAX = 4096, ID_DIGITS = 32 };
 
@@ -100,10 +103,14 @@ bool archive_fail(struct archive *archive, enum store_outcome outcome, const cha
 bool archive_damaged(struct archive *archive, const char *name, const char *what)
 {
     bool has_slash = slice_ends_with(slice_of_string(archive->location), "/");
-    return archive_fail(archive, STORE_DAMAGED,
-                        "%s%s%s %s; repair that from a copy of the archive, or use a time that "
-                        "quorumctl verify lists as restorable",
-                        archive->location, has_slash ? "" : "/", name, what);
+    return archive_fail(archive, STORE_DAMAGED, "%s%s%s %s" DAMAGE_REMEDY, archive->location,
+                        has_slash ? "" : "/", name, what);
+}
+
+int archive_cause_size(const struct archive *archive)
+{
+    const char *remedy = strstr(archive->error, DAMAGE_REMEDY);
+    return (int)(remedy == NULL ? strlen(archive->error) : (size_t)(remedy - archive->error));
 }
 
 bool archive_is_damaged(const struct archive *archive)
@@ -231,14 +238,16 @@ static bool add_group(struct archive_groups *groups, uint32_t number, const char
     return true;
 }
 
-static bool visit_cluster(void *context, const char *child)
+static bool visit_cluster(void *context, const char *child, uint64_t bytes)
 {
+    (void)bytes;
     const size_t size = strlen(CLUSTER_PREFIX);
     return strncmp(child, CLUSTER_PREFIX, size) != 0 || add_group(context, 0, child + size);
 }
 
-static bool visit_group(void *context, const char *child)
+static bool visit_group(void *context, const char *child, uint64_t bytes)
 {
+    (void)bytes;
     const size_t size = strlen("shard-");
     if (strncmp(child, "shard-", size) != 0 || strspn(child + size, "0123456789") != 2) {
         return true;

@@ -45,6 +45,7 @@ struct archive {
     struct object_store *store;
     const char *location;
     struct shard_id cluster;
+    uint64_t listings; /* of the folders of archive_tree.h, so far */
     enum store_outcome outcome;
     char error[ARCHIVE_ERROR_BYTES];
 };
@@ -71,6 +72,8 @@ bool archive_fail(struct archive *archive, enum store_outcome outcome, const cha
     PRINTF_LIKE(3, 4);
 /* what continues a sentence about the object or folder, as in "is truncated". */
 bool archive_damaged(struct archive *archive, const char *name, const char *what);
+/* The size of the error without the remedy that archive_damaged adds, for a caller with its own. */
+int archive_cause_size(const struct archive *archive);
 bool archive_is_damaged(const struct archive *archive);
 /* Prints the error, and returns the exit status for it. */
 enum ctl_exit archive_complain(const struct archive *archive);

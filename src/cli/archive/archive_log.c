@@ -212,19 +212,48 @@ static enum archive_log_step explain_hole(struct archive_log *log,
                                                                   : ARCHIVE_LOG_FAILED;
 }
 
+/* Finds the segment with the entry after index. If there is none, out is the first one after the
+ * hole, or has the key 0. */
+static bool find_next(struct archive_cursor *cursor, uint64_t index, struct archive_object *out)
+{
+    struct archive_object object;
+    *out = (struct archive_object){.key = 0};
+    for (uint32_t i = 0; i < OVERLAP_SEGMENTS_MAX && archive_cursor_next(cursor, &object); i++) {
+        if (object.key > index && object.detail <= index + 1) {
+            *out = object;
+            return true;
+        }
+        *out = object.key > index && out->key == 0 ? object : *out;
+    }
+    return false;
+}
+
+bool archive_log_check_listing(struct archive *archive, const struct archive_group *group,
+                               uint64_t after_index, uint64_t last_index)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, group);
+    struct archive_cursor cursor;
+    struct archive_object object;
+    archive_cursor_begin(&cursor, &tree, after_index + 1);
+    for (uint64_t index = after_index; index < last_index; index = object.key) {
+        if (!find_next(&cursor, index, &object)) {
+            return !cursor.has_failed &&
+                   archive_log_lacks(archive, group, index + 1,
+                                     object.key == 0 ? last_index : object.detail - 1);
+        }
+        if (!archive_cursor_check_size(&cursor)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static enum archive_log_step load_next(struct archive_log *log)
 {
     const uint64_t checksum = log->segment.span.last_checksum;
-    struct archive_object after_hole = {.key = 0};
     struct archive_object object;
-    for (uint32_t skipped = 0;; skipped++) {
-        if (skipped == OVERLAP_SEGMENTS_MAX || !archive_cursor_next(&log->cursor, &object)) {
-            return explain_hole(log, &after_hole);
-        }
-        if (object.key > log->index && object.detail <= log->index + 1) {
-            break;
-        }
-        after_hole = object.key > log->index && after_hole.key == 0 ? object : after_hole;
+    if (!find_next(&log->cursor, log->index, &object)) {
+        return explain_hole(log, &object);
     }
     bool is_loaded =
         archive_segment_load(log->cursor.tree.archive, &log->group, &object, &log->segment) &&

@@ -69,6 +69,12 @@ struct archive_log_end {
 MUST_CHECK bool archive_log_find_end(struct archive *archive, const struct archive_group *group,
                                      uint64_t index_max, struct archive_log_end *out);
 
+/* Checks that the archive lists, with their sizes, the segments from which archive_log_next would
+ * read the entries after after_index, up to last_index. It reads none of them. */
+MUST_CHECK bool archive_log_check_listing(struct archive *archive,
+                                          const struct archive_group *group, uint64_t after_index,
+                                          uint64_t last_index);
+
 /* Fails with the error for entries that the archive lacks. */
 bool archive_log_lacks(struct archive *archive, const struct archive_group *group, uint64_t first,
                        uint64_t last);

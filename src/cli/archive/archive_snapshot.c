@@ -13,7 +13,7 @@ void archive_snapshot_add_file(struct archive_snapshot *snapshot, uint64_t bytes
 {
     snapshot->files =
         mem_grow(snapshot->files, snapshot->count, &snapshot->capacity, sizeof(*snapshot->files));
-    snapshot->files[snapshot->count++] = (struct archive_object){snapshot->set, bytes, hash};
+    snapshot->files[snapshot->count++] = (struct archive_object){snapshot->set, bytes, hash, bytes};
     snapshot->bytes += bytes;
 }
 
@@ -90,19 +90,42 @@ bool archive_snapshot_find_older(struct archive *archive, const struct archive_g
     return !cursor.has_failed;
 }
 
+static bool find_files(const struct archive_tree *tree, const struct archive_snapshot *snapshot,
+                       bool checks_sizes, bool *is_present)
+{
+    struct archive_cursor cursor;
+    struct archive_object object;
+    archive_cursor_begin(&cursor, tree, snapshot->set);
+    while (archive_cursor_next(&cursor, &object) && object.key == snapshot->set) {
+        for (uint32_t i = 0; i < snapshot->count; i++) {
+            const bool is_it = memcmp(&snapshot->files[i], &object, sizeof(object)) == 0;
+            if (is_it && checks_sizes && !archive_cursor_check_size(&cursor)) {
+                return false;
+            }
+            is_present[i] |= is_it;
+        }
+    }
+    return !cursor.has_failed;
+}
+
 bool archive_snapshot_find_files(struct archive *archive, const struct archive_group *group,
                                  const struct archive_snapshot *snapshot, bool *is_present)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_FILES, group);
-    struct archive_cursor cursor;
-    struct archive_object object;
-    archive_cursor_begin(&cursor, &tree, snapshot->set);
-    while (archive_cursor_next(&cursor, &object) && object.key == snapshot->set) {
-        for (uint32_t i = 0; i < snapshot->count; i++) {
-            is_present[i] |= memcmp(&snapshot->files[i], &object, sizeof(object)) == 0;
-        }
+    return find_files(&tree, snapshot, false, is_present);
+}
+
+bool archive_snapshot_check_listing(struct archive *archive, const struct archive_group *group,
+                                    const struct archive_snapshot *snapshot)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_FILES, group);
+    bool *is_present = mem_alloc_zeroed(snapshot->count, sizeof(*is_present));
+    bool is_whole = find_files(&tree, snapshot, true, is_present);
+    for (uint32_t i = 0; i < snapshot->count && is_whole; i++) {
+        is_whole = is_present[i] || archive_tree_damaged(&tree, &snapshot->files[i], "is missing");
     }
-    return !cursor.has_failed;
+    mem_free(is_present);
+    return is_whole;
 }
 
 bool archive_snapshot_lacks(struct archive *archive, const struct archive_group *group,

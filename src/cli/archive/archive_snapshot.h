@@ -46,6 +46,11 @@ MUST_CHECK bool archive_snapshot_find_files(struct archive *archive,
                                             const struct archive_snapshot *snapshot,
                                             bool *is_present);
 
+/* Checks that the archive lists each of the snapshot's files with its size. It reads none. */
+MUST_CHECK bool archive_snapshot_check_listing(struct archive *archive,
+                                               const struct archive_group *group,
+                                               const struct archive_snapshot *snapshot);
+
 /* Fails with the error for a manifest that the archive lacks. */
 bool archive_snapshot_lacks(struct archive *archive, const struct archive_group *group,
                             uint64_t index);

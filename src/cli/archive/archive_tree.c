@@ -14,7 +14,7 @@
 enum {
     DIGITS = 20,
     HASH_DIGITS = 16,
-    CHILD_BYTES = 2 * (DIGITS + 1) + HASH_DIGITS + 1,
+    CHILD_BYTES = 3 * (DIGITS + 1) + HASH_DIGITS + 1,
     MANIFEST_BYTES_MAX = 8 << 20,
     DELETE_OBJECTS = 500,
 };
@@ -63,8 +63,8 @@ static size_t put_folder(const struct archive_tree *tree, uint32_t level, uint64
 
 static void put_child(const struct archive_object *object, char out[CHILD_BYTES])
 {
-    (void)snprintf(out, CHILD_BYTES, NUMBER "-" NUMBER "-%016" PRIx64, object->key, object->detail,
-                   object->hash);
+    (void)snprintf(out, CHILD_BYTES, NUMBER "-" NUMBER "-%016" PRIx64 "-%" PRIu64, object->key,
+                   object->detail, object->hash, object->size);
 }
 
 const char *archive_tree_name(const struct archive_tree *tree, const struct archive_object *object,
@@ -91,6 +91,7 @@ struct folder {
     bool (*visit)(struct folder *folder, const struct archive_object *child);
     void *context;
     bool has_failed;
+    uint64_t listed_size; /* of the child that is being visited */
 };
 
 static bool is_leaf(const struct folder *folder)
@@ -99,7 +100,7 @@ static bool is_leaf(const struct folder *folder)
 }
 
 /* A child counts only if it has exactly the name and the place that its numbers give it. */
-static bool visit_child(void *context, const char *child)
+static bool visit_child(void *context, const char *child, uint64_t size)
 {
     struct folder *folder = context;
     char expected[CHILD_BYTES];
@@ -107,7 +108,9 @@ static bool visit_child(void *context, const char *child)
     struct archive_object object = {.key = strtoull(child, &rest, 10)};
     if (is_leaf(folder)) {
         object.detail = strtoull(rest + (*rest == '-'), &rest, 10);
-        object.hash = strtoull(rest + (*rest == '-'), NULL, 16);
+        object.hash = strtoull(rest + (*rest == '-'), &rest, 16);
+        object.size = strtoull(rest + (*rest == '-'), NULL, 10);
+        folder->listed_size = size;
         put_child(&object, expected);
     } else {
         (void)snprintf(expected, sizeof(expected), NUMBER "/",
@@ -126,6 +129,7 @@ static bool list_folder(struct folder *folder, const char *after)
     char name[ARCHIVE_NAME_BYTES];
     const struct object_listing listing = {name, after, visit_child, folder};
     (void)put_folder(folder->tree, folder->level, folder->key, name);
+    archive->listings++;
     enum store_outcome outcome = object_store_list(archive->store, &listing);
     return !folder->has_failed &&
            ((outcome == STORE_STOPPED && folder->visit == NULL) || archive_check(archive, outcome));
@@ -150,6 +154,8 @@ static bool fill_with(struct folder *folder, const struct archive_object *child)
     struct filling *filling = folder->context;
     struct archive_cursor *cursor = filling->cursor;
     if (is_leaf(folder)) {
+        cursor->has_wrong_size[cursor->count] =
+            folder->listed_size != STORE_SIZE_UNKNOWN && folder->listed_size != child->size;
         cursor->objects[cursor->count++] = *child;
         return cursor->count < ARCHIVE_CURSOR_OBJECTS || end_listing(folder);
     }
@@ -160,7 +166,7 @@ static bool fill_with(struct folder *folder, const struct archive_object *child)
 static bool fill(struct filling *filling, uint32_t level, uint64_t key)
 {
     const struct archive_cursor *cursor = filling->cursor;
-    struct folder folder = {&cursor->tree, level, key, fill_with, filling, false};
+    struct folder folder = {&cursor->tree, level, key, fill_with, filling, false, 0};
     char after[CHILD_BYTES];
     uint64_t from_key = filling->after.key == 0 ? cursor->from_key : filling->after.key;
     (void)snprintf(after, sizeof(after), NUMBER, round_down(&cursor->tree, level, from_key));
@@ -197,6 +203,13 @@ bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *o
     return true;
 }
 
+bool archive_cursor_check_size(const struct archive_cursor *cursor)
+{
+    return !cursor->has_wrong_size[cursor->taken - 1] ||
+           archive_tree_damaged(&cursor->tree, &cursor->objects[cursor->taken - 1],
+                                "is truncated or altered: it does not have the size in its name");
+}
+
 struct search {
     uint64_t key_max;
     bool is_found;
@@ -220,7 +233,7 @@ bool archive_tree_find_last(const struct archive_tree *tree, uint64_t key_max,
     struct search search = {.key_max = key_max};
     *out = (struct archive_object){.key = 0};
     for (uint32_t level = 0;;) {
-        struct folder folder = {tree, level, search.last.key, note_last, &search, false};
+        struct folder folder = {tree, level, search.last.key, note_last, &search, false, 0};
         search.is_found = false;
         if (!list_folder(&folder, NULL)) {
             return false;
@@ -245,6 +258,7 @@ bool archive_tree_put(const struct archive_tree *tree, struct archive_object *ob
 {
     char name[ARCHIVE_NAME_BYTES];
     object->hash = hash_bytes(0, bytes);
+    object->size = bytes.size;
     (void)archive_tree_name(tree, object, name);
     return archive_check(tree->archive, object_store_put_bytes(tree->archive->store, name, bytes));
 }
@@ -275,12 +289,14 @@ static bool read_checked(void *context, uint8_t *out, size_t size)
 }
 
 bool archive_tree_put_stream(const struct archive_tree *tree, const struct archive_object *object,
-                             uint64_t size, object_source *source, void *context)
+                             object_source *source, void *context)
 {
     char name[ARCHIVE_NAME_BYTES];
-    struct transfer transfer = {hash_stream_create(0), source, NULL, context, size, object->hash};
-    enum store_outcome outcome = object_store_put(
-        tree->archive->store, archive_tree_name(tree, object, name), size, read_checked, &transfer);
+    struct transfer transfer = {hash_stream_create(0), source,      NULL, context,
+                                object->size,          object->hash};
+    enum store_outcome outcome =
+        object_store_put(tree->archive->store, archive_tree_name(tree, object, name), object->size,
+                         read_checked, &transfer);
     if (transfer.hash != NULL) {
         (void)hash_stream_finish(transfer.hash);
     }

@@ -1,7 +1,8 @@
 /* archive_tree.h -- the objects of one kind in an archive, in the order of their names.
  *
- * A name is KEY-DETAIL-HASH: two decimal numbers of 20 digits, and the XXH3 of the contents in 16
- * hexadecimal digits. Times are Unix milliseconds. A set is known by the time at which it was due.
+ * A name is KEY-DETAIL-HASH-SIZE: two decimal numbers of 20 digits, the XXH3 of the contents in 16
+ * hexadecimal digits, and their size in decimal, so that a listing shows a truncated object. Times
+ * are Unix milliseconds. A set is known by the time at which it was due.
  *
  *     kind       key                      detail
  *     log        the last index           the first index
@@ -41,6 +42,7 @@ struct archive_object {
     uint64_t key;
     uint64_t detail;
     uint64_t hash;
+    uint64_t size;
 };
 
 /* group is NULL for the kinds of the cluster. */
@@ -67,12 +69,15 @@ struct archive_cursor {
     uint32_t count;
     uint32_t taken;
     struct archive_object objects[ARCHIVE_CURSOR_OBJECTS];
+    bool has_wrong_size[ARCHIVE_CURSOR_OBJECTS];
 };
 
 void archive_cursor_begin(struct archive_cursor *cursor, const struct archive_tree *tree,
                           uint64_t from_key);
 /* False: there are no more objects, or has_failed is set. */
 MUST_CHECK bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *out);
+/* Fails unless the object that the cursor gave last was listed with the size in its name. */
+MUST_CHECK bool archive_cursor_check_size(const struct archive_cursor *cursor);
 
 /* Finds the last object whose key is at most key_max. */
 MUST_CHECK bool archive_tree_find_last(const struct archive_tree *tree, uint64_t key_max,
@@ -80,14 +85,14 @@ MUST_CHECK bool archive_tree_find_last(const struct archive_tree *tree, uint64_t
 
 /* ---- Contents ---- */
 
-/* Sets the object's hash. */
+/* Sets the object's hash and size. */
 MUST_CHECK bool archive_tree_put(const struct archive_tree *tree, struct archive_object *object,
                                  struct slice bytes);
 /* Stores nothing unless the bytes have the object's hash. If they do not, or if the source fails,
  * the outcome is STORE_STOPPED. */
 MUST_CHECK bool archive_tree_put_stream(const struct archive_tree *tree,
-                                        const struct archive_object *object, uint64_t size,
-                                        object_source *source, void *context);
+                                        const struct archive_object *object, object_source *source,
+                                        void *context);
 
 /* Compares the hash at the end. sink may be NULL. */
 MUST_CHECK bool archive_tree_get(const struct archive_tree *tree,

@@ -26,7 +26,7 @@ enum {
     DRAIN_MS = 3000,
     DEFAULT_EVERY_SECONDS = 24 * 3600,
     HEAP_BLOCK_BYTES = 16 << 20,
-    WORKERS = 3,
+    WORKERS = 4,
 };
 
 struct watch {
@@ -68,7 +68,7 @@ static bool has_session(const struct watch *watch)
 static void start_session(struct watch *watch)
 {
     static void *(*const workers[WORKERS])(void *) = {archiver_publish, archiver_take_snapshots,
-                                                      archiver_expire};
+                                                      archiver_expire, archiver_check_presence};
     struct archiver *archiver = watch->archiver;
     archiver->session.cluster = watch->cluster;
     watch->is_standby = false;
@@ -103,14 +103,18 @@ static void stop_session(struct watch *watch)
     archiver_set_stopping(watch->archiver, false);
 }
 
-/* The new session uses no earlier snapshot, so its first point completes a new set. */
+/* The new session uses no earlier snapshot, so its first point completes a new set. That point
+ * names the last published one as its predecessor, so that the loss of that one stays visible. */
 static void start_afresh(struct watch *watch)
 {
     struct archiver_session *session = &watch->archiver->session;
     archiver_lock(watch->archiver);
     const uint64_t set = max_u64(session->set + 1, (uint64_t)ctl_clock_ms(CLOCK_REALTIME));
+    const struct archive_point published = session->published;
     archiver_unlock(watch->archiver);
     stop_session(watch);
+    session->published = published;
+    session->is_repairing = true;
     session->set = session->oldest_set = set;
     start_session(watch);
 }
@@ -447,9 +451,9 @@ static enum ctl_exit watch_cluster(struct watch *watch)
         archiver_lock(archiver);
         (void)archiver_wait(archiver, archiver_now_ms() + POLL_MS);
         failure = archiver->failure;
-        const bool is_emptied = archiver->session.is_emptied;
+        const bool is_damaged = archiver->session.is_damaged;
         archiver_unlock(archiver);
-        if (is_emptied) {
+        if (is_damaged) {
             start_afresh(watch);
         }
     }

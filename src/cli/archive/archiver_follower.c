@@ -111,6 +111,31 @@ static void place_resumed(struct follower *follower, const struct track *read)
     }
 }
 
+/* The log continues after a damaged last segment as after a gap. Uploading those entries again
+ * would leave two segments, of which a restore might choose the damaged one. */
+static bool find_end(struct follower *follower, const struct archive_group *group, uint64_t applied,
+                     struct archive_log_end *out)
+{
+    struct archive *archive = follower->handle;
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, group);
+    struct archive_object last;
+    if (archive_log_find_end(archive, group, UINT64_MAX, out)) {
+        return true;
+    }
+    if (archive->outcome != STORE_DAMAGED || !archive_tree_find_last(&tree, UINT64_MAX, &last) ||
+        last.key > applied) {
+        return false;
+    }
+    archiver_lock(follower->archiver);
+    const bool is_repairing = follower->archiver->session.is_repairing;
+    archiver_unlock(follower->archiver);
+    if (!is_repairing) {
+        archiver_note_damage(follower->archiver, archive);
+    }
+    *out = (struct archive_log_end){.span = {.last = last.key, .start = last.key}};
+    return true;
+}
+
 /* Continues the group's archived log, or begins with the node's next entry. */
 static bool resume(struct follower *follower, const struct archiver_link *link)
 {
@@ -127,7 +152,7 @@ static bool resume(struct follower *follower, const struct archiver_link *link)
     if (!follower_take_handle(follower)) {
         return false;
     }
-    bool is_read = archive_log_find_end(follower->handle, &read.group, UINT64_MAX, &end);
+    bool is_read = find_end(follower, &read.group, link->applied, &end);
     read.start = end.span.last == 0 ? link->applied : end.span.start;
     read.durable = end.span.last == 0 ? link->applied : end.span.last;
     is_read = is_read && read_snapshots(follower->handle, &read, oldest_set);

@@ -7,7 +7,7 @@
  *     archiver_ship.c       that thread's uploads of the log
  *     archiver_snapshots.c  uploads snapshots, one at a time
  *     archiver_points.c     publishes points and sets, and has a second thread for retention
- *     archiver_presence.c   that second thread's check that the archive still exists
+ *     archiver_presence.c   checks that the archive still has what its newest point needs
  *
  * A session starts from what the archive holds, so it can end at any moment. No thread buffers a
  * backlog: after a failed upload, it asks a node again.
@@ -82,7 +82,8 @@ struct archiver {
         struct shard_id cluster; /* zero: there is no session */
         bool is_loaded;          /* the fields below have been read from the archive */
         bool is_draining;
-        bool is_emptied;       /* a snapshot has vanished, so a new session has to start afresh */
+        bool is_damaged;       /* the newest point is, so a new session has to start afresh */
+        bool is_repairing;     /* this is that new session, and it has no point yet */
         double hurry_until_ms; /* a new snapshot waits for its point */
         struct tracks tracks;
         struct archive_point published; /* the newest point that is in the archive */
@@ -142,6 +143,8 @@ bool archiver_refuse(struct archiver *archiver, enum ctl_exit failure, const cha
 bool archiver_note_store(struct archiver *archiver, const struct archive *archive, bool is_done);
 /* As archiver_note_store, for reading the archive's newest objects. */
 bool archiver_note_resumption(struct archiver *archiver, struct archive *archive, bool is_done);
+/* Without the lock: logs the archive's error as damage, and has the session start afresh. */
+void archiver_note_damage(struct archiver *archiver, const struct archive *archive);
 /* For how long the store has been failing. */
 double archiver_outage_ms(struct archiver *archiver);
 
@@ -179,28 +182,13 @@ enum follower_shipment { SHIPPED_ALL, SHIPPED_SOME, SHIPPING_NODE_FAILED, SHIPPI
 /* Uploads the next segment from the source. */
 enum follower_shipment follower_ship(struct follower *follower);
 
-/* ---- archiver_presence.c ---- */
-
-/* Zeroed memory is the state before the first check. */
-struct presence {
-    uint64_t point;     /* the newest that it has seen */
-    uint32_t unchecked; /* shards, since that point */
-    uint32_t turn;
-    double due_ms;
-    struct complaint complaint;
-};
-
-/* Every few seconds after a new point, checks the ID object and the snapshot of one shard, in turn.
- * It may set is_emptied. It is called with the lock held, and releases it meanwhile. */
-void archiver_check_presence(struct archiver *archiver, struct archive *archive,
-                             struct presence *presence);
-
 /* ---- Threads ---- */
 
 void *archiver_follow(void *follower);
 void *archiver_take_snapshots(void *archiver);
 void *archiver_publish(void *archiver);
 void *archiver_expire(void *archiver);
+void *archiver_check_presence(void *archiver);
 
 /* Raises the session's sets to those in the archive, to which another archiver may have added. */
 MUST_CHECK bool archiver_read_sets(struct archiver *archiver, struct archive *archive);

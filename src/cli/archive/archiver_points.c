@@ -28,18 +28,49 @@ bool archiver_read_sets(struct archiver *archiver, struct archive *archive)
     return true;
 }
 
+/* A session that repairs the archive passes over damaged manifests. Any other has to give way to
+ * one that does, or it could publish the same points under the name of a damaged manifest. */
+static bool find_newest_point(struct archiver *archiver, const struct archive_tree *tree,
+                              struct archive_point *out)
+{
+    struct archive *archive = tree->archive;
+    struct archive_points points;
+    struct archive_object last = {.key = UINT64_MAX};
+    for (;;) {
+        if (!archive_tree_find_last(tree, last.key - 1, &last)) {
+            return false;
+        }
+        archive_points_begin(&points, archive, (int64_t)last.key);
+        while (last.key != 0 && points.current.time_ms < (int64_t)last.key &&
+               archive_points_next(&points)) {
+        }
+        archive_points_close(&points);
+        *out = points.current;
+        if (!points.has_failed || !archive_is_damaged(archive)) {
+            return !points.has_failed;
+        }
+        if (!archiver->session.is_repairing) { /* Only this thread changes it. */
+            archiver_note_damage(archiver, archive);
+            return false;
+        }
+    }
+}
+
 static bool load_session(struct archiver *archiver, struct archive *archive)
 {
     struct archiver_session *session = &archiver->session;
     struct archive_point newest;
     struct archive_object oldest;
     const struct archive_tree points = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
-    const bool is_afresh = session->oldest_set != 0; /* Only this thread changes it. */
     /* The points that went into an emptied archive have no set, and would count as damage. */
     if (!archiver_read_sets(archiver, archive) || !archive_set_find_oldest(archive, &oldest) ||
-        (is_afresh && oldest.key == 0 && !archive_tree_delete(&points, UINT64_MAX, UINT64_MAX)) ||
-        !archive_points_find(archive, INT64_MAX, &newest, NULL)) {
-        return archiver_note_resumption(archiver, archive, false);
+        (session->is_repairing && oldest.key == 0 &&
+         !archive_tree_delete(&points, UINT64_MAX, UINT64_MAX)) ||
+        !find_newest_point(archiver, &points, &newest)) {
+        return !archive_is_damaged(archive) && archiver_note_store(archiver, archive, false);
+    }
+    if (oldest.key != 0 && session->published.number > newest.number) {
+        newest = session->published;
     }
     if (newest.number != 0) {
         archiver_say("continuing after the point of %s", archive_time_text(newest.time_ms).text);
@@ -157,6 +188,10 @@ static bool publish(struct archiver *archiver, struct archive *archive,
     archiver_relieve(&session->point_complaint, "points form again");
     say_news(batch, count, completing);
     archiver_lock(archiver);
+    if (session->is_repairing) {
+        archiver_say("the archive is repaired: its newest point can be restored again");
+    }
+    session->is_repairing = false;
     session->published = batch[count - 1];
     session->complete_set =
         max_u64(session->complete_set, completing == NULL ? 0 : completing->set);
@@ -215,13 +250,11 @@ void *archiver_expire(void *context)
     uint64_t done_set = 0;
     uint64_t tried_set = 0;
     double retry_ms = 0;
-    struct presence presence = {.point = 0};
     if (!archiver_open(archiver, &archive)) {
         return NULL;
     }
     archiver_lock(archiver);
     while (!archiver_is_stopping()) {
-        archiver_check_presence(archiver, &archive, &presence);
         const uint64_t set = archiver->session.is_loaded ? archiver->session.complete_set : 0;
         if (set == done_set || (set == tried_set && archiver_now_ms() < retry_ms)) {
             (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);

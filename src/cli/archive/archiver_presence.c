@@ -1,10 +1,18 @@
-/* archiver_presence.c -- notices that the archive was emptied under a running archiver. */
+/* archiver_presence.c -- the thread that notices if the newest point loses an object that it needs.
+ *
+ * Names have sizes, so listings show deleted and truncated objects, a thousand for one request.
+ * Nothing is kept between two checks, so a restart changes nothing.
+ */
 #include "cli/archive/archiver_internal.h"
 
 #include "base/mem.h"
+#include "base/min_max.h"
+#include "cli/archive/archive_log.h"
 #include "cli/archive/archive_snapshot.h"
 
-enum { CHECK_EVERY_MS = 3000 };
+/* The pause after a check grows with its listings, which bounds their rate. */
+enum { PAUSE_MS_MIN = 2000, BUCKET_LISTING_MS = 1000, DIRECTORY_LISTING_MS = 50 };
+enum { OUTAGE_GRACE_MS = 60 * 1000 };
 
 /* The former ID is put back, because the nodes would report a lag for an abandoned one. */
 static bool check_id(struct archiver *archiver, struct archive *archive)
@@ -31,60 +39,98 @@ static bool check_id(struct archiver *archiver, struct archive *archive)
     return true;
 }
 
-/* It lists the files of the part's snapshot, and reads none of them. */
-static bool check_snapshot(struct archive *archive, const struct archive_part *part, uint64_t set)
+static bool check_manifest(struct archive *archive, const struct archive_point *point)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
+    struct archive_cursor cursor;
+    struct archive_object object;
+    archive_cursor_begin(&cursor, &tree, (uint64_t)point->time_ms);
+    if (archive_cursor_next(&cursor, &object)) {
+        return archive_cursor_check_size(&cursor);
+    }
+    return !cursor.has_failed &&
+           archive_damaged(archive, tree.folder, "is missing the newest point");
+}
+
+static bool check_part(struct archive *archive, const struct archive_part *part, uint64_t set)
 {
     struct archive_object object;
     struct archive_snapshot snapshot = {.files = NULL};
-    bool is_there = archive_snapshot_find(archive, &part->group, part->cut, set, &object) &&
-                    ((object.key != 0 && object.key >= part->snapshot) ||
-                     archive_snapshot_lacks(archive, &part->group, part->snapshot)) &&
-                    archive_snapshot_load(archive, &part->group, &object, &snapshot);
-    if (is_there) {
-        bool *is_present = mem_alloc_zeroed(snapshot.count, sizeof(*is_present));
-        is_there = archive_snapshot_find_files(archive, &part->group, &snapshot, is_present);
-        for (uint32_t i = 0; i < snapshot.count && is_there; i++) {
-            is_there =
-                is_present[i] || archive_snapshot_lacks(archive, &part->group, snapshot.index);
-        }
-        mem_free(is_present);
-    }
+    const bool is_there = archive_snapshot_find(archive, &part->group, part->cut, set, &object) &&
+                          ((object.key != 0 && object.key >= part->snapshot) ||
+                           archive_snapshot_lacks(archive, &part->group, part->snapshot)) &&
+                          archive_snapshot_load(archive, &part->group, &object, &snapshot) &&
+                          archive_snapshot_check_listing(archive, &part->group, &snapshot);
     mem_free(snapshot.files);
-    return is_there;
+    return is_there && archive_log_check_listing(archive, &part->group, object.key, part->end);
 }
 
-void archiver_check_presence(struct archiver *archiver, struct archive *archive,
-                             struct presence *presence)
+/* False: the store has failed, which says nothing about its objects. */
+static bool check_point(struct archiver *archiver, struct archive *archive,
+                        const struct archive_point *point)
 {
-    struct archiver_session *session = &archiver->session;
-    const struct archive_point *point = &session->published;
-    if (point->number != presence->point) {
-        presence->point = point->number;
-        presence->unchecked = point->count;
+    bool is_there = check_manifest(archive, point);
+    for (uint32_t i = 0; i < point->count && is_there; i++) {
+        is_there = check_part(archive, &point->parts[i], point->set);
     }
-    if (presence->unchecked == 0 || !archiver_has_point(session) || session->is_emptied ||
-        archiver_now_ms() < presence->due_ms) {
-        return;
+    if (is_there || !archive_is_damaged(archive)) {
+        return is_there;
     }
-    const struct archive_part part = point->parts[presence->turn % point->count];
-    const uint64_t set = point->set;
-    archiver_unlock(archiver);
-    const bool has_id = check_id(archiver, archive);
-    const bool is_there = has_id && check_snapshot(archive, &part, set);
-    const bool is_emptied = has_id && !is_there && archive_is_damaged(archive);
-    if (is_emptied) {
-        archiver_warn("THE ARCHIVE CANNOT BE RELIED ON: the newest snapshot of shard %u has "
-                      "vanished from %s, or is damaged. The archiver starts afresh with a full set "
-                      "of snapshots. Find out what deleted it, and run quorumctl verify",
-                      part.group.number, archive->location);
-    } else if (is_there) {
-        archiver_relieve(&presence->complaint, "the archive can be checked again");
-    } else if (archive->outcome != STORE_STOPPED && archive->outcome != STORE_UNAVAILABLE) {
-        archiver_complain(&presence->complaint, 0, "cannot check the archive: %s", archive->error);
+    /* Retention, by any archiver, deletes a set only after a later one is complete. This session
+     * then moves on to that set, and the next check is of a point in it. */
+    if (!archiver_read_sets(archiver, archive)) {
+        return false;
     }
-    presence->turn += is_there;
-    presence->unchecked -= is_there;
-    presence->due_ms = archiver_now_ms() + CHECK_EVERY_MS;
     archiver_lock(archiver);
-    session->is_emptied = is_emptied;
+    const bool has_expired = archiver->session.complete_set > point->set;
+    archiver_unlock(archiver);
+    if (!has_expired) {
+        archiver_note_damage(archiver, archive);
+    }
+    return true;
+}
+
+static void check(struct archiver *archiver, struct archive *archive,
+                  const struct archive_point *point, struct complaint *complaint)
+{
+    if (check_id(archiver, archive) && check_point(archiver, archive, point)) {
+        archiver_relieve(complaint, "the archive can be checked again");
+    } else if (archive_is_damaged(archive)) {
+        archiver_complain(complaint, 0,
+                          "cannot check the archive, and nothing can be restored from it: %.*s. If "
+                          "that object is damaged, delete it, and the archiver writes it again",
+                          archive_cause_size(archive), archive->error);
+    } else if (archive->outcome != STORE_STOPPED && archiver_outage_ms(archiver) == 0) {
+        archiver_complain(complaint, archive->outcome == STORE_UNAVAILABLE ? OUTAGE_GRACE_MS : 0,
+                          "cannot check the archive: %s", archive->error);
+    }
+}
+
+void *archiver_check_presence(void *context)
+{
+    struct archiver *archiver = context;
+    const struct archiver_session *session = &archiver->session;
+    const uint64_t listing_ms =
+        object_store_is_url(archiver->source.location) ? BUCKET_LISTING_MS : DIRECTORY_LISTING_MS;
+    struct complaint complaint = {0, 0};
+    struct archive archive;
+    if (!archiver_open(archiver, &archive)) {
+        return NULL;
+    }
+    archiver_lock(archiver);
+    while (!archiver_is_stopping()) {
+        if (!session->is_loaded || !archiver_has_point(session) || session->is_damaged) {
+            (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
+            continue;
+        }
+        const struct archive_point point = session->published;
+        archiver_unlock(archiver);
+        archive.listings = 0;
+        check(archiver, &archive, &point, &complaint);
+        archiver_pause(archiver, (double)max_u64(PAUSE_MS_MIN, archive.listings * listing_ms));
+        archiver_lock(archiver);
+    }
+    archiver_unlock(archiver);
+    archive_close(&archive);
+    return NULL;
 }

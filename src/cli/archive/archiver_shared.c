@@ -190,6 +190,20 @@ bool archiver_note_resumption(struct archiver *archiver, struct archive *archive
     return archiver_note_store(archiver, archive, is_done);
 }
 
+void archiver_note_damage(struct archiver *archiver, const struct archive *archive)
+{
+    archiver_lock(archiver);
+    if (!archiver->session.is_damaged) {
+        archiver_warn("THE ARCHIVE IS DAMAGED: %.*s. The archiver starts afresh with a full set of "
+                      "snapshots. Until that is complete, the newest changes may not be "
+                      "restorable. Find out what deletes or changes objects there, such as a "
+                      "lifecycle rule, and run quorumctl verify to see which times are lost",
+                      archive_cause_size(archive), archive->error);
+    }
+    archiver->session.is_damaged = true;
+    archiver_unlock_changed(archiver);
+}
+
 double archiver_outage_ms(struct archiver *archiver)
 {
     (void)pthread_mutex_lock(&complaints_lock);

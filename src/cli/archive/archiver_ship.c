@@ -297,9 +297,10 @@ static enum follower_shipment ship_large(struct shipment *shipment, const struct
     bool is_read = digest_entry(&shipment->reading, stream, &span->last_checksum);
     bytes_set_u64(upload.trailer, span->last_checksum);
     hash_stream_add(stream, slice_of(upload.trailer, sizeof(upload.trailer)));
-    const struct archive_object object = {span->last, span->first, hash_stream_finish(stream)};
+    const struct archive_object object = {span->last, span->first, hash_stream_finish(stream),
+                                          size};
     upload.rest = slice_of(shipment->bytes.bytes, shipment->head_bytes);
-    if (!is_read || !archive_tree_put_stream(tree, &object, size, read_large, &upload)) {
+    if (!is_read || !archive_tree_put_stream(tree, &object, read_large, &upload)) {
         return is_read && tree->archive->outcome != STORE_STOPPED ? SHIPPING_STORE_FAILED
                                                                   : SHIPPING_NODE_FAILED;
     }

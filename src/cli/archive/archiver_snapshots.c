@@ -168,8 +168,7 @@ static bool put_snapshot(struct upload *upload)
         upload->offset = upload->end;
         upload->end += file->detail;
         upload->sent_bytes += is_present[i] ? 0 : file->detail;
-        is_put =
-            is_present[i] || archive_tree_put_stream(&tree, file, file->detail, read_file, upload);
+        is_put = is_present[i] || archive_tree_put_stream(&tree, file, read_file, upload);
     }
     mem_free(is_present);
     return is_put && archive_snapshot_put(upload->archive, group, snapshot);
@@ -187,7 +186,8 @@ static void note_snapshot(const struct upload *upload)
     archiver_say("shard %u: %s snapshot of index %" PRIu64 ", %s uploaded", track->group.number,
                  before != NULL && before->detail == snapshot->set ? "incremental" : "full",
                  snapshot->index, size);
-    track_add_snapshot(track, &(struct archive_object){snapshot->index, snapshot->set, 0});
+    track_add_snapshot(track,
+                       &(struct archive_object){.key = snapshot->index, .detail = snapshot->set});
     track->state_bytes = snapshot->bytes;
     track->unmarked_index = max_u64(snapshot->index, track->durable);
     archiver->session.hurry_until_ms = archiver_now_ms() + HURRY_MS;

@@ -40,7 +40,8 @@ static enum ctl_exit upload(struct archive *archive, const char *path,
            RAFT_CLUSTER_ID_BYTES);
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_BACKUPS, NULL);
     archive_progress_begin(object->detail, "uploading the backup");
-    bool is_put = archive_tree_put_stream(&tree, object, object->detail, read_backup, &reading);
+    object->size = object->detail;
+    bool is_put = archive_tree_put_stream(&tree, object, read_backup, &reading);
     archive_progress_hide();
     ctl_parts_close(parts);
     if (!is_put && archive->outcome == STORE_STOPPED) {

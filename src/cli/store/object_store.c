@@ -272,18 +272,21 @@ enum store_outcome object_store_put_bytes(struct object_store *store, const char
 /* ---- List and delete ---- */
 
 struct filter {
-    const struct store_status *status;
+    const struct object_store *store;
     const struct object_listing *listing;
 };
 
-static bool visit_valid(void *context, const char *child)
+static bool visit_valid(void *context, const char *child, uint64_t size)
 {
     const struct filter *filter = context;
-    if (store_is_stopping(filter->status)) {
+    if (store_is_stopping(&filter->store->status)) {
         return false;
     }
+    if (filter->store->has_key && size != STORE_SIZE_UNKNOWN) {
+        size = store_cipher_plain_size(size);
+    }
     return !store_is_valid_name(child, slice_ends_with(slice_of_string(child), "/")) ||
-           filter->listing->visit(filter->listing->context, child);
+           filter->listing->visit(filter->listing->context, child, size);
 }
 
 enum store_outcome object_store_list(struct object_store *store,
@@ -292,7 +295,7 @@ enum store_outcome object_store_list(struct object_store *store,
     if (!store_is_valid_name(listing->folder, true)) {
         return refuse_name(store, listing->folder);
     }
-    struct filter filter = {&store->status, listing};
+    struct filter filter = {store, listing};
     struct object_listing filtered = {listing->folder, listing->after == NULL ? "" : listing->after,
                                       visit_valid, &filter};
     return explain(store, listing->folder, store->backend->list(store->backend, &filtered));

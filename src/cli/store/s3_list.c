@@ -2,6 +2,7 @@
 #include "cli/store/s3_list.h"
 
 #include "base/mem.h"
+#include "base/number.h"
 #include "cli/store/store_text.h"
 
 struct lister {
@@ -31,8 +32,8 @@ static void append_query(struct buf *query, const struct lister *lister)
 }
 
 /* False: the key is not in the folder. */
-static bool add_child(const struct lister *lister, const char *text, bool is_encoded,
-                      struct store_children *children)
+static bool add_child(const struct lister *lister, const char *text, uint64_t bytes,
+                      bool is_encoded, struct store_children *children)
 {
     char *copy = mem_copy_string(text);
     for (char *plus = copy; is_encoded && (plus = strchr(plus, '+')) != NULL;) {
@@ -45,11 +46,19 @@ static bool add_child(const struct lister *lister, const char *text, bool is_enc
     const char *slash = is_inside ? strchr(key + size, '/') : NULL;
     is_inside = is_inside && (slash == NULL || slash[1] == '\0');
     if (is_inside && strcmp(key + size, lister->listing->after) > 0) {
-        store_children_add(children, key + size);
+        store_children_add(children, key + size, bytes);
     }
     curl_free(decoded);
     mem_free(copy);
     return is_inside;
+}
+
+static uint64_t size_of(const struct s3_xml *child)
+{
+    uint64_t size;
+    return number_parse_uint64(slice_of_string(s3_xml_text(child, "Size")), &size)
+               ? size
+               : STORE_SIZE_UNKNOWN;
 }
 
 /* Collects the children in order, and takes the next token. False: the page makes no sense. */
@@ -61,12 +70,13 @@ static bool read_page(struct lister *lister, const struct s3_xml *page,
         const char *field = s3_xml_is(child, "Contents")         ? "Key"
                             : s3_xml_is(child, "CommonPrefixes") ? "Prefix"
                                                                  : NULL;
-        if (field != NULL && !add_child(lister, s3_xml_text(child, field), is_encoded, children)) {
+        if (field != NULL &&
+            !add_child(lister, s3_xml_text(child, field), size_of(child), is_encoded, children)) {
             return false;
         }
     }
     store_children_sort(children);
-    if (children->count > 0 && strcmp(children->names[0], lister->last) < 0) {
+    if (children->count > 0 && strcmp(children->items[0].name, lister->last) < 0) {
         return false;
     }
     const char *is_truncated = s3_xml_text(page, "IsTruncated");
@@ -102,12 +112,13 @@ static enum store_outcome list_page(struct lister *lister)
     buf_deinit(&query);
     for (uint32_t i = 0; outcome == STORE_OK && i < children.count; i++) {
         /* Some servers repeat a folder on the next page. */
-        if (strcmp(children.names[i], lister->last) == 0) {
+        if (strcmp(children.items[i].name, lister->last) == 0) {
             continue;
         }
         mem_free(lister->last);
-        lister->last = mem_copy_string(children.names[i]);
-        if (!lister->listing->visit(lister->listing->context, children.names[i])) {
+        lister->last = mem_copy_string(children.items[i].name);
+        if (!lister->listing->visit(lister->listing->context, children.items[i].name,
+                                    children.items[i].size)) {
             outcome = STORE_STOPPED;
         }
     }

@@ -36,32 +36,32 @@ bool store_is_valid_name(const char *name, bool is_folder)
     return is_folder;
 }
 
-void store_children_add(struct store_children *children, const char *name)
+void store_children_add(struct store_children *children, const char *name, uint64_t size)
 {
-    children->names =
-        mem_grow(children->names, children->count, &children->capacity, sizeof(char *));
-    children->names[children->count++] = mem_copy_string(name);
+    children->items =
+        mem_grow(children->items, children->count, &children->capacity, sizeof(*children->items));
+    children->items[children->count++] = (struct store_child){mem_copy_string(name), size};
 }
 
 static int compare_names(const void *a, const void *b)
 {
-    return strcmp(*(char *const *)a, *(char *const *)b);
+    return strcmp(((const struct store_child *)a)->name, ((const struct store_child *)b)->name);
 }
 
 void store_children_sort(struct store_children *children)
 {
     if (children->count > 1) {
-        qsort(children->names, children->count, sizeof(char *), compare_names);
+        qsort(children->items, children->count, sizeof(*children->items), compare_names);
     }
 }
 
 void store_children_truncate(struct store_children *children, uint32_t count)
 {
     while (children->count > count) {
-        mem_free(children->names[--children->count]);
+        mem_free(children->items[--children->count].name);
     }
     if (count == 0) {
-        mem_free(children->names);
+        mem_free(children->items);
         *children = (struct store_children){0};
     }
 }

@@ -45,7 +45,7 @@ struct store_backend {
     enum store_outcome (*put)(struct store_backend *backend, const struct store_upload *upload);
     enum store_outcome (*get)(struct store_backend *backend, const char *name, object_sink *sink,
                               void *context);
-    /* listing->after is not NULL. The children may have invalid names. */
+    /* listing->after is not NULL. The children may have invalid names, and have stored sizes. */
     enum store_outcome (*list)(struct store_backend *backend, const struct object_listing *listing);
     enum store_outcome (*remove)(struct store_backend *backend, const char *const *names,
                                  uint32_t count);
@@ -54,15 +54,20 @@ struct store_backend {
     void (*close)(struct store_backend *backend);
 };
 
+struct store_child {
+    char *name;
+    uint64_t size;
+};
+
 /* The children of a folder, or some of them. Zeroed memory is an empty list. */
 struct store_children {
-    char **names;
+    struct store_child *items;
     uint32_t count;
     uint32_t capacity;
 };
 
 /* Adds a copy of the name. */
-void store_children_add(struct store_children *children, const char *name);
+void store_children_add(struct store_children *children, const char *name, uint64_t size);
 void store_children_sort(struct store_children *children);
 /* Keeps the first count names. With 0, it frees all memory. */
 void store_children_truncate(struct store_children *children, uint32_t count);

@@ -94,6 +94,12 @@ static void transform_chunk(struct store_cipher *cipher, size_t size)
     must(EVP_CipherUpdate(cipher->aes, cipher->piece, &done, cipher->piece, (int)size));
 }
 
+uint64_t store_cipher_plain_size(uint64_t stored_size)
+{
+    const uint64_t sealed = minus_u64(stored_size, STORE_HEADER_BYTES);
+    return minus_u64(sealed, (sealed / SEALED_BYTES + 1) * STORE_TAG_BYTES);
+}
+
 bool store_cipher_has_magic(struct slice start)
 {
     return start.size >= MAGIC_BYTES && memcmp(start.bytes, MAGIC, MAGIC_BYTES) == 0;

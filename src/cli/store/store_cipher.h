@@ -36,6 +36,9 @@ struct store_cipher;
 /* Whether a reader would take an object that begins with these bytes for an encrypted one. */
 bool store_cipher_has_magic(struct slice start);
 
+/* The size of the contents of an encrypted object. Any truncation changes the result. */
+uint64_t store_cipher_plain_size(uint64_t stored_size);
+
 /* Fills in the upload of the encrypted object, which reads from plain. The caller ends the result.
  */
 struct store_cipher *store_cipher_encrypt(const struct store_key *key,

@@ -306,17 +306,26 @@ static enum store_outcome read_batch(struct directory *directory, const char *pa
             strcmp(child, "./") == 0 || strcmp(child, "../") == 0) {
             continue;
         }
-        store_children_add(batch, child);
+        store_children_add(batch, child, STORE_SIZE_UNKNOWN);
         if (batch->count == 2 * BATCH_NAMES) {
             store_children_sort(batch);
             store_children_truncate(batch, BATCH_NAMES);
-            ceiling = batch->names[BATCH_NAMES - 1];
+            ceiling = batch->items[BATCH_NAMES - 1].name;
         }
     }
     enum store_outcome outcome = errno == 0 ? STORE_OK : failed(directory, "list", path);
     (void)closedir(stream);
     store_children_sort(batch);
     return outcome;
+}
+
+static uint64_t size_of(const char *folder, const char *child)
+{
+    char path[PATH_MAX];
+    struct stat file;
+    return join(path, folder, child) && stat(path, &file) == 0 && S_ISREG(file.st_mode)
+               ? (uint64_t)file.st_size
+               : STORE_SIZE_UNKNOWN;
 }
 
 static enum store_outcome list(struct store_backend *backend, const struct object_listing *listing)
@@ -332,9 +341,11 @@ static enum store_outcome list(struct store_backend *backend, const struct objec
         struct store_children batch = {0};
         outcome = read_batch(directory, path, after, &batch);
         for (uint32_t i = 0; outcome == STORE_OK && i < batch.count; i++) {
-            outcome = listing->visit(listing->context, batch.names[i]) ? STORE_OK : STORE_STOPPED;
+            const char *child = batch.items[i].name;
+            outcome = listing->visit(listing->context, child, size_of(path, child)) ? STORE_OK
+                                                                                    : STORE_STOPPED;
         }
-        has_more = batch.count >= BATCH_NAMES && join(after, batch.names[batch.count - 1], "");
+        has_more = batch.count >= BATCH_NAMES && join(after, batch.items[batch.count - 1].name, "");
         store_children_truncate(&batch, 0);
     }
     return outcome;
@@ -383,8 +394,9 @@ static enum store_outcome abort_uploads(struct store_backend *backend, const cha
                                         uint64_t age_seconds);
 
 /* A file's age counts from its last write, so a put that makes progress is never removed. */
-static bool sweep_child(void *context, const char *child)
+static bool sweep_child(void *context, const char *child, uint64_t bytes)
 {
+    (void)bytes;
     struct sweep *sweep = context;
     struct directory *directory = sweep->directory;
     char name[PATH_MAX];

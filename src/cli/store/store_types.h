@@ -21,12 +21,16 @@ typedef bool object_source(void *context, uint8_t *out, size_t size);
  */
 typedef bool object_sink(void *context, struct slice bytes);
 
+/* The size of a folder, or of an object whose size the store does not tell. */
+#define STORE_SIZE_UNKNOWN UINT64_MAX
+
 struct object_listing {
     const char *folder; /* "", or a name with "/" at its end; a missing one is empty */
     const char *after;  /* only children that sort after this one; NULL: all */
     /* Gets each direct child in the order of strcmp; a folder has "/" at its end. It may use the
-     * store. Invalid names are skipped. A folder may hold nothing but an unfinished put. */
-    bool (*visit)(void *context, const char *child);
+     * store. Invalid names are skipped. A folder may hold nothing but an unfinished put. size is
+     * that of the contents, without what encryption adds. */
+    bool (*visit)(void *context, const char *child, uint64_t size);
     void *context;
 };
 

@@ -1,6 +1,11 @@
 /* test_archive_log.c -- finding objects across folders, and reading segments that overlap. */
 #include "cli/archive/archive_log.h"
 
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cli/store/store_cipher.h"
 #include "lib/unit.h"
 #include "storage/log/log_checksum.h"
 #include "unit/storage/fixture.h"
@@ -80,7 +85,8 @@ static void put_segment(uint64_t start, uint64_t first, uint64_t last, uint64_t 
         entry_run_put(&bytes, &entry);
     }
     bytes_put_u64(&bytes, log_checksum_of(&entry));
-    CU_ASSERT(archive_tree_put(&tree, &(struct archive_object){last, first, 0}, buf_slice(&bytes)));
+    CU_ASSERT(
+        archive_tree_put(&tree, &(struct archive_object){last, first, 0, 0}, buf_slice(&bytes)));
     buf_deinit(&bytes);
 }
 
@@ -116,4 +122,45 @@ UNIT_TEST(archive_log, joins_overlaps_and_distinguishes_gaps_from_damage)
     expect_stop(45, 50, ARCHIVE_LOG_FAILED);
     CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "does not continue"));
     end();
+}
+
+UNIT_TEST(archive_log, a_listing_shows_missing_and_truncated_segments)
+{
+    struct archive_object object;
+    char name[ARCHIVE_NAME_BYTES];
+    char path[PATH_MAX];
+    begin();
+    put_segment(0, 19981, 19990, 1);
+    put_segment(0, 19991, 20010, 1);
+    put_segment(0, 20021, 20030, 1);
+    CU_ASSERT(archive_log_check_listing(&archive, &group, 19985, 20010));
+    CU_ASSERT_FALSE(archive_log_check_listing(&archive, &group, 19985, 20030));
+    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "entries 20011 to 20020"));
+    put_segment(0, 20005, 20040, 1); /* of another archiver */
+    archive.listings = 0;
+    CU_ASSERT(archive_log_check_listing(&archive, &group, 19985, 20040));
+    CU_ASSERT(archive.listings > 0 && archive.listings <= 8);
+    CU_ASSERT_FALSE(archive_log_check_listing(&archive, &group, 19985, 20041));
+
+    CU_ASSERT(archive_tree_find_last(&tree, 19990, &object));
+    (void)snprintf(path, sizeof(path), "%.1000s/%s", fixture.directory,
+                   archive_tree_name(&tree, &object, name));
+    CU_ASSERT_EQUAL(truncate(path, (off_t)object.size - 1), 0);
+    CU_ASSERT(archive_log_check_listing(&archive, &group, 19990, 20040));
+    CU_ASSERT_FALSE(archive_log_check_listing(&archive, &group, 19989, 20040));
+    CU_ASSERT(archive_is_damaged(&archive) && strstr(archive.error, name) != NULL);
+    end();
+}
+
+UNIT_TEST(archive_tree, an_encrypted_object_is_listed_with_the_size_of_its_contents)
+{
+    for (uint64_t size = 1; size < UINT64_C(3) * STORE_CHUNK_BYTES; size++) {
+        const uint64_t stored =
+            STORE_HEADER_BYTES + size + (size / STORE_CHUNK_BYTES + 1) * STORE_TAG_BYTES;
+        if (store_cipher_plain_size(stored) != size ||
+            store_cipher_plain_size(stored - 1) >= size) {
+            CU_FAIL_FATAL("the size is wrong");
+        }
+    }
+    CU_ASSERT_EQUAL(store_cipher_plain_size(STORE_HEADER_BYTES - 1), 0);
 }

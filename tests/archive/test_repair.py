@@ -1,0 +1,111 @@
+"""test_repair.py -- the archiver notices damage to what its newest point needs, and repairs it."""
+
+import shutil
+import signal
+
+import pytest
+
+from archives import data_of, ranges, write
+from lib import s3
+from lib.cluster import wait_until
+
+ALARM = "THE ARCHIVE IS DAMAGED"
+ON_SHARDS = pytest.mark.one_topology(3, "the check does not depend on the shards")
+IN_S3 = pytest.mark.one_topology(1, "each shard is checked alike")
+
+
+def damage(archive, name, is_truncated):
+    archive.write(name, archive.read(name)[:-1] if is_truncated else None)
+
+
+def wait_until_idle(cluster):
+    wait_until("the archive has everything", lambda: all(
+        node.info("persistence")["archive_lag_ms"] == "0" for node in cluster.nodes))
+
+
+def wait_for_repair(archive, archiver, cluster, count=1):
+    archiver.wait_for_log("the archive is repaired", count)
+    with archive.restored() as (node, output):
+        assert data_of(node) == data_of(cluster.running()) and "warning" not in output
+
+
+def segment_with(archive, value):
+    return [name for name in archive.names("/log/") if value in archive.read(name)][-1]
+
+
+@ON_SHARDS
+def test_an_idle_archiver_repairs_damage(new_cluster, archive):
+    cluster = new_cluster()
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    archive.wait_for(value := write(cluster), 3)
+    archive.catch_up(cluster)
+    damage(archive, segment_with(archive, value), False)
+    wait_for_repair(archive, archiver, cluster)
+    assert "is missing the segments with the entries" in archiver.log()
+    output = archive.verify(status=1)
+    assert ranges(output, "damaged")[-1][1] == ranges(output)[-1][0]
+
+    for count, kind in enumerate(("/files/", "/points/"), 2):
+        wait_until_idle(cluster)
+        damage(archive, name := archive.names(kind)[-1], True)
+        wait_for_repair(archive, archiver, cluster, count)
+        assert f"{name} is truncated" in archiver.log()
+    assert archiver.log().count(ALARM) == 3
+
+
+@ON_SHARDS
+def test_an_emptied_archive_is_begun_afresh(new_cluster, archive):
+    cluster = new_cluster()
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    archive.catch_up(cluster)
+    identity = archive.read("quorum-archive")
+    wait_until_idle(cluster)
+    archiver.process.send_signal(signal.SIGSTOP)
+    shutil.rmtree(archive.location)
+    archiver.process.send_signal(signal.SIGCONT)
+    wait_for_repair(archive, archiver, cluster)
+    assert "lost" not in archive.verify()
+    assert archive.read("quorum-archive") == identity and archiver.log().count(ALARM) == 1
+
+
+@IN_S3
+def test_a_restarted_archiver_repairs_damage(new_cluster, archive):
+    key = archive.directory / "key"
+    key.write_text("0123456789abcdef" * 4)
+    key.chmod(0o600)
+    archive.options = ["--encryption-key", key]
+    cluster = new_cluster()
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    for kind, is_truncated in (("/log/", True), ("/points/", True), ("/snapshots/", False)):
+        archive.catch_up(cluster)
+        archiver.stop()
+        assert archiver.log().count(ALARM) == (kind != "/log/")
+        damage(archive, archive.names(kind)[-1], is_truncated)
+        archiver = archive.follow(cluster)
+        wait_for_repair(archive, archiver, cluster)
+
+
+@IN_S3
+def test_a_failed_listing_and_the_retention_of_another_archiver_are_no_damage(new_cluster, archive):
+    cluster = new_cluster()
+    first = archive.follow(cluster)
+    first.wait_for_set()
+    fault = archive.s3.inject(s3.access_denied, "GET .*prefix=[^&]*%2Flog%2F", s3.ALWAYS)
+    first.wait_for_log("cannot check the archive")
+    fault.times = 0
+
+    # The first archiver reaches no node, so it goes on checking a point that has expired.
+    first.process.send_signal(signal.SIGSTOP)
+    second = archive.follow(cluster, "--every", "1s", "--keep", 1)
+    second.wait_for_log("deleted the archive before")
+    second.kill()
+    cluster.running().kill()
+    first.process.send_signal(signal.SIGCONT)
+    first.wait_for_log("can be checked again")
+    assert ALARM not in first.log() + second.log()
+    cluster.nodes[0].start()
+    archive.catch_up(cluster)
+    assert archive.data() == data_of(cluster.running())
