@@ -66,6 +66,7 @@ static bool read_shard(const redisReply *map, struct ctl_shard *out)
     out->operations = read_number(map, "operations");
     out->is_purging = read_number(map, "purging") != 0;
     out->is_new = read_number(map, "new") != 0;
+    out->is_replacing = read_number(map, "replacing") != 0;
     out->has_conflict = read_number(map, "conflict") != 0;
     out->nodes = mem_alloc_zeroed(nodes->elements + 1, sizeof(*out->nodes));
     for (; out->nodes_count < nodes->elements; out->nodes_count++) {

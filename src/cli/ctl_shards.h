@@ -42,6 +42,7 @@ struct ctl_shard {
     bool is_purging;             /* it is deleting keys of slots that it does not own */
     bool has_conflict;           /* it owns other slots than the catalog lists for it */
     bool is_new;                 /* it has no slots, and is known not to have been drained */
+    bool is_replacing; /* its former nodes are shut out, and the new ones do not serve yet */
     struct ctl_shard_node *nodes;
     uint32_t nodes_count;
 };

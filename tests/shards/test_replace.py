@@ -4,6 +4,7 @@ The simulator and tests/unit/client/shard/test_shard_replace.c have the transact
 the crashes. Each test here waits seven seconds until the lost shard counts as silent.
 """
 
+import resource
 import shutil
 import ssl
 import subprocess
@@ -28,6 +29,21 @@ def control(cluster, *words, status=0):
 def replace(cluster, shard, node, *words, status=0):
     return control(cluster, "shard", "replace", shard, "--with", f"127.0.0.1:{node.port}", *words,
                    status=status)
+
+
+def interrupt_after_the_fence(cluster, shard, node, *words):
+    """A limit on the size of its output kills the command when it announces the next stage."""
+    output = cluster.directory / "interrupted"
+    with output.open("wb") as file, subprocess.Popen(
+            [*DIES_WITH_PARENT, cluster.build / "quorumctl", "shard", "replace", str(shard), "-h", "127.0.0.1",
+             "--with", f"127.0.0.1:{node.port}", *map(str, words)],
+            stdin=subprocess.PIPE, stdout=file, stderr=file, env=environment()) as command:
+        eventually("the command asks", lambda: "Type 'replace'" in output.read_text())
+        size = output.stat().st_size + len("Shutting out the former nodes.\n")
+        resource.prlimit(command.pid, resource.RLIMIT_CORE, (0, 0))
+        resource.prlimit(command.pid, resource.RLIMIT_FSIZE, (size, size))
+        command.communicate(b"replace\n")
+    assert command.returncode < 0, output.read_text()
 
 
 def start_waiting(nodes):
@@ -232,6 +248,12 @@ def test_two_lost_shards_are_replaced_one_after_the_other(build):
         text = replace(cluster, 2, third, *there, status=1)
         assert f":{remnant.port} still runs" in text and "quorumctl recover" in text, text
         remnant.kill()
+        assert "replacement of shard" not in control(cluster, "doctor", "-p", survivor.port, status=1)
+        interrupt_after_the_fence(cluster, 2, third, "--empty", "-p", survivor.port)
+        text = control(cluster, "doctor", "-p", survivor.port, status=1)
+        assert "the replacement of shard 2 is unfinished" in text and "same command again" in text, text
+        assert "start its nodes" not in text, text
+        assert "run it again" in control(cluster, "doctor", "-p", third.port, status=1)
         replace(cluster, 2, third, *there)
         for node in (first, survivor, third):
             assert node.ask("MGET", *keys) == [None, b"1", None]

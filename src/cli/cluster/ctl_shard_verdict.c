@@ -29,7 +29,16 @@ static void judge_shard(const struct ctl_shards *shards, const struct ctl_shard 
                         struct ctl_findings *out)
 {
     uint32_t slots = slot_set_count(&shard->slots);
-    if (!shard->is_online) {
+    if (shard->is_replacing) {
+        ctl_findings_add(
+            out, CTL_PROBLEM,
+            "the replacement of shard %u is unfinished, so its %u slots are not served",
+            shard->number, slots);
+        ctl_findings_remedy(out,
+                            "unless quorumctl shard replace %u still runs, run the same command "
+                            "again; if the new nodes are lost too, start others, and add --force",
+                            shard->number);
+    } else if (!shard->is_online) {
         ctl_findings_add(out, CTL_PROBLEM, "shard %u, which owns %u slots, is offline",
                          shard->number, slots);
         ctl_findings_remedy(out, OFFLINE_REMEDY);

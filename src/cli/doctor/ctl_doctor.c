@@ -54,6 +54,7 @@ static void examine_all(const struct ctl_target *asked, const struct ctl_survey 
     struct ctl_shards shards;
     (void)ctl_shards_read(asked, &shards, error);
     if (ctl_shards_are_several(&shards)) {
+        doctor_find_replacements(&shards);
         doctor_examine_shards(&shards, examine_cluster, out);
     } else {
         struct doctor_access access = {0};
@@ -120,7 +121,8 @@ const struct ctl_command ctl_command_doctor = {
             "hash tag. Such scripts become slower once their keys are in different shards.\n\n"
             "In a sharded cluster, doctor checks every shard. It also looks for shards\n"
             "without slots, uneven slots or data, moves that stand still, keys that stay\n"
-            "locked, and nodes whose version or cluster-enabled differs.\n\n"
+            "locked, an unfinished shard replace, and nodes whose version or\n"
+            "cluster-enabled differs.\n\n"
             "  --data DIR   also measure the flush latency of DIR's disk, using a small\n"
             "               temporary file\n"
             "  --conf FILE  also check the configuration file FILE with quorum --check-config\n"

@@ -104,6 +104,33 @@ static void watch_moves(const struct ctl_shards *shards, struct ctl_findings *ou
     }
 }
 
+void doctor_find_replacements(struct ctl_shards *shards)
+{
+    uint64_t offline = 0;
+    uint64_t replacing = 0;
+    for (uint32_t i = 0; i < shards->count; i++) {
+        offline |= (uint64_t)!shards->shards[i].is_online << shards->shards[i].number;
+    }
+    for (uint32_t i = 0; i < shards->count && offline != 0; i++) {
+        char error[CTL_ERROR_BYTES];
+        struct ctl_target at;
+        struct ctl_shards view = {.count = 0};
+        redisContext *context =
+            shards->shards[i].is_online
+                ? ctl_shards_connect_leader(shards, &shards->shards[i], &at, error)
+                : NULL;
+        const bool is_read = context != NULL && ctl_shards_ask(context, &at, &view, error);
+        for (uint32_t j = 0; is_read && j < view.count; j++) {
+            replacing |= (uint64_t)view.shards[j].is_replacing << view.shards[j].number;
+        }
+        ctl_shards_release(&view);
+        redisFree(context);
+    }
+    for (uint32_t i = 0; i < shards->count; i++) {
+        shards->shards[i].is_replacing |= (offline & replacing) >> shards->shards[i].number & 1;
+    }
+}
+
 void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *examine,
                            struct ctl_findings *out)
 {
@@ -112,6 +139,10 @@ void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *exam
     struct ctl_survey *survey = mem_alloc(sizeof(*survey));
     for (uint32_t i = 0; i < shards->count; i++) {
         char error[CTL_ERROR_BYTES];
+        if (shards->shards[i].is_replacing) {
+            continue; /* The usual remedies would mislead, and ctl_shard_verdict has the right one.
+                       */
+        }
         if (ctl_survey_take_shard(shards, &shards->shards[i], survey, error)) {
             examine_shard(shards->shards[i].number, survey, examine, &comparisons, out);
             ctl_spanning_ask(&spanning, survey);

@@ -8,6 +8,10 @@
 /* The checks of an unsharded cluster, or of one shard. */
 typedef void doctor_examine(const struct ctl_survey *survey, struct ctl_findings *out);
 
+/* Sets is_replacing for the offline shards that any other shard's leader reports so. An interrupted
+ * quorumctl shard replace may have reached only some shards. */
+void doctor_find_replacements(struct ctl_shards *shards);
+
 /* Examines each shard, whose lines then begin with its number, and compares the shards' nodes. If
  * moves are running, it watches them for a few seconds. */
 void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *examine,

@@ -71,7 +71,7 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
         status = &unheard;
     }
     shards_slots_of(replica, number, &slots);
-    reply_map(reply, 15);
+    reply_map(reply, 16);
     put_number(reply, "shard", number);
     put_number(reply, "online",
                own != NULL ? own->leader != RAFT_ID_NONE
@@ -90,6 +90,7 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
     put_number(reply, "new",
                status != &unheard && slot_set_count(&slots) == 0 &&
                    status->move.phase != MOVE_RELEASED);
+    put_number(reply, "replacing", shards_replacement(replica, number).is_pending);
 }
 
 /* source: its last status, or NULL. */
