@@ -1,4 +1,5 @@
-# quorum.yaml -- a three-node cluster for Kubernetes 1.25 or later. See docs/kubernetes.md.
+# quorum.yaml -- a three-node cluster and its archiver, for Kubernetes 1.25 or later.
+# See docs/kubernetes.md.
 #
 #     kubectl create secret generic quorum --from-literal=password="$(openssl rand -hex 16)"
 #     kubectl apply -f conf/kubernetes/quorum.yaml
@@ -166,3 +167,67 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: quorum-archive
+  labels: {app: quorum-archiver}
+spec:
+  # For seven full snapshots and a week of log. It should not fail together with the nodes' volumes.
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 50Gi}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: quorum-archiver
+  labels: {app: quorum-archiver}
+spec:
+  replicas: 1
+  # Two machines cannot mount one volume.
+  strategy: {type: Recreate}
+  selector:
+    matchLabels: {app: quorum-archiver}
+  template:
+    metadata:
+      # Not the nodes' label, or the services would send clients here.
+      labels: {app: quorum-archiver}
+    spec:
+      automountServiceAccountToken: false
+      # The variables that Kubernetes makes for a service named quorum look like options.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: quorumctl
+          image: quorum # the same as for the nodes
+          imagePullPolicy: IfNotPresent
+          # For S3, write --to=s3://BUCKET/PREFIX, and put the AWS_ variables into the secret below.
+          command: [quorumctl, backup, --host=quorum, --to=/archive/quorum, --follow, --keep=7]
+          envFrom:
+            - secretRef: {name: quorum-aws, optional: true}
+          env:
+            - name: QUORUM_REQUIREPASS
+              valueFrom:
+                secretKeyRef: {name: quorum, key: password}
+          resources:
+            requests: {cpu: 100m, memory: 128Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: archive, mountPath: /archive}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - name: archive
+          persistentVolumeClaim: {claimName: quorum-archive}
+        # For quorumctl export and verify --full.
+        - {name: tmp, emptyDir: {}}

@@ -97,6 +97,37 @@ class Manifests(unittest.TestCase):
         self.assertLess(budget, SET["replicas"] / 2)
 
 
+class Archiver(unittest.TestCase):
+    deployment = OBJECTS["Deployment", "quorum-archiver"]["spec"]
+    pod = deployment["template"]
+    container = pod["spec"]["containers"][0]
+
+    def test_it_is_not_taken_for_a_node(self) -> None:
+        labels = self.pod["metadata"]["labels"].items()
+        self.assertLessEqual(self.deployment["selector"]["matchLabels"].items(), labels)
+        self.assertFalse(SET["selector"]["matchLabels"].items() <= labels)
+
+    def test_it_archives_a_node_to_its_claim(self) -> None:
+        [volume] = (volume for volume in self.pod["spec"]["volumes"] if "persistentVolumeClaim" in volume)
+        self.assertIn(("PersistentVolumeClaim", volume["persistentVolumeClaim"]["claimName"]), OBJECTS)
+        [mount] = (mount for mount in self.container["volumeMounts"] if mount["name"] == volume["name"])
+        [password] = self.container["env"]
+        self.assertIn(password, CONTAINER["env"])
+        with Cluster(BUILD, 1) as cluster:
+            node, claim = cluster.nodes[0], cluster.directory / "claim"
+            node.ask("CONFIG", "SET", "requirepass", "secret")
+            program, *words = (word.replace("--host=quorum", "--host=127.0.0.1")
+                               .replace(f"--to={mount['mountPath']}/", f"--to={claim}/")
+                               for word in self.container["command"])
+            self.assertTrue({"--host=127.0.0.1", f"--to={claim}/quorum"} <= set(words), words)
+            with subprocess.Popen([BUILD / program, *words, "-p", str(node.port)], stdout=subprocess.DEVNULL,
+                                  env=environment(**{password["name"]: "secret"})) as archiver:
+                try:
+                    wait_until("a point is archived", lambda: list(claim.glob("*/*/points/*/*/0*")))
+                finally:
+                    archiver.kill()
+
+
 class StartLine(unittest.TestCase):
     founders = next(item["value"] for item in CONTAINER["env"] if item["name"] == "FOUNDERS")
 

@@ -43,6 +43,19 @@ delete_pod() { # number; its volume stays
     docker rm "$tag-$1" >/dev/null
 }
 
+start_archiver() { # pod, to which the service leads
+    local options
+    mapfile -t options < <(tests/kubernetes/pod.py archiver "$password" "$image")
+    publish_name quorum.default.svc.cluster.local "${address[$1]}"
+    docker run -d --name "$tag-archiver" --network "$tag" --ip "$net.$((next_address++))" \
+        --restart=on-failure -v "$directory/resolv.conf:/etc/resolv.conf:ro" \
+        -v "$tag-archive:/archive" "${options[@]}" >/dev/null || give_up 'the archiver does not start'
+}
+
+is_archived() { # value
+    control archiver export - --from /archive/quorum | grep -a "$1" >/dev/null
+}
+
 probe() { # pod, path: as the kubelet asks, from the machine
     curl -fsS --max-time 5 "http://${address[$1]}:8001$2"
 }
@@ -93,6 +106,8 @@ done
 check 'and the others have it' prints value-2 rcli 0 GET key-2
 check 'a backup from a pipe is verified, which needs /tmp' \
     docker exec "$tag-0" sh -c 'quorumctl backup - | quorumctl verify -'
+start_archiver 1
+check 'the archiver has the writes' wait_until 60 is_archived value-2
 
 echo '== scaled to four, while quorum-0 is away'
 check 'quorum-0 ends in order' prints 0 delete_pod 0
@@ -136,8 +151,11 @@ for pod in 0 1 2 3; do start_pod $pod; done
 publish 0 1 2 3
 all_ready 0 1 2 3
 check 'everything is there' prints value-0 rcli 3 GET key-0
+check 'a further write succeeds' prints OK rcli 3 SET key-3 value-3
+check 'the archiver has found the pods again' wait_until 60 is_archived value-3
+check 'the archive is sound' control archiver verify /archive/quorum
 
 if [ "$checks_failed" -gt 0 ]; then
-    for pod in 0 1 2 3; do docker logs --tail 30 "$tag-$pod"; done
+    for pod in 0 1 2 3 archiver; do docker logs --tail 30 "$tag-$pod"; done
 fi
 checks_end
