@@ -44,12 +44,23 @@ bool shard_archives_are_active(const struct replica *replica)
     return shard_archives_needed_after(replica) != UINT64_MAX;
 }
 
+static int64_t behind_since_ms(const struct replica *replica, const struct archive_record *record)
+{
+    for (uint32_t i = 0; i < SHARD_ARCHIVES_MAX; i++) {
+        const struct archive_lease *lease = &replica->shards->archives.leases[i];
+        if (lease->archive == record->archive && lease->until_ms > replica->now_ms) {
+            return lease->behind_since_ms;
+        }
+    }
+    return record->behind_since_ms;
+}
+
 int64_t shard_archives_lag_ms(const struct replica *replica)
 {
     int64_t lag_ms = 0;
     for (uint32_t i = 0; i < shard_archives_count(replica); i++) {
         const struct archive_record *record = &replica->shards->archives.records[i];
-        int64_t since_ms = record->behind_since_ms;
+        int64_t since_ms = behind_since_ms(replica, record);
         if (since_ms == 0 && !is_active(replica, record)) {
             since_ms = record->reported_ms; /* No mark shows the changes since then. */
         }
@@ -118,6 +129,16 @@ static struct archive_record *add_record(struct shard_archives *archives, uint64
     return &archives->records[at];
 }
 
+/* What becomes of behind_since_ms when an archiver reports a point. */
+static int64_t behind_after(const struct shards *shards, int64_t since_ms, uint64_t point,
+                            int64_t point_ms, int64_t reported_ms)
+{
+    if (point != 0 && point >= shards->marks.applied) {
+        return 0;
+    }
+    return since_ms == 0 ? reported_ms : point_ms > since_ms ? point_ms : since_ms;
+}
+
 static void apply_report(struct shards *shards, const struct shard_step *step)
 {
     struct archive_record *record = find_record(&shards->archives, step->request);
@@ -125,13 +146,8 @@ static void apply_report(struct shards *shards, const struct shard_step *step)
     record->index = step->index;
     record->point = step->token;
     record->reported_ms = step->time_ms;
-    if (record->point != 0 && record->point >= shards->marks.applied) {
-        record->behind_since_ms = 0;
-    } else if (record->behind_since_ms == 0) {
-        record->behind_since_ms = step->time_ms;
-    } else if ((int64_t)step->chunk > record->behind_since_ms) {
-        record->behind_since_ms = (int64_t)step->chunk;
-    }
+    record->behind_since_ms = behind_after(shards, record->behind_since_ms, step->token,
+                                           (int64_t)step->chunk, step->time_ms);
 }
 
 void shard_archives_apply(struct replica *replica, const struct shard_step *step)
@@ -159,6 +175,11 @@ void shard_archives_note_mark(struct replica *replica, int64_t time_ms)
             store(replica);
         }
     }
+    for (uint32_t i = 0; i < SHARD_ARCHIVES_MAX; i++) {
+        if (archives->leases[i].behind_since_ms == 0) {
+            archives->leases[i].behind_since_ms = time_ms;
+        }
+    }
 }
 
 /* ---- The leader ---- */
@@ -168,16 +189,20 @@ bool shard_archives_are_led(const struct replica *replica)
     return shards_is_leading(replica);
 }
 
+/* A point from the future would hide the lag until that time. */
+static uint64_t point_ms_of(const struct replica *replica, const struct archive_report *report)
+{
+    return min_u64((uint64_t)report->point_ms, (uint64_t)replica->wall_ms);
+}
+
 static bool propose_report(struct replica *replica, const struct archive_report *report)
 {
-    /* A point from the future would hide the lag until that time. */
-    uint64_t point_ms = min_u64((uint64_t)report->point_ms, (uint64_t)replica->wall_ms);
     return shards_propose(
         replica, &(struct shard_step){.type = STEP_ARCHIVED,
                                       .request = report->archive,
                                       .index = report->index,
                                       .token = report->point,
-                                      .chunk = point_ms,
+                                      .chunk = point_ms_of(replica, report),
                                       .time_ms = replica->wall_ms,
                                       .bytes = slice_of(replica->applied_configuration.cluster_id,
                                                         RAFT_CLUSTER_ID_BYTES)});
@@ -223,6 +248,11 @@ enum archive_verdict shard_archives_report(struct replica *replica,
     if (lease->archiver != report->archiver && lease->until_ms > replica->now_ms) {
         return ARCHIVE_STANDBY;
     }
+    const struct archive_record *record = find_record(&replica->shards->archives, report->archive);
+    const bool is_known = record != NULL && shard_archives_count(replica) > 0;
+    lease->behind_since_ms =
+        behind_after(replica->shards, is_known ? behind_since_ms(replica, record) : 0,
+                     report->point, (int64_t)point_ms_of(replica, report), replica->wall_ms);
     lease->archiver = report->archiver;
     lease->until_ms = replica->now_ms + LEASE_MS;
     bool is_due =

@@ -43,7 +43,8 @@ struct archive_lease {
     uint64_t archive;
     uint64_t archiver;
     uint64_t until_ms;
-    uint64_t logged_ms; /* of the last report that went into the log */
+    uint64_t logged_ms;      /* of the last report that went into the log */
+    int64_t behind_since_ms; /* as in the record, but after the last report, logged or not */
 };
 
 struct shard_archives {
@@ -74,7 +75,8 @@ bool shard_archives_are_active(const struct replica *replica);
 uint64_t shard_archives_needed_after(const struct replica *replica);
 
 /* The age of the oldest change that some archive cannot restore; 0: there is none. An inactive
- * archive is assumed to lack everything since its last report. */
+ * archive is assumed to lack everything since its last report. Only the leader knows the reports
+ * that are not logged, so the result may be up to two seconds higher on other nodes. */
 int64_t shard_archives_lag_ms(const struct replica *replica);
 
 /* ---- For the other files of this directory ---- */

@@ -87,6 +87,28 @@ UNIT_TEST(shard_archives, only_changes_make_an_archive_lag)
     shard_lab_close();
 }
 
+UNIT_TEST(shard_archives, the_leader_counts_a_report_that_it_does_not_log)
+{
+    char words[128];
+    shard_lab_open(1, 1);
+    report(7, 1, false);
+    shard_lab_expect(0, "QUORUM BACKUP MARK", "+OK");
+    report(7, 2, false);
+    CU_ASSERT(shard_archives_lag_ms(leader()) >= 2000);
+    (void)snprintf(words, sizeof(words), "QUORUM BACKUP ARCHIVED 7 1 3 %llu %lld",
+                   (unsigned long long)leader()->shards->marks.applied,
+                   (long long)leader()->wall_ms - 2000);
+    shard_lab_expect(0, words, ":1");
+    shard_lab_run(100);
+    CU_ASSERT_EQUAL(shard_archives_needed_after(leader()), 2);
+    CU_ASSERT_EQUAL(shard_archives_lag_ms(leader()), 0);
+    shard_lab_expect(0, "QUORUM BACKUP MARK", "+OK");
+    shard_lab_run(1000);
+    shard_lab_expect(0, "PING", "+PONG");
+    CU_ASSERT(shard_archives_lag_ms(leader()) > 0 && shard_archives_lag_ms(leader()) < 1500);
+    shard_lab_close();
+}
+
 UNIT_TEST(shard_archives, a_point_from_the_future_does_not_hide_the_lag)
 {
     shard_lab_open(1, 1);
