@@ -262,7 +262,7 @@ fi
 each_waiting_stage() {
     local part
     "$1" "object store" "${pytest[@]}" tests/store
-    for part in stream restore archiver bank; do
+    for part in stream restore archiver repair bank; do
         "$1" "archive ($part)" "${pytest[@]}" "tests/archive/test_$part.py"
     done
     "$1" "replaced shards" "${pytest[@]}" tests/shards/test_replace.py

@@ -139,9 +139,9 @@ void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *exam
     struct ctl_survey *survey = mem_alloc(sizeof(*survey));
     for (uint32_t i = 0; i < shards->count; i++) {
         char error[CTL_ERROR_BYTES];
+        /* The usual remedies would mislead, and ctl_shard_verdict has the right one. */
         if (shards->shards[i].is_replacing) {
-            continue; /* The usual remedies would mislead, and ctl_shard_verdict has the right one.
-                       */
+            continue;
         }
         if (ctl_survey_take_shard(shards, &shards->shards[i], survey, error)) {
             examine_shard(shards->shards[i].number, survey, examine, &comparisons, out);
