@@ -21,6 +21,7 @@ struct progress {
     uint64_t begin;
     bool is_in_multi;
     bool is_watching;
+    bool has_watch_failed; /* the next EXEC can then reply nil: docs/compatibility.md */
     char database;
     char watched[KEY_BYTES]; /* the value that was read after WATCH; empty if none was read */
     char push;               /* 'y': done, 'n': refused, '?': unknown */
@@ -98,10 +99,13 @@ static void record(const struct progress *progress, const char *name, const redi
 
 static void take_exec(const struct progress *progress, const redisReply *reply)
 {
-    if (reply->type == REDIS_REPLY_NIL && progress->is_watching) {
+    if (reply->type == REDIS_REPLY_NIL && (progress->is_watching || progress->has_watch_failed)) {
         return;
     }
-    CHECK(reply->type == REDIS_REPLY_ARRAY && reply->elements == 1);
+    if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 1) {
+        FAIL("EXEC of one command has a reply of hiredis type %d with %zu elements", reply->type,
+             reply->elements);
+    }
     char before[KEY_BYTES];
     (void)snprintf(before, sizeof(before), "%lld", reply->element[0]->integer - 1);
     if (progress->watched[0] != '\0' && strcmp(progress->watched, before) != 0) {
@@ -152,10 +156,12 @@ static void take(struct progress *progress, char letter, const redisReply *reply
     } else {
         take_value(progress, letter, reply);
     }
+    progress->has_watch_failed |= letter == 'w' && is_error;
     progress->is_in_multi = letter == '(' || (progress->is_in_multi && letter != ')');
     progress->database = letter == '0' || letter == '1' ? letter : progress->database;
     if (letter == ')') {
         progress->is_watching = false;
+        progress->has_watch_failed = false;
         progress->watched[0] = '\0';
     }
 }
