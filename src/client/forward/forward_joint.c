@@ -198,8 +198,8 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
                             .begun_ms = executor_now_ms(executor),
                             .members = members,
                             .members_count = count};
-    for (; shards != 0; shards &= shards - 1) {
-        joint->shares[joint->shares_count++].shard = (uint32_t)__builtin_ctzll(shards);
+    for (uint64_t left = shards; left != 0; left &= left - 1) {
+        joint->shares[joint->shares_count++].shard = (uint32_t)__builtin_ctzll(left);
     }
     for (uint32_t i = 0; i < count; i++) {
         struct run *run = members[i].run;
@@ -215,7 +215,8 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
     list_push_back(&forwarder->joints, &joint->link);
     if (joint->phase == PHASE_LOCK) {
         forwarder->figures.merged_joints += count > 1;
-        joint->decision = calls_open(executor->replica, joint->home, false, joint);
+        joint->decision = calls_open_decision(executor->replica, joint->home,
+                                              (shards >> joint->home & 1) != 0, joint);
     }
     send_first_calls(joint);
 }

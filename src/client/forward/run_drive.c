@@ -232,14 +232,15 @@ static bool lock_next(struct run *run)
 static void start_locked(struct run *run)
 {
     /* The decision checks the home's keys itself, unless their values are needed before. */
-    bool locks_home = run->is_read || run->is_lent || run->is_computed;
+    const bool locks_home =
+        run->is_read || run->is_lent || run->is_computed || run->queues || run->shares_count == 1;
     run->phase = PHASE_LOCK;
-    run->decision = calls_open(run->replica, run->shares[0]->shard, false, run);
+    run->decision = calls_open_decision(run->replica, run->shares[0]->shard, locks_home, run);
     if (run->queues) {
         (void)lock_next(run);
         return;
     }
-    for (uint32_t i = locks_home || run->shares_count == 1 ? 0 : 1; i < run->shares_count; i++) {
+    for (uint32_t i = locks_home ? 0 : 1; i < run->shares_count; i++) {
         run_lock(run, run->shares[i]);
     }
 }

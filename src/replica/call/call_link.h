@@ -29,6 +29,8 @@ struct open_call {
     struct clock_offset offset;
     /* For call_send.c. */
     bool is_lock;
+    bool is_decision;        /* calls_open_decision */
+    struct open_call *probe; /* the empty read of a decision, which owns it; or NULL */
     uint32_t sendings;
     uint64_t message;      /* the number of the last message that had it */
     uint64_t window_bytes; /* its part of unanswered_bytes */
@@ -79,7 +81,7 @@ struct call_link {
     struct called_node node;
     struct list held;   /* unsent calls that need room in the window */
     struct list urgent; /* unsent calls that do not */
-    /* Decisions that stay unsent until the shard answers again, so their locks can still end. */
+    /* Decisions that stay unsent until the shard proves healthy, so their locks can still end. */
     struct list doubted;
     uint64_t heard_ms;
     bool must_send;
@@ -117,5 +119,7 @@ void call_send_calls(struct replica *replica, struct call_link *link);
 /* A valid SHARD_MESSAGE_ANSWERS has arrived. Without answers, it is the echo of a heartbeat. */
 void call_send_note_answers(struct replica *replica, struct call_link *link,
                             const struct shard_message *message, bool has_answers);
+/* After its answers were taken: queues the decisions that are no longer doubted. */
+void call_send_end_doubts(struct replica *replica, struct call_link *link);
 
 #endif

@@ -77,6 +77,18 @@ struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_re
     return open;
 }
 
+struct open_call *calls_open_decision(struct replica *replica, uint32_t home, bool locks_home,
+                                      void *owner)
+{
+    struct open_call *open = calls_open(replica, home, false, owner);
+    open->is_decision = true;
+    if (!locks_home) {
+        open->probe = calls_open(replica, home, true, NULL);
+        calls_send(replica, open->probe, &(struct call){.kind = CALL_READ}, CALLS_NO_DEADLINE);
+    }
+    return open;
+}
+
 uint64_t calls_number(const struct open_call *open)
 {
     return open->number;
@@ -174,11 +186,8 @@ static void free_call(struct open_call *open)
     mem_free(open);
 }
 
-void calls_close(struct open_call *open)
+static void close_call(struct open_call *open)
 {
-    if (open == NULL) {
-        return;
-    }
     struct window *window = &open->to->windows[open->is_read];
     ASSERT(open->number - window->first < window_size(window));
     *window_at(window, open->number - window->first) = NULL;
@@ -194,6 +203,17 @@ void calls_close(struct open_call *open)
     buf_clear_and_shrink(&open->bytes, SPARE_BYTES_MAX);
     open->to->spares_count++;
     list_push_back(open->to->spares.next, &open->link); /* first, while it is in the caches */
+}
+
+void calls_close(struct open_call *open)
+{
+    if (open == NULL) {
+        return;
+    }
+    if (open->probe != NULL) {
+        close_call(open->probe);
+    }
+    close_call(open);
 }
 
 void *calls_take_answered(struct replica *replica, uint64_t *excused_ms)
@@ -468,6 +488,7 @@ void call_links_receive(struct replica *replica, const struct shard_message *mes
     while (bytes_left(&reader) > 0 && !reader.bad) {
         take_answer(replica, link, bytes_get_slice(&reader));
     }
+    call_send_end_doubts(replica, link);
 }
 
 void call_links_destroy(struct replica *replica)

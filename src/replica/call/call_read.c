@@ -429,6 +429,9 @@ static void serve_locks(struct replica *replica)
 /* For a read whose round is done. Returns whether it needs no further answer. */
 static bool serve_read(struct replica *replica, struct waiting_read *read)
 {
+    if (call_is_probe(&read->call)) {
+        return answer_read(replica, read, NULL);
+    }
     if (!call_serve_has_room(replica, &read->origin)) {
         read->since_ms = replica->now_ms;
         return false;

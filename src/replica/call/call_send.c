@@ -29,21 +29,41 @@ enum {
 
 /* ---- One call ---- */
 
+static bool is_doubted(const struct replica *replica, const struct open_call *open)
+{
+    const struct open_call *probe = open->probe;
+    const bool lacks_proof =
+        probe != NULL && (!probe->is_answered || probe->answer.outcome == CALL_UNSENT ||
+                          probe->answer.outcome == CALL_UNKNOWN);
+    return lacks_proof || (open->is_decision && !call_link_is_own(replica, open->to) &&
+                           replica->now_ms - open->to->heard_ms > DOUBT_MS);
+}
+
 void call_send_queue(struct replica *replica, struct open_call *open, const struct call *call)
 {
     /* Decisions and the calls after them must pass a full window, so that locks always end. */
-    bool is_decision =
-        call->participants.size > 0 || call->token != 0 || (call->flags & CALL_HOLDS_LOCK) != 0;
+    const bool is_decision = open->is_decision || (call->flags & CALL_HOLDS_LOCK) != 0;
     open->is_lock = call->kind == CALL_LOCK;
-    bool is_held = open->is_read || open->is_lock || (call->kind == CALL_RUN && !is_decision) ||
-                   call->kind == CALL_STEP;
+    bool is_held = (open->is_read && !call_is_probe(call)) || open->is_lock ||
+                   (call->kind == CALL_RUN && !is_decision) || call->kind == CALL_STEP;
     struct call_link *link = open->to;
-    bool is_doubted = call->participants.size > 0 && !call_link_is_own(replica, link) &&
-                      replica->now_ms - link->heard_ms > DOUBT_MS;
-    list_push_back(is_doubted ? &link->doubted
-                   : is_held  ? &link->held
-                              : &link->urgent,
+    list_push_back(is_doubted(replica, open) ? &link->doubted
+                   : is_held                 ? &link->held
+                                             : &link->urgent,
                    &open->link);
+}
+
+void call_send_end_doubts(struct replica *replica, struct call_link *link)
+{
+    for (struct list *next = link->doubted.next; next != &link->doubted;) {
+        struct open_call *open = LIST_MEMBER(next, struct open_call, link);
+        next = next->next;
+        if (!is_doubted(replica, open)) {
+            list_remove(&open->link);
+            list_push_back(&link->urgent, &open->link);
+            link->must_send = replica->has_new_requests = true;
+        }
+    }
 }
 
 static void leave_window(struct open_call *open)
@@ -328,10 +348,6 @@ void call_send_note_answers(struct replica *replica, struct call_link *link,
     link->asked_ms = 0;
     link->asked_bytes = 0;
     link->heard_ms = replica->now_ms;
-    for (struct list *first; (first = list_pop_front(&link->doubted)) != NULL;) {
-        list_push_back(&link->urgent, first);
-        link->must_send = replica->has_new_requests = true;
-    }
     node->flow = message->sent_ms == 0 ? FLOW_ABSENT : FLOW_CONTROLLED;
     if (node->flow == FLOW_ABSENT) {
         return;

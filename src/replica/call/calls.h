@@ -55,6 +55,12 @@ struct call_origin calls_origin(const struct replica *replica);
 /* Takes the next number for a call that is logged, or for a CALL_READ. The call stays open, and its
  * number valid, until calls_close. owner is what calls_take_answered returns for it. */
 struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_read, void *owner);
+/* The same for the RUN that decides a transaction. Once that is sent, only the home can end the
+ * transaction's locks. So it stays unsent until the home has shown a majority since this moment,
+ * and has answered lately. Unless the caller awaits a LOCK there, an empty read shows the majority.
+ */
+struct open_call *calls_open_decision(struct replica *replica, uint32_t home, bool locks_home,
+                                      void *owner);
 uint64_t calls_number(const struct open_call *open);
 uint32_t calls_shard(const struct open_call *open);
 /* The generation of its shard's last replacement when it was opened; 0: there was none. */

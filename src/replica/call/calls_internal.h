@@ -107,6 +107,13 @@ static inline bool call_is_decision(const struct call *call)
            (call->kind == CALL_RUN && (call->flags & CALL_IS_SHARED) != 0);
 }
 
+/* Whether a call is the empty read of calls_open_decision. Locks wait for it too. */
+static inline bool call_is_probe(const struct call *call)
+{
+    return call->kind == CALL_READ && call->flags == 0 &&
+           call->claims.size + call->watches.size + call->commands.size == 0;
+}
+
 /* ---- call_map.c ---- */
 
 /* call_header.target for a shard of the catalog; 0: there is no such shard. */
