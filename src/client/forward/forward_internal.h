@@ -90,6 +90,7 @@ struct share {
     uint32_t flags; /* CALL_* */
     uint32_t command_flags;
     uint32_t count;               /* of commands */
+    uint32_t extensions;          /* of its lock: call.request */
     enum reply_protocol protocol; /* of the reply to the newest one */
     bool is_stepping;             /* the present round has a call for it: its LOCK, or else call */
     bool has_left; /* the shard was removed meanwhile, and its replies are not needed */

@@ -46,7 +46,7 @@ static void clear_share(struct share *share, size_t keep_bytes)
     share->answer = NULL;
     share->has_left = share->is_stepping = false;
     share->replies = slice_of(NULL, 0);
-    share->flags = share->command_flags = share->count = 0;
+    share->flags = share->command_flags = share->count = share->extensions = 0;
 }
 
 static void free_run(struct run *run)

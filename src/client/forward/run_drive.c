@@ -251,6 +251,7 @@ static struct call finish_call_of(const struct run *run, const struct share *sha
     call.subject = run->origin;
     call.lock = calls_number(share->first);
     call.decision = calls_replacement(share->first);
+    call.request = share->extensions;
     call.commands = buf_slice(&share->commands);
     call.effects = buf_slice(&share->effects);
     return call;

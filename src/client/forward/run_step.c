@@ -20,7 +20,8 @@ static void send_step(struct run *run, struct share *share)
 {
     const struct lend_question question = lend_ask(run->scratch, share->shard, &share->effects);
     const bool is_whole = run->claims_all || (share->flags & CALL_CLAIMS_ALL) != 0;
-    const bool is_logged = question.is_logged || (buf_size(&share->keys) > 0 && !is_whole);
+    const bool adds_keys = buf_size(&share->keys) > 0 && !is_whole;
+    const bool is_logged = question.is_logged || adds_keys;
     share->is_stepping = buf_size(&share->keys) + buf_size(&share->effects) > 0;
     if (share->is_stepping) {
         const struct call call = {
@@ -30,9 +31,11 @@ static void send_step(struct run *run, struct share *share)
             .lock = calls_number(share->first),
             .token = question.hidden_count,
             .command_flags = question.hidden_count > 0 ? COMMAND_FLAG_DENYOOM : 0,
+            .request = is_logged && (adds_keys || question.hidden_count > 0),
             .claims = buf_slice(&share->claims),
             .keys = buf_slice(&share->keys),
             .effects = buf_slice(&share->effects)};
+        share->extensions += (uint32_t)call.request;
         share->call = run_send(run, share->shard, &call);
     }
     buf_clear(&share->effects);

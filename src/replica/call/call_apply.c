@@ -15,6 +15,7 @@
 #include "replica/call/calls_internal.h"
 
 #include "base/level.h"
+#include "base/logger.h"
 #include "base/min_max.h"
 #include "command/meter.h"
 #include "replica/apply/exec.h"
@@ -410,6 +411,11 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
     if (lock != NULL && sequencer_find_previous(&applied->entry.call, &previous) &&
         locks_find(replica, &previous) != NULL) {
         applied->answer.outcome = CALL_LATER;
+    } else if (lock != NULL && lock->call.request < applied->entry.call.request) {
+        logger_log(LOGGER_WARNING,
+                   "a transaction across shards stays half done: this shard was restored or "
+                   "recovered without some of its locked keys, and runs none of its part");
+        locks_release(replica, lock);
     } else if (lock != NULL && lock->granted_ms != 0) {
         enter(replica, lock);
         replica->calls->locks.is_confined |= call_may_escape(replica, &applied->entry.call);

@@ -7,8 +7,7 @@
 #include "replica/call/decisions.h"
 #include "wire/shard/shard_replacement.h"
 
-void calls_list_waiting(struct replica *replica, uint32_t shard, struct buf *awaited,
-                        struct buf *owed)
+void calls_list_waiting(struct replica *replica, uint32_t shard, struct replacement_report *report)
 {
     const struct calls *calls = replica->calls;
     const struct call_record *record = NULL;
@@ -16,7 +15,7 @@ void calls_list_waiting(struct replica *replica, uint32_t shard, struct buf *awa
         const struct lock *lock = (const struct lock *)record;
         if (lock->call.shard == shard && lock->granted_ms != 0 &&
             (lock->call.flags & CALL_ONLY_READS) == 0) {
-            replacement_name_put(awaited, &record->name.origin, lock->call.decision);
+            replacement_name_put(&report->awaited, &record->name.origin, lock->call.decision);
         }
     }
     while ((record = call_table_next(&calls->decisions, record)) != NULL) {
@@ -27,7 +26,8 @@ void calls_list_waiting(struct replica *replica, uint32_t shard, struct buf *awa
         struct call finish;
         for (uint32_t to; is_found && decisions_next_participant(&participants, &to, &bytes);) {
             if (to == shard && call_decode(bytes, &finish)) {
-                replacement_name_put(owed, &record->name.origin, finish.lock);
+                replacement_name_put(&report->owed, &record->name.origin, finish.lock);
+                bytes_put_u64(&report->extensions, finish.request);
             }
         }
     }
@@ -89,7 +89,7 @@ void calls_discard(struct replica *replica)
 
 /* ---- Restoring ---- */
 
-bool calls_may_restore_lock(struct slice row, const struct slot_set *slots)
+bool calls_may_restore_lock(struct slice row, const struct slot_set *slots, uint64_t extensions)
 {
     struct bytes_reader reader = bytes_reader_of(row);
     struct call call;
@@ -97,7 +97,7 @@ bool calls_may_restore_lock(struct slice row, const struct slot_set *slots)
     const uint64_t granted_ms = bytes_get_u64(&reader);
     if (!call_decode(bytes_get_bytes(&reader, bytes_left(&reader)), &call) || reader.bad ||
         call.kind != CALL_LOCK || granted_ms == 0 || granted_ms > INT64_MAX / 4 ||
-        call.token != 0 || (call.flags & CALL_ONLY_READS) != 0) {
+        call.token != 0 || call.request < extensions || (call.flags & CALL_ONLY_READS) != 0) {
         return false;
     }
     for (size_t at = 0; at < call.claims.size; at += CLAIM_BYTES) {
@@ -131,7 +131,8 @@ static bool restore_row(struct replica *replica, struct bytes_reader *rows, int6
     if (rows->bad || key.bad || bytes_left(&key) > 0 || name.number > INT64_MAX) {
         return false;
     }
-    if (letter == CALL_ROW_LOCK && calls_may_restore_lock(value, &replica->shards->state.owned)) {
+    if (letter == CALL_ROW_LOCK &&
+        calls_may_restore_lock(value, &replica->shards->state.owned, 0)) {
         restore_lock(replica, &name, value, shift_ms);
         return true;
     }

@@ -8,16 +8,17 @@
 #include "base/slot_set.h"
 #include "wire/shard/shard_call.h"
 
+struct replacement_report;
 struct replica;
 
-/* Appends the names (wire/shard/shard_replacement.h) of the decisions that this shard's locks await
- * from a shard, and of that shard's locks for which this shard's records have a share. */
-void calls_list_waiting(struct replica *replica, uint32_t shard, struct buf *awaited,
-                        struct buf *owed);
+/* Adds to a report the decisions that this shard's locks await from a shard, and that shard's locks
+ * for which this shard's records have a share. */
+void calls_list_waiting(struct replica *replica, uint32_t shard, struct replacement_report *report);
 
 /* Whether a saved row CALL_ROW_LOCK can be finished by a shard with these slots. A lock that waited
- * has not held its keys still, and one with hidden values may have only a part of them. */
-bool calls_may_restore_lock(struct slice row, const struct slot_set *slots);
+ * has not held its keys still, and one with hidden values may have only a part of them. One with
+ * fewer extensions than its share needs was saved before it had all its keys. */
+bool calls_may_restore_lock(struct slice row, const struct slot_set *slots, uint64_t extensions);
 
 /* ---- As part of an entry ---- */
 

@@ -73,7 +73,7 @@ static bool extend(struct replica *replica, struct lock *lock, const struct call
     bool is_extended = find_new_claims(replica, lock, call->claims, &claims, answer);
     if (is_extended && call->kind == CALL_STEP) {
         remove_due(replica, lock, call->keys);
-        locks_extend(replica, lock, buf_slice(&claims), call->token);
+        locks_extend(replica, lock, buf_slice(&claims), call);
     } else if (is_extended && buf_size(&claims) > 0) {
         answer->outcome = CALL_ABORTED;
         is_extended = false;

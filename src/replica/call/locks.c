@@ -342,9 +342,9 @@ void locks_add(struct replica *replica, const struct call_name *name, struct sli
 }
 
 void locks_extend(struct replica *replica, struct lock *lock, struct slice claims,
-                  uint64_t hidden_count)
+                  const struct call *step)
 {
-    if (claims.size == 0 && hidden_count <= lock->call.token) {
+    if (claims.size == 0 && step->token <= lock->call.token && step->request == 0) {
         return;
     }
     struct buf *all = call_scratch(replica);
@@ -353,7 +353,8 @@ void locks_extend(struct replica *replica, struct lock *lock, struct slice claim
     buf_append_slice(all, call.claims);
     buf_append_slice(all, claims);
     call.claims = buf_slice(all);
-    call.token = max_u64(call.token, hidden_count);
+    call.token = max_u64(call.token, step->token);
+    call.request += step->request != 0;
     call_encode(&call, &bytes);
     unlink_claims(&replica->calls->locks, lock);
     buf_deinit(&lock->extended);

@@ -10,7 +10,8 @@
  * reads does not hold up a CALL_READ, or readers would keep driving each other into locks.
  *
  * Row CALL_ROW_LOCK: u64 place in the order, u64 log clock at the grant or 0, and the CALL_LOCK.
- * A CALL_STEP adds its claims to that call, and sets its token to the number of hidden values.
+ * A CALL_STEP adds its claims to that call, sets its token to the number of hidden values, and
+ * counts the extensions in its request.
  * Row CALL_ROW_TIME, whose number is a home: u64 log clock at which its last shared lock has run.
  */
 #ifndef QUORUM_REPLICA_CALL_LOCKS_H
@@ -82,8 +83,9 @@ bool locks_include(const struct replica *replica, const struct lock *lock, uint3
 
 /* Whether a granted lock can get further claims without waiting or overtaking an earlier one. */
 bool locks_may_extend(const struct replica *replica, const struct lock *lock, struct slice claims);
+/* claims: those of the step that the lock lacks. */
 void locks_extend(struct replica *replica, struct lock *lock, struct slice claims,
-                  uint64_t hidden_count);
+                  const struct call *step);
 
 /* The name in the library of a hidden value of the holder; empty: it has none with that number. */
 struct slice locks_find_hidden(const struct replica *replica, uint64_t number,

@@ -1,6 +1,7 @@
 /* replace_plan.c -- the slots of the new shard, their data, and the transactions in doubt. */
 #include "replica/replace/replace_internal.h"
 
+#include "base/min_max.h"
 #include "replica/call/call_restore.h"
 
 const struct saved_shard *replace_own_saved(const struct replace *replace)
@@ -111,13 +112,25 @@ static enum result count_keys(void *context, struct keyspace *keyspace)
     return RESULT_OK;
 }
 
+static uint64_t find_extensions(const struct replace *replace, struct slice lock)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if (replace->survivors[i] != NULL) {
+            count = max_u64(count, replacement_report_extensions(replace->survivors[i], lock));
+        }
+    }
+    return count;
+}
+
 static void keep_call_row(void *context, const struct state_row *row)
 {
     struct inventory *inventory = context;
     const bool is_lock = row->key.bytes[0] == CALL_ROW_LOCK;
-    if (!is_lock || calls_may_restore_lock(row->value, &inventory->lockable)) {
-        buf_append(is_lock ? &inventory->locks : &inventory->records, row->key.bytes + 1,
-                   REPLACEMENT_NAME_BYTES);
+    const struct slice name = slice_of(row->key.bytes + 1, REPLACEMENT_NAME_BYTES);
+    if (!is_lock || calls_may_restore_lock(row->value, &inventory->lockable,
+                                           find_extensions(inventory->replace, name))) {
+        buf_append_slice(is_lock ? &inventory->locks : &inventory->records, name);
         bytes_put_slice(&inventory->replace->call_rows, row->key);
         bytes_put_slice(&inventory->replace->call_rows, row->value);
     }

@@ -70,12 +70,13 @@ void shard_replace_put_report(struct replica *replica, uint32_t lost, uint64_t m
                                         .catalog = shards->catalog,
                                         .roster = status.roster};
     memcpy(report.generations.records, shards->identity.known, sizeof(report.generations.records));
-    calls_list_waiting(replica, lost, &report.awaited, &report.owed);
+    calls_list_waiting(replica, lost, &report);
     list_locked_keys(replica, lost, &report.locked);
     replacement_report_encode(&report, out);
     shard_roster_deinit(&report.roster);
     buf_deinit(&report.awaited);
     buf_deinit(&report.owed);
+    buf_deinit(&report.extensions);
     buf_deinit(&report.locked);
 }
 

@@ -32,7 +32,7 @@
  * Transactions need no protocol of their own. The saved locks and records are loaded with the keys,
  * and ordinary recovery (replica/call/call_recovery.c) finishes each lock whose home has a record,
  * and releases the others. A transaction stays half done if the lock or the record that it needed
- * was not saved.
+ * was not saved, or if the lock was extended afterwards. A share runs whole or not at all.
  *
  *     replace_apply.c    the steps at their place in the log
  *     replace_report.c   a leader's side of the client's requests

@@ -173,7 +173,9 @@ struct call {
     uint64_t token;           /* the entry's fencing token is to be at least this */
     uint32_t command_flags;   /* COMMAND_FLAG_*, by which the shard admits writes */
     uint64_t reply_bytes_max; /* 0: no limit */
-    uint64_t request;         /* with retry: the hash of the write (replica/apply/retries.h) */
+    /* With retry: the hash of the write (replica/apply/retries.h). STEP: 1 if it is an extension,
+     * which adds keys or hidden data to the lock. FINISH: how many extensions its share needs. */
+    uint64_t request;
     uint64_t client; /* names the client in the events of its changes, for NOLOOP; 0: nobody */
 
     struct slice claims;

@@ -71,6 +71,19 @@ static struct shard_catalog *get_rows(struct bytes_reader *reader, struct shard_
 
 /* ---- Reports ---- */
 
+uint64_t replacement_report_extensions(const struct replacement_report *report, struct slice name)
+{
+    struct bytes_reader names = bytes_reader_of(buf_slice(&report->owed));
+    struct bytes_reader counts = bytes_reader_of(buf_slice(&report->extensions));
+    while (bytes_left(&names) > 0) {
+        const uint64_t count = bytes_get_u64(&counts);
+        if (slice_equals(bytes_get_bytes(&names, REPLACEMENT_NAME_BYTES), name)) {
+            return count;
+        }
+    }
+    return 0;
+}
+
 void replacement_report_encode(const struct replacement_report *report, struct buf *out)
 {
     bytes_put_u8(out, FORMAT);
@@ -94,6 +107,7 @@ void replacement_report_encode(const struct replacement_report *report, struct b
     shard_roster_encode(&report->roster, out);
     bytes_put_slice(out, buf_slice(&report->awaited));
     bytes_put_slice(out, buf_slice(&report->owed));
+    bytes_put_slice(out, buf_slice(&report->extensions));
     bytes_put_slice(out, buf_slice(&report->locked));
 }
 
@@ -125,6 +139,7 @@ struct replacement_report *replacement_report_decode(struct slice bytes)
     shard_roster_decode(&reader, &report->roster);
     get_names(&reader, &report->awaited);
     get_names(&reader, &report->owed);
+    buf_append_slice(&report->extensions, bytes_get_slice(&reader));
     buf_append_slice(&report->locked, bytes_get_slice(&reader));
     if (!is_known || reader.bad) {
         replacement_report_destroy(report);
@@ -140,6 +155,7 @@ void replacement_report_destroy(struct replacement_report *report)
         shard_roster_deinit(&report->roster);
         buf_deinit(&report->awaited);
         buf_deinit(&report->owed);
+        buf_deinit(&report->extensions);
         buf_deinit(&report->locked);
         mem_free(report);
     }

@@ -73,10 +73,14 @@ struct replacement_report {
     struct shard_catalog *catalog; /* NULL: it is no shard */
     struct shard_roster roster;
     /* Its transactions that wait for the lost shard. */
-    struct buf awaited; /* names of the decisions that its locks need */
-    struct buf owed;    /* names of the locks for which its records have a share */
-    struct buf locked;  /* some keys of its locks, as slices */
+    struct buf awaited;    /* names of the decisions that its locks need */
+    struct buf owed;       /* names of the locks for which its records have a share */
+    struct buf extensions; /* a u64 for each of those: call.request of the share */
+    struct buf locked;     /* some keys of its locks, as slices */
 };
+
+/* How many extensions the lock of that name needs for the share that is owed to it; else 0. */
+uint64_t replacement_report_extensions(const struct replacement_report *report, struct slice name);
 
 void replacement_report_encode(const struct replacement_report *report, struct buf *out);
 /* NULL: the bytes are malformed, or of a later format. */

@@ -1,0 +1,139 @@
+/* test_shard_replace_shares.c -- the share of a script whose lock has grown after the saved state.
+ *
+ * Shard 0 has the key b, and is the home. Shard 1 has the key a, and is lost.
+ */
+#include <string.h>
+
+#include "lib/unit.h"
+#include "replica/call/calls.h"
+#include "sim/lab_replace.h"
+#include "unit/replica/shard_lab.h"
+
+/* It finds the key {a}x only under its lock. A large value travels ahead, and the lock owns it. */
+#define SCRIPT(bytes)                                                                              \
+    "EVAL return{redis.call('SET','b',2),redis.call('SET','a',2),"                                 \
+    "redis.call('SET',redis.call('GET','{a}name'),string.rep('x'," bytes "))} 3 b a {a}name"
+
+static struct lab_replace replace;
+static struct lab_saved saved;
+static struct lab_client client;
+static enum call_kind lost_kind;
+
+static bool lacks_lost_kind(struct lab_node *from, struct lab_node *to, struct slice bytes)
+{
+    (void)from;
+    (void)to;
+    struct shard_message message;
+    struct call call;
+    if (!shard_message_decode(bytes, &message) || message.type != SHARD_MESSAGE_CALLS) {
+        return true;
+    }
+    struct bytes_reader reader = bytes_reader_of(message.body);
+    call_header_get(&reader, &(struct call_header){.target = 0});
+    while (bytes_left(&reader) > 0 && call_decode(bytes_get_slice(&reader), &call)) {
+        if (call.kind == lost_kind) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void run_until(enum call_kind kind)
+{
+    lost_kind = kind;
+    shard_lab.filter = lacks_lost_kind;
+    shard_lab_run(1500);
+}
+
+/* Commands wait for longer than a replacement takes. */
+static struct lab *add_site(const struct lab_node *joins)
+{
+    const struct lab_options options = {
+        .nodes_count = 1, .seed = 1, .request_timeout_ms = 60000, .is_cluster = true};
+    struct lab *site = shard_lab_add(&options, joins);
+    shard_lab_run(1000);
+    return site;
+}
+
+/* Saves shard 1 while the script waits for its call of that kind. */
+static void save_before(enum call_kind kind, const char *script)
+{
+    shard_lab_open(0, 1);
+    for (uint32_t i = 0; i < 3; i++) {
+        (void)add_site(i == 0 ? NULL : shard_lab_leader(0));
+    }
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
+    replace = (struct lab_replace){
+        .labs = &shard_lab, .lost = shard_lab.labs[1], .shard = 1, .saved = &saved};
+    client = (struct lab_client){.is_plain = true};
+    lab_client_reopen(&client, shard_lab_leader(2), NULL);
+    shard_lab_expect_by(&client, "MSET a 1 b 1 {a}x 1 {a}name {a}x", "+OK");
+    shard_lab_run(200);
+    lab_client_say(&client, script);
+    run_until(kind);
+    CU_ASSERT(calls_is_locked(shard_lab_leader(1)->replica, SLICE_LITERAL("a")));
+    CU_ASSERT_EQUAL(calls_is_locked(shard_lab_leader(1)->replica, SLICE_LITERAL("{a}x")),
+                    kind != CALL_STEP);
+    CU_ASSERT_FATAL(lab_saved_take(replace.lost, NULL, &saved));
+}
+
+static void lose(void)
+{
+    lab_crash(&replace.lost->nodes[0]);
+    replace.group = add_site(shard_lab_leader(2));
+}
+
+/* The home has committed in every test. */
+static void expect_outcome(struct replace_transactions counts, bool has_share_run)
+{
+    CU_ASSERT(lab_replace_run(&replace));
+    CU_ASSERT(memcmp(&counts, &replace.plan.transactions, sizeof(counts)) == 0);
+    shard_lab_run(3000);
+    (void)lab_client_hear(&client, 0);
+    shard_lab_expect_by(&client, "GET b", "$1\r\n2");
+    shard_lab_expect_by(&client, "GET a", has_share_run ? "$1\r\n2" : "$1\r\n1");
+    shard_lab_expect_by(&client, "GETRANGE {a}x 0 0", has_share_run ? "$1\r\nx" : "$1\r\n1");
+    shard_lab_close();
+    lab_image_deinit(&saved.image);
+    saved = (struct lab_saved){.image.rows_count = 0};
+    lab_client_deinit(&client);
+}
+
+UNIT_TEST(shard_replace_shares, a_lock_that_was_saved_with_all_its_keys_runs_its_share)
+{
+    save_before(CALL_FINISH, SCRIPT("1"));
+    lose();
+    shard_lab.filter = NULL;
+    expect_outcome((struct replace_transactions){.finished = 1}, true);
+}
+
+UNIT_TEST(shard_replace_shares, one_that_was_extended_later_runs_nothing_and_is_reported)
+{
+    static const char *const scripts[] = {SCRIPT("1"), SCRIPT("3000000")};
+    for (size_t i = 0; i < sizeof(scripts) / sizeof(scripts[0]); i++) {
+        save_before(CALL_STEP, scripts[i]);
+        run_until(CALL_FINISH);
+        lose();
+        shard_lab.filter = NULL;
+        expect_outcome((struct replace_transactions){.lost_shares = 1}, false);
+    }
+}
+
+static bool commits_before_fence(const struct lab_replace *run)
+{
+    if (run->stage == REPLACE_FENCES && shard_lab.filter != NULL) {
+        shard_lab.filter = NULL;
+        shard_lab_run(3000);
+    }
+    return true;
+}
+
+/* The plan has no record for the lock, and therefore restores it. */
+UNIT_TEST(shard_replace_shares, nor_does_it_run_if_the_transaction_commits_after_the_plan)
+{
+    save_before(CALL_STEP, SCRIPT("3000000"));
+    run_until(CALL_RUN);
+    lose();
+    replace.survives = commits_before_fence;
+    expect_outcome((struct replace_transactions){.unrecorded = 1}, false);
+}
