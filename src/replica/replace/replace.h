@@ -95,7 +95,8 @@ struct replace {
 
 MUST_CHECK bool replace_survey(struct replace *replace);
 
-/* After replace_survey: checks that a survivor's messages reach the new group's leader. */
+/* After replace_survey: checks that the leaders of the new group and of each survivor reach each
+ * other. */
 MUST_CHECK bool replace_check_contact(struct replace *replace);
 
 /* After replace_survey: whether the new group already serves as that shard. */

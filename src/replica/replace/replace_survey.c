@@ -387,25 +387,57 @@ bool replace_survey(struct replace *replace)
            (await_silence(replace) && check_rivals(replace) && check_group(replace));
 }
 
-bool replace_check_contact(struct replace *replace)
+/* ---- Contact ---- */
+
+static const struct replacement_report *report_of(const struct replace *replace, uint32_t shard)
+{
+    return shard == REPLACE_NEW_GROUP ? replace->group : replace->survivors[shard];
+}
+
+static bool explain_silence(struct replace *replace, uint32_t from, uint32_t to)
+{
+    if (to == REPLACE_NEW_GROUP) {
+        return replace_fail(replace,
+                            "shard %u cannot reach the new nodes. They need the cluster's "
+                            "secret or certificates, and their Raft ports must be open to "
+                            "all nodes. The logs of both sides name the cause",
+                            from);
+    }
+    return replace_fail(replace,
+                        "the new nodes cannot reach shard %u. Its Raft ports must be open to them, "
+                        "and they must be able to resolve its addresses and verify its "
+                        "certificates. The logs of the new nodes name the cause",
+                        to);
+}
+
+/* Each node dials its own connections, so one direction proves nothing about the other. */
+static bool check_direction(struct replace *replace, uint32_t from, uint32_t to)
 {
     enum { WAIT_MS_MAX = 10000 };
-    const uint32_t shard = replace_newest(replace)->state.number;
-    const uint64_t until_ms = replace->host.pause(replace->host.context) + WAIT_MS_MAX;
+    const struct shard_id sender = report_of(replace, from)->group;
     struct buf roster = {0};
     bool is_well = true;
-    shard_roster_encode(&replace->group->roster, &roster);
-    while (is_well && !replace->group->is_reachable) {
-        is_well = ask_for_report(replace, shard, "GREET", buf_slice(&roster));
-        if (is_well && replace->host.pause(replace->host.context) > until_ms) {
-            is_well = replace_fail(replace,
-                                   "shard %u cannot reach the new nodes. They need the cluster's "
-                                   "secret or certificates, and their Raft ports must be open to "
-                                   "all nodes. The logs of both sides name the cause",
-                                   shard);
-        }
-        is_well = is_well && replace_refresh(replace, REPLACE_NEW_GROUP);
+    shard_roster_encode(&report_of(replace, to)->roster, &roster);
+    for (uint64_t until_ms = 0;
+         is_well && !shard_id_equals(&report_of(replace, to)->greeter, &sender);) {
+        is_well = ask_for_report(replace, from, "GREET", buf_slice(&roster));
+        const uint64_t now_ms = replace->host.pause(replace->host.context);
+        until_ms = until_ms == 0 ? now_ms + WAIT_MS_MAX : until_ms;
+        is_well = is_well && (now_ms > until_ms ? explain_silence(replace, from, to)
+                                                : replace_refresh(replace, to));
     }
     buf_deinit(&roster);
     return is_well;
+}
+
+bool replace_check_contact(struct replace *replace)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if (replace->survivors[i] != NULL && !(check_direction(replace, i, REPLACE_NEW_GROUP) &&
+                                               check_direction(replace, REPLACE_NEW_GROUP, i))) {
+            return false;
+        }
+    }
+    /* The report of a greeting lacks the memory limit under the cluster's maxmemory. */
+    return replace_refresh(replace, REPLACE_NEW_GROUP);
 }

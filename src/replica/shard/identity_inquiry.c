@@ -1,6 +1,7 @@
 /* identity_inquiry.c -- a node asks other shards what they know about its own shard.
  *
  * SHARD_MESSAGE_INQUIRY has one byte: 1 if the receiver should look for a leader of that shard.
+ * If the ID of the sender's Raft group follows, it is a greeting, which is noted and not answered.
  * SHARD_MESSAGE_RECORD answers it, and any message of an outdated generation. It has the ID of the
  * shard that it concerns, and one byte: 1 if it answers a node of the same cluster. In that case
  * the known position follows, and as varints the milliseconds since the last report of that shard's
@@ -96,6 +97,29 @@ void identity_ask_stranger(struct replica *replica, const struct shard_message *
         begin_question(replica, message->from, false);
         shard_send_to(replica, message->address);
     }
+}
+
+/* ---- Greetings ---- */
+
+void identity_begin_greeting(struct replica *replica)
+{
+    const struct shard_generation own = identity_own(replica);
+    struct buf *body = &replica->shards->body;
+    buf_clear(body);
+    bytes_put_u8(body, 0);
+    shard_id_encode(&own.group, body);
+    shard_send_begin(replica, SHARD_MESSAGE_INQUIRY, SHARD_FIRST, buf_slice(body));
+}
+
+bool identity_take_greeting(struct replica *replica, const struct shard_message *message)
+{
+    if (message->type != SHARD_MESSAGE_INQUIRY || message->body.size <= 1) {
+        return false;
+    }
+    struct bytes_reader reader = bytes_reader_of(message->body);
+    (void)bytes_get_u8(&reader);
+    shard_id_decode(&reader, &replica->shards->identity.greeter);
+    return true;
 }
 
 /* ---- Answering ---- */

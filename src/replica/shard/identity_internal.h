@@ -25,6 +25,7 @@ struct shard_identity {
     bool is_relocated;
     /* A message has arrived. A clone that announces its original's address gets none. */
     bool is_reachable;
+    struct shard_id greeter; /* the Raft group whose greeting has arrived last */
     struct identity_inquiry inquiry;
     bool has_started; /* the first inquiry is answered, or has timed out */
     /* What another shard knows and this node's log lacks; generation number 0: nothing. */
@@ -70,6 +71,10 @@ void identity_load(struct replica *replica);
 
 void identity_begin_inquiry(struct replica *replica, bool seeks_original);
 void identity_inquiry_turn(struct replica *replica);
+/* Begins a message that only shows that this Raft group can reach the receiver. */
+void identity_begin_greeting(struct replica *replica);
+/* False: the message is no greeting. */
+bool identity_take_greeting(struct replica *replica, const struct shard_message *message);
 /* Whether every shard whose generation is known has answered. */
 bool identity_has_all_answers(const struct replica *replica);
 

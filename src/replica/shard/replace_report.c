@@ -63,7 +63,7 @@ void shard_replace_put_report(struct replica *replica, uint32_t lost, uint64_t m
                                             find_memory_limit(replica, maxmemory_bytes),
                                         .silent_ms = shards_silent_ms(replica, lost),
                                         .is_awaiting = shards_is_awaited(replica, lost),
-                                        .is_reachable = shards->identity.is_reachable,
+                                        .greeter = shards->identity.greeter,
                                         .load = replace_load_progress(replica),
                                         .state = shards->state,
                                         .generations = shards->identity.logged,
@@ -95,8 +95,7 @@ bool shard_replace_greet(struct replica *replica, struct slice roster)
     struct bytes_reader reader = bytes_reader_of(roster);
     struct shard_roster greeted = {.count = 0};
     shard_roster_decode(&reader, &greeted);
-    /* An inquiry changes nothing, whatever the receiver is. */
-    shard_send_begin(replica, SHARD_MESSAGE_INQUIRY, SHARD_FIRST, SLICE_LITERAL("\0"));
+    identity_begin_greeting(replica);
     for (uint32_t i = 0; i < greeted.count; i++) {
         shard_send_to(replica, greeted.nodes[i].raft_address);
     }

@@ -236,6 +236,9 @@ static bool check_identities(struct replica *replica, const struct shard_message
     const struct shard_id own = shards_own_id(replica);
     bool is_member = is_of_cluster(shards, message) && is_from_member(shards, message);
     shards->identity.is_reachable |= !shard_id_equals(&own, &message->sender);
+    if (identity_take_greeting(replica, message)) {
+        return false;
+    }
     if (message->type == SHARD_MESSAGE_RECORD) {
         identity_receive_answer(replica, message);
     } else if (message->type == SHARD_MESSAGE_ADMIT) {

@@ -88,6 +88,7 @@ void replacement_report_encode(const struct replacement_report *report, struct b
 {
     bytes_put_u8(out, FORMAT);
     shard_id_encode(&report->group, out);
+    shard_id_encode(&report->greeter, out);
     const uint64_t numbers[] = {report->level,
                                 report->hash_seed,
                                 report->token,
@@ -97,7 +98,6 @@ void replacement_report_encode(const struct replacement_report *report, struct b
                                 report->memory_limit_bytes,
                                 report->silent_ms,
                                 report->is_awaiting,
-                                report->is_reachable,
                                 report->load.chunks,
                                 report->load.hash};
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
@@ -123,6 +123,7 @@ struct replacement_report *replacement_report_decode(struct slice bytes)
     struct replacement_report *report = mem_alloc_zeroed(1, sizeof(*report));
     const bool is_known = bytes_get_u8(&reader) == FORMAT;
     shard_id_decode(&reader, &report->group);
+    shard_id_decode(&reader, &report->greeter);
     report->level = shard_number_decode(&reader, UINT32_MAX);
     report->hash_seed = bytes_get_varint(&reader);
     report->token = bytes_get_varint(&reader);
@@ -132,7 +133,6 @@ struct replacement_report *replacement_report_decode(struct slice bytes)
     report->memory_limit_bytes = bytes_get_varint(&reader);
     report->silent_ms = bytes_get_varint(&reader);
     report->is_awaiting = bytes_get_varint(&reader) != 0;
-    report->is_reachable = bytes_get_varint(&reader) != 0;
     report->load.chunks = bytes_get_varint(&reader);
     report->load.hash = bytes_get_varint(&reader);
     report->catalog = get_rows(&reader, &report->state, &report->generations);

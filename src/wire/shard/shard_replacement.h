@@ -55,7 +55,8 @@ uint64_t replacement_names_common(struct slice names, struct slice others);
 
 /* What the leader of a survivor, or of the new group, has applied. */
 struct replacement_report {
-    struct shard_id group; /* of Raft */
+    struct shard_id group;   /* of Raft */
+    struct shard_id greeter; /* the group whose greeting this node has got last; or zero */
     uint32_t level;
     uint64_t hash_seed;
     uint64_t token;
@@ -65,7 +66,6 @@ struct replacement_report {
     uint64_t memory_limit_bytes; /* for the data, under the maxmemory of the question; 0: unknown */
     uint64_t silent_ms;          /* since the lost shard's last status; UINT64_MAX: none has come */
     bool is_awaiting;            /* none has come because this node has only just started */
-    bool is_reachable;           /* a message from another Raft group has arrived at this node */
     struct load_progress load;
     struct shard_state state;
     struct shard_generations

@@ -72,3 +72,17 @@ UNIT_TEST(shard_replace_contact, new_nodes_that_no_message_reaches_are_refused_b
     shard_lab_expect(NEW_SITE, "SET a 2", "+OK");
     shard_lab_close();
 }
+
+UNIT_TEST(shard_replace_contact, so_are_new_nodes_whose_own_messages_do_not_arrive)
+{
+    lose_shard();
+    replace.checks_contact = true;
+    lab_shards_cut(replace.group, shard_lab.labs[0], true);
+    CU_ASSERT(!lab_replace_run(&replace));
+    CU_ASSERT(strstr(replace.error, "the new nodes cannot reach shard 0") != NULL);
+    CU_ASSERT_EQUAL(shards_replacement(shard_lab_leader(0)->replica, 1).generation, 0);
+    lab_shards_cut(replace.group, shard_lab.labs[0], false);
+    CU_ASSERT(lab_replace_run(&replace));
+    shard_lab_expect(NEW_SITE, "SET a 2", "+OK");
+    shard_lab_close();
+}
