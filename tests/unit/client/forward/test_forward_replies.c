@@ -85,6 +85,15 @@ UNIT_TEST(forward_replies, other_clients_pass_an_expensive_pipeline)
     forward_lab_close();
 }
 
+static uint32_t pieces_count;
+
+static bool passes_one_piece(struct lab_node *from, struct lab_node *to, struct slice bytes)
+{
+    (void)from;
+    (void)to;
+    return bytes.size < MB || pieces_count++ == 0;
+}
+
 UNIT_TEST(forward_replies, a_large_reply_to_a_write_survives_a_leader_change_and_is_then_freed)
 {
     static const char *const cases[] = {"GETDEL a", "MULTI;INCR c;GETDEL a;EXEC",
@@ -95,10 +104,13 @@ UNIT_TEST(forward_replies, a_large_reply_to_a_write_survives_a_leader_change_and
         struct lab_node *leader = shard_lab_leader(2);
         forward_lab_expect(client, "SETRANGE a 5000000 x", ":5000001");
         (void)forward_lab_say(client, cases[i]);
-        while (list_is_empty(&leader->replica->calls->answers.sending)) {
+        shard_lab.filter = passes_one_piece;
+        for (pieces_count = 0; pieces_count < 2;) {
             shard_lab_run(1);
         }
+        CU_ASSERT(!list_is_empty(&leader->replica->calls->answers.sending));
         lab_crash(leader);
+        shard_lab.filter = NULL;
         const char *reply = strstr(lab_client_hear(client, 4000), "$5000001\r\n");
         CU_ASSERT(reply != NULL && reply[10 + 5000000] == 'x');
         CU_ASSERT(shard_lab_leader(2)->replica->calls->answers.bytes < MB);
