@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "lib/unit.h"
+#include "wire/shard/shard_call.h"
 
 enum { PATIENCE_MS = 20000 };
 
@@ -192,4 +193,31 @@ void shard_lab_lose_steps(uint32_t types)
 {
     lost_steps = types;
     shard_lab.filter = is_delivered;
+}
+
+static uint32_t lost_calls;
+
+static bool lacks_lost_calls(struct lab_node *from, struct lab_node *to, struct slice bytes)
+{
+    (void)from;
+    (void)to;
+    struct shard_message message;
+    struct call call;
+    if (!shard_message_decode(bytes, &message) || message.type != SHARD_MESSAGE_CALLS) {
+        return true;
+    }
+    struct bytes_reader reader = bytes_reader_of(message.body);
+    call_header_get(&reader, &(struct call_header){.target = 0});
+    while (bytes_left(&reader) > 0 && call_decode(bytes_get_slice(&reader), &call)) {
+        if ((lost_calls >> call.kind & 1) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void shard_lab_lose_calls(uint32_t kinds)
+{
+    lost_calls = kinds;
+    shard_lab.filter = lacks_lost_calls;
 }

@@ -61,5 +61,7 @@ enum move_outcome shard_lab_move(const char *slots, uint32_t to);
 
 /* From now on all messages with steps of these types are lost: a bit for each type. */
 void shard_lab_lose_steps(uint32_t types);
+/* The same for calls of these kinds. */
+void shard_lab_lose_calls(uint32_t kinds);
 
 #endif

@@ -30,7 +30,6 @@ enum { SLOT_A = 15495, SLOT_B = 3300, NEW_SITE = 3 };
 static struct lab_replace replace;
 static struct lab_saved saved;
 static struct lab_client clients[4];
-static uint32_t lost_calls;
 
 /* Commands wait for longer than a replacement takes. */
 static struct lab *add_site(const struct lab_node *joins)
@@ -221,30 +220,10 @@ UNIT_TEST(shard_replace, a_slot_that_came_after_the_saved_state_is_reported_empt
 
 /* ---- Transactions ---- */
 
-static bool lacks_lost_calls(struct lab_node *from, struct lab_node *to, struct slice bytes)
-{
-    (void)from;
-    (void)to;
-    struct shard_message message;
-    struct call call;
-    if (!shard_message_decode(bytes, &message) || message.type != SHARD_MESSAGE_CALLS) {
-        return true;
-    }
-    struct bytes_reader reader = bytes_reader_of(message.body);
-    call_header_get(&reader, &(struct call_header){.target = 0});
-    while (bytes_left(&reader) > 0 && call_decode(bytes_get_slice(&reader), &call)) {
-        if ((lost_calls >> call.kind & 1) != 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Sends a command, whose calls of this kind do not arrive. */
 static void stall(enum call_kind kind, const char *words)
 {
-    lost_calls = 1u << kind;
-    shard_lab.filter = lacks_lost_calls;
+    shard_lab_lose_calls(1u << kind);
     if (strcmp(words, DECIDED_BY_LOST) == 0) { /* a surviving origin would send FINISH again */
         lab_client_close(&clients[1]);
         lab_client_reopen(&clients[1], shard_lab_leader(1), NULL);

@@ -17,31 +17,10 @@
 static struct lab_replace replace;
 static struct lab_saved saved;
 static struct lab_client client;
-static enum call_kind lost_kind;
-
-static bool lacks_lost_kind(struct lab_node *from, struct lab_node *to, struct slice bytes)
-{
-    (void)from;
-    (void)to;
-    struct shard_message message;
-    struct call call;
-    if (!shard_message_decode(bytes, &message) || message.type != SHARD_MESSAGE_CALLS) {
-        return true;
-    }
-    struct bytes_reader reader = bytes_reader_of(message.body);
-    call_header_get(&reader, &(struct call_header){.target = 0});
-    while (bytes_left(&reader) > 0 && call_decode(bytes_get_slice(&reader), &call)) {
-        if (call.kind == lost_kind) {
-            return false;
-        }
-    }
-    return true;
-}
 
 static void run_until(enum call_kind kind)
 {
-    lost_kind = kind;
-    shard_lab.filter = lacks_lost_kind;
+    shard_lab_lose_calls(1u << kind);
     shard_lab_run(1500);
 }
 
