@@ -149,6 +149,24 @@ class Story:
         self.cluster.leader(0).ask("ACL", "SETUSER", "added", "on", ">secret", "+@all")
         eventually("it has the user", lambda: b"added" in self.cluster.leader(1).ask("ACL", "USERS"))
 
+    def a_rule_of_level_5_does_not_stop_them(self) -> None:
+        first, old = self.cluster.leader(0), self.cluster.leader(1)
+        assert first.ask("ACL", "SETUSER", "added", "-quorum|locks", "-@json", "(+quorum|admit-shard)") == b"OK"
+        assert first.ask("ACL", "SETUSER", "added", "<secret", ">changed") == b"OK"
+        with old.client() as client:
+            assert client("AUTH", "added", "secret").startswith("WRONGPASS")
+            assert client("AUTH", "added", "changed") == b"OK"
+            assert not isinstance(client("QUORUM", "MEMBERS"), Error)
+
+    def an_old_shard_joins(self) -> None:
+        [node] = self.cluster.add_shard(1)
+        eventually("it has the user", lambda: b"added" in node.ask("ACL", "USERS"))
+        assert level_of(node) == 4
+        for shard in (3, 1):
+            self.cluster.move("7365", shard)
+            self.await_progress()
+        upgrade(node, self.new)
+
     def slots_move_between_the_versions(self) -> None:
         for shard in (2, 1):
             self.cluster.move("7365", shard)
@@ -156,6 +174,11 @@ class Story:
 
     def the_last_shard_is_upgraded(self) -> None:
         self.upgrade_shard(1)
+
+    def all_shards_get_the_full_rules(self) -> None:
+        rules = self.first.ask("ACL", "GETUSER", "added")
+        for node in self.cluster.nodes:
+            eventually("the node has them", lambda: node.ask("ACL", "GETUSER", "added") == rules)
 
     def scripts_use_any_key(self) -> None:
         for node in self.cluster.nodes:
@@ -194,8 +217,11 @@ STEPS = [
     Story.shard_0_is_upgraded_before_another_shard,
     Story.one_old_shard_keeps_the_old_limits,
     Story.changes_of_users_reach_the_old_shard,
+    Story.a_rule_of_level_5_does_not_stop_them,
     Story.slots_move_between_the_versions,
+    Story.an_old_shard_joins,
     Story.the_last_shard_is_upgraded,
+    Story.all_shards_get_the_full_rules,
     Story.scripts_use_any_key,
     Story.every_transaction_survives_a_crash_of_all_nodes,
     Story.the_old_backups_are_restored,

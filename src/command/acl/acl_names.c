@@ -7,7 +7,7 @@
 
 #include "base/level.h"
 
-/* Sorted by their bytes. */
+/* Those of version 0.3.0, sorted by their bytes. */
 /* clang-format off */
 static const char *const names[] = {
     "@array", "@bloom", "@cms", "@cuckoo", "@json", "@search", "@tdigest", "@timeseries", "@topk",
@@ -48,6 +48,19 @@ static const char *const names[] = {
     "xcfgset", "xidmprecord", "xnack",
 };
 /* clang-format on */
+_Static_assert(sizeof(names) / sizeof(names[0]) == 215,
+               "version 0.3.0 refuses any other name: add it to later_names");
+
+/* Those that need a higher level. */
+static const struct {
+    const char *name;
+    uint32_t level;
+} later_names[] = {
+    {"quorum|admit-shard", LEVEL_GENERATIONS},
+    {"quorum|locks", LEVEL_GENERATIONS},
+    {"quorum|replace-shard", LEVEL_GENERATIONS},
+    {"quorum|spanning-scripts", LEVEL_GENERATIONS},
+};
 
 static int compare(const void *wanted, const void *row)
 {
@@ -56,10 +69,10 @@ static int compare(const void *wanted, const void *row)
 
 static uint32_t level_of(struct slice name)
 {
-    if (slice_is_word(name, "quorum|admit-shard") || slice_is_word(name, "quorum|locks") ||
-        slice_is_word(name, "quorum|spanning-scripts") ||
-        slice_is_word(name, "quorum|replace-shard")) {
-        return LEVEL_GENERATIONS;
+    for (size_t i = 0; i < sizeof(later_names) / sizeof(later_names[0]); i++) {
+        if (slice_is_word(name, later_names[i].name)) {
+            return later_names[i].level;
+        }
     }
     uint8_t lower[32];
     if (name.size > sizeof(lower)) {

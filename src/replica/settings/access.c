@@ -141,9 +141,7 @@ static void log_rules(struct replica *replica)
     const struct access_rules rules = rules_to_log(replica);
     bool is_logged = strcmp(rules.password_hash, logged->password_hash) == 0 &&
                      rules.needs_certificate == logged->needs_certificate;
-    /* A shard at a lower level could not copy the options, and would fall behind. */
     if (is_logged || replica->now_ms < access->propose_ms ||
-        !shard_identity_all_at_level_5(replica) ||
         (access->batch != 0 && batches_outcome(&replica->batches, access->batch) == BATCH_WAITS)) {
         return;
     }

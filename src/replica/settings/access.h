@@ -6,8 +6,8 @@
  *
  * The cluster demands what any of its nodes demands. Members report their options to each other,
  * and each leader reports those of its members to the other shards. The leader of shard 0 also logs
- * the result as options of the cluster, which all shards copy. A node that lacks a report, as after
- * a restart, follows those. Silence therefore never lifts a demand.
+ * the result as options of the cluster, which all shards copy from LEVEL_ACCESS_RULES on. A node
+ * that lacks a report, as after a restart, follows those. Silence therefore never lifts a demand.
  */
 #ifndef QUORUM_REPLICA_SETTINGS_ACCESS_H
 #define QUORUM_REPLICA_SETTINGS_ACCESS_H

@@ -5,6 +5,9 @@
  * SCRIPT LOAD is the exception: a script is named by its text, so any shard may load one at once.
  * Its leader then offers the script to shard 0.
  *
+ * A shard at a lower feature level gets every version too, reduced to what that level can read.
+ * It gets the rest when its level rises.
+ *
  *     definitions_request.c   a node takes its own command to shard 0, and waits for all shards
  *     definitions_message.c   the transport of version 0.3.0, in place of a call
  *     definitions_run.c       such a command at its place in a log

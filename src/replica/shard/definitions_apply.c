@@ -5,14 +5,20 @@
  * until a step reaches its own version. All of them then take effect in that one entry. `request`
  * names the history of shard 0's log. A shard with versions of another history starts from 0 again.
  *
- * Bytes: the feature level that the rows need, and the version of the last SCRIPT FLUSH as varints;
- * u8 1 if rows may have been removed; a slice with the keys of all rows but scripts in that case;
- * and a slice with the rows. Keys and values are slices, and a varint index stands between the two.
+ * A step is reduced to a feature level (definitions_copy.c), and the shard records the lowest such
+ * level. A last step may raise that record: it then also has all rows that need more than
+ * LEVEL_SHARDS, however old they are. Such a step may be for the version that the shard has.
+ *
+ * Bytes: the step's level, and the version of the last SCRIPT FLUSH as varints; u8 1 if rows may
+ * have been removed; a slice with the keys of all rows but scripts in that case; a slice with the
+ * rows; and u8 1 if the step raises the level, otherwise nothing. Keys and values are slices, and a
+ * varint index stands between the two.
  */
 #include "replica/shard/definitions_internal.h"
 
 #include <stdlib.h>
 
+#include "base/level.h"
 #include "base/min_max.h"
 #include "command/acl/acl_users.h"
 #include "command/admin/retry_store.h"
@@ -32,6 +38,7 @@ struct copy {
     uint64_t level;
     uint64_t flush_version;
     bool has_names;
+    bool raises_level;
     struct slice names;
     struct slice rows;
 };
@@ -53,11 +60,22 @@ static bool next_row(struct bytes_reader *reader, struct row *row)
     return !reader->bad;
 }
 
-static struct slice rules_of(struct slice value)
+/* ---- The level of the copy ---- */
+
+uint32_t definitions_level(const struct replica *replica)
 {
-    return value.size == 0
-               ? value
-               : slice_of(value.bytes + sizeof(uint64_t), value.size - sizeof(uint64_t));
+    return (uint32_t)max_u64(definitions_read_number(replica, DEFINITIONS_LEVEL_ROW), LEVEL_SHARDS);
+}
+
+/* LEVEL_SHARDS has no row, because nodes of version 0.3.0 must come to the same state. */
+static void note_level(struct replica *replica, const struct copy *copy)
+{
+    if (copy->raises_level || copy->level < definitions_level(replica)) {
+        uint8_t level[sizeof(uint64_t)];
+        bytes_set_u64(level, copy->level);
+        definitions_write(replica, DEFINITIONS_LEVEL_ROW,
+                          slice_of(level, copy->level > LEVEL_SHARDS ? sizeof(level) : 0));
+    }
 }
 
 /* ---- Checking ---- */
@@ -69,7 +87,7 @@ static bool is_sound(const struct row *row)
     if (kind == DEFINITION_USER && row->value.size >= sizeof(uint64_t)) {
         struct buf error = {0};
         struct acl_user *user = acl_user_create(slice_of(row->key.bytes + 1, row->key.size - 1));
-        bool is_good = acl_user_apply_line(user, rules_of(row->value), &error);
+        bool is_good = acl_user_apply_line(user, definitions_rules_of(row->value), &error);
         acl_user_destroy(user);
         buf_deinit(&error);
         return is_good;
@@ -100,12 +118,15 @@ static bool read_copy(const struct replica *replica, const struct shard_step *st
     copy->has_names = bytes_get_u8(&reader) != 0;
     copy->names = bytes_get_slice(&reader);
     copy->rows = bytes_get_slice(&reader);
+    copy->raises_level = bytes_left(&reader) > 0 && bytes_get_u8(&reader) != 0 &&
+                         copy->level > definitions_level(replica);
+    bool is_new = step->chunk > reached || (step->chunk == reached && copy->raises_level);
     /* The staged rows lack those that had changed again by their version, so an older step cannot
      * complete them. */
     return !reader.bad && state->standing == SHARD_MEMBER &&
            (state->number != SHARD_FIRST || shards_is_unopened(replica->shards)) &&
            copy->level <= keyspace_level(replica->keyspace) && step->move <= version &&
-           step->token <= reached && step->chunk > reached && step->chunk <= step->definitions &&
+           step->token <= reached && is_new && step->chunk <= step->definitions &&
            (starts_over || step->definitions >= state->definitions_staged_at);
 }
 
@@ -232,7 +253,7 @@ static void put_row(struct update *update, const struct row *row)
         bool is_restored = replica->shards->state.definitions != 0 &&
                            definitions_read_number(replica, row->key) == since;
         bytes_put_u64(&value, is_restored ? since : since | SINCE_COPIED);
-        buf_append_slice(&value, rules_of(row->value));
+        buf_append_slice(&value, definitions_rules_of(row->value));
         definitions_write(replica, row->key, buf_slice(&value));
         buf_deinit(&value);
         update->changes_users = true;
@@ -304,7 +325,7 @@ static void put_in_force(struct replica *replica, const struct copy *copy)
 {
     uint64_t version = replica->shards->state.definitions;
     struct buf own_default = {0};
-    buf_append_slice(&own_default, rules_of(definitions_read(replica, DEFAULT_ROW)));
+    buf_append_slice(&own_default, definitions_rules_of(definitions_read(replica, DEFAULT_ROW)));
     (void)replica->audience.begin_changes(replica->audience.context);
     if (version == 0 || copy->flush_version > version) {
         script_store_flush(replica->keyspace);
@@ -320,8 +341,8 @@ static void put_in_force(struct replica *replica, const struct copy *copy)
     replica->audience.end_changes(replica->audience.context);
     shared_options_changed(replica);
     replica->shards->definitions->has_new_default |=
-        version == 0 &&
-        !slice_equals(buf_slice(&own_default), rules_of(definitions_read(replica, DEFAULT_ROW)));
+        version == 0 && !slice_equals(buf_slice(&own_default),
+                                      definitions_rules_of(definitions_read(replica, DEFAULT_ROW)));
     buf_deinit(&own_default);
 }
 
@@ -346,6 +367,7 @@ void definitions_apply_copy(struct replica *replica, const struct shard_step *st
     }
     state->definitions_staged = is_last ? 0 : step->chunk;
     state->definitions_staged_at = is_last ? 0 : step->definitions;
+    note_level(replica, &copy);
     shard_store_state(replica);
 }
 

@@ -2,6 +2,11 @@
  *
  * A copy has the rows that have changed since the shard's version, oldest first. A large one takes
  * several steps, and the shard reports how far it is. definitions_apply.c describes the bytes.
+ *
+ * A shard may have a lower feature level, and nodes that refuse a step with a row of a higher one.
+ * So its copy lacks such options, and has reduced rules for such users (acl_reduce.h). These rows
+ * are sent again when the shard reports a higher level than its copy has. Functions and scripts are
+ * only text, and need no level.
  */
 #include "replica/shard/definitions_internal.h"
 
@@ -10,7 +15,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/min_max.h"
-#include "command/acl/acl_user.h"
+#include "command/acl/acl_reduce.h"
 #include "command/admin/cluster_options.h"
 #include "command/scripting/script_store.h"
 #include "kv/value.h"
@@ -18,10 +23,19 @@
 /* A step ends at this size, but never splits the rows of one entry. */
 enum { STEP_BYTES = 512 * 1024 };
 
+/* What a shard lacks. */
+struct need {
+    uint64_t base;  /* its version */
+    uint64_t from;  /* it has or has staged the changes up to this index */
+    uint32_t level; /* that both shards have */
+    bool raises_level;
+};
+
 struct selection {
-    uint64_t from;
-    struct buf items; /* pointers to those that have changed since */
-    struct buf names; /* of all but the scripts, as slices */
+    struct need need;
+    struct buf items;    /* pointers to those that have changed since need.from */
+    struct buf repeated; /* the encoded older rows that the shard may have only reduced */
+    struct buf names;    /* of all but the scripts, as slices */
 };
 
 /* Each generation has a history of its own. */
@@ -40,6 +54,38 @@ void definitions_check_history(const struct replica *replica, struct shard_statu
     }
 }
 
+static bool exceeds(const struct item *item, uint32_t level)
+{
+    const struct slice key = keyspace_item_key(item);
+    const enum definition_kind kind = definitions_kind_of(key);
+    if (kind == DEFINITION_OPTION) {
+        return cluster_options_level_of_name(slice_of(key.bytes + 1, key.size - 1)) > level;
+    }
+    return kind == DEFINITION_USER &&
+           acl_rules_exceed(definitions_rules_of(keyspace_item_value(item).string), level);
+}
+
+static void put_row(const struct item *item, uint32_t level, struct buf *out)
+{
+    const struct slice key = keyspace_item_key(item);
+    const struct value value = keyspace_item_value(item);
+    char scratch[NUMBER_INT64_BYTES];
+    struct slice text = value_text(&value, scratch);
+    struct buf reduced = {0};
+    if (level < LEVEL_LATEST && exceeds(item, level)) {
+        if (definitions_kind_of(key) == DEFINITION_OPTION) {
+            return;
+        }
+        buf_append(&reduced, text.bytes, sizeof(uint64_t));
+        acl_rules_reduce(definitions_rules_of(text), level, &reduced);
+        text = buf_slice(&reduced);
+    }
+    bytes_put_slice(out, key);
+    bytes_put_varint(out, keyspace_item_modified_index(item));
+    bytes_put_slice(out, text);
+    buf_deinit(&reduced);
+}
+
 static void select_row(const struct item *item, void *context)
 {
     struct selection *selection = context;
@@ -55,8 +101,11 @@ static void select_row(const struct item *item, void *context)
     } else {
         return;
     }
-    if (selection->from == 0 || keyspace_item_modified_index(item) > selection->from) {
+    const struct need *need = &selection->need;
+    if (need->from == 0 || keyspace_item_modified_index(item) > need->from) {
         buf_append(&selection->items, &item, sizeof(const struct item *));
+    } else if (need->raises_level && exceeds(item, LEVEL_SHARDS)) {
+        put_row(item, need->level, &selection->repeated);
     }
 }
 
@@ -81,79 +130,47 @@ static uint64_t put_rows(struct selection *selection, uint64_t version, struct b
         if (buf_size(out) >= STEP_BYTES && index > last && last > 0 && last < version) {
             return last;
         }
-        struct value value = keyspace_item_value(items[i]);
-        char scratch[NUMBER_INT64_BYTES];
-        bytes_put_slice(out, keyspace_item_key(items[i]));
-        bytes_put_varint(out, index);
-        bytes_put_slice(out, value_text(&value, scratch));
+        put_row(items[i], selection->need.level, out);
         last = index;
     }
+    buf_append_slice(out, buf_slice(&selection->repeated));
     return version;
-}
-
-static bool is_user_known_at(const struct item *row, uint32_t level)
-{
-    const struct slice rules = keyspace_item_value(row).string;
-    struct acl_user *user = acl_user_create(SLICE_LITERAL("copy"));
-    struct buf error = {0};
-    user->names_level = level;
-    bool is_known = acl_user_apply_line(
-        user, slice_of(rules.bytes + sizeof(uint64_t), rules.size - sizeof(uint64_t)), &error);
-    acl_user_destroy(user);
-    buf_deinit(&error);
-    return is_known;
-}
-
-/* The level that the rows need. Shard 0's own may be higher, and would leave a shard that is not
- * upgraded yet without any change. */
-static uint32_t find_level(const struct selection *selection)
-{
-    const struct item *const *items = (const struct item *const *)(void *)selection->items.bytes;
-    uint32_t level = LEVEL_SHARDS;
-    for (size_t i = 0; i < buf_size(&selection->items) / sizeof(const struct item *); i++) {
-        const struct slice key = keyspace_item_key(items[i]);
-        const enum definition_kind kind = definitions_kind_of(key);
-        if (kind == DEFINITION_OPTION) {
-            level = (uint32_t)max_u64(
-                level, cluster_options_level_of_name(slice_of(key.bytes + 1, key.size - 1)));
-        }
-        while (kind == DEFINITION_USER && level < LEVEL_LATEST &&
-               !is_user_known_at(items[i], level)) {
-            level++;
-        }
-    }
-    return level;
 }
 
 /* Appends the encoded step. Only in shard 0 is the version an index of the same log as the rows'.
  */
-static void put_step(struct replica *replica, uint64_t base, uint64_t from, struct buf *out)
+static void put_step(struct replica *replica, struct need need, struct buf *out)
 {
     const struct shard_state *state = &replica->shards->state;
-    struct selection selection = {.from = from};
+    struct selection selection = {.need = need};
     struct shard_step step = {.type = STEP_DEFINITIONS,
                               .request = definitions_own_history(replica),
-                              .move = base,
-                              .token = from,
+                              .move = need.base,
+                              .token = need.from,
                               .definitions = state->number == SHARD_FIRST ? state->definitions
                                                                           : replica->applied_index};
     struct buf rows = {0};
     struct buf bytes = {0};
     keyspace_for_each(replica->keyspace, KEYSPACE_LIBRARY, select_row, &selection);
     step.chunk = put_rows(&selection, step.definitions, &rows);
+    bool is_last = step.chunk == step.definitions;
     bool has_names =
-        step.chunk == step.definitions &&
-        (base == 0 || definitions_read_number(replica, DEFINITIONS_REMOVAL_ROW) > base);
-    bytes_put_varint(&bytes, find_level(&selection));
+        is_last &&
+        (need.base == 0 || definitions_read_number(replica, DEFINITIONS_REMOVAL_ROW) > need.base);
+    bytes_put_varint(&bytes, need.level);
     bytes_put_varint(&bytes, definitions_read_number(replica, DEFINITIONS_FLUSH_ROW));
     bytes_put_u8(&bytes, has_names);
     bytes_put_slice(&bytes, has_names ? buf_slice(&selection.names) : slice_of(NULL, 0));
     bytes_put_slice(&bytes, buf_slice(&rows));
+    if (is_last && need.raises_level) {
+        bytes_put_u8(&bytes, true);
+    }
     step.bytes = buf_slice(&bytes);
     shard_step_encode(&step, out);
     buf_deinit(&bytes);
     buf_deinit(&rows);
     buf_deinit(&selection.items);
+    buf_deinit(&selection.repeated);
     buf_deinit(&selection.names);
 }
 
@@ -161,23 +178,34 @@ void definitions_put_copy(struct replica *replica, const struct shard_state *lac
                           struct buf *out)
 {
     const struct shard_state *state = &replica->shards->state;
+    struct need need = {.level = keyspace_level(replica->keyspace), .raises_level = true};
     if (lacking->definitions_history != definitions_own_history(replica)) {
-        put_step(replica, 0, 0, out);
+        put_step(replica, need, out);
     } else if (lacking->definitions == 0 ||
                (state->number == SHARD_FIRST && lacking->definitions < state->definitions)) {
-        put_step(replica, lacking->definitions,
-                 max_u64(lacking->definitions, lacking->definitions_staged), out);
+        need.base = lacking->definitions;
+        need.from = max_u64(lacking->definitions, lacking->definitions_staged);
+        put_step(replica, need, out);
     }
 }
 
 /* Returns the size of the message. */
-static size_t begin_copy(struct replica *replica, uint32_t shard, uint64_t base, uint64_t from)
+static size_t begin_copy(struct replica *replica, uint32_t shard, struct need need)
 {
     struct buf step = {0};
-    put_step(replica, base, from, &step);
+    put_step(replica, need, &step);
     shard_send_begin(replica, SHARD_MESSAGE_STEP, shard, buf_slice(&step));
     buf_deinit(&step);
     return buf_size(&replica->shards->message);
+}
+
+static struct need need_of(const struct replica *replica, const struct shard_status *status)
+{
+    uint32_t level = (uint32_t)min_u64(keyspace_level(replica->keyspace), status->level);
+    return (struct need){.base = status->definitions,
+                         .from = max_u64(status->definitions, status->definitions_staged),
+                         .level = level,
+                         .raises_level = level > status->definitions_level};
 }
 
 static void spread(struct replica *replica, uint32_t shard, const struct shard_status *status)
@@ -185,15 +213,17 @@ static void spread(struct replica *replica, uint32_t shard, const struct shard_s
     enum { EAGER_ATTEMPTS = 20, BYTES_PER_MS = 16 * 1024 };
     struct definitions_sent *sent = &replica->shards->definitions->sent[shard];
     uint64_t version = replica->shards->state.definitions;
-    uint64_t from = max_u64(status->definitions, status->definitions_staged);
+    const struct need need = need_of(replica, status);
     /* A newer version waits for the answer to the last step, so that steps do not pile up. */
-    if (sent->from != from || status->definitions >= sent->version) {
-        *sent = (struct definitions_sent){.from = from};
+    if (sent->from != need.from ||
+        (status->definitions >= sent->version && status->definitions_level >= sent->level)) {
+        *sent = (struct definitions_sent){.from = need.from};
     }
     uint64_t lag_ms = shard_lag_ms(replica, shard, NULL);
     if (replica->now_ms >= sent->due_ms + lag_ms) {
-        size_t size = begin_copy(replica, shard, status->definitions, from);
+        size_t size = begin_copy(replica, shard, need);
         sent->version = version;
+        sent->level = need.level;
         sent->due_ms = replica->now_ms + size / BYTES_PER_MS +
                        (sent->attempts < EAGER_ATTEMPTS ? SHARD_RESEND_MS : SHARD_RETRY_MS);
         shard_send_to_leader(replica, shard, sent->attempts++);
@@ -203,9 +233,12 @@ static void spread(struct replica *replica, uint32_t shard, const struct shard_s
 
 void definitions_copy_turn(struct replica *replica)
 {
+    const uint64_t version = replica->shards->state.definitions;
     for (uint32_t i = SHARD_FIRST + 1; i < LIMIT_SHARDS; i++) {
         const struct shard_status *status = shards_status(replica, i);
-        if (status != NULL && status->definitions < replica->shards->state.definitions &&
+        if (status != NULL &&
+            (status->definitions < version ||
+             (status->definitions == version && need_of(replica, status).raises_level)) &&
             shards_silent_ms(replica, i) <= SHARD_SILENT_MS_MAX) {
             spread(replica, i, status);
         }

@@ -14,6 +14,7 @@
 #define DEFINITIONS_FLUSH_ROW SLICE_LITERAL("Df")    /* the version of the last SCRIPT FLUSH */
 /* On the others: */
 #define DEFINITIONS_OFFERS_ROW SLICE_LITERAL("Do") /* digests of scripts that shard 0 may lack */
+#define DEFINITIONS_LEVEL_ROW SLICE_LITERAL("Dv")  /* definitions_level, above LEVEL_SHARDS */
 #define DEFINITIONS_STAGED_ROWS 's'                /* "Ds" and a key: a row of an unfinished copy */
 
 /* What one command changes must fit into a message. A longer script stays where it was loaded. */
@@ -50,6 +51,7 @@ struct definitions_sent {
     uint64_t version;
     uint64_t from;
     uint64_t due_ms;
+    uint32_t level;
     uint32_t attempts;
 };
 
@@ -92,6 +94,9 @@ struct slice definitions_read(const struct replica *replica, struct slice key);
 uint64_t definitions_read_number(const struct replica *replica, struct slice key);
 /* An empty value deletes the row. */
 void definitions_write(struct replica *replica, struct slice key, struct slice value);
+
+/* The rules in the value of a user's row, which may be empty. */
+struct slice definitions_rules_of(struct slice value);
 
 /* Whether SCRIPT LOAD, here or on shard 0, has brought the script with this digest. */
 bool definitions_have_script(const struct replica *replica, const void *digest);

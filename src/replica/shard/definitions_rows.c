@@ -59,6 +59,13 @@ void definitions_write(struct replica *replica, struct slice key, struct slice v
     }
 }
 
+struct slice definitions_rules_of(struct slice value)
+{
+    return value.size == 0
+               ? value
+               : slice_of(value.bytes + sizeof(uint64_t), value.size - sizeof(uint64_t));
+}
+
 bool definitions_have_script(const struct replica *replica, const void *digest)
 {
     char key[1 + SCRIPT_DIGEST_BYTES] = "s";

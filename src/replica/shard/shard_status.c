@@ -82,6 +82,8 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
         .definitions_staged = state->definitions_staged,
         .definitions_history = state->number == SHARD_FIRST ? definitions_own_history(replica)
                                                             : state->definitions_history,
+        .level = keyspace_level(replica->keyspace),
+        .definitions_level = definitions_level(replica),
         .move = state->move,
         .is_purging = shards->is_purging,
         .has_conflict = catalog_has_conflict(replica),
@@ -228,6 +230,8 @@ static void report(struct replica *replica, bool is_due)
     bool is_for_first = status.catalog_version != last->catalog_version ||
                         status.definitions != last->definitions ||
                         status.definitions_history != last->definitions_history ||
+                        status.level != last->level ||
+                        status.definitions_level != last->definitions_level ||
                         status.definitions_staged != last->definitions_staged;
     begin(replica, &status);
     keep(replica, shards->state.number, &id, &status);

@@ -278,6 +278,8 @@ void definitions_note_snapshot(struct replica *replica, uint64_t version_before)
 
 /* On shard 0: the name of its log's history, which its reports and copies carry. */
 uint64_t definitions_own_history(const struct replica *replica);
+/* This shard's copy of the definitions may lack what needs a higher feature level than this. */
+uint32_t definitions_level(const struct replica *replica);
 /* On shard 0: a shard whose definitions are of another history counts as having none. */
 void definitions_check_history(const struct replica *replica, struct shard_status *status);
 

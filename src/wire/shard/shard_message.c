@@ -140,6 +140,8 @@ void shard_status_encode(const struct shard_status *status, struct buf *out)
         bytes_put_slice(out, slice_of_string(status->access.password_hash));
         bytes_put_varint(out, status->access.needs_certificate);
         bytes_put_varint(out, status->is_access_complete);
+        bytes_put_varint(out, status->level);
+        bytes_put_varint(out, status->definitions_level);
     }
 }
 
@@ -172,6 +174,11 @@ bool shard_status_decode(struct slice bytes, struct shard_status *out)
         shard_text_decode(&reader, out->access.password_hash, ACCESS_HASH_DIGITS + 1);
         out->access.needs_certificate = shard_number_decode(&reader, 2) == 1;
         out->is_access_complete = shard_number_decode(&reader, 2) == 1;
+    }
+    out->level = out->definitions_level = LEVEL_SHARDS;
+    if (bytes_left(&reader) > 0) {
+        out->level = shard_number_decode(&reader, UINT32_MAX);
+        out->definitions_level = shard_number_decode(&reader, UINT32_MAX);
     }
     if (reader.bad) {
         shard_roster_deinit(&out->roster);

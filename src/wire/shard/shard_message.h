@@ -135,6 +135,9 @@ struct shard_status {
     bool has_access;
     struct access_rules access;
     bool is_access_complete;
+    /* Sent with those. Without them, both are LEVEL_SHARDS. */
+    uint32_t level;             /* its feature level */
+    uint32_t definitions_level; /* its definitions lack what needs a higher level */
 };
 
 void shard_status_encode(const struct shard_status *status, struct buf *out);

@@ -262,24 +262,3 @@ UNIT_TEST(weaker_node, certificates_are_demanded_of_clients_without_a_password)
     expect_anonymous(node_at(1, 0), NO_CERTIFICATE);
     close_cluster();
 }
-
-UNIT_TEST(weaker_node, the_password_is_not_logged_before_every_shard_can_copy_it)
-{
-    open_cluster(1, 1);
-    (void)shard_lab_add(&(struct lab_options){.nodes_count = 3, .seed = 1, .outdated = 1},
-                        shard_lab_leader(0));
-    node_at(1, 0)->level = LEVEL_SHARDS;
-    restart(node_at(1, 0));
-    shard_lab_run(10000);
-    CU_ASSERT_EQUAL(shard_lab_state(1)->standing, SHARD_MEMBER);
-    uint64_t definitions = shard_lab_state(0)->definitions;
-    set_password(node_at(0, 0), "pw");
-    shard_lab_run(4000);
-    CU_ASSERT_EQUAL(shard_lab_state(0)->definitions, definitions);
-    expect_anonymous(node_at(1, 1), NO_PASSWORD);
-    node_at(1, 0)->level = 0;
-    restart(node_at(1, 0));
-    shard_lab_run(10000);
-    CU_ASSERT(shard_lab_state(1)->definitions > definitions);
-    close_cluster();
-}
