@@ -1,8 +1,8 @@
 /* state_merge.c -- see state_merge.h.
  *
- * The first part is nearly always by far the largest, so the lowest row of the others is looked up
- * only when one of them has moved: a row of the first costs one comparison. Every part may
- * have a version of the same long value, so only one such value is in memory at a time.
+ * The first part is usually by far the largest, so a row of it costs one comparison. The others are
+ * in a binary heap, because a state that has grown quickly has dozens. Every part may have a
+ * version of the same long value, so only one such value is in memory at a time.
  */
 #include "storage/state/state_merge.h"
 
@@ -21,7 +21,8 @@ enum { OPEN_SOURCES_MAX = 8 };
 
 struct state_merge {
     uint32_t count;
-    uint32_t lowest;    /* of those behind the first; the newest, if several have that key */
+    uint32_t *heap; /* the sources after the first that are at a row: by key, then newest first */
+    uint32_t heap_count;
     uint32_t taken;     /* whose row was handed out last */
     uint32_t gone_slot; /* 0: none; no row of it in a source before gone_by counts */
     uint32_t gone_by;
@@ -38,24 +39,57 @@ static int compare(const struct state_merge *merge, uint32_t a, uint32_t b)
     return state_row_compare(&merge->sources[a].cursor.row, &merge->sources[b].cursor.row);
 }
 
-static void find_lowest(struct state_merge *merge)
+static bool precedes(const struct state_merge *merge, uint32_t a, uint32_t b)
 {
-    merge->lowest = NONE;
-    for (uint32_t i = merge->count - 1; i > 0; i--) {
-        if (is_at_row(merge, i) &&
-            (merge->lowest == NONE || compare(merge, i, merge->lowest) < 0)) {
-            merge->lowest = i;
-        }
+    const int order = compare(merge, a, b);
+    return order < 0 || (order == 0 && a > b);
+}
+
+/* The position in the heap of the child that comes first, or NONE. */
+static uint32_t first_child(const struct state_merge *merge, uint32_t position)
+{
+    const uint32_t left = 2 * position + 1;
+    if (left >= merge->heap_count) {
+        return NONE;
     }
+    return left + (left + 1 < merge->heap_count &&
+                   precedes(merge, merge->heap[left + 1], merge->heap[left]));
+}
+
+static void sift_down(struct state_merge *merge, uint32_t position)
+{
+    const uint32_t source = merge->heap[position];
+    for (uint32_t child; (child = first_child(merge, position)) != NONE &&
+                         precedes(merge, merge->heap[child], source);
+         position = child) {
+        merge->heap[position] = merge->heap[child];
+    }
+    merge->heap[position] = source;
+}
+
+/* Moves the source at the root of the heap, or at a child of the root, to its next row. */
+static enum result advance(struct state_merge *merge, uint32_t position)
+{
+    const uint32_t source = merge->heap[position];
+    const enum result result = state_cursor_next(&merge->sources[source].cursor);
+    if (result != RESULT_OK) {
+        return result;
+    }
+    if (!is_at_row(merge, source)) {
+        merge->heap[position] = merge->heap[--merge->heap_count];
+    }
+    sift_down(merge, position);
+    return RESULT_OK;
 }
 
 /* Which row comes next: NONE at the end. */
 static uint32_t choose(const struct state_merge *merge)
 {
+    const uint32_t lowest = merge->heap_count == 0 ? NONE : merge->heap[0];
     if (!is_at_row(merge, 0)) {
-        return merge->lowest;
+        return lowest;
     }
-    return merge->lowest != NONE && compare(merge, merge->lowest, 0) <= 0 ? merge->lowest : 0;
+    return lowest != NONE && compare(merge, lowest, 0) <= 0 ? lowest : 0;
 }
 
 /* Moves all that are at the key of the row taken last, that one at the end: the key is its own. */
@@ -67,18 +101,17 @@ static enum result leave_taken(struct state_merge *merge)
         return RESULT_OK;
     }
     state_cursor_drop_value(&merge->sources[taken].cursor);
-    for (uint32_t i = 0; i < taken && result == RESULT_OK; i++) {
-        if (is_at_row(merge, i) && compare(merge, i, taken) == 0) {
-            result = state_cursor_next(&merge->sources[i].cursor);
-        }
+    if (taken == 0) {
+        return state_cursor_next(&merge->sources[0].cursor);
     }
-    if (result == RESULT_OK) {
-        result = state_cursor_next(&merge->sources[taken].cursor);
+    if (is_at_row(merge, 0) && compare(merge, 0, taken) == 0) {
+        result = state_cursor_next(&merge->sources[0].cursor);
     }
-    if (taken > 0) {
-        find_lowest(merge);
+    for (uint32_t child; result == RESULT_OK && (child = first_child(merge, 0)) != NONE &&
+                         compare(merge, merge->heap[child], taken) == 0;) {
+        result = advance(merge, child);
     }
-    return result;
+    return result == RESULT_OK ? advance(merge, 0) : result;
 }
 
 /* A slot's removal has an empty key, so it comes before all rows of the slot. */
@@ -114,6 +147,7 @@ static struct state_merge *create(uint32_t count)
 {
     struct state_merge *merge =
         mem_alloc_zeroed(1, sizeof(*merge) + count * sizeof(merge->sources[0]));
+    merge->heap = mem_alloc(count * sizeof(*merge->heap));
     merge->taken = NONE;
     return merge;
 }
@@ -128,7 +162,14 @@ static enum result begin(struct state_merge *merge, enum result result, struct s
         state_merge_close(merge);
         return result;
     }
-    find_lowest(merge);
+    for (uint32_t i = 1; i < merge->count; i++) {
+        if (is_at_row(merge, i)) {
+            merge->heap[merge->heap_count++] = i;
+        }
+    }
+    for (uint32_t i = merge->heap_count / 2; i > 0; i--) {
+        sift_down(merge, i - 1);
+    }
     *out = merge;
     return RESULT_OK;
 }
@@ -189,10 +230,14 @@ const uint64_t *state_merge_built_on(const struct state_merge *merge)
 
 void state_merge_close(struct state_merge *merge)
 {
-    for (uint32_t i = 0; merge != NULL && i < merge->count; i++) {
+    if (merge == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < merge->count; i++) {
         state_cursor_end(&merge->sources[i].cursor);
         state_db_close(&merge->sources[i].db, false);
     }
+    mem_free(merge->heap);
     mem_free(merge);
 }
 

@@ -1,5 +1,8 @@
 /* test_state_rows.c -- each field of a state file wrong in turn, and rows at the limits of sizes.
  */
+#include <stdio.h>
+
+#include "base/prng.h"
 #include "lib/unit.h"
 #include "storage/state/state_merge.h"
 #include "unit/storage/small_data.h"
@@ -103,6 +106,41 @@ UNIT_TEST(state_rows, the_removal_of_a_slot_hides_only_older_rows)
     write_rows("state.db.1-1", 2, removal, 2);
     write_rows("state.db.2-2", 3, &later, 1);
     CU_ASSERT(small_state_is(&fixture, NULL, "3:avcvdv"));
+    fixture_deinit(&fixture);
+}
+
+UNIT_TEST(state_rows, of_many_files_the_newest_row_of_each_key_counts)
+{
+    enum { FILES = 24, KEYS = 20 };
+    struct prng prng = {0};
+    char newest[KEYS] = {0};
+    prng_init(&prng, 1);
+    fixture_init(&fixture);
+    for (uint32_t index = 1; index <= FILES; index++) {
+        char name[32] = "state.db";
+        char rows[2 * KEYS + 1] = "";
+        char expected[sizeof(rows) + 8] = "";
+        char *row = rows;
+        char *end = expected + snprintf(expected, sizeof(expected), "%u:", index);
+        const uint64_t share = prng_below(&prng, 5); /* some files are empty, and some are full */
+        for (int key = 0; key < KEYS; key++) {
+            if (prng_below(&prng, 4) < share) {
+                const bool is_removed = index > 1 && prng_below(&prng, 4) == 0;
+                newest[key] = (char)(is_removed ? '-' : 'a' + index);
+                *row++ = (char)('a' + key);
+                *row++ = newest[key];
+            }
+            if (newest[key] != '\0' && newest[key] != '-') {
+                *end++ = (char)('a' + key);
+                *end++ = newest[key];
+            }
+        }
+        if (index > 1) {
+            (void)snprintf(name, sizeof(name), "state.db.%u-%u", index - 1, index - 1);
+        }
+        small_state(&fixture, name, index, rows, index - 1);
+        CU_ASSERT(small_state_is(&fixture, NULL, expected));
+    }
     fixture_deinit(&fixture);
 }
 
