@@ -11,6 +11,7 @@ enum {
     /* An item costs about a microsecond, most of it waiting for memory. */
     STEP_ITEMS_MAX = 512,
     STEP_BUCKETS_MAX = 8192,
+    PREFETCH_BUCKETS = 16,
     /* Unmapping 4 MiB of touched pages takes some 0.3 ms. */
     STEP_BYTES_MAX = 4 * 1024 * 1024,
     /* Containers with fewer elements are freed at once. */
@@ -73,6 +74,9 @@ static bool drain_table(struct garbage *garbage, uint64_t *memory_bytes)
                 return false;
             }
             continue;
+        }
+        if (table->position + PREFETCH_BUCKETS < table->buckets_count) {
+            __builtin_prefetch(table->buckets[table->position + PREFETCH_BUCKETS]);
         }
         table->buckets[table->position] = item->next;
         *memory_bytes -= item_memory(item);
