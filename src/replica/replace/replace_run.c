@@ -150,6 +150,15 @@ static bool adopt(struct replace *replace)
 
 /* ---- Definitions ---- */
 
+/* A copy of the same version may have been reduced for a lower feature level. */
+static bool has_more_definitions(const struct replacement_report *a,
+                                 const struct replacement_report *b)
+{
+    return a->state.definitions != b->state.definitions
+               ? a->state.definitions > b->state.definitions
+               : a->definitions_level > b->definitions_level;
+}
+
 /* Shard 0, or else the survivor that has got the most from it. */
 static uint32_t find_definitions(const struct replace *replace)
 {
@@ -157,8 +166,7 @@ static uint32_t find_definitions(const struct replace *replace)
     for (uint32_t i = 0; i < LIMIT_SHARDS && best != SHARD_FIRST; i++) {
         const struct replacement_report *report = replace->survivors[i];
         if (report != NULL &&
-            (best == SHARD_NONE ||
-             report->state.definitions > replace->survivors[best]->state.definitions)) {
+            (best == SHARD_NONE || has_more_definitions(report, replace->survivors[best]))) {
             best = i;
         }
     }

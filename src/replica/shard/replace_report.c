@@ -54,6 +54,7 @@ void shard_replace_put_report(struct replica *replica, uint32_t lost, uint64_t m
     shards_own_status(replica, &status);
     struct replacement_report report = {.group = identity_own(replica).group,
                                         .level = keyspace_level(replica->keyspace),
+                                        .definitions_level = status.definitions_level,
                                         .hash_seed = replica->hash_seed,
                                         .token = shards_token(replica, replica->applied_index),
                                         .mark = replica->highest_mark,

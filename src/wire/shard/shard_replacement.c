@@ -90,6 +90,7 @@ void replacement_report_encode(const struct replacement_report *report, struct b
     shard_id_encode(&report->group, out);
     shard_id_encode(&report->greeter, out);
     const uint64_t numbers[] = {report->level,
+                                report->definitions_level,
                                 report->hash_seed,
                                 report->token,
                                 report->mark,
@@ -125,6 +126,7 @@ struct replacement_report *replacement_report_decode(struct slice bytes)
     shard_id_decode(&reader, &report->group);
     shard_id_decode(&reader, &report->greeter);
     report->level = shard_number_decode(&reader, UINT32_MAX);
+    report->definitions_level = shard_number_decode(&reader, UINT32_MAX);
     report->hash_seed = bytes_get_varint(&reader);
     report->token = bytes_get_varint(&reader);
     report->mark = bytes_get_varint(&reader);

@@ -58,6 +58,7 @@ struct replacement_report {
     struct shard_id group;   /* of Raft */
     struct shard_id greeter; /* the group whose greeting this node has got last; or zero */
     uint32_t level;
+    uint32_t definitions_level; /* as in struct shard_status */
     uint64_t hash_seed;
     uint64_t token;
     uint64_t mark;

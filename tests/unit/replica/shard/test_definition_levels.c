@@ -5,6 +5,7 @@
 #include "lib/set_option.h"
 #include "lib/unit.h"
 #include "replica/shard/shards_internal.h"
+#include "sim/lab_replace.h"
 #include "unit/replica/shard_lab.h"
 
 #define OK "+OK\r\n"
@@ -212,5 +213,27 @@ UNIT_TEST(definition_levels, a_shard_of_level_4_does_not_keep_a_former_password_
     shard_lab_expect(1, "GET a", "-NOAUTH");
     set_password("");
     CU_ASSERT_STRING_EQUAL(logged_hash(0), "");
+    shard_lab_close();
+}
+
+UNIT_TEST(definition_levels, a_replaced_shard_0_prefers_full_rules_to_reduced_ones)
+{
+    const struct lab_options options = {.nodes_count = 1, .seed = 1};
+    shard_lab_open(1, 1);
+    shard_lab_expect(0, ANN, OK);
+    add_held_shard("");
+    (void)shard_lab_add(&options, shard_lab_leader(0));
+    shard_lab_run(3000);
+    lab_crash(node_of(0));
+    restart_at(1, LEVEL_LATEST);
+    struct lab_replace replace = {.labs = &shard_lab,
+                                  .lost = shard_lab.labs[0],
+                                  .group = shard_lab_add(&options, shard_lab_leader(2))};
+    shard_lab_run(1000);
+    CU_ASSERT_FATAL(lab_replace_run(&replace));
+    shard_lab_run(5000);
+    for (uint32_t site = 1; site <= 3; site++) {
+        CU_ASSERT_PTR_NOT_NULL(strstr(shard_lab_ask(site, "ACL GETUSER ann"), "-quorum|locks"));
+    }
     shard_lab_close();
 }
