@@ -8,6 +8,7 @@
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/write/batch_requeue.h"
+#include "replica/write/forward.h"
 #include "replica/write/give_up.h"
 #include "replica/write/origin.h"
 
@@ -91,6 +92,7 @@ static void take_back(struct replica *replica, uint64_t sequence)
     batches_take_back(&replica->batches, sequence + 1);
     replica->resend_at_ms = 0;
     replica->resend_from = 0;
+    forward_applied(replica);
 }
 
 void fair_share_requeue(struct replica *replica, uint32_t done_count, const void *client)

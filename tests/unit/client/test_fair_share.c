@@ -84,6 +84,22 @@ UNIT_TEST(fair_share, scripts_in_batches_of_their_own_do_not_pile_up_either)
     close_all();
 }
 
+/* A leader that applies a jump later than the origin refuses the next batch. The wait after that
+ * must not grow from script to script. */
+UNIT_TEST(fair_share, a_batch_that_uses_up_the_share_ends_the_backoff)
+{
+    (void)budget_lab_open(PART_STEPS);
+    struct lab_client *heavy = &clients[lab_follower(&lab)->number];
+    struct replica *origin = heavy->node->replica;
+    expect(heavy, "SET a 1", "+OK\r\n");
+    const uint64_t first_wait_ms = origin->refused_wait_ms;
+    origin->refused_wait_ms *= 32;
+    budget_lab_send(heavy, "EVAL", EXPENSIVE);
+    CU_ASSERT_STRING_EQUAL(budget_lab_await(heavy, 1), ":1\r\n");
+    CU_ASSERT_EQUAL(origin->refused_wait_ms, first_wait_ms);
+    close_three();
+}
+
 UNIT_TEST(fair_share, a_pipeline_is_done_once_and_in_order_over_a_change_of_leader)
 {
     for (uint32_t ms = 1; ms < 300; ms += 37) {
