@@ -215,6 +215,8 @@ def test_ttls_of_hash_fields_need_version_12(exporter, build):
     assert b"dropped the TTLs of 4 hash fields" in errors
     with exporter.redis() as redis:
         assert contents(redis) == contents(client)
+    client.ask("DEL", "{a}timed")  # the next test shares the cluster
+    client.ask("HPERSIST", large, "FIELDS", 2, f"1{PADDING}", f"{LARGE - 1}{PADDING}")
 
 
 def test_version_10_leaves_out_fields_that_expired_since_the_backup(exporter):
@@ -230,10 +232,12 @@ def test_version_10_leaves_out_fields_that_expired_since_the_backup(exporter):
     exporter.live("backup", backup)
     eventually("the fields have expired", lambda: time.time() > end)
     client.ask("DEL", *hashes)
-    exporter.run("export", exporter.file, "--from", backup, "--rdb-version", 10)
-    assert b"whole" not in exporter.file.read_bytes()
-    with exporter.redis() as redis:
-        assert [redis.ask("HLEN", key) for key in hashes] == [1, 0, 1, 0]
+    for version in (["--rdb-version", 10], []):  # no TTL is left that would need version 12
+        exporter.run("export", exporter.file, "--force", "--from", backup, *version)
+        written = exporter.file.read_bytes()
+        assert written.startswith(b"REDIS0010") and b"whole" not in written
+        with exporter.redis() as redis:
+            assert [redis.ask("HLEN", key) for key in hashes] == [1, 0, 1, 0]
 
 
 @pytest.mark.one_topology(3, "one shard serves redis-cli --rdb itself")

@@ -97,11 +97,11 @@ enum result export_rdb_write(struct ctl_parts *parts, struct export_rdb *rdb)
             result = rdb_convert_count_timed(&sources[i], &rdb->timed_count);
         }
     }
+    if (result == RESULT_OK && rdb->version != RDB_FILE_TIMED && rdb->timed_count > 0) {
+        result = skip_expired(sources, parts->count, &rdb->timed_count);
+    }
     if (rdb->version == 0) {
         rdb->version = rdb->timed_count > 0 ? RDB_FILE_TIMED : RDB_FILE_PLAIN;
-    }
-    if (result == RESULT_OK && rdb->version == RDB_FILE_PLAIN && rdb->timed_count > 0) {
-        result = skip_expired(sources, parts->count, &rdb->timed_count);
     }
     struct rdb_output output = {.write = write_bytes, .context = rdb};
     rdb_file_begin(&output.file, (enum rdb_file_version)rdb->version, (int64_t)time(NULL));
