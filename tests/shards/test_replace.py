@@ -4,10 +4,12 @@ The simulator and tests/unit/client/shard/test_shard_replace.c have the transact
 the crashes. Each test here waits seven seconds until the lost shard counts as silent.
 """
 
+import re
 import resource
 import shutil
 import ssl
 import subprocess
+import time
 from contextlib import ExitStack
 
 import pytest
@@ -159,22 +161,48 @@ def test_an_archive_replaces_shards_while_its_archiver_runs(build, tmp_path):
                 return True
         return False
 
+    def write(value):
+        eventually("the write succeeds", lambda: nodes[1].ask("MSET", keys[0], value, keys[1], value))
+        eventually("the archive has it", lambda: is_archived(value))
+
+    def lose(shard):
+        """Returns a function that replaces the shard from the archive."""
+        survivor = nodes[1 - shard]
+        nodes[shard].kill()
+        (nodes[shard],) = start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False))
+        return lambda *words, status=0: replace(cluster, shard, nodes[shard], "--from", archive, *keyed,
+                                                "-p", survivor.port, *words, status=status)
+
     with Cluster(build, 2, options=OPTIONS) as cluster, ExitStack() as stack:
         keys, nodes = [cluster.key_in(shard) for shard in range(2)], [s[0] for s in cluster.shards]
         archiver = stack.enter_context(subprocess.Popen(
             [*DIES_WITH_PARENT, build / "quorumctl", "backup", "--to", archive, "--follow", *keyed,
              "-h", "127.0.0.1", "-p", str(nodes[0].port)], env=environment()))
         stack.callback(archiver.kill)
-        for lost, value in ((1, b"the first value"), (0, b"the second value"), (None, b"the last")):
-            eventually("the write succeeds", lambda: nodes[1].ask("MSET", keys[0], value, keys[1], value))
-            eventually("the archive has it", lambda: is_archived(value))
-            if lost is not None:
-                survivor = nodes[1 - lost]
-                nodes[lost].kill()
-                (nodes[lost],) = start_waiting(
-                    cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False))
-                replace(cluster, lost, nodes[lost], "--from", archive, *keyed, "-y", "-p", survivor.port)
-                assert survivor.ask("MGET", *keys) == [value, value]
+        write(b"the first value")
+        between = int(time.time()) + 2  # the logs' clocks may be a little off the time of day
+        eventually("that time has passed", lambda: time.time() > between + 1)
+        write(b"the second value")
+        assert "--until" not in lose(1)("-y")
+        assert nodes[0].ask("MGET", *keys) == [b"the second value"] * 2
+        write(b"the third value")
+        lose(0)("-y")
+        assert nodes[1].ask("MGET", *keys) == [b"the third value"] * 2
+        write(b"the last")
+
+        # The archive now has two clusters, and two groups of each shard.
+        token = nodes[1].client().pipeline([("SET", keys[1], "lost"), ("CLIENT", "INDEX")])[1]
+        run = lose(1)
+        (end,) = re.findall(r"earlier nodes of shard 1.*--until (\S+Z)", run("--dry-run"))
+        run("--until", end, "-y")
+        assert nodes[0].ask("MGET", *keys) == [b"the last", b"the second value"]
+        assert nodes[1].client().pipeline([("SET", keys[1], "new"), ("CLIENT", "INDEX")])[1] > token
+        eventually("all shards take the limit", lambda: nodes[1].ask("CONFIG", "SET", "maxmemory", 1))
+        run = lose(0)
+        text = run("--until", f"@{between}", "-y", status=1)
+        assert "cannot change until shard 0 serves" in text and "Raise the" not in text, text
+        run("--until", f"@{between}", "-y", "--ignore-memory")
+        assert nodes[1].ask("MGET", *keys) == [b"the first value", b"new"]
 
 
 def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(build, tmp_path):
@@ -214,8 +242,9 @@ def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(bu
         client = eventually("the survivor serves", lambda: connect(survivor))
         eventually("the empty nodes are rejected",
                    lambda: "shard replace" in connect(lost[0], login=()).text("GET", "a"))
+        (tmp_path / "series" / "quorum-2999-01-01T00-00-00Z-9.db").write_text("too late to be read")
         done = run("shard", "replace", 0, "--with", f"127.0.0.1:{ports[lost[1]]}", "--from",
-                   f"{tmp_path}/series/", "--yes")
+                   f"{tmp_path}/series/", "--until", "2998-01-01T00:00:00Z", "--yes")
         assert done.returncode == 0, done.stdout + done.stderr
         assert client.ask("MGET", kept, saved) == [b"1", b"2"]
         for node in lost:
@@ -269,6 +298,9 @@ def test_two_lost_shards_are_replaced_one_after_the_other(build):
     ("replace 1 --with a:1", "either --from"),
     ("replace 1 --with a:1 --empty --from file", "either --from"),
     ("replace 1 --with a:1 --from file --cluster 1", "belong to --from ARCHIVE"),
+    ("replace 1 --with a:1 --from file --until @5", "an archive or a series"),
+    ("replace 1 --with a:1 --empty --until @5", "an archive or a series"),
+    ("replace 1 --with a:1 --from . --until 5", "--until takes a time"),
     ("replace 1 --with a:1 --empty --exclude 0", "replace it first"),
     ("drain 1 --empty", "only replace takes")])
 def test_a_mistaken_command_line_is_explained(build, words, mistake):

@@ -71,6 +71,11 @@ bool archive_open_cluster(struct archive *archive, const struct archive_source *
 
 /* ---- Between the points of one shard ---- */
 
+int64_t archive_clock_shift(int64_t stamp_ms, int64_t unix_ms)
+{
+    return llabs(stamp_ms - unix_ms) > CLOCK_SLACK_MS ? stamp_ms - unix_ms : 0;
+}
+
 /* Reads the mark that follows the cut. */
 static bool read_mark(struct archive_log *log, const struct archive_part *part,
                       struct shard_mark *mark)
@@ -145,8 +150,7 @@ static bool refine(struct choosing *choosing)
         archive_log_begin(&log, choosing->archive, &point->parts[0].group, point->parts[0].cut);
         bool is_done = read_mark(&log, &point->parts[0], &mark);
         const int64_t stamp_ms = is_done ? archive_entry_stamp(&log.current.entry, 0) : 0;
-        const int64_t lead_ms = stamp_ms - mark.time_ms;
-        const int64_t shift_ms = llabs(lead_ms) > CLOCK_SLACK_MS ? lead_ms : 0;
+        const int64_t shift_ms = archive_clock_shift(stamp_ms, mark.time_ms);
         /* The log's clock may be a little ahead, so the time may precede this point. */
         const bool is_late = choosing->moment.is_time && point->gap_ms == 0 &&
                              stamp_ms - shift_ms > choosing->moment.unix_ms &&

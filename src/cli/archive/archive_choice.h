@@ -22,6 +22,9 @@ MUST_CHECK bool archive_open_cluster(struct archive *archive, const struct archi
 enum ctl_exit archive_choose(const struct archive_source *source, const char *until,
                              struct archive_choice *out);
 
+/* What converts a time of day to a log's clock, given the stamp and the time of one mark. */
+int64_t archive_clock_shift(int64_t stamp_ms, int64_t unix_ms);
+
 /* Also warns of the overhang. */
 void archive_choice_print(const struct archive_choice *choice, FILE *to);
 

@@ -17,6 +17,7 @@
 #include "cli/replay/shard_replay.h"
 #include "storage/log/log_checksum.h"
 #include "storage/state/state_db.h"
+#include "wire/shard/shard_mark.h"
 
 static enum ctl_exit complain(const struct archive *archive)
 {
@@ -245,51 +246,116 @@ enum ctl_exit archive_fetch_backup(struct archive_choice *choice, char path[PATH
                                                      : complain(&choice->archive);
 }
 
-/* ---- The end of one shard ---- */
+/* ---- One shard, at its end or at a time ---- */
 
-/* Finds the shard in the archive's present cluster, if it is newer than found. */
-static bool find_group(struct archive *archive, const struct archived_shard *shard,
-                       struct archive_group *found, int64_t *found_ms)
+/* The search for the newest state of a shard among the groups that have had its number. */
+struct search {
+    uint32_t number;
+    struct shard_id only;   /* all zero: any group */
+    struct shard_id except; /* all zero: none */
+    bool has_until;
+    int64_t until_ms;
+    /* The best so far. Without has_until, only the group of the part is set. */
+    struct archive_part part;
+    struct shard_id cluster;
+    int64_t time_ms; /* -1: there is none */
+};
+
+/* Cuts the log after the part's snapshot at the time. Only a mark relates the log's clock to the
+ * time of day, so the cut stays 0 if the first mark is too late. */
+static bool cut_at_time(struct archive *archive, int64_t until_ms, struct archive_part *part,
+                        int64_t *time_ms)
+{
+    struct archive_log log;
+    enum archive_log_step step;
+    int64_t stamp_ms = 0;
+    int64_t shift_ms = 0;
+    bool has_mark = false;
+    bool is_past = false;
+    archive_log_begin(&log, archive, &part->group, part->snapshot);
+    while ((step = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
+        struct shard_mark mark;
+        const bool is_mark = shard_mark_read(&log.current.entry, &mark);
+        stamp_ms = archive_entry_stamp(&log.current.entry, stamp_ms);
+        shift_ms = is_mark ? archive_clock_shift(stamp_ms, mark.time_ms) : shift_ms;
+        has_mark = has_mark || is_mark;
+        is_past = is_past || (has_mark && stamp_ms - shift_ms > until_ms);
+        if (has_mark && !is_past) {
+            part->cut = log.index;
+            *time_ms = stamp_ms - shift_ms;
+        } else if (is_mark && mark.applied_index >= part->cut) {
+            break; /* no later entry decides the outcome of one that counts */
+        }
+    }
+    part->end = log.index;
+    archive_log_close(&log);
+    return step != ARCHIVE_LOG_FAILED;
+}
+
+/* Leaves time_ms as it is if the group has no state that early. */
+static bool find_cut(struct archive *archive, int64_t until_ms, struct archive_part *part,
+                     int64_t *time_ms)
+{
+    struct archive_object oldest;
+    struct archive_object snapshot;
+    bool is_read = archive_set_find_oldest(archive, &oldest) &&
+                   archive_snapshot_find(archive, &part->group, UINT64_MAX, oldest.key, &snapshot);
+    while (is_read && snapshot.key != 0 && part->cut == 0) {
+        part->snapshot = snapshot.key;
+        const bool is_later_set = (int64_t)snapshot.detail > until_ms;
+        is_read = (is_later_set || cut_at_time(archive, until_ms, part, time_ms)) &&
+                  archive_snapshot_find_older(archive, &part->group, oldest.key, &snapshot);
+    }
+    return is_read;
+}
+
+/* Leaves time_ms as it is if the group has no snapshot. */
+static bool find_last_stamp(struct archive *archive, const struct archive_group *group,
+                            int64_t *time_ms)
+{
+    struct archive_log_end end;
+    struct archive_object snapshot;
+    const bool is_read = archive_snapshot_find(archive, group, UINT64_MAX, 0, &snapshot) &&
+                         archive_log_find_end(archive, group, UINT64_MAX, &end);
+    *time_ms = is_read && snapshot.key != 0 ? end.stamp_ms : *time_ms;
+    return is_read;
+}
+
+static bool search_cluster(struct archive *archive, struct search *search)
 {
     struct archive_groups groups;
-    bool is_listed = archive_list_groups(archive, &groups);
-    for (uint32_t i = 0; i < groups.count && is_listed; i++) {
-        const struct archive_group *group = &groups.items[i];
-        struct archive_log_end end;
-        struct archive_object snapshot;
-        if (group->number != shard->number ||
-            (!shard_id_is_zero(&shard->group) && !shard_id_equals(&shard->group, &group->id))) {
+    bool is_read = archive_list_groups(archive, &groups);
+    for (uint32_t i = 0; i < groups.count && is_read; i++) {
+        struct archive_part part = {.group = groups.items[i]};
+        int64_t time_ms = -1;
+        if (part.group.number != search->number ||
+            shard_id_equals(&search->except, &part.group.id) ||
+            (!shard_id_is_zero(&search->only) && !shard_id_equals(&search->only, &part.group.id))) {
             continue;
         }
-        is_listed = archive_snapshot_find(archive, group, UINT64_MAX, 0, &snapshot) &&
-                    archive_log_find_end(archive, group, UINT64_MAX, &end);
-        if (is_listed && snapshot.key != 0 && end.stamp_ms > *found_ms) {
-            *found = *group;
-            *found_ms = end.stamp_ms;
+        is_read = search->has_until ? find_cut(archive, search->until_ms, &part, &time_ms)
+                                    : find_last_stamp(archive, &part.group, &time_ms);
+        if (is_read && time_ms > search->time_ms) {
+            search->part = part;
+            search->cluster = archive->cluster;
+            search->time_ms = time_ms;
         }
     }
     mem_free(groups.items);
-    return is_listed;
+    return is_read;
 }
 
-/* Leaves out as it is if the archive lacks the shard. */
-static bool find_shard(struct archive *archive, const struct archive_source *source,
-                       const struct archived_shard *shard, struct archive_group *out)
+static bool search_clusters(struct archive *archive, const char *prefix, struct search *search)
 {
     struct archive_groups clusters = {0};
-    struct shard_id cluster = {{0}};
-    int64_t found_ms = -1;
-    bool is_read = (shard_id_is_zero(&shard->group) ? archive_open_cluster(archive, source)
-                                                    : archive_open(archive, source, NULL)) &&
-                   archive_find_clusters(archive, source->cluster, &clusters);
+    bool is_read = archive_find_clusters(archive, prefix, &clusters);
+    search->time_ms = -1;
     for (uint32_t i = 0; i < clusters.count && is_read; i++) {
-        const int64_t before_ms = found_ms;
         archive->cluster = clusters.items[i].id;
-        is_read = find_group(archive, shard, out, &found_ms);
-        cluster = found_ms > before_ms ? archive->cluster : cluster;
+        is_read = search_cluster(archive, search);
     }
     mem_free(clusters.items);
-    archive->cluster = cluster;
+    archive->cluster = search->cluster;
     return is_read;
 }
 
@@ -321,16 +387,50 @@ static bool find_end(struct archive *archive, struct archive_part *part, int64_t
            archive_log_lacks(archive, &part->group, part->end + 1, known->end);
 }
 
+/* Leaves the cut 0 if the archive lacks the state. */
+static bool find_shard(struct archive *archive, const struct archive_source *source,
+                       struct archived_shard *shard, struct archive_part *out)
+{
+    struct search search = {.number = shard->number,
+                            .only = shard->has_until ? (struct shard_id){{0}} : shard->group,
+                            .has_until = shard->has_until,
+                            .until_ms = shard->until_ms};
+    const bool is_open = shard->has_until || !shard_id_is_zero(&shard->group)
+                             ? archive_open(archive, source, NULL)
+                             : archive_open_cluster(archive, source);
+    if (!is_open || !search_clusters(archive, source->cluster, &search)) {
+        return false;
+    }
+    *out = search.part;
+    shard->found = out->group.id;
+    shard->cluster = search.cluster;
+    shard->time_ms = search.time_ms;
+    if (search.time_ms < 0) {
+        return true;
+    }
+    if (!shard->has_until) {
+        return find_end(archive, out, &shard->time_ms);
+    }
+    struct archive_point point;
+    const bool is_read = archive_points_find(archive, shard->until_ms, &point, NULL);
+    shard->point_ms = is_read && point.number != 0 ? point.time_ms : 0;
+    return is_read;
+}
+
+/* The result is only a hint, so damage to an earlier group does not fail the fetch. */
+static int64_t find_earlier_end(struct archive *archive, const struct archived_shard *shard)
+{
+    struct search search = {
+        .number = shard->number, .except = shard->found, .has_until = true, .until_ms = INT64_MAX};
+    return search_clusters(archive, NULL, &search) && search.time_ms > 0 ? search.time_ms : 0;
+}
+
 enum ctl_exit archive_fetch_shard(const struct archive_source *source, struct archived_shard *shard,
                                   const char *path)
 {
     struct archive archive;
     struct archive_part part = {.mark_checksum = 0};
-    enum ctl_exit answer =
-        find_shard(&archive, source, shard, &part.group) &&
-                (shard_id_is_zero(&part.group.id) || find_end(&archive, &part, &shard->time_ms))
-            ? CTL_OK
-            : complain(&archive);
+    enum ctl_exit answer = find_shard(&archive, source, shard, &part) ? CTL_OK : complain(&archive);
     shard->index = part.cut;
     if (answer == CTL_OK && shard->index != 0) {
         char *copy = mem_copy_string(path);
@@ -342,6 +442,9 @@ enum ctl_exit archive_fetch_shard(const struct archive_source *source, struct ar
             ctl_scratch_remove();
         }
         mem_free(copy);
+    }
+    if (answer == CTL_OK && shard->index != 0 && !shard->has_until) {
+        shard->earlier_ms = find_earlier_end(&archive, shard);
     }
     archive_close(&archive);
     return answer;

@@ -1,6 +1,7 @@
 /* ctl_replace.c -- quorumctl shard replace: shows the plan, asks, and runs it. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/mem.h"
 #include "base/number.h"
@@ -94,11 +95,16 @@ static bool fits_memory(const struct job *job)
     }
     ctl_text_size(needed, job->replace.plan.memory_bytes);
     ctl_text_size(available, limit);
+    const char *remedy = "Give them more memory, or try with --ignore-memory";
+    if (is_maxmemory && job->replace.shard == SHARD_FIRST) {
+        remedy = "That is the cluster's maxmemory, which cannot change until shard 0 serves. Add "
+                 "--ignore-memory, and raise maxmemory afterwards";
+    } else if (is_maxmemory) {
+        remedy = "Raise the cluster's maxmemory, or try with --ignore-memory";
+    }
     (void)shard_complain(
-        "the data takes about %s, and the new nodes can hold %s; nothing was changed. "
-        "%s, or try with --ignore-memory",
-        needed, available,
-        is_maxmemory ? "Raise the cluster's maxmemory" : "Give them more memory");
+        "the data takes about %s, and the new nodes can hold %s; nothing was changed. %s", needed,
+        available, remedy);
     return false;
 }
 
@@ -229,16 +235,35 @@ static const char *read_line(const struct ctl_options *options, struct ctl_targe
     return ctl_options_has(options, CTL_OPTION_TO) ? "only drain takes --to" : NULL;
 }
 
+static const char *read_until(const struct ctl_options *options, struct ctl_moment *out)
+{
+    struct stat status;
+    if (options->until == NULL) {
+        return NULL;
+    }
+    if (options->backup == NULL ||
+        !(archive_is_at(options->backup) ||
+          (stat(options->backup, &status) == 0 && S_ISDIR(status.st_mode)))) {
+        return "--until needs --from with an archive or a series of backups";
+    }
+    return ctl_moment_parse(options->until, 0, out) && out->is_time
+               ? NULL
+               : "--until takes a time, such as 2026-12-21T17:00:00Z";
+}
+
 enum ctl_exit ctl_shard_replace(const struct ctl_options *options)
 {
     struct ctl_target new_node = options->target;
     uint64_t shard = 0;
+    struct ctl_moment until = {.is_time = false};
     const char *mistake = read_line(options, &new_node, &shard);
+    mistake = mistake != NULL ? mistake : read_until(options, &until);
     if (mistake != NULL) {
         return ctl_usage("shard", mistake);
     }
     struct job *job = mem_alloc_zeroed(1, sizeof(*job));
     job->options = options;
+    job->source.until = until;
     job->replace.host = (struct replace_host){job, ask, pause_briefly, show_progress};
     job->replace.shard = job->link.lost_shard = (uint32_t)shard;
     job->replace.also_lost = options->excluded_shards & ~(UINT64_C(1) << shard);

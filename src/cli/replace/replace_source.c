@@ -59,7 +59,8 @@ static bool is_of_cluster(const struct ctl_parts *parts, const struct shard_id *
     return shard_id_equals(&id, cluster);
 }
 
-static enum ctl_exit find_backup(const char *given, char path[PATH_MAX])
+static enum ctl_exit find_backup(const char *given, const struct ctl_moment *until,
+                                 char path[PATH_MAX])
 {
     struct stat status;
     struct backup_series series;
@@ -68,13 +69,20 @@ static enum ctl_exit find_backup(const char *given, char path[PATH_MAX])
         return CTL_OK;
     }
     enum ctl_exit answer = ctl_data_exit(backup_series_open(&series, given));
+    uint32_t count = series.count;
+    while (until->is_time && count > 0 && 1000 * series.names[count - 1].seconds > until->unix_ms) {
+        count--;
+    }
     if (answer == CTL_OK && series.count == 0) {
         answer =
             shard_complain("%s has no archive and no series of backups; name a backup file, or "
                            "what quorumctl backup --to has written",
                            given);
+    } else if (answer == CTL_OK && count == 0) {
+        answer = shard_complain("%s has no backup that early; its oldest is --until %s", given,
+                                archive_time_text(1000 * series.names[0].seconds).text);
     } else if (answer == CTL_OK) {
-        backup_series_path(&series, &series.names[series.count - 1], path);
+        backup_series_path(&series, &series.names[count - 1], path);
     }
     backup_series_close(&series);
     return answer;
@@ -84,7 +92,7 @@ static enum ctl_exit find_backup(const char *given, char path[PATH_MAX])
 static enum ctl_exit open_backup(struct replace_source *source, const char *given)
 {
     char whole[CTL_INPUT_PATH_BYTES];
-    enum ctl_exit answer = find_backup(given, source->path);
+    enum ctl_exit answer = find_backup(given, &source->until, source->path);
     answer =
         answer == CTL_OK ? ctl_data_exit(ctl_parts_open(source->path, &source->parts)) : answer;
     if (answer != CTL_OK || !source->parts->dbs[0].holds_changes) {
@@ -150,31 +158,46 @@ static enum ctl_exit open_archived(struct replace_source *source,
     return answer;
 }
 
-static enum ctl_exit use_log(struct replace_source *source, const struct archive_source *archive,
-                             const struct replace *replace)
+/* A state from before the cluster was sharded names no cluster. Its group was to become shard 0. */
+static bool is_foreign(const struct archived_shard *shard, const struct shard_state *state,
+                       const struct shard_id *cluster)
 {
-    struct archived_shard shard = {.number = replace->shard, .group = replace_lost_group(replace)};
+    if (state->standing != SHARD_ALONE) {
+        return !shard_id_equals(&state->cluster, cluster);
+    }
+    return shard->has_until && !shard_id_equals(&shard->found, cluster) &&
+           !shard_id_equals(&shard->found, &shard->group);
+}
+
+static enum ctl_exit use_log(struct replace_source *source, const struct archive_source *archive,
+                             const struct replace *replace, struct archived_shard *shard)
+{
     struct shard_state state;
-    enum ctl_exit answer = open_archived(source, archive, &shard);
+    enum ctl_exit answer = open_archived(source, archive, shard);
     if (answer != CTL_OK || !source->has_archived) {
         return answer;
     }
     answer = ctl_data_exit(ctl_parts_read_state(&source->archived, archive->location, &state));
-    if (answer == CTL_OK && state.standing != SHARD_ALONE &&
-        !shard_id_equals(&state.cluster, &replace->cluster)) {
-        return refuse_foreign(archive->location);
+    if (answer == CTL_OK && is_foreign(shard, &state, &replace->cluster)) {
+        return shard->has_until
+                   ? shard_complain("the data that %s has for that time is another cluster's; "
+                                    "nothing was changed. Choose another time, or a --cluster "
+                                    "that quorumctl verify lists",
+                                    archive->location)
+                   : refuse_foreign(archive->location);
     }
     answer = answer == CTL_OK ? add_saved(source, &source->archived, &state) : answer;
-    source->times_ms[0] = shard.time_ms;
+    source->times_ms[0] = shard->time_ms;
+    source->earlier_ms = shard->earlier_ms;
     return answer;
 }
 
-/* Uses the newest point, or else the newest backup that was uploaded. */
-static enum ctl_exit use_newest(struct replace_source *source, const struct archive_source *archive,
-                                const struct replace *replace)
+/* Uses what quorumctl restore would: a point, or else a backup that was uploaded. */
+static enum ctl_exit use_point(struct replace_source *source, const struct archive_source *archive,
+                               const char *until, const struct replace *replace)
 {
     struct archive_choice choice;
-    enum ctl_exit answer = archive_choose(archive, NULL, &choice);
+    enum ctl_exit answer = archive_choose(archive, until, &choice);
     answer = answer == CTL_OK && !ctl_scratch_create(NULL, NULL) ? CTL_FAILED : answer;
     if (answer == CTL_OK) {
         answer = archive_fetch_backup(&choice, source->path);
@@ -198,10 +221,20 @@ static bool lacks_slots(struct replace_source *source, struct replace *replace)
 static enum ctl_exit use_archive(struct replace_source *source, const struct ctl_options *options,
                                  struct replace *replace)
 {
-    const struct archive_source archive = ctl_data_archive(options, options->backup);
-    const enum ctl_exit answer = use_log(source, &archive, replace);
-    return answer == CTL_OK && lacks_slots(source, replace) ? use_newest(source, &archive, replace)
-                                                            : answer;
+    struct archive_source archive = ctl_data_archive(options, options->backup);
+    struct archived_shard shard = {.number = replace->shard,
+                                   .group = replace_lost_group(replace),
+                                   .has_until = source->until.is_time,
+                                   .until_ms = source->until.unix_ms};
+    const enum ctl_exit answer = use_log(source, &archive, replace, &shard);
+    if (answer != CTL_OK || !lacks_slots(source, replace)) {
+        return answer;
+    }
+    /* There are no points while a shard is lost, so --until itself may be in a gap. */
+    const struct archive_text point = archive_time_text(shard.point_ms);
+    const struct archive_text cluster = archive_id_text(&shard.cluster);
+    archive.cluster = shard.index != 0 ? cluster.text : archive.cluster;
+    return use_point(source, &archive, shard.point_ms != 0 ? point.text : options->until, replace);
 }
 
 enum ctl_exit replace_source_open(struct replace_source *source, const struct ctl_options *options,

@@ -4,6 +4,7 @@
 
 #include <limits.h>
 
+#include "cli/ctl_moment.h"
 #include "cli/ctl_options.h"
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_parts.h"
@@ -19,6 +20,8 @@ struct replace_source {
     struct saved_shard saved[1 + LIMIT_SHARDS];
     int64_t times_ms[1 + LIMIT_SHARDS]; /* of each, as Unix time */
     uint32_t count;
+    struct ctl_moment until; /* the caller sets it; not a time: the newest data is wanted */
+    int64_t earlier_ms;      /* where the archive's data of earlier nodes ends; 0: it has none */
 };
 
 /* After replace_survey: sets the replacement's saved shards, which borrow from the source. It

@@ -1,6 +1,7 @@
 /* replace_text.c -- see replace_text.h. */
 #include "cli/replace/replace_text.h"
 
+#include "cli/archive/archive.h"
 #include "cli/ctl_text.h"
 
 typedef unsigned long long u64;
@@ -111,6 +112,12 @@ void replace_text_put_plan(const struct replace *replace, const struct replace_s
     }
     buf_append_format(out, "Its slots:\n");
     put_data(replace, source, out);
+    if (source->earlier_ms != 0) {
+        buf_append_format(out,
+                          "  The archive also has the data of earlier nodes of shard %u. To load "
+                          "that instead, add --until %s\n",
+                          replace->shard, archive_time_text(source->earlier_ms).text);
+    }
     if (replace->plan.move.number != 0) {
         put_move(&replace->plan, out);
     }

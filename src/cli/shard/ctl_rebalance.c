@@ -385,7 +385,7 @@ static enum ctl_exit run_rebalance(const struct ctl_options *options)
 #define OPTIONS_OF_DRAIN (CTL_BIT(CTL_OPTION_TO) | CTL_BIT(CTL_OPTION_EXCLUDE))
 #define OPTIONS_OF_REPLACE                                                                         \
     (CTL_BIT(CTL_OPTION_WITH) | CTL_BIT(CTL_OPTION_FROM_BACKUP) | CTL_BIT(CTL_OPTION_EMPTY) |      \
-     CTL_BIT(CTL_OPTION_CLUSTER) | CTL_BIT(CTL_OPTION_ENCRYPTION_KEY))
+     CTL_BIT(CTL_OPTION_CLUSTER) | CTL_BIT(CTL_OPTION_ENCRYPTION_KEY) | CTL_BIT(CTL_OPTION_UNTIL))
 
 /* These return what is wrong with the command line, or NULL. */
 
@@ -439,8 +439,9 @@ static enum ctl_exit run_shard(const struct ctl_options *options)
         return ctl_shard_replace(options);
     }
     if ((options->given & OPTIONS_OF_REPLACE) != 0) {
-        return ctl_usage(
-            "shard", "only replace takes --with, --from, --empty, --cluster and --encryption-key");
+        return ctl_usage("shard",
+                         "only replace takes --with, --from, --until, --empty, --cluster and "
+                         "--encryption-key");
     }
     if (strcmp(options->arguments[0], "admit") == 0) {
         bool is_bare = options->arguments_count == 1 &&
@@ -502,7 +503,7 @@ const struct ctl_command ctl_command_shard = {
     .summary = "drain, fill, remove, replace or admit a shard",
     .usage = "drain N | move SLOTS N | remove N | admit [--force]\n"
              "       | replace N --with HOST:PORT (--from SOURCE | --empty) [--force]\n"
-             "       [--cluster ID] [--encryption-key FILE]\n"
+             "       [--until TIME] [--cluster ID] [--encryption-key FILE]\n"
              "       [--to N] [--exclude N] [--dry-run] [--ignore-memory] [--yes]\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "  drain N       move all slots of shard N to the shards that have the fewest.\n"
@@ -522,6 +523,8 @@ const struct ctl_command ctl_command_shard = {
             "  --with HOST:PORT     the Redis or TLS address of one of the new nodes\n"
             "  --from SOURCE        take the data from an archive, a backup file, or the\n"
             "                       newest backup of a series. It may need space in $TMPDIR\n"
+            "  --until TIME         take the newest data that is not after TIME, such as\n"
+            "                       2026-12-21T17:00:00Z, from an archive or a series\n"
             "  --empty              give the new nodes no data\n"
             "  --cluster ID         the cluster to read, if the archive has several\n"
             "  --encryption-key FILE  the key of an encrypted archive\n"
