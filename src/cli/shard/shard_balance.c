@@ -13,6 +13,7 @@ enum {
     LARGE_MIN = 128,       /* a few samples do not make a slot large */
     NEGLIGIBLE_PART = 100, /* of the mean */
     PRECISION_PART = 2000, /* of the mean; what 63 shards keep must not starve the last one */
+    ROUNDS_MAX = 40,
 };
 
 /* A shard as the moves planned so far leave it. */
@@ -32,6 +33,7 @@ struct transfer {
     uint64_t mean;
     struct pan *giver;
     struct pan *taker;
+    double factor; /* of the two; see find_factor */
     struct slot_set slots;
 };
 
@@ -41,11 +43,32 @@ static bool is_uneven(const struct pan *pan, uint64_t mean)
     return 100 * distance > SHARD_BALANCE_PERCENT * mean;
 }
 
-/* How much may still move before one of the two passes the mean. */
+/* What a value of the giver is multiplied by when it moves to the taker. */
+static double find_factor(const struct shard_balance *balance, const struct pan *giver,
+                          const struct pan *taker)
+{
+    return balance->values == balance->weights->bytes
+               ? 1
+               : shard_weights_load_factor(balance->weights, giver->shard->number,
+                                           taker->shard->number);
+}
+
+static uint64_t scale(uint64_t value, double factor)
+{
+    return (uint64_t)((double)value * factor + 0.5);
+}
+
+/* The largest value of the giver that changes neither shard by more than the amount. */
+static uint64_t limit_both(const struct transfer *transfer, uint64_t amount)
+{
+    return min_u64(amount, scale(amount, 1 / transfer->factor));
+}
+
+/* How much the giver may still give before one of the two passes the mean. */
 static uint64_t find_due(const struct transfer *transfer)
 {
     return min_u64(minus_u64(transfer->giver->total, transfer->mean),
-                   minus_u64(transfer->mean, transfer->taker->total));
+                   scale(minus_u64(transfer->mean, transfer->taker->total), 1 / transfer->factor));
 }
 
 static bool has_room(struct transfer *transfer, uint64_t bytes)
@@ -60,7 +83,7 @@ static void take(struct transfer *transfer, const struct slot_set *slots)
     slot_set_add(&transfer->slots, slots);
     slot_set_remove(&transfer->giver->slots, slots);
     transfer->giver->total -= value;
-    transfer->taker->total += value;
+    transfer->taker->total += scale(value, transfer->factor);
     transfer->taker->room -= shard_weights_sum(transfer->balance->weights->bytes, slots);
 }
 
@@ -118,7 +141,7 @@ static void take_range(struct transfer *transfer)
 
 static void fill_to_mean(struct transfer *transfer)
 {
-    const uint64_t slack = transfer->mean / NEGLIGIBLE_PART;
+    const uint64_t slack = limit_both(transfer, transfer->mean / NEGLIGIBLE_PART);
     while (find_due(transfer) > slack && take_large(transfer, find_due(transfer) + slack)) {
     }
     take_range(transfer);
@@ -128,8 +151,9 @@ static void fill_to_mean(struct transfer *transfer)
 static bool narrow_gap(struct transfer *transfer)
 {
     uint64_t gap = transfer->giver->total - transfer->taker->total;
-    return take_large(transfer, gap / 2) ||
-           take_large(transfer, minus_u64(gap, 1 + transfer->mean * SHARD_BALANCE_PERCENT / 100));
+    uint64_t margin = 1 + transfer->mean * SHARD_BALANCE_PERCENT / 100;
+    return take_large(transfer, (uint64_t)((double)gap / (1 + transfer->factor))) ||
+           take_large(transfer, limit_both(transfer, minus_u64(gap, margin)));
 }
 
 /* Finds the untried pair with the widest gap across the mean. False: there is none. */
@@ -147,6 +171,7 @@ static bool choose_pair(struct pan *pans, uint32_t count, struct transfer *trans
             widest = giver->total - taker->total;
             transfer->giver = giver;
             transfer->taker = taker;
+            transfer->factor = find_factor(transfer->balance, giver, taker);
         }
     }
     return widest > 0;
@@ -175,17 +200,19 @@ static void add_transfers(struct pan *pans, uint32_t count, struct transfer *tra
 static void judge(const struct shard_balance *balance, const struct pan *pans, uint32_t count,
                   struct shard_balance_result *result)
 {
-    uint64_t lightest = UINT64_MAX;
+    const struct pan *lightest = pans;
     for (const struct pan *pan = pans; pan < pans + count; pan++) {
-        lightest = min_u64(lightest, pan->total);
+        lightest = pan->total < lightest->total ? pan : lightest;
         result->totals[pan->shard->number] = pan->total;
         result->uneven |= (uint64_t)is_uneven(pan, result->mean) << pan->shard->number;
         result->full |= (uint64_t)pan->is_full << pan->shard->number;
     }
     const uint64_t allowed = result->mean + result->mean * SHARD_BALANCE_PERCENT / 100;
     for (const struct pan *pan = pans; pan < pans + count; pan++) {
+        const double factor = find_factor(balance, pan, lightest);
         for (uint32_t slot = 0; pan->total > allowed && slot < HASH_SLOTS; slot++) {
-            if (slot_set_has(&pan->slots, slot) && lightest + balance->values[slot] > allowed) {
+            if (slot_set_has(&pan->slots, slot) &&
+                lightest->total + scale(balance->values[slot], factor) > allowed) {
                 slot_set_add_range(&result->heavy, (struct slot_range){slot, slot});
             }
         }
@@ -211,7 +238,7 @@ static uint64_t find_reachable_mean(const struct pan *pans, uint32_t count, uint
         uint32_t others = count;
         for (const struct pan *pan = pans; pan < pans + count; pan++) {
             if (pan->largest > mean + mean * SHARD_BALANCE_PERCENT / 100) {
-                rest -= pan->largest;
+                rest = minus_u64(rest, pan->largest);
                 others--;
             }
         }
@@ -220,28 +247,55 @@ static uint64_t find_reachable_mean(const struct pan *pans, uint32_t count, uint
     return mean;
 }
 
+/* Sets the pans to the shards as they are, and returns their count. */
+static uint32_t fill_pans(const struct shard_balance *balance, struct pan *pans)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < balance->shards->count; i++) {
+        const struct ctl_shard *shard = &balance->shards->shards[i];
+        if ((balance->excluded >> shard->number & 1) == 0) {
+            pans[count++] = (struct pan){.shard = shard,
+                                         .slots = shard->slots,
+                                         .total = shard_weights_sum(balance->values, &shard->slots),
+                                         .largest = find_largest(balance->values, &shard->slots),
+                                         .room = shard_weights_room(balance->weights, shard)};
+        }
+    }
+    return count;
+}
+
+static uint64_t sum_pans(const struct pan *pans, uint32_t count)
+{
+    uint64_t total = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        total += pans[i].total;
+    }
+    return total;
+}
+
+/* Moves between shards with different numbers of nodes change the mean load. So each round plans
+ * from the start, for the mean that the previous plan has led to, until that stays the same. */
 void shard_balance_plan(const struct shard_balance *balance, struct shard_plan *out,
                         struct shard_balance_result *result)
 {
     struct pan *pans = mem_alloc_zeroed(balance->shards->count + 1, sizeof(*pans));
-    uint32_t count = 0;
-    uint64_t total = 0;
-    for (uint32_t i = 0; i < balance->shards->count; i++) {
-        const struct ctl_shard *shard = &balance->shards->shards[i];
-        if ((balance->excluded >> shard->number & 1) == 0) {
-            pans[count] = (struct pan){.shard = shard,
-                                       .slots = shard->slots,
-                                       .total = shard_weights_sum(balance->values, &shard->slots),
-                                       .largest = find_largest(balance->values, &shard->slots),
-                                       .room = shard_weights_room(balance->weights, shard)};
-            total += pans[count++].total;
+    const uint32_t count = fill_pans(balance, pans);
+    uint64_t total = sum_pans(pans, count);
+    for (int round = 1;; round++) {
+        const uint64_t assumed = total;
+        struct transfer transfer = {.balance = balance,
+                                    .mean = find_reachable_mean(pans, count, assumed)};
+        add_transfers(pans, count, &transfer, false, out);
+        total = sum_pans(pans, count);
+        if (round == ROUNDS_MAX ||
+            max_u64(total, assumed) - min_u64(total, assumed) <= total / PRECISION_PART) {
+            add_transfers(pans, count, &transfer, true, out);
+            break;
         }
+        shard_plan_release(out);
+        (void)fill_pans(balance, pans);
     }
-    *result = (struct shard_balance_result){.mean = total / max_u64(count, 1)};
-    struct transfer transfer = {.balance = balance,
-                                .mean = find_reachable_mean(pans, count, total)};
-    add_transfers(pans, count, &transfer, false, out);
-    add_transfers(pans, count, &transfer, true, out);
+    *result = (struct shard_balance_result){.mean = sum_pans(pans, count) / max_u64(count, 1)};
     judge(balance, pans, count, result);
     mem_free(pans);
 }

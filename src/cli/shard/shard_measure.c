@@ -123,6 +123,7 @@ struct probe {
     uint32_t shard;
     struct ctl_target at;
     uint64_t *before; /* for each slot */
+    uint64_t reads_before;
     double before_ms;
 };
 
@@ -132,12 +133,26 @@ struct probes {
     uint32_t capacity;
 };
 
+/* The node's lookups for reading. 0: it does not tell, so its operations count as writes. */
+static uint64_t count_reads(redisContext *context)
+{
+    static const char *words[] = {"INFO", "stats"};
+    char cause[CTL_ERROR_BYTES];
+    redisReply *reply = ctl_call(context, ANSWER_SECONDS, 2, words, cause);
+    const char *info = reply == NULL || reply->str == NULL ? "" : reply->str;
+    const uint64_t reads =
+        ctl_info_number(info, "keyspace_hits", 0) + ctl_info_number(info, "keyspace_misses", 0);
+    freeReplyObject(reply);
+    return reads;
+}
+
 /* Returns a counter for each slot, which the caller frees. NULL: see cause. */
-static uint64_t *read_counters(const struct ctl_target *at, char *cause)
+static uint64_t *read_counters(const struct ctl_target *at, uint64_t *reads, char *cause)
 {
     static const char *words[] = {"CLUSTER", "SLOT-STATS", "ORDERBY", "OPERATIONS"};
     redisContext *context = ctl_connect(at, cause, CTL_ERROR_BYTES);
     redisReply *reply = context == NULL ? NULL : ctl_call(context, ANSWER_SECONDS, 4, words, cause);
+    *reads = reply == NULL ? 0 : count_reads(context);
     redisFree(context);
     if (reply == NULL) {
         return NULL;
@@ -159,12 +174,13 @@ static void begin_probes(const struct ctl_shards *view, const struct ctl_shard *
     bool is_taken = ctl_survey_take_shard(view, shard, survey, cause);
     for (int i = 0; is_taken && i < survey->nodes_count; i++) {
         const struct ctl_node *node = &survey->nodes[i];
-        uint64_t *before = node->is_reachable ? read_counters(&node->at, cause) : NULL;
+        uint64_t reads = 0;
+        uint64_t *before = node->is_reachable ? read_counters(&node->at, &reads, cause) : NULL;
         if (before != NULL) {
             probes->items =
                 mem_grow(probes->items, probes->count, &probes->capacity, sizeof(*probes->items));
-            probes->items[probes->count++] =
-                (struct probe){shard->number, node->at, before, ctl_clock_ms(CLOCK_MONOTONIC)};
+            probes->items[probes->count++] = (struct probe){shard->number, node->at, before, reads,
+                                                            ctl_clock_ms(CLOCK_MONOTONIC)};
         }
     }
     ctl_survey_release(survey);
@@ -177,15 +193,19 @@ static bool end_probes(const struct ctl_shard *shard, const struct probes *probe
 {
     double *sums = mem_alloc_zeroed(HASH_SLOTS, sizeof(*sums));
     uint32_t nodes = 0;
+    double reads = 0;
     for (uint32_t i = 0; i < probes->count; i++) {
         const struct probe *probe = &probes->items[i];
-        uint64_t *after = probe->shard == shard->number ? read_counters(&probe->at, cause) : NULL;
+        uint64_t reads_after = 0;
+        uint64_t *after =
+            probe->shard == shard->number ? read_counters(&probe->at, &reads_after, cause) : NULL;
         /* Nodes are asked in turn, so their times differ. */
         double scale = 1000.0 * SHARD_MEASURE_LOAD_SECONDS /
                        (ctl_clock_ms(CLOCK_MONOTONIC) - probe->before_ms);
         for (uint32_t slot = 0; after != NULL && slot < HASH_SLOTS; slot++) {
             sums[slot] += scale * (double)minus_u64(after[slot], probe->before[slot]);
         }
+        reads += scale * (double)minus_u64(reads_after, probe->reads_before);
         nodes += after != NULL;
         mem_free(after);
     }
@@ -194,6 +214,9 @@ static bool end_probes(const struct ctl_shard *shard, const struct probes *probe
             weights->operations[slot] = (uint64_t)(sums[slot] / nodes + 0.5);
         }
     }
+    const double all = nodes * (double)shard_weights_sum(weights->operations, &shard->slots);
+    weights->nodes[shard->number] = nodes;
+    weights->read_parts[shard->number] = reads < all ? reads / all : 1;
     mem_free(sums);
     return nodes > 0;
 }
@@ -216,6 +239,7 @@ bool shard_measure_load(struct shard_link *link, uint64_t wanted, struct shard_w
     }
     for (uint32_t i = 0; i < link->view.count; i++) {
         const struct ctl_shard *shard = &link->view.shards[i];
+        weights->nodes[shard->number] = shard->nodes_count; /* if it has no slots to watch */
         if (is_wanted(wanted, shard) && !end_probes(shard, &probes, weights, cause)) {
             blame(shard->number, cause, error);
         }

@@ -16,7 +16,8 @@ bool shard_measure_data(struct shard_link *link, uint64_t wanted, struct shard_w
                         char *error);
 
 /* Watches the operations on all nodes of the wanted shards, because each node serves its own reads.
- * False, with the cause in error: no node of some shard could tell. */
+ * It also sets nodes and read_parts. False, with the cause in error: no node of some shard could
+ * tell. */
 bool shard_measure_load(struct shard_link *link, uint64_t wanted, struct shard_weights *weights,
                         char *error);
 

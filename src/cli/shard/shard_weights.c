@@ -27,6 +27,14 @@ void shard_weights_estimate(const struct ctl_shards *shards, struct shard_weight
     }
 }
 
+double shard_weights_load_factor(const struct shard_weights *weights, uint32_t from, uint32_t to)
+{
+    if (weights->nodes[from] == 0 || weights->nodes[to] == 0) {
+        return 1;
+    }
+    return 1 + weights->read_parts[from] * ((double)weights->nodes[from] / weights->nodes[to] - 1);
+}
+
 uint64_t shard_weights_sum(const uint64_t *values, const struct slot_set *slots)
 {
     uint64_t sum = 0;

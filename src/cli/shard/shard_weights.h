@@ -10,6 +10,8 @@ struct shard_weights {
     uint64_t bytes[HASH_SLOTS];
     uint64_t operations[HASH_SLOTS]; /* in the measured time, on an average node of the shard */
     uint64_t measured;               /* a bit for each shard whose keys and bytes are no estimate */
+    uint32_t nodes[LIMIT_SHARDS];    /* that share the reads of each shard; 0: it is not known */
+    double read_parts[LIMIT_SHARDS]; /* of each shard's operations, from 0 to 1 */
 };
 
 /* Spreads the keys and the memory of each shard evenly over its slots, and clears the rest. */
@@ -19,6 +21,10 @@ static inline bool shard_weights_are_measured(const struct shard_weights *weight
 {
     return (weights->measured >> shard & 1) != 0;
 }
+
+/* The factor by which a slot's operations on an average node change if the slot moves. Every node
+ * applies each write, but only one serves each read. */
+double shard_weights_load_factor(const struct shard_weights *weights, uint32_t from, uint32_t to);
 
 /* values is one of the arrays above. */
 uint64_t shard_weights_sum(const uint64_t *values, const struct slot_set *slots);

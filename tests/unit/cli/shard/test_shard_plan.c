@@ -215,6 +215,26 @@ UNIT_TEST(shard_plan, balancing_moves_large_slots_singly_and_small_ones_as_a_ran
     CU_ASSERT(result.uneven == 0);
 }
 
+UNIT_TEST(shard_plan, reads_weigh_more_on_a_shard_with_fewer_nodes_and_writes_do_not)
+{
+    static const struct {
+        uint32_t giver_nodes, taker_nodes;
+        double read_part;
+        uint32_t moved; /* of 200 equal slots */
+    } cases[] = {{3, 1, 1, 50}, {1, 3, 1, 150}, {3, 1, 0, 100}, {5, 1, 0.5, 50}, {7, 1, 1, 25}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        lay_out("0-16383|");
+        weigh(weights.operations, 0, 199, 1000);
+        weights.nodes[0] = cases[i].giver_nodes;
+        weights.nodes[1] = cases[i].taker_nodes;
+        weights.read_parts[0] = cases[i].read_part;
+        (void)balance(weights.operations, 0);
+        const uint64_t moved = shard_weights_sum(weights.operations, &list[1].slots) / 1000;
+        CU_ASSERT(moved + 2 >= cases[i].moved && moved <= cases[i].moved + 2);
+        CU_ASSERT(result.uneven == 0 && result.totals[0] == (200 - moved) * 1000);
+    }
+}
+
 UNIT_TEST(shard_plan, balancing_names_a_heavy_slot_and_leaves_it)
 {
     lay_out("0-8191|8192-16383");
