@@ -51,7 +51,7 @@ def test_an_interrupted_rotation_is_finished_and_survives_a_restart(guarded):
     first, second, third = guarded.shards[0]
     for text in ("", "short", f"{NEW} {OTHER}", f"{NEW}\n{OTHER}\n", "x" * 129, f'"{NEW}"'):
         done = rotate(guarded, text)
-        assert done.returncode == 2 and "16 to 128" in done.stderr
+        assert done.returncode == 2 and "16 to 128 printable ASCII characters without spaces" in done.stderr
     done = guarded.control("rotate", "secret", NEW)
     assert done.returncode == 4 and NEW not in done.stderr
     first.stop()

@@ -78,7 +78,8 @@ static enum ctl_exit read_secret(const char *path, char out[SECRET_BYTES])
     if (length < SECRET_BYTES_MIN || length >= SECRET_BYTES || size == sizeof(text) - 1 ||
         secret + length + strspn(secret + length, " \t\r\n") != text + size) {
         return ctl_usage("rotate", "the file must contain only the new secret, of 16 to 128 "
-                                   "printable characters without quotes or backslashes; "
+                                   "printable ASCII characters without spaces, quotes or "
+                                   "backslashes; "
                                    "generate one with 'openssl rand -hex 32'");
     }
     memcpy(out, secret, length);
