@@ -60,6 +60,7 @@ static bool read_shard(const redisReply *map, struct ctl_shard *out)
         return false;
     }
     out->is_online = read_number(map, "online") != 0;
+    out->silent_ms = read_number(map, "silent-ms");
     out->keys = read_number(map, "keys");
     out->memory_bytes = read_number(map, "memory");
     out->memory_limit_bytes = read_number(map, "memory-limit");

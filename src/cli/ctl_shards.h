@@ -31,9 +31,17 @@ struct ctl_shard_node {
     uint64_t tls_port; /* on the host of redis; 0: none */
 };
 
+/* What this program has found by asking a shard's own nodes. */
+enum ctl_sight {
+    CTL_SIGHT_NONE, /* it has not asked them */
+    CTL_SIGHT_DOWN, /* they do not answer, or have no leader */
+    CTL_SIGHT_LEADER,
+};
+
 struct ctl_shard {
     uint32_t number;
-    bool is_online; /* it has a leader, which has reported lately */
+    bool is_online;     /* it has a leader, which has reported lately */
+    uint64_t silent_ms; /* since that report; 0 if the node does not tell */
     struct slot_set slots;
     uint64_t keys;
     uint64_t memory_bytes;
@@ -43,6 +51,7 @@ struct ctl_shard {
     bool has_conflict;           /* it owns other slots than the catalog lists for it */
     bool is_new;                 /* it has no slots, and is known not to have been drained */
     bool is_replacing; /* its former nodes are shut out, and the new ones do not serve yet */
+    enum ctl_sight sight;
     struct ctl_shard_node *nodes;
     uint32_t nodes_count;
 };

@@ -111,6 +111,8 @@ def test_nodes_that_cannot_save_the_secret_are_named(guarded):
     by_flag.stop()
     by_flag.start(f"--cluster-secret={OLD}")
     eventually("the node is locked out", lambda: secrets(guarded) == {OLD, NEW})
+    eventually("doctor names the cause", lambda: "has another cluster-secret" in
+               guarded.control("doctor", "-p", guarded.nodes[-1].port).stdout)
     assert rotate(guarded).returncode == 4
     assert secrets(guarded) == {NEW}
     assert_serves(guarded)

@@ -114,6 +114,7 @@ def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path)
         assert "shard 2 has a leader" in replace(cluster, 2, new[0], "--empty", "--yes", status=1)
         text = replace(cluster, 1, new[1], *source, "--dry-run")
         assert f"1 slot ({slot_of(come)}): the data of" in text and "when shard 2 had them" in text, text
+        assert cluster.running().shards()["shards"][1]["silent-ms"] > 3000
         text = control(cluster, "doctor", status=1)
         assert "to replace the offline shard" in text and "rebalance, or" not in text, text
         assert "Raise the cluster's maxmemory" in replace(cluster, 1, new[1], "--from", backup, "-y", status=1)

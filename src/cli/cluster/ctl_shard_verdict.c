@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "cli/ctl_text.h"
@@ -15,10 +16,63 @@ enum { UNEVEN_SLOTS_PERCENT = 10, UNEVEN_MEMORY_BYTES = 64 * 1024 * 1024 };
     "shards reach each other's Raft ports; if all are lost, or their replacement is "              \
     "unfinished, run quorumctl shard replace"
 
-static bool has_offline_slots(const struct ctl_shards *shards)
+/* An idle leader reports every three seconds. */
+enum { REPORT_OVERDUE_MS = 3500, REPORT_LOOKS = 16, REPORT_PAUSE_US = 250000 };
+
+static bool is_heard(const struct ctl_shard *shard)
+{
+    return shard != NULL && shard->is_online && shard->silent_ms <= REPORT_OVERDUE_MS;
+}
+
+void ctl_shard_verdict_await_reports(struct ctl_shards *shards)
+{
+    uint64_t awaited = 0; /* a bit for each position in the list */
+    for (uint32_t i = 0; i < shards->count; i++) {
+        const struct ctl_shard *shard = &shards->shards[i];
+        if (shard->sight == CTL_SIGHT_LEADER && shard->number != shards->own && !is_heard(shard)) {
+            awaited |= UINT64_C(1) << i;
+        }
+    }
+    for (int look = 0; look < REPORT_LOOKS && awaited != 0; look++) {
+        char error[CTL_ERROR_BYTES];
+        struct ctl_shards later;
+        (void)usleep(REPORT_PAUSE_US);
+        const bool is_read =
+            ctl_shards_read(&shards->asked, &later, error) && ctl_shards_are_several(&later);
+        for (uint32_t i = 0; is_read && i < shards->count; i++) {
+            struct ctl_shard *shard = &shards->shards[i];
+            if ((awaited >> i & 1) != 0) {
+                shard->is_online = is_heard(ctl_shards_find(&later, shard->number));
+                awaited &= ~((uint64_t)shard->is_online << i);
+            }
+        }
+        ctl_shards_release(&later);
+    }
+}
+
+bool ctl_shard_verdict_cut_off(const struct ctl_shards *shards, const struct ctl_shard *shard,
+                               struct ctl_findings *out)
+{
+    if (shard->is_online || shard->sight != CTL_SIGHT_LEADER || shard->number == shards->own) {
+        return false;
+    }
+    ctl_findings_add(out, CTL_PROBLEM,
+                     "shard %u is offline: it has a leader, but the node at %s:%d does not hear "
+                     "from it",
+                     shard->number, shards->asked.host, shards->asked.port);
+    ctl_findings_remedy(out, "check that all nodes have the same cluster-secret, accept each "
+                             "other's certificates, and reach each other's Raft ports; their logs "
+                             "name the cause");
+    return true;
+}
+
+/* A lost shard still counts as online for some seconds. */
+static bool may_have_lost_slots(const struct ctl_shards *shards)
 {
     for (uint32_t i = 0; i < shards->count; i++) {
-        if (!shards->shards[i].is_online && slot_set_count(&shards->shards[i].slots) > 0) {
+        const struct ctl_shard *shard = &shards->shards[i];
+        if ((!shard->is_online || shard->sight == CTL_SIGHT_DOWN) &&
+            slot_set_count(&shard->slots) > 0) {
             return true;
         }
     }
@@ -38,7 +92,7 @@ static void judge_shard(const struct ctl_shards *shards, const struct ctl_shard 
                             "unless quorumctl shard replace %u still runs, run the same command "
                             "again; if the new nodes are lost too, start others, and add --force",
                             shard->number);
-    } else if (!shard->is_online) {
+    } else if (!shard->is_online && !ctl_shard_verdict_cut_off(shards, shard, out)) {
         ctl_findings_add(out, CTL_PROBLEM, "shard %u, which owns %u slots, is offline",
                          shard->number, slots);
         ctl_findings_remedy(out, OFFLINE_REMEDY);
@@ -56,7 +110,7 @@ static void judge_shard(const struct ctl_shards *shards, const struct ctl_shard 
         ctl_findings_remedy(out, "to keep it empty, use --exclude 0 when you rebalance or drain");
     } else {
         ctl_findings_add(out, CTL_WARNING, "shard %u owns no slots", shard->number);
-        if (has_offline_slots(shards)) {
+        if (may_have_lost_slots(shards)) {
             ctl_findings_remedy(out, "if its nodes are to replace the offline shard, name one of "
                                      "them with --with in quorumctl shard replace");
         } else {
@@ -88,7 +142,7 @@ static struct extremes find_extremes(const struct ctl_shards *shards,
     struct extremes found = {NULL, NULL};
     for (const struct ctl_shard *shard = shards->shards; shard < shards->shards + shards->count;
          shard++) {
-        if (slots_of(shard) == 0 || !shard->is_online || shard->is_purging) {
+        if (slots_of(shard) == 0 || shard->is_purging) {
             continue;
         }
         if (found.least == NULL) {
@@ -108,15 +162,15 @@ static void judge_balance(const struct ctl_shards *shards, struct ctl_findings *
     if (slots.least == NULL || memory.least == NULL) {
         return;
     }
-    /* Uneven slots are the price of even data after quorumctl rebalance --by size. */
-    bool has_even_data = memory.least->memory_bytes > UNEVEN_MEMORY_BYTES &&
-                         4 * memory.most->memory_bytes <= 5 * memory.least->memory_bytes;
-    if (!has_even_data &&
+    /* After quorumctl rebalance --by size, the shard with the most slots has no more data. */
+    bool would_help =
+        slots.least->keys == 0 || 4 * slots.most->memory_bytes > 5 * slots.least->memory_bytes;
+    if (would_help &&
         100 * slots_of(slots.most) > (100 + UNEVEN_SLOTS_PERCENT) * slots_of(slots.least)) {
         ctl_findings_add(out, CTL_HINT, "the slots are uneven: shard %u has %u, shard %u has %u",
                          slots.most->number, slot_set_count(&slots.most->slots),
                          slots.least->number, slot_set_count(&slots.least->slots));
-        ctl_findings_remedy(out, "run quorumctl rebalance");
+        ctl_findings_remedy(out, "run quorumctl rebalance, unless you have balanced them by load");
     } else if (memory.most->memory_bytes > 2 * memory.least->memory_bytes + UNEVEN_MEMORY_BYTES) {
         char sizes[2][CTL_SIZE_BYTES];
         ctl_text_size(sizes[0], memory.most->memory_bytes);
@@ -145,7 +199,7 @@ void ctl_shard_verdict(const struct ctl_shards *shards, struct ctl_findings *out
         judge_shard(shards, &shards->shards[i], out);
         is_moving = is_moving || ctl_shards_move_of(shards, shards->shards[i].number) != NULL;
     }
-    if (!is_moving) {
+    if (!is_moving && !may_have_lost_slots(shards)) {
         judge_balance(shards, out);
     }
 }

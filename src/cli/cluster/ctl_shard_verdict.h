@@ -9,6 +9,15 @@
  * it adds one for each shard that is offline or has no slots, and for uneven slots or memory. */
 void ctl_shard_verdict(const struct ctl_shards *shards, struct ctl_findings *out);
 
+/* A shard counts as online for some seconds after its last report, and as offline until its first.
+ * This settles is_online for the shards with CTL_SIGHT_LEADER. If a report is overdue, it waits up
+ * to four seconds for it. */
+void ctl_shard_verdict_await_reports(struct ctl_shards *shards);
+
+/* After that: adds a line if the shard has a leader that the asked node does not hear from. */
+bool ctl_shard_verdict_cut_off(const struct ctl_shards *shards, const struct ctl_shard *shard,
+                               struct ctl_findings *out);
+
 /* For a node that has not listed its shards, as for a user without QUORUM SHARDS. If the INFO of
  * the survey's asked node shows other shards, this adds a problem for each that is offline, and a
  * hint that their nodes were not examined.

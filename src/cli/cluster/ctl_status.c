@@ -246,8 +246,8 @@ static json_t *json_survey(const struct ctl_survey *survey)
 }
 
 /* Prints a shard's table, or appends its object to list if that is not NULL. own: the survey of the
- * asked node's shard. Returns whether the shard can serve. */
-static bool report_shard(const struct ctl_shards *shards, const struct ctl_shard *shard,
+ * asked node's shard. Sets the shard's sight, and returns whether it can serve. */
+static bool report_shard(const struct ctl_shards *shards, struct ctl_shard *shard,
                          const struct ctl_survey *own, json_t *list)
 {
     char error[CTL_ERROR_BYTES];
@@ -277,8 +277,34 @@ static bool report_shard(const struct ctl_shards *shards, const struct ctl_shard
     json_decref(blocked);
     ctl_findings_clear(&locks);
     bool is_well = is_answered && can_serve(survey);
+    shard->sight = is_well ? CTL_SIGHT_LEADER : CTL_SIGHT_DOWN;
     ctl_survey_release(taken);
     mem_free(taken);
+    return is_well;
+}
+
+/* Reports the shards that have a leader, but that the asked node does not hear from. list is that
+ * of report_shard. Returns false if there is one. */
+static bool report_cut_off(struct ctl_shards *shards, json_t *list)
+{
+    struct ctl_findings findings = {0};
+    ctl_shard_verdict_await_reports(shards);
+    for (uint32_t i = 0; i < shards->count; i++) {
+        if (ctl_shard_verdict_cut_off(shards, &shards->shards[i], &findings) && list != NULL) {
+            (void)json_object_update_new(json_array_get(list, i),
+                                         json_pack("{s:b, s:s}", "well", 0, "error",
+                                                   findings.items[findings.count - 1].text));
+        }
+    }
+    const bool is_well = findings.count == 0;
+    if (!is_well && list == NULL) {
+        struct buf text = {0};
+        buf_append_byte(&text, '\n');
+        ctl_findings_write(&findings, &text);
+        ctl_text_flush(&text);
+        buf_deinit(&text);
+    }
+    ctl_findings_clear(&findings);
     return is_well;
 }
 
@@ -316,6 +342,7 @@ static bool report(const struct ctl_target *asked, const struct ctl_survey *surv
         for (uint32_t i = 0; i < shards.count; i++) {
             is_well = report_shard(&shards, &shards.shards[i], survey, list) && is_well;
         }
+        is_well = report_cut_off(&shards, list) && is_well;
         if (as_json) {
             (void)json_object_update_new(
                 all, json_pack("{s:i, s:o}", "shard", (int)shards.own, "shards", list));

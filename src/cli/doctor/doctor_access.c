@@ -177,12 +177,49 @@ static void judge_passwords(const struct doctor_access *access, struct ctl_findi
     }
 }
 
+/* During a rotation, a node has two secrets. One that has none is weaker, and reported as that. */
+static bool have_other_secrets(const struct doctor_access_node *a,
+                               const struct doctor_access_node *b)
+{
+    const char *ours = value_of(a, "cluster-secret");
+    const char *theirs = value_of(b, "cluster-secret");
+    if (ours == NULL || theirs == NULL || ours[0] == '\0' || theirs[0] == '\0') {
+        return false;
+    }
+    for (struct slice our_rest = slice_of_string(ours); our_rest.size > 0;) {
+        const struct slice secret = slice_take_word(&our_rest);
+        for (struct slice their_rest = slice_of_string(theirs); their_rest.size > 0;) {
+            if (slice_equals(secret, slice_take_word(&their_rest))) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+/* One pair is enough, because the remedy concerns all nodes. */
+static void judge_secrets(const struct doctor_access *access, struct ctl_findings *out)
+{
+    for (uint32_t i = 0; i < access->count; i++) {
+        for (uint32_t j = 0; j < i; j++) {
+            if (have_other_secrets(&access->nodes[i], &access->nodes[j])) {
+                ctl_findings_add(out, CTL_WARNING, "%s has another cluster-secret than %s",
+                                 access->nodes[i].name, access->nodes[j].name);
+                ctl_findings_remedy(out, "run quorumctl rotate secret to give all nodes the same "
+                                         "one, and put it into their configuration");
+                return;
+            }
+        }
+    }
+}
+
 void doctor_access_finish(struct doctor_access *access, struct ctl_findings *out)
 {
     for (int i = 0; i < SETTINGS; i++) {
         judge_setting(access, &settings[i], out);
     }
     judge_passwords(access, out);
+    judge_secrets(access, out);
     for (uint32_t i = 0; i < access->count; i++) {
         freeReplyObject(access->nodes[i].options);
     }

@@ -17,8 +17,8 @@ struct doctor_access {
 void doctor_access_ask(struct doctor_access *access, const struct ctl_survey *survey,
                        const char *suffix);
 
-/* Adds a line for each node and option that is weaker than on another node, and frees the options.
- */
+/* Adds a line for each node and option that is weaker than on another node, and for passwords
+ * and secrets that differ. It frees the options. */
 void doctor_access_finish(struct doctor_access *access, struct ctl_findings *out);
 
 #endif

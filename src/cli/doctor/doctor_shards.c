@@ -131,7 +131,7 @@ void doctor_find_replacements(struct ctl_shards *shards)
     }
 }
 
-void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *examine,
+void doctor_examine_shards(struct ctl_shards *shards, doctor_examine *examine,
                            struct ctl_findings *out)
 {
     struct comparisons comparisons = {.version.nodes = {""}};
@@ -143,7 +143,10 @@ void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *exam
         if (shards->shards[i].is_replacing) {
             continue;
         }
-        if (ctl_survey_take_shard(shards, &shards->shards[i], survey, error)) {
+        const bool is_answered = ctl_survey_take_shard(shards, &shards->shards[i], survey, error);
+        shards->shards[i].sight =
+            is_answered && ctl_survey_is_well(survey) ? CTL_SIGHT_LEADER : CTL_SIGHT_DOWN;
+        if (is_answered) {
             examine_shard(shards->shards[i].number, survey, examine, &comparisons, out);
             ctl_spanning_ask(&spanning, survey);
         } else {
@@ -164,4 +167,5 @@ void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *exam
     doctor_access_finish(&comparisons.access, out);
     ctl_spanning_finish(&spanning, out);
     watch_moves(shards, out);
+    ctl_shard_verdict_await_reports(shards);
 }

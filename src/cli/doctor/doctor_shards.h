@@ -12,9 +12,9 @@ typedef void doctor_examine(const struct ctl_survey *survey, struct ctl_findings
  * quorumctl shard replace may have reached only some shards. */
 void doctor_find_replacements(struct ctl_shards *shards);
 
-/* Examines each shard, whose lines then begin with its number, and compares the shards' nodes. If
- * moves are running, it watches them for a few seconds. */
-void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *examine,
+/* Examines each shard, whose lines then begin with its number, and compares the shards' nodes. It
+ * sets their sight. It watches running moves and overdue reports for a few seconds. */
+void doctor_examine_shards(struct ctl_shards *shards, doctor_examine *examine,
                            struct ctl_findings *out);
 
 #endif

@@ -71,7 +71,7 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
         status = &unheard;
     }
     shards_slots_of(replica, number, &slots);
-    reply_map(reply, 16);
+    reply_map(reply, 17);
     put_number(reply, "shard", number);
     put_number(reply, "online",
                own != NULL ? own->leader != RAFT_ID_NONE
@@ -91,6 +91,8 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
                status != &unheard && slot_set_count(&slots) == 0 &&
                    status->move.phase != MOVE_RELEASED);
     put_number(reply, "replacing", shards_replacement(replica, number).is_pending);
+    put_number(reply, "silent-ms",
+               own != NULL || status == &unheard ? 0 : shards_silent_ms(replica, number));
 }
 
 /* source: its last status, or NULL. */

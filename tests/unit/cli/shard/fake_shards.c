@@ -32,7 +32,8 @@ static void put_shard(struct buf *out, const struct ctl_shard *shard)
 {
     char address[32];
     (void)snprintf(address, sizeof(address), "127.0.0.1:%d", fake.nodes[shard->number].port);
-    buf_append_format(out, "*18\r\n");
+    buf_append_format(out, "*20\r\n");
+    put_number(out, "silent-ms", shard->silent_ms);
     put_number(out, "conflict", shard->has_conflict);
     put_number(out, "shard", shard->number);
     put_number(out, "online", shard->is_online);
@@ -97,6 +98,7 @@ static void list(uint32_t own, struct buf *out)
     buf_append_format(out, "+shards\r\n*%u\r\n", count);
     for (uint32_t i = 0; i < count; i++) {
         put_shard(out, &fake.shards[i]);
+        fake.shards[i].silent_ms = fake.is_report_coming ? 0 : fake.shards[i].silent_ms;
     }
     buf_append_format(out, "+moves\r\n*%u\r\n", fake.moves_count);
     for (uint32_t i = 0; i < fake.moves_count; i++) {

@@ -17,6 +17,7 @@ extern struct fake_shards {
     bool is_down[FAKE_SHARDS];      /* its node answers nothing but errors */
     uint32_t lock_ms[FAKE_SHARDS];  /* shard_oldest_lock_ms */
     bool is_disk_low[FAKE_SHARDS];
+    bool is_report_coming; /* each silent_ms becomes 0 once it has been listed */
     const char *standing;
     const char *problem;
     struct ctl_move moves[FAKE_MOVES];

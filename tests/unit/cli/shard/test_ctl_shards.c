@@ -83,6 +83,46 @@ UNIT_TEST(ctl_shards, status_fails_with_its_worst_shard)
     fake_close();
 }
 
+UNIT_TEST(ctl_shards, a_shard_with_a_leader_is_offline_if_its_overdue_report_does_not_come)
+{
+    open_even();
+    fake.shards[1].silent_ms = 5000;
+    fake.is_report_coming = true;
+    fake_run("status", CTL_OK, "...", "");
+    fake.shards[1].silent_ms = 5000;
+    fake.is_report_coming = false;
+    fake_run("status", CTL_NO, "...shard 1 is offline: it has a leader...cluster-secret...", "");
+    fake_run("doctor", CTL_NO, "...problem  shard 1 is offline: it has a leader...", "");
+    fake_close();
+}
+
+UNIT_TEST(ctl_shards, doctor_advises_no_rebalance_while_a_shard_may_be_lost)
+{
+    fake_open("0-9999", "10000-16383", "");
+    fake.is_down[1] = true;
+    const struct unit_printed printed =
+        fake_run("doctor", CTL_NO,
+                 "...shard 2 owns no slots; if its nodes are to replace the offline...", "");
+    CU_ASSERT_PTR_NULL(strstr(printed.out, "run quorumctl rebalance"));
+    fake_close();
+}
+
+UNIT_TEST(ctl_shards, doctor_names_nodes_that_share_no_cluster_secret)
+{
+    const char *const replies[] = {"*2\r\n+cluster-secret\r\n+old new\r\n",
+                                   "*2\r\n+cluster-secret\r\n+new\r\n",
+                                   "*2\r\n+cluster-secret\r\n+old\r\n"};
+    open_even();
+    for (int i = 0; i < FAKE_SHARDS; i++) {
+        fake.nodes[i].replies[0] = (struct canned_reply){"CONFIG GET", replies[i]};
+    }
+    const struct unit_printed printed = fake_run(
+        "doctor", CTL_NO,
+        "...n of shard 2 has another cluster-secret than n of shard 1; ...rotate secret...", "");
+    CU_ASSERT_PTR_NULL(strstr(printed.out, "cluster-secret than n of shard 0"));
+    fake_close();
+}
+
 UNIT_TEST(ctl_shards, blocked_keys_are_escaped_and_an_older_node_shows_only_the_age)
 {
     open_even();
@@ -178,18 +218,30 @@ UNIT_TEST(ctl_shards, the_verdict_finds_uneven_data_and_moves_that_stand_still)
     const struct slot_set slots = fake.shards[1].slots;
     const uint64_t bytes = fake.shards[1].memory_bytes;
     fake.shards[1].slots = (struct slot_set){{1}};
-    for (int i = 0; i < FAKE_SHARDS; i++) {
-        fake.shards[i].memory_bytes = UINT64_C(1) << 30;
+    static const struct {
+        uint64_t bytes_of_one_slot, bytes_of_others;
+        const char *texts;
+    } cases[] = {{400000, 480000, ""},
+                 {5000000, 600000, ""},
+                 {300000, 480000, "hint the slots are uneven..."},
+                 {1 << 30, 1 << 30, ""}};
+    for (size_t at = 0; at < sizeof(cases) / sizeof(cases[0]); at++) {
+        for (int i = 0; i < FAKE_SHARDS; i++) {
+            fake.shards[i].keys = 1;
+            fake.shards[i].memory_bytes =
+                i == 1 ? cases[at].bytes_of_one_slot : cases[at].bytes_of_others;
+        }
+        ctl_shard_verdict(&shards, &findings);
+        EXPECT_TEXT(take_texts(&findings), cases[at].texts);
     }
-    ctl_shard_verdict(&shards, &findings);
-    EXPECT_TEXT(take_texts(&findings), ""); /* uneven slots are fine if the data is even */
     fake.shards[1].slots = slots;
     fake.shards[1].memory_bytes = bytes;
-    fake.shards[0].is_online = false;
     ctl_shard_verdict(&shards, &findings);
     EXPECT_TEXT(take_texts(&findings),
-                "problem shard 0, which owns 5462 slots, is offline\n"
-                "hint the data is uneven: shard 2 holds 1.0 GiB, shard 1...");
+                "hint the data is uneven: shard 0 holds 1.0 GiB, shard 1...");
+    fake.shards[0].is_online = false;
+    ctl_shard_verdict(&shards, &findings);
+    EXPECT_TEXT(take_texts(&findings), "problem shard 0, which owns 5462 slots, is offline\n");
     freeze_a_move();
     shards.moves_count = 1;
     ctl_shard_verdict_moves(&shards, &shards, &findings);
