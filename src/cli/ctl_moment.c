@@ -64,19 +64,34 @@ static bool read_date(const char *text, int64_t *unix_ms)
     return parts.tm_mday == as_typed.tm_mday; /* There is no 30th of February. */
 }
 
+static bool read_seconds(const char *text, int64_t *unix_ms)
+{
+    const size_t size = strcspn(text, ".");
+    uint64_t seconds;
+    int milliseconds;
+    const char *rest = read_milliseconds(text + size, &milliseconds);
+    if (rest == NULL || rest[0] != '\0' || !number_parse_uint64(slice_of(text, size), &seconds) ||
+        seconds > SECONDS_MAX) {
+        return false;
+    }
+    *unix_ms = (int64_t)seconds * 1000 + milliseconds;
+    return true;
+}
+
 bool ctl_moment_parse(const char *text, uint64_t last_index, struct ctl_moment *out)
 {
     uint64_t number;
-    *out = (struct ctl_moment){.is_time = text[0] == '@'};
-    if (!number_parse_uint64(slice_of_string(out->is_time ? text + 1 : text), &number)) {
-        out->is_time = true;
+    *out = (struct ctl_moment){.is_time = true};
+    if (text[0] == '@') {
+        return read_seconds(text + 1, &out->unix_ms);
+    }
+    if (!number_parse_uint64(slice_of_string(text), &number)) {
         return read_date(text, &out->unix_ms);
     }
-    out->is_time = out->is_time || (number > last_index && number >= SECONDS_OF_CENTURY);
+    out->is_time = number > last_index && number >= SECONDS_OF_CENTURY;
     if (!out->is_time) {
         out->index = number;
         return number > 0;
     }
-    out->unix_ms = (int64_t)number * 1000;
-    return number <= SECONDS_MAX;
+    return read_seconds(text, &out->unix_ms);
 }

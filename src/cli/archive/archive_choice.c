@@ -404,9 +404,8 @@ enum ctl_exit archive_choose(const struct archive_source *source, const char *un
     struct choosing choosing = {.archive = &out->archive, .out = out};
     *out = (struct archive_choice){.backup.key = 0};
     if (until != NULL && !parse_until(&choosing, until)) {
-        (void)fprintf(stderr,
-                      "quorumctl: --until takes a time, such as 2026-12-21T17:00:00Z, a log "
-                      "index, or SHARD:INDEX\n");
+        (void)fprintf(stderr, "quorumctl: --until takes a time, such as 2026-12-21T17:00:00Z or "
+                              "@SECONDS of Unix time, a log index, or SHARD:INDEX\n");
         return CTL_USAGE;
     }
     return archive_open_cluster(&out->archive, source) && choose(&choosing, until)

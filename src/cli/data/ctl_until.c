@@ -330,8 +330,8 @@ enum ctl_exit ctl_until_find(const struct ctl_options *options, const char *back
         return ctl_data_exit(result);
     }
     if (!ctl_moment_parse(options->until, summary.last_index, &finding.moment)) {
-        return ctl_usage("restore",
-                         "--until takes a time, such as 2026-12-21T17:00:00Z, or a log index");
+        return ctl_usage("restore", "--until takes a time, such as 2026-12-21T17:00:00Z or "
+                                    "@SECONDS of Unix time, or a log index");
     }
     finding.cluster_id = summary.cluster_id;
     say_moment(&finding.moment);

@@ -32,6 +32,8 @@ UNIT_TEST(ctl_moment, reads_times)
     CU_ASSERT(is_time("2026-12-21 17:00", INT64_C(1797865200000)));
     CU_ASSERT(is_time("2026-12-21", INT64_C(1797804000000)));
     CU_ASSERT(is_time("@1797872400", INT64_C(1797872400000)));
+    CU_ASSERT(is_time("@1797872400.5", INT64_C(1797872400500)));
+    CU_ASSERT(is_time("@1797872400.477912", INT64_C(1797872400477)));
     CU_ASSERT(is_time("1797872400", INT64_C(1797872400000)));
     CU_ASSERT_EQUAL(unsetenv("TZ"), 0);
     tzset();
@@ -52,6 +54,9 @@ UNIT_TEST(ctl_moment, refuses_the_rest)
         "-1",
         "@",
         "@x",
+        "@1.",
+        "@.5",
+        "@1.5x",
         "@99999999999999",
         "yesterday",
         "2026-12-21x",
