@@ -153,7 +153,8 @@ def test_careless_arguments(cluster):
         for words in ("LOG", "LOG 0", "LOG -1", "LOG x", "LOG 1.5", "LOG 1 -1", "LOG 1 x",
                       "LOG 1 0 0", f"LOG {1 << 64}", f"LOG {commit_index(node)} 99999999",
                       "FILES 1", "READ 0 10", "ARCHIVED 1 1 1 1", "ARCHIVED 0 1 1 1 1",
-                      "ARCHIVED 1 1 x 1 1", "ARCHIVED 1 1 1 1 -1", "MARK 1", "FORGET all"):
+                      "ARCHIVED 1 1 x 1 1", "ARCHIVED 1 1 1 1 -1", "MARK 1", "FORGET all",
+                      "RELEASE 1", "RELEASE 1 x"):
             assert client.text("QUORUM", "BACKUP", *words.split()).startswith("ERR "), words
         for index in (commit_index(node) + 1000, (1 << 64) - 1):
             reply = ask_log(client, index)

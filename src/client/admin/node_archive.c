@@ -58,6 +58,20 @@ static enum execute_result take_report(struct session *session, const struct sli
     return EXECUTE_TAKEN;
 }
 
+static enum execute_result release(struct session *session, const struct slice *arguments)
+{
+    uint64_t archive;
+    uint64_t archiver;
+    if (!number_parse_uint64(arguments[0], &archive) ||
+        !number_parse_uint64(arguments[1], &archiver)) {
+        reply_error(&session->reply, "ERR the arguments of RELEASE must be numbers");
+    } else if (may_take_step(session)) {
+        shard_archives_release(session->executor->replica, archive, archiver);
+        reply_ok(&session->reply);
+    }
+    return EXECUTE_TAKEN;
+}
+
 static enum execute_result request_mark(struct session *session)
 {
     if (may_take_step(session)) {
@@ -95,6 +109,9 @@ enum execute_result node_archive_step(struct session *session, const struct slic
     }
     if (arguments_count == 6 && slice_is_word(arguments[0], "archived")) {
         return take_report(session, arguments + 1);
+    }
+    if (arguments_count == 3 && slice_is_word(arguments[0], "release")) {
+        return release(session, arguments + 1);
     }
     if (arguments_count == 1 && slice_is_word(arguments[0], "mark")) {
         return request_mark(session);

@@ -230,6 +230,16 @@ static struct archive_lease *find_lease(struct replica *replica, uint64_t archiv
     return unused;
 }
 
+void shard_archives_release(struct replica *replica, uint64_t archive, uint64_t archiver)
+{
+    for (uint32_t i = 0; i < SHARD_ARCHIVES_MAX; i++) {
+        struct archive_lease *lease = &replica->shards->archives.leases[i];
+        if (lease->archive == archive && lease->archiver == archiver) {
+            lease->archiver = 0;
+        }
+    }
+}
+
 static bool is_news(struct replica *replica, const struct archive_report *report)
 {
     const struct archive_record *record = find_record(&replica->shards->archives, report->archive);
@@ -245,7 +255,8 @@ enum archive_verdict shard_archives_report(struct replica *replica,
     if (lease == NULL) {
         return ARCHIVE_TOO_MANY;
     }
-    if (lease->archiver != report->archiver && lease->until_ms > replica->now_ms) {
+    if (lease->archiver != 0 && lease->archiver != report->archiver &&
+        lease->until_ms > replica->now_ms) {
         return ARCHIVE_STANDBY;
     }
     const struct archive_record *record = find_record(&replica->shards->archives, report->archive);

@@ -41,7 +41,7 @@ struct archive_record {
 /* Only a leader knows it. It saves work, and nothing depends on it. */
 struct archive_lease {
     uint64_t archive;
-    uint64_t archiver;
+    uint64_t archiver; /* 0: it has released the lease */
     uint64_t until_ms;
     uint64_t logged_ms;      /* of the last report that went into the log */
     int64_t behind_since_ms; /* as in the record, but after the last report, logged or not */
@@ -60,10 +60,12 @@ enum archive_verdict {
     ARCHIVE_TOO_MANY, /* SHARD_ARCHIVES_MAX other archives are reporting */
 };
 
-/* Whether this node can take the next two calls, and shard_marks_request: it leads its shard. */
+/* Whether this node can take the next three calls, and shard_marks_request: it leads its shard. */
 bool shard_archives_are_led(const struct replica *replica);
 enum archive_verdict shard_archives_report(struct replica *replica,
                                            const struct archive_report *report);
+/* Lets another archiver report at once, if this one holds the archive's lease. */
+void shard_archives_release(struct replica *replica, uint64_t archive, uint64_t archiver);
 /* Drops all records. An archiver that still runs gets a new one. False: try again. */
 bool shard_archives_forget(struct replica *replica);
 

@@ -53,6 +53,11 @@ UNIT_TEST(shard_archives, a_lease_keeps_a_second_archiver_and_a_fifth_archive_wa
     shard_lab_open(1, 1);
     shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 1 1 1 0 0", ":1");
     shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 1 2 2 0 0", ":0");
+    shard_lab_expect(0, "QUORUM BACKUP RELEASE 1 2", "+OK");
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 1 2 2 0 0", ":0");
+    shard_lab_expect(0, "QUORUM BACKUP RELEASE 1 1", "+OK");
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 1 3 1 0 0", ":1");
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 1 1 1 0 0", ":0");
     shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 2 1 2 0 0", ":1");
     shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 3 1 3 0 0", ":1");
     shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 4 1 4 0 0", ":1");
