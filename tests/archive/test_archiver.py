@@ -147,6 +147,28 @@ def test_shards_come_and_go(new_cluster, in_directory):
     assert archiver.log().count("shard 1: full snapshot") == 2
 
 
+@pytest.mark.one_topology(1, "it adds the shard itself")
+def test_a_shard_below_level_5_is_named(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    running = archive.follow(cluster)
+    running.wait_for_set()
+    [held] = cluster.add_shard(1, "--max-feature-level=4")
+    message = "cannot archive shard 1.*feature level 5.*max-feature-level"
+
+    def is_refused():
+        """An archiver starts in spite of a shard that is too slow to answer."""
+        other = archive.follow(cluster)
+        wait_until("it ends or starts", lambda: other.process.poll() is not None or re.search(
+            "on standby|archiving cluster", other.log()))
+        other.kill()
+        return other.wait() == 1 and re.search(message, other.log())
+    wait_until("an archiver refuses to start", is_refused)
+    wait_until("the running archiver warns", lambda: re.search(message, running.log()))
+    held.ask("CONFIG", "SET", "max-feature-level", 0)
+    running.wait_for_log("shard 1 is being archived again")
+    archive.wait_for(write(cluster, shards=[0]), 1)
+
+
 @NEEDS_SHARDS
 def test_a_shard_that_is_down_leaves_a_gap(new_cluster, archive):
     cluster = new_cluster()

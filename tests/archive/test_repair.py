@@ -2,10 +2,11 @@
 
 import shutil
 import signal
+import time
 
 import pytest
 
-from archives import data_of, ranges, write
+from archives import data_of, ranges, time_text, write
 from lib import s3
 from lib.cluster import wait_until
 
@@ -54,6 +55,52 @@ def test_an_idle_archiver_repairs_damage(new_cluster, archive):
     assert archiver.log().count(ALARM) == 3
 
 
+@IN_S3
+def test_repairs_pause_and_do_not_shorten_the_history(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    archiver = archive.follow(cluster, "--keep", 2)
+    archiver.wait_for_set()
+    archive.catch_up(cluster)
+    early, expected = time_text(time.time()), data_of(cluster.running())
+    archive.catch_up(cluster)
+    archive.catch_up(cluster)  # The segments that the early time needs are complete.
+    for count in (1, 2):
+        archive.wait_for(value := write(cluster, shards=[0]), 1)
+        damage(archive, segment_with(archive, value), False)
+        archiver.wait_for_log("the archive is repaired", count)
+    archiver.stop()
+    assert archive.data("--until", early) == expected
+    assert archiver.log().count("waits 1 s") == 1
+
+
+@IN_S3
+def test_a_damaged_id_object_has_a_remedy(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    key = archive.directory / "key"
+    key.write_text("0123456789abcdef" * 4)
+    key.chmod(0o600)
+    archive.options = encrypted = ["--encryption-key", key]
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    archiver.stop()
+    damage(archive, "quorum-archive", True)
+    archiver = archive.follow(cluster)
+    assert archiver.wait() == 1
+    for output in (archiver.log(), archive.verify(status=1), archive.refusal(status=1)):
+        assert "delete it" in output and "use a time" not in output
+
+    damage(archive, "quorum-archive", False)
+    assert "writes it again" in archive.verify(status=1)
+    archive.options = []
+    archiver = archive.follow(cluster)
+    assert archiver.wait() != 0 and "is encrypted" in archiver.log()
+    assert "quorum-archive" not in archive.names()
+    archive.options = encrypted
+    archive.follow(cluster).wait_for_log("--forget")
+    archive.catch_up(cluster)
+    archive.verify()
+
+
 @ON_SHARDS
 def test_an_emptied_archive_is_begun_afresh(new_cluster, archive):
     cluster = new_cluster()
@@ -86,6 +133,7 @@ def test_a_restarted_archiver_repairs_damage(new_cluster, archive):
         damage(archive, archive.names(kind)[-1], is_truncated)
         archiver = archive.follow(cluster)
         wait_for_repair(archive, archiver, cluster)
+        assert "before it was archived" not in archiver.log() and "standby" not in archiver.log()
 
 
 @IN_S3

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "cli/archive/archive_tree.h"
 #include "cli/ctl_text.h"
 
 #define MAGIC SLICE_LITERAL("QARC")
@@ -18,7 +19,9 @@
     "; repair that from a copy of the archive, or use a time that quorumctl verify lists as "      \
     "restorable"
 
-enum { FORMAT = 1, KIND_ID = 'a', ID_OBJECT_BYTES_MAX = 4096, ID_DIGITS = 32 };
+#define ID_REMEDY "restore and export work without it, and quorumctl backup --to writes it again"
+
+enum { FORMAT = 1, KIND_ID = 'a', ID_OBJECT_BYTES_MAX = 4096, ID_DIGITS = 32, KEY_TESTS = 3 };
 
 bool archive_open(struct archive *archive, const struct archive_source *source,
                   bool (*is_stopping)(void))
@@ -164,6 +167,25 @@ bool archive_get_header(struct archive *archive, const char *name, char kind,
 
 /* ---- The ID ---- */
 
+/* The usual remedies do not apply to the ID. An error about the key stays as it is. */
+static bool explain_id(struct archive *archive)
+{
+    const char *slash = slice_ends_with(slice_of_string(archive->location), "/") ? "" : "/";
+    if (archive->outcome == STORE_MISSING) {
+        return archive_fail(archive, STORE_MISSING,
+                            "%s%s" ARCHIVE_ID_NAME " is missing. It holds no data: " ID_REMEDY,
+                            archive->location, slash);
+    }
+    if (strstr(archive->error, DAMAGE_REMEDY) != NULL ||
+        strstr(archive->error, ARCHIVE_ID_NAME " is damaged") != NULL) {
+        return archive_fail(archive, STORE_DAMAGED,
+                            "%s%s" ARCHIVE_ID_NAME " is truncated or altered. It holds no data, so "
+                            "delete it: " ID_REMEDY,
+                            archive->location, slash);
+    }
+    return false;
+}
+
 bool archive_read_id(struct archive *archive, uint64_t *id)
 {
     struct buf bytes = {0};
@@ -173,21 +195,38 @@ bool archive_read_id(struct archive *archive, uint64_t *id)
     is_read = is_read && archive_get_header(archive, ARCHIVE_ID_NAME, KIND_ID, &reader);
     *id = bytes_get_u64(&reader);
     buf_deinit(&bytes);
-    return is_read && (*id != 0 || archive_damaged(archive, ARCHIVE_ID_NAME, "is truncated"));
+    return (is_read && (*id != 0 || archive_damaged(archive, ARCHIVE_ID_NAME, "is truncated"))) ||
+           explain_id(archive);
 }
 
-/* Without the ID, nothing shows which key the other objects need. */
+/* Without the ID, another object has to show that the key is right: one that is readable will do.
+ * If there is no set or backup, nothing can be restored, so any key is right. */
+static bool test_key(struct archive *archive, const struct archive_groups *clusters)
+{
+    static const enum archive_kind kinds[] = {ARCHIVE_SETS, ARCHIVE_BACKUPS};
+    const struct shard_id own = archive->cluster;
+    bool is_read = false;
+    bool has_failed = false;
+    for (uint32_t i = 0; i < 2 * clusters->count && !is_read; i++) {
+        struct archive_object object = {.key = UINT64_MAX};
+        archive->cluster = clusters->items[i % clusters->count].id;
+        const struct archive_tree tree = archive_tree_of(archive, kinds[i / clusters->count], NULL);
+        for (int tries = 0; tries < KEY_TESTS && object.key != 0 && !is_read; tries++) {
+            const bool is_listed = archive_tree_find_last(&tree, object.key - 1, &object);
+            is_read = object.key != 0 && archive_tree_get(&tree, &object, NULL, NULL);
+            has_failed |= !is_listed || object.key != 0;
+        }
+    }
+    archive->cluster = own;
+    return is_read || !has_failed;
+}
+
 static bool draw_id(struct archive *archive, uint64_t *id)
 {
     struct archive_groups clusters;
-    bool is_listed = archive_list_clusters(archive, &clusters);
+    bool is_listed = archive_list_clusters(archive, &clusters) && test_key(archive, &clusters);
     mem_free(clusters.items);
-    if (is_listed && clusters.count > 0) {
-        return archive_fail(archive, STORE_DAMAGED,
-                            "%s has archived clusters, but lacks the object " ARCHIVE_ID_NAME
-                            "; copy it back, or " ARCHIVE_MOVE_ADVICE,
-                            archive->location);
-    }
+    archive->has_replaced_id = is_listed && clusters.count > 0;
     if (is_listed && getrandom(id, sizeof(*id), 0) != sizeof(*id)) {
         return archive_fail(archive, STORE_REFUSED, "cannot get random numbers");
     }

@@ -45,7 +45,8 @@ struct archive {
     struct object_store *store;
     const char *location;
     struct shard_id cluster;
-    uint64_t listings; /* of the folders of archive_tree.h, so far */
+    uint64_t listings;    /* of the folders of archive_tree.h, so far */
+    bool has_replaced_id; /* archive_settle_id has given a new ID to an archive that lost its own */
     enum store_outcome outcome;
     char error[ARCHIVE_ERROR_BYTES];
 };
@@ -82,7 +83,7 @@ enum ctl_exit archive_complain(const struct archive *archive);
 
 /* Reads the archive's ID, which also tests the key. */
 MUST_CHECK bool archive_read_id(struct archive *archive, uint64_t *id);
-/* For a writer: creates the ID in a new archive, and tests the permission to write. */
+/* For a writer: creates the ID if the archive has none, and tests the permission to write. */
 MUST_CHECK bool archive_settle_id(struct archive *archive, uint64_t *id);
 /* Writes this ID unless the archive has one, and then reads the archive's. */
 MUST_CHECK bool archive_put_id(struct archive *archive, uint64_t *id);

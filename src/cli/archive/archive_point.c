@@ -17,7 +17,7 @@ const struct archive_part *archive_point_part(const struct archive_point *point,
 
 const char *archive_point_gap_cause(const struct archive_point *point)
 {
-    return point->is_lost ? "a part of a log was lost before it was archived"
+    return point->is_lost ? "a part of a log was lost before it was archived, or damaged later"
                           : "a shard was down, or had no snapshot in the archive yet";
 }
 

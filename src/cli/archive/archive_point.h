@@ -28,7 +28,7 @@ struct archive_point {
     uint64_t previous; /* the number of the point that was published before it, or 0 */
     int64_t time_ms;
     int64_t gap_ms; /* the times after this one and before time_ms have no point; 0: no gap */
-    bool is_lost;   /* that gap is due to log that was never archived */
+    bool is_lost;   /* that gap is due to log that was never archived, or is damaged */
     uint64_t set;   /* the oldest set among the snapshots of its parts */
     uint32_t count;
     struct archive_part parts[LIMIT_SHARDS]; /* by ascending shard */

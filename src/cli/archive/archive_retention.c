@@ -10,8 +10,32 @@
 
 enum { ABANDONED_SECONDS = 24 * 3600 };
 
-/* Finds the first object of the count-th newest key. Its key is 0 unless there is an older one. */
-static bool find_oldest_kept(const struct archive_tree *tree, uint64_t count,
+/* Sets take varying times to complete. Up to this fraction of the interval is not late. */
+enum { LATENESS_DIVISOR = 24 };
+
+uint32_t archive_keep_from(const struct archive_object *objects, uint32_t count,
+                           struct archive_keep keep)
+{
+    uint64_t counted = 0;
+    uint64_t counted_key = 0;
+    for (uint32_t at = count; at-- > 0;) {
+        if (counted < keep.count &&
+            (counted == 0 || counted_key - objects[at].key >= keep.every_ms)) {
+            counted++;
+            counted_key = objects[at].key;
+        }
+        /* A set is restorable from its point, which may be much later than it was due. */
+        const uint64_t reach_ms = minus_u64(objects[count - 1].detail, objects[at].detail);
+        if (counted == keep.count &&
+            reach_ms + keep.every_ms / LATENESS_DIVISOR >= (counted - 1) * keep.every_ms) {
+            return at;
+        }
+    }
+    return 0;
+}
+
+/* Finds the first object of the oldest key to keep. Its key is 0 unless there is an older one. */
+static bool find_oldest_kept(const struct archive_tree *tree, struct archive_keep keep,
                              struct archive_object *out)
 {
     struct archive_object *firsts = NULL;
@@ -26,7 +50,8 @@ static bool find_oldest_kept(const struct archive_tree *tree, uint64_t count,
             firsts[keys++] = object;
         }
     }
-    *out = keys > count ? firsts[keys - count] : (struct archive_object){.key = 0};
+    const uint32_t from = archive_keep_from(firsts, keys, keep);
+    *out = keys > 0 && from > 0 ? firsts[from] : (struct archive_object){.key = 0};
     mem_free(firsts);
     return !cursor.has_failed;
 }
@@ -136,12 +161,12 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
     return is_done && delete_from(archive, ARCHIVE_SETS, NULL, point->set, UINT64_MAX);
 }
 
-bool archive_keep_sets(struct archive *archive, uint64_t count, int64_t *kept_from_ms)
+bool archive_keep_sets(struct archive *archive, struct archive_keep keep, int64_t *kept_from_ms)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SETS, NULL);
     struct archive_object oldest;
     struct archive_point point;
-    if (!find_oldest_kept(&tree, count, &oldest)) {
+    if (!find_oldest_kept(&tree, keep, &oldest)) {
         return false;
     }
     bool is_done =
@@ -156,7 +181,7 @@ bool archive_keep_backups(struct archive *archive, uint64_t count)
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_BACKUPS, NULL);
     struct archive_object oldest;
     struct archive_object newest;
-    return find_oldest_kept(&tree, count, &oldest) &&
+    return find_oldest_kept(&tree, (struct archive_keep){count, 0}, &oldest) &&
            (oldest.key == 0 || (archive_tree_find_last(&tree, UINT64_MAX, &newest) &&
                                 archive_tree_get(&tree, &newest, NULL, NULL) &&
                                 archive_tree_delete(&tree, oldest.key, UINT64_MAX)));

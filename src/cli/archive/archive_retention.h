@@ -2,13 +2,24 @@
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_RETENTION_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_RETENTION_H
 
-#include "cli/archive/archive.h"
+#include "cli/archive/archive_tree.h"
 
-/* Keeps the newest count sets, and all that follows the oldest of them. It first reads back and
- * checks everything that the point of that set needs. The manifests of older sets are deleted last,
- * so the next call finishes an interrupted one. If it has deleted something, it sets kept_from_ms.
- */
-MUST_CHECK bool archive_keep_sets(struct archive *archive, uint64_t count, int64_t *kept_from_ms);
+struct archive_keep {
+    uint64_t count;    /* at least 1 */
+    uint64_t every_ms; /* at most one set in this time counts; 0: all objects count */
+};
+
+/* Takes objects by ascending key, and returns the position of the oldest one to keep. The sets from
+ * there on reach back count - 1 intervals, however many extra or late sets are among them. */
+uint32_t archive_keep_from(const struct archive_object *objects, uint32_t count,
+                           struct archive_keep keep);
+
+/* Keeps the sets that archive_keep_from chooses, and all that follows the oldest of them. It first
+ * reads back and checks everything that the point of that set needs. The manifests of older sets
+ * are deleted last, so the next call finishes an interrupted one. If it has deleted something, it
+ * sets kept_from_ms. */
+MUST_CHECK bool archive_keep_sets(struct archive *archive, struct archive_keep keep,
+                                  int64_t *kept_from_ms);
 
 /* Keeps the newest count backups, after it has read back and checked the newest. */
 MUST_CHECK bool archive_keep_backups(struct archive *archive, uint64_t count);

@@ -7,6 +7,7 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_log.h"
@@ -24,7 +25,6 @@ enum {
     OUTAGE_MS = 15 * 1000,
     REFUSAL_MS = 2000, /* a new cluster needs a moment to choose its feature level */
     DRAIN_MS = 3000,
-    DEFAULT_EVERY_SECONDS = 24 * 3600,
     HEAP_BLOCK_BYTES = 16 << 20,
     WORKERS = 4,
 };
@@ -114,7 +114,7 @@ static void start_afresh(struct watch *watch)
     archiver_unlock(watch->archiver);
     stop_session(watch);
     session->published = published;
-    session->is_repairing = true;
+    session->is_repairing = session->awaits_check = true;
     session->set = session->oldest_set = set;
     start_session(watch);
 }
@@ -122,12 +122,9 @@ static void start_afresh(struct watch *watch)
 /* With the lock held. Sets are due at fixed intervals, so all archivers give them the same name. */
 static void begin_due_set(struct archiver *archiver)
 {
-    const struct ctl_options *options = archiver->options;
     struct archiver_session *session = &archiver->session;
     const uint64_t now_ms = (uint64_t)ctl_clock_ms(CLOCK_REALTIME);
-    const uint64_t every_ms =
-        1000 * (ctl_options_has(options, CTL_OPTION_EVERY) ? options->every_seconds
-                                                           : DEFAULT_EVERY_SECONDS);
+    const uint64_t every_ms = archiver_every_ms(archiver);
     if (session->set != 0 && session->set == session->complete_set &&
         now_ms >= session->set + every_ms) {
         session->set += (now_ms - session->set) / every_ms * every_ms;
@@ -186,7 +183,9 @@ static void drain(struct archiver *archiver)
         archiver_warn(
             "the newest changes are in no point yet; the nodes keep them for the next run");
     }
-    if (session->published.number != 0) {
+    if (session->is_damaged) {
+        archiver_warn("stopping while the archive is damaged; the next run repairs it");
+    } else if (session->published.number != 0) {
         archiver_say("stopping; the newest point is that of %s",
                      archive_time_text(session->published.time_ms).text);
     }
@@ -200,7 +199,7 @@ static void set_view(struct archiver *archiver, struct ctl_shards *view)
     archiver_lock(archiver);
     ctl_shards_release(&archiver->view);
     archiver->view = *view;
-    archiver_unlock(archiver);
+    archiver_unlock_changed(archiver);
 }
 
 static bool is_of_first(const struct archiver_link *link)
@@ -281,23 +280,13 @@ static void find_cluster_in_archive(struct watch *watch)
     mem_free(clusters.items);
 }
 
-static void explain(const struct archiver_link *link, char *out, size_t size)
-{
-    const char *remedy = link_error_is(link, "NOPERM") ? ARCHIVER_PERMISSIONS
-                         : link_error_is(link, "ERR syntax") || link_error_is(link, "ERR unknown")
-                             ? "a continuous archive needs version 0.4.0 on all nodes"
-                             : ctl_remedy(link->error);
-    (void)snprintf(out, size, "%.200s:%d: %s%s%s", link->target.host, link->target.port,
-                   link->error, remedy[0] == '\0' ? "" : "; ", remedy);
-}
-
 static void go_without_leader(struct watch *watch)
 {
     const struct archiver_link *link = &watch->leader;
     const double waited_ms = archiver_now_ms() - watch->led_ms;
     char error[4 * CTL_ERROR_BYTES];
-    explain(link, error, sizeof(error));
-    if (link_error_is(link, "NOPERM") || link_error_is(link, "ERR")) {
+    link_explain(link, error, sizeof(error));
+    if (link_is_refused(link)) {
         if ((link_error_is(link, "NOPERM") || waited_ms >= REFUSAL_MS) &&
             !archiver_refuse(watch->archiver, CTL_NO, error)) {
             archiver_complain(&watch->complaint, 0, "shard 0 refuses the archiver: %s", error);
@@ -384,6 +373,12 @@ static enum ctl_exit open_archive(struct watch *watch)
         archiver_complain(&complaint, 0, "%s. The archiver keeps trying", archive->error);
         sleep_ms(ARCHIVER_TICK_MS);
     }
+    if (archive->has_replaced_id) {
+        archiver_warn("%s lacked the object " ARCHIVE_ID_NAME ", so it continues with a new ID. "
+                      "Run quorumctl backup --forget once, or the nodes keep log and report a lag "
+                      "for the former ID",
+                      archive->location);
+    }
     return CTL_OK;
 }
 
@@ -393,7 +388,7 @@ static enum ctl_exit ask_first_node(struct watch *watch)
     struct ctl_shards view;
     char error[CTL_SHARD_COMPLAINT_BYTES];
     while (!link_open(&link, &watch->archiver->options->target, &view)) {
-        explain(&link, error, sizeof(error));
+        link_explain(&link, error, sizeof(error));
         if (!link_error_is(&link, "TRYAGAIN") && !link_error_is(&link, "LOADING")) {
             (void)fprintf(stderr, "quorumctl: %s\n", error);
             return CTL_NO;
@@ -407,6 +402,54 @@ static enum ctl_exit ask_first_node(struct watch *watch)
     watch->asked = (struct archive_group){link.shard, link.group};
     set_view(watch->archiver, &view);
     link_close(&link);
+    return CTL_OK;
+}
+
+/* Whether the shard's leader is below the level of an archive, and says so. A shard that does not
+ * answer is left to its follower. */
+static bool is_too_old(const struct archiver *archiver, uint32_t shard, struct archiver_link *link)
+{
+    struct ctl_target targets[ARCHIVER_TARGETS_MAX];
+    const int count = archiver_targets(archiver, shard, targets);
+    bool is_refused = false;
+    for (int i = 0; i < count && !is_signalled(); i++) {
+        if (!link_open(link, &targets[i], NULL) || link->standing != CTL_STANDING_MEMBER ||
+            link->shard != shard) {
+            continue;
+        }
+        if (link->level < LEVEL_ARCHIVE) {
+            freeReplyObject(link_call(link, "MARK", NULL, 0));
+            is_refused = link_is_refused(link);
+        }
+        if (is_refused || link->leads || link->level >= LEVEL_ARCHIVE) {
+            break;
+        }
+    }
+    link_close(link);
+    return is_refused;
+}
+
+/* This precedes the first report, after which the nodes would keep their log for the archive. */
+static enum ctl_exit check_other_shards(const struct archiver *archiver)
+{
+    struct archiver_link link = {.context = NULL};
+    char error[4 * CTL_ERROR_BYTES];
+    const double begun_ms = archiver_now_ms();
+    for (uint32_t i = 0; i < archiver->view.count; i++) {
+        const struct ctl_shard *shard = &archiver->view.shards[i];
+        const double until_ms = archiver_now_ms() + REFUSAL_MS;
+        /* Shards that are down must not delay the others for long. */
+        const bool asks = shard->is_online || archiver_now_ms() < begun_ms + REFUSAL_MS;
+        while (shard->number != SHARD_FIRST && asks && is_too_old(archiver, shard->number, &link)) {
+            if (archiver_now_ms() >= until_ms) {
+                link_explain(&link, error, sizeof(error));
+                (void)fprintf(stderr, "quorumctl: cannot archive shard %u: %s\n", shard->number,
+                              error);
+                return CTL_NO;
+            }
+            sleep_ms(ARCHIVER_TICK_MS / 4);
+        }
+    }
     return CTL_OK;
 }
 
@@ -451,9 +494,10 @@ static enum ctl_exit watch_cluster(struct watch *watch)
         archiver_lock(archiver);
         (void)archiver_wait(archiver, archiver_now_ms() + POLL_MS);
         failure = archiver->failure;
-        const bool is_damaged = archiver->session.is_damaged;
+        const bool repairs =
+            archiver->session.is_damaged && archiver_now_ms() >= archiver->repairs.due_ms;
         archiver_unlock(archiver);
-        if (is_damaged) {
+        if (repairs) {
             start_afresh(watch);
         }
     }
@@ -461,6 +505,7 @@ static enum ctl_exit watch_cluster(struct watch *watch)
         drain(archiver);
     }
     stop_session(watch);
+    archiver_release(archiver, &watch->leader);
     return failure;
 }
 
@@ -474,6 +519,7 @@ enum ctl_exit archiver_run(const struct ctl_options *options)
     enum ctl_exit answer = archive_open(&watch.archive, &archiver->source, is_signalled)
                                ? ask_first_node(&watch)
                                : archive_complain(&watch.archive);
+    answer = answer == CTL_OK ? check_other_shards(archiver) : answer;
     answer = answer == CTL_OK ? open_archive(&watch) : answer;
     answer = answer == CTL_OK ? watch_cluster(&watch) : answer;
     link_close(&watch.leader);

@@ -15,7 +15,7 @@ enum {
     HURRY_MS = 200,
     GRACE_MS = 3000,    /* an election is not worth a message */
     LACKING_MS = 5000,  /* for a node that is down, and may have the log, to return */
-    UNLISTED_MS = 5000, /* for the last marks of a removed shard */
+    UNLISTED_MS = 5000, /* at most, to upload the last marks of a removed shard */
     COUNTED_SEGMENTS_MAX = 10000,
 };
 
@@ -341,7 +341,8 @@ static bool needs_mark(const struct track *track)
            track->mark_index <= track->unmarked_index;
 }
 
-static void report(struct follower *follower)
+/* False: the leader refuses the archiver, so its shard marks no points. */
+static bool report(struct follower *follower)
 {
     struct archiver *archiver = follower->archiver;
     struct archiver_link *leader = &follower->leader;
@@ -349,7 +350,7 @@ static void report(struct follower *follower)
     /* For shard 0, a report also renews the lease, which the main thread decides on. */
     const bool is_own = follower->number != SHARD_FIRST || follower->reported_ms == 0;
     if (leader->context == NULL || follower->track == NULL) {
-        return;
+        return true;
     }
     bool is_done = !is_due || !is_own || archiver_report(archiver, leader) >= 0;
     follower->reported_ms = is_due && is_done ? archiver_now_ms() : follower->reported_ms;
@@ -364,10 +365,19 @@ static void report(struct follower *follower)
         is_done = reply != NULL;
         freeReplyObject(reply);
     }
+    const bool is_refused = !is_done && link_is_refused(leader);
+    if (is_refused && !follower->was_refused) {
+        follower->complaint.logged_ms = 0; /* An earlier problem must not hide this one. */
+    }
+    follower->was_refused = is_refused || (follower->was_refused && !is_done);
+    if (is_refused) {
+        link_explain(leader, follower->problem, sizeof(follower->problem));
+    }
     if (!is_done) {
         note_problem(follower, leader, leader->error);
         disconnect(follower);
     }
+    return !is_refused;
 }
 
 /* Follows the list of shards. False: the shard has left the cluster. */
@@ -415,7 +425,10 @@ static void wait_for_tick(struct follower *follower, bool is_current, bool was_d
     if (follower->track != NULL && !is_current) {
         follower->track->node.port = 0;
     }
-    for (bool goes_on = true; goes_on;) {
+    /* Points wait for the last turn of a removed shard. */
+    for (bool goes_on = true;
+         goes_on && (follower->unlisted_ms != 0 ||
+                     ctl_shards_find(&archiver->view, follower->number) != NULL);) {
         const bool hurries = is_current && (archiver->session.is_draining ||
                                             now_ms < archiver->session.hurry_until_ms);
         goes_on = archiver_wait(archiver, hurries ? now_ms + HURRY_MS : tick_ms);
@@ -423,7 +436,8 @@ static void wait_for_tick(struct follower *follower, bool is_current, bool was_d
     archiver_unlock(archiver);
 }
 
-static void take_turn(struct follower *follower)
+/* False: the shard has left the cluster, and its nodes have no more log to give. */
+static bool take_turn(struct follower *follower)
 {
     archiver_lock(follower->archiver);
     const bool was_draining = follower->archiver->session.is_draining;
@@ -438,8 +452,7 @@ static void take_turn(struct follower *follower)
         note_problem(follower, follower->source, follower->source->error);
         disconnect(follower);
     }
-    report(follower);
-    if (result != SHIPPING_NODE_FAILED) {
+    if (report(follower) && result != SHIPPING_NODE_FAILED) {
         archiver_relieve(&follower->complaint, "shard %u is being archived again",
                          follower->number);
     } else if (follower->unlisted_ms == 0 && archiver_outage_ms(follower->archiver) == 0) {
@@ -455,17 +468,20 @@ static void take_turn(struct follower *follower)
     if (result == SHIPPED_ALL) {
         follower->timeout_ms = LINK_ANSWER_MS;
     }
+    if (follower->unlisted_ms != 0 && (result == SHIPPED_ALL || result == SHIPPING_NODE_FAILED)) {
+        return false;
+    }
     if (result != SHIPPED_SOME && (result != SHIPPING_NODE_FAILED || !was_connected)) {
         wait_for_tick(follower, result == SHIPPED_ALL, was_draining);
     }
+    return true;
 }
 
 void *archiver_follow(void *context)
 {
     struct follower *follower = context;
     follower->timeout_ms = LINK_ANSWER_MS;
-    while (!archiver_is_stopping() && check_view(follower)) {
-        take_turn(follower);
+    while (!archiver_is_stopping() && check_view(follower) && take_turn(follower)) {
     }
     if (!archiver_is_stopping()) {
         archiver_say("shard %u has left the cluster", follower->number);

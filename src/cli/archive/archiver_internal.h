@@ -24,18 +24,23 @@
 
 enum {
     ARCHIVER_TICK_MS = 1000,
+    ARCHIVER_EVERY_SECONDS = 24 * 3600, /* without --every */
     /* Followers take turns at these store handles, which also bounds their buffers. */
     ARCHIVER_HANDLES = 8,
     /* What fetching one segment costs a restore, as bytes of log to replay. */
     ARCHIVER_SEGMENT_COST = 128 << 10,
 };
 
-#define ARCHIVER_PERMISSIONS "the user needs +info +quorum|shards +quorum|backup"
-
 /* A problem that is logged when it begins, now and then while it lasts, and when it ends. */
 struct complaint {
     double begun_ms; /* 0: there is no problem */
     double logged_ms;
+};
+
+/* Each repair uploads all data, so the pause before one grows while damage keeps coming. */
+struct archiver_repairs {
+    double due_ms;         /* when the latest repair begins or began */
+    uint32_t next_seconds; /* the pause before the next one */
 };
 
 struct follower {
@@ -58,6 +63,7 @@ struct follower {
     uint64_t nodes_hash;
     int timeout_ms;
     bool has_matched; /* some node's log has continued the track */
+    bool was_refused; /* the leader has refused a report, and accepted none since */
     double reported_ms;
     double unlisted_ms;
     double doubted_ms; /* since when another group leads */
@@ -77,6 +83,7 @@ struct archiver {
     bool has_started;      /* it has uploaded something, so errors no longer end it */
     struct ctl_shards view;
     double confirmed_ms; /* when shard 0's leader last proved to be of the session's cluster */
+    struct archiver_repairs repairs;
     /* The session. */
     struct archiver_session {
         struct shard_id cluster; /* zero: there is no session */
@@ -84,6 +91,8 @@ struct archiver {
         bool is_draining;
         bool is_damaged;       /* the newest point is, so a new session has to start afresh */
         bool is_repairing;     /* this is that new session, and it has no point yet */
+        bool awaits_check;     /* this is that new session, and no check has passed yet */
+        double delayed_ms;     /* when the publisher last found that changes wait for a point */
         double hurry_until_ms; /* a new snapshot waits for its point */
         struct tracks tracks;
         struct archive_point published; /* the newest point that is in the archive */
@@ -101,6 +110,14 @@ struct archiver {
 static inline double archiver_now_ms(void)
 {
     return ctl_clock_ms(CLOCK_MONOTONIC);
+}
+
+/* The time between two scheduled sets. */
+static inline uint64_t archiver_every_ms(const struct archiver *archiver)
+{
+    const struct ctl_options *options = archiver->options;
+    return 1000 * (ctl_options_has(options, CTL_OPTION_EVERY) ? options->every_seconds
+                                                              : ARCHIVER_EVERY_SECONDS);
 }
 
 /* With the lock held. The points from before a fresh start do not count. */
@@ -143,13 +160,17 @@ bool archiver_refuse(struct archiver *archiver, enum ctl_exit failure, const cha
 bool archiver_note_store(struct archiver *archiver, const struct archive *archive, bool is_done);
 /* As archiver_note_store, for reading the archive's newest objects. */
 bool archiver_note_resumption(struct archiver *archiver, struct archive *archive, bool is_done);
-/* Without the lock: logs the archive's error as damage, and has the session start afresh. */
+/* Sets due_ms for damage that was found at now_ms, and returns the pause in seconds. */
+uint32_t archiver_plan_repair(struct archiver_repairs *repairs, double now_ms);
+/* Without the lock: logs the archive's error as damage, and plans the session's fresh start. */
 void archiver_note_damage(struct archiver *archiver, const struct archive *archive);
 /* For how long the store has been failing. */
 double archiver_outage_ms(struct archiver *archiver);
 
 /* Sends QUORUM BACKUP ARCHIVED for a shard. Returns the reply, or -1 after a failure. */
 int archiver_report(struct archiver *archiver, struct archiver_link *leader);
+/* Gives up the lease. If that fails, the lease runs out by itself. */
+void archiver_release(const struct archiver *archiver, struct archiver_link *leader);
 
 /* Where the shard's nodes may answer, the most promising first. With the lock held. */
 enum { ARCHIVER_TARGETS_MAX = CTL_SHARD_TARGETS_MAX + 1 };

@@ -33,6 +33,22 @@ bool link_error_is(const struct archiver_link *link, const char *code)
     return strncmp(link->error, code, strlen(code)) == 0;
 }
 
+bool link_is_refused(const struct archiver_link *link)
+{
+    return link_error_is(link, "NOPERM") || link_error_is(link, "ERR");
+}
+
+void link_explain(const struct archiver_link *link, char *out, size_t size)
+{
+    const char *remedy =
+        link_error_is(link, "NOPERM") ? "the user needs +info +quorum|shards +quorum|backup"
+        : link_error_is(link, "ERR syntax") || link_error_is(link, "ERR unknown")
+            ? "the node is too old for a continuous archive. Upgrade all nodes to version 0.4.0"
+            : ctl_remedy(link->error);
+    (void)snprintf(out, size, "%.200s:%d: %s%s%s", link->target.host, link->target.port,
+                   link->error, remedy[0] == '\0' ? "" : "; ", remedy);
+}
+
 static bool read_info(struct archiver_link *link)
 {
     static const char *words[] = {"INFO", "raft"};
@@ -43,6 +59,7 @@ static bool read_info(struct archiver_link *link)
     }
     const char *text = info->type == REDIS_REPLY_STRING ? info->str : "";
     link->applied = ctl_info_number(text, "raft_applied_index", 0);
+    link->level = ctl_info_number(text, "raft_level", 0);
     link->leads =
         ctl_info_value(text, "raft_role", value, sizeof(value)) && strcmp(value, "leader") == 0;
     bool has_group = ctl_info_value(text, "raft_cluster_id", value, sizeof(value)) &&

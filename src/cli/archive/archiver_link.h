@@ -19,6 +19,7 @@ struct archiver_link {
     struct shard_id group;
     bool leads;
     uint64_t applied;
+    uint64_t level;
     char error[CTL_ERROR_BYTES];
 };
 
@@ -29,6 +30,10 @@ void link_close(struct archiver_link *link);
 /* Closes the link with this error, and returns false. */
 bool link_fail(struct archiver_link *link, const char *error);
 bool link_error_is(const struct archiver_link *link, const char *code);
+/* Whether the node has refused a step for a reason that waiting does not remove. */
+bool link_is_refused(const struct archiver_link *link);
+/* Writes the node's address, the error and its remedy. */
+void link_explain(const struct archiver_link *link, char *out, size_t size);
 
 /* Sends QUORUM BACKUP, a step, and numbers. */
 MUST_CHECK bool link_send(struct archiver_link *link, const char *step, const uint64_t *numbers,

@@ -10,6 +10,7 @@
 
 enum {
     BATCH_POINTS = 256,
+    STALL_MS = 2 * ARCHIVER_TICK_MS,
     EXPIRY_RETRY_MS = 60 * 1000,
 };
 
@@ -111,10 +112,17 @@ static bool read_marks(struct archiver *archiver, struct archive *archive, struc
 }
 
 /* With the lock held, while no point can be made. */
-static void note_delay(struct archiver_session *session)
+static void note_delay(struct archiver *archiver)
 {
+    struct archiver_session *session = &archiver->session;
     uint32_t shard;
     if (archiver_has_point(session) && tracks_find_delay(&session->tracks, &shard)) {
+        /* No shard is to blame for a time in which the archiver stood still or could not upload. */
+        const double now_ms = archiver_now_ms();
+        if (now_ms > session->delayed_ms + STALL_MS || archiver_outage_ms(archiver) > 0) {
+            session->point_complaint.begun_ms = now_ms; /* Only this thread uses it. */
+        }
+        session->delayed_ms = now_ms;
         archiver_complain(&session->point_complaint, ARCHIVE_GAP_MS,
                           "changes have waited for a point for over %d s, because shard %u holds "
                           "it up. That shard may be running a long script, be down, or have no "
@@ -140,7 +148,7 @@ static uint32_t collect(struct archiver *archiver, struct archive *archive,
             is_read = read_marks(archiver, archive, unscanned);
         } else if (count == 0) {
             tracks_sweep(tracks, false);
-            note_delay(&archiver->session);
+            note_delay(archiver);
             (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
         } else {
             break;
@@ -154,13 +162,15 @@ static uint32_t collect(struct archiver *archiver, struct archive *archive,
 }
 
 static void say_news(const struct archive_point *batch, uint32_t count,
-                     const struct archive_point *completing)
+                     const struct archive_point *completing, bool follows_damage)
 {
     for (const struct archive_point *point = batch; point < batch + count; point++) {
         if (point->gap_ms != 0) {
             archiver_warn("the archive has a gap from %s to %s: %s",
                           archive_time_text(point->gap_ms).text,
-                          archive_time_text(point->time_ms).text, archive_point_gap_cause(point));
+                          archive_time_text(point->time_ms).text,
+                          point->is_lost && follows_damage ? "a part of the archived log is damaged"
+                                                           : archive_point_gap_cause(point));
         }
     }
     if (completing != NULL) {
@@ -175,6 +185,7 @@ static bool publish(struct archiver *archiver, struct archive *archive,
     struct archiver_session *session = &archiver->session;
     const struct archive_point *completing = NULL;
     archiver_lock(archiver);
+    const bool follows_damage = session->is_repairing || session->is_damaged;
     for (uint32_t i = 0; i < count && completing == NULL; i++) {
         completing = batch[i].set > session->complete_set ? &batch[i] : NULL;
     }
@@ -186,11 +197,8 @@ static bool publish(struct archiver *archiver, struct archive *archive,
     }
     archiver_relieve(&session->store_complaint, "the archive can be written again");
     archiver_relieve(&session->point_complaint, "points form again");
-    say_news(batch, count, completing);
+    say_news(batch, count, completing, follows_damage);
     archiver_lock(archiver);
-    if (session->is_repairing) {
-        archiver_say("the archive is repaired: its newest point can be restored again");
-    }
     session->is_repairing = false;
     session->published = batch[count - 1];
     session->complete_set =
@@ -227,9 +235,10 @@ void *archiver_publish(void *context)
 static bool expire(struct archiver *archiver, struct archive *archive, struct complaint *complaint)
 {
     const struct ctl_options *options = archiver->options;
+    const struct archive_keep keep = {options->keep, archiver_every_ms(archiver)};
     int64_t kept_from_ms = 0;
     bool is_done = !ctl_options_has(options, CTL_OPTION_KEEP) ||
-                   archive_keep_sets(archive, options->keep, &kept_from_ms);
+                   archive_keep_sets(archive, keep, &kept_from_ms);
     if (kept_from_ms != 0) {
         archiver_say("deleted the archive before %s", archive_time_text(kept_from_ms).text);
     }

@@ -65,6 +65,17 @@ static bool check_part(struct archive *archive, const struct archive_part *part,
     return is_there && archive_log_check_listing(archive, &part->group, object.key, part->end);
 }
 
+static void note_soundness(struct archiver *archiver)
+{
+    struct archiver_session *session = &archiver->session;
+    archiver_lock(archiver);
+    if (session->awaits_check && !session->is_damaged) {
+        archiver_say("the archive is repaired: its newest point can be restored again");
+        session->awaits_check = false;
+    }
+    archiver_unlock(archiver);
+}
+
 /* False: the store has failed, which says nothing about its objects. */
 static bool check_point(struct archiver *archiver, struct archive *archive,
                         const struct archive_point *point)
@@ -72,6 +83,9 @@ static bool check_point(struct archiver *archiver, struct archive *archive,
     bool is_there = check_manifest(archive, point);
     for (uint32_t i = 0; i < point->count && is_there; i++) {
         is_there = check_part(archive, &point->parts[i], point->set);
+    }
+    if (is_there) {
+        note_soundness(archiver);
     }
     if (is_there || !archive_is_damaged(archive)) {
         return is_there;
@@ -97,9 +111,8 @@ static void check(struct archiver *archiver, struct archive *archive,
         archiver_relieve(complaint, "the archive can be checked again");
     } else if (archive_is_damaged(archive)) {
         archiver_complain(complaint, 0,
-                          "cannot check the archive, and nothing can be restored from it: %.*s. If "
-                          "that object is damaged, delete it, and the archiver writes it again",
-                          archive_cause_size(archive), archive->error);
+                          "cannot check the archive, and nothing can be restored from it: %s",
+                          archive->error);
     } else if (archive->outcome != STORE_STOPPED && archiver_outage_ms(archiver) == 0) {
         archiver_complain(complaint, archive->outcome == STORE_UNAVAILABLE ? OUTAGE_GRACE_MS : 0,
                           "cannot check the archive: %s", archive->error);

@@ -8,7 +8,11 @@
 #include "base/assert.h"
 #include "base/min_max.h"
 
-enum { REPEAT_MS = 300 * 1000 };
+enum {
+    REPEAT_MS = 300 * 1000,
+    /* The longest pause before a repair, and the time without damage that ends the pauses. */
+    REPAIR_PAUSE_SECONDS_MAX = 3600,
+};
 
 static atomic_bool session_is_stopping;
 
@@ -190,6 +194,16 @@ bool archiver_note_resumption(struct archiver *archiver, struct archive *archive
     return archiver_note_store(archiver, archive, is_done);
 }
 
+uint32_t archiver_plan_repair(struct archiver_repairs *repairs, double now_ms)
+{
+    const bool was_calm = now_ms >= repairs->due_ms + 1000.0 * REPAIR_PAUSE_SECONDS_MAX;
+    const uint32_t seconds = was_calm ? 0 : repairs->next_seconds;
+    repairs->due_ms = now_ms + 1000.0 * seconds;
+    repairs->next_seconds =
+        seconds == 0 ? 1 : (uint32_t)min_u64(2 * (uint64_t)seconds, REPAIR_PAUSE_SECONDS_MAX);
+    return seconds;
+}
+
 void archiver_note_damage(struct archiver *archiver, const struct archive *archive)
 {
     archiver_lock(archiver);
@@ -199,6 +213,13 @@ void archiver_note_damage(struct archiver *archiver, const struct archive *archi
                       "restorable. Find out what deletes or changes objects there, such as a "
                       "lifecycle rule, and run quorumctl verify to see which times are lost",
                       archive_cause_size(archive), archive->error);
+        const uint32_t seconds = archiver_plan_repair(&archiver->repairs, archiver_now_ms());
+        if (seconds > 0) {
+            archiver_warn("the damage keeps coming, so the archiver waits %u s before this repair. "
+                          "The pause doubles up to an hour, and ends after an hour without damage. "
+                          "To repair at once, restart the archiver",
+                          seconds);
+        }
     }
     archiver->session.is_damaged = true;
     archiver_unlock_changed(archiver);
@@ -224,14 +245,24 @@ int archiver_report(struct archiver *archiver, struct archiver_link *leader)
     const struct track *track = follower == NULL ? NULL : follower->track;
     if (track != NULL && shard_id_equals(&track->group.id, &leader->group)) {
         numbers[2] = minus_u64(track->durable, 1);
-        numbers[3] = archiver_has_point(session) ? session->published.number : 0;
-        numbers[4] = (uint64_t)session->published.time_ms;
+        /* The points that are published while a repair waits cannot be restored. */
+        numbers[3] =
+            archiver_has_point(session) && !session->is_damaged ? session->published.number : 0;
+        numbers[4] = session->is_damaged ? 0 : (uint64_t)session->published.time_ms;
     }
     archiver_unlock(archiver);
     redisReply *reply = link_call(leader, "ARCHIVED", numbers, 5);
     int answer = reply == NULL ? -1 : reply->type == REDIS_REPLY_INTEGER && reply->integer == 1;
     freeReplyObject(reply);
     return answer;
+}
+
+void archiver_release(const struct archiver *archiver, struct archiver_link *leader)
+{
+    const uint64_t numbers[] = {archiver->archive_id, archiver->id};
+    if (link_send(leader, "RELEASE", numbers, 2)) {
+        freeReplyObject(link_receive(leader, LINK_ANSWER_MS));
+    }
 }
 
 int archiver_targets(const struct archiver *archiver, uint32_t shard,

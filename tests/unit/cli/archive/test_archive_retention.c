@@ -1,0 +1,62 @@
+/* test_archive_retention.c -- which sets retention keeps, and how long repairs wait. */
+#include "cli/archive/archive_retention.h"
+
+#include "cli/archive/archiver_internal.h"
+#include "lib/unit.h"
+
+enum { MINUTE = 60 * 1000, HOUR = 60 * MINUTE, DAY = 24 * HOUR, SETS_MAX = 400 };
+
+static struct archive_object sets[SETS_MAX];
+static uint32_t count;
+
+/* Adds a set, applies retention, and returns how far back the archive then reaches. */
+static uint64_t add_set(uint64_t due_ms, uint64_t late_ms, uint64_t keep)
+{
+    CU_ASSERT_FATAL(count < SETS_MAX);
+    sets[count++] = (struct archive_object){.key = due_ms, .detail = due_ms + late_ms};
+    const uint32_t from = archive_keep_from(sets, count, (struct archive_keep){keep, DAY});
+    count -= from;
+    memmove(sets, sets + from, count * sizeof(*sets));
+    return due_ms + late_ms - sets[0].detail;
+}
+
+UNIT_TEST(archive_retention, extra_sets_do_not_shorten_the_history_and_expire_too)
+{
+    uint64_t now_ms = 0;
+    count = 0;
+    for (uint64_t day = 1; day <= 10; day++) {
+        (void)add_set(now_ms += DAY, day % 3 * MINUTE, 7);
+        CU_ASSERT_EQUAL(count, day < 7 ? day : 7);
+    }
+    for (int i = 0; i < 500; i++) {
+        const uint64_t reach_ms = add_set(now_ms += i < 20 ? 4000 : HOUR, 0, 7);
+        CU_ASSERT(reach_ms >= UINT64_C(6) * DAY - HOUR && reach_ms <= UINT64_C(8) * DAY);
+    }
+    for (int day = 0; day < 7; day++) {
+        (void)add_set(now_ms += DAY, 0, 7);
+    }
+    CU_ASSERT_EQUAL(count, 7);
+}
+
+UNIT_TEST(archive_retention, a_late_set_does_not_shorten_the_history)
+{
+    count = 0;
+    (void)add_set(DAY, 0, 2);
+    (void)add_set(UINT64_C(2) * DAY, UINT64_C(23) * HOUR, 2);
+    CU_ASSERT_EQUAL(add_set(UINT64_C(3) * DAY, 0, 2), UINT64_C(2) * DAY);
+    CU_ASSERT_EQUAL(add_set(UINT64_C(4) * DAY, 0, 2), DAY);
+}
+
+UNIT_TEST(archive_retention, the_pause_between_repairs_grows_to_a_bound_and_ends)
+{
+    struct archiver_repairs repairs = {0, 0};
+    double now_ms = 5;
+    CU_ASSERT_EQUAL(archiver_plan_repair(&repairs, now_ms), 0);
+    for (uint32_t i = 0; i < 20; i++) {
+        now_ms = repairs.due_ms + MINUTE;
+        const uint32_t seconds = archiver_plan_repair(&repairs, now_ms);
+        CU_ASSERT_EQUAL(seconds, i < 12 ? 1U << i : 3600);
+        CU_ASSERT(repairs.due_ms == now_ms + 1000.0 * seconds);
+    }
+    CU_ASSERT_EQUAL(archiver_plan_repair(&repairs, repairs.due_ms + HOUR), 0);
+}
