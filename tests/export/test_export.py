@@ -215,8 +215,9 @@ def test_ttls_of_hash_fields_need_version_12(exporter, build):
     assert b"dropped the TTLs of 4 hash fields" in errors
     with exporter.redis() as redis:
         assert contents(redis) == contents(client)
-    client.ask("DEL", "{a}timed")  # the next test shares the cluster
-    client.ask("HPERSIST", large, "FIELDS", 2, f"1{PADDING}", f"{LARGE - 1}{PADDING}")
+    client.ask("SELECT", 0)  # the next test shares the cluster, and needs it without these TTLs
+    assert client.ask("DEL", "{a}timed") == 1
+    assert client.ask("HPERSIST", large, "FIELDS", 2, f"1{PADDING}", f"{LARGE - 1}{PADDING}") == [1, 1]
 
 
 def test_version_10_leaves_out_fields_that_expired_since_the_backup(exporter):
