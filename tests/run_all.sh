@@ -133,12 +133,20 @@ together() {
     started=()
 }
 
+# The directories of the unit tests. The slowest come first, so that no lane ends long after another.
+unit_names() {
+    local name names=(net storage replica client)
+    for name in tests/unit/*; do
+        [[ " ${names[*]} " == *" ${name##*/} "* ]] || names+=("${name##*/}")
+    done
+    printf '%s\n' "${names[@]}"
+}
+
 # All unit tests, a stage for each directory; with the sanitizers, which notice all that a build
 # without them does.
 unit_stages() {
-    local directory name
-    for directory in tests/unit/*/; do
-        name=$(basename "$directory")
+    local name
+    for name in $(unit_names); do
         make_beside "unit $name (asan)" asan "$root/asan/unit-$name" "unit-$name"
     done
 }
@@ -156,11 +164,8 @@ threaded_stages() {
 
 # The stages of 'make check'. They need only the packages of the build, and CUnit.
 check_stages() {
-    local release=$root/release name
-    local units=(net storage replica) # the slowest start first
-    for name in tests/unit/*; do
-        [[ " ${units[*]} " == *" ${name##*/} "* ]] || units+=("${name##*/}")
-    done
+    local release=$root/release name units
+    mapfile -t units < <(unit_names)
     "${make[@]}" "BUILD=$release" "${units[@]/#/$release/unit-}" integration-programs \
         "$release/sim-storage" || exit 1
     "${make[@]}" MODE=sim "BUILD=$root/sim" "$root/sim/simulator" || exit 1
@@ -283,8 +288,8 @@ lanes=$((lanes + 1))
 for part in 1/2 2/2; do
     make_beside "integration $part" release integration-programs test-integration "PART=$part"
 done
-# The image would otherwise repeat the optimized build, which takes minutes.
-export IMAGE_MAKEFLAGS='FLAGS_release=-O0 FLAGS_whole= LINK_FLAGS='
+# The image would otherwise repeat the optimized build, which takes minutes. -g0 replaces -O2.
+export IMAGE_MAKEFLAGS='FLAGS_release=-g0 FLAGS_whole= LINK_FLAGS='
 make_beside compose release "$root/release/quorum" test-compose
 make_beside metrics release metrics-programs test-metrics
 make_beside kubernetes release "$root/release/quorum" test-kubernetes

@@ -29,6 +29,8 @@ make_debian_image() {
     }
     # With the security updates, as the machine itself has them.
     debian_sources | sed 's/^/deb /' >"$root/etc/apt/sources.list"
+    # As Debian's own images do: a layer that is being built needs no fsync.
+    echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/unsafe-io"
     tar -C "$root" -c . | docker import - quorum-test-base >/dev/null || return 1
     rm -rf --one-file-system "$root" "$root.log"
 }
