@@ -62,6 +62,7 @@ def test_repairs_pause_and_do_not_shorten_the_history(new_cluster, in_directory)
     archiver.wait_for_set()
     archive.catch_up(cluster)
     early, expected = time_text(time.time()), data_of(cluster.running())
+    time.sleep(0.1)  # A write in the same millisecond of the log's clock would be restored too.
     archive.catch_up(cluster)
     archive.catch_up(cluster)  # The segments that the early time needs are complete.
     for count in (1, 2):
