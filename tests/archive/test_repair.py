@@ -30,6 +30,22 @@ def wait_for_repair(archive, archiver, cluster, count=1):
         assert data_of(node) == data_of(cluster.running()) and "warning" not in output
 
 
+def truncate_newest_until_alarm(archive, archiver, kind, count):
+    """A point can still follow a snapshot, and then does not need the manifest before it."""
+    names = set()
+
+    def is_noticed():
+        newest = archive.names(kind)[-1]  # listed first, so that it is never of the repair
+        if archiver.log().count(ALARM) >= count:
+            return True
+        if newest not in names:
+            names.add(newest)
+            damage(archive, newest, True)
+        return False
+    wait_until("the archiver notices the damage", is_noticed)
+    return names
+
+
 def segment_with(archive, value):
     return [name for name in archive.names("/log/") if value in archive.read(name)][-1]
 
@@ -49,9 +65,9 @@ def test_an_idle_archiver_repairs_damage(new_cluster, archive):
 
     for count, kind in enumerate(("/files/", "/points/"), 2):
         wait_until_idle(cluster)
-        damage(archive, name := archive.names(kind)[-1], True)
+        names = truncate_newest_until_alarm(archive, archiver, kind, count)
         wait_for_repair(archive, archiver, cluster, count)
-        assert f"{name} is truncated" in archiver.log()
+        assert any(f"{name} is truncated" in archiver.log() for name in names)
     assert archiver.log().count(ALARM) == 3
 
 
