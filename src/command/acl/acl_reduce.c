@@ -55,7 +55,8 @@ static bool is_known(const struct command *command, uint32_t level)
     return true;
 }
 
-/* Allows so many commands again, from this ID on. A container precedes its subcommands. */
+/* Restores what the original rules allow for the count commands whose IDs begin at first. A
+ * container has a lower ID than its subcommands. */
 static void allow_again(const struct reduction *reduction, enum command_id first, uint32_t count)
 {
     for (enum command_id id = first; id < first + count; id++) {
