@@ -121,6 +121,8 @@ enum {
     LEVEL_SHARED_LOCKS = 5,
     /* The log has marks and the reports of archivers. */
     LEVEL_ARCHIVE = 5,
+    /* JSON documents, filters and sketches, and the option json-and-search. */
+    LEVEL_MODULE_TYPES = 5,
     /* The highest one that this program knows. */
     LEVEL_LATEST = 5,
 };

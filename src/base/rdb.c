@@ -48,6 +48,18 @@ enum rdb_kind rdb_kind_of(uint8_t type)
     }
 }
 
+static const char module_letters[] =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+
+uint64_t rdb_module_id(const char *name, uint32_t version)
+{
+    uint64_t id = 0;
+    for (size_t i = 0; i < RDB_MODULE_NAME_BYTES; i++) {
+        id = id << 6 | (uint64_t)(strchr(module_letters, name[i]) - module_letters);
+    }
+    return id * RDB_MODULE_VERSIONS + version;
+}
+
 static uint64_t get_big_endian(struct bytes_reader *reader, uint32_t size)
 {
     uint64_t value = 0;

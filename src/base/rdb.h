@@ -14,7 +14,7 @@
 #include "base/bytes.h"
 #include "base/slice.h"
 
-/* What kind of value follows, and how it is packed. Those of modules are not read. */
+/* What kind of value follows, and how it is packed. */
 enum rdb_type {
     RDB_STRING = 0,
     RDB_LIST = 1,
@@ -22,6 +22,7 @@ enum rdb_type {
     RDB_ZSET = 3, /* scores as text */
     RDB_HASH = 4,
     RDB_ZSET_2 = 5, /* scores as 8 bytes */
+    RDB_MODULE = 7, /* an ID, and fields that each follow an opcode */
     RDB_HASH_ZIPMAP = 9,
     RDB_LIST_ZIPLIST = 10,
     RDB_SET_INTSET = 11,
@@ -54,6 +55,21 @@ enum rdb_kind {
 
 /* Of the byte that says the type. */
 enum rdb_kind rdb_kind_of(uint8_t type);
+
+/* What precedes a field of a module's value. It is written as a length. */
+enum rdb_module_opcode {
+    RDB_MODULE_END = 0,
+    RDB_MODULE_SIGNED = 1,
+    RDB_MODULE_UNSIGNED = 2, /* Redis writes signed integers so, too */
+    RDB_MODULE_FLOAT = 3,
+    RDB_MODULE_DOUBLE = 4,
+    RDB_MODULE_STRING = 5,
+};
+
+enum { RDB_MODULE_NAME_BYTES = 9, RDB_MODULE_VERSIONS = 1024 };
+
+/* The ID of a module's type, from its name of nine characters and the version of its encoding. */
+uint64_t rdb_module_id(const char *name, uint32_t version);
 
 /* First bytes of a length, and what stands in place of one before a string. */
 enum rdb_length {

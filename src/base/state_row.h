@@ -55,9 +55,22 @@ enum state_row_type {
     STATE_ROW_SLOT_REMOVED = 13, /* no row of the slot is needed any more; the key is empty */
     STATE_ROW_STREAM = 14,       /* as STATE_ROW_LIST */
     STATE_ROW_LARGE_STREAM = 15, /* as STATE_ROW_LARGE_LIST */
+    /* Values in blocks (kv/block/blocks.h), from LEVEL_MODULE_TYPES on. */
+    STATE_ROW_JSON = 16,
+    STATE_ROW_LARGE_JSON = 17,
+    STATE_ROW_BLOOM = 18,
+    STATE_ROW_LARGE_BLOOM = 19,
+    STATE_ROW_CUCKOO = 20,
+    STATE_ROW_LARGE_CUCKOO = 21,
+    STATE_ROW_CMS = 22,
+    STATE_ROW_LARGE_CMS = 23,
+    STATE_ROW_TOP_K = 24,
+    STATE_ROW_LARGE_TOP_K = 25,
+    STATE_ROW_T_DIGEST = 26,
+    STATE_ROW_LARGE_T_DIGEST = 27,
 };
 
-#define STATE_ROW_TYPE_MAX STATE_ROW_LARGE_STREAM
+#define STATE_ROW_TYPE_MAX STATE_ROW_LARGE_T_DIGEST
 
 struct state_row {
     uint32_t slot;

@@ -63,7 +63,7 @@ static const struct command commands[COMMAND_ID_COUNT] = {
  * size is compared too, so equal words mean equal names. Open addressing, less than half full;
  * built at the first look-up, the same in every process.
  */
-enum { INDEX_SLOTS = 512, NAME_WORDS = 3, NAME_BYTES_MAX = NAME_WORDS * sizeof(uint64_t) };
+enum { INDEX_SLOTS = 1024, NAME_WORDS = 3, NAME_BYTES_MAX = NAME_WORDS * sizeof(uint64_t) };
 
 struct folded_name {
     uint64_t words[NAME_WORDS];
@@ -102,7 +102,7 @@ static inline struct folded_name fold(const uint8_t *bytes, size_t size)
 static uint32_t slot_of(const struct folded_name *name)
 {
     uint64_t mixed = (name->words[0] ^ (name->words[1] >> 3)) * 0x9e3779b97f4a7c15u;
-    return (uint32_t)(mixed >> 55);
+    return (uint32_t)(mixed >> 54);
 }
 
 static void add_to_index(const struct command *command)

@@ -27,6 +27,11 @@ void container_listen(const struct container *container, uint32_t database, stru
     heard.context = context;
 }
 
+bool container_is_heard(const struct container *container)
+{
+    return heard.container == container;
+}
+
 void container_tell(const struct full_container *container, enum container_change change,
                     uint64_t index, struct slice element, struct slice value)
 {

@@ -167,6 +167,10 @@ enum container_change {
     CONTAINER_REMOVE_PENDING = 14,
     CONTAINER_END_NODE = 15,
     CONTAINER_SET_TIME = 16, /* of a field: it expires at index, or not */
+    /* Of blocks (kv/block/blocks.h). */
+    CONTAINER_SPLICE = 17,
+    /* Only told, and no change: element is a name, and value holds index slices. */
+    CONTAINER_COMMAND = 18,
 };
 
 /* The index that the listener gets for the removal of a field if all later ones move up. */
@@ -202,5 +206,8 @@ typedef void container_listener(void *context, const struct element_change *chan
  * NULL: it is over. */
 void container_listen(const struct container *container, uint32_t database, struct slice key,
                       container_listener *listener, void *context);
+
+/* Whether container_listen has given this container a listener. */
+bool container_is_heard(const struct container *container);
 
 #endif

@@ -12,14 +12,20 @@
 #include "base/number.h"
 #include "base/slice.h"
 
-/* X(type, the word that TYPE answers) */
+/* X(type, the word that TYPE answers). The numbers are in log entries: append only. */
 #define VALUE_TYPE_TABLE(X)                                                                        \
     X(VALUE_TYPE_STRING, "string")                                                                 \
     X(VALUE_TYPE_LIST, "list")                                                                     \
     X(VALUE_TYPE_HASH, "hash")                                                                     \
     X(VALUE_TYPE_SET, "set")                                                                       \
     X(VALUE_TYPE_ZSET, "zset")                                                                     \
-    X(VALUE_TYPE_STREAM, "stream")
+    X(VALUE_TYPE_STREAM, "stream")                                                                 \
+    X(VALUE_TYPE_JSON, "ReJSON-RL")                                                                \
+    X(VALUE_TYPE_BLOOM, "MBbloom--")                                                               \
+    X(VALUE_TYPE_CUCKOO, "MBbloomCF")                                                              \
+    X(VALUE_TYPE_CMS, "CMSk-TYPE")                                                                 \
+    X(VALUE_TYPE_TOP_K, "TopK-TYPE")                                                               \
+    X(VALUE_TYPE_T_DIGEST, "TDIS-TYPE")
 
 #define VALUE_TYPE_ENUM_ROW(type, name) type,
 enum value_type { VALUE_TYPE_TABLE(VALUE_TYPE_ENUM_ROW) VALUE_TYPE_COUNT };

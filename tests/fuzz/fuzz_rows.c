@@ -60,6 +60,12 @@ static enum state_row_type type_of(const struct value *value)
     case VALUE_TYPE_STREAM:
         return STATE_ROW_STREAM;
     case VALUE_TYPE_STRING:
+    case VALUE_TYPE_JSON:
+    case VALUE_TYPE_BLOOM:
+    case VALUE_TYPE_CUCKOO:
+    case VALUE_TYPE_CMS:
+    case VALUE_TYPE_TOP_K:
+    case VALUE_TYPE_T_DIGEST:
     case VALUE_TYPE_COUNT:
         break;
     }

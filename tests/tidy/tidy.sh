@@ -48,7 +48,7 @@ allowed() {
 # Nothing is printed for a layer whose subdirectories are groups without an order.
 order() {
     case $1 in
-    kv) echo '. pack stream types keyspace' ;;
+    kv) echo '. pack stream block json types keyspace' ;;
     storage) echo 'file sqlite log state transfer offline' ;;
     net) echo '. resp|http|peer' ;;
     server) echo 'config .' ;;

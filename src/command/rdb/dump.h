@@ -43,6 +43,7 @@ struct dump_value {
     struct buf text;             /* of a string */
     struct container *container; /* of the other types; NULL it when it was taken over */
     bool is_over;                /* a hash of whose fields none is there any more */
+    const char *problem;         /* why a module's value was refused; static, and may be NULL */
 };
 
 /* Reads an intact payload. Untrusted: RESULT_CORRUPT for anything malformed, for members twice and

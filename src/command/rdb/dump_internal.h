@@ -63,4 +63,9 @@ void dump_put_footer_of(struct buf *out, size_t begin, uint16_t version);
 void dump_get_stream(struct dump_reader *reader, enum rdb_type type);
 void dump_put_stream(struct buf *out, const struct container *container);
 
+/* What follows RDB_MODULE. Reading creates the container, and sets reader->bad on a failure. */
+void dump_get_module(struct dump_reader *reader, const struct keyspace *keyspace,
+                     struct dump_value *out);
+void dump_put_module(struct buf *out, const struct container *container);
+
 #endif

@@ -235,10 +235,11 @@ enum result dump_read(const struct keyspace *keyspace, struct slice payload, str
     *out = (struct dump_value){0};
     uint8_t type = bytes_get_u8(&reader.bytes);
     out->type = types[rdb_kind_of(type)];
-    if (reader.bytes.bad || out->type == VALUE_TYPE_COUNT) {
+    if (type == RDB_MODULE && keyspace_level(keyspace) >= LEVEL_MODULE_TYPES) {
+        dump_get_module(&reader, keyspace, out);
+    } else if (reader.bytes.bad || out->type == VALUE_TYPE_COUNT) {
         return RESULT_CORRUPT;
-    }
-    if (out->type == VALUE_TYPE_STRING) {
+    } else if (out->type == VALUE_TYPE_STRING) {
         struct buf scratch = {0};
         buf_append_slice(&out->text, dump_get_text(&reader, &scratch));
         buf_deinit(&scratch);

@@ -97,6 +97,12 @@ static const struct {
     [VALUE_TYPE_SET] = {RDB_SET, put_set},
     [VALUE_TYPE_ZSET] = {RDB_ZSET_2, put_zset},
     [VALUE_TYPE_STREAM] = {RDB_STREAM_2, dump_put_stream},
+    [VALUE_TYPE_JSON] = {RDB_MODULE, dump_put_module},
+    [VALUE_TYPE_BLOOM] = {RDB_MODULE, dump_put_module},
+    [VALUE_TYPE_CUCKOO] = {RDB_MODULE, dump_put_module},
+    [VALUE_TYPE_CMS] = {RDB_MODULE, dump_put_module},
+    [VALUE_TYPE_TOP_K] = {RDB_MODULE, dump_put_module},
+    [VALUE_TYPE_T_DIGEST] = {RDB_MODULE, dump_put_module},
 };
 
 enum rdb_type dump_plain_type(const struct value *value)

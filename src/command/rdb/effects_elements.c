@@ -141,6 +141,12 @@ void effects_of_element(void *context, const struct element_change *change)
         effects_of_stream(effects, change);
         break;
     case VALUE_TYPE_STRING:
+    case VALUE_TYPE_JSON:
+    case VALUE_TYPE_BLOOM:
+    case VALUE_TYPE_CUCKOO:
+    case VALUE_TYPE_CMS:
+    case VALUE_TYPE_TOP_K:
+    case VALUE_TYPE_T_DIGEST:
     case VALUE_TYPE_COUNT:
         break;
     }

@@ -202,6 +202,8 @@ void effects_of_stream(struct effects *effects, const struct element_change *cha
     case CONTAINER_PUSH_HEAD:
     case CONTAINER_INSERT:
     case CONTAINER_SET_TIME:
+    case CONTAINER_SPLICE:
+    case CONTAINER_COMMAND:
         break;
     }
 }

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/murmur.h"
 
 enum {
     INDEX_BITS = 14,             /* of the hash choose the register */
@@ -283,29 +284,7 @@ static enum result sparse_raise(struct buf *buf, uint32_t index, uint8_t value,
 
 /* ---- Elements ---- */
 
-/* MurmurHash64A (A. Appleby's, public domain), of little-endian words. */
-static uint64_t hash_element(struct slice element)
-{
-    const uint64_t multiplier = 0xc6a4a7935bd1e995;
-    const uint64_t seed = 0xadc83b19;
-    const int shift = 47;
-    uint64_t hash = seed ^ element.size * multiplier;
-    size_t at = 0;
-    for (; element.size - at >= sizeof(uint64_t); at += sizeof(uint64_t)) {
-        uint64_t word = bytes_read_u64(element.bytes + at) * multiplier;
-        word = (word ^ word >> shift) * multiplier;
-        hash = (hash ^ word) * multiplier;
-    }
-    if (at < element.size) {
-        uint64_t word = 0;
-        for (size_t i = element.size; i > at; i--) {
-            word = word << 8 | element.bytes[i - 1];
-        }
-        hash = (hash ^ word) * multiplier;
-    }
-    hash = (hash ^ hash >> shift) * multiplier;
-    return hash ^ hash >> shift;
-}
+#define HASH_SEED 0xadc83b19u
 
 enum result hyperloglog_raise(struct buf *buf, uint32_t index, uint8_t value,
                               uint64_t sparse_bytes_max, bool *changed)
@@ -322,7 +301,7 @@ enum result hyperloglog_raise(struct buf *buf, uint32_t index, uint8_t value,
 enum result hyperloglog_add(struct buf *buf, struct slice element, uint64_t sparse_bytes_max,
                             bool *changed)
 {
-    uint64_t hash = hash_element(element);
+    uint64_t hash = murmur_64(element, HASH_SEED);
     uint32_t index = (uint32_t)(hash & (HYPERLOGLOG_REGISTERS - 1));
     /* A bit behind the last one: there is always a first. */
     uint64_t rest = hash >> INDEX_BITS | (uint64_t)1 << RANK_BITS;

@@ -259,6 +259,8 @@ bool large_stream_on_element(struct large_value *large, const struct element_cha
     case CONTAINER_PUSH_HEAD:
     case CONTAINER_INSERT:
     case CONTAINER_SET_TIME:
+    case CONTAINER_SPLICE:
+    case CONTAINER_COMMAND:
         break;
     }
     return true;

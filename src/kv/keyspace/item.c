@@ -6,7 +6,7 @@
 #include "base/limits.h"
 #include "kv/types/container_types.h"
 
-_Static_assert(VALUE_TYPE_COUNT <= 8, "an item has three bits for its type");
+_Static_assert(VALUE_TYPE_COUNT <= 16, "an item has four bits for its type");
 
 static size_t item_size(const struct item *item)
 {
@@ -46,8 +46,8 @@ static void describe(struct item *header, struct slice key, const struct value *
 {
     ASSERT(key.size <= LIMIT_BULK_BYTES);
     memset(header, 0, sizeof(*header));
-    header->type = (uint64_t)value->type & 0x7;
-    header->encoding = (uint64_t)value->encoding & 0xf;
+    header->type = (uint64_t)value->type & 0xf;
+    header->encoding = (uint64_t)value->encoding & 0x7;
     header->key_size = (uint32_t)key.size & 0x3fffffffu;
     header->is_volatile = is_volatile;
 }
@@ -220,7 +220,7 @@ bool item_overwrite(struct item *item, const struct value *value)
     }
     item->inline_size = inline_size & 0xff;
     put_inline(item, value);
-    item->encoding = (uint64_t)value->encoding & 0xf;
+    item->encoding = (uint64_t)value->encoding & 0x7;
     return true;
 }
 

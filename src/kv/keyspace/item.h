@@ -31,9 +31,9 @@ struct item {
     struct item *next;            /* in the table's chain */
     uint64_t modified_index : 48; /* Raft index of the last change */
     uint64_t tag : 8;             /* top bits of the key's hash: saves comparing most other keys */
-    uint64_t type : 3;
+    uint64_t type : 4;
     uint64_t is_stored : 1; /* a snapshot may hold a row under this key: note it when it goes */
-    uint64_t encoding : 4;  /* of a string; of a hash, whether it is timed */
+    uint64_t encoding : 3;  /* of a string; of a hash, whether it is timed */
     uint32_t key_size : 30;
     uint32_t is_volatile : 1;
     uint32_t is_boxed : 1;
@@ -41,6 +41,8 @@ struct item {
     uint32_t access : 24; /* of this node alone: access.h */
     _Alignas(8) uint8_t body[];
 };
+
+_Static_assert(VALUE_ENCODING_HASHTABLE < 8, "an item has three bits for the encodings up to it");
 
 struct container;
 

@@ -22,7 +22,7 @@ struct keyspace *keyspace_restore(uint64_t hash_seed, const struct keyspace_meta
 
 static enum value_type container_type_of(enum state_row_type type)
 {
-    switch (type) {
+    switch ((int)type) {
     case STATE_ROW_LIST:
         return VALUE_TYPE_LIST;
     case STATE_ROW_HASH:
@@ -33,17 +33,19 @@ static enum value_type container_type_of(enum state_row_type type)
         return VALUE_TYPE_ZSET;
     case STATE_ROW_STREAM:
         return VALUE_TYPE_STREAM;
-    case STATE_ROW_REMOVED:
-    case STATE_ROW_STRING:
-    case STATE_ROW_INTEGER:
-    case STATE_ROW_RAW:
-    case STATE_ROW_LARGE_LIST:
-    case STATE_ROW_LARGE_HASH:
-    case STATE_ROW_LARGE_SET:
-    case STATE_ROW_LARGE_ZSET:
-    case STATE_ROW_LARGE_STREAM:
-    case STATE_ROW_PART:
-    case STATE_ROW_SLOT_REMOVED:
+    case STATE_ROW_JSON:
+        return VALUE_TYPE_JSON;
+    case STATE_ROW_BLOOM:
+        return VALUE_TYPE_BLOOM;
+    case STATE_ROW_CUCKOO:
+        return VALUE_TYPE_CUCKOO;
+    case STATE_ROW_CMS:
+        return VALUE_TYPE_CMS;
+    case STATE_ROW_TOP_K:
+        return VALUE_TYPE_TOP_K;
+    case STATE_ROW_T_DIGEST:
+        return VALUE_TYPE_T_DIGEST;
+    default:
         break;
     }
     return VALUE_TYPE_STRING;
@@ -54,7 +56,7 @@ static enum result value_of_row(const struct state_row *row, struct value *out)
     if (row->value.size > LIMIT_BULK_BYTES) {
         return RESULT_CORRUPT;
     }
-    switch (row->type) {
+    switch ((int)row->type) {
     case STATE_ROW_STRING:
         *out = value_of_bytes(row->value);
         return RESULT_OK;
@@ -71,19 +73,7 @@ static enum result value_of_row(const struct state_row *row, struct value *out)
         }
         out->encoding = VALUE_ENCODING_RAW;
         return RESULT_OK;
-    case STATE_ROW_LIST:
-    case STATE_ROW_HASH:
-    case STATE_ROW_SET:
-    case STATE_ROW_ZSET:
-    case STATE_ROW_STREAM:
-    case STATE_ROW_REMOVED:
-    case STATE_ROW_LARGE_LIST:
-    case STATE_ROW_LARGE_HASH:
-    case STATE_ROW_LARGE_SET:
-    case STATE_ROW_LARGE_ZSET:
-    case STATE_ROW_LARGE_STREAM:
-    case STATE_ROW_PART:
-    case STATE_ROW_SLOT_REMOVED:
+    default:
         break;
     }
     return RESULT_CORRUPT;
@@ -104,8 +94,7 @@ static struct container *container_of_row(struct keyspace *keyspace, const struc
 
 static bool has_elements(enum state_row_type type)
 {
-    return (type >= STATE_ROW_LIST && type <= STATE_ROW_LARGE_ZSET) || type == STATE_ROW_STREAM ||
-           type == STATE_ROW_LARGE_STREAM;
+    return (type >= STATE_ROW_LIST && type <= STATE_ROW_LARGE_ZSET) || type >= STATE_ROW_STREAM;
 }
 
 /* The item that a row describes, or NULL when the row is damaged. */

@@ -47,7 +47,8 @@ static bool is_large(const struct container *container)
 void large_containers_watch(struct large_containers *large, uint32_t database_slot,
                             struct container *container)
 {
-    if (container->is_pack || container_parts_of(container) != NULL || !is_large(container)) {
+    if (container->is_pack || container_parts_of(container) != NULL ||
+        container->type > VALUE_TYPE_STREAM || !is_large(container)) {
         return;
     }
     struct container_parts *parts = container_parts_create(

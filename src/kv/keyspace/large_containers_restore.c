@@ -124,6 +124,12 @@ static enum result add_part(struct container_parts *parts, uint64_t part,
     case VALUE_TYPE_ZSET:
         return dense_parts_restore(parts, part, row);
     case VALUE_TYPE_STRING:
+    case VALUE_TYPE_JSON:
+    case VALUE_TYPE_BLOOM:
+    case VALUE_TYPE_CUCKOO:
+    case VALUE_TYPE_CMS:
+    case VALUE_TYPE_TOP_K:
+    case VALUE_TYPE_T_DIGEST:
     case VALUE_TYPE_COUNT:
         break;
     }

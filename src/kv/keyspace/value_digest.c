@@ -112,6 +112,12 @@ uint64_t value_digest(const struct value *value)
     case VALUE_TYPE_SET:
     case VALUE_TYPE_ZSET:
         return hash_mix(value->type, digest_elements(value->container));
+    case VALUE_TYPE_JSON:
+    case VALUE_TYPE_BLOOM:
+    case VALUE_TYPE_CUCKOO:
+    case VALUE_TYPE_CMS:
+    case VALUE_TYPE_TOP_K:
+    case VALUE_TYPE_T_DIGEST:
     case VALUE_TYPE_COUNT:
         break;
     }

@@ -2,6 +2,7 @@
 #include "kv/types/container_types.h"
 
 #include "base/assert.h"
+#include "kv/block/blocks.h"
 #include "kv/container_parts.h"
 #include "kv/stream/stream.h"
 #include "kv/types/hash_table.h"
@@ -12,9 +13,12 @@
 const struct container_operations *container_operations_of(enum value_type type)
 {
     static const struct container_operations *const rows[VALUE_TYPE_COUNT] = {
-        [VALUE_TYPE_LIST] = &list_operations,     [VALUE_TYPE_HASH] = &hash_table_operations,
-        [VALUE_TYPE_SET] = &set_operations,       [VALUE_TYPE_ZSET] = &sorted_set_operations,
-        [VALUE_TYPE_STREAM] = &stream_operations,
+        [VALUE_TYPE_LIST] = &list_operations,       [VALUE_TYPE_HASH] = &hash_table_operations,
+        [VALUE_TYPE_SET] = &set_operations,         [VALUE_TYPE_ZSET] = &sorted_set_operations,
+        [VALUE_TYPE_STREAM] = &stream_operations,   [VALUE_TYPE_JSON] = &blocks_operations,
+        [VALUE_TYPE_BLOOM] = &blocks_operations,    [VALUE_TYPE_CUCKOO] = &blocks_operations,
+        [VALUE_TYPE_CMS] = &blocks_operations,      [VALUE_TYPE_TOP_K] = &blocks_operations,
+        [VALUE_TYPE_T_DIGEST] = &blocks_operations,
     };
     ASSERT(type < VALUE_TYPE_COUNT);
     ASSERT(rows[type] != NULL);
@@ -23,7 +27,9 @@ const struct container_operations *container_operations_of(enum value_type type)
 
 struct container *container_create(enum value_type type, uint64_t hash_seed)
 {
-    return container_operations_of(type)->create(hash_seed);
+    struct container *container = container_operations_of(type)->create(hash_seed);
+    container->type = type;
+    return container;
 }
 
 struct container *container_open(struct container *container, uint64_t hash_seed)
@@ -89,11 +95,12 @@ bool container_free_some(struct container *container, uint32_t elements_max)
 uint64_t container_data_bytes(const struct container *container)
 {
     /* Roughly what memory an element takes beside its text. Part of the replicated behaviour. */
-    static const uint8_t element_bytes[VALUE_TYPE_COUNT] = {[VALUE_TYPE_LIST] = 1,
-                                                            [VALUE_TYPE_HASH] = 48,
-                                                            [VALUE_TYPE_SET] = 48,
-                                                            [VALUE_TYPE_ZSET] = 88,
-                                                            [VALUE_TYPE_STREAM] = 64};
+    static const uint8_t element_bytes[VALUE_TYPE_COUNT] = {
+        [VALUE_TYPE_LIST] = 1,   [VALUE_TYPE_HASH] = 48,     [VALUE_TYPE_SET] = 48,
+        [VALUE_TYPE_ZSET] = 88,  [VALUE_TYPE_STREAM] = 64,   [VALUE_TYPE_JSON] = 32,
+        [VALUE_TYPE_BLOOM] = 32, [VALUE_TYPE_CUCKOO] = 32,   [VALUE_TYPE_CMS] = 32,
+        [VALUE_TYPE_TOP_K] = 32, [VALUE_TYPE_T_DIGEST] = 32,
+    };
     uint64_t count = container_count(container);
     if (container->type == VALUE_TYPE_STREAM) { /* its entries are packed, and count as text */
         count -= stream_head(stream_of_const(container))->length;
@@ -105,11 +112,12 @@ uint64_t container_data_bytes(const struct container *container)
 uint64_t container_change_steps(enum value_type type)
 {
     /* Part of the replicated behaviour. */
-    static const uint8_t steps[VALUE_TYPE_COUNT] = {[VALUE_TYPE_LIST] = 8,
-                                                    [VALUE_TYPE_HASH] = 30,
-                                                    [VALUE_TYPE_SET] = 30,
-                                                    [VALUE_TYPE_ZSET] = 80,
-                                                    [VALUE_TYPE_STREAM] = 60};
+    static const uint8_t steps[VALUE_TYPE_COUNT] = {
+        [VALUE_TYPE_LIST] = 8,   [VALUE_TYPE_HASH] = 30,     [VALUE_TYPE_SET] = 30,
+        [VALUE_TYPE_ZSET] = 80,  [VALUE_TYPE_STREAM] = 60,   [VALUE_TYPE_JSON] = 10,
+        [VALUE_TYPE_BLOOM] = 10, [VALUE_TYPE_CUCKOO] = 10,   [VALUE_TYPE_CMS] = 10,
+        [VALUE_TYPE_TOP_K] = 10, [VALUE_TYPE_T_DIGEST] = 10,
+    };
     return steps[type];
 }
 
@@ -159,7 +167,7 @@ struct container *container_copy(const struct container *container, uint64_t has
     const struct container_operations *operations = container_operations_of(container->type);
     struct container *copy = NULL;
     if (operations->copy != NULL) {
-        copy = operations->create(hash_seed);
+        copy = container_create(container->type, hash_seed);
         operations->copy(copy, container);
         copy->encoding = container->encoding;
         return copy;

@@ -177,6 +177,12 @@ static void change_element(struct container *container, struct prng *prng, bool 
         }
         break;
     case VALUE_TYPE_STRING:
+    case VALUE_TYPE_JSON:
+    case VALUE_TYPE_BLOOM:
+    case VALUE_TYPE_CUCKOO:
+    case VALUE_TYPE_CMS:
+    case VALUE_TYPE_TOP_K:
+    case VALUE_TYPE_T_DIGEST:
     case VALUE_TYPE_COUNT:
         break;
     }

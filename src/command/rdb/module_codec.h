@@ -1,0 +1,52 @@
+/* module_codec.h -- values as Redis's modules store them in a database file or a DUMP payload.
+ *
+ * After the type RDB_MODULE comes a 64-bit ID, which holds the name of the type and a version. Each
+ * field follows an opcode, and another opcode ends the value. A codec handles only the fields.
+ * Import, export, DUMP and RESTORE all use the same codec.
+ */
+#ifndef QUORUM_COMMAND_RDB_MODULE_CODEC_H
+#define QUORUM_COMMAND_RDB_MODULE_CODEC_H
+
+#include "base/bytes.h"
+#include "kv/container.h"
+
+/* After the first failure, every field reads as zero or empty. */
+struct module_reader {
+    struct bytes_reader *bytes;
+    uint32_t version;
+    uint64_t room;       /* bytes that compressed strings may still expand to */
+    struct buf scratch;  /* holds the last string if it was compressed */
+    const char *problem; /* static text for a user; NULL: nothing has failed */
+};
+
+uint64_t module_get_integer(struct module_reader *reader);
+double module_get_double(struct module_reader *reader);
+/* The result is borrowed until the next string is read. */
+struct slice module_get_string(struct module_reader *reader);
+
+/* Records the problem unless the condition holds. Returns whether nothing has failed so far. */
+bool module_require(struct module_reader *reader, bool condition, const char *problem);
+
+void module_put_integer(struct buf *out, uint64_t value);
+void module_put_double(struct buf *out, double value);
+void module_put_string(struct buf *out, struct slice text);
+/* Begins a string, whose bytes the caller appends. */
+void module_put_string_head(struct buf *out, uint64_t size);
+
+struct module_codec {
+    uint32_t version; /* that write produces */
+    /* Appends the same bytes for the same value on every node. */
+    void (*write)(const struct container *container, struct buf *out);
+    /* Fills an empty container from untrusted fields of any version, and allocates only what they
+     * really contain. It reports a failure with module_require, and the caller frees the rest. */
+    void (*read)(struct module_reader *reader, struct container *container);
+};
+
+extern const struct module_codec json_codec;
+extern const struct module_codec bloom_codec;
+extern const struct module_codec cuckoo_codec;
+extern const struct module_codec count_min_codec;
+extern const struct module_codec top_k_codec;
+extern const struct module_codec t_digest_codec;
+
+#endif

@@ -1,0 +1,95 @@
+/* blocks.h -- a container of numbered blocks of bytes, which holds every sketch and JSON document.
+ *
+ * Snapshots, the state hash, undo, moves and compaction see only blocks, so a type that is built on
+ * them implements none of that. The numbers and the bytes of the blocks are replicated state: what
+ * a type writes must be equal on all nodes and processors, and a change of its layout needs a
+ * feature level.
+ *
+ * A block is never empty, and the count of the container is that of its blocks. A value that is
+ * arriving from another shard may lack any of them, so a type must not trust what it reads.
+ *
+ * A function that takes a const container reads either form (container.h). The others need the full
+ * form. A slice that they return is valid until the next change of that block.
+ */
+#ifndef QUORUM_KV_BLOCK_BLOCKS_H
+#define QUORUM_KV_BLOCK_BLOCKS_H
+
+#include "kv/container.h"
+
+enum {
+    BLOCK_BYTES_MAX = 32 * 1024,
+    BLOCK_NUMBERS = 1 << 24,
+    /* A container that has only block 0, of at most this size, rests in one allocation. */
+    BLOCKS_PACK_BYTES_MAX = 4096,
+};
+
+struct block {
+    uint8_t *bytes; /* a cell; NULL: there is no such block */
+    uint32_t size;
+};
+
+struct blocks {
+    struct full_container container;
+    struct block *table; /* a cell, indexed by number */
+    uint32_t end;        /* one more than the highest number */
+    uint32_t capacity;
+    uint32_t used_below; /* all lower numbers have a block */
+};
+
+extern const struct container_operations blocks_operations;
+
+/* One more than the highest number of a block. */
+static inline uint32_t blocks_end(const struct container *container)
+{
+    return container->is_pack ? 1 : ((const struct blocks *)(const void *)container)->end;
+}
+
+/* The bytes of a block; empty if there is none. They are not aligned. */
+static inline struct slice blocks_get(const struct container *container, uint32_t number)
+{
+    if (number >= blocks_end(container)) {
+        return slice_of(NULL, 0);
+    }
+    if (container->is_pack) {
+        return slice_of(container_as_pack(container)->bytes, container_as_pack(container)->size);
+    }
+    const struct block *block = &((const struct blocks *)(const void *)container)->table[number];
+    return slice_of(block->bytes, block->size);
+}
+
+/* The lowest number that has no block. */
+uint32_t blocks_find_unused(struct container *container);
+
+/* A range of a block. */
+struct block_range {
+    uint32_t number;
+    uint32_t offset;
+    uint32_t size;
+};
+
+/* Replaces a range with bytes, which must not lie in that block. This is the only kind of change:
+ * it creates a block that was empty, and removes one that becomes empty. The range must be within
+ * the block, and the result within BLOCK_BYTES_MAX. It is noted even if the bytes are the same. */
+void blocks_splice(struct container *container, struct block_range range, struct slice bytes);
+
+/* Replaces a whole block. */
+static inline void blocks_put(struct container *container, uint32_t number, struct slice bytes)
+{
+    const uint32_t size = (uint32_t)blocks_get(container, number).size;
+    blocks_splice(container, (struct block_range){number, 0, size}, bytes);
+}
+
+/* The range of a note of CONTAINER_SPLICE, whose element is the new bytes. */
+static inline struct block_range block_range_of_note(uint64_t index)
+{
+    return (struct block_range){(uint32_t)(index >> 32), (uint16_t)(index >> 16), (uint16_t)index};
+}
+
+/* Reports a command that has the same effect in Redis as some splices of the current change
+ * (command/rdb/effects.h). The arguments are those after the key. Call it at any time during the
+ * change. Either the reported commands cover the whole change, or it reports none, and a replica
+ * then gets the whole value. container_is_heard tells whether the arguments are worth building. */
+void blocks_tell_command(const struct container *container, const char *name,
+                         const struct slice *arguments, uint32_t count);
+
+#endif
