@@ -16,7 +16,7 @@ test:                                    ## run every test that CI runs
 
 # SHARDS=3 runs these targets on three shards, and so does TARGET-shards.
 SHARDABLE := sim chaos side-by-side test-redis test-redis-suite test-programs test-upgrade test-console \
-             test-compose
+             test-compose test-go-redis
 .PHONY: $(SHARDABLE:%=%-shards)
 $(SHARDABLE:%=%-shards):
 	@$(MAKE) --no-print-directory $(@:%-shards=%) SHARDS=3
@@ -243,6 +243,11 @@ test-shard-events: $(BUILD)/quorum       ## check blocking commands, notificatio
 test-backlog: $(BUILD)/quorum            ## have gocraft/work drain a queue on three shards while leaders are killed; needs Go: BACKLOG=100000
 	cd redis-tests/gocraft && test -z "$$(gofmt -l .)" && go vet . && go build -o $(abspath $(BUILD))/gocraft .
 	redis-tests/gocraft/backlog.py $(BUILD) $(BUILD)/gocraft $(BACKLOG)
+$(BUILD)/go-redis.test: redis-tests/go_redis/go.sum
+	cd $(<D) && CGO_ENABLED=0 go test -c -vet=off -o $(abspath $@) github.com/redis/go-redis/v9
+.PHONY: test-go-redis
+test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test    ## run go-redis's specs for JSON and sketches through a follower; needs Go: SHARDS=3
+	redis-tests/go_redis/run.py $(BUILD) $(BUILD)/go-redis.test --target=$(call by_shards,shards,follower)
 .PHONY: store-programs test-store
 $(BUILD)/store-driver: $(BUILD)/tests/store/driver.o $(call archives,$(LAYERS_cli))
 	$(call link,$(LDLIBS) $(LDLIBS_cli))

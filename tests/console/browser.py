@@ -10,7 +10,6 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 import traceback
@@ -35,23 +34,6 @@ FIND = """(name, kinds) => {
 
 # How Chromium refuses to evaluate an expression while it replaces the document.
 NAVIGATING = re.compile("navigated or closed|context was destroyed|Cannot find (default execution )?context")
-
-
-def enter_own_network() -> None:
-    """Starts this program again in a network namespace, where the kernel permits one.
-
-    Chromium aborts its requests, even those to localhost, whenever an address of the machine changes
-    (ERR_NETWORK_CHANGED). That happens each time that another test starts or stops a container.
-    """
-    if os.environ.get("HAS_OWN_NETWORK"):
-        return
-    unshare = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]), "--net",
-               "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
-    if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
-        print("this test cannot have its own network, so a container that starts may disturb it")
-        return
-    sys.stdout.flush()
-    os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], os.environ | {"HAS_OWN_NETWORK": "1"})
 
 
 def run_steps(subject: Any, steps: Sequence[Callable[[Any], None]]) -> int:

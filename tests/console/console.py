@@ -22,8 +22,9 @@ from typing import Callable
 sys.dont_write_bytecode = True  # before the next ones: the sources stay as they are
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
-from browser import PATIENCE_SECONDS, Browser, enter_own_network  # noqa: E402
+from browser import PATIENCE_SECONDS, Browser  # noqa: E402
 from lib.cluster import Client, Cluster, wait_until  # noqa: E402
+from lib.own_network import enter_own_network  # noqa: E402
 
 ALL_PICTURES = os.environ.get("PICTURES") == "all"
 PHONE = (360, 740)

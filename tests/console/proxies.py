@@ -20,8 +20,9 @@ from typing import Callable, Iterator
 sys.dont_write_bytecode = True  # before the next ones: the sources stay as they are
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
-from browser import Browser, enter_own_network, run_steps  # noqa: E402
+from browser import Browser, run_steps  # noqa: E402
 from lib.cluster import PATIENCE_SECONDS, Cluster, free_port, wait_until  # noqa: E402
+from lib.own_network import enter_own_network  # noqa: E402
 
 MANUAL = HERE.parents[1] / "docs" / "proxies.md"
 LOGIN = {"Authorization": "Bearer secret"}

@@ -12,8 +12,9 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from browser import Browser, enter_own_network, run_steps  # noqa: E402
+from browser import Browser, run_steps  # noqa: E402
 from lib.cluster import Cluster  # noqa: E402
+from lib.own_network import enter_own_network  # noqa: E402
 
 
 class Visit:

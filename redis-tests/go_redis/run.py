@@ -1,0 +1,76 @@
+#!/usr/bin/env python3
+"""run.py -- go-redis's own specs for JSON and the sketches, against real nodes.
+
+    redis-tests/go_redis/run.py BUILD PROGRAM [--target follower|shards|one] [--labels EXPRESSION]
+
+PROGRAM is go-redis's test binary; `make test-go-redis` builds it. The specs flush their server, and
+go-redis's other tests use fixed ports. So only the selected specs run, in a network namespace.
+"""
+import argparse
+import collections
+import json
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.cluster import Cluster, Node, environment  # noqa: E402
+from lib.own_network import enter_own_network  # noqa: E402
+
+REDIS_VERSION = "7.4"  # the suite skips the specs of later versions, and gives the reason
+TARGETS = {"follower": (1, 3), "shards": (3, 1), "one": (1, 1)}  # shards, and nodes in each
+
+
+def run_specs(program: Path, node: Node, labels: str) -> list[dict[str, Any]]:
+    """Returns Ginkgo's report of each spec that has the labels."""
+    directory = node.cluster.directory
+    endpoints, report = directory / "endpoints.json", directory / "report.json"
+    endpoints.write_text(json.dumps({"quorum": {"endpoints": [f"redis://127.0.0.1:{node.plain}"]}}))
+    done = subprocess.run(
+        [program, "-test.run=^TestGinkgoSuite$", f"-ginkgo.label-filter={labels}",
+         f"-ginkgo.json-report={report}", "-ginkgo.no-color", "-ginkgo.timeout=10m"],
+        env=environment(RE_CLUSTER="true", RE_DB_NAME="quorum", REDIS_VERSION=REDIS_VERSION,
+                        REDIS_ENDPOINTS_CONFIG_PATH=str(endpoints)),
+        cwd=directory, capture_output=True, text=True, check=False)
+    if not report.exists():
+        sys.exit(f"the suite wrote no report:\n{done.stdout}{done.stderr}")
+    # A spec that the labels leave out is skipped without a message.
+    return [spec for spec in json.loads(report.read_text())[0]["SpecReports"]
+            if "Failure" in spec or (spec["LeafNodeType"] == "It" and spec["State"] != "skipped")]
+
+
+def summarize(specs: list[dict[str, Any]]) -> int:
+    """Prints what did not pass, and returns the exit status."""
+    counts: collections.Counter[str] = collections.Counter()
+    for spec in specs:
+        state = {"passed": "passed", "skipped": "excluded"}.get(spec["State"], "failed")
+        counts[state] += 1
+        if state != "passed":
+            name = " / ".join([*(spec["ContainerHierarchyTexts"] or []), spec["LeafNodeText"]])
+            failure = spec.get("Failure", {"Message": spec["State"], "Location": spec["LeafNodeLocation"]})
+            place = f"{Path(failure['Location']['FileName']).name}:{failure['Location']['LineNumber']}"
+            print(f"{state}: {name} ({place}): {failure['Message']}")
+    print(f"{counts['passed']} passed, {counts['failed']} failed, {counts['excluded']} skipped")
+    return 0 if counts["passed"] > 0 and counts["failed"] == 0 else 1
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description="Runs go-redis's specs against real nodes.")
+    parser.add_argument("build")
+    parser.add_argument("program", type=Path)
+    parser.add_argument("--target", choices=TARGETS, default="follower")
+    parser.add_argument("--labels", default="json || probabilistic", help="such as 'bloom || cms'")
+    options = parser.parse_args()
+    enter_own_network()
+    shards, nodes = TARGETS[options.target]
+    with Cluster(options.build, shards, nodes, first_leads=nodes > 1) as cluster:
+        node = cluster.nodes[-1]
+        assert nodes == 1 or node is not cluster.leader()
+        specs = run_specs(options.program.resolve(), node, options.labels)
+        assert all(node.is_running() for node in cluster.nodes), "a node has exited"
+    return summarize(specs)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
