@@ -9,12 +9,12 @@
 struct container_parts *container_parts_create(struct container_parts_shared *shared, uint32_t slot,
                                                uint32_t database_slot,
                                                struct full_container *container,
-                                               const struct container_operations *operations)
+                                               const struct container_type *type)
 {
     struct container_parts *parts = mem_alloc_zeroed(1, sizeof(*parts));
     parts->shared = shared;
     parts->container = container;
-    parts->operations = operations;
+    parts->type = type;
     parts->slot = slot;
     parts->database_slot = database_slot;
     /* What the running snapshot needs of it lies in the row of its key. */

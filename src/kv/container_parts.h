@@ -7,6 +7,7 @@
  * own under that slot, which is no database's: one a part, by the part's number, big-endian.
  *
  *   hashes, sets, sorted sets   a part is 64 positions (dense_parts.h)
+ *   documents and sketches      a part is one block (dense_parts.h, block/blocks.h)
  *   lists                       a part is a chunk (list_internal.h), its number says its place
  *   streams                     a part is a node of entries, a group, ... (stream_parts.h)
  *
@@ -29,7 +30,7 @@
 #include <stdint.h>
 
 #include "base/state_row.h"
-#include "kv/container.h"
+#include "kv/container_type.h"
 #include "kv/snapshot_window.h"
 
 struct chunk;
@@ -50,8 +51,8 @@ struct gone_part {
 struct container_parts {
     struct container_parts_shared *shared;
     struct full_container *container;
-    const struct container_operations *operations; /* of its type */
-    struct container_parts *next;                  /* of all */
+    const struct container_type *type;
+    struct container_parts *next; /* of all */
     struct container_parts *previous;
     uint32_t slot;           /* of its rows */
     uint32_t database_slot;  /* of the database its key is in */
@@ -63,7 +64,7 @@ struct container_parts {
     bool is_orphan; /* its key is gone */
     bool is_held;   /* and the container is this one's to free */
     bool is_walked; /* the walk is in its middle: */
-    /* Hashes, sets, sorted sets: the index of each part's last change; also of parts at the end
+    /* For dense_parts.h: the index of each part's last change; also of parts at the end
      * that are empty by now, until a snapshot has shown that. */
     uint64_t next_part; /* of the walk */
     uint64_t *modified;
@@ -100,7 +101,7 @@ struct container_parts_shared {
 struct container_parts *container_parts_create(struct container_parts_shared *shared, uint32_t slot,
                                                uint32_t database_slot,
                                                struct full_container *container,
-                                               const struct container_operations *operations);
+                                               const struct container_type *type);
 
 /* The container has no parts any more, and its rows are dead. Returns it if it was held: it is the
  * caller's to free then; else NULL. */

@@ -1,7 +1,7 @@
 /* inverse_log.h -- the steps that take the changes of one value back, for the undo journal.
  *
  * Private to kv. A log is a buffer of steps, which are read last first. Each type defines its own:
- * types/element_undo.h, stream/stream_undo.h, and keyspace/keyspace_journal_keys.c for strings. A
+ * see undo_operations in container_type.h, and keyspace/keyspace_journal_keys.c for strings. A
  * step is a head of a fixed size, any further bytes, and the size of both (u64).
  */
 #ifndef QUORUM_KV_INVERSE_LOG_H

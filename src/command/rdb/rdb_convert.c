@@ -13,7 +13,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "command/admin/cluster_options.h"
-#include "kv/types/dense_parts.h"
+#include "kv/dense_parts.h"
 
 enum {
     CHUNK_BYTES = 256 * 1024,

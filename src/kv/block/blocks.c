@@ -2,117 +2,127 @@
 #include "kv/block/blocks.h"
 
 #include "base/min_max.h"
+#include "kv/dense_parts.h"
 
 static struct blocks *blocks_of(struct container *container)
 {
     return (struct blocks *)(void *)container_as_full(container);
 }
 
+static const struct blocks *blocks_of_const(const struct container *container)
+{
+    return (const struct blocks *)(const void *)container_as_full_const(container);
+}
+
 /* ---- Storage ---- */
 
-static size_t table_bytes(uint32_t capacity)
+static uint32_t *number_at(const struct blocks *blocks, uint64_t position)
 {
-    return capacity * sizeof(struct block);
+    return paged_array_at(&blocks->numbers, position, sizeof(uint32_t));
 }
 
-/* Allocates, resizes or frees a cell, and counts its memory. A size of 0 stands for no cell. */
-static void *resize_cell(struct blocks *blocks, void *cell, size_t size, size_t new_size)
+static void set_count(struct blocks *blocks, uint64_t count)
 {
-    blocks->container.bytes += cell_size(new_size) - cell_size(size);
-    if (new_size > 0) {
-        return size == 0 ? cell_alloc(new_size) : cell_resize(cell, size, new_size);
-    }
-    if (size > 0) {
-        cell_free(cell, size);
-    }
-    return NULL;
+    blocks->container.bytes -= blocks->numbers.capacity * sizeof(uint32_t);
+    paged_array_fit(&blocks->numbers, (uint32_t)count, sizeof(uint32_t));
+    blocks->container.bytes += blocks->numbers.capacity * sizeof(uint32_t);
+    blocks->container.count = count;
 }
 
-static void resize_table(struct blocks *blocks, uint32_t capacity)
+static void set_size(struct blocks *blocks, struct block_entry *block, uint32_t size)
 {
-    blocks->table =
-        resize_cell(blocks, blocks->table, table_bytes(blocks->capacity), table_bytes(capacity));
-    blocks->capacity = capacity;
+    blocks->container.bytes += cell_size(size) - cell_size(block->size);
+    blocks->container.text_bytes += (uint64_t)size - block->size;
+    block->size = size;
 }
 
-static struct block *reach(struct blocks *blocks, uint32_t number)
+static void add_block(struct blocks *blocks, uint32_t number, struct slice bytes)
 {
-    if (number >= blocks->capacity) {
-        resize_table(blocks, max_u32(number + 1, blocks->capacity + blocks->capacity / 2));
-    }
-    while (blocks->end <= number) {
-        blocks->table[blocks->end++] = (struct block){NULL, 0};
-    }
-    return &blocks->table[number];
+    const uint32_t position = (uint32_t)blocks->container.count;
+    dense_parts_touch(&blocks->container, position);
+    set_count(blocks, position + 1);
+    *number_at(blocks, position) = number;
+    struct block_entry *block = block_tree_add(&blocks->tree, number, &blocks->container.bytes);
+    block->bytes = memcpy(cell_alloc(bytes.size), bytes.bytes, bytes.size);
+    block->position = position;
+    set_size(blocks, block, (uint32_t)bytes.size);
 }
 
-static void forget_number(struct blocks *blocks, uint32_t number)
+/* Returns the size that the block had. */
+static uint32_t remove_block(struct blocks *blocks, uint32_t number)
 {
-    blocks->used_below = min_u32(blocks->used_below, number);
-    while (blocks->end > 0 && blocks->table[blocks->end - 1].size == 0) {
-        blocks->end--;
-    }
-    if (blocks->end < blocks->capacity / 4) {
-        resize_table(blocks, blocks->capacity / 2);
-    }
-}
-
-/* Gives a range another size, and leaves its content undefined. */
-static void resize_range(struct blocks *blocks, struct block_range range, uint32_t range_size)
-{
-    struct block *block = reach(blocks, range.number);
+    struct block_entry *block = block_tree_find(&blocks->tree, number);
     const uint32_t size = block->size;
-    const uint32_t new_size = size - range.size + range_size;
-    const uint32_t tail = size - range.offset - range.size;
-    if (new_size > size) {
-        block->bytes = resize_cell(blocks, block->bytes, size, new_size);
-    }
-    memmove(block->bytes + new_size - tail, block->bytes + size - tail, tail);
-    if (new_size < size) {
-        block->bytes = resize_cell(blocks, block->bytes, size, new_size);
-    }
-    block->size = new_size;
-    blocks->container.text_bytes += (uint64_t)new_size - size;
-    blocks->container.count += (uint64_t)(new_size > 0) - (size > 0);
-    if (new_size == 0) {
-        forget_number(blocks, range.number);
-    }
+    const uint64_t last = blocks->container.count - 1;
+    dense_parts_touch(&blocks->container, block->position);
+    dense_parts_touch(&blocks->container, last);
+    *number_at(blocks, block->position) = *number_at(blocks, last);
+    block_tree_find(&blocks->tree, *number_at(blocks, last))->position = block->position;
+    set_count(blocks, last);
+    cell_free(block->bytes, size);
+    set_size(blocks, block, 0);
+    block_tree_remove(&blocks->tree, number, &blocks->container.bytes);
+    return size;
 }
 
-static void store(struct blocks *blocks, struct block_range range, struct slice bytes)
+/* Gives a block another size, and keeps its last tail bytes at its end. */
+static void resize_block(struct blocks *blocks, struct block_entry *block, uint32_t size,
+                         uint32_t tail)
 {
-    if (bytes.size != range.size) {
-        resize_range(blocks, range, (uint32_t)bytes.size);
+    if (size > block->size) {
+        block->bytes = cell_resize(block->bytes, block->size, size);
     }
-    if (bytes.size > 0) {
-        memcpy(blocks->table[range.number].bytes + range.offset, bytes.bytes, bytes.size);
+    memmove(block->bytes + size - tail, block->bytes + block->size - tail, tail);
+    if (size < block->size) {
+        block->bytes = cell_resize(block->bytes, block->size, size);
     }
+    set_size(blocks, block, size);
+}
+
+/* ---- Numbers ---- */
+
+uint32_t blocks_next(const struct container *container, uint32_t number)
+{
+    return container->is_pack ? number
+                              : block_tree_seek(&blocks_of_const(container)->tree, number, true);
+}
+
+uint32_t blocks_find_unused(struct container *container)
+{
+    return block_tree_seek(&blocks_of(container)->tree, 0, false);
 }
 
 /* ---- Changes ---- */
 
-uint32_t blocks_find_unused(struct container *container)
-{
-    struct blocks *blocks = blocks_of(container);
-    while (blocks->used_below < blocks->end && blocks->table[blocks->used_below].size > 0) {
-        blocks->used_below++;
-    }
-    return blocks->used_below;
-}
-
 void blocks_splice(struct container *container, struct block_range range, struct slice bytes)
 {
     struct blocks *blocks = blocks_of(container);
-    const size_t size = blocks_get(container, range.number).size;
+    struct block_entry *block = block_tree_find(&blocks->tree, range.number);
+    const uint32_t size = block == NULL ? 0 : block->size;
+    const size_t new_size = size - range.size + bytes.size;
     ASSERT(range.number < BLOCK_NUMBERS && (size_t)range.offset + range.size <= size);
-    ASSERT(size - range.size + bytes.size <= BLOCK_BYTES_MAX);
+    ASSERT(new_size <= BLOCK_BYTES_MAX);
     if (range.size == 0 && bytes.size == 0) {
         return;
     }
     container_note(&blocks->container, CONTAINER_SPLICE,
                    (uint64_t)range.number << 32 | range.offset << 16 | range.size, bytes,
                    slice_of(NULL, 0));
-    store(blocks, range, bytes);
+    if (block == NULL) {
+        add_block(blocks, range.number, bytes);
+        return;
+    }
+    if (new_size == 0) {
+        (void)remove_block(blocks, range.number);
+        return;
+    }
+    dense_parts_touch(&blocks->container, block->position);
+    if (new_size != size) {
+        resize_block(blocks, block, (uint32_t)new_size, size - range.offset - range.size);
+    }
+    if (bytes.size > 0) {
+        memcpy(block->bytes + range.offset, bytes.bytes, bytes.size);
+    }
 }
 
 void blocks_tell_command(const struct container *container, const char *name,
@@ -141,15 +151,17 @@ static struct container *create(uint64_t hash_seed)
     return &blocks->container.head;
 }
 
-/* Each block is its number (varint) and its bytes (slice), by ascending number. */
+/* Each block is its number (varint) and its bytes (slice). A whole container is encoded by
+ * ascending number, which is the same on all nodes, and a part of it by position. */
 static void encode(const struct container *container, uint64_t first, uint64_t end, struct buf *out)
 {
-    ASSERT(first == 0 && end == container_count(container));
-    for (uint32_t number = 0; number < blocks_end(container); number++) {
-        if (blocks_get(container, number).size > 0) {
-            bytes_put_varint(out, number);
-            bytes_put_slice(out, blocks_get(container, number));
-        }
+    const bool is_whole = end - first == container_count(container);
+    uint32_t number = 0;
+    for (uint64_t position = first; position < end; position++, number++) {
+        number = is_whole ? blocks_next(container, number)
+                          : *number_at(blocks_of_const(container), position);
+        bytes_put_varint(out, number);
+        bytes_put_slice(out, blocks_get(container, number));
     }
 }
 
@@ -158,8 +170,8 @@ static enum result decode(struct container *container, struct bytes_reader *read
     for (uint64_t i = 0; i < count; i++) {
         const uint64_t number = bytes_get_varint(reader);
         const struct slice bytes = bytes_get_slice(reader);
-        if (reader->bad || number < blocks_end(container) || number >= BLOCK_NUMBERS ||
-            bytes.size == 0 || bytes.size > BLOCK_BYTES_MAX) {
+        if (reader->bad || number >= BLOCK_NUMBERS || bytes.size == 0 ||
+            bytes.size > BLOCK_BYTES_MAX || blocks_get(container, (uint32_t)number).size > 0) {
             return RESULT_CORRUPT;
         }
         blocks_put(container, (uint32_t)number, bytes);
@@ -169,31 +181,60 @@ static enum result decode(struct container *container, struct bytes_reader *read
 
 static void copy(struct container *container, const struct container *from)
 {
-    for (uint32_t number = 0; number < blocks_end(from); number++) {
+    for (uint32_t number = blocks_next(from, 0); number < blocks_end(from);
+         number = blocks_next(from, number + 1)) {
         blocks_put(container, number, blocks_get(from, number));
     }
+}
+
+/* The budgets of housekeeping count small elements, so a block costs one more for each kilobyte. */
+static void charge_block(uint32_t *budget, uint32_t size)
+{
+    *budget -= min_u32(*budget, 1 + size / 1024);
 }
 
 static bool free_some(struct container *container, uint32_t elements_max)
 {
     struct blocks *blocks = blocks_of(container);
-    for (uint32_t i = 0; i < elements_max && blocks->end > 0; i++) {
-        const struct block *block = &blocks->table[--blocks->end];
-        (void)resize_cell(blocks, block->bytes, block->size, 0);
+    while (blocks->container.count > 0) {
+        if (elements_max == 0) {
+            return false;
+        }
+        const uint32_t last = *number_at(blocks, blocks->container.count - 1);
+        charge_block(&elements_max, remove_block(blocks, last));
     }
-    if (blocks->end > 0) {
-        return false;
-    }
-    resize_table(blocks, 0);
+    paged_array_free(&blocks->numbers, sizeof(uint32_t));
     cell_free(blocks, sizeof(*blocks));
     return true;
+}
+
+static struct container *relocate(struct container *container)
+{
+    return cell_compact(container, sizeof(struct blocks));
+}
+
+/* The cursor is a position. */
+static uint64_t compact(struct container *container, uint64_t cursor, uint32_t *budget)
+{
+    struct blocks *blocks = blocks_of(container);
+    while (cursor < blocks->container.count) {
+        if (cursor % PAGED_ARRAY_PAGE_ITEMS == 0) {
+            paged_array_compact(&blocks->numbers, (uint32_t)cursor, sizeof(uint32_t));
+        }
+        charge_block(budget, block_tree_compact(&blocks->tree, *number_at(blocks, cursor++)));
+        if (*budget == 0) {
+            break;
+        }
+    }
+    return cursor < blocks->container.count ? cursor : 0;
 }
 
 static struct container *open_pack(struct container_pack *pack, uint64_t hash_seed)
 {
     struct container *container = create(hash_seed);
     container->type = pack->head.type;
-    store(blocks_of(container), (struct block_range){0, 0, 0}, slice_of(pack->bytes, pack->size));
+    container->encoding = pack->head.encoding;
+    add_block(blocks_of(container), 0, slice_of(pack->bytes, pack->size));
     cell_free(pack, container_pack_size(pack));
     return container;
 }
@@ -219,4 +260,6 @@ const struct container_operations blocks_operations = {.create = create,
                                                        .copy = copy,
                                                        .free_some = free_some,
                                                        .open = open_pack,
-                                                       .close = close_to_pack};
+                                                       .close = close_to_pack,
+                                                       .relocate = relocate,
+                                                       .compact = compact};

@@ -14,6 +14,8 @@
 #ifndef QUORUM_KV_BLOCK_BLOCKS_H
 #define QUORUM_KV_BLOCK_BLOCKS_H
 
+#include "base/paged_array.h"
+#include "kv/block/block_tree.h"
 #include "kv/container.h"
 
 enum {
@@ -23,17 +25,13 @@ enum {
     BLOCKS_PACK_BYTES_MAX = 4096,
 };
 
-struct block {
-    uint8_t *bytes; /* a cell; NULL: there is no such block */
-    uint32_t size;
-};
-
 struct blocks {
     struct full_container container;
-    struct block *table; /* a cell, indexed by number */
-    uint32_t end;        /* one more than the highest number */
-    uint32_t capacity;
-    uint32_t used_below; /* all lower numbers have a block */
+    struct block_tree tree;
+    /* The numbers of the blocks (uint32_t) in a dense order, which is local to the node. A new
+     * block is last, and the last block takes the position of a removed one. Each position is a
+     * part of a snapshot (dense_parts.h). */
+    struct paged_array numbers;
 };
 
 extern const struct container_operations blocks_operations;
@@ -41,21 +39,24 @@ extern const struct container_operations blocks_operations;
 /* One more than the highest number of a block. */
 static inline uint32_t blocks_end(const struct container *container)
 {
-    return container->is_pack ? 1 : ((const struct blocks *)(const void *)container)->end;
+    return container->is_pack ? 1 : ((const struct blocks *)(const void *)container)->tree.end;
 }
 
 /* The bytes of a block; empty if there is none. They are not aligned. */
 static inline struct slice blocks_get(const struct container *container, uint32_t number)
 {
-    if (number >= blocks_end(container)) {
-        return slice_of(NULL, 0);
-    }
     if (container->is_pack) {
-        return slice_of(container_as_pack(container)->bytes, container_as_pack(container)->size);
+        const struct container_pack *pack = container_as_pack(container);
+        return number == 0 ? slice_of(pack->bytes, pack->size) : slice_of(NULL, 0);
     }
-    const struct block *block = &((const struct blocks *)(const void *)container)->table[number];
-    return slice_of(block->bytes, block->size);
+    const struct block_entry *block =
+        block_tree_find(&((const struct blocks *)(const void *)container)->tree, number);
+    return block == NULL ? slice_of(NULL, 0) : slice_of(block->bytes, block->size);
 }
+
+/* The lowest number from this one on that has a block; at least blocks_end if there is none. Loops
+ * should use it, because a value with few blocks can have high numbers. */
+uint32_t blocks_next(const struct container *container, uint32_t number);
 
 /* The lowest number that has no block. */
 uint32_t blocks_find_unused(struct container *container);

@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
-#include "kv/stream/stream.h"
 
 /* About the most by which a container grows when it leaves its pack. */
 enum { UNPACKED_BYTES_MAX = 48 * 1024 };
@@ -86,7 +85,8 @@ bool keyspace_change_end(struct keyspace_change *change)
         keyspace_note(keyspace, &mutation);
         keyspace->stats.mutations += full->changes - 1;
         if (change->is_unwatched) {
-            stream_set_unwatched_index(stream_of(container), keyspace->window.applied_index);
+            container_types[container->type].set_unwatched_index(container,
+                                                                 keyspace->window.applied_index);
         } else {
             keyspace_stamp(keyspace, change->item);
             large_containers_unwatch(container_as_full(container));

@@ -5,7 +5,6 @@
 #include "base/mem.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
-#include "kv/stream/stream.h"
 
 /* A database with more keys is recorded as a whole, so that FLUSHDB and SWAPDB take constant time.
  * Part of the replicated behaviour. */
@@ -147,6 +146,5 @@ bool keyspace_may_differ_from(struct keyspace *keyspace, uint32_t database, stru
     const struct item *item = *spot.link;
     return item->modified_index > index || keyspace_is_due(keyspace, item) ||
            (item_is_timed(item) && keyspace_has_due_fields(keyspace, item)) ||
-           (item->type == VALUE_TYPE_STREAM &&
-            stream_unwatched_index(stream_of(item_container(item))) > index);
+           item_unwatched_index(item) > index;
 }

@@ -27,6 +27,7 @@
 #include "kv/snapshot_window.h"
 #include "kv/state_hash.h"
 #include "kv/types/expiry_clock.h"
+#include "kv/types/type_table.h"
 
 /* Keys that were removed and of which the store may hold a row: items without a value. */
 struct removed_keys {
@@ -236,6 +237,13 @@ static inline void keyspace_tell(const struct keyspace *keyspace, enum keyspace_
         (event == KEYSPACE_SWAPPED || !keyspace_is_hidden(keyspace, spot->number, spot->key))) {
         keyspace->listener(keyspace->listener_context, event, spot->number, spot->key);
     }
+}
+
+/* The Raft index of the last change of an item that WATCH ignores, or 0. */
+static inline uint64_t item_unwatched_index(const struct item *item)
+{
+    const struct container_type *type = &container_types[item->type];
+    return type->unwatched_index == NULL ? 0 : type->unwatched_index(item_container(item));
 }
 
 /* Tells if it was a stream that leaves its place. */

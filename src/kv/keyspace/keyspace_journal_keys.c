@@ -4,9 +4,8 @@
 #include "kv/inverse_log.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_journal_internal.h"
-#include "kv/stream/stream_undo.h"
 #include "kv/types/container_types.h"
-#include "kv/types/element_undo.h"
+#include "kv/types/type_table.h"
 
 /* A log may cost this much more than a copy of its value, so that a few changes need no copy. */
 enum { LOG_SLACK_BYTES = 4096 };
@@ -67,9 +66,7 @@ void journal_save_key(struct keyspace *keyspace, const struct spot *spot)
     saved->access = item->access;
     if (item->type != VALUE_TYPE_STRING) {
         saved->encoding = item_container(item)->encoding;
-    }
-    if (item->type == VALUE_TYPE_STREAM) {
-        saved->unwatched_index = stream_unwatched_index(stream_of(item_container(item)));
+        saved->unwatched_index = item_unwatched_index(item);
     }
 }
 
@@ -227,10 +224,11 @@ static void on_element(void *context, const struct element_change *change)
     struct keyspace *keyspace = context;
     struct saved_key *saved = keyspace->journal->changing;
     if (saved != NULL && !keyspace->journal->change->is_emptied) {
+        const struct undo_operations *undo = container_types[change->container->type].undo;
         if (!bound_log(keyspace, saved, &(struct value){.container = change->container})) {
             journal_end_change(keyspace);
-        } else if (change->container->type != VALUE_TYPE_STREAM) {
-            saved->origin->work += element_undo_log(&saved->origin->log, change);
+        } else if (undo->log != NULL) {
+            saved->origin->work += undo->log(&saved->origin->log, change);
         }
     }
     if (keyspace->recorder != NULL) {
@@ -244,15 +242,22 @@ void journal_listen(const struct keyspace_change *change)
     struct container *container = item_container(change->item);
     journal->change = change;
     container_listen(container, change->database, change->key, on_element, change->keyspace);
-    if (container->type == VALUE_TYPE_STREAM) {
-        stream_undo_listen(stream_of(container), &journal->changing->origin->log);
+    const struct undo_operations *undo = container_types[container->type].undo;
+    if (undo->listen != NULL) {
+        undo->listen(container, &journal->changing->origin->log);
     }
 }
 
 void journal_end_change(struct keyspace *keyspace)
 {
-    keyspace->journal->changing = NULL;
-    stream_undo_listen(NULL, NULL);
+    struct journal *journal = keyspace->journal;
+    if (journal->changing != NULL) {
+        const struct undo_operations *undo = container_types[journal->change->item->type].undo;
+        if (undo->listen != NULL) {
+            undo->listen(NULL, NULL);
+        }
+    }
+    journal->changing = NULL;
 }
 
 /* ---- The end of a section ---- */
@@ -361,11 +366,10 @@ static void undo_in_container(struct keyspace *keyspace, const struct saved_key 
     struct full_container *full = container_as_full(container);
     full->changes = 0;
     full->is_frugal = true;
-    if (item->type == VALUE_TYPE_STREAM) {
-        stream_undo_apply(stream_of(container), buf_slice(&saved->log));
-        stream_set_unwatched_index(stream_of(container), saved->unwatched_index);
-    } else {
-        element_undo_apply(container, buf_slice(&saved->log));
+    const struct container_type *type = &container_types[item->type];
+    type->undo->apply(container, buf_slice(&saved->log));
+    if (type->set_unwatched_index != NULL) {
+        type->set_unwatched_index(container, saved->unwatched_index);
     }
     container->encoding = saved->encoding;
     large_containers_unwatch(full);

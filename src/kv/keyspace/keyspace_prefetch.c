@@ -37,12 +37,13 @@ static const struct dense_table *find_table(const struct keyspace_prefetch_key *
 {
     const struct item *item = key->second.size == 0 ? NULL : dict_peek(key->dict, key->hash);
     const struct container *container = item == NULL ? NULL : item_container(item);
-    if (container == NULL || container->is_pack || container->type == VALUE_TYPE_LIST ||
-        container->type == VALUE_TYPE_STREAM) {
+    if (container == NULL || container->is_pack ||
+        container_types[container->type].prefetched == PREFETCH_NONE) {
         return NULL;
     }
     const struct dense_table *table = dense_container_table(container);
-    *element = container->type == VALUE_TYPE_ZSET ? key->last : key->second;
+    *element =
+        container_types[container->type].prefetched == PREFETCH_LAST ? key->last : key->second;
     return !dense_index_holds_some(&table->index) || element->size > KEY_BYTES_MAX ? NULL : table;
 }
 

@@ -5,6 +5,7 @@
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "kv/types/container_types.h"
+#include "kv/types/type_table.h"
 
 struct keyspace *keyspace_restore(uint64_t hash_seed, const struct keyspace_meta *meta)
 {
@@ -20,89 +21,44 @@ struct keyspace *keyspace_restore(uint64_t hash_seed, const struct keyspace_meta
     return keyspace;
 }
 
-static enum value_type container_type_of(enum state_row_type type)
-{
-    switch ((int)type) {
-    case STATE_ROW_LIST:
-        return VALUE_TYPE_LIST;
-    case STATE_ROW_HASH:
-        return VALUE_TYPE_HASH;
-    case STATE_ROW_SET:
-        return VALUE_TYPE_SET;
-    case STATE_ROW_ZSET:
-        return VALUE_TYPE_ZSET;
-    case STATE_ROW_STREAM:
-        return VALUE_TYPE_STREAM;
-    case STATE_ROW_JSON:
-        return VALUE_TYPE_JSON;
-    case STATE_ROW_BLOOM:
-        return VALUE_TYPE_BLOOM;
-    case STATE_ROW_CUCKOO:
-        return VALUE_TYPE_CUCKOO;
-    case STATE_ROW_CMS:
-        return VALUE_TYPE_CMS;
-    case STATE_ROW_TOP_K:
-        return VALUE_TYPE_TOP_K;
-    case STATE_ROW_T_DIGEST:
-        return VALUE_TYPE_T_DIGEST;
-    default:
-        break;
-    }
-    return VALUE_TYPE_STRING;
-}
-
 static enum result value_of_row(const struct state_row *row, struct value *out)
 {
     if (row->value.size > LIMIT_BULK_BYTES) {
         return RESULT_CORRUPT;
     }
-    switch ((int)row->type) {
-    case STATE_ROW_STRING:
-        *out = value_of_bytes(row->value);
-        return RESULT_OK;
-    case STATE_ROW_INTEGER:
-        if (row->value.size != sizeof(uint64_t)) {
-            return RESULT_CORRUPT;
-        }
+    if (row->type == STATE_ROW_INTEGER && row->value.size == sizeof(uint64_t)) {
         *out = value_of_integer((int64_t)bytes_read_u64(row->value.bytes));
         return RESULT_OK;
-    case STATE_ROW_RAW:
-        *out = value_of_bytes(row->value);
-        if (out->encoding == VALUE_ENCODING_RAW) {
-            return RESULT_CORRUPT; /* as STATE_ROW_STRING it would be the same */
-        }
+    }
+    *out = value_of_bytes(row->value);
+    /* A string that is raw by its size is stored as STATE_ROW_STRING. */
+    if (row->type == STATE_ROW_RAW && out->encoding != VALUE_ENCODING_RAW) {
         out->encoding = VALUE_ENCODING_RAW;
         return RESULT_OK;
-    default:
-        break;
     }
-    return RESULT_CORRUPT;
+    return row->type == STATE_ROW_STRING ? RESULT_OK : RESULT_CORRUPT;
 }
 
 /* The container that a row describes, or NULL when the row is damaged. */
-static struct container *container_of_row(struct keyspace *keyspace, const struct state_row *row)
+static struct container *container_of_row(struct keyspace *keyspace, enum value_type type,
+                                          const struct state_row *row)
 {
     struct container *container = NULL;
-    enum value_type type = container_type_of(row->type);
     uint64_t hash_seed = keyspace->databases[0].dict.hash_seed;
-    if (type == VALUE_TYPE_STRING) {
+    if (row->type == container_types[type].large_row) {
         return large_containers_restore_head(&keyspace->large, hash_seed, row);
     }
     enum result result = container_decode(type, hash_seed, row->value, &container);
     return result == RESULT_OK ? container_close(container) : NULL;
 }
 
-static bool has_elements(enum state_row_type type)
-{
-    return (type >= STATE_ROW_LIST && type <= STATE_ROW_LARGE_ZSET) || type >= STATE_ROW_STREAM;
-}
-
 /* The item that a row describes, or NULL when the row is damaged. */
 static struct item *item_of_row(struct keyspace *keyspace, const struct state_row *row)
 {
     bool is_volatile = row->expiry_ms != KEYSPACE_NEVER;
-    if (has_elements(row->type)) {
-        struct container *container = container_of_row(keyspace, row);
+    enum value_type type = container_type_of_row(row->type);
+    if (type != VALUE_TYPE_STRING) {
+        struct container *container = container_of_row(keyspace, type, row);
         return container == NULL ? NULL : item_create_container(row->key, container, is_volatile);
     }
     struct value value;

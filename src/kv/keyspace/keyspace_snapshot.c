@@ -38,8 +38,8 @@
 #include "base/min_max.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
-#include "kv/stream/stream.h"
 #include "kv/types/container_types.h"
+#include "kv/types/type_table.h"
 
 /* The buffer for rows encoded ahead is kept up to this size while a snapshot runs. */
 enum { IMAGES_KEEP_BYTES = 4 * 1024 * 1024 };
@@ -116,25 +116,12 @@ void keyspace_snapshot_deinit(struct keyspace *keyspace)
 
 /* ---- What changes tell ---- */
 
-static enum state_row_type row_type_of(enum value_type type)
-{
-    static const enum state_row_type types[VALUE_TYPE_COUNT] = {
-        [VALUE_TYPE_STRING] = STATE_ROW_STRING, [VALUE_TYPE_LIST] = STATE_ROW_LIST,
-        [VALUE_TYPE_HASH] = STATE_ROW_HASH,     [VALUE_TYPE_SET] = STATE_ROW_SET,
-        [VALUE_TYPE_ZSET] = STATE_ROW_ZSET,     [VALUE_TYPE_STREAM] = STATE_ROW_STREAM,
-        [VALUE_TYPE_JSON] = STATE_ROW_JSON,     [VALUE_TYPE_BLOOM] = STATE_ROW_BLOOM,
-        [VALUE_TYPE_CUCKOO] = STATE_ROW_CUCKOO, [VALUE_TYPE_CMS] = STATE_ROW_CMS,
-        [VALUE_TYPE_TOP_K] = STATE_ROW_TOP_K,   [VALUE_TYPE_T_DIGEST] = STATE_ROW_T_DIGEST,
-    };
-    return types[type];
-}
-
 static void encode_item(const struct database *database, struct item *item, struct buf *out)
 {
     struct buf elements = {0};
     struct value value = item_value(item);
     struct state_row row = {.slot = database->slot,
-                            .type = row_type_of(value.type),
+                            .type = STATE_ROW_STRING,
                             .expiry_ms = keyspace_item_expiry(item),
                             .modified_index = item->modified_index,
                             .key = item_key(item),
@@ -144,6 +131,7 @@ static void encode_item(const struct database *database, struct item *item, stru
         if (container_parts_of(value.container) != NULL) {
             row.type = large_container_encode_head(container_parts_of(value.container), &elements);
         } else {
+            row.type = container_types[value.type].row;
             container_encode(value.container, &elements);
         }
         row.value = buf_slice(&elements);
@@ -166,10 +154,7 @@ static void encode_item(const struct database *database, struct item *item, stru
 /* Raft index of the last change, also of one that WATCH passes over. */
 static uint64_t changed_index(const struct item *item)
 {
-    uint64_t unwatched = item->type == VALUE_TYPE_STREAM
-                             ? stream_unwatched_index(stream_of_const(item_container(item)))
-                             : 0;
-    return unwatched > item->modified_index ? unwatched : item->modified_index;
+    return max_u64(item->modified_index, item_unwatched_index(item));
 }
 
 /* The later of an index and that of a note of the item's key. */

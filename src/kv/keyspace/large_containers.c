@@ -6,10 +6,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "kv/keyspace/garbage.h"
-#include "kv/stream/stream_parts.h"
-#include "kv/types/container_types.h"
-#include "kv/types/dense_parts.h"
-#include "kv/types/list_parts.h"
+#include "kv/types/type_table.h"
 
 /* ---- Life ---- */
 
@@ -41,35 +38,29 @@ void large_containers_deinit(struct large_containers *large)
 static bool is_large(const struct container *container)
 {
     return container_count(container) > LARGE_CONTAINER_ELEMENTS_MIN ||
-           container_memory(container) > LARGE_CONTAINER_BYTES_MIN;
+           container_memory(container) > container_types[container->type].parts->small_bytes_max;
 }
 
 void large_containers_watch(struct large_containers *large, uint32_t database_slot,
                             struct container *container)
 {
-    if (container->is_pack || container_parts_of(container) != NULL ||
-        container->type > VALUE_TYPE_STREAM || !is_large(container)) {
+    if (container->is_pack || container_parts_of(container) != NULL || !is_large(container)) {
         return;
     }
-    struct container_parts *parts = container_parts_create(
-        &large->shared, large->shared.next_slot++, database_slot, container_as_full(container),
-        container_operations_of(container->type));
+    struct container_parts *parts =
+        container_parts_create(&large->shared, large->shared.next_slot++, database_slot,
+                               container_as_full(container), &container_types[container->type]);
     parts->modified_index = large->shared.window->applied_index;
-    if (container->type == VALUE_TYPE_LIST) {
-        list_parts_begin(parts);
-    } else if (container->type == VALUE_TYPE_STREAM) {
-        stream_parts_begin(parts);
-    } else {
-        dense_parts_begin(parts);
-    }
+    parts->type->parts->begin(parts);
 }
 
 void large_containers_unwatch(struct full_container *container)
 {
-    if (container->parts != NULL && container->count <= LARGE_CONTAINER_ELEMENTS_MIN / 2 &&
-        container->bytes <= LARGE_CONTAINER_BYTES_MIN / 2 &&
-        container->head.type != VALUE_TYPE_STREAM && container_parts_is_past(container->parts)) {
-        (void)container_parts_release(container->parts);
+    struct container_parts *parts = container->parts;
+    if (parts != NULL && container->count <= LARGE_CONTAINER_ELEMENTS_MIN / 2 &&
+        container->bytes <= parts->type->parts->small_bytes_max / 2 &&
+        !parts->type->parts->is_permanent && container_parts_is_past(parts)) {
+        (void)container_parts_release(parts);
     }
 }
 
@@ -117,25 +108,6 @@ static bool tell_dead_slots(struct large_containers *large, struct encode_budget
     return true;
 }
 
-static void begin_walk(struct container_parts *parts)
-{
-    parts->is_walked = true;
-    if (parts->container->head.type == VALUE_TYPE_LIST) {
-        list_parts_begin_walk(parts);
-    } else if (parts->container->head.type == VALUE_TYPE_STREAM) {
-        stream_parts_begin_walk(parts);
-    } else {
-        dense_parts_begin_walk(parts);
-    }
-}
-
-static bool walk_on(struct container_parts *parts, struct encode_budget *budget)
-{
-    return parts->container->head.type == VALUE_TYPE_LIST     ? list_parts_walk(parts, budget)
-           : parts->container->head.type == VALUE_TYPE_STREAM ? stream_parts_walk(parts, budget)
-                                                              : dense_parts_walk(parts, budget);
-}
-
 /* Goes on with one of them; true when the walk is past it. */
 static bool walk_one(struct container_parts *parts, struct encode_budget *budget)
 {
@@ -143,9 +115,10 @@ static bool walk_one(struct container_parts *parts, struct encode_budget *budget
     bool is_unchanged = parts->modified_index < window->from_index;
     if (!parts->is_walked) {
         budget->looks++;
-        begin_walk(parts);
+        parts->is_walked = true;
+        parts->type->parts->begin_walk(parts);
     }
-    if (!is_unchanged && !walk_on(parts, budget)) {
+    if (!is_unchanged && !parts->type->parts->walk(parts, budget)) {
         return false;
     }
     parts->is_walked = false;

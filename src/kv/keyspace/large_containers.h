@@ -9,8 +9,8 @@
 #include "base/result.h"
 #include "kv/container_parts.h"
 
+/* A container is large above this count, or above the small_bytes_max of its type. */
 #define LARGE_CONTAINER_ELEMENTS_MIN 1024u
-#define LARGE_CONTAINER_BYTES_MIN (256u * 1024)
 
 struct garbage;
 
@@ -43,7 +43,7 @@ void large_containers_watch(struct large_containers *large, uint32_t database_sl
 
 /* Takes its parts from a container that has shrunk to half of the limits above, unless the running
  * snapshot needs them. Its key has just been stamped, so the next snapshot writes it as one row.
- * A stream keeps its parts. */
+ * Some types keep their parts (is_permanent). */
 void large_containers_unwatch(struct full_container *container);
 
 /* The database with a slot is flushed; who owns its containers keeps them. */

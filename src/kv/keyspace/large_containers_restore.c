@@ -7,17 +7,8 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "kv/stream/stream_parts.h"
 #include "kv/types/container_types.h"
-#include "kv/types/dense_parts.h"
-#include "kv/types/list_parts.h"
-
-/* Types of the rows of their keys; of a string there is none. */
-static const enum state_row_type row_types[VALUE_TYPE_COUNT] = {
-    [VALUE_TYPE_LIST] = STATE_ROW_LARGE_LIST,     [VALUE_TYPE_HASH] = STATE_ROW_LARGE_HASH,
-    [VALUE_TYPE_SET] = STATE_ROW_LARGE_SET,       [VALUE_TYPE_ZSET] = STATE_ROW_LARGE_ZSET,
-    [VALUE_TYPE_STREAM] = STATE_ROW_LARGE_STREAM,
-};
+#include "kv/types/type_table.h"
 
 enum state_row_type large_container_encode_head(const struct container_parts *parts,
                                                 struct buf *out)
@@ -26,17 +17,7 @@ enum state_row_type large_container_encode_head(const struct container_parts *pa
     bytes_put_u8(out, (uint8_t)container->encoding);
     bytes_put_varint(out, container_count(container));
     bytes_put_varint(out, parts->slot);
-    return row_types[container->type];
-}
-
-static enum value_type type_of(enum state_row_type row_type)
-{
-    enum value_type type = VALUE_TYPE_STRING;
-    while (row_types[type] != row_type) {
-        type++;
-        ASSERT(type < VALUE_TYPE_COUNT);
-    }
-    return type;
+    return parts->type->large_row;
 }
 
 static void add_restored(struct large_containers *large, struct container_parts *parts)
@@ -58,10 +39,10 @@ struct container *large_containers_restore_head(struct large_containers *large, 
         slot < STATE_ROW_PARTS_SLOT_MIN || slot >= UINT32_MAX || large->is_sorted) {
         return NULL;
     }
-    struct container *container = container_create(type_of(row->type), hash_seed);
-    struct container_parts *parts = container_parts_create(
-        &large->shared, (uint32_t)slot, row->slot, container_as_full(container),
-        container_operations_of(container->type));
+    struct container *container = container_create(container_type_of_row(row->type), hash_seed);
+    struct container_parts *parts =
+        container_parts_create(&large->shared, (uint32_t)slot, row->slot,
+                               container_as_full(container), &container_types[container->type]);
     parts->awaited = count;
     parts->awaited_encoding = (enum value_encoding)encoding;
     parts->is_stored = true;
@@ -111,31 +92,6 @@ static struct container_parts *find_slot(const struct large_containers *large, u
     return NULL;
 }
 
-static enum result add_part(struct container_parts *parts, uint64_t part,
-                            const struct state_row *row)
-{
-    switch (parts->container->head.type) {
-    case VALUE_TYPE_LIST:
-        return list_parts_restore(parts, part, row);
-    case VALUE_TYPE_STREAM:
-        return stream_parts_restore(parts, part, row);
-    case VALUE_TYPE_HASH:
-    case VALUE_TYPE_SET:
-    case VALUE_TYPE_ZSET:
-        return dense_parts_restore(parts, part, row);
-    case VALUE_TYPE_STRING:
-    case VALUE_TYPE_JSON:
-    case VALUE_TYPE_BLOOM:
-    case VALUE_TYPE_CUCKOO:
-    case VALUE_TYPE_CMS:
-    case VALUE_TYPE_TOP_K:
-    case VALUE_TYPE_T_DIGEST:
-    case VALUE_TYPE_COUNT:
-        break;
-    }
-    return RESULT_CORRUPT;
-}
-
 enum result large_containers_restore_part(struct large_containers *large,
                                           const struct state_row *row, struct restored_part *out)
 {
@@ -150,7 +106,7 @@ enum result large_containers_restore_part(struct large_containers *large,
     uint64_t part = bytes_read_u64_big_endian(row->key.bytes);
     uint64_t before = container_count(container);
     uint64_t bytes_before = container_memory(container);
-    enum result result = add_part(parts, part, row);
+    enum result result = parts->type->parts->restore(parts, part, row);
     *out = (struct restored_part){parts->database_slot, container_memory(container) - bytes_before};
     if (result != RESULT_OK || container_count(container) - before > parts->awaited) {
         return RESULT_CORRUPT;

@@ -9,14 +9,19 @@
 /* From this many nodes on, the slack of the last one is too small a share of a stream to matter. */
 enum { SLACK_NODES_MIN = 8 };
 
-uint64_t stream_unwatched_index(const struct stream *stream)
+uint64_t stream_entries_count(const struct container *container)
 {
-    return stream->unwatched_index;
+    return stream_head(stream_of_const(container))->length;
 }
 
-void stream_set_unwatched_index(struct stream *stream, uint64_t index)
+uint64_t stream_unwatched_index(const struct container *container)
 {
-    stream->unwatched_index = index;
+    return stream_of_const(container)->unwatched_index;
+}
+
+void stream_set_unwatched_index(struct container *container, uint64_t index)
+{
+    stream_of(container)->unwatched_index = index;
 }
 
 const struct stream_head *stream_head(const struct stream *stream)

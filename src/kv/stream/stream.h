@@ -151,10 +151,10 @@ uint64_t stream_trim(struct stream *stream, const struct stream_trim *trim);
  * RESTORE). Makes a stream that did not exist yet one without entries. */
 void stream_set_head(struct stream *stream, const struct stream_head *head);
 
-/* Raft index of the last change that WATCH passes over (keyspace_change.h), as far as this node's
- * snapshots need to know it; 0: none. */
-uint64_t stream_unwatched_index(const struct stream *stream);
-void stream_set_unwatched_index(struct stream *stream, uint64_t index);
+/* For the stream's row of struct container_type (container_type.h). */
+uint64_t stream_entries_count(const struct container *container);
+uint64_t stream_unwatched_index(const struct container *container);
+void stream_set_unwatched_index(struct container *container, uint64_t index);
 
 extern const struct container_operations stream_operations;
 

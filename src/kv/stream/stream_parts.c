@@ -199,7 +199,7 @@ void stream_part_remove(struct stream *stream, struct stream_part *part)
     }
 }
 
-void stream_parts_begin(struct container_parts *parts)
+static void begin(struct container_parts *parts)
 {
     const struct stream *stream = stream_of(&parts->container->head);
     for (struct stream_part *part = &parts->stream_head; part != NULL;
@@ -211,13 +211,13 @@ void stream_parts_begin(struct container_parts *parts)
 
 /* ---- The walk ---- */
 
-void stream_parts_begin_walk(struct container_parts *parts)
+static void begin_walk(struct container_parts *parts)
 {
     gone_parts_begin_walk(parts);
     parts->next_stream_part = &parts->stream_head;
 }
 
-bool stream_parts_walk(struct container_parts *parts, struct encode_budget *budget)
+static bool walk(struct container_parts *parts, struct encode_budget *budget)
 {
     gone_parts_walk(parts, budget);
     const struct stream *stream = stream_of(&parts->container->head);
@@ -230,3 +230,10 @@ bool stream_parts_walk(struct container_parts *parts, struct encode_budget *budg
     }
     return parts->gone_at == 0 && parts->next_stream_part == NULL;
 }
+
+const struct parts_operations stream_parts = {.begin = begin,
+                                              .begin_walk = begin_walk,
+                                              .walk = walk,
+                                              .restore = stream_parts_restore,
+                                              .small_bytes_max = LARGE_CONTAINER_BYTES_MIN,
+                                              .is_permanent = true};

@@ -1,6 +1,5 @@
 /* stream_parts.h -- the parts of a stream (stream_internal.h): numbered, ordered, encoded, and of a
- * large stream rows of a snapshot (container_parts.h). For the stream*.c files and
- * large_containers*.c.
+ * large stream rows of a snapshot (container_parts.h). Private to kv.
  *
  * A part's number is its kind in the highest four bits, and below a number that the stream gives to
  * no other part in its life; it is the same on all nodes. So rows come back kind by kind.
@@ -82,16 +81,9 @@ MUST_CHECK enum result stream_part_decode(struct stream *stream, uint64_t number
 /* The part behind another one, of whatever kind, or NULL. */
 struct stream_part *stream_part_next(const struct stream *stream, const struct stream_part *part);
 
-/* ---- For large_containers*.c ---- */
+/* ---- Snapshots ---- */
 
-/* All parts of a stream that just got its struct container_parts count as changed. */
-void stream_parts_begin(struct container_parts *parts);
-
-/* Takes the walk to the parts that are gone, and then the first one. */
-void stream_parts_begin_walk(struct container_parts *parts);
-
-/* Goes on; true when the walk is past all. */
-bool stream_parts_walk(struct container_parts *parts, struct encode_budget *budget);
+extern const struct parts_operations stream_parts;
 
 /* Adds the part of a row. RESULT_CORRUPT when it cannot be. */
 MUST_CHECK enum result stream_parts_restore(struct container_parts *parts, uint64_t number,

@@ -54,9 +54,9 @@ struct chunk_link {
 static const struct stream *logged_stream;
 static struct buf *stream_log;
 
-void stream_undo_listen(const struct stream *stream, struct buf *log)
+static void listen_to(const struct container *container, struct buf *log)
 {
-    logged_stream = stream;
+    logged_stream = container == NULL ? NULL : stream_of_const(container);
     stream_log = log;
 }
 
@@ -355,8 +355,9 @@ static void restore_chunk(struct stream *stream, const struct step *step, struct
     stream_part_revive(stream, &chunk->part);
 }
 
-void stream_undo_apply(struct stream *stream, struct slice log)
+static void apply(struct container *container, struct slice log)
 {
+    struct stream *stream = stream_of(container);
     while (log.size > 0) {
         struct step step;
         struct slice bytes = inverse_log_take(&log, &step, sizeof(step));
@@ -387,3 +388,5 @@ void stream_undo_apply(struct stream *stream, struct slice log)
         }
     }
 }
+
+const struct undo_operations stream_undo = {.listen = listen_to, .apply = apply};

@@ -7,17 +7,14 @@
 #ifndef QUORUM_KV_STREAM_STREAM_UNDO_H
 #define QUORUM_KV_STREAM_STREAM_UNDO_H
 
-#include "base/buf.h"
+#include "kv/container_type.h"
 #include "kv/stream/stream.h"
 
 struct id_chunk;
 struct id_table;
 struct stream_part;
 
-/* Has the changes of this stream logged until the next call. NULL: those of none. */
-void stream_undo_listen(const struct stream *stream, struct buf *log);
-
-void stream_undo_apply(struct stream *stream, struct slice log);
+extern const struct undo_operations stream_undo;
 
 /* ---- For the stream*.c files. Each does nothing for a stream that is not logged. ---- */
 

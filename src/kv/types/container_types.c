@@ -2,27 +2,13 @@
 #include "kv/types/container_types.h"
 
 #include "base/assert.h"
-#include "kv/block/blocks.h"
 #include "kv/container_parts.h"
-#include "kv/stream/stream.h"
-#include "kv/types/hash_table.h"
-#include "kv/types/list.h"
-#include "kv/types/set.h"
-#include "kv/types/sorted_set.h"
+#include "kv/types/type_table.h"
 
 const struct container_operations *container_operations_of(enum value_type type)
 {
-    static const struct container_operations *const rows[VALUE_TYPE_COUNT] = {
-        [VALUE_TYPE_LIST] = &list_operations,       [VALUE_TYPE_HASH] = &hash_table_operations,
-        [VALUE_TYPE_SET] = &set_operations,         [VALUE_TYPE_ZSET] = &sorted_set_operations,
-        [VALUE_TYPE_STREAM] = &stream_operations,   [VALUE_TYPE_JSON] = &blocks_operations,
-        [VALUE_TYPE_BLOOM] = &blocks_operations,    [VALUE_TYPE_CUCKOO] = &blocks_operations,
-        [VALUE_TYPE_CMS] = &blocks_operations,      [VALUE_TYPE_TOP_K] = &blocks_operations,
-        [VALUE_TYPE_T_DIGEST] = &blocks_operations,
-    };
-    ASSERT(type < VALUE_TYPE_COUNT);
-    ASSERT(rows[type] != NULL);
-    return rows[type];
+    ASSERT(type != VALUE_TYPE_STRING && type < VALUE_TYPE_COUNT);
+    return container_types[type].operations;
 }
 
 struct container *container_create(enum value_type type, uint64_t hash_seed)
@@ -94,31 +80,18 @@ bool container_free_some(struct container *container, uint32_t elements_max)
 
 uint64_t container_data_bytes(const struct container *container)
 {
-    /* Roughly what memory an element takes beside its text. Part of the replicated behaviour. */
-    static const uint8_t element_bytes[VALUE_TYPE_COUNT] = {
-        [VALUE_TYPE_LIST] = 1,   [VALUE_TYPE_HASH] = 48,     [VALUE_TYPE_SET] = 48,
-        [VALUE_TYPE_ZSET] = 88,  [VALUE_TYPE_STREAM] = 64,   [VALUE_TYPE_JSON] = 32,
-        [VALUE_TYPE_BLOOM] = 32, [VALUE_TYPE_CUCKOO] = 32,   [VALUE_TYPE_CMS] = 32,
-        [VALUE_TYPE_TOP_K] = 32, [VALUE_TYPE_T_DIGEST] = 32,
-    };
+    const struct container_type *type = &container_types[container->type];
     uint64_t count = container_count(container);
-    if (container->type == VALUE_TYPE_STREAM) { /* its entries are packed, and count as text */
-        count -= stream_head(stream_of_const(container))->length;
+    if (type->packed_count != NULL) {
+        count -= type->packed_count(container);
     }
     return CONTAINER_EMPTY_DATA_BYTES + container_text_bytes(container) +
-           count * element_bytes[container->type];
+           count * type->element_bytes;
 }
 
 uint64_t container_change_steps(enum value_type type)
 {
-    /* Part of the replicated behaviour. */
-    static const uint8_t steps[VALUE_TYPE_COUNT] = {
-        [VALUE_TYPE_LIST] = 8,   [VALUE_TYPE_HASH] = 30,     [VALUE_TYPE_SET] = 30,
-        [VALUE_TYPE_ZSET] = 80,  [VALUE_TYPE_STREAM] = 60,   [VALUE_TYPE_JSON] = 10,
-        [VALUE_TYPE_BLOOM] = 10, [VALUE_TYPE_CUCKOO] = 10,   [VALUE_TYPE_CMS] = 10,
-        [VALUE_TYPE_TOP_K] = 10, [VALUE_TYPE_T_DIGEST] = 10,
-    };
-    return steps[type];
+    return container_types[type].change_steps;
 }
 
 void container_encode(const struct container *container, struct buf *out)
@@ -131,8 +104,6 @@ void container_encode(const struct container *container, struct buf *out)
 void container_encode_elements(const struct container *container, uint64_t first, uint64_t end,
                                struct buf *out)
 {
-    ASSERT(container->type != VALUE_TYPE_LIST);
-    ASSERT(container->type != VALUE_TYPE_STREAM);
     container_operations_of(container->type)->encode(container, first, end, out);
 }
 

@@ -5,7 +5,7 @@
 #include "base/cell.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "kv/types/dense_parts.h"
+#include "kv/dense_parts.h"
 
 /* Freeing a segment of the index takes as long as freeing so many entries. */
 enum { ENTRIES_PER_SEGMENT = 16, COPY_AHEAD = 8 };

@@ -71,6 +71,17 @@ static void undo_in_list(struct container *container, const struct step *step,
     }
 }
 
+static void apply_to_list(struct container *container, struct slice log)
+{
+    while (log.size > 0) {
+        struct step step;
+        struct bytes_reader reader = bytes_reader_of(inverse_log_take(&log, &step, sizeof(step)));
+        undo_in_list(container, &step, &reader);
+    }
+}
+
+const struct undo_operations list_undo = {.log = log_list, .apply = apply_to_list};
+
 /* ---- Hashes, sets and sorted sets ---- */
 
 /* Appends the element at the step's position as a step. */
@@ -151,22 +162,13 @@ static void swap_with_last(struct container *container, uint64_t position, struc
     put(container, &step, &reader);
 }
 
-/* ---- All types ---- */
-
-uint64_t element_undo_log(struct buf *log, const struct element_change *change)
-{
-    return (change->container->type == VALUE_TYPE_LIST ? log_list : log_member)(log, change);
-}
-
-void element_undo_apply(struct container *container, struct slice log)
+static void apply_to_members(struct container *container, struct slice log)
 {
     struct buf scratch = {0};
     while (log.size > 0) {
         struct step step;
         struct bytes_reader reader = bytes_reader_of(inverse_log_take(&log, &step, sizeof(step)));
-        if (container->type == VALUE_TYPE_LIST) {
-            undo_in_list(container, &step, &reader);
-        } else if (step.kind == CONTAINER_ADD) {
+        if (step.kind == CONTAINER_ADD) {
             remove_at(container, step.position);
         } else {
             put(container, &step, &reader);
@@ -177,3 +179,5 @@ void element_undo_apply(struct container *container, struct slice log)
     }
     buf_deinit(&scratch);
 }
+
+const struct undo_operations member_undo = {.log = log_member, .apply = apply_to_members};

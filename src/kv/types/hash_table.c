@@ -5,9 +5,9 @@
 
 #include "base/assert.h"
 #include "base/cell.h"
+#include "kv/dense_parts.h"
 #include "kv/pack/hash_pack.h"
 #include "kv/types/dense_packing.h"
-#include "kv/types/dense_parts.h"
 
 struct hash_table {
     struct dense_container dense;

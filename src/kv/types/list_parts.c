@@ -64,7 +64,7 @@ static void number_from(struct container_parts *parts, uint64_t number)
     }
 }
 
-void list_parts_begin(struct container_parts *parts)
+static void begin(struct container_parts *parts)
 {
     number_from(parts, NUMBER_MIDDLE);
 }
@@ -184,13 +184,13 @@ void list_parts_replaced(struct list_value *list, const struct chunk *chunk,
 
 /* ---- The walk ---- */
 
-void list_parts_begin_walk(struct container_parts *parts)
+static void begin_walk(struct container_parts *parts)
 {
     gone_parts_begin_walk(parts);
     parts->next_chunk = list_value_of(&parts->container->head)->head;
 }
 
-bool list_parts_walk(struct container_parts *parts, struct encode_budget *budget)
+static bool walk(struct container_parts *parts, struct encode_budget *budget)
 {
     gone_parts_walk(parts, budget);
     for (; parts->next_chunk != NULL && !encode_budget_is_spent(budget); budget->looks++) {
@@ -202,3 +202,9 @@ bool list_parts_walk(struct container_parts *parts, struct encode_budget *budget
     }
     return parts->gone_at == 0 && parts->next_chunk == NULL;
 }
+
+const struct parts_operations list_parts = {.begin = begin,
+                                            .begin_walk = begin_walk,
+                                            .walk = walk,
+                                            .restore = list_parts_restore,
+                                            .small_bytes_max = LARGE_CONTAINER_BYTES_MIN};

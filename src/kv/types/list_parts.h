@@ -30,16 +30,9 @@ void list_parts_unlinked(struct list_value *list, struct chunk *chunk);
 void list_parts_replaced(struct list_value *list, const struct chunk *chunk,
                          struct chunk *replacement);
 
-/* ---- For large_containers*.c ---- */
+/* ---- Snapshots ---- */
 
-/* Numbers all chunks of a list that just got its struct container_parts; they count as changed. */
-void list_parts_begin(struct container_parts *parts);
-
-/* Takes the walk to the chunks that are gone, and then the head. */
-void list_parts_begin_walk(struct container_parts *parts);
-
-/* Goes on; true when the walk is past the tail. */
-bool list_parts_walk(struct container_parts *parts, struct encode_budget *budget);
+extern const struct parts_operations list_parts;
 
 /* Adds the chunk of a row at the tail (list_chunk.c). RESULT_CORRUPT when it cannot be. */
 MUST_CHECK enum result list_parts_restore(struct container_parts *parts, uint64_t number,

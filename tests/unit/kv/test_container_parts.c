@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "kv/dense_parts.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "kv/stream/stream_group.h"
 #include "kv/types/container_types.h"
-#include "kv/types/dense_parts.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
 #include "lib/unit.h"

@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <sys/mman.h>
 
+#include "kv/dense_parts.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "kv/keyspace/removals.h"
 #include "kv/stream/stream_parts.h"
 #include "kv/types/container_types.h"
-#include "kv/types/dense_parts.h"
 #include "kv/types/list.h"
 #include "lib/unit.h"
 

@@ -12,6 +12,7 @@
 #include "kv/types/hash_table.h"
 #include "kv/types/set.h"
 #include "kv/types/sorted_set.h"
+#include "kv/types/type_table.h"
 #include "lib/unit.h"
 
 enum { TEXT_BYTES = 400, FULL_CHECK_STEPS = 53 };
@@ -394,8 +395,8 @@ UNIT_TEST(pack, a_set_that_was_restored_in_parts_is_packed_when_it_has_shrunk)
     struct snapshot_window window = {0};
     struct container_parts_shared shared = {.window = &window};
     struct container *set = container_create(VALUE_TYPE_SET, 1);
-    struct container_parts *parts =
-        container_parts_create(&shared, 1, 0, container_as_full(set), &set_operations);
+    struct container_parts *parts = container_parts_create(&shared, 1, 0, container_as_full(set),
+                                                           &container_types[VALUE_TYPE_SET]);
     for (uint8_t i = 0; i < 200; i++) {
         (void)set_add(set_of(set), slice_of(&i, 1), &container_limits_default);
     }

@@ -1,11 +1,21 @@
-/* dense_parts.c -- positions of a large hash, set or sorted set as rows: see dense_parts.h. */
-#include "kv/types/dense_parts.h"
+/* dense_parts.c -- the positions of a large container as rows: see dense_parts.h. */
+#include "kv/dense_parts.h"
 
 #include "base/mem.h"
 
+static unsigned position_bits(const struct container_parts *parts)
+{
+    return parts->type->parts->position_bits;
+}
+
+static uint64_t part_elements(const struct container_parts *parts)
+{
+    return UINT64_C(1) << position_bits(parts);
+}
+
 static uint64_t parts_count(const struct container_parts *parts)
 {
-    return (parts->container->count + DENSE_PART_ELEMENTS - 1) / DENSE_PART_ELEMENTS;
+    return (parts->container->count + part_elements(parts) - 1) >> position_bits(parts);
 }
 
 /* Where the index of a part's last change lies. */
@@ -24,8 +34,8 @@ static uint64_t *modified_of(struct container_parts *parts, uint64_t part)
 
 static void put_part(struct container_parts *parts, uint64_t part, struct buf *out)
 {
-    uint64_t first = part * DENSE_PART_ELEMENTS;
-    uint64_t end = first + DENSE_PART_ELEMENTS;
+    uint64_t first = part * part_elements(parts);
+    uint64_t end = first + part_elements(parts);
     struct gone_part row = {.number = part, .modified_index = parts->modified[part]};
     end = end < parts->container->count ? end : parts->container->count;
     if (first >= end) {
@@ -33,7 +43,7 @@ static void put_part(struct container_parts *parts, uint64_t part, struct buf *o
         return;
     }
     struct buf elements = {0};
-    parts->operations->encode(&parts->container->head, first, end, &elements);
+    parts->type->operations->encode(&parts->container->head, first, end, &elements);
     struct slice bytes = buf_slice(&elements);
     container_parts_put_row(parts, row, &bytes, out);
     buf_deinit(&elements);
@@ -42,7 +52,7 @@ static void put_part(struct container_parts *parts, uint64_t part, struct buf *o
 void dense_parts_touch_position(struct container_parts *parts, uint64_t position)
 {
     struct snapshot_window *window = parts->shared->window;
-    uint64_t part = position / DENSE_PART_ELEMENTS;
+    uint64_t part = position >> position_bits(parts);
     uint64_t *modified = modified_of(parts, part);
     if (container_parts_is_wanted(parts, *modified) && part >= parts->next_part) {
         put_part(parts, part, &window->images);
@@ -51,14 +61,14 @@ void dense_parts_touch_position(struct container_parts *parts, uint64_t position
     parts->modified_index = window->applied_index;
 }
 
-void dense_parts_begin(struct container_parts *parts)
+static void begin(struct container_parts *parts)
 {
     (void)modified_of(parts, parts_count(parts) - 1);
 }
 
 /* ---- The walk ---- */
 
-void dense_parts_begin_walk(struct container_parts *parts)
+static void begin_walk(struct container_parts *parts)
 {
     /* Parts at the end that are empty are forgotten once a snapshot has shown that. */
     uint64_t count = parts_count(parts);
@@ -69,7 +79,7 @@ void dense_parts_begin_walk(struct container_parts *parts)
     parts->next_part = 0;
 }
 
-bool dense_parts_walk(struct container_parts *parts, struct encode_budget *budget)
+static bool walk(struct container_parts *parts, struct encode_budget *budget)
 {
     while (parts->next_part < parts->modified_count && !encode_budget_is_spent(budget)) {
         uint64_t part = parts->next_part;
@@ -84,20 +94,20 @@ bool dense_parts_walk(struct container_parts *parts, struct encode_budget *budge
 
 /* ---- Restore ---- */
 
-enum result dense_parts_restore(struct container_parts *parts, uint64_t number,
-                                const struct state_row *row)
+static enum result restore(struct container_parts *parts, uint64_t number,
+                           const struct state_row *row)
 {
     struct full_container *container = parts->container;
     struct bytes_reader reader = bytes_reader_of(row->value);
     uint64_t first = container->count;
-    if (number > UINT32_MAX || first != number * DENSE_PART_ELEMENTS) {
+    if (number > UINT32_MAX || first != number * part_elements(parts)) {
         return RESULT_CORRUPT;
     }
     enum result result = RESULT_OK;
     while (result == RESULT_OK && bytes_left(&reader) > 0) {
-        result = container->count - first == DENSE_PART_ELEMENTS
+        result = container->count - first == part_elements(parts)
                      ? RESULT_CORRUPT
-                     : parts->operations->decode(&container->head, &reader, 1);
+                     : parts->type->operations->decode(&container->head, &reader, 1);
     }
     if (result == RESULT_OK && container->count > first) {
         *modified_of(parts, number) = row->modified_index;
@@ -105,3 +115,17 @@ enum result dense_parts_restore(struct container_parts *parts, uint64_t number,
     }
     return RESULT_CORRUPT;
 }
+
+const struct parts_operations dense_parts_of_many = {.begin = begin,
+                                                     .begin_walk = begin_walk,
+                                                     .walk = walk,
+                                                     .restore = restore,
+                                                     .small_bytes_max = LARGE_CONTAINER_BYTES_MIN,
+                                                     .position_bits = DENSE_PART_BITS};
+
+/* A row for each large element adds little, so parts pay off from a few elements on. */
+const struct parts_operations dense_parts_of_one = {.begin = begin,
+                                                    .begin_walk = begin_walk,
+                                                    .walk = walk,
+                                                    .restore = restore,
+                                                    .small_bytes_max = 32 * 1024};
