@@ -6,6 +6,7 @@
 #include "fuzz/fuzz.h"
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "kv/types/container_types.h"
+#include "kv/types/type_table.h"
 
 enum {
     HASH_SEED = 1,
@@ -48,26 +49,8 @@ struct encoding {
 
 static enum state_row_type type_of(const struct value *value)
 {
-    switch (value->type) {
-    case VALUE_TYPE_LIST:
-        return STATE_ROW_LIST;
-    case VALUE_TYPE_HASH:
-        return STATE_ROW_HASH;
-    case VALUE_TYPE_SET:
-        return STATE_ROW_SET;
-    case VALUE_TYPE_ZSET:
-        return STATE_ROW_ZSET;
-    case VALUE_TYPE_STREAM:
-        return STATE_ROW_STREAM;
-    case VALUE_TYPE_STRING:
-    case VALUE_TYPE_JSON:
-    case VALUE_TYPE_BLOOM:
-    case VALUE_TYPE_CUCKOO:
-    case VALUE_TYPE_CMS:
-    case VALUE_TYPE_TOP_K:
-    case VALUE_TYPE_T_DIGEST:
-    case VALUE_TYPE_COUNT:
-        break;
+    if (value->type != VALUE_TYPE_STRING) {
+        return container_types[value->type].row;
     }
     if (value->encoding == VALUE_ENCODING_INT) {
         return STATE_ROW_INTEGER;

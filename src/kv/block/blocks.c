@@ -151,8 +151,7 @@ static struct container *create(uint64_t hash_seed)
     return &blocks->container.head;
 }
 
-/* Each block is its number (varint) and its bytes (slice). A whole container is encoded by
- * ascending number, which is the same on all nodes, and a part of it by position. */
+/* The order of a whole container is the same on all nodes. Only a part goes by position. */
 static void encode(const struct container *container, uint64_t first, uint64_t end, struct buf *out)
 {
     const bool is_whole = end - first == container_count(container);

@@ -8,6 +8,9 @@
  * A block is never empty, and the count of the container is that of its blocks. A value that is
  * arriving from another shard may lack any of them, so a type must not trust what it reads.
  *
+ * In a snapshot, a block is its number (varint) and its bytes (slice). A single row has all blocks
+ * by ascending number, and the row of a part has one block.
+ *
  * A function that takes a const container reads either form (container.h). The others need the full
  * form. A slice that they return is valid until the next change of that block.
  */

@@ -2,6 +2,7 @@
  * state hash tells, and nodes of earlier versions copy that way. */
 #include <stdio.h>
 
+#include "kv/block/blocks.h"
 #include "kv/types/container_types.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -15,30 +16,17 @@ static void add(struct container *container, uint32_t number)
 {
     char text[16];
     struct slice member = slice_of(text, (size_t)snprintf(text, sizeof(text), "m%u", number));
-    switch (container->type) {
-    case VALUE_TYPE_LIST:
+    if (container->type == VALUE_TYPE_LIST) {
         list_value_push(list_value_of(container), number % 3 == 0, member);
-        break;
-    case VALUE_TYPE_HASH:
+    } else if (container->type == VALUE_TYPE_HASH) {
         (void)hash_table_set(hash_table_of(container), member, member, &container_limits_default);
-        break;
-    case VALUE_TYPE_SET:
+    } else if (container->type == VALUE_TYPE_SET) {
         (void)set_add(set_of(container), member, &container_limits_default);
-        break;
-    case VALUE_TYPE_ZSET:
+    } else if (container->type == VALUE_TYPE_ZSET) {
         (void)sorted_set_put(sorted_set_of(container), member, number * 7 % ELEMENTS,
                              &container_limits_default);
-        break;
-    case VALUE_TYPE_STRING:
-    case VALUE_TYPE_STREAM:
-    case VALUE_TYPE_JSON:
-    case VALUE_TYPE_BLOOM:
-    case VALUE_TYPE_CUCKOO:
-    case VALUE_TYPE_CMS:
-    case VALUE_TYPE_TOP_K:
-    case VALUE_TYPE_T_DIGEST:
-    case VALUE_TYPE_COUNT:
-        break;
+    } else {
+        blocks_put(container, number * 7 % (2 * ELEMENTS), member);
     }
 }
 
@@ -61,7 +49,7 @@ static void expect_same(const struct container *copy, const struct container *de
 UNIT_TEST(container_copy, is_as_one_through_its_bytes)
 {
     static const enum value_type types[] = {VALUE_TYPE_LIST, VALUE_TYPE_HASH, VALUE_TYPE_SET,
-                                            VALUE_TYPE_ZSET};
+                                            VALUE_TYPE_ZSET, VALUE_TYPE_JSON};
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
         struct container *container = container_create(types[i], HASH_SEED);
         for (uint32_t number = 0; number < ELEMENTS; number++) {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "kv/block/blocks.h"
 #include "kv/container_parts.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/stream/stream_group.h"
@@ -15,6 +16,7 @@
 #include "unit/kv/stream/stream_moves.h"
 
 enum { KEYS = 10, NAMES = 4000, TEXT_BYTES = 128, LIST_ELEMENTS_MAX = 6000, TYPES = 5 };
+enum { BLOCKS = 400 };
 
 struct text {
     char bytes[TEXT_BYTES];
@@ -146,45 +148,37 @@ static void change_hash(struct hash_table *hash, struct prng *prng, bool removes
     }
 }
 
+static void change_block(struct container *container, struct prng *prng, bool removes)
+{
+    struct text value = draw_value(prng);
+    blocks_put(container, 3 * (uint32_t)prng_below(prng, BLOCKS),
+               removes ? slice_of(NULL, 0) : text_slice(&value));
+}
+
 static void change_element(struct container *container, struct prng *prng, bool grows,
                            int64_t now_ms)
 {
     struct text name = draw_name(prng);
     bool removes = prng_below(prng, 100) < (grows ? 20 : 80);
-    switch (container->type) {
-    case VALUE_TYPE_LIST:
+    if (container->type == VALUE_TYPE_LIST) {
         change_list(list_value_of(container), prng, grows);
-        break;
-    case VALUE_TYPE_HASH:
+    } else if (container->type == VALUE_TYPE_HASH) {
         change_hash(hash_table_of(container), prng, removes, now_ms);
-        break;
-    case VALUE_TYPE_SET:
+    } else if (container->type == VALUE_TYPE_SET) {
         (void)(removes ? set_remove(set_of(container), text_slice(&name))
                        : set_add(set_of(container), text_slice(&name), &container_limits_default));
-        break;
-    case VALUE_TYPE_ZSET:
-        if (removes) {
-            (void)sorted_set_remove(sorted_set_of(container), text_slice(&name));
-        } else {
-            (void)sorted_set_put(sorted_set_of(container), text_slice(&name),
-                                 (double)prng_below(prng, 1000), &container_limits_default);
-        }
-        break;
-    case VALUE_TYPE_STREAM:
+    } else if (container->type == VALUE_TYPE_ZSET && removes) {
+        (void)sorted_set_remove(sorted_set_of(container), text_slice(&name));
+    } else if (container->type == VALUE_TYPE_ZSET) {
+        (void)sorted_set_put(sorted_set_of(container), text_slice(&name),
+                             (double)prng_below(prng, 1000), &container_limits_default);
+    } else if (container->type == VALUE_TYPE_STREAM) {
         change_stream(stream_of(container), prng, grows);
         if (is_being_saved(container) && container_count(container) % 4 == 0) {
             (void)move_some_cells(container, 0, UINT32_MAX);
         }
-        break;
-    case VALUE_TYPE_STRING:
-    case VALUE_TYPE_JSON:
-    case VALUE_TYPE_BLOOM:
-    case VALUE_TYPE_CUCKOO:
-    case VALUE_TYPE_CMS:
-    case VALUE_TYPE_TOP_K:
-    case VALUE_TYPE_T_DIGEST:
-    case VALUE_TYPE_COUNT:
-        break;
+    } else {
+        change_block(container, prng, removes);
     }
 }
 
@@ -224,11 +218,12 @@ static struct slice key_name(uint64_t key, char out[16])
     return slice_of(out, (size_t)snprintf(out, 16, "large:%u", (unsigned)key));
 }
 
-void large_step(struct keyspace *keyspace, struct prng *prng)
+void large_step(struct keyspace *keyspace, struct prng *prng, bool is_in_blocks)
 {
     char name[16];
     char other_name[16];
     uint64_t number = prng_below(prng, KEYS);
+    enum value_type type = is_in_blocks ? VALUE_TYPE_JSON : type_of(number);
     uint64_t other_number = (number + TYPES) % KEYS; /* of its type */
     struct slice key = key_name(number, name);
     struct slice other = key_name(other_number, other_name);
@@ -236,10 +231,10 @@ void large_step(struct keyspace *keyspace, struct prng *prng)
     uint32_t to_database = (uint32_t)prng_below(prng, MODEL_DATABASES);
     uint64_t what = prng_below(prng, 100);
     bool exists = keyspace_lookup_write(keyspace, database, key) != NULL;
-    if (exists && what < 5 && type_of(number) == VALUE_TYPE_ZSET) {
+    if (exists && what < 5 && type == VALUE_TYPE_ZSET) {
         remove_range(keyspace, prng, database, key);
     } else if (what < 90 || !exists) {
-        change_elements(keyspace, prng, database, key, type_of(number));
+        change_elements(keyspace, prng, database, key, type);
     } else if (what < 93) {
         (void)keyspace_delete(keyspace, database, key);
     } else if (what < 95) {

@@ -6,8 +6,8 @@
 #include "kv/keyspace/keyspace.h"
 
 /* Changes one of the keys: elements come, go and change, some or many at once; or the key goes, or
- * moves, or gets an expiry. */
-void large_step(struct keyspace *keyspace, struct prng *prng);
+ * moves, or gets an expiry. The keys hold either blocks or the five types of Redis. */
+void large_step(struct keyspace *keyspace, struct prng *prng, bool is_in_blocks);
 
 /* How many of the keys are large, as container_parts.h means it. */
 uint32_t large_count(struct keyspace *keyspace);

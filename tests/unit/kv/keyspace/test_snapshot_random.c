@@ -120,11 +120,8 @@ static void change(struct keyspace *keyspace, struct prng *prng, uint64_t index,
     flush_or_swap(keyspace, prng);
 }
 
-static void change_large(struct keyspace *keyspace, struct prng *prng, uint64_t index, bool grows)
+static void pass_time_or_flush(struct keyspace *keyspace, struct prng *prng)
 {
-    (void)grows;
-    keyspace_set_applied_index(keyspace, index);
-    large_step(keyspace, prng);
     if (prng_below(prng, 10) == 0) {
         keyspace_set_clock(keyspace, keyspace_clock(keyspace) + (int64_t)prng_below(prng, 100));
         (void)keyspace_remove_due(keyspace, 3);
@@ -132,6 +129,22 @@ static void change_large(struct keyspace *keyspace, struct prng *prng, uint64_t 
     if (prng_below(prng, 3) == 0) {
         flush_or_swap(keyspace, prng);
     }
+}
+
+static void change_large(struct keyspace *keyspace, struct prng *prng, uint64_t index, bool grows)
+{
+    (void)grows;
+    keyspace_set_applied_index(keyspace, index);
+    large_step(keyspace, prng, false);
+    pass_time_or_flush(keyspace, prng);
+}
+
+static void change_blocks(struct keyspace *keyspace, struct prng *prng, uint64_t index, bool grows)
+{
+    (void)grows;
+    keyspace_set_applied_index(keyspace, index);
+    large_step(keyspace, prng, true);
+    pass_time_or_flush(keyspace, prng);
 }
 
 static void change_both(struct run *run)
@@ -298,4 +311,11 @@ UNIT_TEST(snapshot_random, large_containers_are_stored_part_by_part)
     CU_ASSERT(sum.given_up > 20);
     CU_ASSERT(sum.restarts > 5);
     CU_ASSERT(sum.large > 1000);
+}
+
+UNIT_TEST(snapshot_random, blocks_are_stored_while_their_keys_move_and_go)
+{
+    struct run sum = run_seeds(change_blocks, LARGE_ROUNDS / 4);
+    CU_ASSERT(sum.commits > 20);
+    CU_ASSERT(sum.large > 100);
 }
