@@ -2,6 +2,7 @@
 #include "base/rdb.h"
 
 #include "base/lzf.h"
+#include "base/min_max.h"
 #include "base/number.h"
 
 enum {
@@ -134,10 +135,11 @@ struct slice rdb_get_text(struct bytes_reader *reader, struct buf *scratch, uint
     return buf_slice(scratch);
 }
 
-void rdb_skip_text(struct bytes_reader *reader)
+uint64_t rdb_skip_text(struct bytes_reader *reader)
 {
     uint8_t first = bytes_get_u8(reader);
     uint64_t size = 0;
+    uint64_t unpacked = 0;
     switch (first) {
     case RDB_INT8:
         size = sizeof(uint8_t);
@@ -150,12 +152,13 @@ void rdb_skip_text(struct bytes_reader *reader)
         break;
     case RDB_LZF:
         size = rdb_get_length(reader);
-        (void)rdb_get_length(reader);
+        unpacked = rdb_get_length(reader);
         break;
     default:
         size = get_length_after(reader, first);
     }
-    (void)bytes_get_bytes(reader, size);
+    size = bytes_get_bytes(reader, size).size;
+    return first == RDB_LZF ? min_u64(unpacked, size * LZF_RATIO_MAX) : size;
 }
 
 /* ---- Writing ---- */

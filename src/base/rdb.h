@@ -89,8 +89,9 @@ uint64_t rdb_get_length(struct bytes_reader *reader);
  * comes to at most *room bytes, which shrinks by them. Sets reader->bad when it is malformed. */
 struct slice rdb_get_text(struct bytes_reader *reader, struct buf *scratch, uint64_t *room);
 
-/* Passes over a string, whatever it comes to. */
-void rdb_skip_text(struct bytes_reader *reader);
+/* Passes over a string without unpacking it. Returns about the size that rdb_get_text would give,
+ * and never more than its compressed bytes can stand for. */
+uint64_t rdb_skip_text(struct bytes_reader *reader);
 
 void rdb_put_length(struct buf *out, uint64_t length);
 void rdb_put_text(struct buf *out, struct slice text);

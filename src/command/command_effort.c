@@ -5,8 +5,8 @@
 #include "base/number.h"
 #include "command/command_extent.h"
 #include "command/command_support.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_peek.h"
-#include "kv/stream/stream.h"
 #include "kv/types/container_types.h"
 #include "script/script.h"
 
@@ -28,7 +28,7 @@ enum {
 
 struct measure {
     uint64_t bytes; /* with ELEMENT_BYTES an element */
-    uint64_t count; /* 0: a string, or nothing */
+    uint64_t count; /* 0: a string, a sketch, or nothing */
 };
 
 static struct measure measure_key(const struct command_context *context, uint32_t argument)
@@ -42,9 +42,8 @@ static struct measure measure_key(const struct command_context *context, uint32_
     if (value.type == VALUE_TYPE_STRING) {
         return (struct measure){value.encoding == VALUE_ENCODING_INT ? 0 : value.string.size, 0};
     }
-    uint64_t count = value.type == VALUE_TYPE_STREAM
-                         ? stream_head(stream_of_const(value.container))->length
-                         : container_count(value.container);
+    const struct value_operations *type = value_operations_of(value.type);
+    uint64_t count = type->count_elements == NULL ? 0 : type->count_elements(value.container);
     return (struct measure){container_data_bytes(value.container) + count * ELEMENT_BYTES, count};
 }
 

@@ -5,10 +5,10 @@
 
 #include "base/level.h"
 #include "command/command_price.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_limits.h"
-#include "kv/stream/stream_group.h"
 #include "kv/types/container_types.h"
 #include "script/script.h"
 
@@ -26,7 +26,6 @@ enum {
     FREE_UNPACKED_BYTES = 256 * 1024,
     UNPACKED_ROOM_DIVISOR = 4,
     ARGUMENT_STEPS = 8,
-    GROUP_STEPS = 150, /* for creating a consumer group and freeing it again */
     REPLY_STRING_STEPS = 6,
     REPLY_DOUBLE_STEPS = 50,
     /* Fresh memory costs a page fault for every 4 KB. */
@@ -172,14 +171,8 @@ bool command_may_copy(const struct command_context *context, const struct item *
 {
     uint64_t bytes = keyspace_item_data_bytes(item);
     struct value value = keyspace_item_value(item);
-    uint64_t steps = value.type == VALUE_TYPE_STRING ? 0
-                                                     : container_count(value.container) *
-                                                           container_change_steps(value.type) / 4;
-    if (value.type == VALUE_TYPE_HASH) {
-        steps *= 2; /* its fields may have expiry times */
-    } else if (value.type == VALUE_TYPE_STREAM) {
-        steps += stream_groups_count(stream_of_const(value.container)) * (uint64_t)GROUP_STEPS;
-    }
+    uint64_t steps =
+        value.container == NULL ? 0 : value_operations_of(value.type)->copy_steps(value.container);
     return command_may_grow(context, bytes) &&
            command_spend(context, steps + bytes / FRESH_BYTES_A_STEP);
 }

@@ -15,11 +15,17 @@ static struct {
     struct slice key;
     container_listener *listener;
     void *context;
+    bool has_command;
 } heard;
 
 void container_listen(const struct container *container, uint32_t database, struct slice key,
                       container_listener *listener, void *context)
 {
+    if (heard.has_command && container_as_full_const(heard.container)->changes == 0) {
+        container_tell(container_as_full_const(heard.container), CONTAINER_COMMAND, 0,
+                       slice_of(NULL, 0), slice_of(NULL, 0));
+    }
+    heard.has_command = false;
     heard.container = container;
     heard.database = database;
     heard.key = key;
@@ -38,6 +44,7 @@ void container_tell(const struct full_container *container, enum container_chang
     if (heard.container == &container->head) {
         const struct element_change told = {
             heard.database, heard.key, heard.container, change, index, element, value};
+        heard.has_command |= change == CONTAINER_COMMAND;
         heard.listener(heard.context, &told);
     }
 }

@@ -169,7 +169,7 @@ enum container_change {
     CONTAINER_SET_TIME = 16, /* of a field: it expires at index, or not */
     /* Of blocks (kv/block/blocks.h). */
     CONTAINER_SPLICE = 17,
-    /* Only told, and no change: element is a name, and value holds index slices. */
+    /* Only told: element is a name, and value has index slices. No name: nothing has changed. */
     CONTAINER_COMMAND = 18,
 };
 

@@ -417,8 +417,10 @@ void run_lend_separate(struct run *run);
 void run_lend_note_restart(struct run *run, enum call_outcome outcome);
 
 #define ERROR_LENT_TOO_LARGE                                                                       \
-    "CROSSSLOT the keys are in different shards, and their values exceed 1 MB. Nothing was "       \
-    "changed. That works once all nodes are upgraded, or if the keys have the same hash tag"
+    "CROSSSLOT the keys are in different shards, and their values exceed 1 MB or include JSON "    \
+    "documents or sketches. Nothing was changed. That works once all nodes are upgraded, or if "   \
+    "the "                                                                                         \
+    "keys have the same hash tag"
 
 /* ---- run_step.c ---- */
 

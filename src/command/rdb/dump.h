@@ -37,6 +37,11 @@ bool dump_is_intact(struct slice payload);
 /* Whether the version of an intact payload is one that came with the level. */
 bool dump_is_later(struct slice payload);
 
+/* Finds the type of a module's value in an intact payload, and the bytes of its fields once they
+ * are decompressed, without allocating. VALUE_TYPE_COUNT: dump_read would call no codec. */
+enum value_type dump_measure_module(const struct keyspace *keyspace, struct slice payload,
+                                    uint64_t *bytes);
+
 /* What was read. Zeroed, or as dump_read left it, it can be released. */
 struct dump_value {
     enum value_type type;

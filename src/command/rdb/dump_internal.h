@@ -1,4 +1,4 @@
-/* dump_internal.h -- what dump_read.c and dump_write.c share with dump_stream_*.c. */
+/* dump_internal.h -- what the dump_*.c files share with each other and value_types.c. */
 #ifndef QUORUM_COMMAND_RDB_DUMP_INTERNAL_H
 #define QUORUM_COMMAND_RDB_DUMP_INTERNAL_H
 
@@ -58,6 +58,12 @@ static inline void dump_begin_block(const struct dump_reader *reader, struct dum
 enum { DUMP_FOOTER_BYTES = 10, DUMP_VERSION_TIMED = 12 };
 void dump_put_footer(struct buf *out, size_t begin);
 void dump_put_footer_of(struct buf *out, size_t begin, uint16_t version);
+
+/* What follows the type, in the plain form. */
+void dump_put_list(struct buf *out, const struct container *container);
+void dump_put_hash(struct buf *out, const struct container *container);
+void dump_put_set(struct buf *out, const struct container *container);
+void dump_put_zset(struct buf *out, const struct container *container);
 
 /* What follows the type of a stream. Reading sets reader->bad when it is malformed. */
 void dump_get_stream(struct dump_reader *reader, enum rdb_type type);

@@ -1,16 +1,24 @@
 /* dump_module.c -- the frame around the fields of a module's value: see dump_internal.h. */
 #include "command/rdb/dump_internal.h"
 #include "command/rdb/module_codec.h"
+#include "command/value_types.h"
 
-static const struct module_codec *const codecs[VALUE_TYPE_COUNT] = {
-    [VALUE_TYPE_JSON] = &json_codec,     [VALUE_TYPE_BLOOM] = &bloom_codec,
-    [VALUE_TYPE_CUCKOO] = &cuckoo_codec, [VALUE_TYPE_CMS] = &count_min_codec,
-    [VALUE_TYPE_TOP_K] = &top_k_codec,   [VALUE_TYPE_T_DIGEST] = &t_digest_codec,
-};
+/* VALUE_TYPE_COUNT: the keyspace has no such type. */
+static enum value_type find_type(const struct keyspace *keyspace, uint64_t id)
+{
+    for (enum value_type type = 0; type < VALUE_TYPE_COUNT; type++) {
+        const struct value_operations *row = value_operations_of(type);
+        if (row->codec != NULL && row->level <= keyspace_level(keyspace) &&
+            rdb_module_id(value_type_name(type), (uint32_t)(id % RDB_MODULE_VERSIONS)) == id) {
+            return type;
+        }
+    }
+    return VALUE_TYPE_COUNT;
+}
 
 void dump_put_module(struct buf *out, const struct container *container)
 {
-    const struct module_codec *codec = codecs[container->type];
+    const struct module_codec *codec = value_operations_of(container->type)->codec;
     rdb_put_length(out, rdb_module_id(value_type_name(container->type), codec->version));
     codec->write(container, out);
     rdb_put_length(out, RDB_MODULE_END);
@@ -23,17 +31,46 @@ void dump_get_module(struct dump_reader *reader, const struct keyspace *keyspace
     struct module_reader fields = {.bytes = &reader->bytes,
                                    .version = (uint32_t)(id % RDB_MODULE_VERSIONS),
                                    .room = reader->room};
-    for (enum value_type type = 0; type < VALUE_TYPE_COUNT && out->container == NULL; type++) {
-        if (codecs[type] != NULL && rdb_module_id(value_type_name(type), fields.version) == id) {
-            out->type = type;
-            out->container = keyspace_create_container(keyspace, type);
-            codecs[type]->read(&fields, out->container);
-        }
+    out->type = find_type(keyspace, id);
+    if (module_require(&fields, out->type != VALUE_TYPE_COUNT,
+                       "it belongs to a module that Quorum does not have")) {
+        out->container = keyspace_create_container(keyspace, out->type);
+        value_operations_of(out->type)->codec->read(&fields, out->container);
     }
-    (void)module_require(&fields, out->container != NULL, "Quorum does not have this type");
     (void)module_require(&fields, dump_get_length(reader) == RDB_MODULE_END,
                          "it has more fields than its version has");
     out->problem = fields.problem;
     reader->bad = reader->bad || fields.problem != NULL;
     buf_deinit(&fields.scratch);
+}
+
+/* Passes over a field, and returns the number of bytes that it stands for. */
+static uint64_t skip_field(struct bytes_reader *reader, uint64_t opcode)
+{
+    if (opcode == RDB_MODULE_STRING) {
+        return rdb_skip_text(reader);
+    }
+    if (opcode == RDB_MODULE_UNSIGNED) {
+        (void)rdb_get_length(reader);
+    } else {
+        reader->bad |= opcode != RDB_MODULE_DOUBLE;
+        (void)bytes_get_u64(reader);
+    }
+    return sizeof(uint64_t);
+}
+
+enum value_type dump_measure_module(const struct keyspace *keyspace, struct slice payload,
+                                    uint64_t *bytes)
+{
+    struct bytes_reader reader =
+        bytes_reader_of(slice_of(payload.bytes, payload.size - DUMP_FOOTER_BYTES));
+    const enum value_type type = bytes_get_u8(&reader) == RDB_MODULE
+                                     ? find_type(keyspace, rdb_get_length(&reader))
+                                     : VALUE_TYPE_COUNT;
+    *bytes = 0;
+    while (type != VALUE_TYPE_COUNT && !reader.bad) {
+        const uint64_t size = skip_field(&reader, rdb_get_length(&reader));
+        *bytes += reader.bad ? 0 : size;
+    }
+    return type;
 }

@@ -5,6 +5,7 @@
 #include "base/dump_block.h"
 #include "base/level.h"
 #include "command/rdb/dump_internal.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -209,12 +210,17 @@ static void read_elements(struct dump_reader *reader, uint8_t type)
     }
 }
 
-/* VALUE_TYPE_COUNT: none that is read. */
-static const enum value_type types[RDB_KINDS_COUNT] = {
-    [RDB_KIND_NONE] = VALUE_TYPE_COUNT,   [RDB_KIND_STRING] = VALUE_TYPE_STRING,
-    [RDB_KIND_LIST] = VALUE_TYPE_LIST,    [RDB_KIND_SET] = VALUE_TYPE_SET,
-    [RDB_KIND_ZSET] = VALUE_TYPE_ZSET,    [RDB_KIND_HASH] = VALUE_TYPE_HASH,
-    [RDB_KIND_STREAM] = VALUE_TYPE_STREAM};
+/* VALUE_TYPE_COUNT: the byte stands for a module's value, or for none that is read. */
+static enum value_type find_type(uint8_t rdb_type)
+{
+    for (enum value_type type = 0; type < VALUE_TYPE_COUNT; type++) {
+        const struct value_operations *row = value_operations_of(type);
+        if (row->codec == NULL && rdb_kind_of((uint8_t)row->rdb_type) == rdb_kind_of(rdb_type)) {
+            return type;
+        }
+    }
+    return VALUE_TYPE_COUNT;
+}
 
 /* The nodes of a stream stay as they are, however few entries go into one of this cluster's own. */
 static const struct container_limits *limits_of(const struct keyspace *keyspace,
@@ -234,7 +240,7 @@ enum result dump_read(const struct keyspace *keyspace, struct slice payload, str
         .room = LIMIT_BULK_BYTES};
     *out = (struct dump_value){0};
     uint8_t type = bytes_get_u8(&reader.bytes);
-    out->type = types[rdb_kind_of(type)];
+    out->type = find_type(type);
     if (type == RDB_MODULE && keyspace_level(keyspace) >= LEVEL_MODULE_TYPES) {
         dump_get_module(&reader, keyspace, out);
     } else if (reader.bytes.bad || out->type == VALUE_TYPE_COUNT) {

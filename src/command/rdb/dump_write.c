@@ -1,6 +1,7 @@
 /* dump_write.c -- the payload of DUMP: see dump.h. */
 #include "base/crc64.h"
 #include "command/rdb/dump_internal.h"
+#include "command/value_types.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
 #include "kv/types/sorted_set.h"
@@ -25,7 +26,7 @@ static void put_string(struct buf *out, const struct value *value)
     }
 }
 
-static void put_list(struct buf *out, const struct container *container)
+void dump_put_list(struct buf *out, const struct container *container)
 {
     rdb_put_length(out, container_count(container));
     struct list_walk walk;
@@ -36,7 +37,7 @@ static void put_list(struct buf *out, const struct container *container)
     }
 }
 
-static void put_set(struct buf *out, const struct container *container)
+void dump_put_set(struct buf *out, const struct container *container)
 {
     rdb_put_length(out, container_count(container));
     struct element_walk walk;
@@ -47,7 +48,7 @@ static void put_set(struct buf *out, const struct container *container)
 }
 
 /* Without the times of its fields, and those that are over. */
-static void put_hash(struct buf *out, const struct container *container)
+void dump_put_hash(struct buf *out, const struct container *container)
 {
     const struct hash_table *hash = hash_table_of_const(container);
     rdb_put_length(out, hash_table_living_count(hash));
@@ -61,7 +62,7 @@ static void put_hash(struct buf *out, const struct container *container)
     }
 }
 
-static void put_zset(struct buf *out, const struct container *container)
+void dump_put_zset(struct buf *out, const struct container *container)
 {
     rdb_put_length(out, container_count(container));
     struct sorted_walk walk;
@@ -86,28 +87,9 @@ void dump_put_footer_of(struct buf *out, size_t begin, uint16_t version)
     bytes_put_u64(out, crc64(slice_of(all.bytes + begin, all.size - begin)));
 }
 
-/* Of a value of each type; strings have no container. */
-static const struct {
-    enum rdb_type type;
-    void (*put)(struct buf *out, const struct container *container);
-} rows[VALUE_TYPE_COUNT] = {
-    [VALUE_TYPE_STRING] = {RDB_STRING, NULL},
-    [VALUE_TYPE_LIST] = {RDB_LIST, put_list},
-    [VALUE_TYPE_HASH] = {RDB_HASH, put_hash},
-    [VALUE_TYPE_SET] = {RDB_SET, put_set},
-    [VALUE_TYPE_ZSET] = {RDB_ZSET_2, put_zset},
-    [VALUE_TYPE_STREAM] = {RDB_STREAM_2, dump_put_stream},
-    [VALUE_TYPE_JSON] = {RDB_MODULE, dump_put_module},
-    [VALUE_TYPE_BLOOM] = {RDB_MODULE, dump_put_module},
-    [VALUE_TYPE_CUCKOO] = {RDB_MODULE, dump_put_module},
-    [VALUE_TYPE_CMS] = {RDB_MODULE, dump_put_module},
-    [VALUE_TYPE_TOP_K] = {RDB_MODULE, dump_put_module},
-    [VALUE_TYPE_T_DIGEST] = {RDB_MODULE, dump_put_module},
-};
-
 enum rdb_type dump_plain_type(const struct value *value)
 {
-    return rows[value->type].type;
+    return value_operations_of(value->type)->rdb_type;
 }
 
 void dump_put_plain(const struct value *value, struct buf *out)
@@ -115,7 +97,7 @@ void dump_put_plain(const struct value *value, struct buf *out)
     if (value->type == VALUE_TYPE_STRING) {
         put_string(out, value);
     } else {
-        rows[value->type].put(out, value->container);
+        value_operations_of(value->type)->put_rdb(out, value->container);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "command/rdb/effects_internal.h"
 #include "command/scripting/function_store.h"
 #include "command/stream/stream_support.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace.h"
 #include "wire/reply.h"
 
@@ -32,7 +33,7 @@ static void put_argument(struct effects *effects, struct buf *out, struct slice 
     }
 }
 
-static void begin(struct effects *effects, uint32_t database, const char *name, uint32_t count)
+static void begin(struct effects *effects, uint32_t database, struct slice name, uint32_t count)
 {
     struct buf *out = &effects->commands;
     struct reply command = {.out = out};
@@ -47,7 +48,7 @@ static void begin(struct effects *effects, uint32_t database, const char *name, 
         effects->database = database;
     }
     reply_array(&command, count);
-    put_argument(effects, out, slice_of_string(name));
+    put_argument(effects, out, name);
     effects->commands_count++;
 }
 
@@ -55,7 +56,7 @@ static void begin(struct effects *effects, uint32_t database, const char *name, 
 static void close_open(struct effects *effects)
 {
     if (effects->open.name != NULL) {
-        begin(effects, effects->open.database, effects->open.name,
+        begin(effects, effects->open.database, slice_of_string(effects->open.name),
               effects->open.arguments_count + 1);
         buf_append_slice(&effects->commands, buf_slice(&effects->open.arguments));
         buf_clear_and_shrink(&effects->open.arguments, KEEP_BYTES);
@@ -63,10 +64,16 @@ static void close_open(struct effects *effects)
     }
 }
 
-void effects_begin(struct effects *effects, uint32_t database, const char *name, uint32_t count)
+void effects_begin_named(struct effects *effects, uint32_t database, struct slice name,
+                         uint32_t count)
 {
     close_open(effects);
     begin(effects, database, name, count);
+}
+
+void effects_begin(struct effects *effects, uint32_t database, const char *name, uint32_t count)
+{
+    effects_begin_named(effects, database, slice_of_string(name), count);
 }
 
 void effects_put(struct effects *effects, struct slice argument)
@@ -241,8 +248,9 @@ static void end_elements(struct effects *effects, const struct mutation *mutatio
         effects_add_key(effects, mutation->database, unlink_name, mutation->key);
         return;
     }
-    if (mutation->value->type == VALUE_TYPE_STREAM) {
-        effects_end_stream(effects, mutation);
+    const struct value_operations *type = value_operations_of(mutation->value->type);
+    if (type->end_effects != NULL) {
+        type->end_effects(effects, mutation);
     }
     if (effects->before.needs_restore) {
         struct mutation whole = *mutation;
@@ -336,6 +344,11 @@ static void on_element(void *context, const struct element_change *change)
     if (change->database == KEYSPACE_LIBRARY) {
         return;
     }
+    if (change->kind == CONTAINER_COMMAND && change->element.size == 0) {
+        forget_elements(effects); /* nothing has changed, so no mutation follows */
+        effects->before.is_known = false;
+        return;
+    }
     if (!effects->before.is_known) {
         close_open(effects);
         effects->before.is_known = true;
@@ -346,7 +359,7 @@ static void on_element(void *context, const struct element_change *change)
         effects->before.needs_restore = false;
         effects->before.group = slice_of(NULL, 0);
     }
-    effects_of_element(effects, change);
+    value_operations_of(change->container->type)->put_effect(effects, change);
 }
 
 /* ---- Units ---- */

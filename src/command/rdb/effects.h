@@ -9,6 +9,9 @@
  * All effects of one unit (a command, a transaction, a script) are one transaction there. What
  * Redis 7.0 has not is left out: times of the fields of hashes. Such a field goes when it goes
  * here.
+ *
+ * JSON documents and sketches need the modules there. A change of one becomes the commands that it
+ * reports (blocks_tell_command), or else RESTORE.
  */
 #ifndef QUORUM_COMMAND_RDB_EFFECTS_H
 #define QUORUM_COMMAND_RDB_EFFECTS_H
@@ -51,7 +54,7 @@ struct effects {
         uint32_t commands_count;
         uint32_t database;
         struct stream_id deleted_id; /* the greatest entry deleted since */
-        bool needs_restore;          /* no stream command can repeat one of the changes */
+        bool needs_restore;          /* no command can repeat one of the changes */
         struct slice group;          /* the one whose place changed since; without bytes: none */
     } before;
     struct slice moved; /* the key of a MUTATION_MOVE_FROM */

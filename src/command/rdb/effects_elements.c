@@ -1,5 +1,5 @@
-/* effects_elements.c -- what happened to an element of a list, hash, set or sorted set: see
- * effects.h.
+/* effects_elements.c -- what happened to an element of a list, hash, set or sorted set, or to a
+ * block: see effects.h.
  */
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -69,7 +69,7 @@ static void remove_marked(struct effects *effects, const struct element_change *
     effects_put(effects, mark_of(effects));
 }
 
-static void of_list(struct effects *effects, const struct element_change *change)
+void effects_of_list(struct effects *effects, const struct element_change *change)
 {
     uint64_t count = container_count(change->container);
     bool is_push = change->kind == CONTAINER_ADD || change->kind == CONTAINER_PUSH_HEAD;
@@ -97,7 +97,7 @@ static void of_list(struct effects *effects, const struct element_change *change
 
 /* ---- Hashes, sets, sorted sets ---- */
 
-static void of_hash(struct effects *effects, const struct element_change *change)
+void effects_of_hash(struct effects *effects, const struct element_change *change)
 {
     if (change->kind == CONTAINER_REMOVE) {
         effects_add(effects, change, name_hdel, change->element, nothing);
@@ -107,7 +107,13 @@ static void of_hash(struct effects *effects, const struct element_change *change
     }
 }
 
-static void of_zset(struct effects *effects, const struct element_change *change)
+void effects_of_set(struct effects *effects, const struct element_change *change)
+{
+    effects_add(effects, change, change->kind == CONTAINER_ADD ? name_sadd : name_srem,
+                change->element, nothing);
+}
+
+void effects_of_zset(struct effects *effects, const struct element_change *change)
 {
     if (change->kind == CONTAINER_REMOVE) {
         effects_add(effects, change, name_zrem, change->element, nothing);
@@ -120,34 +126,24 @@ static void of_zset(struct effects *effects, const struct element_change *change
                 change->element.size == 0 ? SLICE_LITERAL("") : change->element);
 }
 
-void effects_of_element(void *context, const struct element_change *change)
+/* ---- Blocks ---- */
+
+/* Redis has no command for a splice. It gets the commands that the change reports, if any. */
+void effects_of_blocks(struct effects *effects, const struct element_change *change)
 {
-    struct effects *effects = context;
-    switch (change->container->type) {
-    case VALUE_TYPE_LIST:
-        of_list(effects, change);
-        break;
-    case VALUE_TYPE_HASH:
-        of_hash(effects, change);
-        break;
-    case VALUE_TYPE_SET:
-        effects_add(effects, change, change->kind == CONTAINER_ADD ? name_sadd : name_srem,
-                    change->element, nothing);
-        break;
-    case VALUE_TYPE_ZSET:
-        of_zset(effects, change);
-        break;
-    case VALUE_TYPE_STREAM:
-        effects_of_stream(effects, change);
-        break;
-    case VALUE_TYPE_STRING:
-    case VALUE_TYPE_JSON:
-    case VALUE_TYPE_BLOOM:
-    case VALUE_TYPE_CUCKOO:
-    case VALUE_TYPE_CMS:
-    case VALUE_TYPE_TOP_K:
-    case VALUE_TYPE_T_DIGEST:
-    case VALUE_TYPE_COUNT:
-        break;
+    if (change->kind != CONTAINER_COMMAND) {
+        return;
     }
+    struct bytes_reader arguments = bytes_reader_of(change->value);
+    effects_begin_named(effects, change->database, change->element, (uint32_t)change->index + 2);
+    effects_put(effects, change->key);
+    for (uint64_t i = 0; i < change->index; i++) {
+        effects_put(effects, bytes_get_slice(&arguments));
+    }
+}
+
+void effects_end_blocks(struct effects *effects, const struct mutation *mutation)
+{
+    (void)mutation;
+    effects->before.needs_restore = effects->commands_count == effects->before.commands_count;
 }

@@ -1,4 +1,4 @@
-/* effects_internal.h -- writing the commands of effects.h; for effects*.c alone. */
+/* effects_internal.h -- writing the commands of effects.h; for effects*.c and value_types.c. */
 #ifndef QUORUM_COMMAND_RDB_EFFECTS_INTERNAL_H
 #define QUORUM_COMMAND_RDB_EFFECTS_INTERNAL_H
 
@@ -7,6 +7,8 @@
 
 /* Begins a command of so many arguments, its name included, which follow one by one. */
 void effects_begin(struct effects *effects, uint32_t database, const char *name, uint32_t count);
+void effects_begin_named(struct effects *effects, uint32_t database, struct slice name,
+                         uint32_t count);
 void effects_put(struct effects *effects, struct slice argument);
 void effects_put_word(struct effects *effects, const char *word);
 void effects_put_number(struct effects *effects, int64_t number);
@@ -24,7 +26,12 @@ void effects_add_key(struct effects *effects, uint32_t database, const char *nam
 void effects_of_stream(struct effects *effects, const struct element_change *change);
 void effects_end_stream(struct effects *effects, const struct mutation *mutation);
 
-/* effects_elements.c: of any container. */
-void effects_of_element(void *context, const struct element_change *change);
+/* effects_elements.c: the same for the other types. */
+void effects_of_list(struct effects *effects, const struct element_change *change);
+void effects_of_hash(struct effects *effects, const struct element_change *change);
+void effects_of_set(struct effects *effects, const struct element_change *change);
+void effects_of_zset(struct effects *effects, const struct element_change *change);
+void effects_of_blocks(struct effects *effects, const struct element_change *change);
+void effects_end_blocks(struct effects *effects, const struct mutation *mutation);
 
 #endif

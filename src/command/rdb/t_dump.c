@@ -5,6 +5,7 @@
 #include "command/later_commands.h"
 #include "command/meter.h"
 #include "command/rdb/dump.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/types/container_types.h"
 
@@ -12,7 +13,17 @@ enum {
     FREQUENCY_MAX = 255,
     /* A payload is copied and has a checksum. */
     PAYLOAD_BYTES_A_STEP = 4,
+    /* A codec that converts needs working memory, and its result may be larger than its input. */
+    CONVERTED_COPIES = 3,
 };
+
+/* Pays for turning this many bytes of a value into a payload, or of a payload into a value. */
+static bool may_convert(const struct command_context *context, enum value_type type, uint64_t bytes)
+{
+    const uint64_t codec_steps = value_operations_of(type)->codec_steps;
+    return command_may_allocate(context, codec_steps == 0 ? bytes : bytes * CONVERTED_COPIES) &&
+           command_spend(context, bytes / PAYLOAD_BYTES_A_STEP + bytes * codec_steps);
+}
 
 void handle_dump(struct command_context *context)
 {
@@ -22,11 +33,10 @@ void handle_dump(struct command_context *context)
         return;
     }
     uint64_t bytes = keyspace_item_data_bytes(item);
-    if (!command_may_allocate(context, bytes) ||
-        !command_spend(context, bytes / PAYLOAD_BYTES_A_STEP)) {
+    struct value value = keyspace_item_value(item);
+    if (!may_convert(context, value.type, bytes)) {
         return;
     }
-    struct value value = keyspace_item_value(item);
     size_t begin = reply_bulk_begin(context->reply);
     if (value.type == VALUE_TYPE_STREAM && keyspace_level(context->keyspace) < LEVEL_STREAM_DUMP) {
         dump_write_former_stream(&value, context->reply->out);
@@ -145,6 +155,23 @@ static void set_use(struct command_context *context, const struct restore_option
     }
 }
 
+/* A module's value is paid for before its codec runs. */
+static bool may_read(const struct command_context *context, struct slice payload)
+{
+    uint64_t bytes = 0;
+    const enum value_type type = dump_measure_module(context->keyspace, payload, &bytes);
+    return type == VALUE_TYPE_COUNT || may_convert(context, type, bytes);
+}
+
+static void refuse_payload(const struct command_context *context, const char *problem)
+{
+    if (problem == NULL) {
+        reply_error(context->reply, "ERR Bad data format");
+    } else {
+        reply_error_format(context->reply, "ERR Bad data format: %s", problem);
+    }
+}
+
 /* A compressed payload can be much smaller than its value. */
 static bool may_store(const struct command_context *context, const struct dump_value *value)
 {
@@ -178,9 +205,12 @@ void handle_restore(struct command_context *context)
         reply_error(context->reply, "ERR DUMP payload version or checksum are wrong");
         return;
     }
+    if (!may_read(context, context->arguments[3])) {
+        return;
+    }
     struct dump_value value;
     if (dump_read(context->keyspace, context->arguments[3], &value) != RESULT_OK) {
-        reply_error(context->reply, "ERR Bad data format");
+        refuse_payload(context, value.problem);
     } else if (may_store(context, &value)) {
         int64_t due_ms = keyspace_due_ms(context->keyspace);
         expiry_ms = value.is_over ? due_ms : expiry_ms;

@@ -1,5 +1,5 @@
-/* apply_stream.c -- see apply_stream.h. */
-#include "command/transfer/apply_stream.h"
+/* apply_stream.c -- what transfer_apply does to streams: see apply_operations.h. */
+#include "command/transfer/apply_operations.h"
 
 #include "base/mem.h"
 #include "kv/stream/stream_group.h"
@@ -20,8 +20,9 @@ static void set_times(struct stream_consumer *consumer, int64_t seen_ms, int64_t
                                                                : shifted(active_ms, shift_ms));
 }
 
-void apply_stream_shift(struct stream *stream, int64_t shift_ms)
+void apply_stream_shift(struct container *container, int64_t shift_ms)
 {
+    struct stream *stream = stream_of(container);
     for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
         struct stream_group *group = stream_group_at(stream, i);
         for (uint32_t j = 0; j < stream_consumers_count(group); j++) {
@@ -198,9 +199,10 @@ static bool apply_in_group(const struct stream *stream, uint8_t operation,
     return !reader->bad;
 }
 
-bool apply_stream_operation(struct stream *stream, uint8_t operation, struct bytes_reader *reader,
-                            int64_t shift_ms)
+bool apply_stream_operation(struct container *container, uint8_t operation,
+                            struct bytes_reader *reader, int64_t shift_ms)
 {
+    struct stream *stream = stream_of(container);
     switch (operation) {
     case OPERATION_ENTRY:
         return add_entry(stream, reader);

@@ -150,9 +150,9 @@ static bool send_next_pending(struct large_value *large, const struct stream_gro
     return stream_id_step_up(&large->stream.pending_id);
 }
 
-bool large_stream_send(struct large_value *large, const struct container *container)
+static bool send_stream(struct large_value *large, const struct value *value)
 {
-    const struct stream *stream = stream_of_const(container);
+    const struct stream *stream = stream_of_const(value->container);
     struct stream_cursor *cursor = &large->stream;
     send_entries(large, stream);
     while (cursor->stage != STREAM_STAGE_DONE && !record_queue_is_full(large->queue)) {
@@ -217,7 +217,7 @@ static bool follow_trim(struct large_value *large, const struct element_change *
     return true;
 }
 
-bool large_stream_on_element(struct large_value *large, const struct element_change *change)
+static bool follow_stream(struct large_value *large, const struct element_change *change)
 {
     const struct stream *stream = stream_of_const(change->container);
     struct slice element = change->element;
@@ -266,8 +266,9 @@ bool large_stream_on_element(struct large_value *large, const struct element_cha
     return true;
 }
 
-void large_stream_send_touched(struct large_value *large, const struct container *container)
+static bool send_touched(struct large_value *large, const struct mutation *mutation)
 {
+    const struct container *container = mutation->value->container;
     struct bytes_reader reader = bytes_reader_of(buf_slice(&large->touched));
     while (bytes_left(&reader) > 0) {
         const struct stream_group *group =
@@ -279,4 +280,8 @@ void large_stream_send_touched(struct large_value *large, const struct container
             put_consumer(large, consumer);
         }
     }
+    return true;
 }
+
+const struct large_operations large_stream = {
+    .send = send_stream, .on_element = follow_stream, .on_mutation = send_touched};

@@ -1,7 +1,8 @@
-/* large_value.c -- see large_value.h. Streams are in large_stream.c. */
+/* large_value.c -- see large_value.h. Streams and blocks have files of their own. */
 #include "command/transfer/large_value.h"
 
 #include "base/assert.h"
+#include "command/value_types.h"
 #include "kv/types/container_types.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -31,8 +32,14 @@ static size_t put_range(struct large_value *large, uint64_t offset, struct slice
     return size;
 }
 
-static bool send_string(struct large_value *large, struct slice text)
+static uint64_t find_string_end(const struct value *value)
 {
+    return value->string.size;
+}
+
+static bool send_string(struct large_value *large, const struct value *value)
+{
+    const struct slice text = value->string;
     while (large->position < text.size && !record_queue_is_full(large->queue)) {
         uint64_t at = large->position;
         large->position += put_range(large, at, slice_of(text.bytes + at, text.size - at));
@@ -52,10 +59,14 @@ static bool follow_string(struct large_value *large, const struct mutation *muta
     return offset + bytes.size > large->position;
 }
 
+const struct large_operations large_string = {
+    .find_end = find_string_end, .send = send_string, .on_mutation = follow_string};
+
 /* ---- Lists ---- */
 
-static bool send_list(struct large_value *large, const struct container *container)
+static bool send_list(struct large_value *large, const struct value *value)
 {
+    const struct container *container = value->container;
     if (large->position < container_count(container)) {
         struct list_walk walk;
         struct slice element;
@@ -80,13 +91,13 @@ static struct buf *list_operation(struct large_value *large, const struct elemen
     return out;
 }
 
-static void follow_list(struct large_value *large, const struct element_change *change)
+static bool follow_list(struct large_value *large, const struct element_change *change)
 {
     uint64_t index =
         change->kind == CONTAINER_ADD ? container_count(change->container) : change->index;
     bool is_insertion = change->kind != CONTAINER_SET && change->kind != CONTAINER_REMOVE_AT;
     if (index >= large->position + is_insertion) {
-        return;
+        return true;
     }
     if (is_insertion) {
         bytes_put_slice(list_operation(large, change, OPERATION_INSERT, index), change->element);
@@ -98,7 +109,10 @@ static void follow_list(struct large_value *large, const struct element_change *
         bytes_put_varint(list_operation(large, change, OPERATION_CUT, index), count);
         large->position -= count;
     }
+    return true;
 }
+
+const struct large_operations large_list = {.send = send_list, .on_element = follow_list};
 
 /* ---- Hashes, sets and sorted sets ---- */
 
@@ -113,7 +127,7 @@ static void put_element(struct large_value *large, const struct container *conta
         bytes_put_slice(out, element->value);
         record_put_time(out, time_ms);
         large->queue->body_work +=
-            time_ms == FIELD_NEVER ? 0 : record_element_work(VALUE_TYPE_ZSET);
+            time_ms == FIELD_NEVER ? 0 : value_operations_of(VALUE_TYPE_ZSET)->element_work;
     } else if (large->type == VALUE_TYPE_ZSET) {
         uint64_t bits = 0;
         memcpy(&bits, &element->score, sizeof(bits));
@@ -121,8 +135,9 @@ static void put_element(struct large_value *large, const struct container *conta
     }
 }
 
-static bool send_members(struct large_value *large, const struct container *container)
+static bool send_members(struct large_value *large, const struct value *value)
 {
+    const struct container *container = value->container;
     struct element element;
     DEBUG_ASSERT(large->position <= container_count(container));
     while (large->position < container_count(container) && !record_queue_is_full(large->queue)) {
@@ -137,7 +152,7 @@ static bool send_members(struct large_value *large, const struct container *cont
 
 /* Both sides add at the end, and fill a gap with their last element. So the target first gets the
  * source's last element, unless it has that already. */
-static void follow_members(struct large_value *large, const struct element_change *change)
+static bool follow_members(struct large_value *large, const struct element_change *change)
 {
     const struct container *container = change->container;
     uint64_t count = container_count(container);
@@ -161,11 +176,13 @@ static void follow_members(struct large_value *large, const struct element_chang
         }
         bytes_put_slice(large_value_operation(large, OPERATION_REMOVE), change->element);
     }
+    return true;
 }
 
 /* A note does not say whether a field keeps its time, so members are read after the change. */
-static void send_touched_members(struct large_value *large, const struct container *container)
+static bool send_touched_members(struct large_value *large, const struct mutation *mutation)
 {
+    const struct container *container = mutation->value->container;
     struct bytes_reader reader = bytes_reader_of(buf_slice(&large->touched));
     while (bytes_left(&reader) > 0) {
         struct element element;
@@ -174,14 +191,13 @@ static void send_touched_members(struct large_value *large, const struct contain
             put_element(large, container, elements_at(container, position, &element));
         }
     }
+    return false;
 }
+
+const struct large_operations large_members = {
+    .send = send_members, .on_element = follow_members, .on_mutation = send_touched_members};
 
 /* ---- All types ---- */
-
-static bool has_members(enum value_type type)
-{
-    return type == VALUE_TYPE_HASH || type == VALUE_TYPE_SET || type == VALUE_TYPE_ZSET;
-}
 
 /* The compact encodings keep an order that only the whole value carries. */
 bool large_value_is_above(const struct value *value, uint64_t bytes)
@@ -209,40 +225,22 @@ void large_value_deinit(struct large_value *large)
 
 bool large_value_send(struct large_value *large, const struct value *value)
 {
-    if (large->type == VALUE_TYPE_STRING) {
-        return send_string(large, value->string);
-    }
-    bool is_done = has_members(large->type)         ? send_members(large, value->container)
-                   : large->type == VALUE_TYPE_LIST ? send_list(large, value->container)
-                                                    : large_stream_send(large, value->container);
+    const bool is_done = value_operations_of(large->type)->large->send(large, value);
     large_value_end_record(large);
     return is_done;
 }
 
 bool large_value_on_element(struct large_value *large, const struct element_change *change)
 {
-    if (large->type == VALUE_TYPE_STREAM) {
-        return large_stream_on_element(large, change);
-    }
-    if (large->type == VALUE_TYPE_LIST) {
-        follow_list(large, change);
-    } else {
-        follow_members(large, change);
-    }
-    return true;
+    return value_operations_of(large->type)->large->on_element(large, change);
 }
 
 bool large_value_on_mutation(struct large_value *large, const struct mutation *mutation)
 {
-    if (large->type == VALUE_TYPE_STRING) {
-        return follow_string(large, mutation);
-    }
-    if (large->type == VALUE_TYPE_STREAM) {
-        large_stream_send_touched(large, mutation->value->container);
-    } else {
-        send_touched_members(large, mutation->value->container);
-    }
+    const struct large_operations *operations = value_operations_of(large->type)->large;
+    const bool has_more =
+        operations->on_mutation != NULL && operations->on_mutation(large, mutation);
     buf_clear_and_shrink(&large->touched, TOUCHED_KEPT_BYTES);
     large_value_end_record(large);
-    return large->type == VALUE_TYPE_STREAM;
+    return has_more;
 }

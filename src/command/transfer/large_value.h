@@ -5,7 +5,8 @@
  *   - of a string or a list, a prefix, to which changes are clipped;
  *   - of a hash, a set or a sorted set, a prefix of the dense order (kv/types/dense_table.h);
  *   - of a stream, the entries up to an ID, and the groups, consumers and pending entries that were
- *     walked or changed.
+ *     walked or changed;
+ *   - of a value in blocks, the blocks below a number.
  */
 #ifndef QUORUM_COMMAND_TRANSFER_LARGE_VALUE_H
 #define QUORUM_COMMAND_TRANSFER_LARGE_VALUE_H
@@ -59,7 +60,23 @@ bool large_value_on_element(struct large_value *large, const struct element_chan
  * Returns true if large_value_send has more to send because of it. */
 bool large_value_on_mutation(struct large_value *large, const struct mutation *mutation);
 
-/* ---- For large_value.c and large_stream.c ---- */
+/* ---- For the types ---- */
+
+/* How a type does the functions above. The callers end the last ELEMENTS record. */
+struct large_operations {
+    /* The position after the last piece. NULL: the count of the container. */
+    uint64_t (*find_end)(const struct value *value);
+    bool (*send)(struct large_value *large, const struct value *value);
+    bool (*on_element)(struct large_value *large, const struct element_change *change);
+    /* May be NULL if the elements have done everything. */
+    bool (*on_mutation)(struct large_value *large, const struct mutation *mutation);
+};
+
+extern const struct large_operations large_string;
+extern const struct large_operations large_list;
+extern const struct large_operations large_members; /* hashes, sets and sorted sets */
+extern const struct large_operations large_stream;
+extern const struct large_operations large_blocks;
 
 /* Ends the ELEMENTS record that is being written, if there is one. */
 static inline void large_value_end_record(struct large_value *large)
@@ -78,9 +95,5 @@ static inline struct buf *large_value_operation(struct large_value *large,
     }
     return record_queue_operation(large->queue, large->type, operation);
 }
-
-bool large_stream_send(struct large_value *large, const struct container *container);
-bool large_stream_on_element(struct large_value *large, const struct element_change *change);
-void large_stream_send_touched(struct large_value *large, const struct container *container);
 
 #endif

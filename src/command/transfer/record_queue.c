@@ -2,6 +2,7 @@
 #include "command/transfer/record_queue.h"
 
 #include "base/assert.h"
+#include "command/value_types.h"
 
 enum {
     RECORD_WORK = 2,
@@ -35,11 +36,6 @@ void record_queue_cancel(struct record_queue *queue)
     queue->body_work = 0;
 }
 
-uint64_t record_element_work(enum value_type type)
-{
-    return type == VALUE_TYPE_LIST ? 1 : type == VALUE_TYPE_ZSET ? 4 : 2;
-}
-
 struct buf *record_queue_operation(struct record_queue *queue, enum value_type type,
                                    enum record_operation operation)
 {
@@ -47,7 +43,7 @@ struct buf *record_queue_operation(struct record_queue *queue, enum value_type t
         buf_append_byte(&queue->body, (uint8_t)type);
     }
     buf_append_byte(&queue->body, (uint8_t)operation);
-    queue->body_work += record_element_work(type);
+    queue->body_work += value_operations_of(type)->element_work;
     return &queue->body;
 }
 

@@ -32,8 +32,6 @@ void record_queue_cancel(struct record_queue *queue);
 struct buf *record_queue_operation(struct record_queue *queue, enum value_type type,
                                    enum record_operation operation);
 
-uint64_t record_element_work(enum value_type type);
-
 /* Whether there is enough for a step, counting the record that is being written. */
 bool record_queue_is_full(const struct record_queue *queue);
 

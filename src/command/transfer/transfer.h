@@ -43,6 +43,10 @@ void transfer_sender_step(struct transfer_sender *sender, struct buf *out, size_
  * step. The target must be at LEVEL_SHARED_RECENCY. */
 void transfer_sender_carry_uses(struct transfer_sender *sender, int64_t now_ms);
 
+/* The feature level that the target is known to have; LEVEL_LATEST at first. A value whose type
+ * needs a higher one is not sent, and spoils the transfer. */
+void transfer_sender_set_target_level(struct transfer_sender *sender, uint32_t level);
+
 /* Call it when the keys can no longer change. The expiry times of large values are held back until
  * then. From now on, the sender is level only when it has sent them too. */
 void transfer_sender_finish(struct transfer_sender *sender);
@@ -58,6 +62,7 @@ struct transfer_progress {
     /* A database was flushed or swapped, or somebody took the recorder. The transfer is useless,
      * and makes no more records. */
     bool is_spoiled;
+    bool needs_level; /* it is spoiled because the target's feature level lacks a key's type */
     uint64_t backlog_bytes; /* an estimate of the records for changes that are not sent yet */
     uint64_t held_bytes;    /* the memory that the sender holds for those changes */
     uint64_t keys;          /* sent by the walk so far */

@@ -1,10 +1,12 @@
-/* transfer_apply.c -- the target's side of transfer.h. Streams are in apply_stream.c. */
+/* transfer_apply.c -- the target's side of transfer.h. Streams and blocks have files of their own.
+ */
 #include <math.h>
 
 #include "base/level.h"
 #include "command/admin/retry_store.h"
-#include "command/transfer/apply_stream.h"
+#include "command/transfer/apply_operations.h"
 #include "command/transfer/transfer.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_prefetch.h"
@@ -17,22 +19,17 @@
 #define KEY_MS_MAX (KEYSPACE_NEVER - 1)
 #define FIELD_MS_MAX (2 * FIELD_TIME_MAX)
 
-/* The encoding of a container that travels in pieces. */
-static const enum value_encoding large_encodings[VALUE_TYPE_COUNT] = {
-    [VALUE_TYPE_LIST] = VALUE_ENCODING_QUICKLIST, [VALUE_TYPE_HASH] = VALUE_ENCODING_HASHTABLE,
-    [VALUE_TYPE_SET] = VALUE_ENCODING_HASHTABLE,  [VALUE_TYPE_ZSET] = VALUE_ENCODING_SKIPLIST,
-    [VALUE_TYPE_STREAM] = VALUE_ENCODING_STREAM,
-};
-
 static struct slice get_rest(struct bytes_reader *reader)
 {
     return bytes_get_bytes(reader, bytes_left(reader));
 }
 
-static enum value_type get_container_type(struct bytes_reader *reader)
+static enum value_type get_container_type(const struct transfer_target *target,
+                                          struct bytes_reader *reader)
 {
     uint8_t type = bytes_get_u8(reader);
-    reader->bad |= type == VALUE_TYPE_STRING || type >= VALUE_TYPE_COUNT;
+    reader->bad |= type == VALUE_TYPE_STRING || type >= VALUE_TYPE_COUNT ||
+                   value_operations_of(type)->level > keyspace_level(target->keyspace);
     return reader->bad ? VALUE_TYPE_STRING : (enum value_type)type;
 }
 
@@ -79,10 +76,10 @@ static bool fits_encoding(const struct container *container)
     if (container->encoding == VALUE_ENCODING_LISTPACK) {
         return container->type == VALUE_TYPE_HASH || container->type == VALUE_TYPE_ZSET;
     }
-    return container->encoding == large_encodings[container->type];
+    return container->encoding == value_operations_of(container->type)->large_encoding;
 }
 
-static void shift_fields(struct container *container, int64_t shift_ms)
+void apply_hash_shift(struct container *container, int64_t shift_ms)
 {
     struct hash_table *hash = hash_table_of(container);
     for (uint32_t i = 0; hash_table_expiry(hash) != NULL && i < hash_table_count(hash); i++) {
@@ -99,7 +96,7 @@ static bool set_container_key(const struct transfer_target *target,
                               const struct transfer_record *record, struct bytes_reader *reader)
 {
     int64_t expiry_ms = record_get_time(reader, target->shift_ms, KEY_MS_MAX);
-    enum value_type type = get_container_type(reader);
+    enum value_type type = get_container_type(target, reader);
     struct container *container = NULL;
     if (reader->bad || keyspace_decode_container(target->keyspace, type, get_rest(reader),
                                                  &container) != RESULT_OK) {
@@ -109,10 +106,8 @@ static bool set_container_key(const struct transfer_target *target,
         container_free(container);
         return false;
     }
-    if (type == VALUE_TYPE_HASH && target->shift_ms != 0) {
-        shift_fields(container, target->shift_ms);
-    } else if (type == VALUE_TYPE_STREAM && target->shift_ms != 0) {
-        apply_stream_shift(stream_of(container), target->shift_ms);
+    if (target->shift_ms != 0 && value_operations_of(type)->shift_times != NULL) {
+        value_operations_of(type)->shift_times(container, target->shift_ms);
     }
     keyspace_set_container(target->keyspace, record->database, record->key, container, expiry_ms);
     return true;
@@ -191,8 +186,10 @@ static bool set_range(const struct transfer_target *target, const struct transfe
     return true;
 }
 
-static bool change_list(struct container *container, uint8_t operation, struct bytes_reader *reader)
+bool apply_list_operation(struct container *container, uint8_t operation,
+                          struct bytes_reader *reader, int64_t shift_ms)
 {
+    (void)shift_ms;
     uint64_t count = container_count(container);
     uint64_t index = bytes_get_varint(reader);
     if (operation == OPERATION_CUT) {
@@ -266,16 +263,9 @@ static bool put_member(struct container *container, struct slice member,
     return true;
 }
 
-static bool apply_operation(struct container *container, struct bytes_reader *reader,
-                            int64_t shift_ms)
+bool apply_member_operation(struct container *container, uint8_t operation,
+                            struct bytes_reader *reader, int64_t shift_ms)
 {
-    uint8_t operation = bytes_get_u8(reader);
-    if (container->type == VALUE_TYPE_STREAM) {
-        return apply_stream_operation(stream_of(container), operation, reader, shift_ms);
-    }
-    if (container->type == VALUE_TYPE_LIST) {
-        return change_list(container, operation, reader);
-    }
     struct slice member = bytes_get_slice(reader);
     if (!reader->bad && operation == OPERATION_REMOVE) {
         remove_member(container, member);
@@ -288,25 +278,27 @@ static bool apply_operation(struct container *container, struct bytes_reader *re
 static bool change_elements(const struct transfer_target *target,
                             const struct transfer_record *record, struct bytes_reader *reader)
 {
-    enum value_type type = get_container_type(reader);
+    enum value_type type = get_container_type(target, reader);
     if (reader->bad) {
         return false;
     }
+    const struct value_operations *operations = value_operations_of(type);
     const struct item *item =
         keyspace_lookup_write(target->keyspace, record->database, record->key);
     if (item != NULL) {
         struct value value = keyspace_item_value(item);
-        if (value.type != type || value.encoding != large_encodings[type]) {
+        if (value.type != type || value.encoding != operations->large_encoding) {
             return false;
         }
     }
     struct keyspace_change change;
     struct container *container =
         keyspace_change_begin(&change, target->keyspace, record->database, record->key, type);
-    container->encoding = large_encodings[type];
+    container->encoding = operations->large_encoding;
     bool is_good = true;
     while (is_good && bytes_left(reader) > 0) {
-        is_good = apply_operation(container, reader, target->shift_ms);
+        const uint8_t operation = bytes_get_u8(reader);
+        is_good = operations->apply_operation(container, operation, reader, target->shift_ms);
     }
     (void)keyspace_change_end(&change);
     return is_good;

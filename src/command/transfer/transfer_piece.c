@@ -1,16 +1,19 @@
 /* transfer_piece.c -- transfer_put_piece of transfer.h: a large value that does not change.
  *
- * Any node can continue at a cursor. Its bytes are the value's count of elements, the position, and
- * the fields of struct stream_cursor.
+ * Any node can continue at a cursor. Its bytes are the position at the value's end, the position,
+ * and the fields of struct stream_cursor.
  */
 #include "command/transfer/large_value.h"
 #include "command/transfer/transfer.h"
+#include "command/value_types.h"
 
 enum { STEP_BYTES = 256 * 1024, STEPS = 4, WHOLE_BYTES_MAX = 32 * 1024 };
 
-static uint64_t count_of(const struct value *value)
+static uint64_t find_end(const struct value *value)
 {
-    return value->container == NULL ? value->string.size : container_count(value->container);
+    const struct large_operations *operations = value_operations_of(value->type)->large;
+    return operations->find_end == NULL ? container_count(value->container)
+                                        : operations->find_end(value);
 }
 
 static bool read_cursor(struct slice bytes, const struct value *value, struct large_value *large)
@@ -25,7 +28,7 @@ static bool read_cursor(struct slice bytes, const struct value *value, struct la
     stream.has_consumer = bytes_get_u8(&reader) != 0;
     const struct slice group = bytes_get_slice(&reader);
     const struct slice consumer = bytes_get_slice(&reader);
-    if (reader.bad || count != count_of(value) || position > count || stage > STREAM_STAGE_DONE) {
+    if (reader.bad || count != find_end(value) || position > count || stage > STREAM_STAGE_DONE) {
         return false;
     }
     stream.stage = (enum stream_stage)stage;
@@ -41,7 +44,7 @@ static void write_cursor(const struct large_value *large, const struct value *va
                          struct buf *out)
 {
     buf_clear(out);
-    bytes_put_varint(out, count_of(value));
+    bytes_put_varint(out, find_end(value));
     bytes_put_varint(out, large->position);
     record_put_id(out, large->stream.sent_id);
     record_put_id(out, large->stream.pending_id);

@@ -40,6 +40,8 @@
  *             REMOVE_GROUP     slice group
  *             REMOVE_CONSUMER  slice group, slice consumer
  *             REMOVE_PENDING   slice group, ID
+ *     blocks  PUT              number, slice bytes; from LEVEL_MODULE_TYPES on, as are these types
+ *             SPLICE           number, offset, size of the range, slice bytes that replace it
  *
  * GROUP, CONSUMER and PENDING create or overwrite. An operation within a group that the target
  * lacks is ignored, because the sender has yet to copy that group.
@@ -77,6 +79,7 @@ enum record_operation {
     OPERATION_REMOVE_GROUP = 11,
     OPERATION_REMOVE_CONSUMER = 12,
     OPERATION_REMOVE_PENDING = 13,
+    OPERATION_SPLICE = 14,
 };
 
 struct transfer_record {

@@ -13,9 +13,11 @@
  * would be lost.
  */
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "command/transfer/large_value.h"
 #include "command/transfer/transfer.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
@@ -65,6 +67,7 @@ struct transfer_sender {
     struct recorder recorder;
     struct record_queue queue;
     uint64_t large_bytes;
+    uint32_t target_level;
     int64_t uses_ms; /* see transfer_sender_carry_uses; 0: uses are not sent */
 
     uint32_t database; /* of the walk; KEYSPACE_DATABASES at its end */
@@ -96,6 +99,7 @@ struct transfer_sender {
     uint64_t copied_at; /* the value of queue.taken at which all was sent once; UINT64_MAX before */
     bool is_finishing;
     bool is_spoiled;
+    bool needs_level;
 };
 
 /* ---- Dirty and followed keys ---- */
@@ -237,6 +241,9 @@ static void save_position(struct transfer_sender *sender, struct followed *follo
 static void on_element(void *context, const struct element_change *change)
 {
     struct transfer_sender *sender = context;
+    if (change->kind == CONTAINER_COMMAND) {
+        return;
+    }
     if (!sender->is_changing) {
         sender->is_changing = true;
         sender->changing =
@@ -329,6 +336,10 @@ static void send_key(struct transfer_sender *sender, uint32_t database, const st
     struct record_queue *queue = &sender->queue;
     struct slice key = keyspace_item_key(item);
     struct value value = keyspace_item_value(item);
+    if (value_operations_of(value.type)->level > sender->target_level) {
+        sender->is_spoiled = sender->needs_level = true;
+        return;
+    }
     if (database != KEYSPACE_RETRIES && large_value_is_above(&value, sender->large_bytes)) {
         follow(sender, database, key, &value);
         return;
@@ -342,7 +353,8 @@ static void send_key(struct transfer_sender *sender, uint32_t database, const st
         kind = record_put_value(&queue->body, &value, keyspace_item_expiry(item));
     }
     if (kind == RECORD_CONTAINER) {
-        queue->body_work = container_count(value.container) * record_element_work(value.type);
+        queue->body_work =
+            container_count(value.container) * value_operations_of(value.type)->element_work;
     }
     sender->whole_count++;
     sender->whole_bytes += key.size + buf_size(&queue->body);
@@ -484,6 +496,7 @@ struct transfer_progress transfer_sender_progress(const struct transfer_sender *
     struct transfer_progress progress = {
         .is_copied = queue->taken >= sender->copied_at,
         .is_spoiled = is_spoiled(sender),
+        .needs_level = sender->needs_level,
         .backlog_bytes = queued + sender->dirty_count * record_bytes + sender->unsent_bytes,
         .held_bytes = queue->records.capacity + sender->followed_count * sizeof(struct followed),
         .keys = sender->keys,
@@ -512,6 +525,7 @@ struct transfer_sender *transfer_sender_create(struct keyspace *keyspace,
     sender->recorder = (struct recorder){sender, on_element, on_mutation, on_section};
     sender->queue.step_bytes = LARGE_BYTES;
     sender->large_bytes = LARGE_BYTES;
+    sender->target_level = LEVEL_LATEST;
     sender->copied_at = UINT64_MAX;
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         sender->dirty[i] = keyspace_create_container(keyspace, VALUE_TYPE_SET);
@@ -524,6 +538,11 @@ struct transfer_sender *transfer_sender_create(struct keyspace *keyspace,
 void transfer_sender_set_large_bytes(struct transfer_sender *sender, uint64_t bytes)
 {
     sender->large_bytes = bytes;
+}
+
+void transfer_sender_set_target_level(struct transfer_sender *sender, uint32_t level)
+{
+    sender->target_level = level;
 }
 
 void transfer_sender_carry_uses(struct transfer_sender *sender, int64_t now_ms)

@@ -1,6 +1,8 @@
 /* lend_effects.c -- the scratch writes what each shard has to apply (lend_format.h). */
 #include "base/hash.h"
+#include "base/level.h"
 #include "command/transfer/transfer.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
@@ -12,6 +14,10 @@ enum {
     ALL_WHOLE_BYTES_MAX = 2 * 1024 * 1024,
     TINY_BYTES = 512,
 };
+
+#define TYPE_NEEDS_UPGRADE                                                                         \
+    "CROSSSLOT The command would store a JSON document or a sketch across shards, and has "        \
+    "changed nothing. That works once all nodes are upgraded"
 
 void lend_put_action(struct buf *out, const struct action *action)
 {
@@ -113,6 +119,9 @@ static void put_change(struct lend_scratch *scratch, struct lent_key *key, struc
         return;
     }
     const struct value value = keyspace_item_value(item);
+    if (!scratch->setup.has_rounds && value_operations_of(value.type)->level > LEVEL_SHARDS) {
+        lend_refuse(scratch, TYPE_NEEDS_UPGRADE);
+    }
     put_record(key->changer, key, &value, find_expiry_ms(scratch, key, item), out);
     scratch->whole_bytes += keyspace_item_data_bytes(item);
 }

@@ -1,7 +1,9 @@
 /* lend_give.c -- a shard lends the values of its keys: see lend_shard.h and lend_format.h. */
 #include "replica/lend/lend_shard.h"
 
+#include "base/level.h"
 #include "command/transfer/transfer.h"
+#include "command/value_types.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_peek.h"
@@ -83,7 +85,7 @@ static void put_stub(struct lending *lending, const struct lent_key *key, const 
     }
 }
 
-/* False: it does not fit, and nothing was added. */
+/* False: it cannot be lent, and nothing was added. */
 static bool put_value(struct lending *lending, const struct lent_key *key, const struct item *item)
 {
     const uint64_t bytes = keyspace_item_data_bytes(item);
@@ -93,6 +95,10 @@ static bool put_value(struct lending *lending, const struct lent_key *key, const
         return false;
     }
     const struct value value = keyspace_item_value(item);
+    if (lending->source->rule == LEND_ALL_OR_NONE &&
+        value_operations_of(value.type)->level > LEVEL_SHARDS) {
+        return false; /* the origin, or a shard that would get the value, may not know its type */
+    }
     lending->data_bytes += bytes;
     transfer_put_living(&lending->records, key->database, key->name, &value,
                         keyspace_item_expiry(item));

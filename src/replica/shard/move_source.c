@@ -6,6 +6,7 @@
 #include "replica/shard/shards_internal.h"
 
 #include "base/assert.h"
+#include "base/logger.h"
 #include "command/transfer/transfer.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/calls.h"
@@ -196,6 +197,8 @@ static bool send_keys(struct replica *replica)
         transfer_sender_carry_uses(source->sender,
                                    log_clock_estimate(&replica->clock, replica->now_ms));
     }
+    transfer_sender_set_target_level(
+        source->sender, shards_status(replica, replica->shards->state.move_partner)->level);
     transfer_sender_step(source->sender, &source->records,
                          MOVE_CHUNK_BYTES - buf_size(&source->records) / 2);
     struct transfer_progress progress = transfer_sender_progress(source->sender);
@@ -239,6 +242,13 @@ static enum move_outcome find_failure(struct replica *replica)
     }
     if (keyspace_paused_ms(replica->keyspace) > 0) {
         return MOVE_EXPIRY_PAUSED;
+    }
+    if (progress.needs_level) { /* older shards would not understand an outcome of its own */
+        logger_log(LOGGER_WARNING,
+                   "the slots hold JSON documents or sketches, and shard %u is below the feature "
+                   "level that they need: upgrade its nodes, and remove max-feature-level",
+                   shards->state.move_partner);
+        return MOVE_MISMATCH;
     }
     return progress.is_spoiled                    ? MOVE_FLUSHED
            : progress.held_bytes > HELD_BYTES_MAX ? MOVE_OUTPACED

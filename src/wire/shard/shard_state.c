@@ -89,8 +89,10 @@ static const struct {
                                              "live import; try again afterwards"},
     [MOVE_OUTPACED] = {"outpaced", "clients wrote to the slots faster than the target could "
                                    "follow; move fewer slots at a time, or try again later"},
-    [MOVE_MISMATCH] = {"mismatch", "the target's copy did not pass its checks; try again, and "
-                                   "report a bug if this happens again"},
+    [MOVE_MISMATCH] =
+        {"mismatch",
+         "the slots hold JSON documents or sketches and the target needs an upgrade, or its copy "
+         "did not pass the checks; upgrade or try again, and report a bug if this happens again"},
 };
 
 const char *move_outcome_name(enum move_outcome outcome)

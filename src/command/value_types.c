@@ -1,0 +1,110 @@
+/* value_types.c -- the rows of value_types.h. */
+#include "command/value_types.h"
+
+#include "base/level.h"
+#include "command/rdb/dump_internal.h"
+#include "command/rdb/effects_internal.h"
+#include "command/rdb/module_codec.h"
+#include "command/transfer/apply_operations.h"
+#include "command/transfer/large_value.h"
+#include "kv/stream/stream_group.h"
+#include "kv/types/container_types.h"
+
+static uint64_t count_entries(const struct container *container)
+{
+    return stream_head(stream_of_const(container))->length;
+}
+
+static uint64_t copy_steps(const struct container *container)
+{
+    return container_count(container) * container_change_steps(container->type) / 4;
+}
+
+static uint64_t copy_hash_steps(const struct container *container)
+{
+    return copy_steps(container) * 2; /* its fields may have expiry times */
+}
+
+static uint64_t copy_stream_steps(const struct container *container)
+{
+    enum { GROUP_STEPS = 150 }; /* for creating a consumer group and freeing it again */
+    return copy_steps(container) +
+           stream_groups_count(stream_of_const(container)) * (uint64_t)GROUP_STEPS;
+}
+
+/* The columns that all types in blocks (kv/block/blocks.h) share. */
+#define IN_BLOCKS                                                                                  \
+    .copy_steps = copy_steps, .rdb_type = RDB_MODULE, .put_rdb = dump_put_module,                  \
+    .put_effect = effects_of_blocks, .end_effects = effects_end_blocks, .large = &large_blocks,    \
+    .large_encoding = VALUE_ENCODING_RAW, .element_work = 2,                                       \
+    .apply_operation = apply_blocks_operation
+
+const struct value_operations value_operations_rows[VALUE_TYPE_COUNT] = {
+    [VALUE_TYPE_STRING] = {.level = LEVEL_FIRST, .rdb_type = RDB_STRING, .large = &large_string},
+    [VALUE_TYPE_LIST] = {.level = LEVEL_FIRST,
+                         .count_elements = container_count,
+                         .copy_steps = copy_steps,
+                         .rdb_type = RDB_LIST,
+                         .put_rdb = dump_put_list,
+                         .is_exported_in_pieces = true,
+                         .put_effect = effects_of_list,
+                         .large = &large_list,
+                         .large_encoding = VALUE_ENCODING_QUICKLIST,
+                         .element_work = 1,
+                         .apply_operation = apply_list_operation},
+    [VALUE_TYPE_HASH] = {.level = LEVEL_FIRST,
+                         .count_elements = container_count,
+                         .copy_steps = copy_hash_steps,
+                         .rdb_type = RDB_HASH,
+                         .put_rdb = dump_put_hash,
+                         .is_exported_in_pieces = true,
+                         .put_effect = effects_of_hash,
+                         .large = &large_members,
+                         .large_encoding = VALUE_ENCODING_HASHTABLE,
+                         .element_work = 2,
+                         .apply_operation = apply_member_operation,
+                         .shift_times = apply_hash_shift},
+    [VALUE_TYPE_SET] = {.level = LEVEL_FIRST,
+                        .count_elements = container_count,
+                        .copy_steps = copy_steps,
+                        .rdb_type = RDB_SET,
+                        .put_rdb = dump_put_set,
+                        .is_exported_in_pieces = true,
+                        .put_effect = effects_of_set,
+                        .large = &large_members,
+                        .large_encoding = VALUE_ENCODING_HASHTABLE,
+                        .element_work = 2,
+                        .apply_operation = apply_member_operation},
+    [VALUE_TYPE_ZSET] = {.level = LEVEL_FIRST,
+                         .count_elements = container_count,
+                         .copy_steps = copy_steps,
+                         .rdb_type = RDB_ZSET_2,
+                         .put_rdb = dump_put_zset,
+                         .is_exported_in_pieces = true,
+                         .put_effect = effects_of_zset,
+                         .large = &large_members,
+                         .large_encoding = VALUE_ENCODING_SKIPLIST,
+                         .element_work = 4,
+                         .apply_operation = apply_member_operation},
+    [VALUE_TYPE_STREAM] = {.level = LEVEL_FIRST,
+                           .count_elements = count_entries,
+                           .copy_steps = copy_stream_steps,
+                           .rdb_type = RDB_STREAM_2,
+                           .put_rdb = dump_put_stream,
+                           .put_effect = effects_of_stream,
+                           .end_effects = effects_end_stream,
+                           .large = &large_stream,
+                           .large_encoding = VALUE_ENCODING_STREAM,
+                           .element_work = 2,
+                           .apply_operation = apply_stream_operation,
+                           .shift_times = apply_stream_shift},
+    [VALUE_TYPE_JSON] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &json_codec,
+                         .count_elements = container_count, .codec_steps = 1},
+    [VALUE_TYPE_BLOOM] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &bloom_codec},
+    [VALUE_TYPE_CUCKOO] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &cuckoo_codec},
+    [VALUE_TYPE_CMS] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &count_min_codec},
+    [VALUE_TYPE_TOP_K] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &top_k_codec,
+                          .codec_steps = 1},
+    [VALUE_TYPE_T_DIGEST] = {IN_BLOCKS, .level = LEVEL_MODULE_TYPES, .codec = &t_digest_codec,
+                             .codec_steps = 2},
+};
