@@ -14,6 +14,8 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/data/restore_memory.h"
+#include "command/value_types.h"
+#include "kv/types/type_table.h"
 #include "storage/file/file_copy.h"
 #include "wire/shard/shard_call.h"
 #include "wire/shard/shard_catalog.h"
@@ -44,6 +46,7 @@ struct resharding {
     struct buf value; /* of the row that is being rewritten */
     uint32_t next_parts_slot;
     uint32_t new_count; /* of shards */
+    uint32_t level;     /* that the types of its keys need */
     bool is_first_shard;
     struct source sources[LIMIT_SHARDS];
 };
@@ -172,12 +175,6 @@ static struct source *find_lowest(struct resharding *resharding)
 
 /* ---- Keys ---- */
 
-static bool is_large(enum state_row_type type)
-{
-    return (type >= STATE_ROW_LARGE_LIST && type <= STATE_ROW_LARGE_ZSET) ||
-           type == STATE_ROW_LARGE_STREAM;
-}
-
 static bool move_parts(struct resharding *resharding, struct source *source)
 {
     source->large = mem_grow(source->large, source->large_count, &source->large_capacity,
@@ -208,7 +205,9 @@ static enum result add_key(struct resharding *resharding, struct source *source)
     struct state_row row = source->row;
     bool is_sound = true;
     buf_clear(&resharding->value);
-    if (is_large(row.type)) {
+    resharding->level =
+        max_u32(resharding->level, value_operations_of(container_type_of_row(row.type))->level);
+    if (container_row_is_large(row.type)) {
         is_sound = move_parts(resharding, source);
         row.value = buf_slice(&resharding->value);
     } else if (row.type == STATE_ROW_HASH && source->shift_ms != 0) {
@@ -418,6 +417,8 @@ enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place plac
         state_db_create(&resharding->out, path, &owner, file_bytes(parts->file.path) / place.count);
     result = result == RESULT_OK ? write_rows(resharding, place) : result;
     if (result == RESULT_OK) {
+        reshard_raise_level(resharding->meta.replica_state, resharding->level, &resharding->value);
+        resharding->meta.replica_state = buf_slice(&resharding->value);
         result = state_db_finish(&resharding->out, &resharding->meta, NULL);
     }
     state_db_close(&resharding->out, false);

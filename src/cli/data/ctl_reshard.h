@@ -1,7 +1,8 @@
 /* ctl_reshard.h -- makes the state of one shard of a new cluster from the shards of a backup.
  *
  * The state has the keys of its share of the slots, shard 0's users, functions, scripts and
- * options, and the stored replies of all shards. It uses shard 0's log clock. Its index is the
+ * options, and the stored replies of all shards. It uses shard 0's log clock, and its feature level
+ * unless the type of a key needs a higher one. Its index is the
  * highest fencing token of the backup, so later tokens are higher. Rows are streamed: memory grows
  * only with the largest row, and by a few bytes for each value that is stored in parts.
  */

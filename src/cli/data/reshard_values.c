@@ -39,6 +39,7 @@ bool reshard_read_settings(struct slice replica_state, struct reshard_settings *
     (void)bytes_get_u64(&reader);
     (void)bytes_get_bytes(&reader, bytes_get_varint(&reader) * SEQUENCE_BYTES);
     if (format >= FIRST_WITH_EPOCH) {
+        out->level_offset = replica_state.size - bytes_left(&reader);
         out->level = bytes_get_u32(&reader);
         out->epoch_ms = (int64_t)bytes_get_u64(&reader);
     }
@@ -51,6 +52,20 @@ bool reshard_read_epoch(struct slice replica_state, int64_t *epoch_ms)
     bool is_read = reshard_read_settings(replica_state, &settings);
     *epoch_ms = settings.epoch_ms;
     return is_read;
+}
+
+void reshard_raise_level(struct slice replica_state, uint32_t level, struct buf *out)
+{
+    struct reshard_settings settings;
+    buf_clear(out);
+    buf_append_slice(out, replica_state);
+    if (reshard_read_settings(replica_state, &settings) && settings.level_offset > 0 &&
+        settings.level < level) {
+        const size_t end = settings.level_offset + sizeof(uint32_t);
+        buf_truncate(out, settings.level_offset);
+        bytes_put_u32(out, level);
+        buf_append(out, replica_state.bytes + end, replica_state.size - end);
+    }
 }
 
 int64_t reshard_shift_time(int64_t time_ms, int64_t shift_ms)

@@ -28,13 +28,16 @@ struct slot_range reshard_place_slots(struct reshard_place place);
 struct reshard_settings {
     uint64_t hash_seed;
     uint32_t level;
-    int64_t epoch_ms; /* what the log clock shows at Unix time 0 */
+    size_t level_offset; /* of that u32 in the bytes; 0: their format has none */
+    int64_t epoch_ms;    /* what the log clock shows at Unix time 0 */
 };
 
 /* False: the bytes are malformed, or have a later format. */
 MUST_CHECK bool reshard_read_settings(struct slice replica_state, struct reshard_settings *out);
 /* Reads only epoch_ms. */
 MUST_CHECK bool reshard_read_epoch(struct slice replica_state, int64_t *epoch_ms);
+/* Sets out to a copy of readable bytes, with at least this feature level. */
+void reshard_raise_level(struct slice replica_state, uint32_t level, struct buf *out);
 
 /* Moves an expiry time to another log clock. STATE_ROW_NEVER stays. */
 int64_t reshard_shift_time(int64_t time_ms, int64_t shift_ms);

@@ -3,7 +3,7 @@
  * Rows come in the order of slots and keys. Some thousands at a time become a small keyspace, which
  * is written and freed. A large value has a head row, which is kept until its parts come. They have
  * a slot of their own after those of all databases. They are written a few at a time, so the size
- * of a list, hash, set or sorted set does not matter. A stream or a string is held whole.
+ * of a list, hash, set or sorted set does not matter. A value of another type is held whole.
  */
 #include "command/rdb/rdb_convert.h"
 
@@ -13,7 +13,9 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "command/admin/cluster_options.h"
+#include "command/value_types.h"
 #include "kv/dense_parts.h"
+#include "kv/types/type_table.h"
 
 enum {
     CHUNK_BYTES = 256 * 1024,
@@ -143,12 +145,6 @@ static enum result add_row(struct writer *writer, const struct state_row *row, s
 
 /* ---- Large values ---- */
 
-static bool names_parts(enum state_row_type type)
-{
-    return (type >= STATE_ROW_LARGE_LIST && type <= STATE_ROW_LARGE_ZSET) ||
-           type == STATE_ROW_LARGE_STREAM;
-}
-
 static enum result keep_head(struct writer *writer, const struct state_row *row)
 {
     struct bytes_reader value = bytes_reader_of(row->value);
@@ -185,7 +181,7 @@ static enum result write_piece(struct writer *writer)
     buf_clear_and_shrink(&large->elements, 2 * CHUNK_BYTES);
     large->elements_count = 0;
     struct state_row row = large->row;
-    row.type = row.type - STATE_ROW_LARGE_LIST + STATE_ROW_LIST;
+    row.type = container_types[container_type_of_row(row.type)].row;
     row.value = buf_slice(&value);
     enum result result = add_row(writer, &row, row.key);
     buf_deinit(&value);
@@ -221,7 +217,8 @@ static uint64_t count_elements(const struct large *large, struct slice part)
 
 static bool is_in_pieces(const struct large *large)
 {
-    return large->head != NULL && large->row.type != STATE_ROW_LARGE_STREAM;
+    return large->head != NULL &&
+           value_operations_of(container_type_of_row(large->row.type))->is_exported_in_pieces;
 }
 
 /* Writes the rest of a large value, or the small values that come before the first one. */
@@ -343,7 +340,7 @@ static enum result on_row(const struct state_row *row, void *context)
     if (row->slot >= STATE_ROW_PARTS_SLOT_MIN) {
         return on_part(writer, row);
     }
-    if (names_parts(row->type)) {
+    if (container_row_is_large(row->type)) {
         return keep_head(writer, row);
     }
     if (!is_wanted(writer, row)) {

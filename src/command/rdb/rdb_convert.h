@@ -1,7 +1,7 @@
 /* rdb_convert.h -- streams the rows of snapshots into a Redis database file (rdb_file.h).
  *
- * It needs memory for a few rows, for the largest string or stream, and for the key of each value
- * that is stored in parts. The caller does all I/O.
+ * It needs memory for a few rows, for the largest string, stream, JSON document or sketch, and for
+ * the key of each value that is stored in parts. The caller does all I/O.
  */
 #ifndef QUORUM_COMMAND_RDB_RDB_CONVERT_H
 #define QUORUM_COMMAND_RDB_RDB_CONVERT_H

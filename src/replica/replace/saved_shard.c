@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "kv/types/type_table.h"
 #include "wire/shard/shard_call.h"
 
 enum { BATCH_BYTES = 256 * 1024 };
@@ -132,8 +133,7 @@ static enum result take_row(const struct state_row *row, void *context)
     if (!is_wanted(reader, row)) {
         return RESULT_OK;
     }
-    if ((row->type >= STATE_ROW_LARGE_LIST && row->type <= STATE_ROW_LARGE_ZSET) ||
-        row->type == STATE_ROW_LARGE_STREAM) {
+    if (container_row_is_large(row->type)) {
         return keep_head(reader, row);
     }
     const enum result result = reader->bytes >= BATCH_BYTES ? visit_keys(reader) : RESULT_OK;

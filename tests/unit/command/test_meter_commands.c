@@ -5,7 +5,7 @@
 #include "base/level.h"
 #include "base/limits.h"
 #include "command/meter.h"
-#include "command/rdb/dump.h"
+#include "command/rdb/dump_internal.h"
 #include "lib/unit.h"
 
 enum { WORDS_MAX = 16, STRING_BYTES = 100000, MEMBERS = 100, MEMBER_BYTES = 1000 };
@@ -142,5 +142,26 @@ UNIT_TEST(meter_commands, a_result_that_does_not_fit_leaves_the_destination_alon
         check(large_node, "GET d", "$3\r\nold\r\n");
         check((struct node){STRING_BYTES * 2, 0}, cases[i].line, cases[i].reply);
     }
+    end();
+}
+
+/* The compressed bytes are invalid, so only a refusal that precedes the codec mentions memory. */
+UNIT_TEST(meter_commands, a_value_of_a_module_is_paid_for_before_it_is_read)
+{
+    enum { PACKED_BYTES = 200 * 1000, TEXT_BYTES = 15 * 1000 * 1000 };
+    begin();
+    buf_clear(&payload);
+    bytes_put_u8(&payload, RDB_MODULE);
+    rdb_put_length(&payload, rdb_module_id("ReJSON-RL", 3));
+    rdb_put_length(&payload, RDB_MODULE_STRING);
+    bytes_put_u8(&payload, RDB_LZF);
+    rdb_put_length(&payload, PACKED_BYTES);
+    rdb_put_length(&payload, TEXT_BYTES);
+    memset(buf_reserve(&payload, PACKED_BYTES), 0xff, PACKED_BYTES);
+    buf_commit(&payload, PACKED_BYTES);
+    rdb_put_length(&payload, RDB_MODULE_END);
+    dump_put_footer(&payload, 0);
+    check((struct node){TEXT_BYTES, 0}, "RESTORE d 0 PAYLOAD", "-OOM ");
+    check(large_node, "RESTORE d 0 PAYLOAD", "-ERR Bad data format: ");
     end();
 }

@@ -4,6 +4,8 @@
 
 #include "base/level.h"
 #include "command/rdb/effects_internal.h"
+#include "kv/block/blocks.h"
+#include "kv/keyspace/keyspace_change.h"
 #include "kv/value.h"
 #include "lib/unit_text.h"
 #include "unit/command/command_lab.h"
@@ -189,5 +191,31 @@ UNIT_TEST(effects_text, a_message_or_a_library_needs_no_other_database)
     effects_forget_database(&effects);
     effects_add_message(&effects, "PUBLISH", SLICE_LITERAL("c"), SLICE_LITERAL("m"));
     EXPECT_TEXT(take_unit(), "SELECT 0; PUBLISH c m");
+    end();
+}
+
+/* Each letter of the steps is a splice (s) or a reported command (c). */
+static const char *change_blocks(const char *steps)
+{
+    struct keyspace_change change;
+    struct container *container =
+        keyspace_change_begin(&change, keyspace, 0, SLICE_LITERAL("b"), VALUE_TYPE_BLOOM);
+    for (const char *step = steps; *step != '\0'; step++) {
+        if (*step == 's') {
+            blocks_splice(container, (struct block_range){0, 0, 0}, SLICE_LITERAL("x"));
+        } else {
+            blocks_tell_command(container, "BF.ADD", &SLICE_LITERAL("item"), 1);
+        }
+    }
+    (void)keyspace_change_end(&change);
+    return take_unit();
+}
+
+UNIT_TEST(effects_text, a_change_of_blocks_is_the_commands_that_it_reports)
+{
+    begin();
+    EXPECT_TEXT(change_blocks("ssc"), "BF.ADD b item");
+    EXPECT_TEXT(change_blocks("csc"), "MULTI; BF.ADD b item; BF.ADD b item; EXEC");
+    EXPECT_TEXT(change_blocks("c"), "");
     end();
 }
