@@ -1,5 +1,5 @@
-/* container.h -- what lists, hashes, sets, sorted sets and streams have in common: the value of a
- * key that consists of elements.
+/* container.h -- what all types of values other than strings have in common: the value of a key
+ * that consists of elements.
  *
  * Private to kv and the handlers in command. A container has one of two forms, and both begin with
  * a struct container:
@@ -7,8 +7,8 @@
  *   a pack   A small container at rest: one allocation of a struct container_pack and the elements.
  *            It moves when it grows, so it is only read.
  *   full     A struct full_container, first in the struct of its type (list.h, hash_table.h, set.h,
- *            sorted_set.h, stream.h). It stays where it is while it is changed. While it is small,
- *            it keeps its elements in a pack, and otherwise in the large structures of its type.
+ *            sorted_set.h, stream.h, blocks.h). It stays where it is while it is changed. Most
+ *            types keep few elements in a pack, and many in their large structures.
  *
  * container_open turns a pack into a full container before a change, and container_close turns it
  * back afterwards (container_types.h). The form is local to the node: no reply, row or note shows
@@ -16,7 +16,7 @@
  * keyspace_change_begin and keyspace_change_end (keyspace_change.h), never otherwise.
  *
  * Every function that changes elements calls container_note once for each, so that no change can
- * miss the state hash. If you add a type, add its row in container_types.c, in value.h and in
+ * miss the state hash. If you add a type, add its row in types/type_table.c, in value.h and in
  * base/state_row.h.
  */
 #ifndef QUORUM_KV_CONTAINER_H

@@ -53,8 +53,6 @@ struct container_type {
 
     enum state_row_type row;       /* of a key that is stored with its elements */
     enum state_row_type large_row; /* of a key whose container has parts */
-    /* The encoding that a container has once it is beyond all limits (container_limits.h). */
-    enum value_encoding large_encoding;
     enum prefetched_argument prefetched;
 
     /* Prices, which are replicated behaviour: roughly the memory of an element besides its text,

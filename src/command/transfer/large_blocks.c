@@ -14,12 +14,11 @@ static bool send_blocks(struct large_value *large, const struct value *value)
 {
     for (; large->position < find_end(value) && !record_queue_is_full(large->queue);
          large->position++) {
-        const struct slice bytes = blocks_get(value->container, (uint32_t)large->position);
-        if (bytes.size > 0) {
-            struct buf *out = large_value_operation(large, OPERATION_PUT);
-            bytes_put_varint(out, large->position);
-            bytes_put_slice(out, bytes);
-        }
+        const uint32_t number = blocks_next(value->container, (uint32_t)large->position);
+        struct buf *out = large_value_operation(large, OPERATION_PUT);
+        bytes_put_varint(out, number);
+        bytes_put_slice(out, blocks_get(value->container, number));
+        large->position = number;
     }
     return large->position >= find_end(value);
 }

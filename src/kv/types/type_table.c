@@ -17,8 +17,8 @@
 #define TYPE_IN_BLOCKS(small, large, digest_function)                                              \
     {                                                                                              \
         .operations = &blocks_operations, .parts = &dense_parts_of_one, .undo = &block_undo,       \
-        .digest = (digest_function), .row = (small), .large_row = (large),                         \
-        .large_encoding = VALUE_ENCODING_RAW, .element_bytes = 32, .change_steps = 10              \
+        .digest = (digest_function), .row = (small), .large_row = (large), .element_bytes = 32,    \
+        .change_steps = 10                                                                         \
     }
 
 const struct container_type container_types[VALUE_TYPE_COUNT] = {
@@ -28,7 +28,6 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
                          .digest = digest_in_order,
                          .row = STATE_ROW_LIST,
                          .large_row = STATE_ROW_LARGE_LIST,
-                         .large_encoding = VALUE_ENCODING_QUICKLIST,
                          .element_bytes = 1,
                          .change_steps = 8},
     [VALUE_TYPE_HASH] = {.operations = &hash_table_operations,
@@ -37,7 +36,6 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
                          .digest = digest_in_any_order,
                          .row = STATE_ROW_HASH,
                          .large_row = STATE_ROW_LARGE_HASH,
-                         .large_encoding = VALUE_ENCODING_HASHTABLE,
                          .prefetched = PREFETCH_AFTER_KEY,
                          .element_bytes = 48,
                          .change_steps = 30},
@@ -47,7 +45,6 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
                         .digest = digest_in_any_order,
                         .row = STATE_ROW_SET,
                         .large_row = STATE_ROW_LARGE_SET,
-                        .large_encoding = VALUE_ENCODING_HASHTABLE,
                         .prefetched = PREFETCH_AFTER_KEY,
                         .element_bytes = 48,
                         .change_steps = 30},
@@ -57,7 +54,6 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
                          .digest = digest_in_any_order,
                          .row = STATE_ROW_ZSET,
                          .large_row = STATE_ROW_LARGE_ZSET,
-                         .large_encoding = VALUE_ENCODING_SKIPLIST,
                          .prefetched = PREFETCH_LAST,
                          .element_bytes = 88,
                          .change_steps = 80},
@@ -67,7 +63,6 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
                            .digest = stream_digest,
                            .row = STATE_ROW_STREAM,
                            .large_row = STATE_ROW_LARGE_STREAM,
-                           .large_encoding = VALUE_ENCODING_STREAM,
                            .element_bytes = 64,
                            .change_steps = 60,
                            .packed_count = stream_entries_count,
