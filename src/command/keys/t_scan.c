@@ -29,7 +29,8 @@ static void filter_key(const struct item *item, void *context)
         return;
     }
     if (options->has_type &&
-        !slice_is_word(options->type_name, value_type_name(keyspace_item_value(item).type))) {
+        !slice_is_same_word(options->type_name,
+                            slice_of_string(value_type_name(keyspace_item_value(item).type)))) {
         return;
     }
     reply_bulk(filter->reply, key);
