@@ -4,7 +4,7 @@
  * in one run of bytes, as the parser and json_pack.h produce it. A handle owns nothing. It is valid
  * until the document changes, is opened or closed, or the packed bytes move.
  *
- * Damaged or missing blocks read as nulls and short containers. No handle leads deeper than
+ * Damaged or missing blocks read as nulls, and json_count still holds. No handle leads deeper than
  * JSON_DEPTH_MAX. A function that is called for the wrong kind returns zero, false or nothing.
  *
  * Steps are those of command/meter.h. They depend only on replicated state.
@@ -23,7 +23,6 @@ enum {
     JSON_BYTES_A_STEP = 2,
 };
 
-/* The numbers are part of json_digest. */
 enum json_kind {
     JSON_KIND_NULL,
     JSON_KIND_BOOLEAN,

@@ -1,0 +1,22 @@
+/* decimal.h -- fast and exact conversions between doubles and decimal digits, in integers only. */
+#ifndef QUORUM_BASE_DECIMAL_H
+#define QUORUM_BASE_DECIMAL_H
+
+#include "base/number.h"
+
+/* The number WHOLE.FRACTION times 10^exponent, as a parser has found it. */
+struct decimal {
+    struct slice whole;
+    struct slice fraction;
+    int64_t exponent; /* within +-2^40 */
+    uint64_t digits;  /* of both parts as one integer, modulo 2^64 */
+};
+
+/* The nearest double, or an infinity. A tie goes to the even one. */
+double decimal_to_double(const struct decimal *decimal);
+
+/* Writes a finite double with the fewest digits that read back as it, and returns the length. The
+ * forms are 3.0, -0.0, 0.00001, 1e-6 and 1.5e16: an exponent below 0.00001 and from 10^16 on. */
+size_t decimal_format_double(double value, char out[NUMBER_DOUBLE_BYTES]);
+
+#endif

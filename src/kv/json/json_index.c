@@ -1,0 +1,179 @@
+/* json_index.c -- see json_index.h. */
+#include "kv/json/json_index.h"
+
+#include <stdlib.h>
+
+#include "base/hash.h"
+#include "base/min_max.h"
+
+enum {
+    HASH_BITS = 21,
+    POSITION_BITS = 27,
+    HASHED_BYTES_MAX = 512, /* of a name; the first leaf of a long one has more */
+    GUESSES_MAX = 8,
+};
+
+static uint64_t size_of_string(struct json_runs string)
+{
+    return string.run.size + string.tree.count;
+}
+
+int json_compare_strings(struct json_walk walk_a, struct json_runs a, struct json_walk walk_b,
+                         struct json_runs b)
+{
+    int order = (size_of_string(a) > size_of_string(b)) - (size_of_string(a) < size_of_string(b));
+    while (order == 0 && json_runs_fill(&a, &walk_a) && json_runs_fill(&b, &walk_b)) {
+        const size_t size = min_u64(a.run.size, b.run.size);
+        order = memcmp(a.run.bytes, b.run.bytes, size);
+        a.run = json_after(a.run, size);
+        b.run = json_after(b.run, size);
+    }
+    return order;
+}
+
+static uint32_t hash_name(struct json_walk walk, struct json_runs name)
+{
+    const uint64_t size = size_of_string(name);
+    (void)json_runs_fill(&name, &walk);
+    name.run.size = min_u64(name.run.size, HASHED_BYTES_MAX);
+    return (uint32_t)(hash_bytes(size, name.run) >> (64 - HASH_BITS));
+}
+
+struct slice json_index_item(uint8_t item[JSON_INDEX_ITEM_BYTES], uint32_t hash, uint32_t position)
+{
+    const uint64_t bits = (uint64_t)hash << POSITION_BITS | position;
+    for (int i = 0; i < JSON_INDEX_ITEM_BYTES; i++) {
+        item[i] = (uint8_t)(bits >> 8 * i);
+    }
+    return slice_of(item, JSON_INDEX_ITEM_BYTES);
+}
+
+/* ---- Searching ---- */
+
+/* The item at a rank. The leaf is that of the previous call, which often has it too. */
+static uint64_t read_item(struct json_node object, struct json_leaf *leaf, uint32_t rank)
+{
+    if (rank - leaf->span.first >= leaf->span.count) {
+        *leaf = json_tree_seek(object.document, json_tree_of_index(object.bytes), rank);
+    }
+    const size_t offset = (size_t)(rank - leaf->span.first) * JSON_INDEX_ITEM_BYTES;
+    if (offset + JSON_INDEX_ITEM_BYTES > leaf->bytes.size) {
+        return 0;
+    }
+    const uint8_t *item = leaf->bytes.bytes + offset;
+    return (uint64_t)bytes_read_u32(item + 2) << 16 | (uint64_t)item[1] << 8 | item[0];
+}
+
+/* The name is known to be at own_position, unless that is UINT32_MAX. */
+static struct json_index_slot search(struct json_node object, struct json_runs name,
+                                     uint32_t own_position)
+{
+    const struct json_walk walk = json_walk_of(object.document);
+    struct json_index_slot slot = {.hash = hash_name(walk, name)};
+    struct json_leaf leaf = {0};
+    uint32_t end = json_tree_of_index(object.bytes).count;
+    uint64_t low_hash = 0;
+    uint64_t high_hash = (1 << HASH_BITS) - 1;
+    for (uint32_t tries = 0; slot.rank < end; tries++) {
+        /* Hashes are spread evenly, so interpolating reads few leaves. Bisecting bounds the rest.
+         */
+        const uint64_t width = end - slot.rank;
+        const uint64_t step = tries < GUESSES_MAX && low_hash < high_hash
+                                  ? width * (slot.hash - low_hash) / (high_hash - low_hash + 1)
+                                  : width / 2;
+        const uint32_t rank = slot.rank + (uint32_t)step;
+        const uint64_t item = read_item(object, &leaf, rank);
+        const uint64_t hash = item >> POSITION_BITS;
+        const uint32_t position = item % (1 << POSITION_BITS);
+        int order = slot.hash < hash ? -1 : 1;
+        if (hash == slot.hash && position == own_position) {
+            order = 0;
+        } else if (hash == slot.hash && json_child_at(object, position, &slot.member)) {
+            const struct slice other = slice_of(slot.member.name.bytes, slot.member.name.size);
+            order = json_compare_strings(walk, name, walk, json_runs_of(other));
+        }
+        if (order == 0) {
+            slot.rank = rank;
+            slot.is_found = true;
+            break;
+        }
+        if (order < 0) {
+            end = rank;
+            high_hash = hash;
+        } else {
+            slot.rank = rank + 1;
+            low_hash = hash;
+        }
+    }
+    return slot;
+}
+
+struct json_index_slot json_index_find(struct json_node object, struct slice name)
+{
+    return search(object, (struct json_runs){.run = name}, UINT32_MAX);
+}
+
+struct json_index_slot json_index_find_member(struct json_node object, struct json_child member)
+{
+    const struct slice name = slice_of(member.name.bytes, member.name.size);
+    struct json_index_slot slot = search(object, json_runs_of(name), member.position);
+    slot.member = member;
+    return slot;
+}
+
+/* ---- Building ---- */
+
+struct key {
+    uint32_t hash;
+    uint32_t position;
+    uint32_t offset; /* of the member */
+};
+
+struct names {
+    struct json_walk walk;
+    struct slice members;
+};
+
+static struct json_runs name_at(const struct names *names, uint32_t offset)
+{
+    const struct slice rest = json_after(names->members, offset);
+    return json_runs_of(slice_of(rest.bytes, json_value_size(rest)));
+}
+
+static int compare_keys(const void *left, const void *right, void *context)
+{
+    const struct key *a = left;
+    const struct key *b = right;
+    const struct names *names = context;
+    if (a->hash != b->hash) {
+        return a->hash < b->hash ? -1 : 1;
+    }
+    return json_compare_strings(names->walk, name_at(names, a->offset), names->walk,
+                                name_at(names, b->offset));
+}
+
+struct json_tree json_index_build(struct container *document, struct slice members)
+{
+    struct names names = {json_walk_of(document), members};
+    struct key *keys = NULL;
+    uint32_t count = 0;
+    uint32_t capacity = 0;
+    for (uint32_t offset = 0, size; (size = json_member_size(json_after(members, offset))) > 0;
+         offset += size) {
+        keys = mem_grow(keys, count, &capacity, sizeof(*keys));
+        keys[count] = (struct key){hash_name(names.walk, name_at(&names, offset)), count, offset};
+        count++;
+    }
+    if (count > 1) {
+        qsort_r(keys, count, sizeof(*keys), compare_keys, &names);
+    }
+    struct buf items = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        uint8_t item[JSON_INDEX_ITEM_BYTES];
+        buf_append_slice(&items, json_index_item(item, keys[i].hash, keys[i].position));
+    }
+    mem_free(keys);
+    const struct json_tree index = json_tree_build(document, JSON_SHAPE_INDEX, buf_slice(&items));
+    buf_deinit(&items);
+    return index;
+}

@@ -1,0 +1,30 @@
+/* json_index.h -- private: finds members by name in an object that is a tree (json_layout.h). */
+#ifndef QUORUM_KV_JSON_JSON_INDEX_H
+#define QUORUM_KV_JSON_JSON_INDEX_H
+
+#include "kv/json/json_tree.h"
+
+/* Orders the contents of two strings by their sizes, then by their bytes. */
+int json_compare_strings(struct json_walk walk_a, struct json_runs a, struct json_walk walk_b,
+                         struct json_runs b);
+
+/* Where a name is in an index, or where it belongs. */
+struct json_index_slot {
+    uint32_t rank;
+    uint32_t hash;
+    bool is_found;
+    struct json_child member; /* if it is found */
+};
+
+struct json_index_slot json_index_find(struct json_node object, struct slice name);
+
+/* The slot of a member of the object. */
+struct json_index_slot json_index_find_member(struct json_node object, struct json_child member);
+
+/* Writes the item for a hash and a position, and returns its bytes. */
+struct slice json_index_item(uint8_t item[JSON_INDEX_ITEM_BYTES], uint32_t hash, uint32_t position);
+
+/* Stores the index for a run of members, whose long names are trees of the document. */
+struct json_tree json_index_build(struct container *document, struct slice members);
+
+#endif

@@ -1,0 +1,101 @@
+/* json_store.c -- see json_store.h, and json_growth in json_change.h. */
+#include "kv/json/json_store.h"
+
+#include "kv/json/json_change.h"
+#include "kv/json/json_index.h"
+#include "kv/json/json_pack.h"
+
+bool json_has_long_name(struct slice members)
+{
+    for (uint32_t size; (size = json_member_size(members)) > 0;
+         members = json_after(members, size)) {
+        if (members.bytes[0] == JSON_TAG_STRING_TREE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Stores the content of a value in trees. Its reference replaces what follows the mark. */
+static void put_tree(struct container *document, uint8_t tag, struct slice content, struct buf *out,
+                     size_t mark)
+{
+    uint8_t reference[1 + 2 * JSON_ENTRY_BYTES] = {tag};
+    json_tree_set_entry(reference + 1,
+                        json_tree_build(document, json_tree_of(reference).shape, content));
+    if (tag == JSON_TAG_OBJECT_TREE) {
+        json_tree_set_entry(reference + 1 + JSON_ENTRY_BYTES, json_index_build(document, content));
+    }
+    buf_truncate(out, mark);
+    buf_append(out, reference, json_value_size(slice_of(reference, sizeof(reference))));
+}
+
+static void put_run(struct container *document, struct slice run, struct buf *out);
+
+/* Children move into trees first, which may let their parent stay inline. */
+static void put_large(struct container *document, struct slice value, struct buf *out)
+{
+    if (value.bytes[0] < JSON_TAG_ARRAY) {
+        put_tree(document, JSON_TAG_STRING_TREE, json_content(value), out, buf_size(out));
+        return;
+    }
+    const bool is_object = json_tag_is_object(value.bytes[0]);
+    const size_t mark = json_pack_begin(out, is_object ? JSON_KIND_OBJECT : JSON_KIND_ARRAY);
+    put_run(document, json_content(value), out);
+    const struct slice content = json_after(buf_slice(out), mark + JSON_HEAD_BYTES);
+    if (JSON_HEAD_BYTES + content.size > JSON_INLINE_BYTES_MAX ||
+        (is_object && json_has_long_name(content))) {
+        put_tree(document, is_object ? JSON_TAG_OBJECT_TREE : JSON_TAG_ARRAY_TREE, content, out,
+                 mark);
+    } else {
+        json_pack_end(out, mark);
+    }
+}
+
+static void put_run(struct container *document, struct slice run, struct buf *out)
+{
+    size_t small = 0; /* bytes at the front that are copied as they are */
+    for (uint32_t size; (size = json_value_size(json_after(run, small))) > 0;) {
+        if (size <= JSON_INLINE_BYTES_MAX) {
+            small += size;
+            continue;
+        }
+        buf_append(out, run.bytes, small);
+        put_large(document, slice_of(run.bytes + small, size), out);
+        run = json_after(run, small + size);
+        small = 0;
+    }
+    buf_append(out, run.bytes, small);
+}
+
+struct slice json_store(struct container *document, struct slice values, struct buf *scratch)
+{
+    if (values.size <= JSON_INLINE_BYTES_MAX) {
+        return values;
+    }
+    if (blocks_get(document, 0).size == 0) {
+        blocks_put(document, 0, slice_of(&(uint8_t){JSON_LAYOUT_VERSION}, 1));
+    }
+    put_run(document, values, scratch);
+    return buf_slice(scratch);
+}
+
+/* The bytes of the indexes that the objects in a run may need. */
+static uint64_t index_bytes(struct slice run, bool is_object)
+{
+    uint64_t bytes = 0;
+    for (uint32_t size; (size = json_value_size(run)) > 0; run = json_after(run, size)) {
+        bytes += is_object ? JSON_INDEX_ITEM_BYTES / 2 : 0;
+        if (size > JSON_INLINE_BYTES_MAX && run.bytes[0] >= JSON_TAG_ARRAY) {
+            bytes += index_bytes(json_content(slice_of(run.bytes, size)),
+                                 json_tag_is_object(run.bytes[0]));
+        }
+    }
+    return bytes;
+}
+
+uint64_t json_growth(struct slice packed)
+{
+    const uint64_t bytes = packed.size + index_bytes(packed, false);
+    return bytes + bytes / 64 + JSON_INDEX_ITEM_BYTES; /* for entries, and a new member's item */
+}
