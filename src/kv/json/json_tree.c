@@ -7,6 +7,9 @@
  * prevents that. A block below the minimum is joined with a neighbor, unless it is the root. */
 enum { BYTES_MIN = 768, BYTES_TARGET = 1536, BYTES_MAX = 3072, HEIGHT_MAX = 6 };
 
+/* About what the container spends on a block besides its bytes. */
+enum { BLOCK_OVERHEAD_BYTES = 24 };
+
 static struct slice get_block(const struct container *document, uint32_t number)
 {
     return document == NULL || number == 0 ? slice_of(NULL, 0) : blocks_get(document, number);
@@ -167,7 +170,7 @@ static void survey_tree(struct json_survey *survey, struct json_tree tree, uint3
         return;
     }
     survey->bytes += bytes.size;
-    survey->memory += cell_size(bytes.size) + sizeof(struct block);
+    survey->memory += cell_size(bytes.size) + BLOCK_OVERHEAD_BYTES;
     if (survey->lists_blocks) {
         bytes_put_u32(&survey->blocks, tree.block);
     }
