@@ -18,8 +18,9 @@ static struct {
     bool has_command;
 } heard;
 
-void container_listen(const struct container *container, uint32_t database, struct slice key,
-                      container_listener *listener, void *context)
+/* Inline, because the end of every change calls it. */
+inline void container_listen(const struct container *container, uint32_t database, struct slice key,
+                             container_listener *listener, void *context)
 {
     if (heard.has_command && container_as_full_const(heard.container)->changes == 0) {
         container_tell(container_as_full_const(heard.container), CONTAINER_COMMAND, 0,

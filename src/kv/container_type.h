@@ -48,7 +48,8 @@ struct container_type {
     const struct container_operations *operations;
     const struct parts_operations *parts;
     const struct undo_operations *undo;
-    /* A hash that is equal for equal values, however they are stored (keyspace/value_digest.h). */
+    /* A hash that is equal for equal values, however they are stored (keyspace/value_digest.h).
+     * NULL: the value is the set of its encoded elements, in any order. */
     uint64_t (*digest)(const struct container *container);
 
     enum state_row_type row;       /* of a key that is stored with its elements */

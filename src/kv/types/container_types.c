@@ -78,15 +78,13 @@ bool container_free_some(struct container *container, uint32_t elements_max)
     return container_operations_of(container->type)->free_some(container, elements_max);
 }
 
-uint64_t container_data_bytes(const struct container *container)
+/* Inline, because every change calls it twice. */
+inline uint64_t container_data_bytes(const struct container *container)
 {
     const struct container_type *type = &container_types[container->type];
-    uint64_t count = container_count(container);
-    if (type->packed_count != NULL) {
-        count -= type->packed_count(container);
-    }
+    const uint64_t packed = type->packed_count == NULL ? 0 : type->packed_count(container);
     return CONTAINER_EMPTY_DATA_BYTES + container_text_bytes(container) +
-           count * type->element_bytes;
+           (container_count(container) - packed) * type->element_bytes;
 }
 
 uint64_t container_change_steps(enum value_type type)

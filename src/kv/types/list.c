@@ -5,7 +5,9 @@
 
 #include "base/assert.h"
 #include "base/cell.h"
+#include "base/hash.h"
 #include "base/limits.h"
+#include "kv/container_type.h"
 #include "kv/types/list_internal.h"
 
 static const struct container *container_of_list(const struct list_value *list)
@@ -261,6 +263,17 @@ static bool free_some(struct container *container, uint32_t elements_max)
 static struct container *relocate(struct container *container)
 {
     return cell_compact(container, sizeof(struct list_value));
+}
+
+uint64_t list_digest(const struct container *container)
+{
+    struct buf bytes = {0};
+    bytes_put_u8(&bytes, (uint8_t)container->encoding);
+    bytes_put_varint(&bytes, container_count(container));
+    encode(container, 0, container_count(container), &bytes);
+    uint64_t digest = hash_bytes(CONTAINER_DIGEST_SEED, buf_slice(&bytes));
+    buf_deinit(&bytes);
+    return digest;
 }
 
 const struct container_operations list_operations = {.create = create,

@@ -70,6 +70,9 @@ bool list_walk_next(struct list_walk *walk, struct slice *out);
 /* Removes the element that list_walk_next returned last; the walk stays valid. */
 void list_walk_remove(struct list_walk *walk, struct list_value *list);
 
+/* For container_type.h. It depends on the order of the elements, and on the encoding. */
+uint64_t list_digest(const struct container *container);
+
 extern const struct container_operations list_operations;
 
 #endif

@@ -6,7 +6,6 @@
 #include "kv/dense_parts.h"
 #include "kv/stream/stream_digest.h"
 #include "kv/stream/stream_parts.h"
-#include "kv/types/element_digest.h"
 #include "kv/types/element_undo.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -25,7 +24,7 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_LIST] = {.operations = &list_operations,
                          .parts = &list_parts,
                          .undo = &list_undo,
-                         .digest = digest_in_order,
+                         .digest = list_digest,
                          .row = STATE_ROW_LIST,
                          .large_row = STATE_ROW_LARGE_LIST,
                          .element_bytes = 1,
@@ -33,7 +32,6 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_HASH] = {.operations = &hash_table_operations,
                          .parts = &dense_parts_of_many,
                          .undo = &member_undo,
-                         .digest = digest_in_any_order,
                          .row = STATE_ROW_HASH,
                          .large_row = STATE_ROW_LARGE_HASH,
                          .prefetched = PREFETCH_AFTER_KEY,
@@ -42,7 +40,6 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_SET] = {.operations = &set_operations,
                         .parts = &dense_parts_of_many,
                         .undo = &member_undo,
-                        .digest = digest_in_any_order,
                         .row = STATE_ROW_SET,
                         .large_row = STATE_ROW_LARGE_SET,
                         .prefetched = PREFETCH_AFTER_KEY,
@@ -51,7 +48,6 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_ZSET] = {.operations = &sorted_set_operations,
                          .parts = &dense_parts_of_many,
                          .undo = &member_undo,
-                         .digest = digest_in_any_order,
                          .row = STATE_ROW_ZSET,
                          .large_row = STATE_ROW_LARGE_ZSET,
                          .prefetched = PREFETCH_LAST,
@@ -68,16 +64,12 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
                            .packed_count = stream_entries_count,
                            .unwatched_index = stream_unwatched_index,
                            .set_unwatched_index = stream_set_unwatched_index},
-    [VALUE_TYPE_JSON] = TYPE_IN_BLOCKS(STATE_ROW_JSON, STATE_ROW_LARGE_JSON, digest_in_any_order),
-    [VALUE_TYPE_BLOOM] =
-        TYPE_IN_BLOCKS(STATE_ROW_BLOOM, STATE_ROW_LARGE_BLOOM, digest_in_any_order),
-    [VALUE_TYPE_CUCKOO] =
-        TYPE_IN_BLOCKS(STATE_ROW_CUCKOO, STATE_ROW_LARGE_CUCKOO, digest_in_any_order),
-    [VALUE_TYPE_CMS] = TYPE_IN_BLOCKS(STATE_ROW_CMS, STATE_ROW_LARGE_CMS, digest_in_any_order),
-    [VALUE_TYPE_TOP_K] =
-        TYPE_IN_BLOCKS(STATE_ROW_TOP_K, STATE_ROW_LARGE_TOP_K, digest_in_any_order),
-    [VALUE_TYPE_T_DIGEST] =
-        TYPE_IN_BLOCKS(STATE_ROW_T_DIGEST, STATE_ROW_LARGE_T_DIGEST, digest_in_any_order),
+    [VALUE_TYPE_JSON] = TYPE_IN_BLOCKS(STATE_ROW_JSON, STATE_ROW_LARGE_JSON, NULL),
+    [VALUE_TYPE_BLOOM] = TYPE_IN_BLOCKS(STATE_ROW_BLOOM, STATE_ROW_LARGE_BLOOM, NULL),
+    [VALUE_TYPE_CUCKOO] = TYPE_IN_BLOCKS(STATE_ROW_CUCKOO, STATE_ROW_LARGE_CUCKOO, NULL),
+    [VALUE_TYPE_CMS] = TYPE_IN_BLOCKS(STATE_ROW_CMS, STATE_ROW_LARGE_CMS, NULL),
+    [VALUE_TYPE_TOP_K] = TYPE_IN_BLOCKS(STATE_ROW_TOP_K, STATE_ROW_LARGE_TOP_K, NULL),
+    [VALUE_TYPE_T_DIGEST] = TYPE_IN_BLOCKS(STATE_ROW_T_DIGEST, STATE_ROW_LARGE_T_DIGEST, NULL),
 };
 
 enum value_type container_type_of_row(enum state_row_type row)
