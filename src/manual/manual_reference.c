@@ -23,6 +23,8 @@ static const struct {
     {"bitmap", "Bitmaps"},
     {"hyperloglog", "HyperLogLog"},
     {"geo", "Geospatial"},
+    {"bf", "Bloom filters"},
+    {"cf", "Cuckoo filters"},
     {"pubsub", "Pub/Sub"},
     {"transactions", "Transactions"},
     {"scripting", "Scripts and functions"},

@@ -357,6 +357,7 @@ static void on_element(void *context, const struct element_change *change)
         effects->before.database = effects->database;
         effects->before.deleted_id = STREAM_ID_MIN;
         effects->before.needs_restore = false;
+        effects->before.has_command = false;
         effects->before.group = slice_of(NULL, 0);
     }
     value_operations_of(change->container->type)->put_effect(effects, change);

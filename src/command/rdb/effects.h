@@ -55,6 +55,7 @@ struct effects {
         uint32_t database;
         struct stream_id deleted_id; /* the greatest entry deleted since */
         bool needs_restore;          /* no command can repeat one of the changes */
+        bool has_command;            /* a change of blocks has reported one */
         struct slice group;          /* the one whose place changed since; without bytes: none */
     } before;
     struct slice moved; /* the key of a MUTATION_MOVE_FROM */

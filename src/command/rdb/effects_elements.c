@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "command/rdb/effects_internal.h"
+#include "kv/block/blocks.h"
 #include "kv/types/list.h"
 
 /* The names are compared by their addresses. */
@@ -134,6 +135,10 @@ void effects_of_blocks(struct effects *effects, const struct element_change *cha
     if (change->kind != CONTAINER_COMMAND) {
         return;
     }
+    effects->before.has_command = true;
+    if (slice_is_word(change->element, BLOCKS_SAME_COMMAND)) {
+        return;
+    }
     struct bytes_reader arguments = bytes_reader_of(change->value);
     effects_begin_named(effects, change->database, change->element, (uint32_t)change->index + 2);
     effects_put(effects, change->key);
@@ -145,5 +150,5 @@ void effects_of_blocks(struct effects *effects, const struct element_change *cha
 void effects_end_blocks(struct effects *effects, const struct mutation *mutation)
 {
     (void)mutation;
-    effects->before.needs_restore = effects->commands_count == effects->before.commands_count;
+    effects->before.needs_restore = !effects->before.has_command;
 }

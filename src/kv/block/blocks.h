@@ -96,4 +96,8 @@ static inline struct block_range block_range_of_note(uint64_t index)
 void blocks_tell_command(const struct container *container, const char *name,
                          const struct slice *arguments, uint32_t count);
 
+/* A name for blocks_tell_command. It marks a change as covered by the command that the previous
+ * change of this key reported, when one handler makes several changes. */
+#define BLOCKS_SAME_COMMAND "="
+
 #endif

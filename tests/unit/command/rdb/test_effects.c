@@ -14,6 +14,7 @@
 #include "command/rdb/effects.h"
 #include "command/scripting/script_clock.h"
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_journal.h"
 #include "kv/keyspace/value_digest.h"
 #include "kv/stream/stream_group.h"
 #include "lib/unit.h"
@@ -30,6 +31,8 @@ struct mirror {
     uint32_t database; /* SELECTed */
     uint32_t effects_seen;
     uint32_t differences;
+    struct effects_place sections[4]; /* where the open sections of the undo journal began */
+    uint32_t depth;
 };
 
 static const struct resp_limits limits = {LIMIT_COMMAND_ARGUMENTS, LIMIT_BULK_BYTES,
@@ -181,6 +184,20 @@ static void look(void *context, const char *line)
 
 /* ---- Plays ---- */
 
+/* Forgets the effects of what is undone, as a node does. */
+static void follow_section(void *context, enum journal_event event)
+{
+    struct mirror *mirror = context;
+    if (event == JOURNAL_BEGUN) {
+        mirror->sections[mirror->depth++] = effects_place(&mirror->effects);
+        return;
+    }
+    mirror->depth--;
+    if (event == JOURNAL_UNDONE) {
+        effects_rewind(&mirror->effects, &mirror->sections[mirror->depth]);
+    }
+}
+
 static void begin(void *context, struct keyspace *keyspace)
 {
     struct mirror *mirror = context;
@@ -190,6 +207,7 @@ static void begin(void *context, struct keyspace *keyspace)
     keyspace_set_settings(mirror->copy, LEVEL_LATEST, 0);
     effects_init(&mirror->effects, keyspace, mark);
     keyspace_set_recorder(keyspace, &mirror->effects.recorder);
+    keyspace_journal_observe(keyspace, follow_section, mirror);
 }
 
 static void end(void *context)
