@@ -216,7 +216,7 @@ static void dissolve_tree(struct container *document, const struct reference *re
 /* Writes the entries of a tree that has changed. */
 static void finish_tree(struct container *document, const struct reference *reference)
 {
-    uint8_t bytes[2 * JSON_ENTRY_BYTES];
+    uint8_t bytes[2 * JSON_ENTRY_BYTES] = {0};
     const struct slice entries = slice_of(bytes, reference->entries.size);
     json_tree_set_entry(bytes, reference->items);
     json_tree_set_entry(bytes + JSON_ENTRY_BYTES, reference->index);
