@@ -191,6 +191,9 @@ OPTION(server, serves_stale_data, BOOLEAN, "replica-serve-stale-data", "yes", cl
 OPTION(server, redis_version, STRING, "redis-version", "7.4.0", clients, "VERSION",
        "Redis version that INFO and HELLO report; below 7.2, replies follow Redis 7.0",
        .check = config_check_redis_version, .flags = CONFIG_MUTABLE)
+OPTION(replica, json_choice, WORD, "json-and-search", "yes", clients, "yes|no",
+       "offer the JSON commands; a cluster that an earlier version created has no until CONFIG SET",
+       WORDS("yes", "no"), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
 OPTION(server, protected_mode, BOOLEAN, "protected-mode", "yes", clients, "yes|no",
        "accept only local clients while no password is set",
        .flags = CONFIG_MUTABLE)

@@ -15,6 +15,7 @@
 struct change_merge;
 struct definition_request;
 struct migration;
+struct open_call;
 struct question_set;
 struct session;
 struct survey;
@@ -22,6 +23,7 @@ struct survey;
 enum wait_kind {
     WAIT_NONE,
     WAIT_STARTUP,       /* the node to learn its feature level and users: startup_wait.h */
+    WAIT_MODULES,       /* a confirmation of json-and-search: module_check.h */
     WAIT_INDEX,         /* the node to apply the session's least_index: answer_index.h */
     WAIT_PASSWORD,      /* a login: auth/password_check.h */
     WAIT_REPLICAS,      /* WAIT, WAITAOF */
@@ -54,6 +56,11 @@ struct password_check {
     uint64_t begun_ms;
     uint64_t due_ms; /* of a delayed check */
     bool awaits_users;
+};
+
+struct module_wait {
+    uint64_t round;         /* 0: none was joined yet */
+    struct open_call *call; /* to shard 0; owned; may be NULL */
 };
 
 struct snapshot_wait {
@@ -97,6 +104,7 @@ struct session_wait {
     uint32_t argument;                          /* WAIT_SCRIPT_LOAD: it names the script */
     union {
         struct password_check password;     /* WAIT_PASSWORD */
+        struct module_wait modules;         /* WAIT_MODULES */
         struct question_set *questions;     /* WAIT_REPLICAS, WAIT_DEBUG; owned */
         uint64_t batch;                     /* WAIT_LOG_WRITE */
         struct snapshot_wait snapshot;      /* WAIT_SNAPSHOT */

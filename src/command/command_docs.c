@@ -103,6 +103,15 @@ static uint32_t category_bit(struct slice name)
     return 0;
 }
 
+uint32_t command_category_bits(const char *names)
+{
+    uint32_t bits = 0;
+    for (struct slice name; command_next_word(&names, ',', &name);) {
+        bits |= category_bit(name);
+    }
+    return bits;
+}
+
 static uint32_t find_categories(const struct command *command)
 {
     static const struct {
@@ -127,11 +136,7 @@ static uint32_t find_categories(const struct command *command)
     if (text != NULL && strcmp(text, "scripting") == 0) { /* what runs in it reads */
         categories &= ~category_bit(SLICE_LITERAL("read"));
     }
-    struct slice name;
-    while (command_next_word(&text, ',', &name)) {
-        categories |= category_bit(name);
-    }
-    return categories;
+    return categories | command_category_bits(text);
 }
 
 uint32_t command_categories(const struct command *command)

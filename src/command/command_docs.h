@@ -29,6 +29,9 @@ void command_reply_key_flags(struct reply *reply, struct slice flags);
  * bits, of which there are COMMAND_CATEGORIES. */
 enum { COMMAND_CATEGORIES = 27 };
 uint32_t command_categories(const struct command *command);
+
+/* The same bits for names of categories that are separated by commas. */
+uint32_t command_category_bits(const char *names);
 bool command_is_in_category(const struct command *command, const char *name);
 const char *command_category_name(uint32_t category);
 

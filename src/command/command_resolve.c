@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "command/command.h"
+#include "command/command_modules.h"
 #include "command/command_support.h"
 
 /* Redis shows this much of the command's name, and of all its arguments together. */
@@ -17,12 +18,12 @@ static struct slice shown(struct slice text, size_t size_max)
     return slice_of(text.bytes, nul == NULL ? size : (size_t)((const uint8_t *)nul - text.bytes));
 }
 
-static __attribute__((cold, noinline)) void refuse_unknown(const struct slice *arguments,
-                                                           uint32_t count, struct reply *reply)
+__attribute__((cold, noinline)) void
+command_refuse_unknown(const struct slice *arguments, uint32_t arguments_count, struct reply *reply)
 {
     char list[SHOWN_BYTES_MAX + 8] = "";
     size_t size = 0;
-    for (uint32_t i = 1; i < count && size < SHOWN_BYTES_MAX; i++) {
+    for (uint32_t i = 1; i < arguments_count && size < SHOWN_BYTES_MAX; i++) {
         struct slice argument = shown(arguments[i], SHOWN_BYTES_MAX - size);
         int written = snprintf(list + size, sizeof(list) - size, "'%.*s' ", (int)argument.size,
                                (const char *)argument.bytes);
@@ -58,12 +59,13 @@ void command_refuse_count(const struct command *command, struct reply *reply)
     reply_error_format(reply, "ERR wrong number of arguments for '%s' command", command->name);
 }
 
-const struct command *command_resolve(const struct slice *arguments, uint32_t arguments_count,
-                                      struct reply *reply)
+/* command: that of the first argument; NULL: it is unknown. */
+static inline const struct command *resolve(const struct command *command,
+                                            const struct slice *arguments, uint32_t arguments_count,
+                                            struct reply *reply)
 {
-    const struct command *command = command_lookup(arguments[0]);
     if (command == NULL) {
-        refuse_unknown(arguments, arguments_count, reply);
+        command_refuse_unknown(arguments, arguments_count, reply);
         return NULL;
     }
     if (arguments_count > 1 && command_subcommands_count(command) > 0) {
@@ -78,6 +80,30 @@ const struct command *command_resolve(const struct slice *arguments, uint32_t ar
         return NULL;
     }
     return command;
+}
+
+const struct command *command_resolve(const struct slice *arguments, uint32_t arguments_count,
+                                      struct reply *reply)
+{
+    return resolve(command_lookup(arguments[0]), arguments, arguments_count, reply);
+}
+
+const struct command *command_resolve_offered(const struct keyspace *keyspace,
+                                              const struct slice *arguments,
+                                              uint32_t arguments_count, struct reply *reply)
+{
+    const struct command *command = command_lookup(arguments[0]);
+    return resolve(command_is_offered(keyspace, command) ? command : NULL, arguments,
+                   arguments_count, reply);
+}
+
+const struct command *command_resolve_known(const struct keyspace *keyspace,
+                                            const struct slice *arguments, uint32_t arguments_count,
+                                            struct reply *reply)
+{
+    const struct command *command = command_lookup(arguments[0]);
+    return resolve(command != NULL && command_is_known(keyspace, command) ? command : NULL,
+                   arguments, arguments_count, reply);
 }
 
 /* Whether one of the words STORE and STOREDIST stands behind the key: even where it is no option,

@@ -60,8 +60,8 @@ static const struct command commands[COMMAND_ID_COUNT] = {
 /*
  * The index from names to rows. A name of at most 24 bytes is folded to lower case by setting bit
  * 5 of every byte and read as three words. Folding makes no other byte a lower-case letter, and the
- * size is compared too, so equal words mean equal names. Open addressing, less than half full;
- * built at the first look-up, the same in every process.
+ * size is compared too. It does make a control byte a '.', so that byte is compared exactly. Open
+ * addressing, less than half full; built at the first look-up, the same in every process.
  */
 enum { INDEX_SLOTS = 1024, NAME_WORDS = 3, NAME_BYTES_MAX = NAME_WORDS * sizeof(uint64_t) };
 
@@ -72,7 +72,8 @@ struct folded_name {
 struct index_slot {
     struct folded_name name;
     const struct command *command; /* NULL: free */
-    size_t name_size;
+    uint32_t name_size;
+    uint32_t dot; /* the position of the name's '.'; 0: it has none */
 };
 
 static struct index_slot index_slots[INDEX_SLOTS];
@@ -114,7 +115,8 @@ static void add_to_index(const struct command *command)
     while (index_slots[slot].command != NULL) {
         slot = (slot + 1) % INDEX_SLOTS;
     }
-    index_slots[slot] = (struct index_slot){name, command, size};
+    index_slots[slot] = (struct index_slot){name, command, (uint32_t)size,
+                                            (uint32_t)(strcspn(command->name, ".") % size)};
 }
 
 static __attribute__((cold, noinline)) void build_index(void)
@@ -146,7 +148,7 @@ const struct command *command_lookup(struct slice name)
         const struct index_slot *found = &index_slots[slot];
         if (found->name.words[0] == folded.words[0] && found->name.words[1] == folded.words[1] &&
             found->name.words[2] == folded.words[2] && found->name_size == name.size) {
-            return found->command;
+            return found->dot == 0 || name.bytes[found->dot] == '.' ? found->command : NULL;
         }
     }
     return NULL;

@@ -11,9 +11,11 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "base/level.h"
 #include "base/logger.h"
 #include "base/node_id.h"
 #include "base/version.h"
+#include "replica/settings/shared_options.h"
 #include "server/address_limit.h"
 #include "server/applying_file.h"
 #include "server/descriptors.h"
@@ -141,6 +143,9 @@ static bool create_replica(struct server *server, struct server_data *data)
     };
     server_memory_fit_options(server, &start.options);
     server_fill_random(start.new_cluster_id, sizeof(start.new_cluster_id));
+    if (config->level_max == 0 || config->level_max >= LEVEL_MODULE_TYPES) {
+        shared_options_mark_new(start.new_cluster_id);
+    }
     uint64_t now_ms = loop_monotonic_us() / 1000;
     struct executor *executor = NULL;
     enum result result = executor_create(&start, now_ms, loop_wall_us() / 1000, &executor);

@@ -33,7 +33,8 @@
  *
  * or sets what the cluster goes by from this entry on, and is of format version 3:
  *        0   24  as above, with version 3 and batches_count 0
- *       24    4  the cluster's level (base/level.h)
+ *       24    2  the cluster's level (base/level.h)
+ *       26    2  enum entry_json. Versions up to 0.3.0 take it for part of a level that they lack
  *       28    4  zero
  *       32    8  epoch_ms: what the log's clock shows at Unix time 0 (replica/time/log_clock.h)
  *
@@ -93,10 +94,14 @@ struct entry_check {
     } rows[LIMIT_MEMBERS];
 };
 
+/* The value of json-and-search in the entry that gives a new cluster its level. */
+enum entry_json { ENTRY_JSON_NONE, ENTRY_JSON_YES, ENTRY_JSON_NO };
+
 /* What every node goes by from the entry on that says so. */
 struct entry_settings {
     uint32_t level;
     int64_t epoch_ms;
+    enum entry_json json;
 };
 
 /* What becomes of the script that runs in an entry, behind the first parts of its steps. */

@@ -12,6 +12,7 @@
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
 #include "replica/settings/settings.h"
+#include "replica/settings/shared_options.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/snapshot/snapshot.h"
 #include "sim/lab.h"
@@ -166,6 +167,9 @@ static struct replica *create_replica(struct lab_node *node, uint64_t incarnatio
     start.restore = node->is_state_missing ? NULL : lab_state_restore(node);
     uint64_t name[2] = {prng_next(&lab->prng), node->number};
     memcpy(start.new_cluster_id, name, sizeof(start.new_cluster_id));
+    if (lab_level(node) >= LEVEL_MODULE_TYPES) {
+        shared_options_mark_new(start.new_cluster_id);
+    }
     describe_self(node, &start);
     struct executor *executor = NULL;
     enum result result =

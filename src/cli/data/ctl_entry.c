@@ -196,8 +196,11 @@ static enum result read_settings(struct bytes_reader *bytes, struct buf *out)
     struct entry_settings settings;
     enum result result = entry_payload_get_settings(bytes, &settings);
     if (result == RESULT_OK && out != NULL) {
-        buf_append_format(out, ", feature level %u, clock epoch %lld ms", settings.level,
-                          (long long)settings.epoch_ms);
+        buf_append_format(out, ", feature level %u, clock epoch %lld ms%s", settings.level,
+                          (long long)settings.epoch_ms,
+                          settings.json == ENTRY_JSON_NONE  ? ""
+                          : settings.json == ENTRY_JSON_YES ? ", json-and-search yes"
+                                                            : ", json-and-search no");
     }
     return result;
 }

@@ -29,6 +29,16 @@ static enum execute_result begin_set(struct session *session, const struct slice
 {
     const struct replica_host *host = node_host(session);
     struct cluster_options_change change;
+    char refusal[COMMAND_LEVEL_REFUSAL_BYTES];
+    /* Below LEVEL_CLUSTER_OPTIONS, the host would take this option for one of the node. */
+    for (uint32_t i = 0; i < 2 * pairs_count; i += 2) {
+        if (slice_is_word(pairs[i], OPTION_JSON) &&
+            command_level_refuses_option(session->executor->replica, pairs[i], pairs[i + 1],
+                                         refusal)) {
+            reply_error(&session->reply, refusal);
+            return EXECUTE_TAKEN;
+        }
+    }
     if (host->config_set(host->context, pairs, pairs_count, &change, &session->reply)) {
         return EXECUTE_TAKEN;
     }
@@ -36,7 +46,6 @@ static enum execute_result begin_set(struct session *session, const struct slice
         reply_error(&session->reply, "ERR cluster-wide options cannot be set inside a transaction");
         return EXECUTE_TAKEN;
     }
-    char refusal[COMMAND_LEVEL_REFUSAL_BYTES];
     for (uint32_t i = 2; i < change.arguments_count; i += 2) { /* the pairs after QUORUM SET */
         if (command_level_refuses_option(session->executor->replica, change.arguments[i],
                                          change.arguments[i + 1], refusal)) {

@@ -17,6 +17,7 @@
 #include "client/stats/monitor.h"
 #include "client/transaction.h"
 #include "command/acl/acl_users.h"
+#include "command/command_modules.h"
 #include "replica/members/leader_priority.h"
 
 #define WRONG_PASSWORD "WRONGPASS invalid username-password pair or user is disabled."
@@ -209,7 +210,11 @@ static void reply_hello(struct session *session)
         reply_bulk_string(reply, node_calls_itself_replica(session) ? "replica" : "master");
     }
     reply_bulk_string(reply, "modules");
-    reply_array(reply, 0);
+    if (session->kind == SESSION_SENTINEL) {
+        reply_array(reply, 0);
+    } else {
+        modules_reply(reply, replica_keyspace(replica));
+    }
     if (zone[0] != '\0') {
         reply_bulk_string(reply, "availability_zone");
         reply_bulk_string(reply, zone);

@@ -3,6 +3,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/request/refusal.h"
+#include "command/command_modules.h"
 #include "replica/members/roster.h"
 #include "replica/read/currency.h"
 #include "replica/snapshot/snapshot.h"
@@ -169,7 +170,7 @@ enum execute_result node_module_list(struct session *session, const struct slice
 {
     (void)arguments;
     (void)arguments_count;
-    reply_array(&session->reply, 0);
+    modules_reply(&session->reply, replica_keyspace(session->executor->replica));
     return EXECUTE_TAKEN;
 }
 

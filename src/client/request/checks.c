@@ -11,6 +11,7 @@
 #include "client/forward/forward.h"
 #include "client/node_commands.h"
 #include "client/pubsub/pubsub.h"
+#include "client/request/module_check.h"
 #include "client/request/pipeline.h"
 #include "client/request/refusal.h"
 #include "client/request/size_limit.h"
@@ -21,6 +22,7 @@
 #include "client/stats/monitor.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
+#include "command/command_modules.h"
 #include "command/command_secret.h"
 #include "replica/members/replicas_up.h"
 #include "replica/read/currency.h"
@@ -159,6 +161,36 @@ static bool check_implied_login(struct offer *offer)
             ? command_find_requirepass(offer->command, offer->arguments, offer->arguments_count)
             : NULL;
     return password == NULL || requirepass_try_login(offer->session, *password) || hold(offer);
+}
+
+/* A wrong number of arguments or a wrong subcommand must not reveal a command that is not offered.
+ */
+static bool check_modules(struct offer *offer)
+{
+    struct session *session = offer->session;
+    const struct command *named = offer->command;
+    if (named == NULL) {
+        named = command_lookup(offer->arguments[0]);
+        if (named == NULL || command_module(named) == NULL) {
+            return true;
+        }
+    } else if (named->level < LEVEL_MODULE_TYPES && named->class != COMMAND_CLASS_NODE) {
+        return true;
+    }
+    enum module_verdict verdict =
+        module_check(session, named, offer->arguments, offer->arguments_count);
+    if (verdict == MODULE_PASSES || verdict == MODULE_HOLDS) {
+        return verdict == MODULE_PASSES || hold(offer);
+    }
+    size_t before = buf_size(&session->output);
+    if (verdict == MODULE_UNKNOWN) {
+        command_refuse_unknown(offer->arguments, offer->arguments_count, &session->reply);
+    } else {
+        reply_error(&session->reply, ERROR_MODULES_UNCONFIRMED);
+    }
+    session->transaction->is_aborted = session->transaction->is_open;
+    take_refusal(session, NULL, before);
+    return answered(offer);
 }
 
 static bool check_name_and_login(struct offer *offer)
@@ -378,7 +410,7 @@ bool offer_may_enter(struct offer *offer)
     struct reply nowhere = {.out = &executor->scratch, .protocol = session->reply.protocol};
     offer->command = command_resolve(offer->arguments, offer->arguments_count, &nowhere);
     if (!check_new_shard(offer) || !check_queue(offer) || !check_implied_login(offer) ||
-        !check_name_and_login(offer)) {
+        !check_modules(offer) || !check_name_and_login(offer)) {
         return false;
     }
     session->last_used_ms = executor_now_ms(executor);

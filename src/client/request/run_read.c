@@ -8,6 +8,7 @@
 #include "client/scripting/script_renewals.h"
 #include "client/shard/routing.h"
 #include "command/acl/acl_user.h"
+#include "command/command_modules.h"
 #include "command/meter.h"
 #include "replica/read/currency.h"
 
@@ -42,8 +43,10 @@ void executor_run(struct executor *executor, struct command_context *context)
     if (routing_refuses_read(executor, context)) {
         return;
     }
-    if (acl_allows(context->user, command_as_named(context->command, context->arguments),
-                   context->arguments, context->arguments_count, &context->denial)) {
+    if (!command_is_offered(context->keyspace, context->command)) { /* any more */
+        command_refuse_unknown(context->arguments, context->arguments_count, context->reply);
+    } else if (acl_allows(context->user, command_as_named(context->command, context->arguments),
+                          context->arguments, context->arguments_count, &context->denial)) {
         struct meter meter;
         replica_meter_read(executor->replica, &meter);
         context->meter = &meter;

@@ -21,6 +21,7 @@
 #include "client/stats/info_keyspace.h"
 #include "client/stats/info_raft.h"
 #include "client/stats/shard_figures.h"
+#include "command/command_modules.h"
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_retries.h"
@@ -378,7 +379,13 @@ static void cpu(struct info *info)
 
 static void modules(struct info *info)
 {
-    (void)info;
+    const struct module *module;
+    for (uint32_t i = 0; (module = module_at(i)) != NULL; i++) {
+        if (module_is_listed(replica_keyspace(info->replica), module)) {
+            LINE("module:name=%s,ver=%u,api=1,filters=0,usedby=[],using=[],options=[]\r\n",
+                 module->name, module->version);
+        }
+    }
 }
 
 static void commandstats(struct info *info)

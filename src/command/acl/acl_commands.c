@@ -14,6 +14,7 @@
 #include "command/acl/acl_names.h"
 #include "command/acl/acl_user.h"
 #include "command/command_docs.h"
+#include "command/command_modules.h"
 #include "command/command_support.h"
 
 #define NONE ROW_INDEX_NONE
@@ -77,15 +78,21 @@ static struct acl_command_set set_of_all_or_none(bool is_all)
     return set;
 }
 
+static const struct command *unless_lacking(const struct command *command, bool lacks_modules)
+{
+    return command != NULL && lacks_modules && command_module(command) != NULL ? NULL : command;
+}
+
 /* Returns false if there is no such category. */
-static bool set_add_category(struct acl_command_set *set, struct slice name)
+static bool set_add_category(struct acl_command_set *set, struct slice name, bool lacks_modules)
 {
     uint32_t category = 0;
     while (category < COMMAND_CATEGORIES && !slice_is_word(name, command_category_name(category))) {
         category++;
     }
     for (enum command_id id = 0; id < COMMAND_ID_COUNT && category < COMMAND_CATEGORIES; id++) {
-        if ((command_categories(command_by_id(id)) >> category & 1) != 0) {
+        const struct command *command = unless_lacking(command_by_id(id), lacks_modules);
+        if (command != NULL && (command_categories(command) >> category & 1) != 0) {
             set_add(set, id);
         }
     }
@@ -221,11 +228,13 @@ static void allow_first(struct acl_commands *commands, struct slice text, enum c
 }
 
 /* A rule that names neither a command nor a category. */
-static const char *apply_first(struct acl_commands *commands, struct slice rule, bool is_allowed)
+static const char *apply_first(struct acl_commands *commands, struct slice rule, bool is_allowed,
+                               bool lacks_modules)
 {
     const uint8_t *bar = rule.size == 0 ? NULL : memchr(rule.bytes, '|', rule.size);
     size_t size = bar == NULL ? rule.size : (size_t)(bar - rule.bytes);
-    const struct command *command = command_lookup(slice_of(rule.bytes, size));
+    const struct command *command =
+        unless_lacking(command_lookup(slice_of(rule.bytes, size)), lacks_modules);
     if (bar == NULL) {
         return ACL_UNKNOWN_NAME;
     }
@@ -322,7 +331,8 @@ static void reset(struct acl_commands *commands, bool is_all)
     commands->allowed = set_of_all_or_none(is_all);
 }
 
-const char *acl_commands_apply(struct acl_commands *commands, struct slice rule, bool is_allowed)
+const char *acl_commands_apply(struct acl_commands *commands, struct slice rule, bool is_allowed,
+                               bool lacks_modules)
 {
     struct acl_command_set members = {0};
     if (slice_is_word(rule, "@all")) {
@@ -330,14 +340,14 @@ const char *acl_commands_apply(struct acl_commands *commands, struct slice rule,
         return NULL;
     }
     if (rule.size > 0 && rule.bytes[0] == '@') {
-        if (!set_add_category(&members, slice_of(rule.bytes + 1, rule.size - 1)) &&
+        if (!set_add_category(&members, slice_of(rule.bytes + 1, rule.size - 1), lacks_modules) &&
             !acl_names_have(rule)) {
             return ACL_UNKNOWN_NAME;
         }
     } else {
-        const struct command *command = command_lookup_full(rule);
+        const struct command *command = unless_lacking(command_lookup_full(rule), lacks_modules);
         if (command == NULL && !acl_names_have(rule)) {
-            return apply_first(commands, rule, is_allowed);
+            return apply_first(commands, rule, is_allowed, lacks_modules);
         }
         uint32_t count = command == NULL ? 0 : 1 + command_subcommands_count(command);
         for (uint32_t i = 0; i < count; i++) {
@@ -348,14 +358,15 @@ const char *acl_commands_apply(struct acl_commands *commands, struct slice rule,
     return NULL;
 }
 
-void acl_commands_copy(struct acl_commands *out, const struct acl_commands *commands)
+void acl_commands_copy(struct acl_commands *out, const struct acl_commands *commands,
+                       bool lacks_modules)
 {
     *out = (struct acl_commands){0};
     reset(out, commands->begins_with_all);
     for (uint32_t i = 0; i < commands->rules_index.count; i++) {
         if (!commands->rules[i].is_removed) {
-            const char *error =
-                acl_commands_apply(out, text_of(commands, i), commands->rules[i].is_allowed);
+            const char *error = acl_commands_apply(out, text_of(commands, i),
+                                                   commands->rules[i].is_allowed, lacks_modules);
             ASSERT(error == NULL);
         }
     }

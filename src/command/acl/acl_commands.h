@@ -41,11 +41,14 @@ void acl_commands_deinit(struct acl_commands *commands);
 
 #define ACL_UNKNOWN_NAME "Unknown command or category name in ACL"
 
-/* Applies "get", "config|get", "select|0" or "@read". Returns the error, or NULL. */
-const char *acl_commands_apply(struct acl_commands *commands, struct slice rule, bool is_allowed);
+/* Applies "get", "config|get", "select|0" or "@read". Returns the error, or NULL. lacks_modules is
+ * as in struct acl_user. */
+const char *acl_commands_apply(struct acl_commands *commands, struct slice rule, bool is_allowed,
+                               bool lacks_modules);
 
 /* Applies the description of `commands` to an empty set, which may drop redundant rules. */
-void acl_commands_copy(struct acl_commands *out, const struct acl_commands *commands);
+void acl_commands_copy(struct acl_commands *out, const struct acl_commands *commands,
+                       bool lacks_modules);
 
 /* first_argument: NULL if the command has none. */
 bool acl_commands_allow(const struct acl_commands *commands, enum command_id id,

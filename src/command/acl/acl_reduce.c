@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "command/acl/acl_equivalents.h"
 #include "command/acl/acl_names.h"
+#include "command/command_modules.h"
 #include "command/command_support.h"
 
 /* Of one selector. */
@@ -40,7 +41,7 @@ bool acl_rules_exceed(struct slice rules, uint32_t level)
 
 static void apply(const struct reduction *reduction, struct slice name, bool is_allowed)
 {
-    const char *error = acl_commands_apply(reduction->reduced, name, is_allowed);
+    const char *error = acl_commands_apply(reduction->reduced, name, is_allowed, false);
     ASSERT(error == NULL);
 }
 
@@ -61,6 +62,9 @@ static void allow_again(const struct reduction *reduction, enum command_id first
 {
     for (enum command_id id = first; id < first + count; id++) {
         const struct command *command = command_by_id(id);
+        if (reduction->level < LEVEL_MODULE_TYPES && command_module(command) != NULL) {
+            continue; /* it does not exist there */
+        }
         /* A rule that names a command waives its equivalents, so they are checked here. */
         bool is_allowed = acl_commands_allow(reduction->original, id, NULL) &&
                           is_known(command, reduction->level) &&

@@ -89,9 +89,11 @@ static const char *apply_to_selector(const struct acl_user *user, struct acl_sel
     } else if (slice_is_word(word, "resetchannels")) {
         acl_patterns_clear(&selector->channels, false);
     } else if (slice_is_word(word, "allcommands")) {
-        return acl_commands_apply(&selector->commands, SLICE_LITERAL("@all"), true);
+        return acl_commands_apply(&selector->commands, SLICE_LITERAL("@all"), true,
+                                  user->lacks_modules);
     } else if (slice_is_word(word, "nocommands")) {
-        return acl_commands_apply(&selector->commands, SLICE_LITERAL("@all"), false);
+        return acl_commands_apply(&selector->commands, SLICE_LITERAL("@all"), false,
+                                  user->lacks_modules);
     } else if (word.size == 0) {
         return NULL;
     } else if (word.bytes[0] == '~' || word.bytes[0] == '%') {
@@ -102,7 +104,8 @@ static const char *apply_to_selector(const struct acl_user *user, struct acl_sel
         if (user->names_level != 0 && acl_names_level(behind(word, 1)) > user->names_level) {
             return ACL_UNKNOWN_NAME;
         }
-        return acl_commands_apply(&selector->commands, behind(word, 1), word.bytes[0] == '+');
+        return acl_commands_apply(&selector->commands, behind(word, 1), word.bytes[0] == '+',
+                                  user->lacks_modules);
     } else {
         return SYNTAX;
     }

@@ -59,6 +59,7 @@ struct acl_user *acl_user_copy(const struct acl_user *user)
     struct acl_user *copy = mem_alloc(sizeof(*copy));
     *copy = (struct acl_user){
         .name = slice_of(mem_copy_bytes(user->name.bytes, user->name.size), user->name.size),
+        .lacks_modules = user->lacks_modules,
         .is_on = user->is_on,
         .has_no_password = user->has_no_password,
         .sanitize = user->sanitize,
@@ -73,7 +74,8 @@ struct acl_user *acl_user_copy(const struct acl_user *user)
                                                  user->passwords_count * sizeof(*user->passwords));
     }
     for (uint32_t i = 0; i < user->selectors_count; i++) {
-        acl_commands_copy(&copy->selectors[i].commands, &user->selectors[i].commands);
+        acl_commands_copy(&copy->selectors[i].commands, &user->selectors[i].commands,
+                          user->lacks_modules);
         acl_patterns_copy(&copy->selectors[i].keys, &user->selectors[i].keys);
         acl_patterns_copy(&copy->selectors[i].channels, &user->selectors[i].channels);
     }

@@ -3,6 +3,7 @@
 #include "command/acl/acl_users.h"
 #include "command/command_docs.h"
 #include "command/command_handlers.h"
+#include "command/command_modules.h"
 #include "command/command_support.h"
 
 #define DEFAULT SLICE_LITERAL("default")
@@ -38,6 +39,7 @@ void handle_acl_setuser(struct command_context *context)
     struct acl_user *user = known == NULL ? acl_user_create(name) : acl_user_copy(known);
     struct buf error = {0};
     user->names_level = keyspace_level(context->keyspace);
+    user->lacks_modules = user->names_level < LEVEL_MODULE_TYPES;
     user->gives_channels = first > 3;
     user->selectors[0].channels.is_all |= user->gives_channels && known == NULL;
     if (acl_user_apply(user, context->arguments + first, context->arguments_count - first,
@@ -199,7 +201,7 @@ void handle_acl_dryrun(struct command_context *context)
         return;
     }
     const struct command *command = command_lookup_words(words, count);
-    if (command == NULL) {
+    if (!command_is_offered(context->keyspace, command)) {
         command_refuse_argument(context->reply, "ERR Command '%.*s' not found", words[0]);
         return;
     }
@@ -248,7 +250,8 @@ void handle_acl_cat(struct command_context *context)
     uint64_t count = 0;
     for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
         const struct command *command = command_by_id(id);
-        if ((command_categories(command) & (1u << category)) != 0) {
+        if ((command_categories(command) & (1u << category)) != 0 &&
+            command_is_offered(context->keyspace, command)) {
             reply_bulk_string(reply, command->name);
             count++;
         }

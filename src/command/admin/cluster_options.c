@@ -8,7 +8,6 @@
 #include "base/level.h"
 #include "base/number.h"
 #include "kv/keyspace/keyspace.h"
-#include "kv/keyspace/keyspace_limits.h"
 #include "kv/value.h"
 
 enum { KEY_BYTES_MAX = 64 };
@@ -44,6 +43,9 @@ static const struct option_row rows[] = {
      LEVEL_CLUSTER_OPTIONS},
     {"maxmemory-policy", offsetof(struct cluster_options, memory_policy), 0, 0,
      eviction_policy_names, LEVEL_CLUSTER_OPTIONS},
+    {OPTION_JSON, offsetof(struct cluster_options, json_choice), 0, 0,
+     (const char *const[]){[JSON_CHOICE_YES] = "yes", [JSON_CHOICE_NO] = "no", NULL},
+     LEVEL_MODULE_TYPES},
 };
 enum { ROWS = sizeof(rows) / sizeof(rows[0]) };
 _Static_assert(sizeof(rows) / sizeof(rows[0]) <= CLUSTER_OPTIONS_MAX, "a change can set all");
@@ -148,7 +150,8 @@ void cluster_options_read(struct keyspace *keyspace, struct cluster_options *out
 {
     *out = (struct cluster_options){.limits = container_limits_default,
                                     .budgets = budgets_default,
-                                    .memory_policy = EVICT_NOTHING};
+                                    .memory_policy = EVICT_NOTHING,
+                                    .json_choice = JSON_CHOICE_UNSET};
     for (uint32_t i = 0; i < ROWS; i++) {
         if (read_option(keyspace, &rows[i], out)) {
             out->has_memory |= rows[i].offset == offsetof(struct cluster_options, memory_bytes_max);
@@ -165,6 +168,7 @@ void cluster_options_follow(struct keyspace *keyspace)
     cluster_options_read(keyspace, &options);
     keyspace_set_limits(keyspace, &options.limits);
     keyspace_set_budgets(keyspace, &options.budgets);
+    keyspace_set_json_choice(keyspace, options.json_choice);
     keyspace_pause_expiry(keyspace, options.paused_until_ms);
 }
 

@@ -15,10 +15,9 @@
 #include "base/access_rules.h"
 #include "base/eviction_policy.h"
 #include "base/slice.h"
-#include "kv/container_limits.h"
-#include "kv/keyspace/budgets.h"
+#include "kv/keyspace/keyspace_limits.h"
 
-struct keyspace;
+#define OPTION_JSON "json-and-search"
 
 struct cluster_options {
     struct container_limits limits; /* container_limits_default where none was set */
@@ -27,6 +26,7 @@ struct cluster_options {
     bool has_memory;
     int64_t memory_bytes_max;
     uint32_t memory_policy;  /* enum eviction_policy */
+    uint32_t json_choice;    /* enum json_choice */
     int64_t paused_until_ms; /* expiry, by the log's clock */
     struct access_rules
         access; /* the nodes keep it up to date themselves: replica/settings/access.h */

@@ -4,6 +4,7 @@
 #include "base/glob.h"
 #include "command/command_docs.h"
 #include "command/command_handlers.h"
+#include "command/command_modules.h"
 #include "command/command_support.h"
 
 void handle_echo(struct command_context *context)
@@ -11,9 +12,19 @@ void handle_echo(struct command_context *context)
     reply_bulk(context->reply, context->arguments[1]);
 }
 
+static uint32_t count_commands(const struct command_context *context)
+{
+    uint32_t count = command_count();
+    for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
+        const struct command *command = command_by_id(id);
+        count -= command->container == NULL && !command_is_offered(context->keyspace, command);
+    }
+    return count;
+}
+
 void handle_command_count(struct command_context *context)
 {
-    reply_integer(context->reply, command_count());
+    reply_integer(context->reply, count_commands(context));
 }
 
 /* In the order in which Redis lists them; it does not show "protected". */
@@ -171,10 +182,11 @@ static void reply_info(struct reply *reply, const struct command *command)
 
 void handle_command(struct command_context *context)
 {
-    reply_array(context->reply, command_count());
+    reply_array(context->reply, count_commands(context));
     for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
-        if (command_by_id(id)->container == NULL) {
-            reply_info(context->reply, command_by_id(id));
+        const struct command *command = command_by_id(id);
+        if (command->container == NULL && command_is_offered(context->keyspace, command)) {
+            reply_info(context->reply, command);
         }
     }
 }
@@ -188,7 +200,7 @@ void handle_command_info(struct command_context *context)
     reply_array(context->reply, context->arguments_count - 2);
     for (uint32_t i = 2; i < context->arguments_count; i++) {
         const struct command *command = command_lookup_full(context->arguments[i]);
-        if (command == NULL) {
+        if (!command_is_offered(context->keyspace, command)) {
             reply_null(context->reply);
         } else {
             reply_info(context->reply, command);
@@ -234,8 +246,9 @@ static bool passes(const struct command *command, enum list_filter filter, struc
     switch (filter) {
     case LIST_ALL:
         return true;
-    case LIST_OF_MODULE: /* there are no modules */
-        return false;
+    case LIST_OF_MODULE:
+        return command_module(command) != NULL &&
+               slice_equals(wanted, slice_of_string(command_module(command)->name));
     case LIST_OF_CATEGORY:
         return is_in_category(command, wanted);
     case LIST_OF_PATTERN:
@@ -256,7 +269,7 @@ void handle_command_list(struct command_context *context)
     uint64_t count = 0;
     for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
         const struct command *command = command_by_id(id);
-        if (passes(command, filter, wanted)) {
+        if (command_is_offered(context->keyspace, command) && passes(command, filter, wanted)) {
             reply_bulk_string(context->reply, command->name);
             count++;
         }

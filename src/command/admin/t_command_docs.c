@@ -1,6 +1,7 @@
 /* t_command_docs.c -- COMMAND DOCS for programs and the HELP subcommands for people. */
 #include "command/command_docs.h"
 #include "command/command_handlers.h"
+#include "command/command_modules.h"
 #include "command/command_support.h"
 #include "command/command_syntax.h"
 
@@ -70,13 +71,14 @@ void handle_command_docs(struct command_context *context)
     uint64_t count = 0;
     for (uint32_t i = 2; i < context->arguments_count; i++) {
         const struct command *command = command_lookup_full(context->arguments[i]);
-        if (command != NULL) {
+        if (command_is_offered(context->keyspace, command)) {
             reply_named_docs(context->reply, command);
             count++;
         }
     }
     for (enum command_id id = 0; context->arguments_count == 2 && id < COMMAND_ID_COUNT; id++) {
-        if (command_by_id(id)->container == NULL) {
+        if (command_by_id(id)->container == NULL &&
+            command_is_offered(context->keyspace, command_by_id(id))) {
             reply_named_docs(context->reply, command_by_id(id));
             count++;
         }

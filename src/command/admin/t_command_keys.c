@@ -1,6 +1,7 @@
 /* t_command_keys.c -- COMMAND GETKEYS and GETKEYSANDFLAGS: the keys of a command given whole. */
 #include "command/command_handlers.h"
 #include "command/command_keys.h"
+#include "command/command_modules.h"
 #include "command/command_support.h"
 
 /* The command that the arguments from the third on make, or NULL after an error reply. */
@@ -8,7 +9,7 @@ static const struct command *find_subject(struct command_context *context)
 {
     const struct command *command =
         command_lookup_words(context->arguments + 2, context->arguments_count - 2);
-    if (command == NULL) {
+    if (!command_is_offered(context->keyspace, command)) {
         reply_error(context->reply, "ERR Invalid command specified");
         return NULL;
     }

@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "base/number.h"
 #include "command/acl/acl_user.h"
+#include "command/command_modules.h"
 #include "command/command_slots.h"
 #include "command/command_support.h"
 #include "command/command_undo.h"
@@ -308,7 +309,9 @@ static const struct command *find_command(const struct running *running,
                                           const struct slice *arguments, uint32_t arguments_count)
 {
     const struct command *command = command_lookup_words(arguments, arguments_count);
-    return command != NULL && command_level(command) <= keyspace_level(running->context->keyspace)
+    const struct keyspace *keyspace = running->context->keyspace;
+    return command_is_offered(keyspace, command) &&
+                   command_level(command) <= keyspace_level(keyspace)
                ? command
                : NULL;
 }

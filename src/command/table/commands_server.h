@@ -280,7 +280,7 @@ SUBCOMMAND(MEMORY_USAGE, "memory", "usage", READ, handle_memory_usage, -3, 2, 2,
 COMMAND(MODULE, "module", NODE, NO_HANDLER, -2, 0, 0, 0, 0,
         .level = LEVEL_REDIS_7_4, .since = "4.0.0", .group = "server",
         .complexity = "Depends on the subcommand.",
-        .summary = "Groups the commands for modules, which Quorum does not support.")
+        .summary = "Groups the commands for modules. Quorum cannot load any.")
 SUBCOMMAND(MODULE_HELP, "module", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
         .level = LEVEL_REDIS_7_4, .since = "5.0.0", .group = "server", .complexity = "O(1)",
         .summary = "Lists the subcommands of MODULE.")
@@ -289,7 +289,7 @@ SUBCOMMAND(MODULE_LIST, "module", "list", NODE, ON_NODE(node_module_list), 2, 0,
         .pipeline = PIPELINE_IN_TURN,
         .level = LEVEL_REDIS_7_4, .since = "4.0.0", .group = "server", .complexity = "O(1)",
         .tips = "nondeterministic_output_order",
-        .summary = "Lists the loaded modules. The list is always empty.")
+        .summary = "Lists the Redis modules whose commands Quorum has built in.")
 SUBCOMMAND(MODULE_LOAD, "module", "load", NODE, ON_NODE(node_module_refuse), -3, 0, 0, 0,
         ADMIN | NOSCRIPT | NO_ASYNC,
         .level = LEVEL_REDIS_7_4, .since = "4.0.0", .group = "server", .complexity = "O(1)",

@@ -25,6 +25,16 @@ void keyspace_set_budgets(struct keyspace *keyspace, const struct budgets *budge
     keyspace->has_budgets = true;
 }
 
+enum json_choice keyspace_json_choice(const struct keyspace *keyspace)
+{
+    return keyspace->json_choice;
+}
+
+void keyspace_set_json_choice(struct keyspace *keyspace, enum json_choice choice)
+{
+    keyspace->json_choice = (uint8_t)choice;
+}
+
 void keyspace_set_option(struct keyspace *keyspace, struct slice key, const struct value *value)
 {
     uint64_t mutations = keyspace->stats.mutations;

@@ -24,6 +24,12 @@ void keyspace_set_limits(struct keyspace *keyspace, const struct container_limit
 const struct budgets *keyspace_budgets(const struct keyspace *keyspace);
 void keyspace_set_budgets(struct keyspace *keyspace, const struct budgets *budgets);
 
+/* The option json-and-search. A keyspace has JSON_CHOICE_YES until it follows a cluster's options.
+ */
+enum json_choice { JSON_CHOICE_YES, JSON_CHOICE_NO, JSON_CHOICE_UNSET };
+enum json_choice keyspace_json_choice(const struct keyspace *keyspace);
+void keyspace_set_json_choice(struct keyspace *keyspace, enum json_choice choice);
+
 /* Keys of KEYSPACE_LIBRARY that begin with it hold the cluster's options
  * (command/admin/cluster_options.h). */
 #define KEYSPACE_OPTION 'o'

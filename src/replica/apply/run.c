@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "command/acl/acl_users.h"
+#include "command/command_modules.h"
 #include "command/command_slots.h"
 #include "command/meter.h"
 #include "replica/apply/exec.h"
@@ -142,6 +143,11 @@ void run_whole(struct replica *replica, struct applied_command *command, struct 
         reply_error(command->run.reply, SKIPS_ERROR);
     } else if (command->run.command->id == COMMAND_EXEC) {
         exec_run(replica, command, prng);
+    } else if (!command_is_offered(replica->keyspace, command->run.command) && !command->is_call) {
+        /* For a call, the origin's check stands. Shards get a change of json-and-search at
+         * different times, so a check here could cut a transaction in half. */
+        command_refuse_unknown(command->run.arguments, command->run.arguments_count,
+                               command->run.reply);
     } else {
         run_handler(replica, command);
     }
@@ -191,7 +197,7 @@ bool run_part(struct replica *replica, const struct applied_command *whole,
     struct buf errors = {0};
     struct reply resolving = {.out = &errors, .protocol = reply->protocol};
     const struct command *command =
-        command_resolve(arguments->slices, arguments->count, &resolving);
+        command_resolve_known(replica->keyspace, arguments->slices, arguments->count, &resolving);
     struct applied_command part = {.run = run_context(command, arguments, whole->run.meter, reply),
                                    .waiter = whole->waiter,
                                    .index = whole->index,

@@ -17,6 +17,7 @@
 #include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "command/command_modules.h"
 #include "command/meter.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/metering.h"
@@ -134,12 +135,14 @@ static bool review_budgets(const struct replica *replica, struct applied_call *a
 }
 
 /* NULL: the reply says why it cannot run. */
-static const struct command *resolve(const struct command_arguments *arguments, struct reply *reply)
+static const struct command *resolve(const struct replica *replica, struct reply *reply)
 {
+    const struct command_arguments *arguments = &replica->arguments;
     if (exec_is_entry(arguments)) {
         return command_by_id(COMMAND_EXEC);
     }
-    const struct command *command = command_resolve(arguments->slices, arguments->count, reply);
+    const struct command *command =
+        command_resolve_known(replica->keyspace, arguments->slices, arguments->count, reply);
     if (command == NULL) {
         return NULL;
     }
@@ -172,7 +175,7 @@ static void run_commands(struct replica *replica, struct applied_call *applied)
         if (batch_get_command(&reader, &replica->arguments) != RESULT_OK) {
             break;
         }
-        const struct command *command = resolve(&replica->arguments, &applied->reply);
+        const struct command *command = resolve(replica, &applied->reply);
         replica->arguments_applied += replica->arguments.count;
         if (command != NULL) {
             run_command(replica, applied, command);

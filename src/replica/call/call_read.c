@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "command/command_modules.h"
 #include "command/command_slots.h"
 #include "command/command_support.h"
 #include "kv/keyspace/keyspace_history.h"
@@ -112,7 +113,8 @@ static bool run_command(struct replica *replica, const struct call *call, struct
                         struct call_answer *answer)
 {
     const struct command_arguments *arguments = &replica->arguments;
-    const struct command *command = command_resolve(arguments->slices, arguments->count, reply);
+    const struct command *command =
+        command_resolve_offered(replica->keyspace, arguments->slices, arguments->count, reply);
     if (command == NULL) {
         return true;
     }

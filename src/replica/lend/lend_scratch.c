@@ -56,6 +56,7 @@ struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup
     keyspace_set_settings(scratch->keyspace, keyspace_level(replica->keyspace), 0);
     keyspace_set_limits(scratch->keyspace, keyspace_limits(replica->keyspace));
     keyspace_set_budgets(scratch->keyspace, keyspace_budgets(replica->keyspace));
+    keyspace_set_json_choice(scratch->keyspace, keyspace_json_choice(replica->keyspace));
     keyspace_set_applied_index(scratch->keyspace, 1);
     lend_listen(scratch);
     return scratch;

@@ -5,8 +5,10 @@
 
 #include "base/level.h"
 #include "command/admin/cluster_options.h"
+#include "command/command_modules.h"
 #include "replica/replica_internal.h"
 #include "replica/settings/settings.h"
+#include "replica/shard/shard_identity.h"
 #include "script/script.h"
 
 /* Whether it runs or keeps scripts, for which this node may lack what they need. */
@@ -59,6 +61,20 @@ static void put_not_reached(struct slice name, uint32_t level,
                    (int)name.size, (const char *)name.bytes, level);
 }
 
+/* What concerns modules may reach any shard, and clients of all shards must see the same. */
+static bool refuses_for_shards(const struct replica *replica, struct slice name,
+                               char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
+{
+    if (!shard_identity_any_below_level_5(replica)) {
+        return false;
+    }
+    (void)snprintf(refusal, COMMAND_LEVEL_REFUSAL_BYTES,
+                   "ERR '%.*s' is not supported by all shards yet: finish the upgrade, so that "
+                   "each shard has feature level %d",
+                   (int)name.size, (const char *)name.bytes, LEVEL_MODULE_TYPES);
+    return true;
+}
+
 bool command_level_refuses(const struct replica *replica, const struct command *command,
                            char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
 {
@@ -68,7 +84,8 @@ bool command_level_refuses(const struct replica *replica, const struct command *
         return true;
     }
     if (level <= keyspace_level(replica->keyspace)) {
-        return false;
+        return command_module(command) != NULL &&
+               refuses_for_shards(replica, slice_of_string(command->name), refusal);
     }
     const char *awaited = find_obstacle(replica, level);
     if (awaited == NULL) {
@@ -88,7 +105,7 @@ bool command_level_refuses_option(const struct replica *replica, struct slice na
 {
     uint32_t level = cluster_options_level(name, value);
     if (level <= keyspace_level(replica->keyspace)) {
-        return false;
+        return slice_is_word(name, OPTION_JSON) && refuses_for_shards(replica, name, refusal);
     }
     const char *awaited = find_obstacle(replica, level);
     if (awaited == NULL) {

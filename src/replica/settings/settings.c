@@ -4,7 +4,9 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/logger.h"
+#include "command/acl/acl_users.h"
 #include "replica/replica_internal.h"
+#include "replica/settings/shared_options.h"
 #include "replica/time/wall_clocks.h"
 
 /* What is less is slewed away. */
@@ -99,8 +101,7 @@ static uint32_t common_level(const struct replica *replica)
     return common > keyspace_level(replica->keyspace) && !are_all_heard(replica) ? 0 : common;
 }
 
-/* The highest level that no member is known to have lacked. */
-static uint32_t bootstrap_level(const struct replica *replica)
+uint32_t settings_bootstrap_level(const struct replica *replica)
 {
     const struct settings *settings = replica->settings;
     uint32_t shared = settings_level_of(replica, replica->self);
@@ -143,9 +144,10 @@ bool settings_are_due(const struct replica *replica, int64_t stamp_ms, struct en
     *out = in_force;
     if (in_force.level < LEVEL_LATEST) {
         uint32_t level = common_level(replica);
-        uint32_t first = settings->has_history ? 0 : bootstrap_level(replica);
+        uint32_t first = settings->has_history ? 0 : settings_bootstrap_level(replica);
         level = first > level ? first : level;
         out->level = level > in_force.level ? level : in_force.level;
+        out->json = shared_options_first_json(replica, out->level);
     }
     int64_t error_ms = stamp_ms - settings_clock_now(replica);
     bool is_far = error_ms > EPOCH_ERROR_MS_MAX || error_ms < -EPOCH_ERROR_MS_MAX;
@@ -188,6 +190,10 @@ void settings_apply(struct replica *replica, const struct entry_settings *settin
             (long long)(keyspace_epoch(replica->keyspace) - settings->epoch_ms));
     }
     keyspace_set_settings(replica->keyspace, level, settings->epoch_ms);
+    if (before < LEVEL_MODULE_TYPES && level >= LEVEL_MODULE_TYPES) {
+        shared_options_begin_modules(replica, settings->json);
+        acl_users_load(replica->users, replica->keyspace); /* rules now cover the new commands */
+    }
     replica->configuration_changed |= level > before; /* the links judge callers by it */
     if (level > before && replica->has_started) {
         struct keyspace_stats stats;

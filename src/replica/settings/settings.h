@@ -44,6 +44,9 @@ void settings_note_peer(struct replica *replica, uint64_t peer, uint32_t level);
  * connected. */
 uint32_t settings_level_of(const struct replica *replica, uint64_t member);
 
+/* The highest level that no member is known to have lacked. */
+uint32_t settings_bootstrap_level(const struct replica *replica);
+
 /* Whom the latest level waits for: the first member that does not know it, or is not connected, and
  * the level it knows (0: not connected); RAFT_ID_NONE: nobody, or it is in force. */
 uint64_t settings_find_behind(const struct replica *replica, uint32_t *level);

@@ -11,7 +11,9 @@ static bool is_of_cluster(uint32_t i)
 void config_show(const struct config *config, const struct cluster_options *cluster,
                  struct config *out)
 {
+    const uint32_t json_choice = cluster == NULL ? JSON_CHOICE_UNSET : cluster->json_choice;
     *out = *config;
+    out->replica.json_choice = json_choice == JSON_CHOICE_YES ? JSON_CHOICE_YES : JSON_CHOICE_NO;
     if (cluster == NULL) {
         return;
     }
@@ -22,7 +24,12 @@ void config_show(const struct config *config, const struct cluster_options *clus
         out->replica.memory.policy = cluster->memory_policy;
     }
     for (uint32_t i = 0; i < config_table_count; i++) {
-        if (is_of_cluster(i) && !config_value_is_same(&config_table[i], config, out)) {
+        /* CONFIG REWRITE must not add a line that an earlier version would refuse. */
+        bool is_unused = config_table[i].offset == offsetof(struct config, replica.json_choice) &&
+                         json_choice == JSON_CHOICE_UNSET &&
+                         config->origins[i].source == CONFIG_FROM_DEFAULT;
+        if (is_of_cluster(i) && !is_unused &&
+            !config_value_is_same(&config_table[i], config, out)) {
             out->origins[i] = (struct config_origin){CONFIG_FROM_CLUSTER, 0};
         }
     }

@@ -39,30 +39,35 @@ static const struct exchange connection_table[] = {
     {"AUTH", "-ERR wrong number of arguments for 'auth' command\r\n"},
 };
 
+#define MODULE_REST "$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n"
+#define MODULES(map)                                                                               \
+    "*2\r\n" map "\r\n$4\r\nname\r\n$6\r\nReJSON\r\n$3\r\nver\r\n:20808\r\n" MODULE_REST map       \
+    "\r\n$4\r\nname\r\n$2\r\nbf\r\n$3\r\nver\r\n:20820\r\n" MODULE_REST
+
 static const struct exchange hello_table[] = {
     {"HELLO", "*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$"
               "5\r\nproto\r\n:2\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$"
-              "4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n"},
+              "4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n" MODULES("*8")},
     {"HELLO 2", "*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$"
                 "5\r\nproto\r\n:2\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$"
-                "4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n"},
+                "4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n" MODULES("*8")},
     {"HELLO x", "-ERR Protocol version is not an integer or out of range\r\n"},
     {"HELLO 4", "-NOPROTO unsupported protocol version\r\n"},
     {"HELLO 3 SETNAME", "-ERR Syntax error in HELLO option 'SETNAME'\r\n"},
     {"HELLO 3 SETNAME a@b",
      "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:3\r\n$"
      "2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$"
-     "7\r\nmodules\r\n*0\r\n"},
+     "7\r\nmodules\r\n" MODULES("%4")},
     {"HELLO 2 FOO", "-ERR Syntax error in HELLO option 'FOO'\r\n"},
     {"HELLO 2 AUTH nobody x", "-WRONGPASS invalid username-password pair or user is disabled.\r\n"},
     {"HELLO 3 AUTH default x SETNAME me",
      "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:3\r\n$"
      "2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$"
-     "7\r\nmodules\r\n*0\r\n"},
+     "7\r\nmodules\r\n" MODULES("%4")},
     {"CLIENT GETNAME", "$2\r\nme\r\n"},
     {"HELLO 2", "*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$"
                 "5\r\nproto\r\n:2\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$"
-                "4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n"},
+                "4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n" MODULES("*8")},
     {"CLIENT GETNAME", "$2\r\nme\r\n"},
     {"HELLO 99999999999999999999", "-ERR Protocol version is not an integer or out of range\r\n"},
     {"HELLO 1", "-NOPROTO unsupported protocol version\r\n"},
@@ -184,7 +189,7 @@ static const struct exchange password_table[] = {
     {"HELLO 3 AUTH default secret",
      "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:3\r\n$"
      "2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$"
-     "7\r\nmodules\r\n*0\r\n"},
+     "7\r\nmodules\r\n" MODULES("%4")},
 };
 
 static const struct exchange stranger_table[] = {

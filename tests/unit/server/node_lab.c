@@ -10,6 +10,7 @@
 #include "base/version.h"
 #include "command/acl/acl_users.h"
 #include "replica/service.h"
+#include "replica/settings/shared_options.h"
 #include "server/server_options.h"
 
 enum { PATIENCE_US = 20 * 1000 * 1000, PAUSE_US = 200, WORDS_MAX = 16 };
@@ -126,6 +127,7 @@ static void create_replica(struct server *server, struct server_data *data)
         .restore = data->restore,
         .options = config_replica_options(config)};
     server_fill_random(start.new_cluster_id, sizeof(start.new_cluster_id));
+    shared_options_mark_new(start.new_cluster_id);
     struct executor *executor = NULL;
     loop_wake(&server->loop);
     CU_ASSERT_EQUAL_FATAL(

@@ -41,7 +41,8 @@ static void append_one_of_each_kind(void)
 {
     struct entry_header header = {.kind = ENTRY_SETTINGS, .stamp_ms = STOPPED_BEGIN_MS};
     struct buf payload = {0};
-    entry_payload_put_settings(&payload, &header, &(struct entry_settings){3, 7});
+    entry_payload_put_settings(&payload, &header,
+                               &(struct entry_settings){.level = 3, .epoch_ms = 7});
     stopped_append(RAFT_ENTRY_COMMAND, &payload);
     stopped_append_script_end(0, 2);
     stopped_append_skip(0, 2);
@@ -69,7 +70,8 @@ UNIT_TEST(ctl_log, does_not_show_the_fields_of_a_cut_entry)
         "..."};
     struct entry_header header = {.kind = ENTRY_SETTINGS, .stamp_ms = STOPPED_BEGIN_MS};
     struct buf payloads[3] = {{0}};
-    entry_payload_put_settings(&payloads[0], &header, &(struct entry_settings){3, 7});
+    entry_payload_put_settings(&payloads[0], &header,
+                               &(struct entry_settings){.level = 3, .epoch_ms = 7});
     header.kind = ENTRY_SCRIPT;
     entry_payload_put_script(&payloads[1], &header, &(struct entry_script){.index = 1});
     header.kind = ENTRY_SKIP;

@@ -84,7 +84,7 @@ UNIT_TEST(client_redis_version, small_commands_that_tools_send)
 {
     (void)four_open(4);
     for (uint32_t i = 0; i < 3; i++) {
-        EXPECT(i, "MODULE LIST", "*0\r\n");
+        EXPECT_PART(i, "MODULE LIST", "ReJSON");
         EXPECT(i, "REPLICAOF no one", "+OK\r\n");
         EXPECT(i, "SLAVEOF NO ONE", "+OK\r\n");
         EXPECT(i, "MEMORY PURGE", "+OK\r\n");

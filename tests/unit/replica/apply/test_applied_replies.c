@@ -257,7 +257,7 @@ UNIT_TEST(replica_applied_replies, a_watch_from_before_the_history_compares_only
     struct buf watches = {0};
     open_at(LEVEL_WATCH_ABSENT - 1);
     watch(&watches, 0);
-    settings_apply(lone, &(struct entry_settings){LEVEL_WATCH_ABSENT, 0});
+    settings_apply(lone, &(struct entry_settings){.level = LEVEL_WATCH_ABSENT});
     (void)run(0, "SET a 1");
     (void)run(0, "DEL a");
     watches_confirm_absent(&watches, lone->keyspace);

@@ -108,7 +108,7 @@ UNIT_TEST(replica_settings, the_epoch_moves_for_a_command_when_the_clock_is_over
 static void apply(uint32_t level, int64_t epoch_ms)
 {
     lone->configuration_changed = false;
-    settings_apply(lone, &(struct entry_settings){level, epoch_ms});
+    settings_apply(lone, &(struct entry_settings){.level = level, .epoch_ms = epoch_ms});
 }
 
 UNIT_TEST(replica_settings, only_real_changes_after_the_start_are_logged)
