@@ -4,6 +4,7 @@
 #include "kv/block/block_undo.h"
 #include "kv/block/blocks.h"
 #include "kv/dense_parts.h"
+#include "kv/json/json_digest.h"
 #include "kv/stream/stream_digest.h"
 #include "kv/stream/stream_parts.h"
 #include "kv/types/element_undo.h"
@@ -64,7 +65,7 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
                            .packed_count = stream_entries_count,
                            .unwatched_index = stream_unwatched_index,
                            .set_unwatched_index = stream_set_unwatched_index},
-    [VALUE_TYPE_JSON] = TYPE_IN_BLOCKS(STATE_ROW_JSON, STATE_ROW_LARGE_JSON, NULL),
+    [VALUE_TYPE_JSON] = TYPE_IN_BLOCKS(STATE_ROW_JSON, STATE_ROW_LARGE_JSON, json_digest),
     [VALUE_TYPE_BLOOM] = TYPE_IN_BLOCKS(STATE_ROW_BLOOM, STATE_ROW_LARGE_BLOOM, NULL),
     [VALUE_TYPE_CUCKOO] = TYPE_IN_BLOCKS(STATE_ROW_CUCKOO, STATE_ROW_LARGE_CUCKOO, NULL),
     [VALUE_TYPE_CMS] = TYPE_IN_BLOCKS(STATE_ROW_CMS, STATE_ROW_LARGE_CMS, NULL),
