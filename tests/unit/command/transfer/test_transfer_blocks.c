@@ -14,7 +14,7 @@ static void splice_at_random(struct transfer_lab *lab, uint32_t numbers)
 {
     struct keyspace_change change;
     struct container *container =
-        keyspace_change_begin(&change, lab->source, 0, KEY, VALUE_TYPE_JSON);
+        keyspace_change_begin(&change, lab->source, 0, KEY, VALUE_TYPE_BLOOM);
     blocks_tell_command(container, "ANY", NULL, 0);
     for (uint64_t left = prng_below(&lab->prng, 4); left > 0; left--) {
         const uint64_t bytes[] = {prng_next(&lab->prng), prng_next(&lab->prng)};
@@ -100,7 +100,8 @@ UNIT_TEST(transfer_blocks, a_splice_must_fit_its_block)
         bytes_put_varint(&body, cases[i].offset);
         bytes_put_varint(&body, cases[i].removed);
         bytes_put_slice(&body, slice_of(zeros, cases[i].added));
-        record_put(&lab.records, &(struct transfer_record){RECORD_ELEMENTS, 0, KEY, buf_slice(&body)});
+        record_put(&lab.records,
+                   &(struct transfer_record){RECORD_ELEMENTS, 0, KEY, buf_slice(&body)});
         lab.refusals = 0;
         transfer_lab_deliver(&lab);
         CU_ASSERT_EQUAL(lab.refusals, !cases[i].is_good);
