@@ -1,6 +1,33 @@
 /* sketch_support.c -- see sketch_support.h. */
 #include "command/sketch/sketch_support.h"
 
+#include "command/command_events.h"
+
+bool sketch_parse_range(struct slice text, uint64_t min, uint64_t max, uint64_t *out)
+{
+    return number_parse_uint64(text, out) && *out >= min && *out <= max;
+}
+
+const struct container *sketch_find(struct command_context *context, uint32_t argument,
+                                    enum value_type type, const char *missing_error)
+{
+    const struct container *container = NULL;
+    if (command_find_container(context, argument, type, &container)) {
+        (void)sketch_require(context, container != NULL, missing_error);
+    }
+    return container;
+}
+
+void sketch_end_change(struct command_context *context, struct keyspace_change *change,
+                       struct container *container)
+{
+    const bool has_changed = container_as_full(container)->changes > 0;
+    (void)keyspace_change_end(change);
+    if (has_changed) {
+        command_notify(context, NOTIFY_MODULE, context->command->name, context->arguments[1]);
+    }
+}
+
 bool sketch_may_grow(const struct command_context *context, uint64_t bytes)
 {
     /* New blocks cost page faults and hashing, and each counts as a little more than its bytes. */
@@ -19,8 +46,10 @@ void sketch_append(const struct container *container, uint64_t offset, uint64_t 
 
 void sketch_tell_verbatim(const struct command_context *context, const struct container *container)
 {
-    blocks_tell_command(container, context->command->name, context->arguments + 2,
-                        context->arguments_count - 2);
+    if (container_as_full_const(container)->changes > 0) {
+        blocks_tell_command(container, context->command->name, context->arguments + 2,
+                            context->arguments_count - 2);
+    }
 }
 
 void sketch_reply_field(struct reply *reply, const char *name, uint64_t value)

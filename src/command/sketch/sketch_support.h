@@ -6,6 +6,43 @@
 #include "command/meter.h"
 #include "kv/block/block_array.h"
 
+/* Replies with an error unless a condition holds, and returns the condition. */
+static inline bool sketch_require(struct command_context *context, bool condition,
+                                  const char *error)
+{
+    if (!condition) {
+        reply_error(context->reply, error);
+    }
+    return condition;
+}
+
+/* As sketch_require, with the error for a wrong number of arguments. */
+static inline bool sketch_require_count(struct command_context *context, bool condition)
+{
+    if (!condition) {
+        command_refuse_count(context->command, context->reply);
+    }
+    return condition;
+}
+
+/* As sketch_require, with the error for a damaged value. */
+static inline bool sketch_require_intact(struct command_context *context, bool condition)
+{
+    return sketch_require(context, condition,
+                          "ERR the value of this key is damaged: delete it, or restore a backup");
+}
+
+/* Parses an integer from min to max, and does not reply. */
+MUST_CHECK bool sketch_parse_range(struct slice text, uint64_t min, uint64_t max, uint64_t *out);
+
+/* The container at a key argument; NULL after replying with WRONGTYPE or the given error. */
+const struct container *sketch_find(struct command_context *context, uint32_t argument,
+                                    enum value_type type, const char *missing_error);
+
+/* Ends a change of the first key, and raises the command's event if anything has changed. */
+void sketch_end_change(struct command_context *context, struct keyspace_change *change,
+                       struct container *container);
+
 /* Pays for appending zeros to a block array; bytes is at most BLOCK_ARRAY_BYTES_MAX. */
 MUST_CHECK bool sketch_may_grow(const struct command_context *context, uint64_t bytes);
 

@@ -1,4 +1,166 @@
 /* commands_sketches.h -- the commands about count-min sketches, top-k lists and t-digests.
  * Rows of commands.h; no include guard on purpose. */
 /* clang-format off */
+COMMAND(CMS_INCRBY, "cms.incrby", WRITE, handle_cms_incrby, -4, 1, 1, 1, WR | OOM,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.0.0", .group = "cms",
+        .complexity = "O(N*D), N being the items and D the depth.", .categories = "cms",
+        .key_specs = "RW/access/update@1", .syntax = "key@0 (items=item increment:integer)...",
+        .summary = "Increases the counts of items in a count-min sketch.")
+COMMAND(CMS_INFO, "cms.info", READ, handle_cms_info, 2, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.0.0", .group = "cms", .complexity = "O(1)", .categories = "cms",
+        .key_specs = "RO/access@1", .syntax = "key@0",
+        .summary = "Returns the width, depth and total count of a count-min sketch.")
+COMMAND(CMS_INITBYDIM, "cms.initbydim", WRITE, handle_cms_initbydim, 4, 1, 1, 1, WR | OOM | FAST,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.0.0", .group = "cms", .complexity = "O(N), N being the size of the sketch.",
+        .categories = "cms", .key_specs = "RW/insert@1",
+        .syntax = "key@0 width:integer depth:integer",
+        .summary = "Creates a count-min sketch with a width and a depth.")
+COMMAND(CMS_INITBYPROB, "cms.initbyprob", WRITE, handle_cms_initbyprob, 4, 1, 1, 1, WR | OOM | FAST,
+        .level = LEVEL_MODULE_TYPES, .steps = 400,
+        .since = "2.0.0", .group = "cms", .complexity = "O(N), N being the size of the sketch.",
+        .categories = "cms", .key_specs = "RW/insert@1",
+        .syntax = "key@0 error:double probability:double",
+        .summary = "Creates a count-min sketch for an error and the probability of exceeding it.")
+COMMAND(CMS_MERGE, "cms.merge", WRITE, handle_cms_merge, -4, 1, 1, 1, WR | OOM | MOVABLE,
+        .level = LEVEL_MODULE_TYPES, .across = ACROSS_LEND, .extent = EXTENT_ALL,
+        .since = "2.0.0", .group = "cms",
+        .complexity = "O(N), N being the counters of all sources.", .categories = "cms",
+        .key_specs = "RW/update@1 RO/access@2#",
+        .syntax = "destination@0 numkeys:integer source@1... [WEIGHTS weight:integer...]",
+        .summary = "Overwrites a count-min sketch with the weighted sum of others.")
+COMMAND(CMS_QUERY, "cms.query", READ, handle_cms_query, -3, 1, 1, 1, RD,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.0.0", .group = "cms",
+        .complexity = "O(N*D), N being the items and D the depth.", .categories = "cms",
+        .key_specs = "RO/access@1", .syntax = "key@0 item...",
+        .summary = "Estimates the counts of items in a count-min sketch.")
+COMMAND(TDIGEST_ADD, "tdigest.add", WRITE, handle_tdigest_add, -3, 1, 1, 1, WR | OOM,
+        .level = LEVEL_MODULE_TYPES, .argument_steps = 20,
+        .since = "2.4.0", .group = "tdigest",
+        .complexity = "O(N*log(C)) amortized, N being the values and C the compression.",
+        .categories = "tdigest", .key_specs = "RW/update@1", .syntax = "key@0 value:double...",
+        .summary = "Adds observations to a t-digest.")
+COMMAND(TDIGEST_BYRANK, "tdigest.byrank", READ, handle_tdigest_byrank, -3, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.4.0", .group = "tdigest",
+        .complexity = "O(C*log(C)+N*C), C being the compression and N the arguments.",
+        .categories = "tdigest", .key_specs = "RO/access@1", .syntax = "key@0 rank:integer...",
+        .summary = "Estimates the values with given ranks in a t-digest.")
+COMMAND(TDIGEST_BYREVRANK, "tdigest.byrevrank", READ, handle_tdigest_byrevrank, -3, 1, 1, 1,
+        RD | FAST,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.4.0", .group = "tdigest",
+        .complexity = "O(C*log(C)+N*C), C being the compression and N the arguments.",
+        .categories = "tdigest", .key_specs = "RO/access@1",
+        .syntax = "key@0 reverse_rank:integer...",
+        .summary = "Estimates the values with given ranks, counted from the largest.")
+COMMAND(TDIGEST_CDF, "tdigest.cdf", READ, handle_tdigest_cdf, -3, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.4.0", .group = "tdigest",
+        .complexity = "O(C*log(C)+N*C), C being the compression and N the arguments.",
+        .categories = "tdigest", .key_specs = "RO/access@1", .syntax = "key@0 value:double...",
+        .summary = "Estimates the fractions of observations that are below given values.")
+COMMAND(TDIGEST_CREATE, "tdigest.create", WRITE, handle_tdigest_create, -2, 1, 1, 1,
+        WR | OOM | FAST,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.4.0", .group = "tdigest", .complexity = "O(1)", .categories = "tdigest",
+        .key_specs = "RW/insert@1", .syntax = "key@0 [COMPRESSION compression:integer]",
+        .summary = "Creates an empty t-digest.")
+COMMAND(TDIGEST_INFO, "tdigest.info", READ, handle_tdigest_info, 2, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.4.0", .group = "tdigest", .complexity = "O(1)", .categories = "tdigest",
+        .key_specs = "RO/access@1", .syntax = "key@0",
+        .summary = "Returns the parameters and statistics of a t-digest.")
+COMMAND(TDIGEST_MAX, "tdigest.max", READ, handle_tdigest_max, 2, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.4.0", .group = "tdigest", .complexity = "O(1)", .categories = "tdigest",
+        .key_specs = "RO/access@1", .syntax = "key@0",
+        .summary = "Returns the largest observation in a t-digest.")
+COMMAND(TDIGEST_MERGE, "tdigest.merge", WRITE, handle_tdigest_merge, -4, 1, 1, 1,
+        WR | OOM | MOVABLE,
+        .level = LEVEL_MODULE_TYPES, .across = ACROSS_LEND, .extent = EXTENT_ALL,
+        .since = "2.4.0", .group = "tdigest",
+        .complexity = "O(N*log(N)), N being the centroids of all digests.", .categories = "tdigest",
+        .key_specs = "RW/access/update@1 RO/access@2#",
+        .syntax = "destination@0 numkeys:integer source@1... [COMPRESSION compression:integer] "
+                  "[OVERRIDE]",
+        .summary = "Merges t-digests into one.")
+COMMAND(TDIGEST_MIN, "tdigest.min", READ, handle_tdigest_min, 2, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.4.0", .group = "tdigest", .complexity = "O(1)", .categories = "tdigest",
+        .key_specs = "RO/access@1", .syntax = "key@0",
+        .summary = "Returns the smallest observation in a t-digest.")
+COMMAND(TDIGEST_QUANTILE, "tdigest.quantile", READ, handle_tdigest_quantile, -3, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.4.0", .group = "tdigest",
+        .complexity = "O(C*log(C)+N*C), C being the compression and N the arguments.",
+        .categories = "tdigest", .key_specs = "RO/access@1", .syntax = "key@0 quantile:double...",
+        .summary = "Estimates the values below which given fractions of the observations lie.")
+COMMAND(TDIGEST_RANK, "tdigest.rank", READ, handle_tdigest_rank, -3, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.4.0", .group = "tdigest",
+        .complexity = "O(C*log(C)+N*C), C being the compression and N the arguments.",
+        .categories = "tdigest", .key_specs = "RO/access@1", .syntax = "key@0 value:double...",
+        .summary = "Estimates the ranks of values in a t-digest.")
+COMMAND(TDIGEST_RESET, "tdigest.reset", WRITE, handle_tdigest_reset, 2, 1, 1, 1, WR | OOM | FAST,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.4.0", .group = "tdigest", .complexity = "O(1)", .categories = "tdigest",
+        .key_specs = "RW/delete@1", .syntax = "key@0",
+        .summary = "Removes all observations from a t-digest.")
+COMMAND(TDIGEST_REVRANK, "tdigest.revrank", READ, handle_tdigest_revrank, -3, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.4.0", .group = "tdigest",
+        .complexity = "O(C*log(C)+N*C), C being the compression and N the arguments.",
+        .categories = "tdigest", .key_specs = "RO/access@1", .syntax = "key@0 value:double...",
+        .summary = "Estimates the ranks of values, counted from the largest.")
+COMMAND(TDIGEST_TRIMMED_MEAN, "tdigest.trimmed_mean", READ, handle_tdigest_trimmed_mean, 4, 1, 1, 1,
+        RD,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.4.0", .group = "tdigest", .complexity = "O(C*log(C)), C being the compression.",
+        .categories = "tdigest", .key_specs = "RO/access@1",
+        .syntax = "key@0 low_cut_quantile:double high_cut_quantile:double",
+        .summary = "Estimates the mean of the observations between two quantiles.")
+COMMAND(TOPK_ADD, "topk.add", WRITE, handle_topk_add, -3, 1, 1, 1, WR | OOM,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.0.0", .group = "topk",
+        .complexity = "O(N*(D+log(K))), N being the items, D the depth and K the list's size.",
+        .categories = "topk", .key_specs = "RW/access/update@1", .syntax = "key@0 item...",
+        .summary = "Counts items in a top-k sketch, and returns those that they expel.")
+COMMAND(TOPK_COUNT, "topk.count", READ, handle_topk_count, -3, 1, 1, 1, RD,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.0.0", .group = "topk",
+        .complexity = "O(N*D), N being the items and D the depth.", .categories = "topk",
+        .key_specs = "RO/access@1", .syntax = "key@0 item...",
+        .summary = "Estimates the counts of items in a top-k sketch.")
+COMMAND(TOPK_INCRBY, "topk.incrby", WRITE, handle_topk_incrby, -4, 1, 1, 1, WR | OOM,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.0.0", .group = "topk",
+        .complexity = "O(N*(D*I+log(K))), as for TOPK.ADD, I being the increment.",
+        .categories = "topk", .key_specs = "RW/access/update@1",
+        .syntax = "key@0 (items=item increment:integer)...",
+        .summary = "Increases counts in a top-k sketch, and returns the items that are expelled.")
+COMMAND(TOPK_INFO, "topk.info", READ, handle_topk_info, 2, 1, 1, 1, RD | FAST,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.0.0", .group = "topk", .complexity = "O(1)", .categories = "topk",
+        .key_specs = "RO/access@1", .syntax = "key@0",
+        .summary = "Returns the parameters of a top-k sketch.")
+COMMAND(TOPK_LIST, "topk.list", READ, handle_topk_list, -2, 1, 1, 1, RD,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true, .extent = EXTENT_ALL,
+        .since = "2.0.0", .group = "topk", .complexity = "O(K*log(K)), K being the list's size.",
+        .categories = "topk", .key_specs = "RO/access@1", .syntax = "key@0 [WITHCOUNT]",
+        .summary = "Returns the most frequent items of a top-k sketch, in descending order.")
+COMMAND(TOPK_QUERY, "topk.query", READ, handle_topk_query, -3, 1, 1, 1, RD,
+        .level = LEVEL_MODULE_TYPES, .may_take_long = true,
+        .since = "2.0.0", .group = "topk", .complexity = "O(N), N being the items.",
+        .categories = "topk", .key_specs = "RO/access@1", .syntax = "key@0 item...",
+        .summary = "Returns whether items are among the most frequent ones of a top-k sketch.")
+COMMAND(TOPK_RESERVE, "topk.reserve", WRITE, handle_topk_reserve, -3, 1, 1, 1, WR | OOM | FAST,
+        .level = LEVEL_MODULE_TYPES,
+        .since = "2.0.0", .group = "topk", .complexity = "O(N), N being the size of the sketch.",
+        .categories = "topk", .key_specs = "RW/insert@1",
+        .syntax = "key@0 topk:integer [params=width:integer depth:integer decay:double]",
+        .summary = "Creates a sketch that finds the most frequent items.")
 /* clang-format on */

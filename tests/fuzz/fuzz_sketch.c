@@ -1,0 +1,126 @@
+/* fuzz_sketch.c -- commands on count-min sketches, top-k and t-digests that are loaded from RDB
+ * fields, or that are any bytes at all. The first byte chooses the type and the way.
+ *
+ * Every command gives one whole reply, and an error changes nothing. A value that a codec accepts
+ * is never found damaged, and its encoding reads back as the same.
+ */
+#include "base/level.h"
+#include "command/meter.h"
+#include "command/rdb/module_codec.h"
+#include "fuzz/fuzz.h"
+#include "kv/block/block_array.h"
+#include "kv/keyspace/keyspace_change.h"
+#include "wire/reply_reader.h"
+
+enum { WORDS_MAX = 32, EXPANDED_BYTES_MAX = 64 * 1024 };
+
+static const struct form {
+    enum value_type type;
+    const struct module_codec *codec;
+    const char *commands; /* each ends in the word ";" */
+} forms[] = {
+    {VALUE_TYPE_CMS, &count_min_codec,
+     "cms.info k ; cms.incrby k a 1 b 4000000000 ; cms.query k a c ; cms.merge k 2 k k ; "
+     "cms.merge k 2 k k weights 3 -2 ;"},
+    {VALUE_TYPE_TOP_K, &top_k_codec,
+     "topk.info k ; topk.list k withcount ; topk.query k a b ; topk.add k a b c a ; "
+     "topk.incrby k d 300 a 0 e 900 ; topk.count k a d ; topk.list k ;"},
+    {VALUE_TYPE_T_DIGEST, &t_digest_codec,
+     "tdigest.info k ; tdigest.quantile k 0 0.01 0.3 0.9 0.99 1 ; tdigest.cdf k -1e308 0 2 1e308 ; "
+     "tdigest.rank k -1 2 9 ; tdigest.revrank k 1.5 ; tdigest.byrank k 1 2 ; tdigest.byrevrank k 1 "
+     "; tdigest.trimmed_mean k 0.1 0.8 ; tdigest.add k 1 2 2 1e308 -1e308 0 -0 3 4 5 6 7 8 9 2 2 ; "
+     "tdigest.merge k 2 k k ; tdigest.max k ;"},
+};
+
+static void run(struct command_context *context, bool is_loaded)
+{
+    const uint64_t hash = keyspace_state_hash(context->keyspace);
+    struct buf out = {0};
+    struct reply reply = {.out = &out, .protocol = REPLY_RESP3};
+    size_t consumed = 0;
+    context->reply = &reply;
+    context->command = command_lookup(context->arguments[0]);
+    command_run(context);
+    const struct slice bytes = buf_slice(&out);
+    FUZZ_CHECK(reply_skip(bytes, &consumed) == PARSE_DONE && consumed == bytes.size);
+    FUZZ_CHECK(bytes.bytes[0] != '-' || keyspace_state_hash(context->keyspace) == hash);
+    FUZZ_CHECK(!is_loaded || !reply_is_error(bytes, "ERR the value of this key is damaged"));
+    context->reply = NULL;
+    buf_deinit(&out);
+}
+
+static void run_all(struct keyspace *keyspace, struct slice text, bool is_loaded)
+{
+    struct slice words[WORDS_MAX];
+    struct prng prng;
+    struct command_context context = {.keyspace = keyspace, .arguments = words, .prng = &prng};
+    prng_init(&prng, 1);
+    for (struct slice word; (word = slice_take_word(&text)).size > 0;) {
+        if (slice_is_word(word, ";")) {
+            run(&context, is_loaded);
+            context.arguments_count = 0;
+        } else {
+            words[context.arguments_count++] = word;
+        }
+    }
+}
+
+static const struct container *find(struct keyspace *keyspace)
+{
+    return keyspace_item_container(keyspace_lookup_write(keyspace, 0, SLICE_LITERAL("k")));
+}
+
+/* Returns whether the key holds a value now. */
+static bool load(struct keyspace *keyspace, const struct form *form, struct slice input,
+                 bool is_raw)
+{
+    struct container *container = keyspace_create_container(keyspace, form->type);
+    struct bytes_reader bytes = bytes_reader_of(input);
+    struct module_reader reader = {.bytes = &bytes, .room = EXPANDED_BYTES_MAX};
+    if (is_raw) {
+        block_array_resize(container, input.size);
+        block_array_write(container, 0, input);
+    } else {
+        form->codec->read(&reader, container);
+    }
+    buf_deinit(&reader.scratch);
+    if (reader.problem != NULL || input.size == 0) {
+        while (!container_free_some(container, UINT32_MAX)) {
+        }
+        return false;
+    }
+    keyspace_set_container(keyspace, 0, SLICE_LITERAL("k"), container, KEYSPACE_NEVER);
+    return true;
+}
+
+static void check_round_trip(struct keyspace *keyspace, const struct form *form, bool is_loaded)
+{
+    struct buf once = {0};
+    struct buf twice = {0};
+    form->codec->write(find(keyspace), &once);
+    if (is_loaded) {
+        FUZZ_CHECK(load(keyspace, form, buf_slice(&once), false));
+        form->codec->write(find(keyspace), &twice);
+        FUZZ_CHECK(slice_equals(buf_slice(&once), buf_slice(&twice)));
+    }
+    buf_deinit(&once);
+    buf_deinit(&twice);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    enum { FORMS = sizeof(forms) / sizeof(*forms) };
+    fuzz_quiet();
+    struct slice input = slice_of(data, size);
+    const uint8_t choice = fuzz_take_byte(&input);
+    const struct form *form = &forms[choice % FORMS];
+    const bool is_raw = choice / FORMS % 2 == 1;
+    struct keyspace *keyspace = keyspace_create(1);
+    keyspace_set_settings(keyspace, LEVEL_MODULE_TYPES, 0);
+    if (load(keyspace, form, input, is_raw)) {
+        run_all(keyspace, slice_of_string(form->commands), !is_raw);
+        check_round_trip(keyspace, form, !is_raw);
+    }
+    keyspace_destroy(keyspace);
+    return 0;
+}
