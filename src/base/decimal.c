@@ -6,6 +6,11 @@
  */
 #include "base/decimal.h"
 
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
 #include "base/big_number.h"
 #include "base/min_max.h"
 #include "base/wide.h"
@@ -235,4 +240,37 @@ size_t decimal_format_double(double value, char out[NUMBER_DOUBLE_BYTES])
     memcpy(at, digits, count - after);
     memcpy(at + before + 1, digits + before, after);
     return (size_t)(at - out) + before + 1 + max_u64(after, 1);
+}
+
+size_t decimal_format_as_redis(double value, char out[NUMBER_DOUBLE_BYTES])
+{
+    if (!isfinite(value) || value == 0) {
+        return number_format_double(value, out);
+    }
+    if (fabs(value) <= 0x1p62 && value == floor(value)) {
+        return number_format_int64((int64_t)value, out);
+    }
+    uint64_t bits;
+    memcpy(&bits, &value, sizeof(bits));
+    int32_t power;
+    uint64_t number = find_shortest(bits & INT64_MAX, &power);
+    for (; number % 10 == 0; number /= 10) {
+        power++;
+    }
+    char digits[NUMBER_INT64_BYTES] = {0};
+    const int32_t point = (int32_t)number_format_uint64(number, digits) + power;
+    const char *sign = value < 0 ? "-" : "";
+    int size;
+    if (power > 7 || (power <= -7 && abs(point - 1) >= 4)) {
+        size = snprintf(out, NUMBER_DOUBLE_BYTES, "%s%c%s%.16se%+d", sign, digits[0],
+                        number < 10 ? "" : ".", digits + 1, point - 1);
+    } else if (power >= 0) {
+        size = snprintf(out, NUMBER_DOUBLE_BYTES, "%s%s%.*s", sign, digits, power, "0000000");
+    } else if (point <= 0) {
+        size = snprintf(out, NUMBER_DOUBLE_BYTES, "%s0.%.*s%s", sign, -point, "00000", digits);
+    } else {
+        size = snprintf(out, NUMBER_DOUBLE_BYTES, "%s%.*s.%s", sign, point, digits, digits + point);
+    }
+    ASSERT(size > 0 && size < NUMBER_DOUBLE_BYTES);
+    return (size_t)size;
 }

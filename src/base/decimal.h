@@ -19,4 +19,8 @@ double decimal_to_double(const struct decimal *decimal);
  * forms are 3.0, -0.0, 0.00001, 1e-6 and 1.5e16: an exponent below 0.00001 and from 10^16 on. */
 size_t decimal_format_double(double value, char out[NUMBER_DOUBLE_BYTES]);
 
+/* Writes any double as Redis does from 7.2 on, and returns the length. It also has the fewest
+ * digits, in the forms 3, -0, 0.00001, 1e-7, 1.5e+30, inf and nan. */
+size_t decimal_format_as_redis(double value, char out[NUMBER_DOUBLE_BYTES]);
+
 #endif

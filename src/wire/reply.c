@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/decimal.h"
 #include "base/extended.h"
 #include "base/number.h"
 
@@ -276,6 +277,13 @@ void reply_plain_double(struct reply *reply, double value)
 {
     char text[EXTENDED_TEXT_BYTES];
     reply_decimal(reply, slice_of(text, extended_format(extended_of_double(value), text)));
+}
+
+void reply_shortest_double(struct reply *reply, double value)
+{
+    char text[NUMBER_DOUBLE_BYTES];
+    reply->doubles_count++;
+    reply_decimal(reply, slice_of(text, decimal_format_as_redis(value, text)));
 }
 
 void reply_boolean(struct reply *reply, bool value)

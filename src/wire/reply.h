@@ -58,6 +58,8 @@ void reply_bulk_integer(struct reply *reply, int64_t value);
 void reply_double(struct reply *reply, double value);
 /* The same with 17 decimals at most and no exponent, as coordinates. */
 void reply_plain_double(struct reply *reply, double value);
+/* A double with the fewest digits, as later versions of Redis print it. */
+void reply_shortest_double(struct reply *reply, double value);
 /* RESP3 "#t"/"#f", RESP2 :1/:0. */
 void reply_boolean(struct reply *reply, bool value);
 /* RESP3 "=", RESP2 a bulk string; format is three characters, as "txt". */

@@ -43,7 +43,8 @@ static const char *reply_quantile(struct command_context *context, const struct 
     if (fraction < 0 || fraction > 1) {
         return "ERR T-Digest: quantile should be in [0,1]";
     }
-    reply_double(context->reply, digest->count == 0 ? NAN : t_digest_quantile(digest, fraction));
+    reply_shortest_double(context->reply,
+                          digest->count == 0 ? NAN : t_digest_quantile(digest, fraction));
     return NULL;
 }
 
@@ -59,7 +60,7 @@ static const char *reply_cdf(struct command_context *context, const struct t_dig
     if (!number_parse_double(argument, &value)) {
         return "ERR T-Digest: error parsing cdf";
     }
-    reply_double(context->reply, digest->count == 0 ? NAN : t_digest_cdf(digest, value));
+    reply_shortest_double(context->reply, digest->count == 0 ? NAN : t_digest_cdf(digest, value));
     return NULL;
 }
 
@@ -134,7 +135,7 @@ static const char *reply_value(struct command_context *context, const struct t_d
     if (rank < 0) {
         return "ERR T-Digest: rank needs to be non negative";
     }
-    reply_double(context->reply, find_value(digest, (double)rank, is_reverse));
+    reply_shortest_double(context->reply, find_value(digest, (double)rank, is_reverse));
     return NULL;
 }
 
@@ -169,8 +170,8 @@ void handle_tdigest_trimmed_mean(struct command_context *context)
             context, low < high,
             "ERR T-Digest: low_cut_percentile should be lower than high_cut_percentile") &&
         t_digest_require(context, &digest, t_digest_compress(&digest))) {
-        reply_double(context->reply,
-                     digest.count == 0 ? NAN : t_digest_trimmed_mean(&digest, low, high));
+        reply_shortest_double(context->reply,
+                              digest.count == 0 ? NAN : t_digest_trimmed_mean(&digest, low, high));
     }
     t_digest_close(&digest);
 }
@@ -179,7 +180,7 @@ void handle_tdigest_min(struct command_context *context)
 {
     struct t_digest digest;
     if (t_digest_find(context, 1, &digest)) {
-        reply_double(context->reply, digest.count == 0 ? NAN : digest.min);
+        reply_shortest_double(context->reply, digest.count == 0 ? NAN : digest.min);
     }
 }
 
@@ -187,7 +188,7 @@ void handle_tdigest_max(struct command_context *context)
 {
     struct t_digest digest;
     if (t_digest_find(context, 1, &digest)) {
-        reply_double(context->reply, digest.count == 0 ? NAN : digest.max);
+        reply_shortest_double(context->reply, digest.count == 0 ? NAN : digest.max);
     }
 }
 

@@ -213,7 +213,7 @@ static void describe(struct command_context *context, struct top_k *top)
     sketch_reply_field(context->reply, "width", top->shape.width);
     sketch_reply_field(context->reply, "depth", top->shape.depth);
     reply_status(context->reply, "decay");
-    reply_double(context->reply, top->shape.decay);
+    reply_shortest_double(context->reply, top->shape.decay);
 }
 
 void handle_topk_info(struct command_context *context)

@@ -93,6 +93,21 @@ UNIT_TEST(reply, bulks_of_every_short_size_in_a_buffer_that_has_room)
 UNIT_TEST(reply, types_that_differ_by_protocol)
 {
     CHECK_BOTH(reply_double(w, 0.1), "$19\r\n0.10000000000000001\r\n", ",0.10000000000000001\r\n");
+    CHECK_BOTH(reply_shortest_double(w, 0.1), "$3\r\n0.1\r\n", ",0.1\r\n");
+    CHECK_BOTH(reply_shortest_double(w, -0.0), "$2\r\n-0\r\n", ",-0\r\n");
+    CHECK_BOTH(reply_shortest_double(w, -NAN), "$3\r\nnan\r\n", ",nan\r\n");
+    CHECK_BOTH(reply_shortest_double(w, -12.5), "$5\r\n-12.5\r\n", ",-12.5\r\n");
+    CHECK_BOTH(reply_shortest_double(w, 1e-6), "$8\r\n0.000001\r\n", ",0.000001\r\n");
+    CHECK_BOTH(reply_shortest_double(w, 1e-7), "$4\r\n1e-7\r\n", ",1e-7\r\n");
+    CHECK_BOTH(reply_shortest_double(w, 0.001234567891), "$14\r\n0.001234567891\r\n",
+               ",0.001234567891\r\n");
+    CHECK_BOTH(reply_shortest_double(w, 12345.6789012), "$16\r\n1.23456789012e+4\r\n",
+               ",1.23456789012e+4\r\n");
+    CHECK_BOTH(reply_shortest_double(w, 1e18), "$19\r\n1000000000000000000\r\n",
+               ",1000000000000000000\r\n");
+    CHECK_BOTH(reply_shortest_double(w, 1.23456789012345e20), "$21\r\n123456789012345000000\r\n",
+               ",123456789012345000000\r\n");
+    CHECK_BOTH(reply_shortest_double(w, -1.5e30), "$8\r\n-1.5e+30\r\n", ",-1.5e+30\r\n");
     CHECK_BOTH(reply_double(w, 3), "$1\r\n3\r\n", ",3\r\n");
     CHECK_BOTH(reply_double(w, INFINITY), "$3\r\ninf\r\n", ",inf\r\n");
     CHECK_BOTH(reply_double(w, -INFINITY), "$4\r\n-inf\r\n", ",-inf\r\n");
