@@ -16,6 +16,7 @@ import socket
 import sys
 import time
 
+from resp import mask_hello
 from side_by_side import reference_server
 
 # How long an answer may take, and how long to listen for more after all are equal.
@@ -132,9 +133,9 @@ class Talk:
             self.is_closed = True
 
     def outcome(self):
-        """What can be compared: connection ids are not the same on two servers, and behind Redis's
+        """What can be compared: HELLO is not the same on two servers, and behind Redis's
         text of an error a target may name the limit."""
-        heard = re.sub(rb"(\$2\r\nid\r\n):\d+", rb"\1:N", self.heard)
+        heard = mask_hello(self.heard)
         heard = re.sub(rb"(-ERR Protocol error: [a-z ]+), the limit is [^\r]+", rb"\1", heard)
         return heard, "closed" if self.is_closed else "open"
 

@@ -12,7 +12,6 @@ shows whether later commands ran too early. A difference is reduced to a short p
 import argparse
 import os
 import random
-import re
 import signal
 import sys
 import time
@@ -34,11 +33,11 @@ Difference = tuple[int, list[bytes], list[bytes]]
 
 
 def read_to_end(connection: resp.Connection) -> list[bytes]:
-    """Reads the replies before the final ECHO. Connection IDs differ between servers."""
+    """Reads the replies before the final ECHO."""
     replies: list[bytes] = []
     try:
         while END not in (reply := connection.read()):
-            replies.append(re.sub(rb"(\$2\r\nid\r\n):\d+", rb"\1:N", reply))
+            replies.append(resp.mask_hello(reply))
     except OSError as error:
         replies.append(b"(%s)\r\n" % str(error).encode())
     return replies

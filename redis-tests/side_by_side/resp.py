@@ -1,5 +1,6 @@
 """resp.py -- a client's half of RESP2 and RESP3, small enough to trust: raw replies, byte for byte."""
 
+import re
 import socket
 
 
@@ -72,3 +73,10 @@ def _parse_at(raw, at):
         value, at = _parse_at(raw, at)
         values.append(value)
     return (kind, values), at
+
+
+def mask_hello(replies: bytes) -> bytes:
+    """Removes what differs between servers in HELLO: the connection's ID and the built-in modules."""
+    replies = re.sub(rb"(\$2\r\nid\r\n):\d+", rb"\1:N", replies)
+    module = rb"(?:\*8|%4)\r\n\$4\r\nname\r\n(?:[^\r]*\r\n){10}args\r\n\*0\r\n"
+    return re.sub(rb"(\$7\r\nmodules\r\n)\*[1-9]\r\n(?:%s)+" % module, rb"\1*0\r\n", replies)

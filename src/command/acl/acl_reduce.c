@@ -25,7 +25,14 @@ static struct slice name_of(struct slice rule)
 
 static bool is_too_new(struct slice word, uint32_t level)
 {
-    return (word.bytes[0] == '+' || word.bytes[0] == '-') && acl_names_level(name_of(word)) > level;
+    if (word.bytes[0] != '+' && word.bytes[0] != '-') {
+        return false;
+    }
+    /* Version 0.3.0 reserves the names of the modules' commands, but not of their subcommands. */
+    const struct command *command = command_lookup_full(name_of(word));
+    return acl_names_level(name_of(word)) > level ||
+           (level < LEVEL_MODULE_TYPES && command != NULL && command->container != NULL &&
+            command_module(command) != NULL);
 }
 
 bool acl_rules_exceed(struct slice rules, uint32_t level)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/level.h"
 #include "command/command.h"
 #include "command/command_support.h"
 #include "lib/unit.h"
@@ -126,9 +127,14 @@ static void run(const char *line, enum reply_protocol protocol, struct buf *out)
     struct reply reply = {.out = out, .protocol = protocol};
     const struct command *command = command_resolve(words, count, &reply);
     CU_ASSERT_PTR_NOT_NULL_FATAL(command);
-    struct command_context context = {
-        .command = command, .arguments = words, .arguments_count = count, .reply = &reply};
+    struct command_context context = {.keyspace = keyspace_create(1),
+                                      .command = command,
+                                      .arguments = words,
+                                      .arguments_count = count,
+                                      .reply = &reply};
+    keyspace_set_settings(context.keyspace, LEVEL_LATEST, 0);
     command->handler(&context);
+    keyspace_destroy(context.keyspace);
 }
 
 UNIT_TEST(command_table, what_only_reads_runs_by_the_form_that_reads)

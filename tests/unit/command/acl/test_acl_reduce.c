@@ -5,14 +5,16 @@
 #include "base/level.h"
 #include "command/acl/acl_names.h"
 #include "command/acl/acl_user.h"
+#include "command/command_modules.h"
 #include "command/command_support.h"
 #include "lib/unit.h"
 
-static struct acl_user *read_user(struct slice rules, uint32_t level)
+static struct acl_user *read_user(struct slice rules, uint32_t level, bool lacks_modules)
 {
     struct buf error = {0};
     struct acl_user *user = acl_user_create(SLICE_LITERAL("u"));
     user->names_level = level;
+    user->lacks_modules = lacks_modules;
     CU_ASSERT(acl_user_apply_line(user, rules, &error));
     buf_deinit(&error);
     return user;
@@ -29,20 +31,23 @@ static void check(struct slice line, uint32_t level)
 {
     struct buf rules = {0};
     struct buf reduced = {0};
-    struct acl_user *user = read_user(line, 0);
+    struct acl_user *user = read_user(line, 0, false);
     acl_user_describe(user, &rules);
     if (acl_rules_exceed(buf_slice(&rules), level)) {
         acl_rules_reduce(buf_slice(&rules), level, &reduced);
     } else {
         buf_append_slice(&reduced, buf_slice(&rules));
     }
-    struct acl_user *copy = read_user(buf_slice(&reduced), level);
+    acl_user_destroy(read_user(buf_slice(&reduced), level, true));
+    /* After its level has risen, the shard still has these rules for a moment. */
+    struct acl_user *copy = read_user(buf_slice(&reduced), level, false);
     CU_ASSERT(acl_user_accepts(copy, SLICE_LITERAL("pw")));
     for (uint32_t i = 0; i < 2 * COMMAND_ID_COUNT; i++) {
         const struct command *command = command_by_id(i / 2);
         const char *argument = i % 2 == 0 ? "0" : "1";
         bool may_be_lost = acl_names_level(slice_of_string(command->name)) > level ||
-                           command_subcommands_count(command) > 0;
+                           command_subcommands_count(command) > 0 ||
+                           command_module(command) != NULL;
         bool is_allowed = allows(copy, command, argument);
         if (is_allowed != allows(user, command, argument) && (is_allowed || !may_be_lost)) {
             (void)fprintf(stderr, "%s differs at level %u for: %.*s\n", command->name, level,
@@ -65,6 +70,7 @@ UNIT_TEST(acl_reduce, no_command_is_gained_and_none_of_that_level_is_lost)
         "on >pw +get (~0 +@all -quorum|replace-shard)",
         "on >pw +quorum|backup (+@admin -acl +quorum|locks)",
         "on >pw +select|0 +get|1 ~* -delifeq",
+        "on >pw ~* +@all -json.debug|memory -@bloom",
     };
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
         check(slice_of_string(lines[i]), LEVEL_SHARDS);
