@@ -298,7 +298,14 @@ $(BUILD)/bare-http: $(BUILD)/tests/bench/bare_http.o
 	$(call link,-levent_core -levent_extra)
 $(BUILD)/bare-majority: $(BUILD)/tests/bench/bare_majority.o
 	$(call link,)
-BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bare-http bare-majority delay-proxy)
+$(BUILD)/tests/bench/json/rapidjson.o: tests/bench/json/rapidjson.cc
+	@deps/install.sh bench
+	@mkdir -p $(@D)
+	@$(CXX) -O2 -DNDEBUG -c $< -o $@
+$(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/json_samples.c) \
+                     $(BUILD)/tests/bench/json/rapidjson.o $(call archives,kv base)
+	$(call link,-lstdc++ -lm)
+BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bare-http bare-majority delay-proxy)
 bench: $(BENCHED)    ## benchmark against Redis and etcd (an hour)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench

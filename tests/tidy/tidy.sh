@@ -148,6 +148,9 @@ rule_pure_objects_call_nothing_impure() {
     process='(secure_)?getenv|setlocale|localeconv|v?fork|exec[lv].*|signal|sigaction|exit|getpid'
     libraries='sqlite3_.*|ev(ent|buffer|http|util|timer|dns|signal)?_.*|bufferevent_.*|json_.*|redis.*'
     banned="$clock|$chance|$threads|$files|$stdio|$network|$process|$libraries"
+    # Our own JSON functions begin as jansson's do.
+    own=$(readelf -sW "$build/libkv.a" "$build/libcommand.a" 2>/dev/null |
+        awk '$5 == "GLOBAL" && $7 != "UND" && $8 ~ /^json_/ { printf " %s ", $8 }')
     for directory in $pure; do
         archive=$build/lib$directory.a
         [ -f "$archive" ] || {
@@ -156,12 +159,12 @@ rule_pure_objects_call_nothing_impure() {
         }
         # Not nm: of objects that gcc is to optimise at the link, it leaves out printf and its kin.
         undefined=$(readelf -sW "$archive" 2>&1) || echo "readelf cannot read $archive"
-        echo "$undefined" | awk -v banned="^($banned)\$" -v directory="$directory" '
+        echo "$undefined" | awk -v banned="^($banned)\$" -v directory="$directory" -v own="$own" '
             $1 == "File:" { object = $2; gsub(/.*\(|\)/, "", object) }
             $7 == "UND" {
                 symbol = $8; sub(/@.*/, "", symbol)
                 if (object ~ /^(mem|arena)\.o$/ && symbol == "mmap") next
-                if (object == "lua.o") next
+                if (object == "lua.o" || index(own, " " symbol " ")) next
                 if (symbol ~ banned) print "src/" directory " (pure): " object " calls " symbol
             }'
     done

@@ -117,8 +117,8 @@ static struct json_survey list_blocks(const struct container *document, struct s
 static void put_root(struct container *document, struct slice value)
 {
     struct buf scratch = {0};
-    value = json_store(document, value, &scratch);
-    uint8_t block[1 + JSON_INLINE_BYTES_MAX];
+    uint8_t block[1 + JSON_ROOT_BYTES_MAX];
+    value = value.size <= JSON_ROOT_BYTES_MAX ? value : json_store(document, value, &scratch);
     if (value.size > 0 && value.size < sizeof(block)) {
         block[0] = JSON_LAYOUT_VERSION;
         memcpy(block + 1, value.bytes, value.size);
@@ -244,23 +244,24 @@ static void insert_values(struct container *document, struct json_tree *tree, ui
     buf_deinit(&scratch);
 }
 
-static void remove_tree_member(struct container *document, struct json_node object,
-                               struct reference *tree, struct json_child member)
+static void remove_tree_member(struct container *document, const uint8_t *object,
+                               struct reference *tree, uint32_t position)
 {
-    struct json_child last = member;
-    (void)json_child_at(object, json_count(object) - 1, &last);
-    const struct json_index_slot removed = json_index_find_member(object, member);
-    const struct json_index_slot moved = json_index_find_member(object, last);
-    struct json_span hole = {member.position, 1};
-    struct json_span end = {last.position, 1};
-    struct json_survey survey = list_blocks(document, json_tree_get(document, tree->items, &hole));
+    struct json_span hole = {position, 1};
+    struct json_span end = {tree->items.count - 1, 1};
+    const struct slice member = json_tree_get(document, tree->items, &hole);
+    const struct slice last = json_tree_get(document, tree->items, &end);
+    const struct json_index_slot removed =
+        json_index_find_member(document, object, member, position);
+    const struct json_index_slot moved = json_index_find_member(document, object, last, end.first);
+    struct json_survey survey = list_blocks(document, member);
     struct buf bytes = {0};
-    buf_append_slice(&bytes, json_tree_get(document, tree->items, &end));
+    buf_append_slice(&bytes, last);
     json_remove_surveyed(document, &survey);
-    if (member.position != last.position) {
+    if (position != end.first) {
         uint8_t item[JSON_INDEX_ITEM_BYTES];
         json_tree_splice(document, &tree->index, (struct json_span){moved.rank, 1},
-                         json_index_item(item, moved.hash, member.position));
+                         json_index_item(item, moved.hash, position));
         json_tree_splice(document, &tree->items, hole, buf_slice(&bytes));
     }
     json_tree_splice(document, &tree->index, (struct json_span){removed.rank, 1},
@@ -270,6 +271,26 @@ static void remove_tree_member(struct container *document, struct json_node obje
 }
 
 /* ---- The changes ---- */
+
+/* The bytes of the indexes that the objects in a run may need. */
+static uint64_t index_bytes(struct slice run, bool is_object)
+{
+    uint64_t bytes = 0;
+    for (uint32_t size; (size = json_value_size(run)) > 0; run = json_after(run, size)) {
+        bytes += is_object ? JSON_INDEX_ITEM_BYTES / 2 : 0;
+        if (size > JSON_INLINE_BYTES_MAX && run.bytes[0] >= JSON_TAG_ARRAY) {
+            bytes += index_bytes(json_content(slice_of(run.bytes, size)),
+                                 json_tag_is_object(run.bytes[0]));
+        }
+    }
+    return bytes;
+}
+
+uint64_t json_growth(struct slice packed)
+{
+    const uint64_t bytes = packed.size + index_bytes(packed, false);
+    return bytes + bytes / 64 + JSON_INDEX_ITEM_BYTES; /* for entries, and a new member's item */
+}
 
 void json_replace(struct container *document, struct json_location location, struct slice value)
 {
@@ -296,7 +317,7 @@ void json_add_member(struct container *document, struct json_location object, st
     buf_append_slice(&member, value);
     if (json_tag_is_tree(target.node.bytes[0])) {
         struct reference tree = reference_of(target.node, object.positions);
-        const struct json_index_slot slot = json_index_find(target.node, name);
+        const struct json_index_slot slot = json_index_find(document, target.node.bytes, name);
         uint8_t item[JSON_INDEX_ITEM_BYTES];
         json_tree_splice(document, &tree.index, (struct json_span){slot.rank, 0},
                          json_index_item(item, slot.hash, tree.items.count));
@@ -311,14 +332,13 @@ void json_add_member(struct container *document, struct json_location object, st
 void json_remove_member(struct container *document, struct json_location object, uint32_t position)
 {
     struct target target;
-    struct json_child member;
     if (!find_kind(document, object, JSON_KIND_OBJECT, &target) ||
-        !json_child_at(target.node, position, &member)) {
+        position >= json_count(target.node)) {
         return;
     }
     if (json_tag_is_tree(target.node.bytes[0])) {
         struct reference tree = reference_of(target.node, object.positions);
-        remove_tree_member(document, target.node, &tree, member);
+        remove_tree_member(document, target.node.bytes, &tree, position);
         finish_tree(document, &tree);
         return;
     }

@@ -18,9 +18,6 @@
 
 #include "kv/json/json_node.h"
 
-/* Up to this size, the text of a document can always be parsed again. */
-enum { JSON_DOCUMENT_BYTES_MAX = 256 * 1024 * 1024 };
-
 /* The position of a child at each level, from the root down. The root has depth 0. */
 struct json_location {
     const uint32_t *positions;

@@ -31,6 +31,13 @@ int json_compare_strings(struct json_walk walk_a, struct json_runs a, struct jso
     return order;
 }
 
+/* The name of the first member of a run. */
+static struct json_runs name_of(struct slice members)
+{
+    members.size = json_value_size(members);
+    return members.size == 0 ? (struct json_runs){0} : json_runs_of(members);
+}
+
 static uint32_t hash_name(struct json_walk walk, struct json_runs name)
 {
     const uint64_t size = size_of_string(name);
@@ -51,10 +58,11 @@ struct slice json_index_item(uint8_t item[JSON_INDEX_ITEM_BYTES], uint32_t hash,
 /* ---- Searching ---- */
 
 /* The item at a rank. The leaf is that of the previous call, which often has it too. */
-static uint64_t read_item(struct json_node object, struct json_leaf *leaf, uint32_t rank)
+static uint64_t read_item(const struct container *document, struct json_tree index,
+                          struct json_leaf *leaf, uint32_t rank)
 {
     if (rank - leaf->span.first >= leaf->span.count) {
-        *leaf = json_tree_seek(object.document, json_tree_of_index(object.bytes), rank);
+        *leaf = json_tree_seek(document, index, rank);
     }
     const size_t offset = (size_t)(rank - leaf->span.first) * JSON_INDEX_ITEM_BYTES;
     if (offset + JSON_INDEX_ITEM_BYTES > leaf->bytes.size) {
@@ -65,13 +73,14 @@ static uint64_t read_item(struct json_node object, struct json_leaf *leaf, uint3
 }
 
 /* The name is known to be at own_position, unless that is UINT32_MAX. */
-static struct json_index_slot search(struct json_node object, struct json_runs name,
-                                     uint32_t own_position)
+static struct json_index_slot search(const struct container *document, const uint8_t *object,
+                                     struct json_runs name, uint32_t own_position)
 {
-    const struct json_walk walk = json_walk_of(object.document);
+    const struct json_walk walk = json_walk_of(document);
+    const struct json_tree index = json_tree_of_index(object);
     struct json_index_slot slot = {.hash = hash_name(walk, name)};
     struct json_leaf leaf = {0};
-    uint32_t end = json_tree_of_index(object.bytes).count;
+    uint32_t end = index.count;
     uint64_t low_hash = 0;
     uint64_t high_hash = (1 << HASH_BITS) - 1;
     for (uint32_t tries = 0; slot.rank < end; tries++) {
@@ -82,15 +91,19 @@ static struct json_index_slot search(struct json_node object, struct json_runs n
                                   ? width * (slot.hash - low_hash) / (high_hash - low_hash + 1)
                                   : width / 2;
         const uint32_t rank = slot.rank + (uint32_t)step;
-        const uint64_t item = read_item(object, &leaf, rank);
+        const uint64_t item = read_item(document, index, &leaf, rank);
         const uint64_t hash = item >> POSITION_BITS;
         const uint32_t position = item % (1 << POSITION_BITS);
         int order = slot.hash < hash ? -1 : 1;
         if (hash == slot.hash && position == own_position) {
             order = 0;
-        } else if (hash == slot.hash && json_child_at(object, position, &slot.member)) {
-            const struct slice other = slice_of(slot.member.name.bytes, slot.member.name.size);
-            order = json_compare_strings(walk, name, walk, json_runs_of(other));
+        } else if (hash == slot.hash) {
+            const struct json_leaf found = json_tree_seek(document, json_tree_of(object), position);
+            struct json_span span = {position - found.span.first, 1};
+            slot.member = json_select(JSON_SHAPE_MEMBERS, found.bytes, &span);
+            slot.position = position;
+            slot.block = found.block;
+            order = json_compare_strings(walk, name, walk, name_of(slot.member));
         }
         if (order == 0) {
             slot.rank = rank;
@@ -108,17 +121,17 @@ static struct json_index_slot search(struct json_node object, struct json_runs n
     return slot;
 }
 
-struct json_index_slot json_index_find(struct json_node object, struct slice name)
+struct json_index_slot json_index_find(const struct container *document, const uint8_t *object,
+                                       struct slice name)
 {
-    return search(object, (struct json_runs){.run = name}, UINT32_MAX);
+    return search(document, object, (struct json_runs){.run = name}, UINT32_MAX);
 }
 
-struct json_index_slot json_index_find_member(struct json_node object, struct json_child member)
+struct json_index_slot json_index_find_member(const struct container *document,
+                                              const uint8_t *object, struct slice member,
+                                              uint32_t position)
 {
-    const struct slice name = slice_of(member.name.bytes, member.name.size);
-    struct json_index_slot slot = search(object, json_runs_of(name), member.position);
-    slot.member = member;
-    return slot;
+    return search(document, object, name_of(member), position);
 }
 
 /* ---- Building ---- */
@@ -134,22 +147,47 @@ struct names {
     struct slice members;
 };
 
-static struct json_runs name_at(const struct names *names, uint32_t offset)
-{
-    const struct slice rest = json_after(names->members, offset);
-    return json_runs_of(slice_of(rest.bytes, json_value_size(rest)));
-}
-
-static int compare_keys(const void *left, const void *right, void *context)
+/* Only damage makes names equal. The position then keeps the order the same on every node. */
+static int compare_names(const void *left, const void *right, void *context)
 {
     const struct key *a = left;
     const struct key *b = right;
     const struct names *names = context;
-    if (a->hash != b->hash) {
-        return a->hash < b->hash ? -1 : 1;
+    const int order =
+        json_compare_strings(names->walk, name_of(json_after(names->members, a->offset)),
+                             names->walk, name_of(json_after(names->members, b->offset)));
+    return order != 0 ? order : (a->position > b->position) - (a->position < b->position);
+}
+
+/* A radix sort by hash, which is several times faster than qsort, and then qsort for equal hashes.
+ */
+static struct key *sort_keys(struct key *keys, uint32_t count, struct names *names)
+{
+    enum { DIGIT_BITS = 7, DIGITS = 1 << DIGIT_BITS };
+    for (uint32_t shift = 0; shift < HASH_BITS; shift += DIGIT_BITS) {
+        uint32_t starts[DIGITS + 1] = {0};
+        for (uint32_t i = 0; i < count; i++) {
+            starts[(keys[i].hash >> shift) % DIGITS + 1]++;
+        }
+        for (uint32_t digit = 1; digit < DIGITS; digit++) {
+            starts[digit] += starts[digit - 1];
+        }
+        struct key *sorted = mem_alloc((count + 1) * sizeof(*keys));
+        for (uint32_t i = 0; i < count; i++) {
+            sorted[starts[(keys[i].hash >> shift) % DIGITS]++] = keys[i];
+        }
+        mem_free(keys);
+        keys = sorted;
     }
-    return json_compare_strings(names->walk, name_at(names, a->offset), names->walk,
-                                name_at(names, b->offset));
+    for (uint32_t first = 0, end = 0; first < count; first = end) {
+        while (end < count && keys[end].hash == keys[first].hash) {
+            end++;
+        }
+        if (end - first > 1) {
+            qsort_r(keys + first, end - first, sizeof(*keys), compare_names, names);
+        }
+    }
+    return keys;
 }
 
 struct json_tree json_index_build(struct container *document, struct slice members)
@@ -161,12 +199,11 @@ struct json_tree json_index_build(struct container *document, struct slice membe
     for (uint32_t offset = 0, size; (size = json_member_size(json_after(members, offset))) > 0;
          offset += size) {
         keys = mem_grow(keys, count, &capacity, sizeof(*keys));
-        keys[count] = (struct key){hash_name(names.walk, name_at(&names, offset)), count, offset};
+        keys[count] = (struct key){hash_name(names.walk, name_of(json_after(members, offset))),
+                                   count, offset};
         count++;
     }
-    if (count > 1) {
-        qsort_r(keys, count, sizeof(*keys), compare_keys, &names);
-    }
+    keys = sort_keys(keys, count, &names);
     struct buf items = {0};
     for (uint32_t i = 0; i < count; i++) {
         uint8_t item[JSON_INDEX_ITEM_BYTES];

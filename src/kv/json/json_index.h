@@ -13,13 +13,20 @@ struct json_index_slot {
     uint32_t rank;
     uint32_t hash;
     bool is_found;
-    struct json_child member; /* if it is found */
+    /* The member, if json_index_find has found it. */
+    uint32_t position;
+    uint32_t block;
+    struct slice member;
 };
 
-struct json_index_slot json_index_find(struct json_node object, struct slice name);
+/* The object is the bytes of its value, which has the tag of a tree. */
+struct json_index_slot json_index_find(const struct container *document, const uint8_t *object,
+                                       struct slice name);
 
-/* The slot of a member of the object. */
-struct json_index_slot json_index_find_member(struct json_node object, struct json_child member);
+/* The slot of a member, given its bytes and its position. */
+struct json_index_slot json_index_find_member(const struct container *document,
+                                              const uint8_t *object, struct slice member,
+                                              uint32_t position);
 
 /* Writes the item for a hash and a position, and returns its bytes. */
 struct slice json_index_item(uint8_t item[JSON_INDEX_ITEM_BYTES], uint32_t hash, uint32_t position);

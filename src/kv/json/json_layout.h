@@ -20,7 +20,9 @@
  *
  * Other numbers are little-endian. A packed value has no trees. In a document, a value that would
  * exceed JSON_INLINE_BYTES_MAX is a tree, and so is an object that has a tree for a name. Any other
- * value is inline, and may have trees inside. A tree becomes inline again at half that size.
+ * value is inline, and may have trees inside. A tree becomes inline again at half that size. As an
+ * exception, a root of up to JSON_ROOT_BYTES_MAX is stored as it is, and so rests in one
+ * allocation.
  *
  * A tree is a sequence of items in a B+ tree with counts. A leaf is a block of nothing but whole
  * items: bytes of a string, elements, members or index items. Every other block is an array of
@@ -35,11 +37,12 @@
 #define QUORUM_KV_JSON_JSON_LAYOUT_H
 
 #include "base/bytes.h"
-#include "kv/json/json_node.h"
+#include "kv/json/json_limits.h"
 
 enum {
     JSON_LAYOUT_VERSION = 1,
     JSON_INLINE_BYTES_MAX = 2048,
+    JSON_ROOT_BYTES_MAX = 4095,
     JSON_DECIMAL_DIGITS_MAX = 15,
     JSON_HEAD_BYTES = 4, /* of an inline array or object */
     JSON_LONG_HEAD_BYTES = 5,

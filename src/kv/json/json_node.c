@@ -4,7 +4,6 @@
 #include "base/min_max.h"
 #include "base/number.h"
 #include "kv/json/json_index.h"
-#include "kv/json/json_pack.h"
 
 enum { TREE_LOOKUP_STEPS = 300, SCANNED_BYTES_A_STEP = 8, COMPARED_BYTES_A_STEP = 32 };
 
@@ -204,9 +203,9 @@ bool json_child_at(struct json_node parent, uint32_t position, struct json_child
 bool json_find(struct json_node object, struct slice name, struct json_child *out)
 {
     if (object.bytes[0] == JSON_TAG_OBJECT_TREE) {
-        const struct json_index_slot slot = json_index_find(object, name);
-        *out = slot.is_found ? slot.member : *out;
-        return slot.is_found;
+        const struct json_index_slot slot = json_index_find(object.document, object.bytes, name);
+        struct json_iterator at = {object, slot.member, slot.block, slot.position};
+        return slot.is_found && json_next(&at, out);
     }
     if (object.bytes[0] < JSON_TAG_OBJECT) {
         return false;

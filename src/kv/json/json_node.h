@@ -13,15 +13,12 @@
 #define QUORUM_KV_JSON_JSON_NODE_H
 
 #include "base/buf.h"
+#include "kv/json/json_limits.h"
 
 struct container;
 
-enum {
-    /* A scalar has depth 0, and an array or object one more than its deepest child. */
-    JSON_DEPTH_MAX = 128,
-    /* Bytes that are parsed, printed, packed, stored, measured or freed for one step. */
-    JSON_BYTES_A_STEP = 2,
-};
+/* Bytes that are parsed, printed, packed, stored, measured or freed for one step. */
+enum { JSON_BYTES_A_STEP = 2 };
 
 enum json_kind {
     JSON_KIND_NULL,
@@ -47,6 +44,12 @@ struct json_node json_root(const struct container *document);
 
 /* The first value in packed bytes. */
 struct json_node json_node_of(struct slice packed);
+
+/* The bytes of a node that is part of a packed value, without a copy. */
+static inline struct slice json_packed_bytes(struct json_node node)
+{
+    return slice_of(node.bytes, node.size);
+}
 
 /* ---- Scalars ---- */
 

@@ -8,9 +8,6 @@
 
 #include "kv/json/json_node.h"
 
-/* A packed value is smaller than this. */
-enum { JSON_PACKED_BYTES_MAX = 512 * 1024 * 1024 };
-
 void json_pack_null(struct buf *out);
 void json_pack_boolean(struct buf *out, bool value);
 void json_pack_integer(struct buf *out, int64_t value);
@@ -27,11 +24,5 @@ void json_pack_end(struct buf *out, size_t mark);
 
 /* Appends a copy of a node, of at most json_size bytes. The node must not lie in out. */
 void json_pack_node(struct buf *out, struct json_node node);
-
-/* The bytes of a node that is part of a packed value, without a copy. */
-static inline struct slice json_packed_bytes(struct json_node node)
-{
-    return slice_of(node.bytes, node.size);
-}
 
 #endif

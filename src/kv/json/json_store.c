@@ -1,7 +1,6 @@
-/* json_store.c -- see json_store.h, and json_growth in json_change.h. */
+/* json_store.c -- see json_store.h. */
 #include "kv/json/json_store.h"
 
-#include "kv/json/json_change.h"
 #include "kv/json/json_index.h"
 #include "kv/json/json_pack.h"
 
@@ -78,24 +77,4 @@ struct slice json_store(struct container *document, struct slice values, struct 
     }
     put_run(document, values, scratch);
     return buf_slice(scratch);
-}
-
-/* The bytes of the indexes that the objects in a run may need. */
-static uint64_t index_bytes(struct slice run, bool is_object)
-{
-    uint64_t bytes = 0;
-    for (uint32_t size; (size = json_value_size(run)) > 0; run = json_after(run, size)) {
-        bytes += is_object ? JSON_INDEX_ITEM_BYTES / 2 : 0;
-        if (size > JSON_INLINE_BYTES_MAX && run.bytes[0] >= JSON_TAG_ARRAY) {
-            bytes += index_bytes(json_content(slice_of(run.bytes, size)),
-                                 json_tag_is_object(run.bytes[0]));
-        }
-    }
-    return bytes;
-}
-
-uint64_t json_growth(struct slice packed)
-{
-    const uint64_t bytes = packed.size + index_bytes(packed, false);
-    return bytes + bytes / 64 + JSON_INDEX_ITEM_BYTES; /* for entries, and a new member's item */
 }

@@ -7,8 +7,8 @@
  * prevents that. A block below the minimum is joined with a neighbor, unless it is the root. */
 enum { BYTES_MIN = 768, BYTES_TARGET = 1536, BYTES_MAX = 3072, HEIGHT_MAX = 6 };
 
-/* About what the container spends on a block besides its bytes. */
-enum { BLOCK_OVERHEAD_BYTES = 24 };
+/* What the container spends on a block besides its bytes. */
+enum { BLOCK_OVERHEAD_BYTES = sizeof(struct block_entry) + sizeof(uint32_t) };
 
 static struct slice get_block(const struct container *document, uint32_t number)
 {
@@ -110,6 +110,10 @@ static struct slice select_in_leaf(enum json_shape shape, struct json_leaf leaf,
                                    struct json_span *span)
 {
     struct json_span within = {span->first - leaf.span.first, span->count};
+    if (within.first >= leaf.span.count) { /* Appending needs no scan. */
+        span->count = 0;
+        return json_after(leaf.bytes, leaf.bytes.size);
+    }
     const struct slice bytes = json_select(shape, leaf.bytes, &within);
     span->count = within.count;
     return bytes;
