@@ -88,6 +88,15 @@ static size_t character_size(struct slice text)
     return text.bytes[0] < 0x80 ? 1 : multibyte_size(text.bytes, text.size);
 }
 
+uint32_t utf8_take(struct slice *text)
+{
+    const size_t size = character_size(*text);
+    const uint32_t code = size == 0 ? 0xfffd : decode(text->bytes, size);
+    const size_t taken = size == 0 ? 1 : size;
+    *text = slice_of(text->bytes + taken, text->size - taken);
+    return code;
+}
+
 size_t utf8_printable_size(struct slice text)
 {
     size_t size = text.size == 0 ? 0 : character_size(text);

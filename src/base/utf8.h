@@ -18,6 +18,9 @@ bool utf8_is_valid(struct slice text);
 /* Writes a character as UTF-8 and returns how many bytes that are. code is below 0x110000. */
 size_t utf8_encode(uint32_t code, uint8_t bytes[4]);
 
+/* Takes the first character off a text that is not empty. A malformed byte gives U+FFFD. */
+uint32_t utf8_take(struct slice *text);
+
 /* The size of the character that text begins with, if it is safe within a line; otherwise 0. Not
  * safe are malformed bytes, control characters, line separators and bidirectional controls. */
 size_t utf8_printable_size(struct slice text);

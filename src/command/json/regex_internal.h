@@ -1,0 +1,69 @@
+/* regex_internal.h -- private: the program that a regular expression is compiled to.
+ *
+ * It is a nondeterministic automaton over characters (Thompson, "Regular expression search
+ * algorithm", 1968). Jumps are relative, so that a repetition can copy a part of the program.
+ */
+#ifndef QUORUM_COMMAND_JSON_REGEX_INTERNAL_H
+#define QUORUM_COMMAND_JSON_REGEX_INTERNAL_H
+
+#include "command/json/regex.h"
+
+enum { REGEX_CHARACTER_MAX = 0x10ffff };
+
+enum regex_operation {
+    REGEX_CLASS, /* consumes a character */
+    REGEX_JUMP,
+    REGEX_FORK, /* continues both at the next instruction and at the jump's target */
+    REGEX_TEXT_START,
+    REGEX_TEXT_END,
+    REGEX_LINE_START,
+    REGEX_LINE_END,
+    REGEX_BOUNDARY,
+    REGEX_NO_BOUNDARY,
+    REGEX_WORD_START,
+    REGEX_WORD_END,
+    REGEX_MATCH,
+};
+
+struct regex_instruction {
+    enum regex_operation operation;
+    int32_t jump;
+    uint32_t first_range;
+    uint32_t ranges_count;
+    bool is_negated;
+    bool ignores_case;
+};
+
+struct regex_range {
+    uint32_t first;
+    uint32_t last;
+};
+
+struct regex {
+    struct regex_instruction *program;
+    uint32_t count;
+    uint32_t capacity;
+    struct regex_range *ranges;
+    uint32_t ranges_count;
+    uint32_t ranges_capacity;
+    /* Scratch memory for matching. */
+    uint64_t round;    /* counts the positions of all texts */
+    uint64_t *reached; /* for each instruction, the last round in which it was reached */
+    uint32_t *lists;   /* two lists of up to count instructions */
+};
+
+struct regex_class {
+    const struct regex_range *ranges; /* NULL: there is no such class */
+    uint32_t count;
+};
+
+/* The ascending ranges of "d", "s" and "w", or of a POSIX class such as ":alpha:". */
+struct regex_class regex_find_class(struct slice name);
+
+bool regex_class_has(struct regex_class class, uint32_t character);
+bool regex_is_word(uint32_t character);
+
+/* The same letter in the other case, or else the character itself. */
+uint32_t regex_other_case(uint32_t character);
+
+#endif
