@@ -56,10 +56,9 @@ static const struct {
     const char *name;
     uint32_t level;
 } later_names[] = {
-    {"quorum|admit-shard", LEVEL_GENERATIONS},
-    {"quorum|locks", LEVEL_GENERATIONS},
-    {"quorum|replace-shard", LEVEL_GENERATIONS},
-    {"quorum|spanning-scripts", LEVEL_GENERATIONS},
+    {"json.debug|help", LEVEL_MODULE_TYPES},     {"json.debug|memory", LEVEL_MODULE_TYPES},
+    {"quorum|admit-shard", LEVEL_GENERATIONS},   {"quorum|locks", LEVEL_GENERATIONS},
+    {"quorum|replace-shard", LEVEL_GENERATIONS}, {"quorum|spanning-scripts", LEVEL_GENERATIONS},
 };
 
 static int compare(const void *wanted, const void *row)

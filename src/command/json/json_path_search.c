@@ -64,6 +64,7 @@ static bool follow(const struct walk *walk, uint32_t segment, const struct json_
 
 struct operand {
     uint32_t count; /* of values, up to 2. As in RedisJSON, only a single value counts. */
+    bool is_literal;
     struct json_node node;
     struct path_scalar scalar;
 };
@@ -80,7 +81,7 @@ static struct operand find_operand(struct evaluation *evaluation, const struct p
 {
     struct operand operand = {0};
     if (node->kind == PATH_LITERAL) {
-        operand = (struct operand){.count = 1, .scalar = node->literal};
+        operand = (struct operand){.count = 1, .is_literal = true, .scalar = node->literal};
     } else if (node->kind != PATH_PATTERN) {
         const struct walk walk = {evaluation, 0, note_operand, &operand};
         const struct json_trail start = {.child.value =
@@ -94,7 +95,7 @@ static struct operand find_operand(struct evaluation *evaluation, const struct p
 static bool read_operand(struct evaluation *evaluation, struct operand *operand, struct buf *text)
 {
     struct path_scalar *scalar = &operand->scalar;
-    if (operand->count != 1 || operand->node.bytes == NULL) {
+    if (operand->count != 1 || operand->is_literal) {
         return operand->count == 1;
     }
     scalar->kind = json_kind_of(operand->node);

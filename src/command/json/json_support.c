@@ -1,0 +1,122 @@
+/* json_support.c -- see json_support.h. */
+#include "command/json/json_support.h"
+
+#include "base/min_max.h"
+#include "base/number.h"
+#include "command/command_support.h"
+#include "command/meter.h"
+#include "kv/json/json_parse.h"
+
+/* Of an argument, in an error. */
+enum { SHOWN_BYTES_MAX = 128 };
+
+const char *json_type_name(enum json_kind kind)
+{
+    static const char *const NAMES[] = {
+        [JSON_KIND_NULL] = "null",       [JSON_KIND_BOOLEAN] = "boolean",
+        [JSON_KIND_INTEGER] = "integer", [JSON_KIND_UNSIGNED] = "integer",
+        [JSON_KIND_DOUBLE] = "number",   [JSON_KIND_STRING] = "string",
+        [JSON_KIND_ARRAY] = "array",     [JSON_KIND_OBJECT] = "object"};
+    return NAMES[kind];
+}
+
+bool json_refuse(const struct command_context *context, const char *error)
+{
+    reply_error(context->reply, error);
+    return false;
+}
+
+bool json_find_document(struct command_context *context, uint32_t argument,
+                        const struct container **out)
+{
+    const struct item *item = command_find(context, argument);
+    if (item != NULL && keyspace_item_value(item).type != VALUE_TYPE_JSON) {
+        return json_refuse(context, "Existing key has wrong Redis type");
+    }
+    *out = item == NULL ? NULL : keyspace_item_container(item);
+    return true;
+}
+
+static int shown_size(size_t size)
+{
+    return (int)min_u64(size, SHOWN_BYTES_MAX);
+}
+
+static void refuse_syntax(const struct command_context *context, const struct json_path *path)
+{
+    const char *at = (const char *)path->text.bytes + path->position;
+    const int before = shown_size(path->position);
+    const int after = shown_size(path->text.size - path->position);
+    reply_error_format(context->reply, "Error occurred on position %zu, \"%.*s %s%.*s\", %s%s%s.",
+                       path->position, before, at - before, after == 0 ? "<<<<----" : "---->>>> ",
+                       after, at, path->problem, path->detail == NULL ? "" : ", because ",
+                       path->detail == NULL ? "" : path->detail);
+}
+
+bool json_read_path(struct command_context *context, struct slice text, struct json_path *out)
+{
+    if (!command_spend(context, text.size) || !command_may_allocate(context, text.size)) {
+        return false;
+    }
+    const bool is_valid = json_path_compile(out, text);
+    if (!is_valid) {
+        refuse_syntax(context, out);
+    }
+    if (!command_spend(context, out->steps) || !is_valid) {
+        json_path_deinit(out);
+        return false;
+    }
+    return true;
+}
+
+bool json_run_search(const struct json_search *search, struct json_node root)
+{
+    const char *error = json_path_search(search, root);
+    return error == NULL ? !command_is_stopped(search->context)
+                         : json_refuse(search->context, error);
+}
+
+bool json_read_value(struct command_context *context, uint32_t argument, struct json_values *values)
+{
+    enum { VALUE_STEPS = 10 };
+    const struct slice text = context->arguments[argument];
+    if (!command_spend(context, VALUE_STEPS + text.size / JSON_BYTES_A_STEP) ||
+        !command_may_allocate(context, buf_size(&values->packed) + 2 * text.size + text.size / 4)) {
+        return false;
+    }
+    struct json_parsed parsed;
+    if (!json_parse(text, &values->packed, &parsed)) {
+        reply_error_format(context->reply, "%s at line %zu column %zu", parsed.problem, parsed.line,
+                           parsed.column);
+        return false;
+    }
+    values->depth = max_u32(values->depth, parsed.depth);
+    return true;
+}
+
+bool json_read_integer(struct command_context *context, uint32_t argument, int64_t *out)
+{
+    return number_parse_int64(context->arguments[argument], out) ||
+           json_refuse(context, "Couldn't parse as integer");
+}
+
+void json_refuse_path(const struct command_context *context, struct slice path, bool is_as_given,
+                      const char *alternative)
+{
+    const char *prefix = "";
+    if (!is_as_given && json_path_is_legacy(path)) {
+        prefix = path.size > 0 && path.bytes[0] == '.' ? "$" : "$.";
+        path.size = json_path_is_root(path) ? 0 : path.size;
+    }
+    reply_error_format(context->reply, "ERR Path '%s%.*s' does not exist%s%s", prefix,
+                       shown_size(path.size), path.size == 0 ? "" : (const char *)path.bytes,
+                       alternative == NULL ? "" : " or ", alternative == NULL ? "" : alternative);
+}
+
+void json_refuse_kind(const struct command_context *context, enum json_kind expected,
+                      struct slice found)
+{
+    reply_error_format(context->reply,
+                       "WRONGTYPE wrong type of path value - expected %s but found %.*s",
+                       json_type_name(expected), shown_size(found.size), (const char *)found.bytes);
+}

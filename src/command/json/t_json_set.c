@@ -1,0 +1,295 @@
+/* t_json_set.c -- JSON.SET, JSON.MSET and JSON.MERGE. */
+#include "command/command_handlers.h"
+#include "command/command_support.h"
+#include "command/json/json_write.h"
+#include "command/meter.h"
+#include "kv/json/json_pack.h"
+
+#define ERROR_NOT_ROOT "ERR new objects must be created at the root"
+
+enum { MEMBER_STEPS = 10 };
+
+/* One key, path and value. */
+struct assignment {
+    uint32_t key; /* the path and the value follow it */
+    const char *event;
+    bool if_absent;
+    bool if_present;
+    bool is_merge;
+    bool is_lenient; /* a path at which nothing can be set is no error */
+    struct json_values value;
+    struct slice name; /* of the member that is added */
+    bool is_made;
+};
+
+/* ---- Merge patches (RFC 7386) ---- */
+
+/* Appends what a patch makes of a value that is no object: itself without null members. */
+static bool pack_without_nulls(const struct command_context *context, struct json_node patch,
+                               struct buf *out)
+{
+    if (!command_spend(context,
+                       MEMBER_STEPS + json_packed_bytes(patch).size / METER_BYTES_A_STEP)) {
+        return false;
+    }
+    if (!json_is(patch, JSON_OBJECTS)) {
+        buf_append_slice(out, json_packed_bytes(patch));
+        return true;
+    }
+    const size_t mark = json_pack_begin(out, JSON_KIND_OBJECT);
+    struct json_iterator members = json_iterate(patch, 0);
+    for (struct json_child member; json_next(&members, &member);) {
+        command_charge(context, MEMBER_STEPS);
+        if (json_kind_of(member.value) != JSON_KIND_NULL) {
+            buf_append_slice(out, json_packed_bytes(member.name));
+            if (!pack_without_nulls(context, member.value, out)) {
+                return false;
+            }
+        }
+    }
+    json_pack_end(out, mark);
+    return true;
+}
+
+/* Completes an edit with the value that a patch creates, and applies it. */
+static bool create_from_patch(struct json_write *write, struct json_edit edit,
+                              struct json_node patch)
+{
+    buf_clear(&write->scratch);
+    if (!pack_without_nulls(write->target.context, patch, &write->scratch)) {
+        return false;
+    }
+    edit.values = buf_slice(&write->scratch);
+    edit.depth = json_depth(edit.values);
+    return json_edit_apply(&write->target, &edit);
+}
+
+static bool merge(struct json_write *write, struct json_node patch);
+
+static bool merge_member(struct json_write *write, const struct json_child *patch)
+{
+    struct json_target *target = &write->target;
+    const struct slice name = json_get_string(patch->name, &write->scratch); /* borrowed */
+    const bool is_removal = json_kind_of(patch->value) == JSON_KIND_NULL;
+    struct json_child member;
+    if (!command_spend(target->context,
+                       json_lookup_steps(target->node) + meter_lookup_steps(name))) {
+        return false;
+    }
+    if (!json_find(target->node, name, &member)) {
+        return is_removal ||
+               create_from_patch(write, (struct json_edit){JSON_EDIT_ADD, .text = name},
+                                 patch->value);
+    }
+    if (is_removal) {
+        return json_edit_apply(target,
+                               &(struct json_edit){JSON_EDIT_REMOVE, .position = member.position});
+    }
+    json_target_descend(target, &member);
+    const bool is_done = merge(write, patch->value);
+    target->depth--;
+    target->name_bytes -= name.size;
+    return is_done;
+}
+
+static bool merge(struct json_write *write, struct json_node patch)
+{
+    if (!json_is(patch, JSON_OBJECTS) || !json_is(write->target.node, JSON_OBJECTS)) {
+        return create_from_patch(write, (struct json_edit){.kind = JSON_EDIT_REPLACE}, patch);
+    }
+    json_write_allow_undo(write);
+    struct json_iterator members = json_iterate(patch, 0);
+    for (struct json_child member; json_next(&members, &member);) {
+        if (member.position > 0) {
+            json_target_refresh(&write->target);
+        }
+        if (!merge_member(write, &member)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---- Assignments ---- */
+
+static bool replace(struct json_write *write, void *argument)
+{
+    const struct assignment *assignment = argument;
+    const struct json_edit edit = {JSON_EDIT_REPLACE, buf_slice(&assignment->value.packed),
+                                   .depth = assignment->value.depth};
+    write->changes++;
+    return assignment->is_merge ? merge(write, json_node_of(edit.values))
+                                : json_edit_apply(&write->target, &edit);
+}
+
+static bool add_member(struct json_write *write, void *argument)
+{
+    const struct assignment *assignment = argument;
+    const struct json_edit edit = {JSON_EDIT_ADD, buf_slice(&assignment->value.packed),
+                                   assignment->value.depth, .text = assignment->name};
+    struct json_child member;
+    if (!json_is(write->target.node, JSON_OBJECTS) ||
+        json_find(write->target.node, edit.text, &member)) {
+        return true;
+    }
+    write->changes++;
+    return json_edit_apply(&write->target, &edit);
+}
+
+/* Finds the values to replace, or else the object that gets a member. *out is NULL for neither. */
+static bool find_places(struct json_write *write, const struct json_path *path,
+                        struct assignment *assignment, json_changer **out)
+{
+    *out = NULL;
+    if ((!assignment->if_absent || path->is_static) && !json_write_search(write, path, false)) {
+        return false;
+    }
+    if (write->count > 0 || assignment->if_present) {
+        *out = assignment->if_absent ? NULL : replace;
+        return true;
+    }
+    if (!path->is_static || json_path_last(path)->kind == PATH_INDEX) {
+        return assignment->is_lenient ||
+               json_refuse(write->target.context, path->is_static ? "ERR array index out of range"
+                                                                  : "Err wrong static path");
+    }
+    assignment->name = json_path_last(path)->name;
+    *out = add_member;
+    return json_write_search(write, path, true);
+}
+
+/* Without a value, it only checks the path. */
+static bool assign_within(struct command_context *context, struct assignment *assignment)
+{
+    const uint64_t size = buf_size(&assignment->value.packed);
+    struct json_path path;
+    if (!json_read_path(context, context->arguments[assignment->key + 1], &path)) {
+        return false;
+    }
+    struct json_write write;
+    json_changer *change;
+    json_write_begin(&write, context, assignment->key, JSON_ANY);
+    const bool is_done =
+        find_places(&write, &path, assignment, &change) &&
+        (change == NULL || size == 0 ||
+         (json_write_may_add(&write, size) &&
+          json_write_each(&write, assignment->is_merge ? JSON_ORDER_FOUND : JSON_ORDER_OUTERMOST,
+                          change, assignment)));
+    assignment->is_made = write.changes > 0;
+    json_path_deinit(&path);
+    return json_write_end(&write, is_done, assignment->event);
+}
+
+static bool assign(struct command_context *context, struct assignment *assignment)
+{
+    const uint32_t key = assignment->key;
+    const struct container *document;
+    if (!json_find_document(context, key, &document) ||
+        !json_read_value(context, key + 2, &assignment->value)) {
+        return false;
+    }
+    const bool is_root = json_path_is_root(context->arguments[key + 1]);
+    if (document != NULL && (!is_root || assignment->is_merge)) {
+        return assign_within(context, assignment);
+    }
+    if (document == NULL ? assignment->if_present : assignment->if_absent) {
+        return true;
+    }
+    if (!is_root) {
+        return json_refuse(context, ERROR_NOT_ROOT);
+    }
+    if (!json_edit_store(context, key, buf_slice(&assignment->value.packed))) {
+        return false;
+    }
+    assignment->is_made = true;
+    command_notify(context, NOTIFY_MODULE, assignment->event, context->arguments[key]);
+    return true;
+}
+
+static bool read_input_format(struct command_context *context, uint32_t argument)
+{
+    if (argument == context->arguments_count) {
+        command_refuse_count(context->command, context->reply);
+        return false;
+    }
+    const struct slice format = context->arguments[argument];
+    return slice_is_word(format, "json") || slice_is_word(format, "string") ||
+           json_refuse(context, slice_is_word(format, "bson")
+                                    ? "ERR FORMAT BSON is not supported: send JSON text"
+                                    : "ERR wrong format");
+}
+
+static void set_or_merge(struct command_context *context, bool is_merge)
+{
+    struct assignment assignment = {
+        .key = 1, .event = context->command->name, .is_merge = is_merge};
+    for (uint32_t i = 4; i < context->arguments_count; i++) {
+        const struct slice word = context->arguments[i];
+        const bool takes_condition = !is_merge && !assignment.if_absent && !assignment.if_present;
+        if (takes_condition && slice_is_word(word, "nx")) {
+            assignment.if_absent = true;
+        } else if (takes_condition && slice_is_word(word, "xx")) {
+            assignment.if_present = true;
+        } else if (!slice_is_word(word, "format")) {
+            command_refuse_syntax(context);
+            return;
+        } else if (!read_input_format(context, ++i)) {
+            return;
+        }
+    }
+    if (assign(context, &assignment)) {
+        (assignment.is_made ? reply_ok : reply_null)(context->reply);
+    }
+    buf_deinit(&assignment.value.packed);
+}
+
+void handle_json_set(struct command_context *context)
+{
+    set_or_merge(context, false);
+}
+
+void handle_json_merge(struct command_context *context)
+{
+    set_or_merge(context, true);
+}
+
+/* As in RedisJSON, every path has to suit the document as it was before the command. */
+static bool check_paths(struct command_context *context)
+{
+    for (uint32_t key = 1; key < context->arguments_count; key += 3) {
+        const struct container *document;
+        if (json_path_is_root(context->arguments[key + 1])) {
+            continue;
+        }
+        if (!json_find_document(context, key, &document) ||
+            (document == NULL ? !json_refuse(context, ERROR_NOT_ROOT)
+                              : !assign_within(context, &(struct assignment){.key = key}))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void handle_json_mset(struct command_context *context)
+{
+    if (context->arguments_count % 3 != 1) {
+        command_refuse_count(context->command, context->reply);
+        return;
+    }
+    if (!check_paths(context)) {
+        return;
+    }
+    struct undo_section undo;
+    command_undo_begin(&undo, context->keyspace, context->events);
+    for (uint32_t key = 1; key < context->arguments_count; key += 3) {
+        struct assignment assignment = {key, context->command->name, .is_lenient = true};
+        const bool is_done = assign(context, &assignment);
+        buf_deinit(&assignment.value.packed);
+        if (!is_done) {
+            command_undo_revert(&undo);
+            return;
+        }
+    }
+    command_undo_keep(&undo);
+    reply_ok(context->reply);
+}
