@@ -13,7 +13,7 @@
 struct regex;
 
 enum path_kind {
-    /* Selectors. */
+    /* Selectors. Those from PATH_ALL on go through all children. */
     PATH_NAME,
     PATH_INDEX,
     PATH_SLICE,

@@ -275,22 +275,25 @@ static bool apply_selector(const struct walk *walk, const struct path_node *sele
                    ? follow(walk, next, trail)
                    : pay(walk->evaluation, 1);
     }
+    if (selector->kind >= PATH_ALL) {
+        return pay(walk->evaluation, 1) && select_children(walk, selector, next, trail);
+    }
+    if (kind != (selector->kind == PATH_NAME ? JSON_KIND_OBJECT : JSON_KIND_ARRAY)) {
+        return pay(walk->evaluation, 1);
+    }
     const size_t name_size = selector->kind == PATH_NAME ? selector->name.size : 0;
     if (!pay(walk->evaluation, json_lookup_steps(value) + name_size / METER_BYTES_A_STEP)) {
         return false;
     }
+    if (selector->kind == PATH_SLICE) {
+        return select_slice(walk, selector, next, trail);
+    }
     struct json_trail step = {.parent = trail};
-    if (selector->kind == PATH_NAME) {
-        return !json_find(value, selector->name, &step.child) || follow(walk, next, &step);
-    }
-    if (selector->kind == PATH_INDEX) {
-        return kind != JSON_KIND_ARRAY ||
-               !json_child_at(value, clamp(selector->index, json_count(value)), &step.child) ||
-               follow(walk, next, &step);
-    }
-    return selector->kind == PATH_SLICE
-               ? kind != JSON_KIND_ARRAY || select_slice(walk, selector, next, trail)
-               : select_children(walk, selector, next, trail);
+    const bool is_found =
+        selector->kind == PATH_NAME
+            ? json_find(value, selector->name, &step.child)
+            : json_child_at(value, clamp(selector->index, json_count(value)), &step.child);
+    return !is_found || follow(walk, next, &step);
 }
 
 /* Applies a segment and all later ones to a value. False ends the walk. */

@@ -153,25 +153,24 @@ static bool reply_children(struct json_reply *reply, struct json_node node, enum
 {
     struct reply *out = reply->context->reply;
     const bool is_object = json_kind_of(node) == JSON_KIND_OBJECT;
-    const size_t begin = reply_deferred_begin(out);
-    uint64_t count = 0;
+    const uint64_t count = json_count(node);
     if (format == JSON_FORMAT_RESP) {
+        reply_array(out, 1 + (is_object ? 2 * count : count));
         reply_status(out, is_object ? "{" : "[");
+    } else {
+        (is_object ? reply_map : reply_array)(out, count);
     }
     struct json_iterator children = json_iterate(node, 0);
-    for (struct json_child child; json_next(&children, &child); count++) {
+    for (uint64_t i = 0; i < count; i++) {
+        struct json_child child;
+        if (!json_next(&children, &child)) { /* a block is missing */
+            child.name = child.value = json_node_of(slice_of(NULL, 0));
+        }
         if (!command_spend(reply->context, VALUE_STEPS) ||
             (is_object && !json_reply_value(reply, child.name, format)) ||
             !json_reply_value(reply, child.value, format)) {
             return false;
         }
-    }
-    if (format == JSON_FORMAT_RESP) {
-        reply_deferred_array(out, begin, 1 + (is_object ? 2 * count : count));
-    } else if (is_object) {
-        reply_deferred_map(out, begin, count);
-    } else {
-        reply_deferred_array(out, begin, count);
     }
     return true;
 }
