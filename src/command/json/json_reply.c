@@ -137,18 +137,6 @@ static bool reply_text(struct json_reply *reply, struct json_node node)
     return true;
 }
 
-/* Redis 7.4 gives the shortest digits, without the ".0" of JSON. */
-static void reply_real(struct json_reply *reply, struct json_node node)
-{
-    const struct json_printer printer = {.out = &reply->scratch, .size_max = SIZE_MAX};
-    buf_clear(&reply->scratch);
-    if (json_print(&printer, node)) {
-        struct slice digits = buf_slice(&reply->scratch);
-        digits.size -= slice_ends_with(digits, ".0") ? 2 : 0;
-        reply_decimal(reply->context->reply, digits);
-    }
-}
-
 static bool reply_children(struct json_reply *reply, struct json_node node, enum json_format format)
 {
     struct reply *out = reply->context->reply;
@@ -201,7 +189,7 @@ bool json_reply_value(struct json_reply *reply, struct json_node node, enum json
         break;
     case JSON_KIND_UNSIGNED:
     case JSON_KIND_DOUBLE:
-        reply_real(reply, node);
+        reply_shortest_double(out, json_get_double(node));
         break;
     case JSON_KIND_STRING:
         reply_bulk(out, json_get_string(node, &reply->scratch));

@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "base/number.h"
+#include "base/utf8.h"
 #include "command/command_support.h"
 #include "command/meter.h"
 #include "kv/json/json_parse.h"
@@ -86,6 +87,9 @@ bool json_read_value(struct command_context *context, uint32_t argument, struct 
     }
     struct json_parsed parsed;
     if (!json_parse(text, &values->packed, &parsed)) {
+        if (!utf8_is_valid(text)) {
+            return json_refuse(context, "Couldn't parse as UTF-8 string");
+        }
         reply_error_format(context->reply, "%s at line %zu column %zu", parsed.problem, parsed.line,
                            parsed.column);
         return false;
