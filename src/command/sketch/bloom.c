@@ -225,8 +225,9 @@ static bool probe(const struct container *container, const struct bloom_layer *l
             mem_prefetch(block_array_at(container, bits[i] / 8).bytes);
         }
         for (uint64_t i = 0; i < count; i++) {
-            const struct slice held = block_array_at(container, bits[i] / 8);
-            const uint8_t before = held.size == 0 ? 0 : held.bytes[0];
+            const uint64_t at = bits[i] / 8;
+            const struct slice held = block_array_at(container, at);
+            const uint8_t before = held.size == 0 ? UINT8_MAX : held.bytes[0];
             const uint8_t after = (uint8_t)(before | 1u << bits[i] % 8);
             if (after == before) {
                 continue;
@@ -234,7 +235,10 @@ static bool probe(const struct container *container, const struct bloom_layer *l
             if (writable == NULL) {
                 return false;
             }
-            block_array_write(writable, bits[i] / 8, slice_of(&after, 1));
+            /* block_array_write would compare again, and memcmp also loads the next cache line. */
+            const struct block_range range = {(uint32_t)(at / BLOCK_ARRAY_BLOCK_BYTES),
+                                              at % BLOCK_ARRAY_BLOCK_BYTES, 1};
+            blocks_splice(writable, range, slice_of(&after, 1));
             was_set = false;
         }
     }
