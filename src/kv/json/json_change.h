@@ -35,7 +35,7 @@ static inline uint64_t json_change_steps(uint32_t depth)
 }
 
 /* The bytes by which storing packed values makes a document grow. It scans large values. The real
- * growth is up to 4 KB more when an existing array or object outgrows its block. */
+ * growth is a few KB more when an existing array or object outgrows its block. */
 uint64_t json_growth(struct slice packed);
 
 /* Replaces a value. At the root, it also fills an empty container. */

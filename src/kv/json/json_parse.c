@@ -153,7 +153,7 @@ static const uint8_t *read_escape(struct parser *parser, const uint8_t *at, uint
         return fail(parser, at, lone).at;
     }
     for (const char *expected = "\\u"; *expected != '\0'; expected++, at++) {
-        if (peek(parser, at) != *expected) {
+        if (peek(parser, at) != (uint8_t)*expected) {
             return reject(parser, at, "unexpected end of hex escape", end_in_string).at;
         }
     }
