@@ -19,6 +19,7 @@ static struct replica_options replica_options_of(const struct server *server)
     struct replica_options options = config_replica_options(&shown);
     options.limits = server->config->replica.limits;
     options.budgets = server->config->replica.budgets;
+    options.json_choice = server->config->replica.json_choice;
     return options;
 }
 
