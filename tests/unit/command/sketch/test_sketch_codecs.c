@@ -1,0 +1,139 @@
+/* test_sketch_codecs.c -- RDB fields of sketches that are written by hand, and damaged blocks. */
+#include <stdlib.h>
+
+#include "base/level.h"
+#include "command/rdb/module_codec.h"
+#include "command/sketch/count_min.h"
+#include "command/sketch/t_digest.h"
+#include "command/sketch/top_k.h"
+#include "kv/keyspace/keyspace_change.h"
+#include "lib/unit_text.h"
+#include "unit/command/command_lab.h"
+
+/* The words are "i5" for an integer, "d0.5" for a double, "z8" for a string of 8 zeros, and "sab"
+ * for the string "ab", in which "." is NUL. */
+static void put_fields(struct buf *out, struct slice text)
+{
+    for (struct slice word; (word = slice_take_word(&text)).size > 0;) {
+        const char *rest = (const char *)word.bytes + 1;
+        if (word.bytes[0] == 'i') {
+            module_put_integer(out, strtoull(rest, NULL, 10));
+        } else if (word.bytes[0] == 'd') {
+            module_put_double(out, strtod(rest, NULL));
+        } else {
+            const bool is_zeros = word.bytes[0] == 'z';
+            const size_t size = is_zeros ? strtoull(rest, NULL, 10) : word.size - 1;
+            module_put_string_head(out, size);
+            for (size_t i = 0; i < size; i++) {
+                buf_append_byte(out, is_zeros || rest[i] == '.' ? 0 : (uint8_t)rest[i]);
+            }
+        }
+    }
+}
+
+/* Returns the codec's problem, or else the reply to a command about the key "k". */
+static const char *load(enum value_type type, const struct module_codec *codec, const char *fields,
+                        const char *command)
+{
+    struct keyspace *keyspace = command_lab_open(LEVEL_MODULE_TYPES);
+    struct container *container = keyspace_create_container(keyspace, type);
+    struct buf encoded = {0};
+    put_fields(&encoded, slice_of_string(fields));
+    struct bytes_reader bytes = bytes_reader_of(buf_slice(&encoded));
+    struct module_reader reader = {.bytes = &bytes};
+    codec->read(&reader, container);
+    const char *result = reader.problem;
+    if (result == NULL) {
+        keyspace_set_container(keyspace, 0, SLICE_LITERAL("k"), container, KEYSPACE_NEVER);
+        result = command_lab_run("%s", command);
+    } else {
+        CU_ASSERT(container_free_some(container, UINT32_MAX));
+    }
+    buf_deinit(&encoded);
+    command_lab_close();
+    return result;
+}
+
+static const char *load_count_min(const char *fields)
+{
+    return load(VALUE_TYPE_CMS, &count_min_codec, fields, "CMS.QUERY k item");
+}
+
+UNIT_TEST(sketch_codecs, count_min_has_as_many_counters_as_it_declares)
+{
+    EXPECT_TEXT(load_count_min("i1 i2 i66 sB...A..."), "*1\r\n:65\r\n");
+    EXPECT_TEXT(load_count_min("i1 i2 i0 z7"), "its counters...");
+    EXPECT_TEXT(load_count_min("i0 i2 i0 z0"), "its counters...");
+    EXPECT_TEXT(load_count_min("i9223372036854775809 i2 i0 z8"), "its counters...");
+}
+
+static const char *load_top_k(const char *fields)
+{
+    return load(VALUE_TYPE_TOP_K, &top_k_codec, fields, "TOPK.LIST k WITHCOUNT");
+}
+
+UNIT_TEST(sketch_codecs, top_k_ignores_pointers_and_checks_its_sizes)
+{
+    EXPECT_TEXT(load_top_k("i1 i1 i1 d0.9 z8 shashsizepointer_A...junk sab."),
+                "*2\r\n$2\r\nab\r\n:65\r\n");
+    EXPECT_TEXT(load_top_k("i2 i1 i1 d1 z8 z48 s. s."), "*0\r\n");
+    EXPECT_TEXT(load_top_k("i4294967297 i1 i1 d1 z8 z24 s."), "its k,...");
+    EXPECT_TEXT(load_top_k("i1 i1 i1 dnan z8 z24 s."), "its k,...");
+    EXPECT_TEXT(load_top_k("i1 i100000 i1000 d1 z8 z24 s."), "its buckets...");
+    EXPECT_TEXT(load_top_k("i100000000 i1 i1 d1 z8 z24 s."), "its heap...");
+    EXPECT_TEXT(load_top_k("i1 i1 i1 d1 z8 z24 sab"), "an item...");
+}
+
+static const char *load_t_digest(const char *fields)
+{
+    return load(VALUE_TYPE_T_DIGEST, &t_digest_codec, fields, "TDIGEST.BYRANK k 0 2");
+}
+
+UNIT_TEST(sketch_codecs, t_digest_is_consistent)
+{
+    EXPECT_TEXT(load_t_digest("d1 d1 d9 i16 i2 i0 i1 d10 d0 d3 d8 d6 d4"),
+                "*2\r\n$1\r\n1\r\n$1\r\n2\r\n");
+    EXPECT_TEXT(load_t_digest("d1 d7 d7 i16 i0 i1 i0 d0 d1"), "*2\r\n$1\r\n7\r\n$3\r\ninf\r\n");
+    EXPECT_TEXT(load_t_digest("d1e300 d0 d0 i16 i0 i0 i0 d0 d0"), "its compression...");
+    EXPECT_TEXT(load_t_digest("d1 d0 d0 i16 i99999999999 i0 i0 d0 d0"), "a field...");
+    EXPECT_TEXT(load_t_digest("d1 d1 d9 i16 i2 i0 i1 d2 d0 d8 d3 d1 d1"), "...not in order");
+    EXPECT_TEXT(load_t_digest("d1 d1 d9 i16 i1 i0 i1 d1 d0 dnan d1"), "...are invalid...");
+    EXPECT_TEXT(load_t_digest("d1 d1 d9 i16 i1 i0 i1 d0 d0 d3 d0"), "...are invalid...");
+    EXPECT_TEXT(load_t_digest("d1 d1 d9 i16 i1 i0 i1 d2 d0 d3 d1"), "its statistics...");
+    EXPECT_TEXT(load_t_digest("d1 d4 d9 i16 i1 i0 i1 d1 d0 d3 d1"), "its minimum...");
+}
+
+static bool opens(const struct container *container)
+{
+    struct count_min sketch;
+    struct top_k top;
+    struct t_digest digest;
+    return container->type == VALUE_TYPE_CMS     ? count_min_open(container, &sketch)
+           : container->type == VALUE_TYPE_TOP_K ? top_k_open(&top, &sketch_unmetered, container)
+                                                 : t_digest_open(&digest, NULL, container);
+}
+
+UNIT_TEST(sketch_codecs, a_missing_block_is_noticed)
+{
+    struct keyspace *keyspace = command_lab_open(LEVEL_MODULE_TYPES);
+    (void)command_lab_run("CMS.INITBYDIM a 1000 3");
+    (void)command_lab_run("TOPK.RESERVE b 300");
+    (void)command_lab_run("TDIGEST.CREATE c");
+    for (int i = 0; i < 600; i++) {
+        (void)command_lab_run("TDIGEST.ADD c %d", i);
+    }
+    for (const char *key = "abc"; *key != '\0'; key++) {
+        const struct container *whole =
+            keyspace_item_container(keyspace_lookup_write(keyspace, 0, slice_of(key, 1)));
+        CU_ASSERT_EQUAL(blocks_end(whole), 3);
+        for (uint32_t missing = 0; missing <= 3; missing++) {
+            struct container *part = keyspace_create_container(keyspace, whole->type);
+            for (uint32_t i = 0; i < 3; i++) {
+                blocks_put(part, i, i == missing ? slice_of(NULL, 0) : blocks_get(whole, i));
+            }
+            CU_ASSERT_EQUAL(opens(part), missing == 3);
+            CU_ASSERT(container_free_some(part, UINT32_MAX));
+        }
+    }
+    command_lab_close();
+}
