@@ -88,7 +88,7 @@ export function readPattern(text) {
 }
 
 /** Applies write to the first bytes, and marks the cut if there are more. */
-function cutTo(most, bytes, write) {
+export function cutTo(most, bytes, write) {
   // A cut may have gone through a character: what is left of it goes, too.
   return bytes.length <= most ? write(bytes)
     : write(bytes.slice(0, most).replace(/[\xc0-\xff][\x80-\xbf]{0,2}$/, '')) + ' …';

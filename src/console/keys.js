@@ -2,7 +2,7 @@
 
 import {readName, readPattern, showName} from './bytes.js';
 import {call} from './node.js';
-import {button, complaint, crumbs, databaseOptions, edit, el, say} from './parts.js';
+import {button, complaint, crumbs, databaseOptions, edit, el, say, showType, TYPE_NAMES} from './parts.js';
 import {where} from './pulse.js';
 import {ADD, duration, openKey} from './values.js';
 
@@ -30,8 +30,8 @@ function byPattern(text) {
 async function searchOn(search) {
   const wanted = search.found.size + FOUND_MOST;
   for (let i = 0; i < CALLS_MOST && search.cursor !== null && search.found.size < wanted; i++) {
-    const [cursor, keys] = await call(
-      ['SCAN', search.cursor, 'MATCH', search.pattern, 'COUNT', LOOK_AT], where(search.db));
+    const [cursor, keys] = await call(['SCAN', search.cursor, 'MATCH', search.pattern, 'COUNT', LOOK_AT,
+      ...(search.type === '' ? [] : ['TYPE', search.type])], where(search.db));
     keys.forEach((key) => search.found.add(key));
     search.cursor = cursor === '0' ? null : cursor;
   }
@@ -59,7 +59,7 @@ async function describe(items, db) {
     const told = await call(['EVAL_RO', TYPES, items.size, ...items.keys()], where(db));
     [...items.values()].forEach((place, i) => {
       const left = told[2 * i + 1];
-      place.textContent = told[2 * i] + (left >= 0 ? `, ${duration(left)} left` : '');
+      place.textContent = showType(told[2 * i]) + (left >= 0 ? `, ${duration(left)} left` : '');
     });
   } catch (refusal) {
     // Shards copy only so much for one script. After other errors, a key tells more when it is opened.
@@ -114,6 +114,8 @@ export function keys(view) {
   const kind = el('select', {}, el('option', {value: 'prefix'}, 'Prefix'), el('option', {value: 'pattern'}, 'Pattern'));
   const text = el('input', {type: 'search', spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off'});
   const db = el('select', {}, databaseOptions());
+  const type = el('select', {}, el('option', {value: ''}, 'All'),
+    Object.entries(TYPE_NAMES).map(([value, name]) => el('option', {value}, name)));
   const frame = el('div', {class: 'split'}, found, value);
   let search = null;
 
@@ -141,7 +143,7 @@ export function keys(view) {
     text.placeholder = kind.value === 'pattern' ? 'user:*:name, h?llo, [ab]*' : '';
   };
   const begin = (wanted) => {
-    search = {...wanted, db: Number(db.value), cursor: '0', found: new Set()};
+    search = {...wanted, db: Number(db.value), type: type.value, cursor: '0', found: new Set()};
     kind.value = wanted.prefix === null ? 'pattern' : 'prefix';
     text.value = wanted.text;
     describeKind();
@@ -150,12 +152,14 @@ export function keys(view) {
   const look = (prefix) => begin(byPrefix(prefix));
   kind.addEventListener('change', describeKind);
   db.addEventListener('change', () => look(''));
+  type.addEventListener('change', () => begin(search));
   view.append(el('h1', {}, 'Keys'),
     el('form', {class: 'bar', role: 'search', onsubmit: (event) => {
       event.preventDefault();
       begin(kind.value === 'pattern' ? byPattern(text.value) : byPrefix(readName(text.value)));
     }},
-    el('label', {}, 'Search by', kind), el('label', {}, 'Search for', text), el('label', {}, 'Database', db),
+    el('label', {}, 'Search by', kind), el('label', {}, 'Search for', text),
+    el('label', {}, 'Key type', type), el('label', {}, 'Database', db),
     el('button', {type: 'submit'}, 'Search'), button('New key', () => addKey(Number(db.value), open), {class: 'first'})),
     frame);
   look('');

@@ -2,7 +2,7 @@
 
 import {showName, size} from './bytes.js';
 import {get} from './node.js';
-import {button, complaint, crumbs, databaseOptions, el, table} from './parts.js';
+import {button, complaint, crumbs, databaseOptions, el, showType, table} from './parts.js';
 
 const SAMPLES = [10000, 100000, 1000000];
 const ANSWER_MS = 60000;
@@ -26,7 +26,7 @@ function summary({complete, sampledKeys, totalKeys, keys, bytes}) {
 
 function byType({types, bytes}) {
   return table('', ['Type', 'Keys', 'Memory', 'Share'], [...types].sort((a, b) => b.bytes - a.bytes)
-    .map((row) => [row.type, count(row.keys), size(row.bytes), share(row.bytes, bytes)]));
+    .map((row) => [showType(row.type), count(row.keys), size(row.bytes), share(row.bytes, bytes)]));
 }
 
 function byPrefix({prefixes, keys, bytes}, chosen, open) {
@@ -47,7 +47,7 @@ function byPrefix({prefixes, keys, bytes}, chosen, open) {
 function largest(report) {
   return table(report.complete ? '' : 'Among the sampled keys.', ['Key', 'Database', 'Type', 'Memory'],
     report.largest.map((row) => [name(showName(atob(row.key), 120) || '(empty name)'),
-      String(row.database), row.type, size(row.bytes)]));
+      String(row.database), showType(row.type), size(row.bytes)]));
 }
 
 export function memory(view) {

@@ -4,6 +4,14 @@ import {escapeBytes, isPlain, reveal, showName, toBytes, toText, unescapeBytes} 
 
 const DATABASES = 16;
 
+/** What people call each type, by the name that TYPE returns. */
+export const TYPE_NAMES = {
+  'string': 'string', 'hash': 'hash', 'list': 'list', 'set': 'set', 'zset': 'zset', 'stream': 'stream',
+  'ReJSON-RL': 'JSON', 'MBbloom--': 'Bloom filter', 'MBbloomCF': 'cuckoo filter',
+  'CMSk-TYPE': 'count-min sketch', 'TopK-TYPE': 'top-k', 'TDIS-TYPE': 't-digest',
+};
+export const showType = (type) => TYPE_NAMES[type] ?? type;
+
 /** An element with attributes; those that begin with "on" are listeners. Children are elements, or
  * text, whose invisible characters are revealed; null and false are left out. */
 export function el(name, attributes = {}, ...children) {

@@ -2,8 +2,9 @@
 // meanwhile is not overwritten: a script compares before it writes.
 
 import {dump, isText, revealJson, show, showName, size, toBytes, toText} from './bytes.js';
+import {showDocument} from './document.js';
 import {call} from './node.js';
-import {button, complaint, confirmFirst, edit, el, linkToOwner, say, table} from './parts.js';
+import {button, complaint, confirmFirst, edit, el, linkToOwner, say, showType, table} from './parts.js';
 import {where} from './pulse.js';
 
 const PAGE = 100;
@@ -17,6 +18,7 @@ export const ADD = {
   set: (key, name, value) => ['SADD', key, value],
   zset: (key, name, value) => ['ZADD', key, name || '0', value],
   stream: (key, name, value) => ['XADD', key, '*', name, value],
+  JSON: (key, name, value) => ['JSON.SET', key, '$', value, 'NX'],
 };
 
 /** Runs a command on KEYS[1] if another one still answers what it did. ARGV: how many words the
@@ -196,7 +198,19 @@ async function showString(place, {key, db, again}) {
     : `Showing the first ${size(bytes.length)} of ${size(length)}. The value is too large to edit here.`));
 }
 
+/* ---- Sketches ---- */
+
+const SKETCHES = {'MBbloom--': 'BF', 'MBbloomCF': 'CF', 'CMSk-TYPE': 'CMS', 'TopK-TYPE': 'TOPK', 'TDIS-TYPE': 'TDIGEST'};
+
+async function showSketch(place, {key, type, db}) {
+  const command = `${SKETCHES[type]}.INFO`;
+  const info = await call([command, key], where(db));
+  place.append(table(command, ['Property', 'Value'], [...info].map(([name, value]) => [name, String(value ?? 'none')])));
+}
+
 /* ---- The key ---- */
+
+const SHOW = {'string': showString, 'ReJSON-RL': showDocument};
 
 function changeLife({key, db, again}, left) {
   edit('Time to live', [{
@@ -232,10 +246,10 @@ export async function openKey(place, key, db, close) {
     const left = await call(['PTTL', key], where(db));
     const about = {key, type, db, again: () => openKey(place, key, db, close)};
     const life = left < 0 ? 'no expiry' : `${duration(left)} left`;
-    body.append(el('p', {class: 'bar'}, el('span', {}, `${type}, ${life}`),
+    body.append(el('p', {class: 'bar'}, el('span', {}, `${showType(type)}, ${life}`),
       button('Time to live', () => changeLife(about, left)),
       button('Delete key', () => remove(about, close), {class: 'danger'})));
-    await (type === 'string' ? showString(body, about) : showContainer(body, about));
+    await (SHOW[type] ?? (type in SKETCHES ? showSketch : showContainer))(body, about);
   } catch (refusal) {
     body.append(complaint(refusal.message), ...linkToOwner(refusal));
   }

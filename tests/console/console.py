@@ -122,6 +122,51 @@ class Person:
         assert self.node("LRANGE", "queue", "0", "-1") == [b"second"]
         assert self.node.text("EXISTS", "score", "tags") == "0"
 
+    def explores_a_document(self) -> None:
+        browser = self.browser
+        odd = json.dumps('<img src=x>"\\\n,]')
+        self.node.ask("JSON.SET", "order", "$", '{"2":9007199254740993,"1":3.0,%s:{"to":"\u202e,<b>"},'
+                      '"none":[],"long":"%s","ids":%s,"wide":%s}' % (odd, "x" * 300_000, list(range(20_000)),
+                      json.dumps({f"k{i}": i for i in range(5001)})))
+        browser.choose("Key type", "JSON")
+        browser.reads("\n1 key\n")
+        browser.click("order")
+        browser.reads('"2": 9007199254740993\n"1": 3.0\n')
+        browser.reads('"none": []')
+        browser.evaluate("document.querySelector('.tree li summary').focus()")
+        browser.enter()
+        browser.reads(r'"to": "\u202e,<b>"')
+        assert browser.evaluate("document.querySelector('main img, main b')") is None
+        for branch in ('"ids": array, 20,000 elements', "10000 … 19999", "19900 … 19999",
+                       '"wide": object, 5,001 members', "5000 … 5000"):
+            browser.click(branch)
+        browser.reads("19999: 19999")
+        browser.reads('"k5000": 5000')
+        largest = "Math.max(...performance.getEntriesByType('resource').filter(({name}) => " \
+                  "name.includes('cmd?')).map((reply) => reply.decodedBodySize))"
+        assert 0 < browser.evaluate(largest) < 10_000
+        browser.click('"long": string, 293 KB')
+        browser.reads("xxx …")
+        self.keep("document")
+        self.node.ask("DEL", "order")
+
+    def sees_what_sketches_hold(self) -> None:
+        browser = self.browser
+        for command, kind, shown in (("BF.RESERVE s 0.01 321", "Bloom filter", "Capacity\t321"),
+                                     ("CF.RESERVE s 64", "cuckoo filter", "Number of buckets\t32"),
+                                     ("CMS.INITBYDIM s 77 3", "count-min sketch", "width\t77"),
+                                     ("TOPK.RESERVE s 5", "top-k", "decay\t0.9"),
+                                     ("TDIGEST.CREATE s", "t-digest", "Compression\t100")):
+            self.node.ask(*command.split())
+            browser.click("Memory")
+            browser.reads(kind)
+            browser.click("Keys")
+            browser.click("s")
+            browser.reads(f"{kind}, no expiry")
+            browser.reads(shown)
+            self.keep("sketch")
+            self.node.ask("DEL", "s")
+
     def tells_similar_names_apart(self) -> None:
         browser = self.browser
         names = {"odd:a b": "odd:a b", "odd:a  b": r"odd:a\x20\x20b", "odd:a b ": r"odd:a b\x20",
@@ -323,6 +368,8 @@ STEPS: list[Callable[[Person], None]] = [
     Person.makes_and_changes_a_key,
     Person.overwrites_no_change_of_others,
     Person.goes_through_keys_of_all_types,
+    Person.explores_a_document,
+    Person.sees_what_sketches_hold,
     Person.tells_similar_names_apart,
     Person.sees_invisible_characters_in_values,
     Person.searches_by_pattern,
