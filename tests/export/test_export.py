@@ -220,6 +220,25 @@ def test_ttls_of_hash_fields_need_version_12(exporter, build):
     assert client.ask("HPERSIST", large, "FIELDS", 2, f"1{PADDING}", f"{LARGE - 1}{PADDING}") == [1, 1]
 
 
+def test_documents_and_sketches_return_through_an_import(exporter, build):
+    client = exporter.cluster.client()
+    wide = "[" + ",".join(f'"{number}{PADDING}"' for number in range(LARGE)) + "]"
+    lines = ['JSON.SET {a}small $ {"b":1.0,"a":[]}', "JSON.SET {b}wide $ " + wide, "BF.ADD {c}bloom a",
+             "CF.RESERVE {a}cuckoo 400000", "CF.ADD {a}cuckoo a", "CMS.INITBYDIM {b}counts 9 2",
+             "TOPK.RESERVE {c}top 2", "TOPK.ADD {c}top a", "TDIGEST.CREATE {a}digest",
+             "TDIGEST.ADD {a}digest 1 2", f"PEXPIREAT {{a}}cuckoo {LATER_MS}"]
+    names = {line.split()[1] for line in lines}
+    for line in lines:
+        client.ask(*line.split())
+    wanted = {name: (client.ask("DUMP", name), client.ask("PEXPIRETIME", name)) for name in names}
+    exporter.live("export", exporter.file)
+    client.ask("DEL", *names)  # other tests share the cluster, and load its data into a plain Redis
+    with Cluster(build, **CLUSTER) as target:
+        exporter.run("import", exporter.file, "-p", target.running().port)
+        ask = target.client().ask
+        assert {name: (ask("DUMP", name), ask("PEXPIRETIME", name)) for name in names} == wanted
+
+
 def test_version_10_leaves_out_fields_that_expired_since_the_backup(exporter):
     client, backup = exporter.cluster.client(), exporter.directory / "backup.db"
     names = [f"{field}{PADDING}" for field in range(LARGE)]

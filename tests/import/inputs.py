@@ -1,6 +1,7 @@
 """inputs.py -- files for quorumctl import, written by hand."""
 
 import struct
+from string import ascii_lowercase, ascii_uppercase, digits
 
 from lib.resp import encode
 
@@ -31,6 +32,18 @@ def key(kind: int, name: bytes, value: bytes) -> bytes:
 
 def string(name: bytes, value: bytes = b"v") -> bytes:
     return key(0, name, text(value))
+
+
+def module(name: str, version: int, *fields: int | bytes) -> bytes:
+    """A module's value or auxiliary record."""
+    letters = ascii_uppercase + ascii_lowercase + digits + "-_"
+    number = sum(letters.index(letter) << 6 * i for i, letter in enumerate(reversed(name)))
+    body = (b"\2" + length(f) if isinstance(f, int) else b"\5" + text(f) for f in fields)
+    return length(number << 10 | version) + b"".join(body) + b"\0"
+
+
+def document(name: bytes, json: str) -> bytes:
+    return key(7, name, module("ReJSON-RL", 3, json.encode()))
 
 
 def library(name: str, body: str) -> bytes:

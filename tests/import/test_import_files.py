@@ -1,6 +1,7 @@
 """test_import_files.py -- quorumctl import: bad files remove nothing, and good files arrive whole."""
 
 import gzip
+import json
 import lzma
 import os
 import shutil
@@ -13,16 +14,18 @@ from typing import Any
 
 import pytest
 
-from inputs import YEAR_2100_MS, aof, key, length, library, listpack, payload, rdb, string, text
+from inputs import (YEAR_2100_MS, aof, document, key, length, library, listpack, module, payload, rdb,
+                    string, text)
 from lib.cluster import PATIENCE_SECONDS, Client, Cluster, environment, redis_server
 
 PRICE = "redis.register_function('price', function() return %d end)"
 GOOD = rdb(string(b"a"), string(b"b"))
-MODULE_KEY = key(7, b"doc", b"\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x02{}\0")
+MODULE_KEY = key(7, b"series", module("TSDB-TYPE", 6, b"samples"))
 OPTIONS = {
     "proto-max-bulk-len": "512mb",
     "command-max-growth": "1gb",
     "command-max-steps": "500000000",
+    "json-and-search": "yes",
     "maxmemory": "0",
     "maxmemory-policy": "noeviction",
 }
@@ -142,12 +145,12 @@ def test_what_the_cluster_would_refuse_removes_nothing(rig):
     rig("CONFIG", "SET", "proto-max-bulk-len", "1mb")
     broken = "#!lua name=broken\nredis.register_function('f')"
     for data, says in (
-        (rdb(string(b"a"), MODULE_KEY), "module ReJSON-RL"),
+        (rdb(string(b"a"), MODULE_KEY), "module TSDB-TYPE"),
         (rdb(string(b"a"), b"\xfe\x10", string(b"b")), "databases 0 to 15"),
         (rdb(string(b"a"), library("broken", "this is not Lua")), "name=broken"),
         (rdb(string(b"a"), key(20, b"set", text(b"no listpack"))), "its value is damaged"),
         (rdb(string(b"a", bytes(1048577))), "proto-max-bulk-len"),
-        (aof("SET a 1", "JSON.SET doc $ 1"), "unknown command 'JSON.SET'"),
+        (aof("SET a 1", "TS.ADD series 1 1"), "unknown command 'TS.ADD'"),
         (aof("XGROUP CREATE s g 0 MKSTREAM", "XGROUP NEWER s g"), "unknown subcommand"),
         (aof("SELECT 16", "SET a 1"), "databases 0 to 15"),
         (aof("SET a 1", "MOVE a 16"), "databases 0 to 15"),
@@ -550,3 +553,73 @@ def test_padded_listpacks_go_both_ways(rig):
         for name in names:
             source.ask("RESTORE", name, 0, rig("DUMP", name), "REPLACE")
         expect_same(rig, source)
+
+
+# ---- JSON, filters and sketches ----
+
+
+def assert_round_trip(rig: Rig, *commands: str) -> None:
+    """Makes keys, and imports their DUMP payloads as a file, with a time to live."""
+    for command in commands:
+        rig(*command.split())
+    dumps = {name: rig("DUMP", name) for name in rig("KEYS", "*")}
+    rig.empty()
+    expiry = b"\xfc" + struct.pack("<Q", YEAR_2100_MS)
+    rig.load(rdb(*(expiry + key(dump[0], name, dump[1:-10]) for name, dump in dumps.items())),
+             says=f"Checked {len(dumps)} random keys: 0 are missing")
+    assert {name: rig("DUMP", name) for name in rig("KEYS", "*")} == dumps
+    assert {rig("PEXPIRETIME", name) for name in dumps} == {YEAR_2100_MS}
+
+
+def test_documents_and_sketches_arrive(rig):
+    assert_round_trip(rig, 'JSON.SET doc $ {"b":[1,2.0],"a":null}', "BF.MADD bloom a b", "CF.ADD cuckoo a",
+                      "CMS.INITBYDIM counts 10 2", "CMS.INCRBY counts a 7", "TOPK.RESERVE top 2",
+                      "TOPK.ADD top a a b", "TDIGEST.CREATE digest", "TDIGEST.ADD digest 1 2 3")
+    assert rig("BF.MEXISTS", "bloom", "a", "b", "c") == [1, 1, 0]
+
+
+def test_large_documents_and_sketches_arrive_in_parts(rig):
+    rig("CONFIG", "SET", "command-max-growth", "3mb")  # a value of over 1.5 MB is split
+    items = " ".join(map(str, range(300)))
+    assert_round_trip(rig, "BF.RESERVE bloom 0.01 200 EXPANSION 3000", f"BF.MADD bloom {items}",
+                      "CF.RESERVE cuckoo 1000000", f"CF.INSERT cuckoo ITEMS {items}",
+                      "CF.RESERVE empty 1000000", "CMS.INITBYDIM counts 100000 3", "CMS.INCRBY counts a 7")
+    rig("CONFIG", "SET", "proto-max-bulk-len", "1mb")
+    odd = {"": None, 'a"\\\n.[*]\\u0041\0': {"null": None}, "z": 2**64 - 1, "\u00e9": 1.0}
+    value = odd | {"rows": [0, ["x" * 999] * 500 + [odd], 1], "\\": odd | {"text": "\u20ac\n" * 150_000}}
+    wanted = json.dumps(value, separators=(",", ":"), ensure_ascii=False)
+    assert len(wanted.encode()) > 1 << 20
+    rig.load(rdb(document(b"doc", wanted)), says="taken: 1 keys")
+    assert rig("JSON.GET", "doc").decode() == wanted and rig("TTL", "doc") == -1
+
+
+def test_module_data_that_is_not_imported_is_named(rig):
+    rig.fill()
+    rig.refuses_file(rdb(key(7, b"early", module("ReJSON-RL", 0, 1))), '"early" of database 0: ReJSON-RL version 0')
+    rig.refuses_file(rdb(document(b"deep", "[" * 129 + "]" * 129)), "128")
+    rig.refuses_file(rdb(key(7, b"cut", module("CMSk-TYPE", 0, 10, 2, 0, b"short"))), "CMSk-TYPE version 0")
+    rig.write("input", rdb(b"\xf7" + module("scdtype00", 1, 1), b"\xf7" + module("ft_index0", 23, 1, 0), string(b"a")))
+    rig.run("import input 2>&1 | grep -c skipped", 1, "0")
+    rig.load(rdb(b"\xf7" + module("ft_index0", 23, 1, 1, b"idx\0"), string(b"a")), says="search indexes")
+
+
+def test_the_json_option_is_checked(rig):
+    rig.load(GOOD, says="run CONFIG SET json-and-search no")
+    with rig.redis() as (source, port):
+        source.ask("SET", "a", "1")
+        rig.run(f"import redis://127.0.0.1:{port} --cut-over --force", 0, "the source has no JSON commands")
+    rig.fill()
+    rig("CONFIG", "SET", "json-and-search", "no")
+    for data in rdb(document(b"doc", "{}")), aof("JSON.SET doc $ 1"):
+        rig.refuses_file(data, "run CONFIG SET json-and-search yes")
+    rig.write("input", GOOD)
+    rig.run("import input 2>&1 | grep -c JSON", 1, "0")
+
+
+def test_commands_of_modules_reach_their_shards(rig):
+    first, second = rig.cluster.key_in(1), rig.cluster.key_in(2)
+    rig.load(aof(f"JSON.MSET {first} $ [1] {second} $ 2 {first} $[0] 3", "BF.RESERVE full 0.001 1 NONSCALING",
+                 "BF.ADD full a", "BF.ADD full b", "TDIGEST.CREATE {t}1", "TDIGEST.ADD {t}1 5",
+                 "TDIGEST.MERGE {t}2 1 {t}1"))
+    assert rig("JSON.MGET", first, second, ".") == [b"[3]", b"2"]
+    assert rig("BF.CARD", "full") == 1 and rig("TDIGEST.MAX", "{t}2") == b"5"

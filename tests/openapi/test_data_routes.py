@@ -157,3 +157,22 @@ def test_a_lost_shard_affects_only_its_keys(cluster, nodes):
     command(node, "CONFIG", "SET", "request-timeout", "5000")
     node.ask(200, "/put", {"key": FAR}, {"Idempotency-Key": "without shard 2"})
     cluster.nodes[2].restart()
+
+
+def test_documents_and_sketches_are_served_and_listed(nodes):
+    node, text = nodes[0], '{"b":9007199254740993,"a":[1.0,"\u00e9"]}'
+    assert command(node, "JSON.SET", FAR, "$", text) == "OK"
+    assert command(node, "JSON.GET", FAR) == text
+    assert command(node, "JSON.NUMINCRBY", FAR, "$.b", "2") == [9007199254740995]
+    assert "WRONGTYPE" in json.loads(node.ask(409, f"/get?key={FAR}"))["error"]
+    node.ask(200, f"/delete?key={FAR}")
+    types = {"ReJSON-RL": "JSON.SET $ 1", "MBbloom--": "BF.ADD a", "MBbloomCF": "CF.ADD a",
+             "CMSk-TYPE": "CMS.INITBYDIM 9000 2", "TopK-TYPE": "TOPK.RESERVE 3", "TDIS-TYPE": "TDIGEST.CREATE"}
+    for name, (verb, *rest) in ((name, line.split()) for name, line in types.items()):
+        command(node, verb, "{bar}" + name, *rest)
+    assert json.dumps(command(node, "BF.MEXISTS", "{bar}MBbloom--", "a", "b")) == "[true, false]"
+    assert command(node, "CMS.INFO", "{bar}CMSk-TYPE") == {"width": 9000, "depth": 2, "count": 0}
+    assert command(node, "TDIGEST.MIN", "{bar}TDIS-TYPE") == "nan"
+    memory = json.loads(node.ask(200, "/memory"))
+    assert {row["type"]: row["keys"] for row in memory["types"]} == dict.fromkeys(types, 1)
+    assert memory["largest"][0]["type"] == "CMSk-TYPE" and memory["largest"][0]["bytes"] > 72000

@@ -190,7 +190,7 @@ const struct ctl_command ctl_command_import = {
             "                       import can still fail later, so take a backup\n"
             "  --ignore-memory      import even if the estimate says the data will not fit\n"
             "  --single-node        import only the named node of a Redis Cluster\n\n"
-            "Anything that cannot be imported, such as module values, is listed with the\n"
+            "Anything that cannot be imported, such as a time series, is listed with the\n"
             "reason, and the import continues. Put the source's password in\n"
             "$QUORUM_SOURCE_PASSWORD to hide it from other users of this machine. The\n"
             "connection options below apply to the cluster. --cacert and the options after it\n"

@@ -220,6 +220,8 @@ static void check_command(struct check *check, const struct resp_command *comman
     const char *why_not = NULL;
     if (find_database(command, database) >= LIMIT_DATABASES) {
         why_not = import_no_such_database;
+    } else if (check->target->limits.lacks_json && import_is_json_command(words[0])) {
+        why_not = import_needs_json;
     } else if (fit == IMPORT_FIT_NONE) {
         why_not = import_too_large_command;
     } else if (fit == IMPORT_FIT_WHOLE) {

@@ -2,7 +2,7 @@
  *
  * Nobody may write to either side meanwhile. Keys are found with SCAN and read in pages. KEYS, DUMP
  * and commands that read a whole value would block the source, and RANDOMKEY loops forever in a
- * paused Redis 7.0 if all keys of a database have expired.
+ * paused Redis 7.0 if all keys of a database have expired. Only a JSON document is read whole.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_COMPARE_H
 #define QUORUM_CLI_IMPORT_IMPORT_COMPARE_H

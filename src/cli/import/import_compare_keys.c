@@ -2,7 +2,7 @@
  *
  * Each key goes through steps. A round asks the source for the next step of every unfinished key,
  * and then the cluster, whose question can depend on the source's reply. A batch therefore takes a
- * few round trips, and no command reads more than one page of a value.
+ * few round trips, and no command reads more than one page of a value, or one JSON document.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +12,7 @@
 #include "cli/ctl_clock.h"
 #include "cli/ctl_reply.h"
 #include "cli/import/import_compare_internal.h"
+#include "kv/json/json_parse.h"
 
 enum {
     PAGE_BYTES = 64 * 1024, /* the aim: the source buffers one page for each key of a batch */
@@ -20,19 +21,38 @@ enum {
     PAGE_ELEMENTS_MAX = 1000,
     PAGE_GROWTH_MAX = 4,
     SAMPLE_ELEMENTS = 1000,
-    SAMPLE_BYTES = 1024 * 1024, /* of a string */
+    SAMPLE_BYTES = 1024 * 1024,     /* of a string; a larger document is not read */
+    ROUND_BYTES = 16 * 1024 * 1024, /* of documents, exceeded by at most one */
     SLACK_MS = 1000,
 };
 
 const char comparison_extra_key[] = "it exists only in the cluster";
 
-enum type { STRING, LIST, ZSET, SET, HASH, STREAM, TYPES };
+enum type {
+    STRING,
+    LIST,
+    ZSET,
+    SET,
+    HASH,
+    STREAM,
+    JSON,
+    BLOOM,
+    CUCKOO,
+    CMS,
+    TOP_K,
+    T_DIGEST,
+    TYPES
+};
+
+enum { FIELDS_MAX = 5 };
 
 static const struct {
     const char *name;
     const char *size;   /* the command for its size */
     const char *page;   /* the command for a page of it */
     const char *lookup; /* the command that finds the source's page in the cluster; NULL: `page` */
+    /* Those of a sketch's INFO that do not depend on randomness or on the server's version. */
+    const char *fields[FIELDS_MAX];
 } types[TYPES] = {
     [STRING] = {"string", "STRLEN", "GETRANGE", NULL},
     [LIST] = {"list", "LLEN", "LRANGE", NULL},
@@ -40,6 +60,16 @@ static const struct {
     [SET] = {"set", "SCARD", "SSCAN", "SMISMEMBER"},
     [HASH] = {"hash", "HLEN", "HSCAN", "HMGET"},
     [STREAM] = {"stream", "XLEN", "XRANGE", NULL},
+    [JSON] = {"ReJSON-RL", "EXISTS", "JSON.GET", NULL},
+    [BLOOM] = {"MBbloom--", "BF.INFO",
+               .fields = {"Capacity", "Number of filters", "Number of items inserted",
+                          "Expansion rate"}},
+    [CUCKOO] = {"MBbloomCF", "CF.INFO",
+                .fields = {"Number of buckets", "Number of filters", "Bucket size",
+                           "Number of items inserted", "Expansion rate"}},
+    [CMS] = {"CMSk-TYPE", "CMS.INFO", .fields = {"width", "depth", "count"}},
+    [TOP_K] = {"TopK-TYPE", "TOPK.INFO", .fields = {"k", "width", "depth"}},
+    [T_DIGEST] = {"TDIS-TYPE", "TDIGEST.INFO", .fields = {"Compression", "Observations"}},
 };
 
 enum step {
@@ -47,6 +77,7 @@ enum step {
     STEP_EXPIRY,
     STEP_SIZE,
     STEP_PAGE,
+    STEP_DOCUMENT,
     STEP_FIELD_TIMES, /* of the hash fields in the last page */
     STEP_LAST_ID,
     STEP_GROUPS,
@@ -132,7 +163,16 @@ static void ask(const struct comparison *comparison, const struct key *key, cons
                                   key->name);
         return;
     case STEP_SIZE:
-        (void)import_pipeline_ask(query, types[key->type].size, key->name);
+        if (key->type == JSON && there != NULL) { /* RedisJSON would walk the whole document */
+            (void)import_pipeline_begin(query, "MEMORY", 2);
+            import_pipeline_add_text(query, "USAGE");
+            import_pipeline_add(query, key->name);
+        } else {
+            (void)import_pipeline_ask(query, types[key->type].size, key->name);
+        }
+        return;
+    case STEP_DOCUMENT:
+        (void)import_pipeline_ask(query, types[key->type].page, key->name);
         return;
     case STEP_PAGE:
         if (there != NULL && types[key->type].lookup != NULL) {
@@ -185,6 +225,24 @@ static bool have_same_scores(const redisReply *a, const redisReply *b)
         is_same = are_same(a->element[i], b->element[i]) && ours != NULL && theirs != NULL &&
                   strtod(ours, NULL) == strtod(theirs, NULL);
     }
+    return is_same;
+}
+
+/* Versions of RedisJSON differ in how they write numbers, and in the order of members. */
+static bool are_same_document(const redisReply *a, const redisReply *b)
+{
+    if (are_same(a, b) || a->type != REDIS_REPLY_STRING || b->type != REDIS_REPLY_STRING) {
+        return are_same(a, b);
+    }
+    struct buf packed[2] = {{0}, {0}};
+    struct json_parsed parsed;
+    uint64_t steps = UINT64_MAX;
+    const bool is_same = json_parse(import_reply_text(a), &packed[0], &parsed) &&
+                         json_parse(import_reply_text(b), &packed[1], &parsed) &&
+                         json_equals(json_node_of(buf_slice(&packed[0])),
+                                     json_node_of(buf_slice(&packed[1])), &steps);
+    buf_deinit(&packed[0]);
+    buf_deinit(&packed[1]);
     return is_same;
 }
 
@@ -298,14 +356,16 @@ static const char *check_type(const struct comparison *comparison, struct key *k
                               const redisReply *there, const redisReply *here)
 {
     key->type = 0;
-    while (key->type < TYPES && !slice_is_word(import_reply_text(there), types[key->type].name)) {
+    while (key->type < TYPES &&
+           !slice_equals(import_reply_text(there), slice_of_string(types[key->type].name))) {
         key->type++;
     }
     key->step = STEP_EXPIRY;
     if (slice_is_word(import_reply_text(there), "none")) {
         return comparison_extra_key;
     }
-    if (key->type == TYPES) { /* a module's type, which the import has reported as not taken */
+    if (key->type ==
+        TYPES) { /* an unknown module's type, which the import has reported as not taken */
         key->step = STEP_DONE;
         return comparison->named_bytes > 0 ? NULL : "its type is not supported";
     }
@@ -313,6 +373,30 @@ static const char *check_type(const struct comparison *comparison, struct key *k
         return "it is missing in the cluster";
     }
     return are_same(there, here) ? NULL : "its type differs in the cluster";
+}
+
+static const char *check_size(const struct comparison *comparison, struct key *key,
+                              const redisReply *there, const redisReply *here)
+{
+    const char *const *fields = types[key->type].fields;
+    if (key->type == JSON) {
+        key->size = (uint64_t)here->integer;
+        key->step = comparison->is_full || key->size <= SAMPLE_BYTES ? STEP_DOCUMENT : STEP_DONE;
+        return NULL;
+    }
+    if (fields[0] != NULL) {
+        bool is_same = true;
+        for (size_t i = 0; is_same && i < FIELDS_MAX && fields[i] != NULL; i++) {
+            is_same = have_same_field(there, here, fields[i]);
+        }
+        key->step = STEP_DONE;
+        return is_same ? NULL : "its parameters or its count differ in the cluster";
+    }
+    key->step = STEP_PAGE;
+    key->size = (uint64_t)there->integer;
+    key->page = key->type == STRING ? PAGE_BYTES : PAGE_ELEMENTS_FIRST;
+    (void)snprintf(key->cursor, sizeof(key->cursor), "%s", key->type == STREAM ? "-" : "0");
+    return are_same(there, here) ? NULL : "its size differs in the cluster";
 }
 
 /* Takes ownership of *there if the next step needs it. */
@@ -363,11 +447,10 @@ static const char *check(struct comparison *comparison, struct key *key, redisRe
                    ? NULL
                    : "its time to live differs in the cluster";
     case STEP_SIZE:
-        key->step = STEP_PAGE;
-        key->size = (uint64_t)(*there)->integer;
-        key->page = key->type == STRING ? PAGE_BYTES : PAGE_ELEMENTS_FIRST;
-        (void)snprintf(key->cursor, sizeof(key->cursor), "%s", key->type == STREAM ? "-" : "0");
-        return are_same(*there, here) ? NULL : "its size differs in the cluster";
+        return check_size(comparison, key, *there, here);
+    case STEP_DOCUMENT:
+        key->step = STEP_DONE;
+        return are_same_document(*there, here) ? NULL : "its value differs in the cluster";
     case STEP_PAGE:
         return check_page(comparison, key, there, here);
     case STEP_FIELD_TIMES:
@@ -420,6 +503,16 @@ static bool run_round(struct comparison *comparison, struct key *keys, size_t co
     return is_answered;
 }
 
+/* How many keys take part in a round. The source buffers all its replies. */
+static size_t count_round(const struct key *keys, size_t count)
+{
+    size_t taken = 0;
+    for (uint64_t bytes = 0; taken < count && bytes < ROUND_BYTES; taken++) {
+        bytes += keys[taken].step == STEP_DOCUMENT ? keys[taken].size : 0;
+    }
+    return taken;
+}
+
 bool comparison_compare_keys(struct comparison *comparison, redisReply *const *names, size_t count)
 {
     struct key *keys = mem_alloc_zeroed(count + 1, sizeof(*keys));
@@ -429,7 +522,7 @@ bool comparison_compare_keys(struct comparison *comparison, redisReply *const *n
     }
     while (count > 0) {
         size_t unfinished = 0;
-        is_answered = run_round(comparison, keys, count);
+        is_answered = run_round(comparison, keys, count_round(keys, count));
         for (size_t i = 0; i < count; i++) {
             if (is_answered && keys[i].step != STEP_DONE) {
                 keys[unfinished++] = keys[i];

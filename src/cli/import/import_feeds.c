@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "cli/ctl_interrupt.h"
+#include "cli/import/import_load.h"
 
 /* An import of a cluster into itself would empty its source, and then repeat each write forever. */
 static bool is_distinct(struct import_target *target, struct import_control *control)
@@ -15,6 +16,21 @@ static bool is_distinct(struct import_target *target, struct import_control *con
         freeReplyObject(info);
     }
     return is_other;
+}
+
+/* Asks as Dapr does. A server with JSON complains about the arguments instead. */
+static bool check_json(const struct import_target *target, struct import_control *control)
+{
+    static const char *const unknown[] = {"ERR unknown command", NULL};
+    struct import_pipeline query = {.count = 0};
+    (void)import_pipeline_begin(&query, "JSON.GET", 0);
+    const bool is_answered = import_control_query(control, &query);
+    if (is_answered && query.replies[0]->type == REDIS_REPLY_ERROR &&
+        import_error_is_one_of(query.replies[0]->str, unknown)) {
+        import_warn_of_json(target, "the source has no JSON commands");
+    }
+    import_pipeline_clear(&query);
+    return is_answered;
 }
 
 /* The operator has named one server, and may not expect others to be paused. */
@@ -36,6 +52,7 @@ enum ctl_exit import_live_open(struct import_live *live, const struct ctl_target
     struct import_source named = {.node = *node, .report = live->target.report};
     struct import_control control = {.source = &named};
     bool is_found = is_distinct(&live->target, &control) &&
+ (!live->target.limits.has_json || check_json(&live->target, &control)) &&
                     (is_single || import_masters_find(&control, &live->masters));
     import_control_close(&control);
     if (!is_found) {

@@ -351,6 +351,9 @@ enum ctl_exit import_files_load(const struct import_files *files, struct import_
         import_eviction_read(target, &before);
         answer = load_all(files, target);
         answer = answer == CTL_OK ? check_eviction(target, &before) : answer;
+        if (answer == CTL_OK && !target->report->has_seen_json) {
+            import_warn_of_json(target, "the input has no JSON documents");
+        }
         import_report_print(target->report);
     }
     return answer;

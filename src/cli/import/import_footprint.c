@@ -7,6 +7,7 @@
 #include "base/min_max.h"
 #include "base/rdb.h"
 #include "cli/import/import_elements.h"
+#include "kv/container.h"
 
 /* All figures are bytes, except the counts. Those of tables and trees are averages. */
 enum {
@@ -188,8 +189,17 @@ static uint64_t outside_bytes(const struct sums *sums, const struct import_rdb_i
     }
 }
 
+static uint64_t key_bytes(const struct import_rdb_item *item, uint64_t inside)
+{
+    return cell_size(ITEM + item->key.size + inside) + KEY_IN_TABLE +
+           (item->expiry_ms != 0 ? ITEM_EXPIRY + KEY_IN_EXPIRY_HEAP : 0);
+}
+
 uint64_t import_footprint(const struct import_rdb_item *item)
 {
+    if (item->module != NULL) {
+        return key_bytes(item, ITEM_POINTER) + container_memory(item->module);
+    }
     enum rdb_kind kind = rdb_kind_of(item->type);
     struct value_sums sums = {.elements.kind = kind, .times.kind = RDB_KIND_ZSET};
     if (!import_elements_visit(item->type, item->value, visit_element, &sums) ||
@@ -198,8 +208,7 @@ uint64_t import_footprint(const struct import_rdb_item *item)
     }
     uint64_t outside = outside_bytes(&sums.elements, item);
     uint64_t inside = outside > 0 ? ITEM_POINTER : sums.elements.tokens - 1;
-    uint64_t bytes = cell_size(ITEM + item->key.size + inside) + outside + KEY_IN_TABLE;
-    bytes += item->expiry_ms != 0 ? ITEM_EXPIRY + KEY_IN_EXPIRY_HEAP : 0;
+    uint64_t bytes = key_bytes(item, inside) + outside;
     if (sums.times.count > 0) {
         bytes += FIELD_TIMES + item->key.size + hash_or_set_bytes(&sums.times);
         bytes += sums.times.count > PACK_COUNT_MAX ? sums.times.count * FIELD_TIME_SLACK : 0;

@@ -1,7 +1,7 @@
 /* import_footprint.h -- a model of the memory that a key of an RDB file takes in a node.
  *
- * quorumctl cannot include the keyspace's code, so the model repeats the main figures of its
- * layout. tests/estimates compares the model with a real node, and fails when the two drift
+ * The model repeats the main figures of the keyspace's layout; only a module's value is decoded and
+ * measured. tests/estimates compares the model with a real node, and fails when the two drift
  * apart.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_FOOTPRINT_H

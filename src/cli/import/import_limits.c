@@ -19,6 +19,7 @@ enum {
     SEVERAL_MS_MAX = 10000,
 };
 
+/* "no" reads as 0, and "yes" as 1. */
 static uint64_t read_option(redisContext *node, const char *name)
 {
     const char *words[] = {"CONFIG", "GET", name};
@@ -26,7 +27,9 @@ static uint64_t read_option(redisContext *node, const char *name)
     uint64_t value = UINT64_MAX;
     redisReply *reply = ctl_call(node, ANSWER_SECONDS, 3, words, error);
     if (reply != NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 2) {
-        (void)number_parse_uint64(slice_of_string(reply->element[1]->str), &value);
+        const struct slice text = slice_of_string(reply->element[1]->str);
+        value = slice_is_word(text, "no") ? 0 : slice_is_word(text, "yes") ? 1 : value;
+        (void)number_parse_uint64(text, &value);
     }
     freeReplyObject(reply);
     return value;
@@ -67,6 +70,11 @@ bool import_limits_read(redisContext *node, uint64_t bulk_max, struct import_lim
     out->may_be_sharded = reply == NULL || ctl_info_number(info, "raft_level", 0) >= LEVEL_SHARDS;
     out->has_libraries = ctl_info_number(info, "number_of_libraries", 0) > 0;
     out->is_foreign = reply != NULL && strstr(info, "raft_") == NULL;
+    if (ctl_info_number(info, "raft_level", 0) >= LEVEL_MODULE_TYPES) {
+        const uint64_t json = read_option(node, "json-and-search");
+        out->has_json = json == 1;
+        out->lacks_json = json == 0;
+    }
     freeReplyObject(reply);
     out->write_max = (is_alone ? LIMIT_ENTRY_BYTES : several) - FRAME_BYTES;
     /* Half, because a sorted set costs more than its weight, and a batch may end in such a value.

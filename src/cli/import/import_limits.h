@@ -20,6 +20,9 @@ struct import_limits {
     bool has_info;       /* the node answered INFO */
     bool is_maxmemory;   /* maxmemory sets data_max, and not the safe limit */
     bool has_libraries;
+    /* The option json-and-search. Both are false if the cluster does not report it. */
+    bool has_json;
+    bool lacks_json;
     bool may_be_sharded; /* its level allows shards, or is unknown */
     bool is_foreign;     /* the server answers INFO, and is not a Quorum node */
 };

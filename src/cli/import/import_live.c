@@ -145,6 +145,7 @@ static enum ctl_exit load(struct import_live *live)
         memcpy(feed->loaded_history, feed->source.history, sizeof(feed->loaded_history));
         import_stream_end(&feed->stream);
         import_stream_begin(&feed->stream, databases[i]);
+        feed->stream.control = &feed->control;
         feed->stream.slots = slots_of(live, i);
     }
     mem_free(files);

@@ -6,6 +6,8 @@
 #include "base/rdb.h"
 #include "cli/import/import_interrupt.h"
 #include "cli/import/import_parts.h"
+#include "cli/import/import_split.h"
+#include "kv/types/container_types.h"
 
 const char import_no_such_database[] = "a cluster has only databases 0 to 15";
 
@@ -13,6 +15,9 @@ const char import_too_large[] = "it is larger than proto-max-bulk-len allows";
 
 const char import_too_large_command[] =
     "the command is too large for one write; see proto-max-bulk-len and request-timeout";
+
+const char import_needs_json[] =
+    "JSON is turned off in the cluster; run CONFIG SET json-and-search yes, and import again";
 
 const char import_note_libraries[] =
     "function libraries are taken only from the master of slot 0; all masters should have the same";
@@ -24,12 +29,41 @@ static const char too_large_element[] =
  */
 enum { PAYLOAD_VERSION = 11, PAYLOAD_VERSION_TIMED = 12, PAYLOAD_EXTRA_BYTES = 11 };
 
+bool import_is_json_command(struct slice verb)
+{
+    return verb.size > 5 && slice_is_word(slice_of(verb.bytes, 5), "json.");
+}
+
+void import_warn_of_json(const struct import_target *target, const char *evidence)
+{
+    if (target->limits.has_json) {
+        import_report_say(target->report,
+                          "Warning: %s, but the cluster offers JSON. A program that detects JSON, "
+                          "such as Dapr, may then fail to read its old data. To hide JSON, run "
+                          "CONFIG SET json-and-search no before you move the clients.",
+                          evidence);
+    }
+}
+
 void import_put_footer(struct buf *out, size_t begin)
 {
     uint8_t type = buf_size(out) > begin ? buf_slice(out).bytes[begin] : RDB_STRING;
     bool is_timed = type == RDB_HASH_TIMED || type == RDB_HASH_TIMED_LISTPACK;
     bytes_put_u16(out, is_timed ? PAYLOAD_VERSION_TIMED : PAYLOAD_VERSION);
     bytes_put_u64(out, crc64(slice_of(buf_slice(out).bytes + begin, buf_size(out) - begin)));
+}
+
+uint64_t import_payload_size(const struct import_rdb_item *item)
+{
+    return item->value.size + PAYLOAD_EXTRA_BYTES;
+}
+
+void import_put_payload(struct buf *out, const struct import_rdb_item *item)
+{
+    size_t begin = buf_size(out);
+    bytes_put_u8(out, item->type);
+    buf_append_slice(out, item->value);
+    import_put_footer(out, begin);
 }
 
 void import_put_restore(struct buf *out, const struct import_rdb_item *item)
@@ -40,10 +74,7 @@ void import_put_restore(struct buf *out, const struct import_rdb_item *item)
     reply_bulk(&writer, item->key);
     reply_bulk_integer(&writer, item->expiry_ms);
     size_t bulk = reply_bulk_begin(&writer);
-    size_t begin = buf_size(out);
-    bytes_put_u8(out, item->type);
-    buf_append_slice(out, item->value);
-    import_put_footer(out, begin);
+    import_put_payload(out, item);
     reply_bulk_end(&writer, bulk);
     reply_bulk_string(&writer, "REPLACE");
     reply_bulk_string(&writer, "ABSTTL");
@@ -64,7 +95,7 @@ static void put_code(struct buf *out, const struct import_rdb_item *item)
 
 bool import_restore_fits(const struct import_target *target, const struct import_rdb_item *item)
 {
-    uint64_t bytes = item->value.size + PAYLOAD_EXTRA_BYTES;
+    uint64_t bytes = import_payload_size(item);
     return bytes <= target->bulk_max && bytes + item->key.size <= target->limits.write_max;
 }
 
@@ -73,12 +104,34 @@ static struct import_plan refuse(const char *why_not)
     return (struct import_plan){.way = IMPORT_WAY_REFUSED, .why_not = why_not};
 }
 
+static struct import_plan plan_module(const struct import_target *target,
+                                      const struct import_rdb_item *item)
+{
+    if (target->limits.level < LEVEL_MODULE_TYPES) {
+        return refuse("JSON, filters and sketches need a later version of Quorum on all nodes");
+    }
+    if (item->module->type == VALUE_TYPE_JSON && target->limits.lacks_json) {
+        return refuse(import_needs_json);
+    }
+    const bool fits = import_restore_fits(target, item);
+    const uint64_t weight = item->value.size + container_data_bytes(item->module);
+    if (!(fits && weight <= target->limits.whole_max) &&
+        import_split_is_possible(item, target->bulk_max)) {
+        return (struct import_plan){.way = IMPORT_WAY_PARTS};
+    }
+    return fits ? (struct import_plan){.way = IMPORT_WAY_WHOLE}
+                : refuse("the sketch exceeds one write, and also proto-max-bulk-len or 250 MB");
+}
+
 static struct import_plan plan_key(const struct import_target *target,
                                    const struct import_rdb_item *item)
 {
     struct import_plan plan = {.way = IMPORT_WAY_WHOLE};
     if (item->database >= LIMIT_DATABASES) {
         return refuse(import_no_such_database);
+    }
+    if (item->module != NULL) {
+        return plan_module(target, item);
     }
     if (!import_elements_measure(item->type, item->value, &plan.size)) {
         return refuse("its value is damaged, or has a string of over 512 MB");
@@ -121,6 +174,7 @@ static enum ctl_exit take_item(struct import_target *target, const struct import
 {
     struct import_report *report = target->report;
     struct import_plan plan = import_load_plan(target, item);
+    report->has_seen_json |= item->module != NULL && item->module->type == VALUE_TYPE_JSON;
     if (plan.way == IMPORT_WAY_REFUSED && item->is_member) {
         import_report_lose_other(report, item->database, item->key, plan.why_not);
     } else if (plan.way == IMPORT_WAY_REFUSED) {

@@ -12,6 +12,12 @@
 extern const char import_no_such_database[];
 extern const char import_too_large[];
 extern const char import_too_large_command[];
+extern const char import_needs_json[];
+
+bool import_is_json_command(struct slice verb);
+
+/* Warns, if the cluster offers JSON, that the source did not. */
+void import_warn_of_json(const struct import_target *target, const char *evidence);
 
 /* For the libraries of the other masters of a Redis Cluster. */
 extern const char import_note_libraries[];
@@ -36,6 +42,10 @@ bool import_restore_fits(const struct import_target *target, const struct import
 
 /* Ends the payload at offset begin with a version that the cluster reads, and with its checksum. */
 void import_put_footer(struct buf *out, size_t begin);
+
+/* The payload that RESTORE takes for a key's value. */
+uint64_t import_payload_size(const struct import_rdb_item *item);
+void import_put_payload(struct buf *out, const struct import_rdb_item *item);
 
 /* Appends "RESTORE key time payload REPLACE ABSTTL": the payload is the value as the file has it,
  * with the version and the checksum that belong behind it. */

@@ -9,6 +9,7 @@
 #include "base/rdb.h"
 #include "cli/import/import_load.h"
 #include "cli/import/import_shards.h"
+#include "cli/import/import_split.h"
 
 /* ---- Commands ---- */
 
@@ -284,6 +285,39 @@ static bool send_stream(struct builder *builder, const struct import_rdb_item *i
     return flush(sender);
 }
 
+/* ---- Values of modules ---- */
+
+static uint64_t weigh(const struct slice *texts, uint32_t count)
+{
+    uint64_t weight = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        weight += import_text_weight(texts[i].size);
+    }
+    return weight;
+}
+
+static bool send_part(void *context, const struct slice *words, uint32_t count)
+{
+    struct sender *sender = context;
+    if (!make_room(sender, weigh(words, count))) {
+        return false;
+    }
+    struct reply writer = {.out = import_target_add(shard_of(sender), sender->database, NULL),
+                           .protocol = REPLY_RESP2};
+    reply_array(&writer, count);
+    for (uint32_t i = 0; i < count; i++) {
+        reply_bulk(&writer, words[i]);
+    }
+    return true;
+}
+
+static bool send_module(struct sender *sender, const struct import_rdb_item *item)
+{
+    const struct import_splitter splitter = {sender->key, sender->target->limits.part_max / 2,
+                                             send_part, sender};
+    return import_split(&splitter, item) && flush(sender);
+}
+
 /* ---- Keys ---- */
 
 /* Eviction, a FLUSHALL or a duplicate member would otherwise leave a short value unnoticed. name is
@@ -352,9 +386,9 @@ enum ctl_exit import_parts_send_key(struct import_target *target,
     struct sender *sender = &builder.sender;
     bool was_once = target->is_once;
     target->is_once = true;
-    bool is_sent = builder.kind == RDB_KIND_STREAM ? send_stream(&builder, item)
+    bool is_sent = item->module != NULL ? send_module(sender, item) : builder.kind == RDB_KIND_STREAM ? send_stream(&builder, item)
                                                    : send_elements(&builder, item);
-    if (is_sent && is_complete(&builder, name, size)) {
+    if (is_sent && (item->module != NULL || is_complete(&builder, name, size))) {
         publish(&builder, item);
     } else if (sender->answer == CTL_OK) {
         struct arguments none = {.count = 0};
@@ -396,15 +430,6 @@ static uint32_t find_stride(const struct resp_command *command)
         }
     }
     return 0;
-}
-
-static uint64_t weigh(const struct slice *texts, uint32_t count)
-{
-    uint64_t weight = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        weight += import_text_weight(texts[i].size);
-    }
-    return weight;
 }
 
 enum import_fit import_parts_fit_command(const struct import_target *target,

@@ -2,12 +2,16 @@
 #include "cli/import/import_rdb.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/crc64.h"
 #include "base/number.h"
 #include "base/rdb.h"
 #include "cli/ctl_text.h"
 #include "cli/import/import_value.h"
+#include "command/rdb/module_codec.h"
+#include "kv/block/block_array.h"
+#include "kv/types/container_types.h"
 
 enum mark {
     MARK_KEY_METADATA = 243, /* in a file of Valkey: a slot that is being imported */
@@ -96,6 +100,8 @@ void import_rdb_end(struct import_rdb *rdb)
 {
     buf_deinit(&rdb->text);
     buf_deinit(&rdb->converted);
+    container_free(rdb->module);
+    rdb->module = NULL;
 }
 
 /* ---- What it holds ---- */
@@ -134,14 +140,50 @@ static bool read_note(struct import_rdb *rdb, struct import_rdb_item *item)
     return is_script || is_member;
 }
 
-/* What modules write beside the keys. */
-static enum import_rdb_kind read_module(struct import_rdb *rdb, struct import_rdb_item *item)
+/* Reads what a module writes apart from the keys. True: it is an item. */
+static bool read_module(struct import_rdb *rdb, struct import_rdb_item *item)
 {
     char name[10];
     import_value_module_name(rdb_get_length(&rdb->bytes), name);
+    struct bytes_reader bytes = rdb->bytes;
     import_value_skip_module(&rdb->bytes);
+    /* The search module always writes its records: a phase, and then a count or nothing. */
+    const bool is_indexes = strcmp(name, "ft_index0") == 0;
+    struct module_reader fields = {.bytes = &bytes};
+    (void)module_get_integer(&fields);
+    if (module_get_integer(&fields) == 0 && (is_indexes || strcmp(name, "scdtype00") == 0)) {
+        return false;
+    }
     item->key = slice_of(NULL, 0);
-    return skip_item(rdb, item, "data of the module %s", name);
+    item->kind = skip_item(rdb, item,
+                           is_indexes ? "search indexes (%s) are not imported, because Quorum has "
+                                        "no FT commands; the indexed keys are"
+                                      : "data of the module %s",
+                           name);
+    return true;
+}
+
+static enum import_rdb_kind read_module_value(struct import_rdb *rdb, struct import_rdb_item *item)
+{
+    char name[10];
+    struct bytes_reader bytes = bytes_reader_of(item->value);
+    const uint64_t id = rdb_get_length(&bytes);
+    const enum value_type type = module_find_type(id);
+    import_value_module_name(id, name);
+    if (type == VALUE_TYPE_COUNT || rdb->skips_modules) {
+        return skip_item(rdb, item, "its type belongs to the module %s", name);
+    }
+    rdb->module = container_create(type, 0);
+    const char *problem = module_read(&bytes, id, BLOCK_ARRAY_BYTES_MAX, rdb->module);
+    if (problem != NULL) {
+        (void)snprintf(rdb->why_not, sizeof(rdb->why_not), "%s version %u: %s", name,
+                       (unsigned)(id % RDB_MODULE_VERSIONS), problem);
+        item->why_not = rdb->why_not;
+        return IMPORT_RDB_SKIPPED;
+    }
+    item->module = rdb->module = container_close(rdb->module);
+    item->type = RDB_MODULE;
+    return IMPORT_RDB_KEY;
 }
 
 /* The length of an unknown value is unknown, so nothing after it can be read. */
@@ -179,11 +221,8 @@ static enum import_rdb_kind read_key(struct import_rdb *rdb, struct import_rdb_i
         return IMPORT_RDB_BAD;
     }
     item->value = slice_of(begin, (size_t)(rdb->bytes.at - begin));
-    if (type == IMPORT_TYPE_MODULE) {
-        char name[10];
-        struct bytes_reader value = bytes_reader_of(item->value);
-        import_value_module_name(rdb_get_length(&value), name);
-        return skip_item(rdb, item, "its type belongs to the module %s", name);
+    if (type == RDB_MODULE) {
+        return read_module_value(rdb, item);
     }
     if (type == IMPORT_TYPE_KEYDB_CRON) {
         return skip_item(rdb, item, "%s", "it is a KeyDB cron job");
@@ -271,8 +310,7 @@ static bool read_mark(struct import_rdb *rdb, struct import_rdb_item *item, uint
         item->kind = IMPORT_RDB_LIBRARY;
         return true;
     case MARK_MODULE:
-        item->kind = read_module(rdb, item);
-        return true;
+        return read_module(rdb, item);
     case MARK_END:
         (void)bytes_get_bytes(bytes, rdb->version >= VERSION_WITH_CHECKSUM ? CHECKSUM_BYTES : 0);
         item->kind = IMPORT_RDB_END;
@@ -289,6 +327,8 @@ static bool read_mark(struct import_rdb *rdb, struct import_rdb_item *item, uint
 enum import_rdb_kind import_rdb_next(struct import_rdb *rdb, struct import_rdb_item *item)
 {
     *item = (struct import_rdb_item){.kind = IMPORT_RDB_BAD};
+    container_free(rdb->module);
+    rdb->module = NULL;
     bool is_item = false;
     while (!is_item && !rdb->bytes.bad) {
         uint8_t type = bytes_get_u8(&rdb->bytes);
@@ -331,6 +371,7 @@ size_t import_rdb_check(struct slice file, uint64_t *stream_database, char *erro
     struct import_rdb rdb;
     struct import_rdb_item item = {.kind = IMPORT_RDB_BAD};
     if (import_rdb_begin(&rdb, file)) {
+        rdb.skips_modules = true;
         while (import_rdb_next(&rdb, &item) < IMPORT_RDB_END) {
         }
     }

@@ -13,6 +13,8 @@
 #include "base/bytes.h"
 #include "cli/ctl.h"
 
+struct container;
+
 /* The end of an error about an unknown type or opcode. */
 #define IMPORT_RDB_UNKNOWN "which cannot be imported"
 
@@ -34,6 +36,7 @@ struct import_rdb_item {
     uint8_t type;        /* as base/rdb.h has them */
     bool is_member;      /* key is the name of a member, and not of a key */
     struct slice value;  /* behind the type */
+    const struct container *module; /* the decoded value if type is RDB_MODULE, else NULL */
     const char *why_not; /* why it is skipped */
     const char *note;    /* a static text on what of the key is changed or left out; or NULL */
 };
@@ -47,7 +50,9 @@ struct import_rdb {
     uint64_t stream_database; /* that the first change behind the file is meant for */
     struct buf text;          /* of a key, where it was packed */
     struct buf converted;     /* a value that had to be written anew */
-    char why_not[64];
+    struct container *module; /* of the current item */
+    bool skips_modules;       /* their values are not decoded, and count as skipped */
+    char why_not[160];
     char error[CTL_ERROR_BYTES];
 };
 

@@ -217,6 +217,27 @@ static void rewrite_last_id(struct import_rewrite *rewrite, const struct resp_co
     copy(rewrite, original, 3, UINT32_MAX);
 }
 
+/* ---- Filters ---- */
+
+static bool rewrite_filter(struct import_rewrite *rewrite, const struct resp_command *original)
+{
+    struct import_filter_form form;
+    if (!import_filters_find_form(&rewrite->filters, original, &form)) {
+        return false;
+    }
+    const uint32_t rest = form.is_reserve ? original->arguments_count : 2;
+    add(rewrite, slice_of_string(form.verb));
+    copy(rewrite, original, 1, rest);
+    for (uint32_t i = 0; i < form.options_count; i++) {
+        add(rewrite, form.options[i]);
+    }
+    if (form.needs_items) {
+        add(rewrite, SLICE_LITERAL("ITEMS"));
+    }
+    copy(rewrite, original, rest, UINT32_MAX);
+    return true;
+}
+
 /* ---- All commands ---- */
 
 /* Returns whether rewrite->command replaces the original, which has three arguments or more. */
@@ -246,8 +267,10 @@ static bool rewrite_command(struct import_rewrite *rewrite, const struct resp_co
         rewrite_restore(rewrite, original);
         return true;
     }
-    return slice_is_word(verb, "function") && slice_is_word(original->arguments[1], "restore") &&
-           rewrite_libraries(rewrite, original);
+    if (slice_is_word(verb, "function")) {
+        return slice_is_word(original->arguments[1], "restore") && rewrite_libraries(rewrite, original);
+    }
+    return rewrite_filter(rewrite, original);
 }
 
 const struct resp_command *import_rewrite(struct import_rewrite *rewrite,

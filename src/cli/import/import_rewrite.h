@@ -9,6 +9,7 @@
 #define QUORUM_CLI_IMPORT_IMPORT_REWRITE_H
 
 #include "base/buf.h"
+#include "cli/import/import_filters.h"
 #include "wire/resp_parser.h"
 
 /* Zeroed, it is ready. */
@@ -18,6 +19,7 @@ struct import_rewrite {
     struct slice *words;
     uint32_t capacity;
     struct buf payload;
+    struct import_filters filters;
 };
 
 /* Takes a command with at least one argument. Returns the command to send, which is valid until the

@@ -60,7 +60,7 @@ static struct route find_route(struct import_target *target, const struct resp_c
     static const char *const definitions[] = {"function", "script", NULL};
     static const char *const removals[] = {"del", "unlink", NULL};
     /* A server records MSETNX only if it has set all keys. */
-    static const char *const assignments[] = {"mset", "msetnx", NULL};
+    static const char *const assignments[] = {"mset", "msetnx", "json.mset", NULL};
     struct slice verb = command->arguments[0];
     struct route route = {.way = TO_ONE, .shard = import_target_at(target, 0)};
     if (target->shards == NULL || is_one_of(verb, definitions)) {
@@ -77,8 +77,8 @@ static struct route find_route(struct import_target *target, const struct resp_c
         route.why_not = route.keys.count > 1 ? find_separation(target, &route, command) : NULL;
     }
     if (route.why_not != NULL) {
-        bool has_pairs = is_one_of(verb, assignments) && command->arguments_count % 2 == 1;
-        route.way = has_pairs || is_one_of(verb, removals) ? BY_KEY : NOWHERE;
+        bool is_whole = is_one_of(verb, assignments) && command->arguments_count % route.keys.step == 1;
+        route.way = is_whole || is_one_of(verb, removals) ? BY_KEY : NOWHERE;
     } else if (route.keys.count == 0 && is_one_of(verb, flushes)) {
         route.way = TO_ALL;
     }

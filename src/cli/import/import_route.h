@@ -1,8 +1,8 @@
 /* import_route.h -- which shards get a command of a replication stream or an append-only file.
  *
- * A command goes to the shard of its keys. DEL, UNLINK, MSET and MSETNX are split by key if they
- * have to be. FLUSHALL and FLUSHDB go to every shard. Other commands without keys go to shard 0,
- * which passes functions, scripts and messages on.
+ * A command goes to the shard of its keys. DEL, UNLINK, MSET, MSETNX and JSON.MSET are split by
+ * key if they have to be. FLUSHALL and FLUSHDB go to every shard. Other commands without keys go to
+ * shard 0, which passes functions, scripts and messages on.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_ROUTE_H
 #define QUORUM_CLI_IMPORT_IMPORT_ROUTE_H

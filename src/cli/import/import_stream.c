@@ -181,14 +181,23 @@ static const char *find_obstacle(uint64_t database, const struct import_target *
             return import_too_large;
         }
     }
+    if (target->limits.lacks_json && import_is_json_command(command->arguments[0])) {
+        return import_needs_json;
+    }
     return database >= LIMIT_DATABASES ? import_no_such_database : NULL;
 }
 
 static void send_command(struct import_stream *stream, struct import_target *target,
                          const struct resp_command *original)
 {
-    const struct resp_command *command = import_rewrite(&stream->rewrite, original);
     const struct slice *words = original->arguments;
+    if (stream->control != NULL &&
+        !import_filters_prepare(&stream->rewrite.filters, stream->control, words[0])) {
+        stream->has_failed = true;
+        return;
+    }
+    target->report->has_seen_json |= import_is_json_command(words[0]);
+    const struct resp_command *command = import_rewrite(&stream->rewrite, original);
     enum route route = target->has_only ? route_of(stream, original, target->only) : ROUTE_SEND;
     stream->is_lost |= route == ROUTE_LOST;
     if (route == ROUTE_SKIP || route == ROUTE_LOST) {

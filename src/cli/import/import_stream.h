@@ -11,6 +11,7 @@
 struct import_stream {
     struct resp_parser *parser;
     struct import_rewrite rewrite;
+    struct import_control *control; /* of a running source; NULL for a file */
     uint64_t database;
     bool is_in_transaction; /* between MULTI and EXEC: the batch may not end here */
     bool is_lost; /* one database is wanted, and a command may have brought keys from another */

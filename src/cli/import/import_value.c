@@ -56,21 +56,20 @@ static void skip_numbered(struct bytes_reader *reader, uint32_t texts)
 
 void import_value_skip_module(struct bytes_reader *reader)
 {
-    enum { END, SIGNED, UNSIGNED, FLOAT, DOUBLE, TEXT };
-    for (uint64_t kind = rdb_get_length(reader); kind != END && !reader->bad;
+    for (uint64_t kind = rdb_get_length(reader); kind != RDB_MODULE_END && !reader->bad;
          kind = rdb_get_length(reader)) {
         switch (kind) {
-        case SIGNED:
-        case UNSIGNED:
+        case RDB_MODULE_SIGNED:
+        case RDB_MODULE_UNSIGNED:
             (void)rdb_get_length(reader);
             break;
-        case FLOAT:
+        case RDB_MODULE_FLOAT:
             skip_bytes(reader, sizeof(float));
             break;
-        case DOUBLE:
+        case RDB_MODULE_DOUBLE:
             skip_bytes(reader, sizeof(double));
             break;
-        case TEXT:
+        case RDB_MODULE_STRING:
             rdb_skip_text(reader);
             break;
         default:
@@ -138,7 +137,7 @@ bool import_value_skip(struct bytes_reader *reader, uint32_t type)
         skip_elements(reader, 1, 0);
         skip_elements(reader, 1, 0);
         return true;
-    case IMPORT_TYPE_MODULE:
+    case RDB_MODULE:
         (void)rdb_get_length(reader);
         import_value_skip_module(reader);
         return true;

@@ -10,7 +10,6 @@
 
 /* Types that RESTORE does not read: see base/rdb.h for the others. */
 enum {
-    IMPORT_TYPE_MODULE = 7,
     /* Hashes whose fields expire, from the release candidates of Redis 7.4. */
     IMPORT_TYPE_EARLY_HASH = 22,
     IMPORT_TYPE_EARLY_HASH_LISTPACK = 23,

@@ -3,17 +3,24 @@
 #include "command/rdb/module_codec.h"
 #include "command/value_types.h"
 
-/* VALUE_TYPE_COUNT: the keyspace has no such type. */
-static enum value_type find_type(const struct keyspace *keyspace, uint64_t id)
+enum value_type module_find_type(uint64_t id)
 {
     for (enum value_type type = 0; type < VALUE_TYPE_COUNT; type++) {
-        const struct value_operations *row = value_operations_of(type);
-        if (row->codec != NULL && row->level <= keyspace_level(keyspace) &&
+        if (value_operations_of(type)->codec != NULL &&
             rdb_module_id(value_type_name(type), (uint32_t)(id % RDB_MODULE_VERSIONS)) == id) {
             return type;
         }
     }
     return VALUE_TYPE_COUNT;
+}
+
+/* VALUE_TYPE_COUNT: the keyspace has no such type. */
+static enum value_type find_type(const struct keyspace *keyspace, uint64_t id)
+{
+    const enum value_type type = module_find_type(id);
+    return type != VALUE_TYPE_COUNT && value_operations_of(type)->level <= keyspace_level(keyspace)
+               ? type
+               : VALUE_TYPE_COUNT;
 }
 
 void dump_put_module(struct buf *out, const struct container *container)
@@ -24,24 +31,30 @@ void dump_put_module(struct buf *out, const struct container *container)
     rdb_put_length(out, RDB_MODULE_END);
 }
 
+const char *module_read(struct bytes_reader *bytes, uint64_t id, uint64_t room,
+                        struct container *container)
+{
+    struct module_reader fields = {
+        .bytes = bytes, .version = (uint32_t)(id % RDB_MODULE_VERSIONS), .room = room};
+    value_operations_of(container->type)->codec->read(&fields, container);
+    (void)module_require(&fields, rdb_get_length(bytes) == RDB_MODULE_END,
+                         "it has more fields than its version has");
+    buf_deinit(&fields.scratch);
+    return fields.problem;
+}
+
 void dump_get_module(struct dump_reader *reader, const struct keyspace *keyspace,
                      struct dump_value *out)
 {
     const uint64_t id = dump_get_length(reader);
-    struct module_reader fields = {.bytes = &reader->bytes,
-                                   .version = (uint32_t)(id % RDB_MODULE_VERSIONS),
-                                   .room = reader->room};
     out->type = find_type(keyspace, id);
-    if (module_require(&fields, out->type != VALUE_TYPE_COUNT,
-                       "it belongs to a module that Quorum does not have")) {
+    if (out->type == VALUE_TYPE_COUNT) {
+        out->problem = "it belongs to a module that Quorum does not have";
+    } else {
         out->container = keyspace_create_container(keyspace, out->type);
-        value_operations_of(out->type)->codec->read(&fields, out->container);
+        out->problem = module_read(&reader->bytes, id, reader->room, out->container);
     }
-    (void)module_require(&fields, dump_get_length(reader) == RDB_MODULE_END,
-                         "it has more fields than its version has");
-    out->problem = fields.problem;
-    reader->bad = reader->bad || fields.problem != NULL;
-    buf_deinit(&fields.scratch);
+    reader->bad = reader->bad || out->problem != NULL;
 }
 
 /* Passes over a field, and returns the number of bytes that it stands for. */

@@ -42,6 +42,13 @@ struct module_codec {
     void (*read)(struct module_reader *reader, struct container *container);
 };
 
+/* The type that an ID names, in any version. VALUE_TYPE_COUNT: Quorum has no such type. */
+enum value_type module_find_type(uint64_t id);
+
+/* Fills an empty container of that type from what follows the ID. Returns the problem, or NULL. */
+const char *module_read(struct bytes_reader *bytes, uint64_t id, uint64_t room,
+                        struct container *container);
+
 extern const struct module_codec json_codec;
 extern const struct module_codec bloom_codec;
 extern const struct module_codec cuckoo_codec;

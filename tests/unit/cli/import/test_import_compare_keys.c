@@ -112,6 +112,12 @@ static const struct row pages[] = {
     {{STREAM, ON(BOTH, "XRANGE k -...", "[" FIVE " a b c d []]")},
      SAME(HEAD "XLEN k;XRANGE k - + COUNT 10;"),
      .is_sample = true},
+    {{IS("ReJSON-RL"), SIDES("JSON.GET k", "$[1e+16]", "$[1e16]")},
+     SAME(HEAD "EXISTS k;JSON.GET k;", HEAD "MEMORY USAGE k;JSON.GET k;")},
+    {{IS("ReJSON-RL"), ON(CLUSTER, "MEMORY...", ":1048577")}, SAME(HEAD "EXISTS k;"), .is_sample = true},
+    {{IS("TDIS-TYPE"), SIDES("TDIGEST.INFO k", "[Compression :9 Observations :2 Capacity :1]",
+                             "[Compression :9 Observations :2 Capacity :2]")},
+     SAME(HEAD "TDIGEST.INFO k;")},
     {{IS("module")}, SAME("TYPE k;"), .has_lost_keys = true},
 };
 
@@ -150,6 +156,9 @@ static const struct row differences[] = {
     {{ON(CLUSTER, "TYPE k", "+none")},
      DIFFERS("it is missing in the cluster", "TYPE k;EXISTS k;", "TYPE k;PEXPIRETIME k;")},
     {{ON(CLUSTER, "TYPE k", "+list")}, DIFFERS("its type differs in the cluster")},
+    {{IS("ReJSON-RL"), SIDES("JSON.GET k", "$[1]", "$[1.0]")}, DIFFERS(VALUE)},
+    {{IS("CMSk-TYPE"), SIDES("CMS.INFO k", "[width :9 depth :2 count :1]", "[width :9 depth :2 count :0]")},
+     DIFFERS("its parameters or its count differ in the cluster")},
     {{IS("module")}, DIFFERS("its type is not supported")},
     {{ON(SOURCE, "TYPE k", "+none")}, DIFFERS(EXTRA)},
     {{ON(CLUSTER, "STRLEN k", ":2")}, DIFFERS("its size differs in the cluster")},

@@ -217,14 +217,14 @@ UNIT_TEST(import_rdb, marks_say_where_and_until_when)
 
 UNIT_TEST(import_rdb, what_only_its_server_has_is_passed_over_by_name)
 {
-    /* ReJSON-RL, version 3: nine letters of six bits, then ten bits. */
-    static const char module[] = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03";
+    /* ReJSON-RM, version 3: nine letters of six bits, then ten bits. */
+    static const char module[] = "\x81\x45\xe2\x52\x38\xdf\x91\x30\x03";
     struct buf file = {0};
     struct import_rdb rdb;
     struct import_rdb_item item;
     char name[10];
     put_header(&file, "REDIS0011");
-    bytes_put_u8(&file, IMPORT_TYPE_MODULE);
+    bytes_put_u8(&file, RDB_MODULE);
     rdb_put_text(&file, SLICE_LITERAL("doc"));
     buf_append(&file, module, sizeof(module) - 1);
     buf_append_slice(&file, SLICE_LITERAL("\x05\x02{}\x02\x07\x01\x08\x03xyz4\x04" TIME "\0"));
@@ -235,8 +235,8 @@ UNIT_TEST(import_rdb, what_only_its_server_has_is_passed_over_by_name)
     CU_ASSERT_EQUAL(import_rdb_next(&rdb, &item), IMPORT_RDB_SKIPPED);
     CU_ASSERT_TRUE(slice_equals(item.key, SLICE_LITERAL("doc")));
     import_value_module_name(bytes_read_u64_big_endian((const uint8_t *)module + 1), name);
-    CU_ASSERT_STRING_EQUAL(name, "ReJSON-RL");
-    CU_ASSERT_PTR_NOT_NULL(strstr(item.why_not, "ReJSON-RL"));
+    CU_ASSERT_STRING_EQUAL(name, "ReJSON-RM");
+    CU_ASSERT_PTR_NOT_NULL(strstr(item.why_not, "ReJSON-RM"));
     CU_ASSERT_EQUAL(import_rdb_next(&rdb, &item), IMPORT_RDB_KEY);
     CU_ASSERT_EQUAL(import_rdb_next(&rdb, &item), IMPORT_RDB_SKIPPED);
     CU_ASSERT_TRUE(slice_equals(item.key, SLICE_LITERAL("m")));

@@ -1,0 +1,25 @@
+/* import_split.h -- the commands that build a large JSON document, filter or sketch in parts.
+ *
+ * A document is built by paths, and a filter by LOADCHUNK. No command loads a part of the other
+ * sketches, so their payload is gathered in a string, from which a script restores them.
+ */
+#ifndef QUORUM_CLI_IMPORT_IMPORT_SPLIT_H
+#define QUORUM_CLI_IMPORT_IMPORT_SPLIT_H
+
+#include "cli/import/import_rdb.h"
+
+struct import_splitter {
+    struct slice key;  /* to build; it does not exist yet */
+    size_t part_bytes; /* the aim for one command */
+    /* Takes a command, whose words are borrowed. False: stop. */
+    bool (*send)(void *context, const struct slice *words, uint32_t count);
+    void *context;
+};
+
+/* Whether the value of a module can be sent in parts, if no string may exceed bulk_max. */
+bool import_split_is_possible(const struct import_rdb_item *item, uint64_t bulk_max);
+
+/* Each command after the first fails if the key has disappeared. False: send has stopped it. */
+bool import_split(const struct import_splitter *splitter, const struct import_rdb_item *item);
+
+#endif
