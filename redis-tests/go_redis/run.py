@@ -19,6 +19,7 @@ from lib.cluster import Cluster, Node, environment  # noqa: E402
 from lib.own_network import enter_own_network  # noqa: E402
 
 REDIS_VERSION = "7.4"  # the suite skips the specs of later versions, and gives the reason
+EXCLUDED = {"should test SearchBuilder with JSON": "it needs FT.CREATE, and Quorum has no search"}
 TARGETS = {"follower": (1, 3), "shards": (3, 1), "one": (1, 1)}  # shards, and nodes in each
 
 
@@ -29,14 +30,19 @@ def run_specs(program: Path, node: Node, labels: str) -> list[dict[str, Any]]:
     endpoints.write_text(json.dumps({"quorum": {"endpoints": [f"redis://127.0.0.1:{node.plain}"]}}))
     done = subprocess.run(
         [program, "-test.run=^TestGinkgoSuite$", f"-ginkgo.label-filter={labels}",
+         *(f"-ginkgo.skip={name}$" for name in EXCLUDED),
          f"-ginkgo.json-report={report}", "-ginkgo.no-color", "-ginkgo.timeout=10m"],
         env=environment(RE_CLUSTER="true", RE_DB_NAME="quorum", REDIS_VERSION=REDIS_VERSION,
                         REDIS_ENDPOINTS_CONFIG_PATH=str(endpoints)),
         cwd=directory, capture_output=True, text=True, check=False)
     if not report.exists():
         sys.exit(f"the suite wrote no report:\n{done.stdout}{done.stderr}")
+    specs = json.loads(report.read_text())[0]["SpecReports"]
+    for spec in specs:
+        if reason := EXCLUDED.get(spec["LeafNodeText"]):
+            spec["Failure"] = {"Message": reason, "Location": spec["LeafNodeLocation"]}
     # A spec that the labels leave out is skipped without a message.
-    return [spec for spec in json.loads(report.read_text())[0]["SpecReports"]
+    return [spec for spec in specs
             if "Failure" in spec or (spec["LeafNodeType"] == "It" and spec["State"] != "skipped")]
 
 
