@@ -595,9 +595,12 @@ def test_large_documents_and_sketches_arrive_in_parts(rig):
 
 def test_module_data_that_is_not_imported_is_named(rig):
     rig.fill()
-    rig.refuses_file(rdb(key(7, b"early", module("ReJSON-RL", 0, 1))), '"early" of database 0: ReJSON-RL version 0')
-    rig.refuses_file(rdb(document(b"deep", "[" * 129 + "]" * 129)), "128")
-    rig.refuses_file(rdb(key(7, b"cut", module("CMSk-TYPE", 0, 10, 2, 0, b"short"))), "CMSk-TYPE version 0")
+    for item, says in (
+        (key(7, b"early", module("ReJSON-RL", 0, 1)), '"early" of database 0: ReJSON-RL version 0'),
+        (document(b"deep", "[" * 129 + "]" * 129), "128"),
+        (key(7, b"cut", module("CMSk-TYPE", 0, 10, 2, 0, b"short")), "CMSk-TYPE version 0"),
+    ):
+        rig.refuses_file(rdb(string(b"a"), item), says)
     rig.write("input", rdb(b"\xf7" + module("scdtype00", 1, 1), b"\xf7" + module("ft_index0", 23, 1, 0), string(b"a")))
     rig.run("import input 2>&1 | grep -c skipped", 1, "0")
     rig.load(rdb(b"\xf7" + module("ft_index0", 23, 1, 1, b"idx\0"), string(b"a")), says="search indexes")
@@ -618,7 +621,8 @@ def test_the_json_option_is_checked(rig):
 
 def test_commands_of_modules_reach_their_shards(rig):
     first, second = rig.cluster.key_in(1), rig.cluster.key_in(2)
-    rig.load(aof(f"JSON.MSET {first} $ [1] {second} $ 2 {first} $[0] 3", "BF.RESERVE full 0.001 1 NONSCALING",
+    rig.load(aof(f"JSON.SET {first} $ [1]", f"JSON.MSET {second} $ 2 {first} $[0] 3",
+                 "BF.RESERVE full 0.001 1 NONSCALING",
                  "BF.ADD full a", "BF.ADD full b", "TDIGEST.CREATE {t}1", "TDIGEST.ADD {t}1 5",
                  "TDIGEST.MERGE {t}2 1 {t}1"))
     assert rig("JSON.MGET", first, second, ".") == [b"[3]", b"2"]
