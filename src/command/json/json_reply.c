@@ -12,8 +12,8 @@ enum {
     VALUE_STEPS = 10,
     /* What an element of a reply may take beside a string's bytes. */
     ELEMENT_BYTES = 32,
-    /* Bytes beyond those that were announced are mostly indentation, which is only copied. */
-    EXTRA_BYTES_A_STEP = 8,
+    /* Bytes that are measured for one step, or printed in vain before more were granted. */
+    SCANNED_BYTES_A_STEP = 8,
 };
 
 void json_reply_init(struct json_reply *reply, struct command_context *context)
@@ -59,7 +59,7 @@ bool json_reply_expect(struct json_reply *reply, struct json_node node)
     /* Text is seldom twice as long as the stored value. */
     reply->granted = min_u64(reply->granted + 2 * size, LIMIT_BULK_BYTES);
     return command_may_allocate(reply->context, reply->granted) &&
-           command_spend(reply->context, VALUE_STEPS + size / JSON_BYTES_A_STEP);
+           command_spend(reply->context, VALUE_STEPS + size / SCANNED_BYTES_A_STEP);
 }
 
 static bool grant_more(struct json_reply *reply)
@@ -69,7 +69,7 @@ static bool grant_more(struct json_reply *reply)
     }
     reply->granted = min_u64(2 * reply->granted, LIMIT_BULK_BYTES);
     return command_may_allocate(reply->context, reply->granted) &&
-           command_spend(reply->context, reply->granted / EXTRA_BYTES_A_STEP);
+           command_spend(reply->context, reply->granted / SCANNED_BYTES_A_STEP);
 }
 
 bool json_reply_use(struct json_reply *reply, uint64_t bytes)
@@ -79,7 +79,13 @@ bool json_reply_use(struct json_reply *reply, uint64_t bytes)
             return false;
         }
     }
-    return true;
+    /* Paying as the reply grows lets the command pause between values. */
+    const uint64_t unpaid = reply->used - reply->paid;
+    if (reply->expected == 0 || unpaid <= FREE_BYTES) {
+        return true;
+    }
+    reply->paid = reply->used;
+    return command_spend(reply->context, unpaid / JSON_BYTES_A_STEP);
 }
 
 bool json_reply_print(struct json_reply *reply, struct json_node node)
@@ -90,8 +96,7 @@ bool json_reply_print(struct json_reply *reply, struct json_node node)
         buf_truncate(printer->out, begin);
         printer->size_max = begin + (reply->granted - reply->used);
         if (json_print(printer, node)) {
-            reply->used += buf_size(printer->out) - begin;
-            return true;
+            return json_reply_use(reply, buf_size(printer->out) - begin);
         }
     } while (grant_more(reply));
     return false;

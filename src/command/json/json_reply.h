@@ -27,6 +27,7 @@ struct json_reply {
     uint64_t expected;           /* bytes that were announced */
     uint64_t granted;            /* bytes that the meter has allowed */
     uint64_t used;
+    uint64_t paid; /* of the used bytes */
     struct buf scratch;
 };
 
@@ -44,7 +45,8 @@ bool json_reply_discard(struct json_reply *reply);
 MUST_CHECK bool json_read_format(struct command_context *context, uint32_t argument,
                                  const char *text_word, enum json_format *out);
 
-/* Pays for a value that the reply will hold. Small values need no announcement. */
+/* Announces a value. Numbers need no announcement: a reply without any takes no steps within the
+ * granted bytes. */
 MUST_CHECK bool json_reply_expect(struct json_reply *reply, struct json_node node);
 
 /* Accounts for bytes that the caller writes by itself. */

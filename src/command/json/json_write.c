@@ -86,11 +86,18 @@ static void append_route(struct json_write *write, const struct json_trail *trai
     buf_append(&write->routes, name.bytes, is_member ? name.size : 0);
 }
 
+/* Deep matches that repeat have routes far larger than the document, which take long to sort. */
+static bool has_too_many(const struct json_write *write)
+{
+    enum { FREE_BYTES = 32 * 1024 * 1024, FACTOR = 64 };
+    return write->count > JSON_MATCHES_MAX ||
+           buf_size(&write->routes) > FREE_BYTES + FACTOR * json_size(write->target.node);
+}
+
 static bool collect(void *argument, const struct json_trail *trail)
 {
     struct json_write *write = argument;
-    if (write->count == JSON_MATCHES_MAX) {
-        write->count++;
+    if (has_too_many(write)) {
         return false;
     }
     struct json_match match = {.route = buf_size(&write->routes),
@@ -117,7 +124,7 @@ bool json_write_search(struct json_write *write, const struct json_path *path, b
     buf_clear(&write->routes);
     json_target_reset(&write->target);
     return json_run_search(&search, write->target.node) &&
-           (write->count <= JSON_MATCHES_MAX || json_refuse(search.context, JSON_ERROR_MATCHES));
+           (!has_too_many(write) || json_refuse(search.context, JSON_ERROR_MATCHES));
 }
 
 bool json_write_find(struct json_write *write, struct slice path)

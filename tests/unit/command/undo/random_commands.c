@@ -17,21 +17,23 @@
 
 enum { FILL_COUNT = 1500 };
 
-const char *const random_commands_fillers[] = {"RPUSH l0{ $}",
-                                               "HSET h0{ f% $}",
-                                               "HSET h0{ g%% $}",
-                                               "SADD e0{ %%}",
-                                               "ZADD z0{ % m%%}",
-                                               "SET s0 {$}",
-                                               "MSET{ d^# 1}",
-                                               "XGROUP CREATE x0 g0 0 MKSTREAM",
-                                               "CMS.INITBYDIM M0 600 2",
-                                               "CMS.INCRBY M0 a 1",
-                                               "TOPK.RESERVE K0 5 3 2 0.9",
-                                               "TDIGEST.CREATE T0",
-                                               "TDIGEST.CREATE T1",
-                                               "TDIGEST.ADD T1[ %]",
-                                               NULL};
+const char *const random_commands_fillers[] = {
+    "RPUSH l0{ $}",
+    "HSET h0{ f% $}",
+    "HSET h0{ g%% $}",
+    "SADD e0{ %%}",
+    "ZADD z0{ % m%%}",
+    "SET s0 {$}",
+    "MSET{ d^# 1}",
+    "XGROUP CREATE x0 g0 0 MKSTREAM",
+    "CMS.INITBYDIM M0 600 2",
+    "CMS.INCRBY M0 a 1",
+    "TOPK.RESERVE K0 5 3 2 0.9",
+    "TDIGEST.CREATE T0",
+    "TDIGEST.CREATE T1",
+    "TDIGEST.ADD T1[ %]",
+    "JSON.SET j0 . \\{\"n\":1,\"t\":true,\"s\":\"\",\"a\":\\[{%,}1\\],\"o\":\\{\"n\":1\\}\\}",
+    NULL};
 
 static const char *const common[] = {
     "APPEND @s $",
@@ -190,6 +192,25 @@ static const char *const common[] = {
     "TDIGEST.ADD @T[ %]",
     "TDIGEST.MERGE @T 1 @T",
     "TDIGEST.RESET T1",
+    "JSON.SET @j . "
+    "\\{\"n\":%,\"t\":true,\"s\":\"$\",\"a\":\\[[%,]1\\],\"o\":\\{\"n\":1,\"a\":\\[\\[\\]\\]\\}\\}",
+    "JSON.SET @j f# \"$\"",
+    "JSON.MSET j1 . "
+    "\\{\"n\":%,\"t\":true,\"s\":\"$\",\"a\":\\[[%,]1\\],\"o\":\\{\"n\":1,\"a\":\\[\\[\\]\\]\\}\\} "
+    "@j o.f# %",
+    "JSON.MERGE @j . \\{\"f#\":null,\"o\":\\{\"g#\":%\\}\\}",
+    "JSON.NUMINCRBY @j ..n #",
+    "JSON.NUMMULTBY @j a\\[^:9\\] ^.5",
+    "JSON.NUMPOWBY @j ..n ^",
+    "JSON.TOGGLE @j t",
+    "JSON.STRAPPEND @j s \"[$]\"",
+    "JSON.ARRAPPEND @j ..a[ %]",
+    "JSON.ARRINSERT @j ..a ^[ %]",
+    "JSON.ARRPOP @j ..a #",
+    "JSON.ARRTRIM @j a ^ -^",
+    "JSON.CLEAR @j o.*",
+    "JSON.DEL @j a\\[#::%1\\]",
+    "JSON.FORGET @j \\[\"f#\",\"f#\"\\]",
     "RANDOMKEY",
     "OBJECT ENCODING ?",
 };
