@@ -170,6 +170,8 @@ if [ ${#sharded[@]} -eq 0 ]; then
     check 'leadership is transferred' pipelines "$follower" $((count / 16)) --seed $((seed + 2)) \
         --transfer "${ports[@]}"
     check_pipelines_with_kill $((count / 40)) $((seed + 3))
+    check 'all nodes compute the same for JSON and sketches' \
+        timeout 600 "$python" redis-tests/module_types.py "$seed" "${ports[@]}"
 fi
 if [ "$part" = side-by-side ]; then
     if [ ${#sharded[@]} -eq 0 ]; then

@@ -5,7 +5,7 @@
 #
 # The unit tests of scripts have recorded step counts and results, which must hold on arm64 too. Then
 # a mixed cluster gets the random commands and scripts of side-by-side: COUNT on each connection, from
-# SEED on.
+# SEED on. It also gets random commands for JSON and the sketches (redis-tests/module_types.py).
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 native=${1:?the directory with quorum is missing}

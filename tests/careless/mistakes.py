@@ -21,6 +21,10 @@ FILLS = {
     "zset": "for i = 1, 20000 do redis.call('GEOADD', KEYS[1], i / 9999, 1, i) end",
     "stream": "for i = 1, 20000 do redis.call('XADD', KEYS[1], '*', 'f', i) end",
     "page": "redis.call('SET', KEYS[1], string.rep('x', 1000000))",
+    "json": "redis.call('JSON.SET', KEYS[1], '$', '[' .. string.rep('{\"a\":[1]},', 20000) .. '1]')",
+    "bloom": "redis.call('BF.RESERVE', KEYS[1], '0.001', 500000)",
+    "digest": "for i = 0, 5000 do if i == 0 then redis.call('TDIGEST.CREATE', KEYS[1]) end"
+              " redis.call('TDIGEST.ADD', KEYS[1], i) end",
 }
 
 EXPENSIVE = [
@@ -31,6 +35,8 @@ EXPENSIVE = [
     "ZRANGE big:zset 0 -1 WITHSCORES", "GEOSEARCH big:zset FROMLONLAT 1 1 BYRADIUS 999 km COUNT 1",
     "XRANGE big:stream - +", "COPY big:hash tmp REPLACE", "DUMP big:zset", "BITCOUNT big:page",
     "BITOP XOR tmp big:page big:page", "GETEX big:page", "KEYS *x*x*x*", "PUBLISH news hello",
+    "JSON.GET big:json $..*..*", "JSON.NUMINCRBY big:json $..a[0] 1", "COPY big:bloom tmp REPLACE",
+    "BF.RESERVE tmp 0.000001 99999999999", "TDIGEST.MERGE tmp 2 big:digest big:digest OVERRIDE",
 ]
 
 GROWING = [

@@ -30,6 +30,7 @@ enum {
     WORDS_MAX = 32, /* of a transaction */
     TRANSACTION_ONE_IN = 6,
     PIPELINE_ONE_IN = 4, /* for clients with an even number */
+    SKETCHES_ONE_IN = 12,
     TRANSACTION_COMMANDS_MAX = 4,
 };
 
@@ -404,18 +405,18 @@ static bool act_in_transaction(struct client *client)
     return settle(client, &attempt, commands_count);
 }
 
-static bool act_in_pipeline(struct client *client)
+static bool act_in(struct client *client, bool (*act)(const struct clients_pipeline *))
 {
     struct attempt attempt;
     begin_attempt(client, &attempt);
-    return clients_pipeline_run(&(struct clients_pipeline){.connection = client->connection,
-                                                           .route = &client->route,
-                                                           .client = client->number,
-                                                           .number = ++client->values,
-                                                           .epoch = attempt.epoch,
-                                                           .random = &client->random,
-                                                           .history = &client->history,
-                                                           .counts = &client->counts});
+    return act(&(struct clients_pipeline){.connection = client->connection,
+                                          .route = &client->route,
+                                          .client = client->number,
+                                          .number = ++client->values,
+                                          .epoch = attempt.epoch,
+                                          .random = &client->random,
+                                          .history = &client->history,
+                                          .counts = &client->counts});
 }
 
 /* Returns whether the connection is still usable. */
@@ -423,7 +424,10 @@ static bool act_over_redis(struct client *client)
 {
     struct attempt attempt;
     if (client->number % 2 == 0 && below(client, PIPELINE_ONE_IN) == 0) {
-        return act_in_pipeline(client);
+        return act_in(client, clients_pipeline_run);
+    }
+    if (below(client, SKETCHES_ONE_IN) == 0) {
+        return act_in(client, clients_sketches_run);
     }
     if (below(client, TRANSACTION_ONE_IN) == 0) {
         return act_in_transaction(client);
@@ -565,6 +569,7 @@ void clients_finish(struct clients *clients, struct history *history, struct cli
         counts->lost += client->counts.lost;
         counts->over_http += client->counts.over_http;
         counts->pipelined += client->counts.pipelined;
+        counts->sketched += client->counts.sketched;
         counts->redirects += client->route.redirects;
     }
     free(clients->items);

@@ -22,6 +22,7 @@ struct clients_counts {
     uint64_t lost;      /* reads that got no answer */
     uint64_t over_http; /* of those done */
     uint64_t pipelined; /* of those done */
+    uint64_t sketched;  /* of those done: on JSON and sketches */
     uint64_t redirects; /* MOVED replies that were followed */
 };
 

@@ -26,6 +26,11 @@ struct clients_pipeline {
 /* Sends one pipeline and reads its replies. Returns whether the connection is still usable. */
 bool clients_pipeline_run(const struct clients_pipeline *pipeline);
 
+/* Increments a counter that all clients share in a JSON document, two filters and three sketches
+ * (lib/sketch_counter.h), and reads it from one of them. Both go into the history. Returns whether
+ * the connection is still usable. */
+bool clients_sketches_run(const struct clients_pipeline *pipeline);
+
 /* The clock of the history, in microseconds. */
 uint64_t clients_now_us(void);
 

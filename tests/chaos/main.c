@@ -105,7 +105,7 @@ static void run(const struct campaign *campaign)
     clients_show(&counts);
     faults_show(&faults);
     check_note("%llu operations were in mixed pipelines", (unsigned long long)counts.pipelined);
-    CHECK(counts.pipelined > 0);
+    CHECK(counts.pipelined > 0 && (counts.sketched > 0 || campaign->released != NULL));
     if (counts.done < campaign->seconds * CAMPAIGN_OPERATIONS_MIN_A_SECOND) {
         FAIL("only %llu operations were done", (unsigned long long)counts.done);
     }

@@ -1,4 +1,4 @@
-/* sim_asker.h -- a client of a run with shards that works in rounds: it sends a pipeline, waits
+/* sim_asker.h -- a client of the simulation that works in rounds: it sends a pipeline, waits
  * until each command has an outcome, and then judges them together.
  */
 #ifndef QUORUM_TESTS_SIM_SIM_ASKER_H

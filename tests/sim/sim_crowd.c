@@ -4,7 +4,14 @@
 #include "base/hash.h"
 #include "base/min_max.h"
 
-enum { UNLOCK_MS = 200, PAINT_ONE_IN = 4, SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
+enum {
+    UNLOCK_MS = 200,
+    PAINT_ONE_IN = 4,
+    SWEEP_ONE_IN = 4,
+    WIPE_ONE_IN = 3,
+    WIPE_MS_MAX = 1500,
+    SKETCH_ONE_IN = 3
+};
 
 static uint64_t below(struct sim_crowd *crowd, uint64_t bound)
 {
@@ -107,6 +114,9 @@ void sim_crowd_init(struct sim_crowd *crowd, struct sim_world *world)
         crowd->tenants[i].line.client.is_plain = below(crowd, 2) == 0;
     }
     draw_askers(crowd);
+    if (world->has_large_values || below(crowd, SKETCH_ONE_IN) == 0) {
+        sim_sketcher_init(&crowd->sketcher, sim, world->has_large_values);
+    }
 }
 
 /* ---- Acting ---- */
@@ -139,6 +149,7 @@ void sim_crowd_act(struct sim_crowd *crowd)
     if (!may_wipe && sim_line_follow(&crowd->retrier.line)) {
         sim_retrier_act(&crowd->retrier);
     }
+    sim_sketcher_act(&crowd->sketcher, has_new_work);
     for (uint32_t i = 0; i < crowd->askers_count; i++) {
         sim_asker_act(crowd->askers[i], i < crowd->writers_count ? has_new_work : !sim->is_calm);
     }
@@ -147,7 +158,7 @@ void sim_crowd_act(struct sim_crowd *crowd)
 bool sim_crowd_is_waiting(const struct sim_crowd *crowd)
 {
     uint32_t count = crowd->typed.line.commands_count + sim_retrier_is_behind(&crowd->retrier) +
-                     crowd->retrier.line.commands_count;
+                     crowd->retrier.line.commands_count + sim_asker_is_busy(&crowd->sketcher.asker);
     for (uint32_t i = 0; i < SIM_RECORDERS_MAX; i++) {
         count += crowd->recorders[i].requests_count;
         count += i < SIM_CLIENTS_MAX ? crowd->sim->clients[i].operations_count : 0;
@@ -209,6 +220,7 @@ void sim_crowd_check_end(struct sim_crowd *crowd)
         crowd->record.tag = tag;
         sim_recorder_check_end(&crowd->recorders[0], sim_world_owner(world, tag));
     }
+    sim_sketcher_check_end(&crowd->sketcher);
     if (crowd->haulers[0].cargo != NULL) {
         sim_hauler_check_end(&crowd->haulers[0]);
         lab_run_for(&sim->lab, UNLOCK_MS); /* Its locks outlive its reply. */
@@ -225,6 +237,7 @@ static void count(const struct sim_crowd *crowd, uint64_t *counts)
     }
     counts[SIM_APPENDS] = crowd->lists.committed;
     counts[SIM_CHASES] = crowd->lists.chased;
+    counts[SIM_SKETCHED] = crowd->sketcher.newest;
     counts[SIM_HAULS] = crowd->cargo.hauls;
     counts[SIM_MIXED_PIPELINES] = crowd->canvas.mixed_pipelines;
     counts[SIM_BLANK_READS] = crowd->canvas.blank_reads;
@@ -247,6 +260,7 @@ void sim_crowd_close(struct sim_crowd *crowd, struct sim_totals *totals)
         lab_client_deinit(&crowd->tenants[i].line.client);
     }
     sim_typed_close(&crowd->typed);
+    sim_sketcher_close(&crowd->sketcher);
     lab_client_deinit(&crowd->retrier.line.client);
     for (uint32_t i = 0; i < crowd->askers_count; i++) {
         sim_asker_close(crowd->askers[i]);
@@ -263,6 +277,7 @@ void sim_crowd_close(struct sim_crowd *crowd, struct sim_totals *totals)
     sim_run_judge(&crowd->record, totals);
     count(crowd, crowd->world->counts);
     totals->typed += crowd->typed.done;
+    totals->sketched += crowd->sketcher.newest;
 }
 
 uint64_t sim_crowd_end_history(struct sim_crowd *crowd, uint64_t trace, struct buf *out)

@@ -4,6 +4,7 @@
  *     sim_banker.c     transfers between accounts
  *     sim_hauler.c     scripts that rename a large value, and count all keys
  *     sim_painter.c    rows of keys that are set and deleted as a whole
+ *     sim_sketcher.c   a counter in a JSON document, filters and sketches
  *     sim_sweeper.c    flushes and swaps of databases
  *     sim_tallier.c    counters, and scripts that must see them at one time
  *     sim_tenant.c     fencing tokens and blocking pops
@@ -20,6 +21,7 @@
 #include "sim/sim_painter.h"
 #include "sim/sim_retrier.h"
 #include "sim/sim_shards_internal.h"
+#include "sim/sim_sketcher.h"
 #include "sim/sim_sweeper.h"
 #include "sim/sim_tallier.h"
 #include "sim/sim_tenant.h"
@@ -53,9 +55,11 @@ struct sim_crowd {
     struct sim_canvas canvas;
     struct sim_painter painters[SIM_PAINTERS];
     struct sim_tallier talliers[SIM_TALLIERS];
+    struct sim_sketcher sketcher;
     struct sim_sweep sweep;
     struct sim_sweeper sweepers[SIM_SWEEPERS_MAX];
-    /* Of those that the run uses. The sweepers come last; all others are the writers. */
+    /* Of those that the run uses. The sweepers come last; all others are the writers. The sketcher
+     * is not among them. */
     struct sim_asker *askers[SIM_APPENDERS_MAX + SIM_BANKERS_MAX + SIM_HAULERS + SIM_PAINTERS +
                              SIM_TALLIERS + SIM_SWEEPERS_MAX];
     uint32_t askers_count;

@@ -2,9 +2,10 @@
  *
  * Templates: words, in which a sign stands for something that is drawn:
  *   $h $l $s $z $t $q  a key of that letter (one in 40 times: of any)
+ *   $J $B $C $M $T $D  likewise: JSON, Bloom, cuckoo, count-min, top-k, t-digest; $K: any of them
  *   $k  a key of any letter            $m  a member, a field     $v  a value
  *   $n  a small number, of any sign    $c  a count from 1        $i  an offset
- *   $e  milliseconds until it expires  $x  a score
+ *   $e  milliseconds until it expires  $x  a score               $$  the sign itself
  *   $j  the ID of one of the first entries of a stream; all have the same time, ahead of the clock
  * A part in ( ) is repeated 1 to 4 times, or thousands of times.
  */
@@ -260,6 +261,52 @@ static const char *const later_templates[] = {
     "AUTH u$c $v",
 };
 
+/* Likewise for JSON, filters and sketches. */
+enum { MODULE_ONE_IN = 6, JSON_ONE_IN = 3 };
+static const char *const sketch_templates[] = {
+    "BF.MADD $B ($m)",
+    "BF.INSERT $B CAPACITY $c ERROR 0.0$c ITEMS ($m)",
+    "BF.MEXISTS $B $m $m",
+    "BF.SCANDUMP $B 1",
+    "CF.INSERT $C CAPACITY $c0 ITEMS ($m)",
+    "CF.ADDNX $C $m",
+    "CF.DEL $C $m",
+    "CF.COMPACT $C",
+    "CMS.INITBYDIM $M 700 3",
+    "CMS.INCRBY $M ($m $c)",
+    "CMS.MERGE $M 2 $M $M WEIGHTS 1 $c",
+    "CMS.QUERY $M $m",
+    "TOPK.RESERVE $T $c $c 3 0.9",
+    "TOPK.ADD $T ($m)",
+    "TOPK.INCRBY $T $m $c0",
+    "TOPK.LIST $T WITHCOUNT",
+    "TDIGEST.CREATE $D COMPRESSION $c0",
+    "TDIGEST.ADD $D ($x)",
+    "TDIGEST.MERGE $D 2 $D $D",
+    "TDIGEST.QUANTILE $D 0.$c",
+    "UNLINK $K",
+    "RENAME $K $K",
+    "COPY $K $K DB 2 REPLACE",
+    "PEXPIRE $K $e",
+    "CONFIG SET json-and-search yes", /* the last one; it is left out with shards */
+};
+static const char *const json_templates[] = {
+    "JSON.SET $J . {\"n\":$n,\"list\":[],\"text\":\"\"} NX",
+    "JSON.SET $J .$m {\"n\":$x,\"on\":true}",
+    "JSON.MSET $J . {\"n\":$x,\"list\":[1]} $J . {\"n\":$n,\"list\":[],\"text\":\"\"}",
+    "JSON.MERGE $J . {\"$m\":null,\"$m\":{\"n\":$n}}",
+    "JSON.NUMINCRBY $J $$..n $x",
+    "JSON.ARRAPPEND $J $$.list ({\"$m\":$x})",
+    "JSON.ARRINSERT $J $$.list 0 ($n)",
+    "JSON.ARRPOP $J $$.list $n",
+    "JSON.ARRTRIM $J $$.list $c 2000",
+    "JSON.STRAPPEND $J $$.text \"$m\"",
+    "JSON.TOGGLE $J $$..on",
+    "JSON.DEL $J $$..$m",
+    "JSON.MGET $J $J $$.n",
+    "JSON.GET $J",
+};
+
 /* One in so many commands is one of these. */
 enum { RARE_ONE_IN = 300 };
 static const char *const rare_templates[] = {"FLUSHDB", "SWAPDB 1 2", "KEYS *"};
@@ -296,8 +343,9 @@ static void end_word(struct sim_drawn *out)
 
 static void put_key(const struct sim_draw *draw, char letter, struct sim_drawn *out)
 {
-    if (letter == 'k' || below(draw, OTHER_KEY_ONE_IN) == 0) {
-        letter = letters[below(draw, LETTERS)];
+    const char *kin = letter < 'a' ? "JBCMTD" : letters;
+    if (letter == 'k' || letter == 'K' || below(draw, OTHER_KEY_ONE_IN) == 0) {
+        letter = kin[below(draw, LETTERS)];
     }
     bool has_tag = draw->tag != NULL && (!draw->is_scattered || below(draw, 2) == 0);
     buf_append_format(&out->text, "%c%" PRIu64 "%s", letter, below(draw, draw->keys_count),
@@ -317,6 +365,9 @@ static void put_sign(const struct sim_draw *draw, char sign, uint64_t members,
                      struct sim_drawn *out)
 {
     switch (sign) {
+    case '$':
+        buf_append_byte(&out->text, '$');
+        break;
     case 'm':
         buf_append_format(&out->text, "m%" PRIu64, below(draw, members));
         break;
@@ -393,14 +444,25 @@ void sim_draw_words(const struct sim_draw *draw, const char *template, struct si
     ASSERT(at[0] == ')' && at[1] == '\0');
 }
 
-void sim_draw_command(const struct sim_draw *draw, bool knows_later, struct sim_drawn *out)
+static void draw_of_module(const struct sim_draw *draw, bool is_json, struct sim_drawn *out)
+{
+    size_t count =
+        is_json ? sizeof(json_templates) / sizeof(json_templates[0])
+                : sizeof(sketch_templates) / sizeof(sketch_templates[0]) - (draw->tag != NULL);
+    sim_draw_words(draw, (is_json ? json_templates : sketch_templates)[below(draw, count)], out);
+}
+
+void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge,
+                      struct sim_drawn *out)
 {
     buf_clear(&out->text);
     out->count = 0;
     if (below(draw, RARE_ONE_IN) == 0) {
         size_t count = sizeof(rare_templates) / sizeof(rare_templates[0]);
         sim_draw_words(draw, rare_templates[below(draw, count)], out);
-    } else if (knows_later && below(draw, LATER_ONE_IN) == 0) {
+    } else if (knowledge >= SIM_KNOWS_SKETCHES && below(draw, MODULE_ONE_IN) == 0) {
+        draw_of_module(draw, knowledge == SIM_KNOWS_JSON && below(draw, JSON_ONE_IN) == 0, out);
+    } else if (knowledge >= SIM_KNOWS_LATER && below(draw, LATER_ONE_IN) == 0) {
         size_t count = sizeof(later_templates) / sizeof(later_templates[0]);
         count -= draw->tag == NULL ? 0 : LATER_WITHOUT_KEYS;
         sim_draw_words(draw, later_templates[below(draw, count)], out);

@@ -28,6 +28,9 @@ struct sim_draw {
     bool is_scattered;       /* half of the keys have no tag */
 };
 
+/* Each includes those before it. */
+enum sim_knowledge { SIM_KNOWS_REDIS_7_0, SIM_KNOWS_LATER, SIM_KNOWS_SKETCHES, SIM_KNOWS_JSON };
+
 /* A command; used again for the next one. Zeroed memory is empty. */
 struct sim_drawn {
     struct buf text;
@@ -40,9 +43,10 @@ void sim_drawn_deinit(struct sim_drawn *drawn);
 /* Writes the words' slices, which borrow from drawn, to out and returns how many. */
 uint32_t sim_drawn_slices(const struct sim_drawn *drawn, struct slice *out);
 
-/* Draws a command that has a reply and a meaning of its own, in a transaction or not. knows_later:
- * also one that waits for the cluster's level. */
-void sim_draw_command(const struct sim_draw *draw, bool knows_later, struct sim_drawn *out);
+/* Draws a command that has a reply and a meaning of its own, in a transaction or not. It is one
+ * that the cluster knows. */
+void sim_draw_command(const struct sim_draw *draw, enum sim_knowledge knowledge,
+                      struct sim_drawn *out);
 
 /* Appends the words of a template (sim_draw.c) to the command. */
 void sim_draw_words(const struct sim_draw *draw, const char *template, struct sim_drawn *out);

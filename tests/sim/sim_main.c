@@ -257,6 +257,7 @@ static void add(struct sim_totals *sum, const struct sim_totals *one)
     sum->judged += one->judged;
     sum->typed += one->typed;
     sum->entered += one->entered;
+    sum->sketched += one->sketched;
     sum->points += one->points;
     if (one->configurations_max > sum->configurations_max) {
         sum->configurations_max = one->configurations_max;
@@ -325,8 +326,9 @@ static uint32_t print_summary(const struct plan *plan)
            totals.snapshots, totals.installs, totals.log_reads, totals.replays);
     printf("%" PRIu64 " operations judged (at most %" PRIu64 " configurations a run)\n",
            totals.judged, totals.configurations_max);
-    printf("%" PRIu64 " commands of all types, %" PRIu64 " transactions in ledgers\n", totals.typed,
-           totals.entered);
+    printf("%" PRIu64 " commands of all types, %" PRIu64 " transactions in ledgers, %" PRIu64
+           " increments in JSON and sketches\n",
+           totals.typed, totals.entered, totals.sketched);
     if (!has_shards) {
         printf("%" PRIu64 " points of archives restored\n", totals.points);
     }

@@ -29,6 +29,7 @@
 #include "sim/sim_priorities.h"
 #include "sim/sim_recorder.h"
 #include "sim/sim_retrier.h"
+#include "sim/sim_sketcher.h"
 #include "sim/sim_slow_disks.h"
 #include "sim/sim_typed.h"
 #include "sim/sim_upgrade.h"
@@ -69,6 +70,7 @@ struct run {
     struct sim_retrier retrier;
     struct sim_typed typed[SIM_TYPED_MAX];
     uint32_t typed_count;
+    struct sim_sketcher sketcher;
     struct sim_tally tally;
     struct sim_ledger ledgers[SIM_LEDGERS_MAX];
     uint32_t ledgers_count;
@@ -177,6 +179,9 @@ static void draw_typed(struct run *run)
     run->ledgers_count = below(run, 2) == 0 ? 0 : (uint32_t)below(run, SIM_LEDGERS_MAX + 1);
     for (uint32_t i = 0; i < run->ledgers_count; i++) {
         sim_ledger_init(&run->ledgers[i], sim, i, &run->tally);
+    }
+    if (below(run, 3) == 0) {
+        sim_sketcher_init(&run->sketcher, sim, run->draw.many_per_mille > 0);
     }
 }
 
@@ -294,6 +299,7 @@ static void act(struct run *run)
         }
     }
     act_typed(run);
+    sim_sketcher_act(&run->sketcher, !sim->is_calm);
     for (uint32_t i = 0; i < run->mixed_count; i++) {
         sim_mixed_act(&run->mixed[i]);
     }
@@ -422,6 +428,7 @@ static void check_clients(struct run *run)
     for (uint32_t i = 0; i < run->typed_count; i++) {
         sim_line_check_end(&run->typed[i].line);
     }
+    sim_sketcher_check_end(&run->sketcher);
     for (uint32_t i = 0; i < run->ledgers_count && is_well(run); i++) {
         sim_ledger_check_end(&run->ledgers[i], node);
     }
@@ -487,6 +494,7 @@ static void finish(struct run *run, struct sim_totals *totals)
     for (uint32_t i = 0; i < run->record.recorders_count; i++) {
         sim_recorder_close(&run->recorders[i]);
     }
+    sim_sketcher_close(&run->sketcher);
     for (uint32_t i = 0; i < run->typed_count; i++) {
         sim_typed_close(&run->typed[i]);
     }
@@ -540,6 +548,7 @@ static void count(struct sim_totals *totals, const struct run *run)
     for (uint32_t i = 0; i < run->ledgers_count; i++) {
         totals->entered += run->ledgers[i].done;
     }
+    totals->sketched += run->sketcher.newest;
     sim_run_count(totals, &run->chaos);
 }
 

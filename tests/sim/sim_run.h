@@ -32,6 +32,7 @@ enum sim_shard_count {
     SIM_FLUSHES,
     SIM_CHASES,
     SIM_HAULS,
+    SIM_SKETCHED,
     SIM_HIDING_RUNS,
     SIM_MIXED_PIPELINES,
     SIM_BLANK_READS,
@@ -78,11 +79,12 @@ struct sim_totals {
     uint64_t replies, unknowns, refusals;
     uint64_t entries, packets, turns;
     uint64_t snapshots, installs, log_reads, replays;
-    uint64_t changes; /* of members, done */
-    uint64_t judged;  /* operations, by the checker */
-    uint64_t typed;   /* commands of all types answered */
-    uint64_t entered; /* transactions in ledgers, acknowledged */
-    uint64_t points;  /* restored, without shards */
+    uint64_t changes;  /* of members, done */
+    uint64_t judged;   /* operations, by the checker */
+    uint64_t typed;    /* commands of all types answered */
+    uint64_t sketched; /* increments in JSON and sketches */
+    uint64_t entered;  /* transactions in ledgers, acknowledged */
+    uint64_t points;   /* restored, without shards */
     uint64_t configurations_max;
     uint64_t shards[SIM_SHARD_COUNTS];
     struct lab_faults faults;

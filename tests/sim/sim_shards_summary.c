@@ -50,6 +50,7 @@ static const struct {
     {SIM_SHARD_LOCKS, "tries that locked a whole shard", 10},
     {SIM_CLUSTER_LOCKS, "tries that locked all shards", 10},
     {SIM_HAULS, "large values renamed", 20},
+    {SIM_SKETCHED, "increments in JSON and sketches", 50},
     {SIM_HIDING_RUNS, "runs with hidden values", 3},
     {SIM_SHARED_COMMITS, "commits with shared locks", 500},
     {SIM_JOINED_COMMITS, "commits with shared locks: of one shard, which joined others", 20},

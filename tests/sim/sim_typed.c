@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/level.h"
+#include "command/command_modules.h"
 #include "replica/replica_internal.h"
 
 enum {
@@ -51,6 +52,18 @@ static bool is_refusal_of_values(struct slice reply)
         "-ERR BY option of SORT denied", /* to a cluster client, or by the ACL */
         "-ERR GET option of SORT denied",
         "-ERR SWAPDB is not allowed in cluster mode",
+        "-ERR could not perform this operation on a key that doesn't exist",
+        "-ERR new objects must be created at the root",
+        "-ERR not found",
+        "-ERR index out of bounds",
+        "-Not found",
+        "-Existing key has wrong Redis type",
+        "-Cuckoo filter was not found",
+        "-Maximum expansions reached",
+        "-CMS: key ",
+        "-CMS: MERGE overflow",
+        "-TopK: key ",
+        "-ERR T-Digest: key ",
     };
     for (size_t i = 0; i < sizeof(begins) / sizeof(begins[0]); i++) {
         if (sim_line_begins(reply, begins[i])) {
@@ -92,11 +105,19 @@ static void on_lost(struct sim_line *line, uint32_t tag, bool was_taken)
 
 /* ---- Acting ---- */
 
+static enum sim_knowledge find_knowledge(const struct sim_line *line)
+{
+    const struct keyspace *keyspace = line->client.node->replica->keyspace;
+    if (keyspace_level(keyspace) >= LEVEL_MODULE_TYPES && !line->sim->has_old_shards) {
+        return modules_are_all_on(keyspace) ? SIM_KNOWS_JSON : SIM_KNOWS_SKETCHES;
+    }
+    return keyspace_level(keyspace) >= LEVEL_LATER_COMMANDS ? SIM_KNOWS_LATER : SIM_KNOWS_REDIS_7_0;
+}
+
 static void send_command(struct sim_typed *typed)
 {
     static struct slice arguments[SIM_DRAWN_MAX];
-    uint32_t level = keyspace_level(typed->line.client.node->replica->keyspace);
-    sim_draw_command(typed->draw, level >= LEVEL_LATER_COMMANDS, &typed->drawn);
+    sim_draw_command(typed->draw, find_knowledge(&typed->line), &typed->drawn);
     uint32_t count = sim_drawn_slices(&typed->drawn, arguments);
     sim_line_send(&typed->line, NO_ECHO, arguments, count);
 }

@@ -4,7 +4,9 @@
 A user's description is part of the replicated state, so it must be equal byte for byte. So must the
 permissions. The two nodes belong to different clusters, and have no users but "default".
 
-    ./acl_rules.py RELEASED_PORT PRESENT_PORT SEED [USERS]
+    ./acl_rules.py [--modules] RELEASED_PORT PRESENT_PORT SEED [USERS]
+
+With --modules, the rules also name JSON and the sketches. Both nodes must have the same feature level.
 """
 
 import pathlib
@@ -77,4 +79,9 @@ def main(released: int, present: int, seed: int, users: int = 600) -> int:
 
 
 if __name__ == "__main__":
+    if sys.argv[1] == "--modules":
+        del sys.argv[1]
+        SETS += ["@json", "@bloom", "@topk", "@write", "@slow", "json.get", "bf.add", "json.debug"]
+        FIRSTS += ["+json.get|a", "+json.debug|memory"]
+        WRONG += ["-json.debug|memory"]
     sys.exit(main(*map(int, sys.argv[1:])))

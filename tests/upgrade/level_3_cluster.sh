@@ -21,6 +21,7 @@ check_cluster() { # a name for this step, the level
     for name in "${written[@]}"; do
         check "$1: all nodes have what was written as $name" features check "$name" "${nodes[@]}"
     done
+    for name in "${nodes[@]}"; do check "$1: $name has no modules" has_no_modules "$name"; done
     check "$1: the state hashes are equal" wait_until 15 same_hash "${nodes[@]}"
     check "$1: the level is still $2" have_level "$2" "${nodes[@]}"
     check "$1: no node has fetched another's state" have_own_files "${nodes[@]}"
@@ -43,12 +44,19 @@ make_cluster lone-released
 start_node lone-released "$old"
 make_cluster lone-present
 start_node lone-present "$new"
-for node in lone-released lone-present; do
+must 'the released version serves' wait_until 20 serves lone-released
+make_cluster lone-held
+start_node lone-held "$new" "--max-feature-level=$(supported_level lone-released)"
+for node in lone-released lone-present lone-held; do
     must "$node has users" wait_until 20 prints OK ask $node ACL SETUSER u
 done
 check 'ACL rules have the same results in both versions' timeout 120 tests/upgrade/acl_rules.py \
     "${redis[lone-released]}" "${redis[lone-present]}" "$seed" "${USERS:-600}"
-for node in lone-released lone-present; do stop_node $node; done
+check 'at the same level, also those that name the commands of modules' \
+    timeout 120 tests/upgrade/acl_rules.py --modules \
+    "${redis[lone-released]}" "${redis[lone-held]}" "$seed" "${USERS:-600}"
+check 'a new cluster has JSON' has_json lone-present
+for node in lone-released lone-present lone-held; do stop_node $node; done
 
 make_cluster "${nodes[@]}"
 start_nodes "$old" "${nodes[@]}"
@@ -75,4 +83,7 @@ check 'on all nodes' wait_until 10 prints $'command-max-steps\n600000000' \
     ask node-2 CONFIG GET command-max-steps
 for node in "${nodes[@]}"; do replace "$node" "$new"; done
 check_cluster restarted "$latest"
+check 'sketches work without the option' prints 1 ask node-1 BF.ADD filter item
+check 'JSON is turned on' prints OK ask node-0 CONFIG SET json-and-search yes
+for node in "${nodes[@]}"; do check "$node has JSON at once" has_json "$node"; done
 nodes_end

@@ -36,6 +36,7 @@ check_served() { # node, name...
     check "$1: it holds the same" prints "${digest[${*: -1}]}" ask "$1" DEBUG DIGEST
     check "$1: from its saved state" have_own_files "$1"
     must "$1: it rises to the latest level" wait_until 20 have_level "$latest" "$1"
+    check "$1: it is not taken for a new cluster" has_no_modules "$1"
     for name in "${@:2}"; do check "$1: it has the features of $name" features check "$name" "$1"; done
     stop_node "$1"
 }

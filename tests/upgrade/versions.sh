@@ -27,6 +27,16 @@ have_level() { # level, node...
     for node in "${@:2}"; do prints "$1" info_of "$node" raft_level || return 1; done
 }
 
+# Dapr takes any other reply to JSON.GET for a sign that it should store its state as documents.
+has_no_modules() { # node
+    ask "$1" JSON.GET | grep "^ERR unknown command 'JSON.GET'" &&
+        ! { ask "$1" MODULE LIST; ask "$1" HELLO; ask "$1" INFO modules; } | grep -E 'ReJSON|\bbf\b'
+}
+
+has_json() { # node
+    ask "$1" JSON.GET | grep '^ERR wrong number of arguments' && ask "$1" MODULE LIST | grep ReJSON
+}
+
 # One attempt to make a node the leader.
 hand_over_to() {
     leads "$1" && return

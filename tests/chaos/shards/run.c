@@ -302,7 +302,8 @@ void campaign_run_sharded(const struct campaign *campaign)
     judge_history(&history, campaign->directory);
     check_cargo(&world);
     CHECK(moves.completed > 0);
-    CHECK(counts.redirects > 0 && counts.pipelined > 0);
+    CHECK(counts.redirects > 0 && counts.pipelined > 0 &&
+          (counts.sketched > 0 || campaign->released != NULL));
     CHECK(counts.done >= campaign->seconds * CAMPAIGN_OPERATIONS_MIN_A_SECOND);
     cluster_check_agreement(world.shards);
     for (uint32_t i = 0; i < SHARDS; i++) {

@@ -403,7 +403,7 @@ UNIT_TEST(replica_snapshot_save, shows_the_state_as_of_its_begin)
     lab_run_for(&lab, 200);
     CU_ASSERT_EQUAL(node->state.commits, 1);
     CU_ASSERT_TRUE(node->turns - turns > 10);
-    CU_ASSERT_TRUE(node->state.saved.rows_count == 10000 + 3); /* maxmemory and its policy */
+    CU_ASSERT_TRUE(node->state.saved.rows_count == 10000 + 3); /* three cluster options */
     uint64_t digest = snapshot_lab_digest(node);
     snapshot_lab_restart(node); /* the lab compares what was saved with what was there */
     CU_ASSERT_PTR_NOT_NULL(lab_run_to_leader(&lab, 1000));
