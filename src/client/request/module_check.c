@@ -69,8 +69,7 @@ static bool is_hopeless(struct replica *replica)
     if (asks_first_shard(replica)) {
         return calls_is_shard_down(replica, SHARD_FIRST);
     }
-    return replica_lacks_data(replica) ? replica_is_stranded(replica)
-                                       : replica_raft_status(replica)->leader == RAFT_ID_NONE;
+    return replica_raft_status(replica)->leader == RAFT_ID_NONE && !replica_expects_data(replica);
 }
 
 static void release_call(struct session_wait *wait)

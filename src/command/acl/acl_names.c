@@ -51,14 +51,16 @@ static const char *const names[] = {
 _Static_assert(sizeof(names) / sizeof(names[0]) == 215,
                "version 0.3.0 refuses any other name: add it to later_names");
 
-/* Those that need a higher level. */
+/* Those that need a higher level. The subcommands of JSON.DEBUG must not be here: version 0.3.0
+ * accepts "+json.debug|memory", so every node must accept it at level 4. */
 static const struct {
     const char *name;
     uint32_t level;
 } later_names[] = {
-    {"json.debug|help", LEVEL_MODULE_TYPES},     {"json.debug|memory", LEVEL_MODULE_TYPES},
-    {"quorum|admit-shard", LEVEL_GENERATIONS},   {"quorum|locks", LEVEL_GENERATIONS},
-    {"quorum|replace-shard", LEVEL_GENERATIONS}, {"quorum|spanning-scripts", LEVEL_GENERATIONS},
+    {"quorum|admit-shard", LEVEL_GENERATIONS},
+    {"quorum|locks", LEVEL_GENERATIONS},
+    {"quorum|replace-shard", LEVEL_GENERATIONS},
+    {"quorum|spanning-scripts", LEVEL_GENERATIONS},
 };
 
 static int compare(const void *wanted, const void *row)

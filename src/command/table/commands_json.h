@@ -51,10 +51,12 @@ COMMAND(JSON_CLEAR, "json.clear", WRITE, handle_json_clear, -2, 1, 1, 1, WR,
         .syntax = "key@0 [path]",
         .summary = "Empties the arrays and objects at a path, and sets numbers to 0.")
 COMMAND(JSON_DEBUG, "json.debug", READ, NO_HANDLER, -2, 0, 0, 0, 0,
+        .level = LEVEL_MODULE_TYPES,
         .since = "1.0.0", .group = "json", .complexity = "Depends on the subcommand.",
         .categories = "json",
         .summary = "Groups the commands that inspect how a document is stored.")
 SUBCOMMAND(JSON_DEBUG_HELP, "json.debug", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
+        .level = LEVEL_MODULE_TYPES,
         .since = "1.0.0", .group = "json", .complexity = "O(1)",
         .categories = "json",
         .summary = "Lists the subcommands of JSON.DEBUG.")

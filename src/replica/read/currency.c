@@ -67,6 +67,11 @@ bool replica_lacks_data(const struct replica *replica)
     return !replica->currency->has_own_data;
 }
 
+bool replica_expects_data(const struct replica *replica)
+{
+    return replica_lacks_data(replica) && !has_long_had_no_leader(replica);
+}
+
 bool replica_is_loading(const struct replica *replica)
 {
     return !replica->currency->has_caught_up &&

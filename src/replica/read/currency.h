@@ -29,6 +29,10 @@ bool replica_is_loading(const struct replica *replica);
 /* Whether the node has never held the cluster's data, and so does not even know the shards. */
 bool replica_lacks_data(const struct replica *replica);
 
+/* Whether the node lacks the data, and has not been without a leader for longer than an election.
+ */
+bool replica_expects_data(const struct replica *replica);
+
 /* Whether the node has just restarted with its own data, and will probably stop loading soon. */
 bool replica_is_resuming(const struct replica *replica);
 

@@ -4,6 +4,7 @@
 
 #include "command/acl/acl_names.h"
 #include "command/acl/acl_users.h"
+#include "command/command_modules.h"
 #include "replica/service.h"
 #include "unit/client/four_clients.h"
 
@@ -186,7 +187,9 @@ UNIT_TEST(client_user_rules, every_command_since_0_2_0_is_a_later_name)
     enum { COMMANDS_OF_0_2_0 = 389 };
     uint32_t earlier = 0;
     for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
-        earlier += !acl_names_have(slice_of_string(command_by_id(id)->name));
+        const struct command *command = command_by_id(id);
+        bool is_reserved = command->container != NULL && command_module(command) != NULL;
+        earlier += !is_reserved && !acl_names_have(slice_of_string(command->name));
     }
     CU_ASSERT_EQUAL(earlier, COMMANDS_OF_0_2_0);
 }
