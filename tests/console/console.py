@@ -164,8 +164,8 @@ class Person:
             browser.click("s")
             browser.reads(f"{kind}, no expiry")
             browser.reads(shown)
-            self.keep("sketch")
             self.node.ask("DEL", "s")
+        self.keep("sketch")
 
     def tells_similar_names_apart(self) -> None:
         browser = self.browser

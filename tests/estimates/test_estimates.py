@@ -7,11 +7,12 @@ import os
 import re
 import struct
 import subprocess
+from pathlib import Path
 
 import pytest
 
 from inputs import YEAR_2100_MS, key, length, rdb, string, text
-from lib.cluster import Client, environment, redis_server
+from lib.cluster import Client, Cluster, environment, redis_server
 from shapes import Shape, expiring_fields, shapes
 
 ONE_PROCESS = pytest.mark.one_topology(1, "it measures the layout of data in one process")
@@ -89,6 +90,15 @@ def dump_of_expiring_fields(shape: Shape) -> bytes:
     return rdb(*(key(24, b"key:%d" % k, value) for k in range(shape.keys)), header=b"REDIS0012")
 
 
+def check_import_estimate(cluster: Cluster, node: Client, shape: Shape, dump: Path) -> list[str]:
+    before = emptied_memory(node)
+    done = cluster.control("import", str(dump))
+    found = re.search(rf"memory: {shape.keys} keys need about (\S+) (\w+)", done.stderr)
+    assert done.returncode == 0 and found and "memory" not in done.stdout, done
+    estimate = float(found[1]) * UNITS[found[2]]
+    return find_error(shape, estimate, settled_memory(node) - before, IMPORT_ERROR_MAX)
+
+
 @ONE_PROCESS
 def test_the_import_estimate_matches_used_memory(cluster, tmp_path):
     """If this fails after a change of layout, adjust src/cli/import/import_footprint.c."""
@@ -102,12 +112,21 @@ def test_the_import_estimate_matches_used_memory(cluster, tmp_path):
                 source.ask("FLUSHALL")
                 source.ask("EVAL", shape.script(), 0)
                 source.ask("SAVE")
-            before = emptied_memory(node)
-            done = cluster.control("import", str(dump))
-            found = re.search(rf"memory: {shape.keys} keys need about (\S+) (\w+)", done.stderr)
-            assert done.returncode == 0 and found and "memory" not in done.stdout, done
-            estimate = float(found[1]) * UNITS[found[2]]
-            errors += find_error(shape, estimate, settled_memory(node) - before, IMPORT_ERROR_MAX)
+            errors += check_import_estimate(cluster, node, shape, dump)
+    assert not errors, "\n".join(errors)
+
+
+@ONE_PROCESS
+def test_the_import_estimate_covers_documents_and_sketches(cluster, tmp_path):
+    errors = []
+    node, dump = cluster.client(), tmp_path / "dump.rdb"
+    for line, size in (('JSON.SET k $ {"name":"Ann","tags":[1,2]}', 30), ("BF.RESERVE k 0.01 9000", 12000),
+                       (f"JSON.SET k $ [{','.join(map(str, range(9000)))}]", 30000)):
+        node.ask("FLUSHALL")
+        node.ask(*line.split())
+        shape, value = Shape(line[:30], "", 1, size), node.ask("DUMP", "k")[1:-10]
+        dump.write_bytes(rdb(*(key(7, b"key:%d" % k, value) for k in range(shape.keys))))
+        errors += check_import_estimate(cluster, node, shape, dump)
     assert not errors, "\n".join(errors)
 
 

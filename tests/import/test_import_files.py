@@ -596,7 +596,7 @@ def test_large_documents_and_sketches_arrive_in_parts(rig):
 def test_module_data_that_is_not_imported_is_named(rig):
     rig.fill()
     for item, says in (
-        (key(7, b"early", module("ReJSON-RL", 0, 1)), '"early" of database 0: ReJSON-RL version 0'),
+        (key(7, b"early", module("ReJSON-RL", 0, 1)), "ReJSON-RL version 0"),
         (document(b"deep", "[" * 129 + "]" * 129), "128"),
         (key(7, b"cut", module("CMSk-TYPE", 0, 10, 2, 0, b"short")), "CMSk-TYPE version 0"),
     ):

@@ -110,7 +110,7 @@ static struct import_plan plan_module(const struct import_target *target,
     if (target->limits.level < LEVEL_MODULE_TYPES) {
         return refuse("JSON, filters and sketches need a later version of Quorum on all nodes");
     }
-    if (item->module->type == VALUE_TYPE_JSON && target->limits.lacks_json) {
+    if (item->is_document && target->limits.lacks_json) {
         return refuse(import_needs_json);
     }
     const bool fits = import_restore_fits(target, item);
@@ -174,7 +174,7 @@ static enum ctl_exit take_item(struct import_target *target, const struct import
 {
     struct import_report *report = target->report;
     struct import_plan plan = import_load_plan(target, item);
-    report->has_seen_json |= item->module != NULL && item->module->type == VALUE_TYPE_JSON;
+    report->has_seen_json |= item->is_document;
     if (plan.way == IMPORT_WAY_REFUSED && item->is_member) {
         import_report_lose_other(report, item->database, item->key, plan.why_not);
     } else if (plan.way == IMPORT_WAY_REFUSED) {

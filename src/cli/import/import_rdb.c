@@ -156,8 +156,7 @@ static bool read_module(struct import_rdb *rdb, struct import_rdb_item *item)
     }
     item->key = slice_of(NULL, 0);
     item->kind = skip_item(rdb, item,
-                           is_indexes ? "search indexes (%s) are not imported, because Quorum has "
-                                        "no FT commands; the indexed keys are"
+                           is_indexes ? "the search indexes (%s), because Quorum has no FT commands"
                                       : "data of the module %s",
                            name);
     return true;
@@ -170,6 +169,7 @@ static enum import_rdb_kind read_module_value(struct import_rdb *rdb, struct imp
     const uint64_t id = rdb_get_length(&bytes);
     const enum value_type type = module_find_type(id);
     import_value_module_name(id, name);
+    item->is_document = type == VALUE_TYPE_JSON;
     if (type == VALUE_TYPE_COUNT || rdb->skips_modules) {
         return skip_item(rdb, item, "its type belongs to the module %s", name);
     }
@@ -178,7 +178,7 @@ static enum import_rdb_kind read_module_value(struct import_rdb *rdb, struct imp
     if (problem != NULL) {
         (void)snprintf(rdb->why_not, sizeof(rdb->why_not), "%s version %u: %s", name,
                        (unsigned)(id % RDB_MODULE_VERSIONS), problem);
-        item->why_not = rdb->why_not;
+        item->why_not = strstr(problem, name) != NULL ? problem : rdb->why_not;
         return IMPORT_RDB_SKIPPED;
     }
     item->module = rdb->module = container_close(rdb->module);

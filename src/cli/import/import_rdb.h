@@ -31,14 +31,15 @@ enum import_rdb_kind {
 struct import_rdb_item {
     enum import_rdb_kind kind;
     uint64_t database;
-    struct slice key;    /* of a library or a script: its code */
-    int64_t expiry_ms;   /* Unix time; 0: never */
-    uint8_t type;        /* as base/rdb.h has them */
-    bool is_member;      /* key is the name of a member, and not of a key */
-    struct slice value;  /* behind the type */
+    struct slice key;               /* of a library or a script: its code */
+    int64_t expiry_ms;              /* Unix time; 0: never */
+    uint8_t type;                   /* as base/rdb.h has them */
+    bool is_member;                 /* key is the name of a member, and not of a key */
+    bool is_document;               /* a JSON document, even if it is skipped */
+    struct slice value;             /* behind the type */
     const struct container *module; /* the decoded value if type is RDB_MODULE, else NULL */
-    const char *why_not; /* why it is skipped */
-    const char *note;    /* a static text on what of the key is changed or left out; or NULL */
+    const char *why_not;            /* why it is skipped */
+    const char *note; /* a static text on what of the key is changed or left out; or NULL */
 };
 
 struct import_rdb {
