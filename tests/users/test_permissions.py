@@ -44,6 +44,11 @@ def fill(prefix: str) -> list[Words]:
         SET {prefix}:string {value}
         SET {prefix}:number 7
         PFADD {prefix}:hll {value}
+        CMS.INITBYDIM {prefix}:cms 10 2
+        CMS.INITBYDIM {prefix}:cms2 10 2
+        TOPK.RESERVE {prefix}:topk 2
+        TOPK.ADD {prefix}:topk {value}
+        TDIGEST.CREATE {prefix}:tdigest
         HSET {prefix}:hash f {value}
         RPUSH {prefix}:list a {value}
         SADD {prefix}:set a {value}
@@ -54,7 +59,8 @@ def fill(prefix: str) -> list[Words]:
 
 
 def keys_of(prefix: str) -> Words:
-    return [f"{prefix}:{kind}" for kind in "string number hll hash list set zset stream new".split()]
+    kinds = "string number hll cms cms2 topk tdigest hash list set zset stream new"
+    return [f"{prefix}:{kind}" for kind in kinds.split()]
 
 
 class Node:

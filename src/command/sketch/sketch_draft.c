@@ -59,7 +59,8 @@ void sketch_draft_put(struct sketch_draft *draft, uint64_t position, uint32_t va
 
 uint64_t sketch_draft_get_u64(const struct sketch_draft *draft, uint64_t position)
 {
-    return sketch_draft_get(draft, position) | (uint64_t)sketch_draft_get(draft, position + 1) << 32;
+    const uint64_t high = sketch_draft_get(draft, position + 1);
+    return sketch_draft_get(draft, position) | high << 32;
 }
 
 void sketch_draft_put_u64(struct sketch_draft *draft, uint64_t position, uint64_t value)

@@ -77,8 +77,8 @@ static void read_value(struct module_reader *reader, struct container *container
                          is_complete && weight == digest.weight && digest.compressions <= INT64_MAX,
                          "its statistics do not match its centroids");
     if (digest.count > 0) {
-        (void)module_require(reader,
-                             isfinite(min) && isfinite(max) && min <= digest.min && max >= digest.max,
+        const bool are_finite = isfinite(min) && isfinite(max);
+        (void)module_require(reader, are_finite && min <= digest.min && max >= digest.max,
                              "its minimum or maximum does not match its centroids");
         digest.min = min;
         digest.max = max;

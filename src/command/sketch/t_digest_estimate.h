@@ -1,8 +1,8 @@
 /* t_digest_estimate.h -- what a t-digest says about its distribution.
  *
- * The digest is compressed and not empty. Half of a centroid's weight lies on each side of its mean,
- * except that a weight of 1 is a single value. The operations have RedisBloom's order, so results
- * agree to the last bit. Each function takes time linear in the centroids.
+ * The digest is compressed and not empty. Half of a centroid's weight lies on each side of its
+ * mean, except that a weight of 1 is a single value. The operations have RedisBloom's order, so
+ * that they round alike. Each function takes time linear in the centroids.
  */
 #ifndef QUORUM_COMMAND_SKETCH_T_DIGEST_ESTIMATE_H
 #define QUORUM_COMMAND_SKETCH_T_DIGEST_ESTIMATE_H

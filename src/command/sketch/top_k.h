@@ -1,4 +1,4 @@
-/* top_k.h -- the most frequent items of a stream: rows of buckets that decay, and a heap of k items.
+/* top_k.h -- the most frequent items: rows of buckets that decay, and a heap of k items.
  *
  * Buckets and heap behave as RedisBloom's, so both expel and list the same items unless random
  * decay decides. Counts saturate. The array (kv/block/block_array.h) holds, in this order:
