@@ -24,6 +24,7 @@ import archive
 import forwarding
 import loads
 import memory
+import modules
 import network
 import pipelines
 import scaling
@@ -62,7 +63,7 @@ class Plan:
             self.phases += ["overload", "types", "growth", "nodes", "values", "dataset", "storage",
                             "amplification", "start", "containers", "snapshots", "network",
                             "pipelines", "writes", "memory", "shards", "forwarding", "spanning",
-                            "scaling", "archive"]
+                            "scaling", "archive", "modules"]
 
 
 class Bench:
@@ -466,6 +467,9 @@ class Bench:
 
     def phase_archive(self) -> None:
         self.texts.append(archive.run(self.build, self.directory))
+
+    def phase_modules(self) -> None:
+        self.texts.append(modules.run(self.build, self.directory))
 
     def run(self, phases):
         try:
