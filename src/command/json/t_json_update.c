@@ -144,17 +144,19 @@ static bool apply(struct json_write *write, const struct json_edit *edit)
 
 /* ---- Scalars ---- */
 
-/* Integers wrap around, as in RedisJSON. */
-static int64_t calculate_integer(enum command_id id, uint64_t a, uint64_t b)
+/* Returns false on overflow, where RedisJSON 2.8 would store a wrong number. */
+static bool calculate_integer(enum command_id id, int64_t a, int64_t b, int64_t *out)
 {
     if (id != COMMAND_JSON_NUMPOWBY) {
-        return (int64_t)(id == COMMAND_JSON_NUMINCRBY ? a + b : a * b);
+        return id == COMMAND_JSON_NUMINCRBY ? !__builtin_add_overflow(a, b, out)
+                                            : !__builtin_mul_overflow(a, b, out);
     }
-    uint64_t power = 1;
-    for (; b > 0; b >>= 1, a *= a) {
-        power *= (b & 1) != 0 ? a : 1;
+    bool overflows = false;
+    for (*out = 1; b > 0 && !overflows; b /= 2) {
+        overflows = (b % 2 == 1 && __builtin_mul_overflow(*out, a, out)) ||
+                    (b > 1 && __builtin_mul_overflow(a, a, &a));
     }
-    return (int64_t)power;
+    return !overflows;
 }
 
 static bool calculate(struct json_write *write, void *argument)
@@ -168,8 +170,12 @@ static bool calculate(struct json_write *write, void *argument)
     command_charge(context, id == COMMAND_JSON_NUMPOWBY ? POWER_STEPS : 0);
     if (json_kind_of(a) == JSON_KIND_INTEGER && json_kind_of(b) == JSON_KIND_INTEGER &&
         (id != COMMAND_JSON_NUMPOWBY || json_get_integer(b) >= 0)) {
-        json_pack_integer(&write->scratch, calculate_integer(id, (uint64_t)json_get_integer(a),
-                                                             (uint64_t)json_get_integer(b)));
+        int64_t result;
+        if (!calculate_integer(id, json_get_integer(a), json_get_integer(b), &result)) {
+            return json_refuse(context, "ERR numeric overflow: the result does not fit a 64-bit "
+                                        "integer; use a number with a fraction, such as 1.0");
+        }
+        json_pack_integer(&write->scratch, result);
     } else {
         const double x = json_get_double(a);
         const double y = json_get_double(b);

@@ -14,18 +14,10 @@ enum {
 
 /* ---- Arguments and keys ---- */
 
-bool filter_require_count(struct command_context *context, bool condition)
-{
-    if (!condition) {
-        command_refuse_count(context->command, context->reply);
-    }
-    return condition;
-}
-
 bool filter_read_integer(struct command_context *context, uint32_t argument, const char *error,
                          int64_t *out)
 {
-    return filter_require(context,
+    return sketch_require(context,
                           argument < context->arguments_count &&
                               number_parse_int64(context->arguments[argument], out),
                           error);
@@ -55,36 +47,14 @@ const struct container *filter_peek(struct command_context *context, enum value_
                                                                   : NULL;
 }
 
-bool filter_find(struct command_context *context, enum value_type type,
-                 const struct container **out)
-{
-    return command_find_container(context, 1, type, out) &&
-           filter_require(context, *out != NULL, FILTER_ERROR_MISSING);
-}
-
 bool filter_check_absent(struct command_context *context, enum value_type type)
 {
     const struct container *container;
     return command_find_container(context, 1, type, &container) &&
-           filter_require(context, container == NULL, "ERR item exists");
+           sketch_require(context, container == NULL, "ERR item exists");
 }
 
 /* ---- Changes ---- */
-
-static void notify(struct command_context *context)
-{
-    command_notify(context, NOTIFY_MODULE, context->command->name, context->arguments[1]);
-}
-
-void filter_end_change(struct command_context *context, struct keyspace_change *change,
-                       struct container *container)
-{
-    const bool has_changed = container_as_full(container)->changes > 0;
-    (void)keyspace_change_end(change);
-    if (has_changed) {
-        notify(context);
-    }
-}
 
 struct progress {
     uint32_t next; /* argument */
@@ -152,7 +122,7 @@ void filter_insert(struct filter_insertion *insertion)
         reply_deferred_array(context->reply, begin, progress.next - insertion->first);
     }
     if (progress.has_changed) {
-        notify(context);
+        command_notify(context, NOTIFY_MODULE, context->command->name, context->arguments[1]);
     }
 }
 
@@ -163,7 +133,7 @@ void filter_reserve(struct filter_insertion *insertion)
         struct keyspace_change change;
         struct container *container = command_change_begin(context, 1, insertion->type, &change);
         insertion->grow(insertion, container);
-        filter_end_change(context, &change, container);
+        sketch_end_change(context, &change, container);
         reply_ok(context->reply);
     }
 }
@@ -201,6 +171,6 @@ void filter_load_chunk(struct command_context *context, enum value_type type, ui
     if (container_as_full(container)->changes > 0) {
         sketch_tell_verbatim(context, container);
     }
-    filter_end_change(context, &change, container);
+    sketch_end_change(context, &change, container);
     reply_ok(context->reply);
 }

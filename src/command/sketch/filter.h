@@ -11,8 +11,6 @@
 #define FILTER_ERROR_MISSING "ERR not found"
 #define FILTER_ERROR_TOO_LARGE "ERR Insufficient memory to create filter"
 #define FILTER_ERROR_OPTION "Unknown argument received"
-#define FILTER_ERROR_DAMAGED                                                                       \
-    "ERR the filter is damaged: restore it from a backup, or delete the key"
 
 enum filter_outcome { FILTER_ADDED, FILTER_PRESENT, FILTER_FULL };
 
@@ -23,19 +21,6 @@ struct filter_span {
 };
 
 /* ---- Arguments and keys ---- */
-
-/* Replies with the error unless the condition holds, and returns the condition. */
-static inline bool filter_require(struct command_context *context, bool condition,
-                                  const char *error)
-{
-    if (!condition) {
-        reply_error(context->reply, error);
-    }
-    return condition;
-}
-
-/* Replies with the error for a wrong number of arguments unless the condition holds. */
-bool filter_require_count(struct command_context *context, bool condition);
 
 /* Replies with the error if an argument is missing or is not an integer. */
 MUST_CHECK bool filter_read_integer(struct command_context *context, uint32_t argument,
@@ -52,18 +37,10 @@ int filter_letter(const struct command_context *context, uint32_t argument, size
  */
 const struct container *filter_peek(struct command_context *context, enum value_type type);
 
-/* Finds a filter that must exist. */
-MUST_CHECK bool filter_find(struct command_context *context, enum value_type type,
-                            const struct container **out);
-
 /* Checks that the key does not exist. */
 MUST_CHECK bool filter_check_absent(struct command_context *context, enum value_type type);
 
 /* ---- Changes ---- */
-
-/* Ends the command's only change, and emits its keyspace event if anything has changed. */
-void filter_end_change(struct command_context *context, struct keyspace_change *change,
-                       struct container *container);
 
 /* Inserts the items of one command. It is the first member of the caller's own struct. */
 struct filter_insertion {

@@ -33,14 +33,14 @@ static bool open_filter(struct command_context *context, const struct container 
 {
     const bool is_intact = bloom_open(bloom, container);
     command_charge(context, bloom->layers * METER_LOOKUP_STEPS);
-    return filter_require(context, is_intact, FILTER_ERROR_DAMAGED);
+    return sketch_require_intact(context, is_intact);
 }
 
 static bool find_filter(struct command_context *context, const struct container **container,
                         struct bloom *bloom)
 {
-    return filter_find(context, VALUE_TYPE_BLOOM, container) &&
-           open_filter(context, *container, bloom);
+    *container = sketch_find(context, 1, VALUE_TYPE_BLOOM, FILTER_ERROR_MISSING);
+    return *container != NULL && open_filter(context, *container, bloom);
 }
 
 /* ---- Creating and adding ---- */
@@ -64,8 +64,8 @@ static bool plan_filter(struct insertion *insertion)
         .flags = BLOOM_UNROUNDED | BLOOM_HASH_64 | (scales ? 0 : BLOOM_NONSCALING),
         .expansion = scales ? (uint64_t)parameters->expansion : BLOOM_DEFAULT_EXPANSION};
     command_charge(context, PLAN_STEPS);
-    return filter_require(context, error > 0, "ERR could not create filter") &&
-           filter_require(context, plan_layer(insertion, (uint64_t)parameters->capacity, error),
+    return sketch_require(context, error > 0, "ERR could not create filter") &&
+           sketch_require(context, plan_layer(insertion, (uint64_t)parameters->capacity, error),
                           FILTER_ERROR_TOO_LARGE);
 }
 
@@ -132,7 +132,7 @@ static void insert(struct insertion *insertion)
         return;
     }
     if (container != NULL ? open_filter(context, container, &insertion->bloom)
-                          : filter_require(context, !insertion->must_exist, FILTER_ERROR_MISSING) &&
+                          : sketch_require(context, !insertion->must_exist, FILTER_ERROR_MISSING) &&
                                 plan_filter(insertion)) {
         const uint64_t count = context->arguments_count - insertion->filter.first;
         insertion->filter.is_bounded =
@@ -160,8 +160,8 @@ static bool read_option(struct command_context *context, uint32_t *at, struct in
         parameters->is_nonscaling |= !is_nocreate;
         return true;
     }
-    if (!filter_require(context, letter == 'c' || letter == 'e', FILTER_ERROR_OPTION) ||
-        !filter_require_count(context, ++*at < context->arguments_count)) {
+    if (!sketch_require(context, letter == 'c' || letter == 'e', FILTER_ERROR_OPTION) ||
+        !sketch_require_count(context, ++*at < context->arguments_count)) {
         return false;
     }
     if (letter == 'c') {
@@ -170,7 +170,7 @@ static bool read_option(struct command_context *context, uint32_t *at, struct in
     if (filter_letter(context, name, 1) != 'r') {
         return filter_read_integer(context, *at, "Bad expansion", &parameters->expansion);
     }
-    return filter_require(context, number_parse_double(context->arguments[*at], &parameters->error),
+    return sketch_require(context, number_parse_double(context->arguments[*at], &parameters->error),
                           "Bad error rate");
 }
 
@@ -188,31 +188,31 @@ void handle_bf_insert(struct command_context *context)
     const bool is_valid = parameters->error > 0 && parameters->error < 1 &&
                           parameters->capacity > 0 && parameters->expansion > 0 &&
                           parameters->expansion <= UINT32_MAX;
-    if (filter_require_count(context, at + 1 < context->arguments_count) &&
-        filter_require(context, is_valid, "Bad argument received")) {
+    if (sketch_require_count(context, at + 1 < context->arguments_count) &&
+        sketch_require(context, is_valid, "Bad argument received")) {
         insert(&insertion);
     }
 }
 
 static bool read_reservation(struct command_context *context, struct parameters *out)
 {
-    if (!filter_require_count(context, context->arguments_count <= 7) ||
-        !filter_require(context, number_parse_double(context->arguments[2], &out->error),
+    if (!sketch_require_count(context, context->arguments_count <= 7) ||
+        !sketch_require(context, number_parse_double(context->arguments[2], &out->error),
                         "ERR bad error rate") ||
-        !filter_require(context, out->error > 0 && out->error < 1,
+        !sketch_require(context, out->error > 0 && out->error < 1,
                         "ERR (0 < error rate range < 1) ") ||
         !filter_read_integer(context, 3, "ERR bad capacity", &out->capacity) ||
-        !filter_require(context, out->capacity > 0, "ERR (capacity should be larger than 0)")) {
+        !sketch_require(context, out->capacity > 0, "ERR (capacity should be larger than 0)")) {
         return false;
     }
     out->is_nonscaling = filter_find_option(context, 3, "nonscaling") > 0;
     const uint32_t at = filter_find_option(context, 3, "expansion");
     return at == 0 ||
-           (filter_require(context, at + 1 < context->arguments_count, "ERR no expansion") &&
-            filter_require(context, !out->is_nonscaling, "Nonscaling filters cannot expand") &&
+           (sketch_require(context, at + 1 < context->arguments_count, "ERR no expansion") &&
+            sketch_require(context, !out->is_nonscaling, "Nonscaling filters cannot expand") &&
             filter_read_integer(context, at + 1, "ERR bad expansion", &out->expansion) &&
-            filter_require(context, out->expansion <= UINT32_MAX, "ERR bad expansion") &&
-            filter_require(context, out->expansion > 0,
+            sketch_require(context, out->expansion <= UINT32_MAX, "ERR bad expansion") &&
+            sketch_require(context, out->expansion > 0,
                            "ERR expansion should be greater or equal to 1"));
 }
 
@@ -262,7 +262,7 @@ void handle_bf_info(struct command_context *context)
     enum { FILTER_BYTES = 32, LAYER_BYTES = 64, EXPANSION = 4, FIELDS = 5 };
     const struct container *container;
     struct bloom bloom;
-    if (!filter_require_count(context, context->arguments_count <= 3) ||
+    if (!sketch_require_count(context, context->arguments_count <= 3) ||
         !find_filter(context, &container, &bloom)) {
         return;
     }
@@ -281,7 +281,7 @@ void handle_bf_info(struct command_context *context)
            !slice_is_word(context->arguments[2], fields[first].option)) {
         first++;
     }
-    if (!filter_require(context, first < FIELDS, "Invalid information value")) {
+    if (!sketch_require(context, first < FIELDS, "Invalid information value")) {
         return;
     }
     const uint32_t count = is_one ? 1 : FIELDS;
@@ -351,11 +351,11 @@ void handle_bf_scandump(struct command_context *context)
 static void load_header(struct command_context *context)
 {
     const uint64_t size = bloom_load_header(context->arguments[3], NULL);
-    if (filter_require(context, size > 0, ERROR_BAD_DATA) && sketch_may_grow(context, size)) {
+    if (sketch_require(context, size > 0, ERROR_BAD_DATA) && sketch_may_grow(context, size)) {
         struct keyspace_change change;
         struct container *container = command_change_begin(context, 1, VALUE_TYPE_BLOOM, &change);
         (void)bloom_load_header(context->arguments[3], container);
-        filter_end_change(context, &change, container);
+        sketch_end_change(context, &change, container);
         reply_ok(context->reply);
     }
 }
@@ -372,13 +372,13 @@ void handle_bf_loadchunk(struct command_context *context)
     }
     if (container == NULL && cursor == 1) {
         load_header(context);
-    } else if (filter_require(context, container != NULL, FILTER_ERROR_MISSING) &&
+    } else if (sketch_require(context, container != NULL, FILTER_ERROR_MISSING) &&
                open_filter(context, container, &bloom) &&
-               filter_require(context, cursor > 0 && cursor >= (int64_t)size, ERROR_BAD_DATA)) {
+               sketch_require(context, cursor > 0 && cursor >= (int64_t)size, ERROR_BAD_DATA)) {
         const struct filter_span span =
             bloom_locate(container, filter_chunk_position(context, cursor));
-        if (filter_require(context, span.size > 0, "ERR invalid offset - no link found") &&
-            filter_require(context, size <= span.size,
+        if (sketch_require(context, span.size > 0, "ERR invalid offset - no link found") &&
+            sketch_require(context, size <= span.size,
                            "ERR invalid chunk - Too big for current filter")) {
             filter_load_chunk(context, VALUE_TYPE_BLOOM, span.offset);
         }

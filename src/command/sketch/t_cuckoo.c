@@ -29,14 +29,14 @@ static bool open_filter(struct command_context *context, const struct container 
 {
     const bool is_intact = cuckoo_open(cuckoo, container);
     command_charge(context, cuckoo->layers * LAYER_STEPS);
-    return filter_require(context, is_intact, FILTER_ERROR_DAMAGED);
+    return sketch_require_intact(context, is_intact);
 }
 
 static bool find_filter(struct command_context *context, const struct container **container,
                         struct cuckoo *cuckoo)
 {
-    return filter_find(context, VALUE_TYPE_CUCKOO, container) &&
-           open_filter(context, *container, cuckoo);
+    *container = sketch_find(context, 1, VALUE_TYPE_CUCKOO, FILTER_ERROR_MISSING);
+    return *container != NULL && open_filter(context, *container, cuckoo);
 }
 
 /* ---- Creating and adding ---- */
@@ -49,7 +49,7 @@ static uint64_t round_up_to_power_of_two(uint64_t number)
 
 static bool check_capacity(const struct insertion *insertion)
 {
-    return filter_require(insertion->filter.context,
+    return sketch_require(insertion->filter.context,
                           insertion->capacity >= (int64_t)insertion->cuckoo.bucket_size * 2,
                           "Capacity must be at least (BucketSize * 2)");
 }
@@ -60,7 +60,7 @@ static bool plan_filter(struct insertion *insertion)
     cuckoo->buckets = round_up_to_power_of_two((uint64_t)insertion->capacity / cuckoo->bucket_size);
     cuckoo->expansion = round_up_to_power_of_two(cuckoo->expansion);
     insertion->filter.growth = cuckoo_measure_layer(cuckoo);
-    return filter_require(insertion->filter.context, insertion->filter.growth > 0,
+    return sketch_require(insertion->filter.context, insertion->filter.growth > 0,
                           FILTER_ERROR_TOO_LARGE);
 }
 
@@ -140,10 +140,10 @@ static void insert(struct insertion *insertion)
     if (!command_find_container(context, 1, VALUE_TYPE_CUCKOO, &container)) {
         return;
     }
-    if (container == NULL ? filter_require(context, !insertion->must_exist, FILTER_ERROR_MISSING) &&
+    if (container == NULL ? sketch_require(context, !insertion->must_exist, FILTER_ERROR_MISSING) &&
                                 plan_filter(insertion)
                           : open_filter(context, container, &insertion->cuckoo) &&
-                                filter_require(context, insertion->cuckoo.layers < EXPANSIONS_MAX,
+                                sketch_require(context, insertion->cuckoo.layers < EXPANSIONS_MAX,
                                                "Maximum expansions reached")) {
         filter_insert(&insertion->filter);
     }
@@ -163,15 +163,15 @@ void handle_cf_insert(struct command_context *context)
         const int letter = filter_letter(context, at, 0);
         if (letter == 'n') {
             insertion.must_exist = true;
-        } else if (!filter_require(context, letter == 'c', FILTER_ERROR_OPTION) ||
-                   !filter_require_count(context, ++at < context->arguments_count) ||
+        } else if (!sketch_require(context, letter == 'c', FILTER_ERROR_OPTION) ||
+                   !sketch_require_count(context, ++at < context->arguments_count) ||
                    !filter_read_integer(context, at, "Bad capacity", &insertion.capacity) ||
                    !check_capacity(&insertion)) {
             return;
         }
     }
     insertion.filter.first = at + 1;
-    if (filter_require_count(context, at + 1 < context->arguments_count)) {
+    if (sketch_require_count(context, at + 1 < context->arguments_count)) {
         insert(&insertion);
     }
 }
@@ -212,7 +212,7 @@ void handle_cf_reserve(struct command_context *context)
     const struct option bucket_size = {"bucketsize", "BUCKETSIZE", 1, CUCKOO_BUCKET_SIZE_MAX};
     const struct option expansion = {"expansion", "EXPANSION", 0, CUCKOO_EXPANSION_MAX};
     struct insertion insertion = begin_insertion(context, false);
-    if (filter_require_count(context, context->arguments_count % 2 == 1) &&
+    if (sketch_require_count(context, context->arguments_count % 2 == 1) &&
         filter_read_integer(context, 2, "Bad capacity", &insertion.capacity) &&
         read_option(context, iterations, &insertion.cuckoo.iterations) &&
         read_option(context, bucket_size, &insertion.cuckoo.bucket_size) &&
@@ -236,7 +236,7 @@ static void store(struct command_context *context, const struct cuckoo *cuckoo, 
     if (container_as_full(container)->changes > 0) {
         sketch_tell_verbatim(context, container);
     }
-    filter_end_change(context, &change, container);
+    sketch_end_change(context, &change, container);
 }
 
 /* Frees the slot of CF.DEL and compacts the filter, or does neither. CF.COMPACT passes slot 0. */
@@ -274,7 +274,7 @@ void handle_cf_del(struct command_context *context)
 {
     const struct container *container = filter_peek(context, VALUE_TYPE_CUCKOO);
     struct cuckoo cuckoo;
-    if (!filter_require(context, container != NULL, "Not found") ||
+    if (!sketch_require(context, container != NULL, "Not found") ||
         !open_filter(context, container, &cuckoo) ||
         !command_spend(context, cuckoo_item_steps(&cuckoo, context->arguments[2]))) {
         return;
@@ -296,7 +296,7 @@ void handle_cf_compact(struct command_context *context)
 {
     const struct container *container = filter_peek(context, VALUE_TYPE_CUCKOO);
     struct cuckoo cuckoo;
-    if (filter_require(context, container != NULL, "Cuckoo filter was not found") &&
+    if (sketch_require(context, container != NULL, "Cuckoo filter was not found") &&
         open_filter(context, container, &cuckoo) && compact(context, &cuckoo, container, 0)) {
         reply_ok(context->reply);
     }
@@ -373,7 +373,7 @@ void handle_cf_scandump(struct command_context *context)
     struct cuckoo cuckoo;
     int64_t cursor = 0;
     if (!filter_read_integer(context, 2, ERROR_POSITION, &cursor) ||
-        !filter_require(context, cursor >= 0, ERROR_POSITION) ||
+        !sketch_require(context, cursor >= 0, ERROR_POSITION) ||
         !find_filter(context, &container, &cuckoo)) {
         return;
     }
@@ -400,10 +400,10 @@ static void load_header(struct command_context *context)
     const struct slice header = context->arguments[3];
     struct cuckoo cuckoo = {0};
     if (filter_check_absent(context, VALUE_TYPE_CUCKOO) &&
-        filter_require(context, header.size == CUCKOO_HEADER_BYTES, "Invalid header")) {
+        sketch_require(context, header.size == CUCKOO_HEADER_BYTES, "Invalid header")) {
         const bool is_valid = cuckoo_decode(&cuckoo, header.bytes);
         command_charge(context, cuckoo.layers * LAYER_STEPS);
-        if (filter_require(context, is_valid, "Couldn't create filter!") &&
+        if (sketch_require(context, is_valid, "Couldn't create filter!") &&
             sketch_may_grow(context, cuckoo_size(&cuckoo))) {
             store(context, &cuckoo, 0, slice_of(NULL, 0));
             reply_ok(context->reply);
@@ -418,7 +418,7 @@ void handle_cf_loadchunk(struct command_context *context)
     struct cuckoo cuckoo;
     int64_t cursor = 0;
     if (!filter_read_integer(context, 2, ERROR_POSITION, &cursor) ||
-        !filter_require(context, cursor != 0, ERROR_POSITION)) {
+        !sketch_require(context, cursor != 0, ERROR_POSITION)) {
         return;
     }
     if (cursor == 1) {
@@ -426,7 +426,7 @@ void handle_cf_loadchunk(struct command_context *context)
     } else if (find_filter(context, &container, &cuckoo)) {
         const struct filter_span span =
             cuckoo_locate(&cuckoo, filter_chunk_position(context, cursor));
-        if (filter_require(context, size > 0 && size <= span.size, "Couldn't load chunk!")) {
+        if (sketch_require(context, size > 0 && size <= span.size, "Couldn't load chunk!")) {
             filter_load_chunk(context, VALUE_TYPE_CUCKOO, span.offset);
         }
     }

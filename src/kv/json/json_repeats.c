@@ -1,10 +1,9 @@
 /* json_repeats.c -- see json_repeats.h. The parser packs equal names as equal bytes. */
 #include "kv/json/json_repeats.h"
 
-#include <stdlib.h>
-
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/row_index.h"
 #include "kv/json/json_layout.h"
 #include "kv/json/json_pack.h"
 
@@ -28,69 +27,51 @@ bool json_names_may_repeat(struct slice members, uint32_t count)
 }
 
 struct member {
-    const uint8_t *name;
-    const uint8_t *value;
+    const uint8_t *name; /* the value follows it */
     uint32_t name_size;
     uint32_t value_size;
 };
 
-static int compare_names(const struct member *a, const struct member *b)
-{
-    return slice_compare(slice_of(a->name, a->name_size), slice_of(b->name, b->name_size));
-}
+static void put_value(struct slice value, uint64_t seed, struct buf *out);
 
-static int by_position(const void *left, const void *right)
+static struct member *find_member(struct member *members, const struct row_index *index,
+                                  struct slice name, uint64_t hash)
 {
-    const struct member *a = left;
-    const struct member *b = right;
-    return (a->name > b->name) - (a->name < b->name);
-}
-
-static int by_name(const void *left, const void *right)
-{
-    const int order = compare_names(left, right);
-    return order != 0 ? order : by_position(left, right);
-}
-
-/* Merges the members of each name, and returns how many remain. */
-static uint32_t merge(struct member *members, uint32_t count)
-{
-    qsort(members, count, sizeof(*members), by_name);
-    uint32_t kept = 1;
-    for (uint32_t i = 1; i < count; i++) {
-        if (compare_names(&members[kept - 1], &members[i]) != 0) {
-            members[kept++] = members[i];
+    row_index_for_each (row, index, hash) {
+        if (slice_equals(slice_of(members[row].name, members[row].name_size), name)) {
+            return &members[row];
         }
-        members[kept - 1].value = members[i].value;
-        members[kept - 1].value_size = members[i].value_size;
     }
-    qsort(members, kept, sizeof(*members), by_position);
-    return kept;
+    return NULL;
 }
 
-static void put_members(struct slice run, struct buf *out)
+static void put_members(struct slice run, uint64_t seed, struct buf *out)
 {
+    struct row_index index = {0};
     struct member *members = NULL;
-    uint32_t count = 0;
     uint32_t capacity = 0;
     for (uint32_t size; (size = json_member_size(run)) > 0; run = json_after(run, size)) {
-        /* Merging early keeps the list short if a few names repeat millions of times. */
-        if (count == capacity && count > 0 && (count = merge(members, count)) > capacity / 2) {
-            members = mem_grow(members, capacity, &capacity, sizeof(*members));
+        const uint32_t name_size = json_value_size(run);
+        const struct slice name = slice_of(run.bytes, name_size);
+        const uint64_t hash = hash_bytes(seed, name);
+        struct member *member = find_member(members, &index, name, hash);
+        if (member == NULL) {
+            members = mem_grow(members, index.count, &capacity, sizeof(*members));
+            member = &members[index.count];
+            row_index_add(&index, hash);
         }
-        members = mem_grow(members, count, &capacity, sizeof(*members));
-        const uint32_t name = json_value_size(run);
-        members[count++] = (struct member){run.bytes, run.bytes + name, name, size - name};
+        *member = (struct member){run.bytes, name_size, size - name_size};
     }
-    count = count > 1 ? merge(members, count) : count;
-    for (uint32_t i = 0; i < count; i++) {
-        buf_append(out, members[i].name, members[i].name_size);
-        json_remove_repeats(slice_of(members[i].value, members[i].value_size), out);
+    for (uint32_t i = 0; i < index.count; i++) {
+        const struct member *member = &members[i];
+        buf_append(out, member->name, member->name_size);
+        put_value(slice_of(member->name + member->name_size, member->value_size), seed, out);
     }
+    row_index_deinit(&index);
     mem_free(members);
 }
 
-void json_remove_repeats(struct slice value, struct buf *out)
+static void put_value(struct slice value, uint64_t seed, struct buf *out)
 {
     if (value.bytes[0] < JSON_TAG_ARRAY) {
         buf_append_slice(out, value);
@@ -100,11 +81,17 @@ void json_remove_repeats(struct slice value, struct buf *out)
     const size_t mark = json_pack_begin(out, is_object ? JSON_KIND_OBJECT : JSON_KIND_ARRAY);
     struct slice run = json_content(value);
     if (is_object) {
-        put_members(run, out);
+        put_members(run, seed, out);
     } else {
         for (uint32_t size; (size = json_value_size(run)) > 0; run = json_after(run, size)) {
-            json_remove_repeats(slice_of(run.bytes, size), out);
+            put_value(slice_of(run.bytes, size), seed, out);
         }
     }
     json_pack_end(out, mark);
+}
+
+/* The seed depends on all names, so a client cannot choose names that collide. */
+void json_remove_repeats(struct slice value, struct buf *out)
+{
+    put_value(value, hash_bytes(0, value), out);
 }
