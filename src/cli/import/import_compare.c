@@ -29,7 +29,14 @@ static bool keep_alive(struct comparison *comparison)
 bool comparison_ask_source(struct comparison *comparison, struct import_pipeline *query)
 {
     /* These errors are about one key, which may just have expired. */
-    static const char *const about_a_key[] = {"ERR no such key", "NOGROUP", "WRONGTYPE", "ERR not found", "CMS: key does not exist", "TopK: key does not exist", "ERR T-Digest: key does not exist", NULL};
+    static const char *const about_a_key[] = {"ERR no such key",
+                                              "NOGROUP",
+                                              "WRONGTYPE",
+                                              "ERR not found",
+                                              "CMS: key does not exist",
+                                              "TopK: key does not exist",
+                                              "ERR T-Digest: key does not exist",
+                                              NULL};
     if (!keep_alive(comparison) || !import_control_query(&comparison->feed->control, query)) {
         return false;
     }

@@ -52,7 +52,7 @@ enum ctl_exit import_live_open(struct import_live *live, const struct ctl_target
     struct import_source named = {.node = *node, .report = live->target.report};
     struct import_control control = {.source = &named};
     bool is_found = is_distinct(&live->target, &control) &&
- (!live->target.limits.has_json || check_json(&live->target, &control)) &&
+                    (!live->target.limits.has_json || check_json(&live->target, &control)) &&
                     (is_single || import_masters_find(&control, &live->masters));
     import_control_close(&control);
     if (!is_found) {

@@ -386,8 +386,9 @@ enum ctl_exit import_parts_send_key(struct import_target *target,
     struct sender *sender = &builder.sender;
     bool was_once = target->is_once;
     target->is_once = true;
-    bool is_sent = item->module != NULL ? send_module(sender, item) : builder.kind == RDB_KIND_STREAM ? send_stream(&builder, item)
-                                                   : send_elements(&builder, item);
+    bool is_sent = item->module != NULL              ? send_module(sender, item)
+                   : builder.kind == RDB_KIND_STREAM ? send_stream(&builder, item)
+                                                     : send_elements(&builder, item);
     if (is_sent && (item->module != NULL || is_complete(&builder, name, size))) {
         publish(&builder, item);
     } else if (sender->answer == CTL_OK) {

@@ -32,7 +32,8 @@ void import_picks_offer(struct import_picks *picks, const struct import_rdb_item
     buf_clear(&pick->key);
     buf_append_slice(&pick->key, item->key);
     pick->database = item->database;
-    pick->type = item->module != NULL ? value_type_name(item->module->type) : type_names[rdb_kind_of(item->type)];
+    pick->type = item->module != NULL ? value_type_name(item->module->type)
+                                      : type_names[rdb_kind_of(item->type)];
     pick->expiry_ms = item->expiry_ms;
 }
 

@@ -268,7 +268,8 @@ static bool rewrite_command(struct import_rewrite *rewrite, const struct resp_co
         return true;
     }
     if (slice_is_word(verb, "function")) {
-        return slice_is_word(original->arguments[1], "restore") && rewrite_libraries(rewrite, original);
+        return slice_is_word(original->arguments[1], "restore") &&
+               rewrite_libraries(rewrite, original);
     }
     return rewrite_filter(rewrite, original);
 }

@@ -77,7 +77,8 @@ static struct route find_route(struct import_target *target, const struct resp_c
         route.why_not = route.keys.count > 1 ? find_separation(target, &route, command) : NULL;
     }
     if (route.why_not != NULL) {
-        bool is_whole = is_one_of(verb, assignments) && command->arguments_count % route.keys.step == 1;
+        bool is_whole =
+            is_one_of(verb, assignments) && command->arguments_count % route.keys.step == 1;
         route.way = is_whole || is_one_of(verb, removals) ? BY_KEY : NOWHERE;
     } else if (route.keys.count == 0 && is_one_of(verb, flushes)) {
         route.way = TO_ALL;

@@ -99,9 +99,11 @@ static const struct row successes[] = {
      {WHEN_PAUSED(.changes = "<BF.MADD a x><BF.INSERT b error 0.2 ITEMS x><CF.ADDNX c x>"
                              "<CF.RESERVE d 9><BF.RESERVE e 0.1 9 NONSCALING>"),
       ON(CLUSTER, "EXISTS MARKER", ":0"),
-      ON(SOURCE, "CONFIG GET...", "[bf-initial-size 100 bf-expansion-factor 4 cf-initial-size 50 "
-                                  "cf-bucket-size 3]"),
-      ON(SOURCE, "MODULE LIST", "[[name search args [ERROR_RATE 1]] [name bf args [ERROR_RATE 0.1]]]")},
+      ON(SOURCE, "CONFIG GET...",
+         "[bf-initial-size 100 bf-expansion-factor 4 cf-initial-size 50 "
+         "cf-bucket-size 3]"),
+      ON(SOURCE, "MODULE LIST",
+         "[[name search args [ERROR_RATE 1]] [name bf args [ERROR_RATE 0.1]]]")},
      ENDS(CTL_OK, "...note: a cuckoo filter that is created without CF.RESERVE...", NULL,
           "...;BF.INSERT a ERROR 0.1 EXPANSION 4 ITEMS x;BF.INSERT b EXPANSION 4 error 0.2 ITEMS x;"
           "CF.INSERTNX c CAPACITY 50 ITEMS x;CF.RESERVE d 9 BUCKETSIZE 3;"
