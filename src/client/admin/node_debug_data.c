@@ -108,7 +108,9 @@ static void inspect_key(const struct inspection *inspection, struct slice key, b
         return;
     }
     const struct item *item =
-        keyspace_lookup_read(keyspace, inspection->database, key, KEYSPACE_UNTOUCHED);
+        keyspace_hides(keyspace, key)
+            ? NULL
+            : keyspace_lookup_read(keyspace, inspection->database, key, KEYSPACE_UNTOUCHED);
     if (item == NULL && describes) {
         reply_error(inspection->reply, "ERR no such key");
     } else if (item == NULL) {

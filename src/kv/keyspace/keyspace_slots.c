@@ -286,6 +286,11 @@ void keyspace_serve_slots(struct keyspace *keyspace, const struct slot_set *slot
     }
 }
 
+bool keyspace_hides(const struct keyspace *keyspace, struct slice key)
+{
+    return keyspace_is_hidden(keyspace, 0, key);
+}
+
 bool keyspace_serves_all(const struct keyspace *keyspace)
 {
     return !keyspace->slots.has_unserved;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "kv/keyspace/keyspace_slots.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "unit/replica/snapshot_lab.h"
@@ -75,6 +76,20 @@ UNIT_TEST(client_node_debug, object_shows_a_value_as_redis_does)
     CU_ASSERT_PTR_EQUAL(strstr(text, "+Value at:0x"), text);
     CU_ASSERT_PTR_NOT_NULL(strstr(text, " refcount:1 encoding:embstr serializedlength:6 lru:"));
     CU_ASSERT_PTR_NOT_NULL(strstr(text, " lru_seconds_idle:3\r\n"));
+    snapshot_lab_close_with(&lab, &client);
+}
+
+/* The value of a key in a slot that is being imported may be incomplete. */
+UNIT_TEST(client_node_debug, a_hidden_key_is_not_inspected)
+{
+    struct slot_set all = {{0}};
+    slot_set_add_range(&all, (struct slot_range){0, HASH_SLOTS - 1});
+    struct lab_node *node = snapshot_lab_open_with(&lab, &client, 1, 2);
+    CU_ASSERT_STRING_EQUAL(ask("SET key hello"), "+OK\r\n");
+    keyspace_hide_slots(replica_keyspace(node->replica), &all);
+    CU_ASSERT_STRING_EQUAL(ask("DEBUG OBJECT key"), "-ERR no such key\r\n");
+    CU_ASSERT_STRING_EQUAL(digest_of("key"), digest_of("none"));
+    keyspace_hide_slots(replica_keyspace(node->replica), &(struct slot_set){{0}});
     snapshot_lab_close_with(&lab, &client);
 }
 
