@@ -1,7 +1,7 @@
 /* value_types.h -- what the command layer and the layers above it need of each type of value.
  *
- * The storage of a type is in the table of kv (kv/types/type_table.h). A type needs a row in
- * both, and one in tests/unit/command/contract/contract_rows.c.
+ * The storage of a type is in the table of kv (kv/types/type_table.h). The rows of this one
+ * are in value_rows.c. A type also needs a row in tests/unit/command/contract/contract_rows.c.
  */
 #ifndef QUORUM_COMMAND_VALUE_TYPES_H
 #define QUORUM_COMMAND_VALUE_TYPES_H

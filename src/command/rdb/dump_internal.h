@@ -1,4 +1,4 @@
-/* dump_internal.h -- what the dump_*.c files share with each other and value_types.c. */
+/* dump_internal.h -- what the dump_*.c files share with each other and value_rows.c. */
 #ifndef QUORUM_COMMAND_RDB_DUMP_INTERNAL_H
 #define QUORUM_COMMAND_RDB_DUMP_INTERNAL_H
 

@@ -1,4 +1,4 @@
-/* effects_internal.h -- writing the commands of effects.h; for effects*.c and value_types.c. */
+/* effects_internal.h -- writing the commands of effects.h; for effects*.c and value_rows.c. */
 #ifndef QUORUM_COMMAND_RDB_EFFECTS_INTERNAL_H
 #define QUORUM_COMMAND_RDB_EFFECTS_INTERNAL_H
 

@@ -85,11 +85,10 @@ UNIT_TEST(client_node_debug, a_hidden_key_is_not_inspected)
     struct slot_set all = {{0}};
     slot_set_add_range(&all, (struct slot_range){0, HASH_SLOTS - 1});
     struct lab_node *node = snapshot_lab_open_with(&lab, &client, 1, 2);
-    CU_ASSERT_STRING_EQUAL(ask("SET key hello"), "+OK\r\n");
     keyspace_hide_slots(replica_keyspace(node->replica), &all);
+    CU_ASSERT_STRING_EQUAL(ask("SET key hello"), "+OK\r\n");
     CU_ASSERT_STRING_EQUAL(ask("DEBUG OBJECT key"), "-ERR no such key\r\n");
     CU_ASSERT_STRING_EQUAL(digest_of("key"), digest_of("none"));
-    keyspace_hide_slots(replica_keyspace(node->replica), &(struct slot_set){{0}});
     snapshot_lab_close_with(&lab, &client);
 }
 

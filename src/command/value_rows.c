@@ -1,4 +1,4 @@
-/* value_types.c -- the rows of value_types.h. */
+/* value_rows.c -- the rows of value_types.h. */
 #include "command/value_types.h"
 
 #include "base/level.h"
