@@ -15,7 +15,7 @@
 #include "base/logger.h"
 #include "base/node_id.h"
 #include "base/version.h"
-#include "replica/settings/shared_options.h"
+#include "replica/settings/settings.h"
 #include "server/address_limit.h"
 #include "server/applying_file.h"
 #include "server/descriptors.h"
@@ -144,7 +144,7 @@ static bool create_replica(struct server *server, struct server_data *data)
     server_memory_fit_options(server, &start.options);
     server_fill_random(start.new_cluster_id, sizeof(start.new_cluster_id));
     if (config->level_max == 0 || config->level_max >= LEVEL_MODULE_TYPES) {
-        shared_options_mark_new(start.new_cluster_id);
+        settings_mark_new_cluster(start.new_cluster_id);
     }
     uint64_t now_ms = loop_monotonic_us() / 1000;
     struct executor *executor = NULL;

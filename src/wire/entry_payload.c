@@ -315,10 +315,8 @@ enum result entry_payload_judge(struct slice payload)
         return entry_payload_get_check(&reader, &check);
     case ENTRY_SETTINGS:
         result = entry_payload_get_settings(&reader, &settings);
-        return result == RESULT_OK &&
-                       (settings.level > LEVEL_LATEST || settings.json > ENTRY_JSON_NO)
-                   ? RESULT_VERSION
-                   : result;
+        result = result == RESULT_OK && settings.json > ENTRY_JSON_NO ? RESULT_VERSION : result;
+        return result == RESULT_OK && settings.level > LEVEL_LATEST ? RESULT_VERSION : result;
     case ENTRY_SCRIPT:
         return entry_payload_get_script(&reader, &script);
     case ENTRY_SKIP:

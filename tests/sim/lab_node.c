@@ -12,7 +12,6 @@
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
 #include "replica/settings/settings.h"
-#include "replica/settings/shared_options.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/snapshot/snapshot.h"
 #include "sim/lab.h"
@@ -168,7 +167,7 @@ static struct replica *create_replica(struct lab_node *node, uint64_t incarnatio
     uint64_t name[2] = {prng_next(&lab->prng), node->number};
     memcpy(start.new_cluster_id, name, sizeof(start.new_cluster_id));
     if (lab_level(node) >= LEVEL_MODULE_TYPES) {
-        shared_options_mark_new(start.new_cluster_id);
+        settings_mark_new_cluster(start.new_cluster_id);
     }
     describe_self(node, &start);
     struct executor *executor = NULL;

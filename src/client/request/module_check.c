@@ -9,7 +9,7 @@
 #include "replica/quarantine/quarantine.h"
 #include "replica/read/currency.h"
 #include "replica/settings/command_level.h"
-#include "replica/settings/shared_options.h"
+#include "replica/settings/settings.h"
 #include "replica/shard/definitions.h"
 #include "replica/shard/shards.h"
 #include "replica/time/round_trips.h"
@@ -115,9 +115,8 @@ static enum confirmation confirm(struct replica *replica, struct session_wait *w
     if (state == REPLICA_ROUND_FAILED) {
         return CONFIRMATION_FAILED;
     }
-    return state == REPLICA_ROUND_DONE && !shared_options_is_new_cluster(replica)
-               ? CONFIRMATION_DONE
-               : CONFIRMATION_WAITS;
+    return state == REPLICA_ROUND_DONE && !settings_is_new_cluster(replica) ? CONFIRMATION_DONE
+                                                                            : CONFIRMATION_WAITS;
 }
 
 static enum confirmation await(struct session *session, bool is_needed)

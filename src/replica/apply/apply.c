@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/logger.h"
+#include "command/acl/acl_users.h"
 #include "command/meter.h"
 #include "command/stream/stream_wait.h"
 #include "replica/apply/exec.h"
@@ -250,7 +251,12 @@ static void apply_settings(struct replica *replica, struct bytes_reader *reader)
     struct entry_settings settings;
     enum result result = entry_payload_get_settings(reader, &settings);
     ASSERT(result == RESULT_OK);
+    const uint32_t before = keyspace_level(replica->keyspace);
     settings_apply(replica, &settings);
+    if (before < LEVEL_MODULE_TYPES && settings.level >= LEVEL_MODULE_TYPES) {
+        shared_options_begin_modules(replica, settings.json);
+        acl_users_load(replica->users, replica->keyspace); /* rules now cover the new commands */
+    }
 }
 
 static void apply_check(struct replica *replica, uint64_t index, struct bytes_reader *reader)

@@ -1,12 +1,13 @@
 /* settings.c -- the cluster's level and the epoch of its clock: see settings.h. */
 #include "replica/settings/settings.h"
 
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/logger.h"
-#include "command/acl/acl_users.h"
+#include "kv/keyspace/keyspace_limits.h"
 #include "replica/replica_internal.h"
-#include "replica/settings/shared_options.h"
 #include "replica/time/wall_clocks.h"
 
 /* What is less is slewed away. */
@@ -101,7 +102,8 @@ static uint32_t common_level(const struct replica *replica)
     return common > keyspace_level(replica->keyspace) && !are_all_heard(replica) ? 0 : common;
 }
 
-uint32_t settings_bootstrap_level(const struct replica *replica)
+/* The highest level that no member is known to have lacked. */
+static uint32_t bootstrap_level(const struct replica *replica)
 {
     const struct settings *settings = replica->settings;
     uint32_t shared = settings_level_of(replica, replica->self);
@@ -112,6 +114,33 @@ uint32_t settings_bootstrap_level(const struct replica *replica)
         shared = is_member && level != 0 && level < shared ? level : shared;
     }
     return shared;
+}
+
+/* The last bytes of a marked ID. One in four billion random IDs has them by chance. */
+static const uint8_t new_mark[] = {0x51, 0x9c, 0x3e, 0x05};
+enum { MARK_AT = RAFT_CLUSTER_ID_BYTES - sizeof(new_mark) };
+
+void settings_mark_new_cluster(uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])
+{
+    memcpy(cluster_id + MARK_AT, new_mark, sizeof(new_mark));
+}
+
+bool settings_is_new_cluster(const struct replica *replica)
+{
+    const uint8_t *id = replica->applied_configuration.cluster_id;
+    return keyspace_level(replica->keyspace) == LEVEL_FIRST && !replica->settings->has_history &&
+           memcmp(id + MARK_AT, new_mark, sizeof(new_mark)) == 0 &&
+           bootstrap_level(replica) >= LEVEL_MODULE_TYPES;
+}
+
+/* A new shard takes the option from shard 0. */
+static enum entry_json first_json(const struct replica *replica, uint32_t level)
+{
+    if (level < LEVEL_MODULE_TYPES || !settings_is_new_cluster(replica) ||
+        replica->options.shard_of[0] != '\0') {
+        return ENTRY_JSON_NONE;
+    }
+    return replica->options.json_choice == JSON_CHOICE_YES ? ENTRY_JSON_YES : ENTRY_JSON_NO;
 }
 
 bool settings_hold_commands(const struct replica *replica)
@@ -144,10 +173,10 @@ bool settings_are_due(const struct replica *replica, int64_t stamp_ms, struct en
     *out = in_force;
     if (in_force.level < LEVEL_LATEST) {
         uint32_t level = common_level(replica);
-        uint32_t first = settings->has_history ? 0 : settings_bootstrap_level(replica);
+        uint32_t first = settings->has_history ? 0 : bootstrap_level(replica);
         level = first > level ? first : level;
         out->level = level > in_force.level ? level : in_force.level;
-        out->json = shared_options_first_json(replica, out->level);
+        out->json = first_json(replica, out->level);
     }
     int64_t error_ms = stamp_ms - settings_clock_now(replica);
     bool is_far = error_ms > EPOCH_ERROR_MS_MAX || error_ms < -EPOCH_ERROR_MS_MAX;
@@ -190,10 +219,6 @@ void settings_apply(struct replica *replica, const struct entry_settings *settin
             (long long)(keyspace_epoch(replica->keyspace) - settings->epoch_ms));
     }
     keyspace_set_settings(replica->keyspace, level, settings->epoch_ms);
-    if (before < LEVEL_MODULE_TYPES && level >= LEVEL_MODULE_TYPES) {
-        shared_options_begin_modules(replica, settings->json);
-        acl_users_load(replica->users, replica->keyspace); /* rules now cover the new commands */
-    }
     replica->configuration_changed |= level > before; /* the links judge callers by it */
     if (level > before && replica->has_started) {
         struct keyspace_stats stats;

@@ -1,4 +1,4 @@
-/* settings.h -- private: what the cluster goes by besides its commands: its level (base/level.h)
+/* settings.h -- what the cluster goes by besides its commands: its level (base/level.h)
  * and the epoch of its clock (log_clock.h).
  *
  * Both are replicated state, in force from the entry on that sets them. The leader appends it once
@@ -8,6 +8,11 @@
  *
  * A new cluster chooses its level before it takes its first command, and does not wait for absent
  * members. They hold no data, and can join once they run a version that knows the level.
+ *
+ * json-and-search must be decided before a new cluster answers any client, so it is part of the
+ * entry that sets the first feature level. A cluster of version 0.1.0 that was never written to has
+ * the same log as a new one. Only a mark in the cluster's ID tells them apart, whichever node
+ * leads.
  */
 #ifndef QUORUM_REPLICA_SETTINGS_SETTINGS_H
 #define QUORUM_REPLICA_SETTINGS_SETTINGS_H
@@ -16,6 +21,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "raft/raft.h"
 #include "wire/entry_payload.h"
 
 struct raft_entry;
@@ -44,8 +50,13 @@ void settings_note_peer(struct replica *replica, uint64_t peer, uint32_t level);
  * connected. */
 uint32_t settings_level_of(const struct replica *replica, uint64_t member);
 
-/* The highest level that no member is known to have lacked. */
-uint32_t settings_bootstrap_level(const struct replica *replica);
+/* Marks the random ID that a node would give to a new cluster. Not for a node whose feature level
+ * is held back, and not for restored or recovered data. */
+void settings_mark_new_cluster(uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]);
+
+/* Whether this is a new cluster whose first feature level is still to come, and will be the latest.
+ */
+bool settings_is_new_cluster(const struct replica *replica);
 
 /* Whom the latest level waits for: the first member that does not know it, or is not connected, and
  * the level it knows (0: not connected); RAFT_ID_NONE: nobody, or it is in force. */

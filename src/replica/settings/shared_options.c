@@ -6,7 +6,6 @@
 #include "base/level.h"
 #include "replica/replica_internal.h"
 #include "replica/settings/options.h"
-#include "replica/settings/settings.h"
 #include "replica/shard/shards.h"
 
 void shared_options_overrule(struct replica *replica)
@@ -37,33 +36,6 @@ const struct cluster_options *replica_cluster_options(const struct replica *repl
 }
 
 /* ---- The first ones ---- */
-
-/* The last bytes of a marked ID. One in four billion random IDs has them by chance. */
-static const uint8_t new_mark[] = {0x51, 0x9c, 0x3e, 0x05};
-enum { MARK_AT = RAFT_CLUSTER_ID_BYTES - sizeof(new_mark) };
-
-void shared_options_mark_new(uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])
-{
-    memcpy(cluster_id + MARK_AT, new_mark, sizeof(new_mark));
-}
-
-bool shared_options_is_new_cluster(const struct replica *replica)
-{
-    const uint8_t *id = replica->applied_configuration.cluster_id;
-    return keyspace_level(replica->keyspace) == LEVEL_FIRST && !replica->settings->has_history &&
-           memcmp(id + MARK_AT, new_mark, sizeof(new_mark)) == 0 &&
-           settings_bootstrap_level(replica) >= LEVEL_MODULE_TYPES;
-}
-
-/* A new shard takes the option from shard 0. */
-enum entry_json shared_options_first_json(const struct replica *replica, uint32_t level)
-{
-    if (level < LEVEL_MODULE_TYPES || !shared_options_is_new_cluster(replica) ||
-        replica->options.shard_of[0] != '\0') {
-        return ENTRY_JSON_NONE;
-    }
-    return replica->options.json_choice == JSON_CHOICE_YES ? ENTRY_JSON_YES : ENTRY_JSON_NO;
-}
 
 void shared_options_begin_modules(struct replica *replica, enum entry_json json)
 {

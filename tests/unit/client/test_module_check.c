@@ -1,4 +1,5 @@
 /* test_module_check.c -- the option json-and-search, and what clients see of the modules. */
+#include <stdio.h>
 #include <string.h>
 
 #include "command/command_modules.h"
@@ -245,7 +246,8 @@ UNIT_TEST(module_check, each_command_with_a_dot_has_its_module_and_needs_the_dot
     for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
         const struct command *command = command_by_id(id);
         char name[64];
-        char *dot = strchr(strcpy(name, command->name), '.');
+        (void)snprintf(name, sizeof(name), "%s", command->name);
+        char *dot = strchr(name, '.');
         CU_ASSERT_EQUAL_FATAL(command_module(command) != NULL, dot != NULL);
         if (dot != NULL && command->container == NULL) {
             CU_ASSERT_EQUAL(command_module(command)->is_optional, strncmp(name, "json.", 5) == 0);

@@ -10,7 +10,7 @@
 #include "base/version.h"
 #include "command/acl/acl_users.h"
 #include "replica/service.h"
-#include "replica/settings/shared_options.h"
+#include "replica/settings/settings.h"
 #include "server/server_options.h"
 
 enum { PATIENCE_US = 20 * 1000 * 1000, PAUSE_US = 200, WORDS_MAX = 16 };
@@ -127,7 +127,7 @@ static void create_replica(struct server *server, struct server_data *data)
         .restore = data->restore,
         .options = config_replica_options(config)};
     server_fill_random(start.new_cluster_id, sizeof(start.new_cluster_id));
-    shared_options_mark_new(start.new_cluster_id);
+    settings_mark_new_cluster(start.new_cluster_id);
     struct executor *executor = NULL;
     loop_wake(&server->loop);
     CU_ASSERT_EQUAL_FATAL(

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "net/http/http_internal.h"
 #include "net/transport.h"
-#include "replica/settings/shared_options.h"
+#include "replica/settings/settings.h"
 
 enum { TURNS_MAX = 20000 };
 
@@ -129,7 +129,7 @@ static void open_replica(struct http_lab *node, const char *password, bool is_al
             (struct raft_member){.id = HTTP_LAB_OTHER, .role = RAFT_VOTER, .name = "node-2"};
     }
     memset(start->new_cluster_id, 1, sizeof(start->new_cluster_id));
-    shared_options_mark_new(start->new_cluster_id);
+    settings_mark_new_cluster(start->new_cluster_id);
     start->incarnation = 1;
     start->options.password = password == NULL ? slice_of(NULL, 0) : slice_of_string(password);
     start->options.changes_log_bytes = 16 << 20;
