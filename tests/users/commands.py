@@ -48,14 +48,27 @@ PFADD w:hll a
 PFCOUNT r:hll r:new
 PFMERGE rw:new r:hll
 PFDEBUG GETREG r:hll
-BF.ADD,BF.MADD,CF.ADD,CF.ADDNX,CF.DEL w:new a
+BF.ADD,BF.MADD,CF.ADD,CF.ADDNX w:new a
+CF.DEL w:cuckoo a
 BF.INSERT,CF.INSERT,CF.INSERTNX w:new ITEMS a
 BF.RESERVE w:new 0.01 100
 CF.RESERVE w:new 100
-CF.COMPACT w:new
-BF.LOADCHUNK,CF.LOADCHUNK w:new 2 a
-BF.EXISTS,BF.MEXISTS,BF.SCANDUMP,CF.COUNT,CF.EXISTS,CF.MEXISTS,CF.SCANDUMP r:new 0
-BF.CARD,BF.DEBUG,BF.INFO,CF.DEBUG,CF.INFO n:new
+CF.COMPACT w:cuckoo
+BF.LOADCHUNK w:bloom 2 a
+CF.LOADCHUNK w:cuckoo 2 a
+BF.EXISTS,BF.MEXISTS,BF.SCANDUMP r:bloom 0
+CF.COUNT,CF.EXISTS,CF.MEXISTS,CF.SCANDUMP r:cuckoo 0
+BF.CARD,BF.DEBUG,BF.INFO n:bloom
+CF.DEBUG,CF.INFO n:cuckoo
+JSON.GET,JSON.RESP,JSON.TYPE,JSON.DEBUG|MEMORY r:json
+JSON.ARRLEN,JSON.OBJKEYS,JSON.OBJLEN,JSON.STRLEN r:json $
+JSON.ARRINDEX r:json $ 1
+JSON.MGET r:json r:new $
+JSON.ARRPOP,JSON.CLEAR,JSON.DEL,JSON.FORGET,JSON.TOGGLE rw:json $
+JSON.SET,JSON.MERGE,JSON.ARRAPPEND,JSON.NUMINCRBY,JSON.NUMMULTBY,JSON.NUMPOWBY rw:json $ 1
+JSON.ARRINSERT,JSON.ARRTRIM rw:json $ 0 1
+JSON.STRAPPEND rw:json $ "a"
+JSON.MSET rw:json $ 1 rw:new $ 1
 CMS.INITBYDIM w:new 10 2
 CMS.INITBYPROB w:new 0.1 0.1
 CMS.INCRBY rw:cms a 1
@@ -211,7 +224,7 @@ memory|doctor,help,malloc-stats,purge,stats module|help,list,load,loadex,unload
 pubsub|channels,help,numpat,numsub,shardchannels,shardnumsub
 quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load
 slowlog|help,len,reset
-object|help xgroup|help xinfo|help
+json.debug|help object|help xgroup|help xinfo|help
 asking auth bgrewriteaof bgsave dbsize discard echo exec hello info lastsave lolwut multi pfselftest
 ping punsubscribe quit readonly readwrite replconf reset role save select sunsubscribe time
 unsubscribe unwatch wait waitaof

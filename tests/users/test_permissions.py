@@ -44,6 +44,9 @@ def fill(prefix: str) -> list[Words]:
         SET {prefix}:string {value}
         SET {prefix}:number 7
         PFADD {prefix}:hll {value}
+        JSON.SET {prefix}:json $ ["{value}"]
+        BF.ADD {prefix}:bloom {value}
+        CF.ADD {prefix}:cuckoo {value}
         CMS.INITBYDIM {prefix}:cms 10 2
         CMS.INITBYDIM {prefix}:cms2 10 2
         TOPK.RESERVE {prefix}:topk 2
@@ -59,7 +62,7 @@ def fill(prefix: str) -> list[Words]:
 
 
 def keys_of(prefix: str) -> Words:
-    kinds = "string number hll cms cms2 topk tdigest hash list set zset stream new"
+    kinds = "string number hll json bloom cuckoo cms cms2 topk tdigest hash list set zset stream new"
     return [f"{prefix}:{kind}" for kind in kinds.split()]
 
 

@@ -31,6 +31,12 @@ static const struct {
     {"XGROUP CREATE %c g 0 MKSTREAM",
      "XINFO CONSUMERS a g,XINFO GROUPS a,XINFO STREAM a,XLEN a,XPENDING a g,XRANGE a - +,"
      "XREAD STREAMS a b 0 0,XREVRANGE a + -"},
+    {"JSON.SET %c $ []", "JSON.ARRINDEX a $ 1,JSON.ARRLEN a,JSON.DEBUG MEMORY a,JSON.GET a,"
+                         "JSON.MGET a b $,JSON.OBJKEYS a,JSON.OBJLEN a,JSON.RESP a,JSON.STRLEN a,"
+                         "JSON.TYPE a"},
+    {"BF.ADD %c m", "BF.CARD a,BF.DEBUG a,BF.EXISTS a m,BF.INFO a,BF.MEXISTS a m,BF.SCANDUMP a 0"},
+    {"CF.ADD %c m", "CF.COUNT a m,CF.DEBUG a,CF.EXISTS a m,CF.INFO a,CF.MEXISTS a m,"
+                    "CF.SCANDUMP a 0"},
     {"CMS.INITBYDIM %c 1 1", "CMS.INFO a,CMS.QUERY a m"},
     {"TOPK.RESERVE %c 1", "TOPK.COUNT a m,TOPK.INFO a,TOPK.LIST a,TOPK.QUERY a m"},
     {"TDIGEST.CREATE %c", "TDIGEST.BYRANK a 0,TDIGEST.BYREVRANK a 0,TDIGEST.CDF a 0,TDIGEST.INFO a,"
