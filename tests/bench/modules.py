@@ -14,10 +14,10 @@ import time
 from typing import Callable, Iterator, Sequence
 
 import loads
+import servers
 from lib.cluster import Cluster, Node
 from report import layout
 from rounds import median_ratio, shuffled
-from servers import running
 from shards import Line
 
 MB = 1_000_000
@@ -145,7 +145,7 @@ def parse(arguments: Sequence[str] | None) -> argparse.Namespace:
 def measure_all(options: argparse.Namespace, directory: str) -> str:
     lines: list[Line] = [("JSON and Bloom filters", "measured", "target")]
     for name in options.only.split(","):
-        with running(options.build, directory, shards=1) as cluster:
+        with servers.running(options.build, directory, shards=1) as cluster:
             lines += PARTS[name](options, cluster)
     return "\n".join(layout(lines))
 
