@@ -76,7 +76,7 @@ build/deps.stamp: deps/install.sh deps/packages.txt
 # Compared, not dated: after a build in another MODE the older tree may hold what is wanted.
 bin/%: $(BUILD)/% FORCE
 	@mkdir -p bin
-	@cmp -s $< $@ || { cp -f $< $@.new && mv -f $@.new $@; }
+	@cmp -s $< $@ || { cp -f $< $@.$$$$ && mv -f $@.$$$$ $@; }
 
 $(BUILD)/quorum: $(BUILD)/src/server/main.o $(call archives,$(LAYERS_server))
 	$(call link,$(LDLIBS))

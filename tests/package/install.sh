@@ -25,6 +25,20 @@ has_no_files() { prints '' files; }
 # Output is an error, too.
 says_nothing() { prints '' "$@"; }
 
+# 'make install' and 'make demo' both copy the programs to bin. Here each cp waits for the other.
+# shellcheck disable=SC2329 # called by check
+copies_twice_at_once() (
+    local copy=(make -s -f "$PWD/Makefile" -C "$root/copies" BUILD=built bin/program)
+    mkdir -p "$root/copies/built" && cd "$root/copies" && echo text >built/program || exit
+    # shellcheck disable=SC2016 # for the other shell
+    printf '%s\n' '#!/bin/sh' '/bin/cp "$@" && echo >>done' \
+        'until [ "$(wc -l <done)" = 2 ]; do sleep 0.01; done' >cp && chmod +x cp
+    PATH=$PWD:$PATH timeout 60 "${copy[@]}" &
+    PATH=$PWD:$PATH timeout 60 "${copy[@]}" && wait $! && cmp built/program bin/program
+)
+check 'two makes can copy a program at the same time' copies_twice_at_once
+rm -rf "$root/copies"
+
 check 'make install' "${make[@]}" install
 check 'what is installed names no place that nobody filled in' says_nothing \
     grep -rIlE '@[a-z-]+@' "$prefix"
