@@ -100,20 +100,18 @@ bool archive_fail(struct archive *archive, enum store_outcome outcome, const cha
     (void)vsnprintf(archive->error, sizeof(archive->error), format, arguments);
     va_end(arguments);
     archive->outcome = outcome;
+    archive->cause_size = (int)strlen(archive->error);
     return false;
 }
 
 bool archive_damaged(struct archive *archive, const char *name, const char *what)
 {
     bool has_slash = slice_ends_with(slice_of_string(archive->location), "/");
-    return archive_fail(archive, STORE_DAMAGED, "%s%s%s %s" DAMAGE_REMEDY, archive->location,
-                        has_slash ? "" : "/", name, what);
-}
-
-int archive_cause_size(const struct archive *archive)
-{
-    const char *remedy = strstr(archive->error, DAMAGE_REMEDY);
-    return (int)(remedy == NULL ? strlen(archive->error) : (size_t)(remedy - archive->error));
+    (void)archive_fail(archive, STORE_DAMAGED, "%s%s%s %s", archive->location, has_slash ? "" : "/",
+                       name, what);
+    (void)snprintf(archive->error + archive->cause_size,
+                   sizeof(archive->error) - (size_t)archive->cause_size, DAMAGE_REMEDY);
+    return false;
 }
 
 bool archive_is_damaged(const struct archive *archive)
@@ -176,7 +174,7 @@ static bool explain_id(struct archive *archive)
                             "%s%s" ARCHIVE_ID_NAME " is missing. It holds no data: " ID_REMEDY,
                             archive->location, slash);
     }
-    if (strstr(archive->error, DAMAGE_REMEDY) != NULL ||
+    if (archive->error[archive->cause_size] != '\0' ||
         strstr(archive->error, ARCHIVE_ID_NAME " is damaged") != NULL) {
         return archive_fail(archive, STORE_DAMAGED,
                             "%s%s" ARCHIVE_ID_NAME " is truncated or altered. It holds no data, so "

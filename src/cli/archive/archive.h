@@ -49,6 +49,7 @@ struct archive {
     bool has_replaced_id; /* archive_settle_id has given a new ID to an archive that lost its own */
     enum store_outcome outcome;
     char error[ARCHIVE_ERROR_BYTES];
+    int cause_size; /* of the error without the remedy that archive_damaged adds */
 };
 
 /* One Raft group, as the shard with that number. */
@@ -73,8 +74,6 @@ bool archive_fail(struct archive *archive, enum store_outcome outcome, const cha
     PRINTF_LIKE(3, 4);
 /* what continues a sentence about the object or folder, as in "is truncated". */
 bool archive_damaged(struct archive *archive, const char *name, const char *what);
-/* The size of the error without the remedy that archive_damaged adds, for a caller with its own. */
-int archive_cause_size(const struct archive *archive);
 bool archive_is_damaged(const struct archive *archive);
 /* Prints the error, and returns the exit status for it. */
 enum ctl_exit archive_complain(const struct archive *archive);

@@ -212,7 +212,7 @@ void archiver_note_damage(struct archiver *archiver, const struct archive *archi
                       "snapshots. Until that is complete, the newest changes may not be "
                       "restorable. Find out what deletes or changes objects there, such as a "
                       "lifecycle rule, and run quorumctl verify to see which times are lost",
-                      archive_cause_size(archive), archive->error);
+                      archive->cause_size, archive->error);
         const uint32_t seconds = archiver_plan_repair(&archiver->repairs, archiver_now_ms());
         if (seconds > 0) {
             archiver_warn("the damage keeps coming, so the archiver waits %u s before this repair. "
