@@ -19,9 +19,9 @@ static double value_between(const struct centroid pair[2], double begin, double 
     }
     const double sum = pair[0].mean * to_right + pair[1].mean * from_left;
     const double span = to_right + from_left;
-    const double value = isfinite(sum) ? sum / span
-                                       : pair[0].mean * (to_right / span) +
-                                             pair[1].mean * (from_left / span);
+    const double value = isfinite(sum)
+                             ? sum / span
+                             : pair[0].mean * (to_right / span) + pair[1].mean * (from_left / span);
     return t_digest_clamp(value, pair[0].mean, pair[1].mean);
 }
 
