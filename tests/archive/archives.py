@@ -26,10 +26,12 @@ def seconds_of(text: str) -> float:
 
 
 def data_of(node: Node) -> dict[bytes, bytes]:
-    """Returns all keys of a cluster that has only strings."""
+    """Returns all keys with their strings, or with the DUMP of any other value."""
     with node.client() as client:
         keys = client.ask("KEYS", "*")
-        return dict(zip(keys, client.pipeline(("GET", key) for key in keys)))
+        values = client.pipeline(("GET", key) for key in keys)
+        return {key: client.ask("DUMP", key) if str(value).startswith("WRONGTYPE") else value
+                for key, value in zip(keys, values)}
 
 
 def write(cluster: Cluster, name: str = "key", shards: Any = range(3)) -> bytes:

@@ -12,6 +12,7 @@ import pytest
 from archives import TIME, Archive, data_of, ranges, seconds_of, time_text, write
 from lib import s3
 from lib.cluster import PATIENCE_SECONDS, Cluster, environment, wait_until
+from lib.module_values import json_option, write_module_values
 
 SAME_ON_SHARDS = pytest.mark.one_topology(1, "the store does not depend on the shards")
 
@@ -75,9 +76,19 @@ def test_an_accident_is_undone(new_cluster, shards, in_directory, in_s3, tmp_pat
 
 def test_shards_are_restored_from_one_point_while_the_archive_grows(new_cluster, archive, build):
     cluster = new_cluster()
-    archive.follow(cluster)
+    client = cluster.client()
+    client.ask("CONFIG", "SET", "json-and-search", "no")
+    archive.follow(cluster).wait_for_set()
+    for option in ("no", "yes", "no"):  # the replay must refuse the same commands
+        client.ask("CONFIG", "SET", "json-and-search", option)
+        for keys in ([cluster.key_in(1, option)], [cluster.key_in(shard, option) for shard in (0, 2)]):
+            client.ask("EVAL", "for _, key in ipairs(KEYS) do redis.pcall('JSON.SET', key, '$', 1) end",
+                       len(keys), *keys)
+        if option == "yes":
+            write_module_values(client, "")
     archive.catch_up(cluster)
     expected = data_of(cluster.running())
+    assert {key.split(b"-")[0] for key in expected} & {b"yes", b"no"} == {b"yes"}
     with Cluster(build, 0) as copy:
         [first], [second] = copy.prepare(), copy.prepare()
         same_point = archive.restore_into(first, "--shard", "0/2").splitlines()[-1].split()
@@ -85,7 +96,7 @@ def test_shards_are_restored_from_one_point_while_the_archive_grows(new_cluster,
         archive.restore_into(second, "--shard", "1/2", *same_point)
         first.start()
         copy.start([second])
-        assert data_of(second) == expected
+        assert data_of(second) == expected and json_option(second.client()) == "no"
 
 
 def test_damage_is_named_and_never_skipped(new_cluster, archive):

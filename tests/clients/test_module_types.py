@@ -6,6 +6,7 @@ import threading
 import pytest
 
 from lib.cluster import Cluster, eventually, slot_of
+from lib.module_values import HOLD_LEVEL, finish_upgrade, json_option
 
 CLUSTER = {"options": ["--notify-keyspace-events=KA", "--command-max-growth=16mb"]}
 # For each type: a command that creates a value, and one that changes it.
@@ -178,12 +179,32 @@ def test_a_backup_restores_them(cluster, client):
             assert restored.nodes[0].ask("DUMP", key) == client.ask("DUMP", key)
 
 
+def test_recovery_and_restore_leave_the_option_unset(new_cluster, shards):
+    cluster = new_cluster(1, [HOLD_LEVEL])
+    finish_upgrade(cluster)
+    backup, first = cluster.directory / "backup", cluster.running()
+    assert cluster.control("backup", backup).returncode == 0
+    first.kill()
+    assert cluster.control("recover", first.data, "--yes", "--force").returncode == 0
+    first.start()
+    count = 3 if shards == 1 else 1
+    with Cluster(cluster.build, 0) as restored:
+        for shard in range(count):
+            (node,) = restored.prepare()
+            done = cluster.control("restore", backup, node.data, "--id", node.name,
+                                   "--raft", f"127.0.0.1:{node.raft}", "--shard", f"{shard}/{count}")
+            assert done.returncode == 0, done.stderr
+            node.start()
+        for node in cluster.nodes + restored.nodes:
+            assert eventually("it answers", lambda n=node: json_option(n.client())) == "unset"
+
+
 @pytest.mark.one_topology(3, "the shards have different levels")
 def test_a_shard_at_an_older_level_never_gets_them(client, new_cluster):
     """The commands of the types wait for all shards, but RESTORE needs only the key's shard."""
     client.ask("BF.ADD", "filter", "item")
     payload = client.ask("DUMP", "filter")
-    cluster = new_cluster(1, ["--max-feature-level=4"])
+    cluster = new_cluster(1, [HOLD_LEVEL])
     older, newer = cluster.running(0), cluster.running(1)
     newer.ask("CONFIG", "SET", "max-feature-level", 0)
     eventually("the level rises", lambda: newer.info("raft")["raft_level"] == "5")
@@ -198,6 +219,6 @@ def test_a_shard_at_an_older_level_never_gets_them(client, new_cluster):
     assert "all nodes are upgraded" in newer.text("EVAL", script, 2, key, other, payload)
     assert (older.ask("EXISTS", key), older.ask("EXISTS", other)) == (1, 0)
     restored = restore(cluster)
-    restored.nodes[0].options.append("--max-feature-level=4")  # only the restore raises the level
+    restored.nodes[0].options.append(HOLD_LEVEL)  # only the restore raises the level
     with restored:
         assert restored.nodes[0].ask("BF.EXISTS", key, "item") == 1

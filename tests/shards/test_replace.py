@@ -16,6 +16,7 @@ import pytest
 
 from lib.cluster import (DIES_WITH_PARENT, Client, Cluster, environment, eventually, free_port,
                          quorumctl, slot_of)
+from lib.module_values import HOLD_LEVEL, finish_upgrade, json_option, write_module_values
 
 pytestmark = pytest.mark.one_topology(0, "each test builds the shards that it loses")
 
@@ -83,6 +84,10 @@ def describe(client, tag):
             client.ask("XPENDING", f"{tag}stream", "group")]
 
 
+def dump(client, keys):
+    return [client.ask("DUMP", key) for key in keys]
+
+
 def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path):
     backup, foreign = tmp_path / "a backup", tmp_path / "foreign"
     with Cluster(build, 1, options=OPTIONS) as other:
@@ -91,6 +96,7 @@ def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path)
         client, (old,) = cluster.client(), cluster.shards[1]
         tag, gone, come = (f"{{{cluster.key_in(shard, name)}}}"
                            for shard, name in ((1, "stays"), (1, "leaves"), (2, "comes")))
+        modules = write_module_values(client, tag) + write_module_values(client, come)
         write_all_types(client, tag)
         client.ask("MSET", gone, "old", come, "saved")
         numbered = [("CLIENT", "SESSION", "writer", 1), ("INCR", f"{tag}count")]
@@ -100,7 +106,7 @@ def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path)
         cluster.move(slot_of(come), 1)
         client.ask("DEL", gone)
         client.ask("FUNCTION", "LOAD", "#!lua name=late\nredis.register_function('f', function() return 7 end)")
-        before = describe(client, tag)
+        before, payloads = describe(client, tag), dump(client, modules)
         client.ask("SET", f"{tag}late", 1)
         token = client.ask("CLIENT", "INDEX")
 
@@ -126,6 +132,7 @@ def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path)
         assert "generation 2" in replace(cluster, 1, new[2], *source, "--yes")
         eventually("all shards lift the limit", lambda: client.ask("CONFIG", "SET", "maxmemory", 0))
         assert describe(client, tag) == describe(new[0].client(), tag) == before
+        assert dump(client, modules) == payloads
         assert client.ask("MGET", gone, come, f"{tag}late") == [None, b"saved", None]
         assert cluster.client().pipeline(numbered)[-1] == 1
         assert new[0].ask("FCALL", "f", 1, tag) == 7
@@ -183,12 +190,16 @@ def test_an_archive_replaces_shards_while_its_archiver_runs(build, tmp_path):
         write(b"the first value")
         between = int(time.time()) + 2  # the logs' clocks may be a little off the time of day
         eventually("that time has passed", lambda: time.time() > between + 1)
+        modules = [name for key in keys for name in write_module_values(nodes[0].client(), f"{{{key}}}")]
+        payloads = dump(nodes[0], modules)
         write(b"the second value")
         assert "--until" not in lose(1)("-y")
         assert nodes[0].ask("MGET", *keys) == [b"the second value"] * 2
         write(b"the third value")
         lose(0)("-y")
         assert nodes[1].ask("MGET", *keys) == [b"the third value"] * 2
+        assert dump(nodes[1], modules) == payloads
+        assert [json_option(node.client()) for node in nodes] == ["yes", "yes"]
         write(b"the last")
 
         # The archive now has two clusters, and two groups of each shard.
@@ -215,7 +226,8 @@ def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(bu
                f"--tls-ca-cert-file={certificate}", "--tls-auth-clients=no", "--tls-replication=required",
                "--cluster-secret=long-enough-for-the-secret-of-a-cluster", "--cluster-auth=required"]
     secure, login = ssl.create_default_context(cafile=certificate), ("admin", "password")
-    with Cluster(build, 2, [3, 1], options) as cluster:
+    with Cluster(build, 2, [3, 1], [*options, HOLD_LEVEL]) as cluster:
+        finish_upgrade(cluster)
         lost, (survivor,) = cluster.shards
         kept, saved = cluster.key_in(1), cluster.key_in(0)
         survivor.ask("MSET", kept, 1, saved, 2)
@@ -243,6 +255,8 @@ def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(bu
         client = eventually("the survivor serves", lambda: connect(survivor))
         eventually("the empty nodes are rejected",
                    lambda: "shard replace" in connect(lost[0], login=()).text("GET", "a"))
+        for words in (["JSON.GET"], ["MODULE", "LIST"]):  # as a new cluster, they have JSON
+            assert "shard replace" in connect(lost[0], login=()).text(*words)
         (tmp_path / "series" / "quorum-2999-01-01T00-00-00Z-9.db").write_text("too late to be read")
         done = run("shard", "replace", 0, "--with", f"127.0.0.1:{ports[lost[1]]}", "--from",
                    f"{tmp_path}/series/", "--until", "2998-01-01T00:00:00Z", "--yes")
@@ -257,6 +271,8 @@ def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(bu
         assert connect(lost[2], login=()).text("GET", saved).startswith("NOAUTH")
         assert first.ask("EVALSHA", digest, 1, saved) == client.ask("EVALSHA", digest, 1, kept) == 5
         assert first.ask("CONFIG", "GET", "maxmemory")[1] == b"123456789"
+        for node in cluster.nodes:
+            assert eventually("it answers", lambda n=node: json_option(connect(n))) == "unset"
         client.ask("ACL", "SETUSER", "reader", "on", ">other", "~*", "+get")
         assert connect(survivor, login=("reader", "other")).ask("GET", saved) == b"2"
         eventually("doctor finds no problem", lambda: run("doctor").returncode == 0)
@@ -266,6 +282,7 @@ def test_two_lost_shards_are_replaced_one_after_the_other(build):
     with Cluster(build, 3, [1, 1, 2], options=OPTIONS) as cluster:
         keys, (survivor,) = [cluster.key_in(shard) for shard in range(3)], cluster.shards[1]
         survivor.ask("MSET", keys[0], 0, keys[1], 1, keys[2], 2)
+        survivor.ask("CONFIG", "SET", "json-and-search", "no")
         cluster.shards[0][0].kill()
         cluster.shards[2][0].kill()
         remnant = cluster.shards[2][1]
@@ -287,9 +304,16 @@ def test_two_lost_shards_are_replaced_one_after_the_other(build):
         replace(cluster, 2, third, *there)
         for node in (first, survivor, third):
             assert node.ask("MGET", *keys) == [None, b"1", None]
+            assert json_option(node.client()) == "no"
         assert [shard["shard"] for shard in third.shards()["shards"]] == [0, 1, 2]
         eventually("doctor finds no problem",
                    lambda: cluster.control("doctor", "-p", third.port).returncode == 0)
+
+        # The former shard 0 still has "no", and is its own majority.
+        survivor.ask("CONFIG", "SET", "json-and-search", "yes")
+        (old,) = cluster.shards[0]
+        old.start()
+        eventually("it is rejected", lambda: "have replaced this shard" in old.text("JSON.GET"))
 
 
 @pytest.mark.parametrize("words, mistake", [

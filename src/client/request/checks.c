@@ -185,6 +185,9 @@ static bool check_modules(struct offer *offer)
     size_t before = buf_size(&session->output);
     if (verdict == MODULE_UNKNOWN) {
         command_refuse_unknown(offer->arguments, offer->arguments_count, &session->reply);
+    } else if (verdict == MODULE_REJECTED) {
+        routing_describe(session->executor, session, HASH_SLOTS, offer->error_text);
+        reply_error(&session->reply, offer->error_text);
     } else {
         reply_error(&session->reply, ERROR_MODULES_UNCONFIRMED);
     }

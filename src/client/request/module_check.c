@@ -11,6 +11,7 @@
 #include "replica/settings/command_level.h"
 #include "replica/settings/settings.h"
 #include "replica/shard/definitions.h"
+#include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 #include "replica/time/round_trips.h"
 #include "wire/entry_payload.h"
@@ -57,6 +58,11 @@ static bool asks_first_shard(const struct replica *replica)
 {
     const struct shard_state *state = shards_state(replica);
     return state->standing == SHARD_MEMBER && state->number != SHARD_FIRST;
+}
+
+static bool is_rejected(const struct replica *replica)
+{
+    return shard_identity_rejection(replica) != REJECTION_NONE;
 }
 
 /* A node without data may belong to a new cluster, whose first election is worth waiting for. */
@@ -115,8 +121,8 @@ static enum confirmation confirm(struct replica *replica, struct session_wait *w
     if (state == REPLICA_ROUND_FAILED) {
         return CONFIRMATION_FAILED;
     }
-    return state == REPLICA_ROUND_DONE && !settings_is_new_cluster(replica) ? CONFIRMATION_DONE
-                                                                            : CONFIRMATION_WAITS;
+    const bool is_current = state == REPLICA_ROUND_DONE && shard_identity_is_confirmed(replica);
+    return is_current && !settings_is_new_cluster(replica) ? CONFIRMATION_DONE : CONFIRMATION_WAITS;
 }
 
 static enum confirmation await(struct session *session, bool is_needed)
@@ -125,7 +131,7 @@ static enum confirmation await(struct session *session, bool is_needed)
     const uint64_t now_ms = executor_now_ms(session->executor);
     const uint64_t failed_ms = session->modules_timed_out_ms;
     const bool is_in_grace = failed_ms != 0 && now_ms < failed_ms + GRACE_MS;
-    if ((!is_needed || is_in_grace) && is_hopeless(replica)) {
+    if (is_rejected(replica) || ((!is_needed || is_in_grace) && is_hopeless(replica))) {
         return CONFIRMATION_FAILED;
     }
     if (session->requests_count > 0) {
@@ -174,11 +180,13 @@ enum module_verdict module_check(struct session *session, const struct command *
     if (module != NULL ? !module->is_optional : !shows_modules(named, arguments, arguments_count)) {
         return MODULE_PASSES;
     }
-    enum module_verdict verdict = modules_are_all_on(replica_keyspace(session->executor->replica))
-                                      ? MODULE_PASSES
-                                      : decide(session, named, module == NULL);
+    const struct replica *replica = session->executor->replica;
+    enum module_verdict verdict =
+        modules_are_all_on(replica_keyspace(replica)) && !is_rejected(replica)
+            ? MODULE_PASSES
+            : decide(session, named, module == NULL);
     if (verdict != MODULE_HOLDS && session_waits_for(session, WAIT_MODULES)) {
         session_wait_end(session);
     }
-    return verdict;
+    return verdict == MODULE_UNCONFIRMED && is_rejected(replica) ? MODULE_REJECTED : verdict;
 }

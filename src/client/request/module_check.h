@@ -2,7 +2,8 @@
  *
  * Programs ask once whether JSON exists, and store their data accordingly. A stale "no" would make
  * them overwrite documents, so a node first completes a read round. A node of a further shard asks
- * shard 0 instead. "Yes" needs no confirmation.
+ * shard 0 instead. "Yes" needs no confirmation. A rejected node (shard_identity.h) confirms
+ * neither answer, because its option may not be the cluster's.
  *
  * Without a confirmation, JSON commands and MODULE LIST fail. HELLO, INFO and COMMAND must work
  * without a leader, so they wait briefly and then show this node's state.
@@ -19,6 +20,7 @@ enum module_verdict {
     MODULE_HOLDS,       /* offer the command again */
     MODULE_UNKNOWN,     /* answer as for an unknown command */
     MODULE_UNCONFIRMED, /* answer with ERROR_MODULES_UNCONFIRMED */
+    MODULE_REJECTED,    /* answer with the reason why this node serves nothing */
 };
 
 #define ERROR_MODULES_UNCONFIRMED                                                                  \

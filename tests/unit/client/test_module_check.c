@@ -221,6 +221,24 @@ UNIT_TEST(module_check, a_shard_that_lacks_the_decision_of_shard_0_never_says_no
     shard_lab_close();
 }
 
+/* Other nodes may have replaced it, and turned JSON on. */
+UNIT_TEST(module_check, a_starting_shard_0_waits_for_the_others_before_it_says_no)
+{
+    shard_lab_open(2, 1);
+    shard_lab_expect(0, "CONFIG SET json-and-search no", "+OK");
+    struct lab_node *first = shard_lab_leader(0);
+    lab_crash(shard_lab_leader(1));
+    lab_crash(first);
+    lab_start(first);
+    shard_lab_run(300);
+    struct lab_client client = {.is_plain = true};
+    lab_client_reopen(&client, first, NULL);
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&client, "JSON.GET", 500), "");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 2000), UNKNOWN);
+    shard_lab_close();
+    lab_client_deinit(&client);
+}
+
 /* The text at level 4 is the one that version 0.3.0 stores. */
 UNIT_TEST(module_check, acl_rules_cover_the_new_commands_only_from_their_level)
 {

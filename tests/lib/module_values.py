@@ -1,0 +1,42 @@
+"""module_values.py -- JSON documents, filters and sketches for the tests that save and load data."""
+
+import json
+
+from .cluster import Cluster, eventually
+from .resp import Client
+
+HOLD_LEVEL = "--max-feature-level=4"
+
+
+def write_module_values(client: Client, prefix: str) -> list[str]:
+    """Writes a small value of each type, and one that is stored in parts. Returns their keys."""
+    keys = []
+    for size in (10, 20000):
+        document = json.dumps({"rows": [f"{i:0100}" for i in range(size // 10)]})
+        for create, change in ((("JSON.SET", "$", document), ("JSON.ARRINSERT", "$.rows", 0, 1.5)),
+                               (("BF.RESERVE", 0.01, 5 * size), ("BF.MADD", *range(100))),
+                               (("CF.RESERVE", 5 * size), ("CF.INSERT", "ITEMS", *range(100))),
+                               (("CMS.INITBYDIM", size, 2), ("CMS.INCRBY", *range(1, 101))),
+                               (("TOPK.RESERVE", 3, size, 1, 0.9), ("TOPK.ADD", *range(100))),
+                               (("TDIGEST.CREATE", "COMPRESSION", size), ("TDIGEST.ADD", *range(size // 4)))):
+            keys.append(f"{prefix}{create[0]}-{size}")
+            for name, *arguments in (create, change):
+                client.ask(name, keys[-1], *arguments)
+    return keys
+
+
+def finish_upgrade(cluster: Cluster) -> None:
+    """Lifts the HOLD_LEVEL of a cluster. As after an upgrade, json-and-search is then unset."""
+    cluster.options.remove(HOLD_LEVEL)
+    for node in cluster.nodes:
+        node.ask("CONFIG", "SET", "max-feature-level", 0)
+    for node in cluster.nodes:
+        eventually("all shards have the level", lambda n=node: n.ask("BF.EXISTS", "absent", 1) == 0)
+
+
+def json_option(client: Client) -> str:
+    """Returns json-and-search as a program detects it: yes, no or unset."""
+    modules = tuple(module[1] for module in client.ask("MODULE", "LIST"))
+    option = {(b"ReJSON", b"bf"): "yes", (b"bf",): "no", (): "unset"}[modules]
+    assert client.text("JSON.GET").startswith("ERR wrong number" if option == "yes" else "ERR unknown command")
+    return option
