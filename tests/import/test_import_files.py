@@ -589,6 +589,9 @@ def test_large_documents_and_sketches_arrive_in_parts(rig):
     value = odd | {"rows": [0, ["x" * 999] * 500 + [odd], 1], "\\": odd | {"text": "\u20ac\n" * 150_000}}
     wanted = json.dumps(value, separators=(",", ":"), ensure_ascii=False)
     assert len(wanted.encode()) > 1 << 20
+    long_name = document(b"name", json.dumps({"k" * (1 << 20): [1]}))
+    rig.load(rdb(long_name, string(b"next")), 1, "paths exceed proto-max-bulk-len")
+    assert rig("EXISTS", "name", "next") == rig("DEL", "next") == 1
     rig.load(rdb(document(b"doc", wanted)), says="taken: 1 keys")
     assert rig("JSON.GET", "doc").decode() == wanted and rig("TTL", "doc") == -1
 

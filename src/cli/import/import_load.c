@@ -120,7 +120,10 @@ static struct import_plan plan_module(const struct import_target *target,
         return (struct import_plan){.way = IMPORT_WAY_PARTS};
     }
     return fits ? (struct import_plan){.way = IMPORT_WAY_WHOLE}
-                : refuse("the sketch exceeds one write, and also proto-max-bulk-len or 250 MB");
+                : refuse(
+                      item->is_document
+                          ? "the names in one of its paths exceed proto-max-bulk-len"
+                          : "the sketch exceeds one write, and also proto-max-bulk-len or 250 MB");
 }
 
 static struct import_plan plan_key(const struct import_target *target,

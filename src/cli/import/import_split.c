@@ -145,6 +145,21 @@ static bool fill(struct document *document, struct json_node node)
                                      : fill_string(document, node);
 }
 
+/* Whether every path below a value, as fill writes it, has at most this many bytes. */
+static bool are_paths_within(struct json_node node, uint64_t bytes_max, struct buf *scratch)
+{
+    enum { BRACKETS_AND_INDEX_BYTES = 12 };
+    struct json_iterator children = json_iterate(node, 0);
+    for (struct json_child child; json_next(&children, &child);) {
+        const uint64_t bytes =
+            BRACKETS_AND_INDEX_BYTES + utf8_json_bytes(json_get_string(child.name, scratch));
+        if (bytes >= bytes_max || !are_paths_within(child.value, bytes_max - bytes, scratch)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool split_document(const struct import_splitter *splitter, const struct container *value)
 {
     struct document document = {.splitter = splitter};
@@ -216,7 +231,13 @@ static bool split_payload(const struct import_splitter *splitter,
 
 bool import_split_is_possible(const struct import_rdb_item *item, uint64_t bulk_max)
 {
-    return item->module->type == VALUE_TYPE_JSON || is_filter(item->module->type) ||
+    if (item->module->type == VALUE_TYPE_JSON) {
+        struct buf scratch = {0};
+        const bool is_possible = are_paths_within(json_root(item->module), bulk_max, &scratch);
+        buf_deinit(&scratch);
+        return is_possible;
+    }
+    return is_filter(item->module->type) ||
            import_payload_size(item) <= min_u64(bulk_max, SCRIPT_PAYLOAD_BYTES_MAX);
 }
 

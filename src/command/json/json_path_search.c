@@ -223,11 +223,18 @@ static bool holds(struct evaluation *evaluation, uint32_t condition, struct json
 
 /* ---- Selectors ---- */
 
-/* As in RedisJSON, an index before the start means the first element. */
+/* A bound of a slice. */
 static uint32_t clamp(int64_t index, uint32_t count)
 {
     return (uint32_t)(index >= 0 ? min_u64((uint64_t)index, count)
                                  : minus_u64(count, (uint64_t)-index));
+}
+
+/* RedisJSON takes an index before the start for the first element, and would change that one. */
+static bool find_element(struct json_node array, int64_t index, struct json_child *out)
+{
+    const uint32_t count = json_count(array);
+    return index >= -(int64_t)count && json_child_at(array, clamp(index, count), out);
 }
 
 /* Goes to each child that a wildcard, a descent or a filter selects. */
@@ -289,10 +296,9 @@ static bool apply_selector(const struct walk *walk, const struct path_node *sele
         return select_slice(walk, selector, next, trail);
     }
     struct json_trail step = {.parent = trail};
-    const bool is_found =
-        selector->kind == PATH_NAME
-            ? json_find(value, selector->name, &step.child)
-            : json_child_at(value, clamp(selector->index, json_count(value)), &step.child);
+    const bool is_found = selector->kind == PATH_NAME
+                              ? json_find(value, selector->name, &step.child)
+                              : find_element(value, selector->index, &step.child);
     return !is_found || follow(walk, next, &step);
 }
 

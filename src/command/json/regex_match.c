@@ -6,7 +6,7 @@
 /* Stands before and after the text. */
 #define NO_CHARACTER UINT32_MAX
 
-enum { POSITION_STEPS = 2, RANGES_A_STEP = 4, WORD_STEPS = 4 };
+enum { POSITION_STEPS = 2, INSTRUCTION_STEPS = 2, RANGES_A_STEP = 4, WORD_STEPS = 4 };
 
 /* The work at one position of the text. */
 struct position {
@@ -66,7 +66,7 @@ static bool run_position(struct regex *regex, struct position *position)
         const uint32_t at = position->open[--position->open_count];
         const struct regex_instruction *instruction = &regex->program[at];
         const enum regex_operation operation = instruction->operation;
-        position->steps += 1 + instruction->ranges_count / RANGES_A_STEP;
+        position->steps += INSTRUCTION_STEPS + instruction->ranges_count / RANGES_A_STEP;
         if (operation == REGEX_MATCH) {
             return true;
         }

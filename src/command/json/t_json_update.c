@@ -144,19 +144,36 @@ static bool apply(struct json_write *write, const struct json_edit *edit)
 
 /* ---- Scalars ---- */
 
-/* Returns false on overflow, where RedisJSON 2.8 would store a wrong number. */
-static bool calculate_integer(enum command_id id, int64_t a, int64_t b, int64_t *out)
+/* It holds every int64 and uint64. */
+__extension__ typedef __int128 integer;
+
+static bool get_integer(struct json_node node, integer *out)
 {
-    if (id != COMMAND_JSON_NUMPOWBY) {
-        return id == COMMAND_JSON_NUMINCRBY ? !__builtin_add_overflow(a, b, out)
-                                            : !__builtin_mul_overflow(a, b, out);
-    }
-    bool overflows = false;
-    for (*out = 1; b > 0 && !overflows; b /= 2) {
-        overflows = (b % 2 == 1 && __builtin_mul_overflow(*out, a, out)) ||
+    const enum json_kind kind = json_kind_of(node);
+    *out = kind == JSON_KIND_UNSIGNED ? (integer)json_get_unsigned(node) : json_get_integer(node);
+    return kind == JSON_KIND_INTEGER || kind == JSON_KIND_UNSIGNED;
+}
+
+/* Appends the result. Returns false on overflow, where RedisJSON 2.8 would store a wrong number.
+ * Signed operands must give a signed result, because clients read it into such a variable. */
+static bool calculate_integer(enum command_id id, integer a, integer b, struct buf *out)
+{
+    const integer max = a > INT64_MAX || b > INT64_MAX ? (integer)UINT64_MAX : INT64_MAX;
+    integer result = id == COMMAND_JSON_NUMINCRBY ? a + b : 1;
+    bool overflows = id == COMMAND_JSON_NUMMULTBY && __builtin_mul_overflow(a, b, &result);
+    for (; id == COMMAND_JSON_NUMPOWBY && b > 0 && !overflows; b /= 2) {
+        overflows = (b % 2 == 1 && __builtin_mul_overflow(result, a, &result)) ||
                     (b > 1 && __builtin_mul_overflow(a, a, &a));
     }
-    return !overflows;
+    if (overflows || result < INT64_MIN || result > max) {
+        return false;
+    }
+    if (result < 0) {
+        json_pack_integer(out, (int64_t)result);
+    } else {
+        json_pack_unsigned(out, (uint64_t)result);
+    }
+    return true;
 }
 
 static bool calculate(struct json_write *write, void *argument)
@@ -168,14 +185,14 @@ static bool calculate(struct json_write *write, void *argument)
     const struct json_node b = json_node_of(buf_slice(&update->values.packed));
     buf_clear(&write->scratch);
     command_charge(context, id == COMMAND_JSON_NUMPOWBY ? POWER_STEPS : 0);
-    if (json_kind_of(a) == JSON_KIND_INTEGER && json_kind_of(b) == JSON_KIND_INTEGER &&
-        (id != COMMAND_JSON_NUMPOWBY || json_get_integer(b) >= 0)) {
-        int64_t result;
-        if (!calculate_integer(id, json_get_integer(a), json_get_integer(b), &result)) {
+    integer left;
+    integer right;
+    if (get_integer(a, &left) && get_integer(b, &right) &&
+        (id != COMMAND_JSON_NUMPOWBY || right >= 0)) {
+        if (!calculate_integer(id, left, right, &write->scratch)) {
             return json_refuse(context, "ERR numeric overflow: the result does not fit a 64-bit "
                                         "integer; use a number with a fraction, such as 1.0");
         }
-        json_pack_integer(&write->scratch, result);
     } else {
         const double x = json_get_double(a);
         const double y = json_get_double(b);

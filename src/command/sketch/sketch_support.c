@@ -32,9 +32,24 @@ bool sketch_may_grow(const struct command_context *context, uint64_t bytes)
 {
     /* New blocks cost page faults and hashing, and each counts as a little more than its bytes. */
     enum { BYTES_A_STEP = 4, BLOCK_OVERHEAD_BYTES = 32 };
+    enum { BLOCK_STEPS = BLOCK_ARRAY_BLOCK_BYTES / BYTES_A_STEP };
     const uint64_t blocks = bytes / BLOCK_ARRAY_BLOCK_BYTES + 1;
-    return command_may_grow(context, bytes + blocks * BLOCK_OVERHEAD_BYTES) &&
-           command_spend(context, bytes / BYTES_A_STEP);
+    uint64_t steps = bytes / BYTES_A_STEP;
+    if (!command_may_grow(context, bytes + blocks * BLOCK_OVERHEAD_BYTES)) {
+        return false;
+    }
+    /* The first and the last block may be partial. Work that will be refused is not begun. */
+    const bool is_affordable = context->meter != NULL && steps <= meter_steps_left(context->meter);
+    bool is_paid = true;
+    for (uint64_t i = 2; i < blocks && is_affordable && is_paid; i++, steps -= BLOCK_STEPS) {
+        blocks_prepare_zeros(1);
+        is_paid = command_spend(context, BLOCK_STEPS);
+    }
+    if (!is_paid || !command_spend(context, steps)) {
+        blocks_drop_prepared();
+        return false;
+    }
+    return true;
 }
 
 void sketch_append(const struct container *container, uint64_t offset, uint64_t size,

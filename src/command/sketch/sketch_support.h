@@ -43,7 +43,8 @@ const struct container *sketch_find(struct command_context *context, uint32_t ar
 void sketch_end_change(struct command_context *context, struct keyspace_change *change,
                        struct container *container);
 
-/* Pays for appending zeros to a block array; bytes is at most BLOCK_ARRAY_BYTES_MAX. */
+/* Pays for appending zeros to a block array, and prepares their memory with pauses. The caller must
+ * then append them. bytes is at most BLOCK_ARRAY_BYTES_MAX. */
 MUST_CHECK bool sketch_may_grow(const struct command_context *context, uint64_t bytes);
 
 /* Appends a range of a block array to a buffer. */

@@ -40,11 +40,10 @@ void block_array_write(struct container *container, uint64_t offset, struct slic
 
 static void resize_block(struct container *container, uint32_t number, uint32_t new_size)
 {
-    static const uint8_t zeros[BLOCK_ARRAY_BLOCK_BYTES];
     const uint32_t size = (uint32_t)blocks_get(container, number).size;
     const uint32_t kept = min_u32(size, new_size);
     blocks_splice(container, (struct block_range){number, kept, size - kept},
-                  slice_of(zeros, new_size - kept));
+                  slice_of(blocks_zeros, new_size - kept));
 }
 
 void block_array_resize(struct container *container, uint64_t size)

@@ -8,7 +8,7 @@
 
 #include "kv/block/blocks.h"
 
-enum { BLOCK_ARRAY_BLOCK_BYTES = 4096 };
+enum { BLOCK_ARRAY_BLOCK_BYTES = BLOCKS_ZEROS_BYTES };
 #define BLOCK_ARRAY_BYTES_MAX ((uint64_t)BLOCK_NUMBERS * BLOCK_ARRAY_BLOCK_BYTES)
 
 static inline uint64_t block_array_size(const struct container *container)

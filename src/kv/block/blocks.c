@@ -14,6 +14,43 @@ static const struct blocks *blocks_of_const(const struct container *container)
     return (const struct blocks *)(const void *)container_as_full_const(container);
 }
 
+/* ---- Prepared memory ---- */
+
+const uint8_t blocks_zeros[BLOCKS_ZEROS_BYTES];
+
+/* A list of cells that are zeroed, apart from the link at their start. */
+static void **prepared;
+
+void blocks_prepare_zeros(uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        void **cell = cell_alloc_zeroed(BLOCKS_ZEROS_BYTES);
+        *cell = prepared;
+        prepared = cell;
+    }
+}
+
+static void *take_prepared(void)
+{
+    void **cell = prepared;
+    prepared = *cell;
+    return memset(cell, 0, sizeof(*cell));
+}
+
+void blocks_drop_prepared(void)
+{
+    while (prepared != NULL) {
+        cell_free(take_prepared(), BLOCKS_ZEROS_BYTES);
+    }
+}
+
+static void *copy_to_cell(struct slice bytes)
+{
+    return prepared != NULL && bytes.bytes == blocks_zeros && bytes.size == BLOCKS_ZEROS_BYTES
+               ? take_prepared()
+               : memcpy(cell_alloc(bytes.size), bytes.bytes, bytes.size);
+}
+
 /* ---- Storage ---- */
 
 static uint32_t *number_at(const struct blocks *blocks, uint64_t position)
@@ -43,7 +80,7 @@ static void add_block(struct blocks *blocks, uint32_t number, struct slice bytes
     set_count(blocks, position + 1);
     *number_at(blocks, position) = number;
     struct block_entry *block = block_tree_add(&blocks->tree, number, &blocks->container.bytes);
-    block->bytes = memcpy(cell_alloc(bytes.size), bytes.bytes, bytes.size);
+    block->bytes = copy_to_cell(bytes);
     block->position = position;
     set_size(blocks, block, (uint32_t)bytes.size);
 }

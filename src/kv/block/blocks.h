@@ -26,6 +26,7 @@ enum {
     BLOCK_NUMBERS = 1 << 24,
     /* A container that has only block 0, of at most this size, rests in one allocation. */
     BLOCKS_PACK_BYTES_MAX = 4096,
+    BLOCKS_ZEROS_BYTES = 4096,
 };
 
 struct blocks {
@@ -82,6 +83,16 @@ static inline void blocks_put(struct container *container, uint32_t number, stru
     const uint32_t size = (uint32_t)blocks_get(container, number).size;
     blocks_splice(container, (struct block_range){number, 0, size}, bytes);
 }
+
+/* Zeros for splices. A block that is created from all of them may take prepared memory. */
+extern const uint8_t blocks_zeros[BLOCKS_ZEROS_BYTES];
+
+/* Prepares the memory of so many such blocks. A change cannot pause, and fresh memory is most of
+ * the cost of a large one, so a caller can spread that work before it. It shows in no result. */
+void blocks_prepare_zeros(uint32_t count);
+
+/* Frees the prepared memory that no block has taken. */
+void blocks_drop_prepared(void);
 
 /* The range of a note of CONTAINER_SPLICE, whose element is the new bytes. */
 static inline struct block_range block_range_of_note(uint64_t index)

@@ -19,10 +19,12 @@ static const struct node large_node = {UINT64_MAX, 0};
 static struct keyspace *keyspace;
 static struct buf payload; /* of the string s; the word PAYLOAD stands for it */
 static struct buf out;
+static uint32_t rests;
 
 static bool rest(void *unused)
 {
     (void)unused;
+    rests++;
     return true;
 }
 
@@ -163,5 +165,22 @@ UNIT_TEST(meter_commands, a_value_of_a_module_is_paid_for_before_it_is_read)
     dump_put_footer(&payload, 0);
     check((struct node){TEXT_BYTES, 0}, "RESTORE d 0 PAYLOAD", "-OOM ");
     check(large_node, "RESTORE d 0 PAYLOAD", "-ERR Bad data format: ");
+    end();
+}
+
+/* Without pauses, a node that creates a large filter is silent, and loses its leadership. */
+UNIT_TEST(meter_commands, filling_a_large_sketch_with_zeros_pauses)
+{
+    static const char *const lines[] = {"BF.RESERVE b 0.01 8000000", "CF.RESERVE c 16000000",
+                                        "CMS.INITBYDIM m 1000000 3", "TOPK.RESERVE t 1 500000 3 1"};
+    keyspace = keyspace_create(1);
+    keyspace_set_settings(keyspace, LEVEL_LATEST, 0);
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        rests = 0;
+        check(large_node, lines[i], "+OK\r\n");
+        CU_ASSERT(rests >= 4);
+    }
+    check(large_node, "BF.EXISTS b item", ":0\r\n");
+    check(large_node, "CMS.QUERY m item", "*1\r\n:0\r\n");
     end();
 }
