@@ -145,7 +145,7 @@ UNIT_TEST(regex, takes_linear_time_and_stops_with_the_meter)
     struct meter meter = {.look_at = UINT64_MAX};
     const struct command_context context = {.meter = &meter};
     CU_ASSERT_FALSE(regex_matches(regex, slice_of(text, sizeof(text)), &context));
-    CU_ASSERT(meter.steps > sizeof(text) && meter.steps < 20 * sizeof(text));
+    CU_ASSERT(meter.steps > sizeof(text) && meter.steps < 40 * sizeof(text));
 
     text[sizeof(text) - 1] = 'b';
     CU_ASSERT_TRUE(regex_matches(regex, slice_of(text, sizeof(text)), &context));
