@@ -8,8 +8,9 @@
 #include "lib/check.h"
 #include "lib/sketch_counter.h"
 
-/* The keys outlive all operations of their epoch. */
-enum { KEY_BYTES = 64, TTL_MS = 30 * 1000, UNDO_ONE_IN = 4 };
+/* The keys have no TTL, because a step of the clock counts as downtime if all nodes are down. So
+ * only some epochs may have a large one. */
+enum { KEY_BYTES = 64, UNDO_ONE_IN = 4, LARGE_EPOCH_ONE_IN = 3 };
 
 static redisReply *call(const struct clients_pipeline *pipeline, bool is_write, const char *format,
                         ...)
@@ -107,11 +108,13 @@ bool clients_sketches_run(const struct clients_pipeline *pipeline)
     }
     const bool is_undone = check_random(pipeline->random, UNDO_ONE_IN) == 0;
     const uint64_t begin = clients_now_us();
-    redisReply *reply = call(
-        pipeline, true,
-        is_undone ? "EVAL %s 6 %s %s %s %s %s %s %u %d undo" : "EVAL %s 6 %s %s %s %s %s %s %u %d",
-        SKETCH_COUNTER_SCRIPT, keys[0], keys[1], keys[2], keys[3], keys[4], keys[5],
-        1 + check_random(pipeline->random, 2 * SKETCH_COUNTER_KEYS), TTL_MS);
+    redisReply *reply =
+        call(pipeline, true,
+             is_undone ? "EVAL %s 6 %s %s %s %s %s %s %u undo" : "EVAL %s 6 %s %s %s %s %s %s %u",
+             SKETCH_COUNTER_SCRIPT, keys[0], keys[1], keys[2], keys[3], keys[4], keys[5],
+             pipeline->epoch % LARGE_EPOCH_ONE_IN == 0
+                 ? 1 + check_random(pipeline->random, SKETCH_COUNTER_KEYS)
+                 : 0);
     if (is_undone) { /* if it left a trace, a later count does not fit into the history */
         CHECK(reply == NULL || reply->type == REDIS_REPLY_ERROR);
         freeReplyObject(reply);

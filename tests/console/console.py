@@ -152,19 +152,20 @@ class Person:
 
     def sees_what_sketches_hold(self) -> None:
         browser = self.browser
-        for command, kind, shown in (("BF.RESERVE s 0.01 321", "Bloom filter", "Capacity\t321"),
-                                     ("CF.RESERVE s 64", "cuckoo filter", "Number of buckets\t32"),
-                                     ("CMS.INITBYDIM s 77 3", "count-min sketch", "width\t77"),
-                                     ("TOPK.RESERVE s 5", "top-k", "decay\t0.9"),
-                                     ("TDIGEST.CREATE s", "t-digest", "Compression\t100")):
+        for command, kind, shown in (("BF.RESERVE seen 0.01 321", "Bloom filter", "Capacity\t321"),
+                                     ("CF.RESERVE coupons 64", "cuckoo filter", "Number of buckets\t32"),
+                                     ("CMS.INITBYDIM views 77 3", "count-min sketch", "width\t77"),
+                                     ("TOPK.RESERVE searches 5", "top-k", "decay\t0.9"),
+                                     ("TDIGEST.CREATE delays", "t-digest", "Compression\t100")):
+            key = command.split()[1]  # a new name, so that no earlier list of keys has it
             self.node.ask(*command.split())
             browser.click("Memory")
             browser.reads(kind)
             browser.click("Keys")
-            browser.click("s")
+            browser.click(key)
             browser.reads(f"{kind}, no expiry")
             browser.reads(shown)
-            self.node.ask("DEL", "s")
+            self.node.ask("DEL", key)
         self.keep("sketch")
 
     def tells_similar_names_apart(self) -> None:

@@ -2,8 +2,8 @@
  *
  * The script increments it in all six keys, and returns the new count, or a text if they disagree.
  * KEYS are in the order of sketch_counter_reads. ARGV[1] is the number, from 1, of the key that is
- * created with about 300 KB, so that snapshots have it in parts and moves in pieces. ARGV[2] is a
- * TTL in milliseconds, or 0. With ARGV[3] the script ends in SKETCH_COUNTER_UNDONE.
+ * created with about 300 KB, so that snapshots have it in parts and moves in pieces. With ARGV[2]
+ * the script ends in SKETCH_COUNTER_UNDONE.
  */
 #ifndef QUORUM_TESTS_LIB_SKETCH_COUNTER_H
 #define QUORUM_TESTS_LIB_SKETCH_COUNTER_H
@@ -16,12 +16,12 @@
     "c('bf.reserve',b,'1e-9',size(2,4,55000)) c('cf.reserve',f,size(3,16,300000),'expansion',2) "  \
     "c('cms.initbydim',m,size(4,9,19000),4) c('topk.reserve',t,2,size(5,9,9500),4,'0.9') "         \
     "c('tdigest.create',d,'compression',size(6,10,3000)) "                                         \
-    "for _,k in ipairs(ARGV[2]=='0' and {} or KEYS) do c('pexpire',k,ARGV[2]) end end "            \
+    "end "                                                                                         \
     "local n=c('json.numincrby',j,'.n',1)+0 "                                                      \
     "c('cf.add',f,n) c('topk.add',t,'n') c('tdigest.add',d,n) "                                    \
     "local all={c('json.arrappend',j,'.log',n),c('bf.add',b,n)*c('bf.card',b),c('cf.info',f)[8],"  \
     "c('cms.incrby',m,'n',1)[1],c('topk.count',t,'n')[1],c('tdigest.rank',d,'1e9')[1]} "           \
-    "if ARGV[3] then c('info') end "                                                               \
+    "if ARGV[2] then c('info') end "                                                               \
     "for i=1,6 do if all[i]~=n then return KEYS[i]..' has '..all[i]..', not '..n end end "         \
     "return n"
 

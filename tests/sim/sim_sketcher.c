@@ -26,7 +26,7 @@ static void send_script(struct sim_sketcher *sketcher)
     for (uint32_t i = 0; i < SKETCH_COUNTER_KEYS; i++) {
         put_key(sketcher, i, &words);
     }
-    buf_append_format(&words, " %u 0%s", sketcher->large, is_undone ? " undo" : "");
+    buf_append_format(&words, " %u%s", sketcher->large, is_undone ? " undo" : "");
     sketcher->most += !is_undone;
     if (is_undone) { /* inside EXEC's reply, the error is not taken for a fault */
         (void)sim_asker_say(&sketcher->asker, "MULTI");
