@@ -23,6 +23,7 @@ static const struct {
     {"bitmap", "Bitmaps"},
     {"hyperloglog", "HyperLogLog"},
     {"geo", "Geospatial"},
+    {"json", "JSON"},
     {"bf", "Bloom filters"},
     {"cf", "Cuckoo filters"},
     {"cms", "Count-min sketches"},

@@ -289,7 +289,7 @@ def test_a_source_that_hangs_up_is_reported_at_once(cluster, source):
 def test_full_syncs_are_limited(cluster, source):
     with Import(cluster, source) as run:
         broken_transfer = [b"+OK", b"+OK", b"+FULLRESYNC history 1\r\n$100"]
-        run.to_source.impostors = [[b"+no INFO"] * (1 + len(cluster.shards)), *[broken_transfer] * 11]
+        run.to_source.impostors = [[b"+no INFO"] * (2 + len(cluster.shards)), *[broken_transfer] * 11]
         run.start().expect(1, "too many full syncs")
         assert len(run.to_source.impostors) == 1
 
