@@ -26,7 +26,7 @@ static const struct {
     {"UPDATE rows SET type = 0", RESULT_CORRUPT, "has an invalid type"},
     {"UPDATE rows SET type = 13", RESULT_CORRUPT, "has an invalid type"},
     {"UPDATE rows SET type = 15", RESULT_CORRUPT, "does not match its checksum"},
-    {"UPDATE rows SET type = 16", RESULT_CORRUPT, "has an invalid type"},
+    {"UPDATE rows SET type = 99", RESULT_CORRUPT, "has an invalid type"},
     {"UPDATE rows SET key = x'1f207e7f5c27' WHERE key = x'61'", RESULT_CORRUPT,
      "key '\\x1f ~\\x7f\\x5c\\x27' in slot 1"},
     {"DELETE FROM parts WHERE part = 0", RESULT_CORRUPT, "lacks a part of its value"},
