@@ -15,9 +15,20 @@
 #include "cli/archive/archive_snapshot.h"
 #include "cli/ctl_scratch.h"
 #include "cli/replay/shard_replay.h"
+#include "storage/file/page_cache.h"
 #include "storage/log/log_checksum.h"
 #include "storage/state/state_db.h"
 #include "wire/shard/shard_mark.h"
+
+/* A download stays out of the page cache, so that a restore takes only the memory of the data. */
+enum { CACHED_BYTES = 32 * 1024 * 1024 };
+
+/* Adds bytes to a counter, and returns true each time that it has reached CACHED_BYTES. */
+static bool fills_cache(uint64_t *cached_bytes, uint64_t bytes)
+{
+    *cached_bytes = *cached_bytes + bytes < CACHED_BYTES ? *cached_bytes + bytes : 0;
+    return *cached_bytes == 0 && bytes > 0;
+}
 
 static enum ctl_exit complain(const struct archive *archive)
 {
@@ -38,6 +49,7 @@ static enum ctl_exit exit_of(enum result result)
 
 struct output {
     FILE *file;
+    uint64_t cached_bytes;
     int error; /* an errno */
 };
 
@@ -46,6 +58,9 @@ static bool write_bytes(void *context, struct slice bytes)
     struct output *output = context;
     archive_progress_add(bytes.size);
     output->error = fwrite(bytes.bytes, 1, bytes.size, output->file) == bytes.size ? 0 : errno;
+    if (fills_cache(&output->cached_bytes, bytes.size)) {
+        page_cache_write_behind(fileno(output->file));
+    }
     return output->error == 0;
 }
 
@@ -87,6 +102,8 @@ struct feeding {
     struct archive *archive;
     const struct archive_part *part;
     uint64_t snapshot_index;
+    const char *snapshot_path;
+    uint64_t cached_bytes;
     struct archive_log log;
     enum ctl_exit answer;
 };
@@ -123,8 +140,11 @@ static enum result rewind_log(void *context)
 
 static void note_progress(void *context, uint64_t bytes)
 {
-    (void)context;
+    struct feeding *feeding = context;
     archive_progress_add(bytes);
+    if (fills_cache(&feeding->cached_bytes, bytes)) {
+        page_cache_drop(feeding->snapshot_path);
+    }
 }
 
 /* RESULT_CONFLICT: an older snapshot is needed, because this one is damaged or does not fit. */
@@ -142,7 +162,9 @@ static enum result replay(struct feeding *feeding, const struct archive_object *
     const struct shard_replay input = {.snapshot_path = base,
                                        .last_index = part->cut,
                                        .log = {feeding, next_entry, rewind_log},
-                                       .on_progress = note_progress};
+                                       .on_progress = note_progress,
+                                       .context = feeding};
+    feeding->snapshot_path = base;
     feeding->snapshot_index = snapshot->key;
     (void)rewind_log(feeding);
     archive_progress_begin(0, "shard %u: replaying %" PRIu64 " entries on the snapshot",

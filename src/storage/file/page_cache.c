@@ -12,3 +12,9 @@ void page_cache_drop(const char *path)
         (void)close(descriptor);
     }
 }
+
+void page_cache_write_behind(int descriptor)
+{
+    (void)sync_file_range(descriptor, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+    (void)posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED);
+}

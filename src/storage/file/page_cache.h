@@ -1,4 +1,4 @@
-/* page_cache.h -- frees the kernel's cached copy of a file (private to storage).
+/* page_cache.h -- frees the kernel's cached copy of a file.
  *
  * A file that grows takes new memory for the page cache. Memory that has not been used recently
  * costs more to write to than the rest of the write does, especially on a virtual machine. If the
@@ -11,5 +11,9 @@
  * does not change, so failures are ignored. This opens and closes the file, which releases the
  * process's POSIX locks on it. SQLite holds none on a WAL. */
 void page_cache_drop(const char *path);
+
+/* For a file that is being appended to: frees the pages that the previous call has begun to write
+ * to the disk, and begins to write the later ones. It makes nothing durable. */
+void page_cache_write_behind(int descriptor);
 
 #endif

@@ -312,7 +312,9 @@ enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
     for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
         result = find_spans(paths[i], &spans);
     }
-    result = result == RESULT_OK ? state_merge_open_spans(spans.items, spans.count, out) : result;
+    result = result == RESULT_OK ? state_merge_open_spans(spans.items, spans.count,
+                                                          STATE_MERGE_TOOL_DESCRIPTORS, out)
+                                 : result;
     mem_free(spans.items);
     return result;
 }
@@ -347,7 +349,8 @@ enum result state_bundle_merge(const char *path, const char *whole_path, bool *i
     struct state_merge *merge = NULL;
     enum result result = find_spans(path, &spans);
     if (result == RESULT_OK && spans.count > 1) {
-        result = state_merge_open_spans(spans.items, spans.count, &merge);
+        result =
+            state_merge_open_spans(spans.items, spans.count, STATE_MERGE_NODE_DESCRIPTORS, &merge);
         if (result == RESULT_OK) {
             result = state_bundle_write_rows(merge, whole_path, file_bytes(path),
                                              (struct state_progress){NULL, NULL});

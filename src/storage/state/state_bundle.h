@@ -61,8 +61,8 @@ void state_bundle_close(struct state_bundle *bundle);
 MUST_CHECK enum result state_bundle_merge(const char *path, const char *whole_path,
                                           bool *is_merged);
 
-/* Reads received bundles, each built on the one before, as one state without writing it. The paths
- * are borrowed until state_merge_close. Failures are logged. */
+/* For tools: reads received bundles, each built on the one before, as one state without writing it.
+ * The paths are borrowed until state_merge_close. Failures are logged. */
 struct state_merge;
 MUST_CHECK enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
                                               struct state_merge **out);

@@ -16,9 +16,6 @@ struct source {
 /* NONE: no position. */
 enum { NONE = UINT32_MAX };
 
-/* Sources that keep a descriptor. The others, which are the smaller ones, are opened per read. */
-enum { OPEN_SOURCES_MAX = 8 };
-
 struct state_merge {
     uint32_t count;
     uint32_t *heap; /* the sources after the first that are at a row: by key, then newest first */
@@ -181,7 +178,7 @@ enum result state_merge_open(const struct state_files *files, uint32_t from, uin
     enum result result = RESULT_OK;
     for (uint32_t i = from; i <= to && result == RESULT_OK; i++) {
         struct state_db *db = &merge->sources[merge->count++].db;
-        if (merge->count <= OPEN_SOURCES_MAX) {
+        if (merge->count <= STATE_MERGE_NODE_DESCRIPTORS) {
             result = state_files_open_part(files, &files->parts[i], db);
         } else {
             char path[PATH_MAX];
@@ -204,13 +201,13 @@ enum result state_merge_open_held(const struct held_file *held, uint32_t count,
 }
 
 enum result state_merge_open_spans(const struct state_span *spans, uint32_t count,
-                                   struct state_merge **out)
+                                   uint32_t descriptors_max, struct state_merge **out)
 {
     struct state_merge *merge = create(count);
     enum result result = RESULT_OK;
     for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
         struct state_db *db = &merge->sources[merge->count++].db;
-        result = i < OPEN_SOURCES_MAX && spans[i].span.bytes > 0
+        result = i < descriptors_max && spans[i].span.bytes > 0
                      ? state_db_open_span(db, spans[i].path, spans[i].span)
                      : state_db_open_per_read(db, spans[i].path, spans[i].span);
     }

@@ -11,6 +11,10 @@
 
 struct state_merge;
 
+/* How many parts keep a descriptor. The others, which are the smaller ones, are opened per read,
+ * and the kernel cannot read ahead in them. A node saves its descriptors for clients. */
+enum { STATE_MERGE_NODE_DESCRIPTORS = 8, STATE_MERGE_TOOL_DESCRIPTORS = 128 };
+
 /* Reads the parts from..to, both included. With the base among them the rows are those of a whole
  * state; without it also those that say what is gone. Logged when it fails; nothing is open then.
  */
@@ -30,7 +34,7 @@ struct state_span {
 
 /* The same with parts of files. */
 MUST_CHECK enum result state_merge_open_spans(const struct state_span *spans, uint32_t count,
-                                              struct state_merge **out);
+                                              uint32_t descriptors_max, struct state_merge **out);
 
 /* The next row in the order of slots and keys, borrowed until the next call; *row is NULL at the
  * end. Every row of every part is verified on the way. */
