@@ -16,8 +16,6 @@ struct mutation;
 
 /* A string has no container, so its row has none of the functions that take one. */
 struct value_operations {
-    uint32_t level; /* the feature level from which a shard may hold the type */
-
     /* ---- Prices. Those in steps are replicated behaviour. ---- */
 
     /* The elements that a reply may consist of. NULL: the size of a reply does not follow them. */
@@ -27,14 +25,15 @@ struct value_operations {
     /* The steps that DUMP and RESTORE pay for each byte that the codec converts, not just copies.
      */
     uint8_t codec_steps;
+    uint8_t element_work; /* of a move: see transfer/record_queue.h */
 
     /* ---- RDB files, DUMP and RESTORE ---- */
 
+    /* put_rdb writes a count and then each element, so an export needs only a few at a time. */
+    bool is_exported_in_pieces;
     enum rdb_type rdb_type; /* that Redis 7.0 reads */
     void (*put_rdb)(struct buf *out, const struct container *container);
     const struct module_codec *codec; /* for RDB_MODULE */
-    /* put_rdb writes a count and then each element, so an export needs only a few at a time. */
-    bool is_exported_in_pieces;
 
     /* ---- Redis replicas (rdb/effects.h) ---- */
 
@@ -46,7 +45,7 @@ struct value_operations {
 
     const struct large_operations *large; /* the sender of a value in pieces */
     enum value_encoding large_encoding;   /* of a container that travels in pieces */
-    uint8_t element_work;                 /* see transfer/record_queue.h */
+    uint32_t level; /* the feature level from which a shard may hold the type */
     /* Reads the arguments of an operation and applies it. False: it is malformed or does not fit.
      */
     bool (*apply_operation)(struct container *container, uint8_t operation,
