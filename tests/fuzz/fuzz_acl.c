@@ -4,6 +4,7 @@
  * An input is a list of calls, each a name and rules with commas between and a semicolon behind;
  * what follows the last one is a command that the users might give.
  */
+#include "base/level.h"
 #include "command/acl/acl_users.h"
 #include "command/acl/acl_words.h"
 #include "fuzz/fuzz.h"
@@ -141,6 +142,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct acl_users users;
     struct acl_users again;
     struct buf lines = {0};
+    /* Rules cover the commands of JSON and the sketches only at the later level. */
+    keyspace_set_settings(keyspace, size % 2 == 0 ? LEVEL_SHARDS : LEVEL_LATEST, 0);
     acl_users_init(&users);
     uint64_t index = 0;
     struct call call;
@@ -150,6 +153,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     acl_users_write(&users, &lines);
     acl_users_init(&again);
+    again.names_level = keyspace_level(keyspace);
     read_lines(&again, buf_slice(&lines));
     check_users(&users, &again, &call);
     acl_users_load(&again, keyspace);

@@ -32,7 +32,7 @@ copies_twice_at_once() (
     mkdir -p "$root/copies/built" && cd "$root/copies" && echo text >built/program || exit
     # shellcheck disable=SC2016 # for the other shell
     printf '%s\n' '#!/bin/sh' '/bin/cp "$@" && echo >>done' \
-        'until [ "$(wc -l <done)" = 2 ]; do sleep 0.01; done' >cp && chmod +x cp
+        'until [ "$(wc -l <done)" = 2 ]; do sleep 0.01; done' >./cp && chmod +x ./cp
     PATH=$PWD:$PATH timeout 60 "${copy[@]}" &
     PATH=$PWD:$PATH timeout 60 "${copy[@]}" && wait $! && cmp built/program bin/program
 )

@@ -35,6 +35,10 @@ const char *const random_commands_fillers[] = {
     "JSON.SET j0 . \\{\"n\":1,\"t\":true,\"s\":\"\",\"a\":\\[{%,}1\\],\"o\":\\{\"n\":1\\}\\}",
     NULL};
 
+#define DOCUMENT                                                                                   \
+    "\\{\"n\":%,\"t\":true,\"s\":\"$\",\"a\":\\[[%,]1\\],\"o\":\\{\"n\":1,\"a\":\\[\\[\\]\\]\\}"   \
+    "\\}"
+
 static const char *const common[] = {
     "APPEND @s $",
     "APPEND @s [$]",
@@ -192,12 +196,9 @@ static const char *const common[] = {
     "TDIGEST.ADD @T[ %]",
     "TDIGEST.MERGE @T 1 @T",
     "TDIGEST.RESET T1",
-    "JSON.SET @j . "
-    "\\{\"n\":%,\"t\":true,\"s\":\"$\",\"a\":\\[[%,]1\\],\"o\":\\{\"n\":1,\"a\":\\[\\[\\]\\]\\}\\}",
+    ("JSON.SET @j . " DOCUMENT),
     "JSON.SET @j f# \"$\"",
-    "JSON.MSET j1 . "
-    "\\{\"n\":%,\"t\":true,\"s\":\"$\",\"a\":\\[[%,]1\\],\"o\":\\{\"n\":1,\"a\":\\[\\[\\]\\]\\}\\} "
-    "@j o.f# %",
+    ("JSON.MSET j1 . " DOCUMENT " @j o.f# %"),
     "JSON.MERGE @j . \\{\"f#\":null,\"o\":\\{\"g#\":%\\}\\}",
     "JSON.NUMINCRBY @j ..n #",
     "JSON.NUMMULTBY @j a\\[^:9\\] ^.5",

@@ -21,7 +21,8 @@ static const char *pick_word(struct prng *prng, bool is_plain)
 
 static unsigned pick_number(struct prng *prng)
 {
-    return (unsigned)(prng_below(prng, 1000000) >> prng_below(prng, 16));
+    const uint64_t number = prng_below(prng, 1000000);
+    return (unsigned)(number >> prng_below(prng, 16));
 }
 
 static void put_words(struct prng *prng, uint64_t count, bool is_plain, struct buf *out)
