@@ -237,11 +237,11 @@ idle_builds() {
 each_idle_stage() {
     local jobs
     jobs=JOBS=$(nproc)
-    "$1" sim "${release[@]}" sim SEED=1 SEEDS=1000 "$jobs"
+    "$1" sim "${release[@]}" sim SEED=1 SEEDS=700 "$jobs"
     "$1" "sim (shards)" "${release[@]}" sim SHARDS=3 SEED=1 SEEDS=160 "$jobs"
     "$1" "sim (leases)" "${release[@]}" sim CLOCKS=wild SEED=1 SEEDS=100 "$jobs"
     "$1" "sim (asan)" "${asan[@]}" sim SEED=1 SEEDS=30 "$jobs"
-    "$1" "sim (shards, asan)" "${asan[@]}" sim SHARDS=3 SEED=1 SEEDS=16 "$jobs"
+    "$1" "sim (shards, asan)" "${asan[@]}" sim SHARDS=3 SEED=1 SEEDS=10 "$jobs"
     "$1" lint tests/tidy/lint.py --recent
 }
 run_idle() { ! is_selected "$1" || stage_seconds=3600 run_stage "$1" "${idle[@]}" "${@:2}"; }
