@@ -203,8 +203,9 @@ static void count_elsewhere(struct cluster *cluster, uint32_t full)
  * again. */
 void test_full_disk(struct cluster *cluster)
 {
-    enum { ROUNDS = 3 };
-    start_on_small_disks(cluster);
+    /* The last node's own files take about 30 MB. Without the ballast, it must have room again. */
+    enum { ROUNDS = 3, BYTES = DISK_BYTES + 24 * MEBIBYTE };
+    start_on_disks(cluster, BYTES);
     for (uint32_t full = 0; full < cluster->nodes_count; full++) {
         const char *path = cluster->nodes[full].data;
         pid_t pid = cluster->nodes[full].pid;
