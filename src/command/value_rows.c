@@ -10,11 +10,6 @@
 #include "kv/stream/stream_group.h"
 #include "kv/types/container_types.h"
 
-static uint64_t count_entries(const struct container *container)
-{
-    return stream_head(stream_of_const(container))->length;
-}
-
 static uint64_t copy_steps(const struct container *container)
 {
     return container_count(container) * container_change_steps(container->type) / 4;
@@ -87,7 +82,7 @@ const struct value_operations value_operations_rows[VALUE_TYPE_COUNT] = {
                          .element_work = 4,
                          .apply_operation = apply_member_operation},
     [VALUE_TYPE_STREAM] = {.level = LEVEL_FIRST,
-                           .count_elements = count_entries,
+                           .count_elements = stream_entries_count,
                            .copy_steps = copy_stream_steps,
                            .rdb_type = RDB_STREAM_2,
                            .put_rdb = dump_put_stream,

@@ -168,9 +168,7 @@ void filter_load_chunk(struct command_context *context, enum value_type type, ui
     struct keyspace_change change;
     struct container *container = command_change_begin(context, 1, type, &change);
     block_array_write(container, offset, context->arguments[3]);
-    if (container_as_full(container)->changes > 0) {
-        sketch_tell_verbatim(context, container);
-    }
+    sketch_tell_verbatim(context, container);
     sketch_end_change(context, &change, container);
     reply_ok(context->reply);
 }

@@ -42,7 +42,7 @@ bool sketch_may_grow(const struct command_context *context, uint64_t bytes)
     const bool is_affordable = context->meter != NULL && steps <= meter_steps_left(context->meter);
     bool is_paid = true;
     for (uint64_t i = 2; i < blocks && is_affordable && is_paid; i++, steps -= BLOCK_STEPS) {
-        blocks_prepare_zeros(1);
+        blocks_prepare_zeros();
         is_paid = command_spend(context, BLOCK_STEPS);
     }
     if (!is_paid || !command_spend(context, steps)) {

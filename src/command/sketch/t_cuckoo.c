@@ -233,9 +233,7 @@ static void store(struct command_context *context, const struct cuckoo *cuckoo, 
     struct container *container = command_change_begin(context, 1, VALUE_TYPE_CUCKOO, &change);
     cuckoo_store(cuckoo, container);
     block_array_write(container, offset, bytes);
-    if (container_as_full(container)->changes > 0) {
-        sketch_tell_verbatim(context, container);
-    }
+    sketch_tell_verbatim(context, container);
     sketch_end_change(context, &change, container);
 }
 

@@ -21,13 +21,11 @@ const uint8_t blocks_zeros[BLOCKS_ZEROS_BYTES];
 /* A list of cells that are zeroed, apart from the link at their start. */
 static void **prepared;
 
-void blocks_prepare_zeros(uint32_t count)
+void blocks_prepare_zeros(void)
 {
-    for (uint32_t i = 0; i < count; i++) {
-        void **cell = cell_alloc_zeroed(BLOCKS_ZEROS_BYTES);
-        *cell = prepared;
-        prepared = cell;
-    }
+    void **cell = cell_alloc_zeroed(BLOCKS_ZEROS_BYTES);
+    *cell = prepared;
+    prepared = cell;
 }
 
 static void *take_prepared(void)

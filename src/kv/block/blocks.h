@@ -87,9 +87,9 @@ static inline void blocks_put(struct container *container, uint32_t number, stru
 /* Zeros for splices. A block that is created from all of them may take prepared memory. */
 extern const uint8_t blocks_zeros[BLOCKS_ZEROS_BYTES];
 
-/* Prepares the memory of so many such blocks. A change cannot pause, and fresh memory is most of
- * the cost of a large one, so a caller can spread that work before it. It shows in no result. */
-void blocks_prepare_zeros(uint32_t count);
+/* Allocates the memory for one block of zeros in advance. A change cannot pause, so a caller does
+ * this slow work before a large change, with pauses. It affects no result. */
+void blocks_prepare_zeros(void);
 
 /* Frees the prepared memory that no block has taken. */
 void blocks_drop_prepared(void);
