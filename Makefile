@@ -5,13 +5,14 @@ BUILD  := build/$(MODE)
 CC     ?= cc
 
 # The layers, lowest first (tests/tidy checks who may include whom).
-PURE   := base raft kv wire script command replica client
+PURE   := base raft kv wire script search command replica client
 LAYERS_base    := base
 LAYERS_raft    := raft base
 LAYERS_kv      := kv base
 LAYERS_wire    := wire raft base
 LAYERS_script  := script $(LAYERS_wire)
-LAYERS_command := command kv $(LAYERS_script)
+LAYERS_search  := search base
+LAYERS_command := command search kv $(LAYERS_script)
 LAYERS_replica := replica $(LAYERS_command)
 LAYERS_client  := client $(LAYERS_replica)
 LAYERS_storage := storage raft base
@@ -52,7 +53,8 @@ CPPFLAGS += -D_GNU_SOURCE -Isrc -Itests
 # No a * b + c in one step, which some processors round once and others twice.
 CFLAGS   += -std=c11 -g -fno-omit-frame-pointer -ffp-contract=off $(WARN) $(FLAGS_$(MODE))
 # libxxhash is used from its header alone and needs no linking.
-LDLIBS     := -levent_extra -levent_core -luring -lsqlite3 -ljansson -lssl -lcrypto -lpthread -lm
+LDLIBS     := -levent_extra -levent_core -luring -lsqlite3 -ljansson -lstemmer -lutf8proc -lssl -lcrypto \
+              -lpthread -lm
 LDLIBS_cli := -lhiredis -lcurl -lexpat
 
 # The C files of a directory and of all its subdirectories.

@@ -65,7 +65,7 @@ SIM_MODE := $(if $(filter release,$(MODE)),sim,$(MODE))
 $(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c) $(CHECKER) \
                       src/cli/data/shard_owners.c) \
                     $(call archives,$(LAYERS_client))
-	$(call link,-lcrypto -lm)
+	$(call link,-lstemmer -lutf8proc -lcrypto -lm)
 sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3]
 	@$(MAKE) --no-print-directory MODE=$(SIM_MODE) BUILD=$(dir $(BUILD))$(SIM_MODE) \
 	    $(dir $(BUILD))$(SIM_MODE)/simulator

@@ -53,6 +53,8 @@ struct command_events;
 struct meter;
 struct script_clock;
 struct script_engine;
+struct search_job;
+struct search_node;
 
 /* What a user lacks who may not run a command (acl_user.h), in the order in which one is said
  * rather than another. */
@@ -102,6 +104,7 @@ struct command_context {
     bool has_escaped;    /* set by a script or SORT that needed one, and has changed nothing */
     bool was_undone;     /* set by a script whose writes were taken back */
     bool locks_all_shards; /* it is part of a transaction that has locked all keys of a cluster */
+    bool wants_part;       /* its origin merges what the shards have found: search/search_node.h */
     int64_t now_ms;        /* the log's clock: times to live count from it; equals keyspace_clock */
     int64_t estimate_ms; /* where that clock probably is by now (>= now_ms): only for when a key was
                             last used; equals now_ms when applying */
@@ -110,6 +113,8 @@ struct command_context {
     struct prng *prng;   /* when applying: seeded from the entry, so the same on every node */
     struct script_engine *scripts; /* in which EVAL runs */
     struct script_clock *clock;    /* for TIME in scripts (script_clock.h) */
+    struct search_node *search;    /* the indexes of this node; NULL when applying */
+    struct search_job **job;       /* where a query stays until a later run; NULL: it cannot wait */
     struct acl_users *users;       /* of the cluster, which ACL changes */
     const struct acl_user *user;   /* whose rights bound the command; NULL: nobody's */
     struct acl_denial denial;      /* set where he may not run it, and it was not run */

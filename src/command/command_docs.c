@@ -10,7 +10,7 @@ static const char *const category_names[COMMAND_CATEGORIES] = {
     "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting",
-    "json",     "bloom",  "cuckoo",      "cms",       "topk",       "tdigest",
+    "json",     "bloom",  "cuckoo",      "cms",       "topk",       "tdigest",     "search",
 };
 
 bool command_next_word(const char **text, char separator, struct slice *out)

@@ -27,7 +27,7 @@ void command_reply_key_flags(struct reply *reply, struct slice flags);
 
 /* The categories of ACLs that a command is in, flags considered, as bits; and the names of the
  * bits, of which there are COMMAND_CATEGORIES. */
-enum { COMMAND_CATEGORIES = 27 };
+enum { COMMAND_CATEGORIES = 28 };
 uint32_t command_categories(const struct command *command);
 
 /* The same bits for names of categories that are separated by commas. */

@@ -6,6 +6,7 @@
 
 static const struct module modules[] = {
     {"ReJSON", 20808, "json", true},
+    {"search", 21015, "search", true},
     {"bf", 20820, "bloom,cuckoo,cms,topk,tdigest", false},
 };
 

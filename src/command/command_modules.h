@@ -1,7 +1,7 @@
 /* command_modules.h -- the Redis modules that Quorum imitates, and whether a cluster offers them.
  *
  * A command belongs to a module by its ACL category. Below LEVEL_MODULE_TYPES no module's commands
- * exist. From that level on, the cluster option json-and-search decides about those of JSON.
+ * exist. From that level on, the cluster option json-and-search decides about JSON and search.
  */
 #ifndef QUORUM_COMMAND_COMMAND_MODULES_H
 #define QUORUM_COMMAND_COMMAND_MODULES_H

@@ -35,6 +35,7 @@ enum merge {
     MERGE_RANDOM,  /* one reply, chosen in proportion to the shards' numbers of keys */
     MERGE_SCAN,
     MERGE_SESSION, /* CLIENT SESSION */
+    MERGE_SEARCH,  /* search/search_node.h */
 };
 
 /* When a command is taken while earlier ones are unanswered (client/request/pipeline.h). */

@@ -24,6 +24,7 @@ static const struct {
     {"hyperloglog", "HyperLogLog"},
     {"geo", "Geospatial"},
     {"json", "JSON"},
+    {"search", "Search"},
     {"bf", "Bloom filters"},
     {"cf", "Cuckoo filters"},
     {"cms", "Count-min sketches"},

@@ -9,7 +9,7 @@ set -u
 export LC_ALL=C
 
 build=${1:?the build directory is missing}
-pure='base raft kv wire script command replica client'
+pure='base raft kv wire script search command replica client'
 sources=$(find src tests -name '*.c' -o -name '*.h' | sort)
 headers=$(find src -name '*.h' | sort)
 modules=$(find src -name '*.c' | sort)
@@ -30,15 +30,16 @@ allowed() {
     kv) echo base kv ;;
     wire) echo base raft wire ;;
     script) echo base wire script ;;
-    command) echo base kv wire script command ;;
-    replica) echo base raft kv wire script command replica ;;
-    client) echo base raft kv wire script command replica client ;;
+    search) echo base search ;;
+    command) echo base kv wire script search command ;;
+    replica) echo base raft kv wire script search command replica ;;
+    client) echo base raft kv wire script search command replica client ;;
     storage) echo base raft storage ;;
     tls) echo base tls ;;
     net) echo base raft wire replica client tls net ;;
     server) echo base raft kv wire command replica client storage tls net server ;;
     console) echo console ;; # pages for browsers, which net puts into the program
-    cli) echo base raft kv wire command replica storage tls cli ;; # for files of data, and to replay logs
+    cli) echo base raft kv wire search command replica storage tls cli ;; # for files of data, and to replay logs
     manual) echo base command server cli manual ;; # its own tables, and those of the programs it describes
     esac
 }
@@ -49,6 +50,7 @@ allowed() {
 order() {
     case $1 in
     kv) echo '. pack stream block json types keyspace' ;;
+    search) echo '. words query terms|vector index aggregate' ;;
     storage) echo 'file sqlite log state transfer offline' ;;
     net) echo '. resp|http|peer' ;;
     server) echo 'config .' ;;
@@ -130,6 +132,7 @@ rule_libraries_stay_in_their_layers() {
         else if (/<expat/ && layer != "cli") bad = "expat"
         else if (/<jansson/ && layer != "cli") bad = "jansson"
         else if (/<lua/ && layer != "script") bad = "Lua"
+        else if (/<(libstemmer|utf8proc)/ && layer != "search") bad = "the text libraries"
         else if (/<xxhash/ && layer != "base") bad = "libxxhash"
         else bad = ""
         if (bad != "") print FILENAME ":" FNR ": " bad " does not belong in src/" layer

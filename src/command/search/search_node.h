@@ -1,0 +1,70 @@
+/* search_node.h -- the contents of all indexes on one node, and the queries that are under way.
+ *
+ * Applying a write only marks its key. search_node_turn indexes the marked keys, builds new indexes
+ * and continues paused queries, a slice at a time. None of this is replicated state.
+ */
+#ifndef QUORUM_COMMAND_SEARCH_SEARCH_NODE_H
+#define QUORUM_COMMAND_SEARCH_SEARCH_NODE_H
+
+#include "command/command.h"
+#include "command/search/search_run.h"
+
+struct search_node;
+
+struct search_host {
+    void *context;
+    uint64_t (*now_us)(void *context); /* monotonic */
+    /* The bytes by which indexes and queries may still grow on this node. */
+    uint64_t (*find_room)(void *context);
+    uint64_t (*request_timeout_ms)(void *context);
+};
+
+/* The host is copied. */
+struct search_node *search_node_create(const struct search_host *host, uint64_t seed);
+/* All jobs must have been ended. */
+void search_node_destroy(struct search_node *node);
+
+/* Follows this keyspace from now on, and builds all indexes again. Call it with NULL before the
+ * former keyspace ends or drops its data. */
+void search_node_attach(struct search_node *node, struct keyspace *keyspace);
+
+/* Works for one slice, and returns whether more is left. Call it only between entries. */
+bool search_node_turn(struct search_node *node);
+/* When search_node_turn is due although no work is left, or UINT64_MAX. */
+uint64_t search_node_due_ms(const struct search_node *node);
+
+/* Whether so many keys are marked that further writes should wait. */
+bool search_node_is_behind(const struct search_node *node);
+
+/* Of indexes, marks, queries and cursors. This takes no longer than a visit of each index. */
+uint64_t search_node_bytes(const struct search_node *node);
+
+typedef void index_state_visitor(void *context, struct slice name, const struct index_state *state);
+void search_node_visit(const struct search_node *node, index_state_visitor *visit, void *context);
+
+/* ---- Jobs ----
+ *
+ * The handler of FT.SEARCH, FT.AGGREGATE and FT.INFO works for one slice. If that is not enough and
+ * context->job is not NULL, it stores its job there, and replies with a placeholder. The caller
+ * then drops that reply. Once the job is done, the caller runs the same command with the same
+ * context->job again, and the handler replies, ends the job and stores NULL. It may also start over
+ * and leave a job again, for example because slots have moved.
+ *
+ * If context->job is NULL, the handler completes the command, and pauses only through its meter. It
+ * replies with TRYAGAIN if that would mean a long wait for a build.
+ *
+ * With context->wants_part, the reply is an error, or one bulk string for search_merge.
+ */
+
+/* search_node_turn makes a job progress, and ends its waits at request-timeout. */
+bool search_job_is_done(const struct search_job *job);
+
+/* Abandons a job at any time. Accepts NULL. */
+void search_job_end(struct search_job *job);
+
+/* Replies to the command of the context, from the bulk strings of all shards. It copies them, and
+ * treats context->job as the handlers do; a later call for the same job ignores them. Of the node's
+ * state it needs only context->search. */
+void search_merge(struct command_context *context, struct text_list parts);
+
+#endif

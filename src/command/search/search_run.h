@@ -1,0 +1,74 @@
+/* search_run.h -- how FT.SEARCH, FT.AGGREGATE and FT.INFO run: each shard collects a part, and the
+ * client's node makes the reply from all parts. Without shards there is one part.
+ *
+ * A part shows one instant of its shard. It is collected on a stack of its own, and pauses while
+ * the node serves other clients and applies their writes.
+ */
+#ifndef QUORUM_COMMAND_SEARCH_SEARCH_RUN_H
+#define QUORUM_COMMAND_SEARCH_SEARCH_RUN_H
+
+#include "command/command.h"
+#include "kv/value.h"
+#include "search/index/search_index.h"
+
+struct cursors;
+struct search_job;
+
+/* What a command collects its part with. All of it stays valid during pauses. */
+struct search_run {
+    struct text_list arguments; /* after the index's name */
+    const struct schema *schema;
+    struct search_work *work;
+    struct search_error *error;
+    struct search_job *job; /* private */
+};
+
+/* Stops the work with an error once the command has run for this long; 0 changes nothing. */
+void search_run_set_timeout(struct search_run *run, uint64_t timeout_ms);
+
+/* Waits until the index has all writes, and searches it. That fixes the instant of the part, so
+ * call it once. search->hidden is ignored. False: an error, or the work was stopped. */
+MUST_CHECK bool search_run_find(struct search_run *run, const struct index_search *search,
+                                struct hits *out);
+
+/* The hash or JSON value that a hit's key had at that instant. It is valid until the next call
+ * that may pause. False: an error, or the work was stopped. */
+MUST_CHECK bool search_run_load(struct search_run *run, struct slice key, struct value *out);
+
+struct index_state {
+    struct index_figures figures;
+    bool is_building;
+    double progress; /* of the build, from 0 to 1 */
+    uint64_t marked_keys;
+    uint64_t uses; /* queries on this node */
+};
+
+/* In place of search_run_find. It waits for the marked keys, but only briefly for a build. The
+ * texts are valid until the next call that may pause. False: the work was stopped. */
+MUST_CHECK bool search_run_describe(struct search_run *run, struct index_state *out);
+
+/* What the reply is made from. The parts are of equal definitions, but may be malformed. */
+struct search_parts {
+    struct text_list arguments; /* after the index's name */
+    const struct schema *schema;
+    struct text_list parts;
+    struct search_work *work;
+    struct search_error *error;
+    struct cursors *cursors; /* of this node */
+    struct slice user;       /* the name of the client's user */
+    uint64_t now_ms;         /* monotonic */
+    struct reply *reply;
+};
+
+/* Both functions return false after an error, or when the work was stopped. */
+struct search_form {
+    bool (*collect)(struct search_run *run, struct buf *part);
+    bool (*finish)(const struct search_parts *parts);
+};
+
+extern const struct search_form ft_search_form, ft_aggregate_form, ft_info_form;
+
+/* The cursors of the node, and its monotonic time, for FT.CURSOR. */
+struct cursors *search_run_cursors(const struct command_context *context, uint64_t *now_ms);
+
+#endif

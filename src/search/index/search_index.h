@@ -1,0 +1,79 @@
+/* search_index.h -- the contents of one index on one node: its documents and all their fields.
+ *
+ * Any number of queries may be under way, or else one change. The caller sees to that, because
+ * both can pause. Apart from approximate neighbours, results depend only on the current documents.
+ */
+#ifndef QUORUM_SEARCH_INDEX_SEARCH_INDEX_H
+#define QUORUM_SEARCH_INDEX_SEARCH_INDEX_H
+
+#include "search/index/hits.h"
+#include "search/query/query.h"
+
+struct search_index;
+struct slot_set;
+
+/* Borrows the schema. The seed keys its hash tables. */
+struct search_index *search_index_create(const struct schema *schema, uint64_t seed);
+void search_index_destroy(struct search_index *index, struct search_work *work);
+
+/* ---- Changes ---- */
+
+/* Adds or replaces a document, which has to stay valid during pauses. This is cheap if no indexed
+ * value has changed. A document with a failure is only counted, until it is replaced or removed. */
+void search_index_put(struct search_index *index, const struct document *document,
+                      struct search_work *work);
+
+/* The key need not be there. */
+void search_index_remove(struct search_index *index, struct slice key, struct search_work *work);
+
+/* Does a little work that no result waits for, and returns whether more is left. */
+bool search_index_maintain(struct search_index *index, struct search_work *work);
+
+/* The earliest expiry_ms of all documents, or INT64_MAX. Unless key is NULL, it gets that
+ * document's key, which is borrowed until the next change. */
+int64_t search_index_next_expiry(const struct search_index *index, struct slice *key);
+
+/* ---- Queries ---- */
+
+struct index_search {
+    const struct query *query;
+    struct slice scorer;
+    bool has_scores;               /* implied by HIT_ORDER_SCORE */
+    const struct slot_set *hidden; /* keys of these slots do not match; NULL: none */
+    bool has_in_keys;
+    struct text_list in_keys;
+    enum hit_order order;
+    bool is_descending;
+    uint32_t field;    /* of HIT_ORDER_VALUE: a NUMERIC field, or a SORTABLE TEXT or TAG field */
+    uint32_t distance; /* of HIT_ORDER_DISTANCE: a position in query.distance_names */
+    uint64_t limit;    /* only the first hits in that order are returned; UINT64_MAX: all */
+};
+
+/* Fills zeroed hits. Call hits_deinit afterwards. False: an error, or the query was stopped. */
+MUST_CHECK bool search_index_find(const struct search_index *index,
+                                  const struct index_search *search, struct hits *out,
+                                  struct search_work *work, struct search_error *error);
+
+struct index_figures {
+    uint64_t documents;
+    uint64_t failures;
+    uint64_t max_doc; /* numbers that are in use, or dead */
+    uint64_t terms;
+    uint64_t records;
+    uint64_t unlinked_vectors;
+    uint64_t term_bytes;
+    uint64_t vector_bytes;
+    uint64_t document_bytes;
+    uint64_t column_bytes; /* numbers, points and sortable values */
+    uint64_t bytes;        /* all of it */
+    /* Of the last failure, or empty. They are borrowed until the next change. */
+    struct slice failed_key;
+    struct slice failure;
+};
+
+/* The counts leave out the keys of hidden slots, which may be NULL. It takes constant time, or
+ * time in proportion to the hidden slots, and may be called while a change is paused. */
+struct index_figures search_index_figures(const struct search_index *index,
+                                          const struct slot_set *hidden);
+
+#endif

@@ -1,0 +1,119 @@
+/* query.h -- RediSearch's query language, parsed into a tree for one schema.
+ *
+ * In the tree, parameters are replaced and fields are resolved. Words are unescaped and folded,
+ * except the tags of a case-sensitive field. Stop words are gone.
+ */
+#ifndef QUORUM_SEARCH_QUERY_QUERY_H
+#define QUORUM_SEARCH_QUERY_QUERY_H
+
+#include "search/document.h"
+
+enum { QUERY_DEPTH_MAX = 128, QUERY_DIALECT_MAX = 4 };
+
+enum query_kind {
+    QUERY_NOTHING,
+    QUERY_ALL,
+    QUERY_AND,
+    QUERY_OR,
+    QUERY_NOT,      /* one child */
+    QUERY_OPTIONAL, /* one child, which only adds to the score */
+    QUERY_PHRASE,   /* its children are words that follow each other directly; none is stemmed */
+    /* Words: in the TEXT fields of .fields, or as the children of QUERY_TAG. */
+    QUERY_WORD, /* an empty one finds the empty values of INDEXEMPTY fields */
+    QUERY_PREFIX,
+    QUERY_SUFFIX,
+    QUERY_INFIX,
+    QUERY_WILDCARD, /* with * and ?, and with backslashes before literal ones and themselves */
+    QUERY_FUZZY,
+    /* About one .field. */
+    QUERY_TAG, /* it has any of its children */
+    QUERY_NUMERIC,
+    QUERY_GEO,
+    QUERY_MISSING,
+    QUERY_VECTOR_RANGE,
+};
+
+struct numeric_range {
+    double min;
+    double max;
+    bool excludes_min;
+    bool excludes_max;
+};
+
+struct geo_circle {
+    struct geo_point center;
+    double meters;
+};
+
+struct vector_query {
+    struct slice vector; /* it has the field's size, and no NaN */
+    uint64_t count;      /* of KNN */
+    double radius;       /* of a range */
+    uint32_t ef_runtime; /* the field's own unless the query has one */
+    double epsilon;      /* the field's own unless the query has one */
+    bool is_exact;       /* HYBRID_POLICY ADHOC_BF */
+    /* Its position in query.distance_names, or UINT32_MAX if the distance is not returned. */
+    uint32_t distance;
+};
+
+struct query_node {
+    enum query_kind kind;
+    const struct query_node *child; /* the first one */
+    const struct query_node *next;  /* child of the same parent */
+    double weight;                  /* $weight; 1 by default */
+    uint32_t field;                 /* a position in the schema */
+    text_mask fields;               /* of a word or phrase, narrowed by all enclosing nodes */
+    /* Of QUERY_AND: $slop and $inorder, or else those of the command. -1: any distance. */
+    int32_t slop;
+    bool is_in_order;
+    bool is_verbatim; /* of QUERY_WORD: other words with its stem do not match */
+    uint32_t edits;   /* of QUERY_FUZZY: 1 to 3 */
+    union {
+        struct slice text;
+        struct numeric_range range; /* != becomes QUERY_OR of two ranges */
+        struct geo_circle circle;
+        struct vector_query vector;
+    };
+};
+
+/* It borrows from the schema and from the arguments. */
+struct query {
+    const struct query_node *root;
+    /* The k nearest of the matches of root. It has a field and a vector, and no kind. NULL: all. */
+    const struct query_node *nearest;
+    /* The names under which distances are returned. That of KNN is the first. */
+    struct text_list distance_names;
+    uint8_t language;
+    void *storage; /* private */
+};
+
+/* The options that FT.SEARCH and FT.AGGREGATE share. */
+struct query_options {
+    struct slice text;
+    uint32_t dialect;            /* 0 means 1 */
+    struct text_list parameters; /* names and values in turn */
+    struct slice language;       /* empty: that of the index */
+    bool is_verbatim;
+    bool keeps_stop_words; /* NOSTOPWORDS */
+    bool has_slop;
+    int32_t slop;
+    bool is_in_order;
+    struct text_list in_fields; /* none: all */
+    struct slice scorer;        /* empty: the default */
+    uint64_t timeout_ms;        /* 0: none */
+    /* The arguments after each FILTER (three) and each GEOFILTER (five) of FT.SEARCH. */
+    const struct text_list *filters;
+    uint32_t filters_count;
+};
+
+/* Takes one of DIALECT, PARAMS, LANGUAGE, VERBATIM, NOSTOPWORDS, SLOP, INORDER, INFIELDS, SCORER
+ * and TIMEOUT, and refuses EXPANDER. False: the next argument is none of them, or there is an
+ * error. */
+bool query_take_option(struct search_arguments *arguments, struct query_options *options);
+
+/* A syntax error names the offset. Call query_deinit afterwards, also if this fails. */
+MUST_CHECK bool query_parse(const struct schema *schema, const struct query_options *options,
+                            struct query *out, struct search_error *error);
+void query_deinit(struct query *query);
+
+#endif

@@ -1,0 +1,21 @@
+/* search_error.c -- see search_error.h. */
+#include "search/search_error.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+bool search_fail(struct search_error *error, const char *format, ...)
+{
+    if (error->text[0] == '\0') {
+        va_list arguments;
+        va_start(arguments, format);
+        (void)vsnprintf(error->text, sizeof(error->text), format, arguments);
+        va_end(arguments);
+    }
+    return false;
+}
+
+bool search_refuse(struct search_error *error, const char *feature)
+{
+    return search_fail(error, "ERR %s is not supported by Quorum; leave it out", feature);
+}

@@ -1,0 +1,35 @@
+/* term_index.h -- the inverted index of all TEXT and TAG fields of a schema. */
+#ifndef QUORUM_SEARCH_TERMS_TERM_INDEX_H
+#define QUORUM_SEARCH_TERMS_TERM_INDEX_H
+
+#include "search/doc_set.h"
+#include "search/document.h"
+#include "search/search_memory.h"
+#include "search/search_work.h"
+
+struct term_index;
+
+/* Borrows the schema and the memory. The seed keys its hash tables. */
+struct term_index *term_index_create(const struct schema *schema, struct search_memory *memory,
+                                     uint64_t seed);
+void term_index_destroy(struct term_index *index, struct search_work *work);
+
+/* Adds the TEXT and TAG values of a document, apart from those of NOINDEX fields. */
+void term_index_add(struct term_index *index, uint32_t doc, const struct document *document,
+                    struct search_work *work);
+
+/* Takes a document out of the statistics. Its entries remain until a sweep. */
+void term_index_remove(struct term_index *index, uint32_t doc);
+
+/* Removes these dead documents from a few terms, and frees terms that have no others. Begin with
+ * cursor 0; 0 is returned at the end. Documents may be added and queries may run between calls. */
+uint64_t term_index_sweep(struct term_index *index, const struct doc_set *dead, uint64_t cursor,
+                          struct search_work *work);
+
+struct term_figures {
+    uint64_t terms;
+    uint64_t records; /* pairs of a term and a document, dead ones included */
+};
+struct term_figures term_index_figures(const struct term_index *index);
+
+#endif

@@ -1,0 +1,36 @@
+/* tokenizer.h -- splits text into words and folds their case, as RediSearch does.
+ *
+ * Any bytes are accepted. Bytes that are not UTF-8 stay as they are.
+ */
+#ifndef QUORUM_SEARCH_WORDS_TOKENIZER_H
+#define QUORUM_SEARCH_WORDS_TOKENIZER_H
+
+#include "search/schema.h"
+
+/* Whether this byte separates words unless a backslash precedes it. */
+bool word_is_separator(uint8_t byte);
+
+/* Appends the text in lower case. */
+void word_fold(struct slice text, struct buf *out);
+
+/* Whether a folded word is one of the schema's stop words, or else of the default ones. */
+bool word_is_stop_word(const struct schema *schema, struct slice word);
+
+/* Zeroed memory with a text is ready. Call tokenizer_deinit afterwards. */
+struct tokenizer {
+    struct slice text;
+    size_t offset;
+    struct buf scratch;
+};
+
+struct token {
+    struct slice word; /* folded and unescaped; valid until the next call */
+    size_t begin;      /* its bytes in the text */
+    size_t end;
+};
+
+/* Also returns stop words. False: the text has ended. */
+bool tokenizer_next(struct tokenizer *tokenizer, struct token *out);
+void tokenizer_deinit(struct tokenizer *tokenizer);
+
+#endif
