@@ -13,6 +13,11 @@ enum {
     SCHEMA_FIELDS_MAX = 1024,
     SCHEMA_TEXT_FIELDS_MAX = 128,
     SCHEMA_DIMENSION_MAX = 32768,
+    SCHEMA_PREFIXES_MAX = 1024,
+    SCHEMA_STOP_WORDS_MAX = 1024,
+    SCHEMA_M_MAX = 512,
+    SCHEMA_EF_MAX = 65536,             /* of EF_CONSTRUCTION and EF_RUNTIME */
+    SCHEMA_TEXT_BYTES_MAX = 256 << 10, /* all names, paths, prefixes and other texts together */
 };
 
 /* A bit for each text_id. */

@@ -1,0 +1,381 @@
+/* schema_field.c -- see schema_field.h. */
+#include "search/schema_field.h"
+
+#include <math.h>
+
+#include "base/bytes.h"
+#include "base/number.h"
+
+enum { DEFAULT_M = 16, DEFAULT_EF_CONSTRUCTION = 200, DEFAULT_EF_RUNTIME = 10 };
+#define DEFAULT_EPSILON 0.01
+
+/* Each list is in the order of its enum, and ends with NULL. */
+static const char *const type_names[] = {"TEXT", "NUMERIC", "GEO", "TAG", "VECTOR", NULL};
+static const char *const algorithm_names[] = {"FLAT", "HNSW", NULL};
+static const char *const element_names[] = {"FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16", NULL};
+static const char *const metric_names[] = {"L2", "IP", "COSINE", NULL};
+
+static const char *const unsupported_words[] = {
+    "GEOSHAPE", "SVS-VAMANA", "INT8", "UINT8", "RERANK", "COMPRESSION", "TRAINING_THRESHOLD", NULL};
+
+/* A path with one of these spellings would be misread unless AS follows it. */
+static const char *const reserved_words[] = {
+    "AS",       "NOSTEM", "WEIGHT",  "PHONETIC",       "SEPARATOR",  "CASESENSITIVE",
+    "SORTABLE", "UNF",    "NOINDEX", "WITHSUFFIXTRIE", "INDEXEMPTY", "INDEXMISSING",
+    NULL};
+
+const char *field_type_name(enum field_type type)
+{
+    return type_names[type];
+}
+
+const char *vector_algorithm_name(enum vector_algorithm algorithm)
+{
+    return algorithm_names[algorithm];
+}
+
+const char *vector_element_name(enum vector_element element)
+{
+    return element_names[element];
+}
+
+const char *vector_metric_name(enum vector_metric metric)
+{
+    return metric_names[metric];
+}
+
+/* -1: the word is none of the names. */
+static int find_name(const char *const *names, struct slice word)
+{
+    for (int i = 0; names[i] != NULL; i++) {
+        if (slice_is_same_word(word, slice_of_string(names[i]))) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+/* Refuses the word if it names a feature of RediSearch that is left out. */
+static bool check_supported(struct slice word, struct search_error *error)
+{
+    const int found = find_name(unsupported_words, word);
+    return found < 0 || search_refuse(error, unsupported_words[found]);
+}
+
+/* Takes one of the names. */
+static bool take_choice(struct search_arguments *arguments, const char *const *names,
+                        const char *choices, int *out)
+{
+    struct slice word;
+    if (!arguments_take_text(arguments, &word) || !check_supported(word, arguments->error)) {
+        return false;
+    }
+    *out = find_name(names, word);
+    return *out >= 0 ||
+           search_fail(arguments->error,
+                       "Bad arguments for vector similarity %s: Unknown argument `%.*s`; use %s",
+                       names == algorithm_names ? "algorithm" : arguments->keyword,
+                       SEARCH_SHOWN(word), choices);
+}
+
+static bool take_count(struct search_arguments *arguments, uint32_t min, uint32_t max,
+                       uint32_t *out)
+{
+    int64_t count;
+    if (!arguments_take_integer(arguments, min, max, &count)) {
+        return false;
+    }
+    *out = (uint32_t)count;
+    return true;
+}
+
+static bool take_factor(struct search_arguments *arguments, double *out)
+{
+    return arguments_take_double(arguments, out) &&
+           ((*out >= 0 && isfinite(*out)) ||
+            search_fail(arguments->error,
+                        "Bad arguments for %s: Value is outside acceptable bounds; it has to be "
+                        "finite and not negative",
+                        arguments->keyword));
+}
+
+/* The element and the metric are -1 until they are given. */
+struct vector_draft {
+    struct vector_options options;
+    int element;
+    int metric;
+};
+
+static bool take_vector_parameter(struct search_arguments *arguments, struct vector_draft *draft)
+{
+    struct vector_options *options = &draft->options;
+    if (arguments_take_keyword(arguments, "TYPE")) {
+        return take_choice(arguments, element_names, "FLOAT32, FLOAT64, FLOAT16 or BFLOAT16",
+                           &draft->element);
+    }
+    if (arguments_take_keyword(arguments, "DISTANCE_METRIC")) {
+        return take_choice(arguments, metric_names, "L2, IP or COSINE", &draft->metric);
+    }
+    if (arguments_take_keyword(arguments, "DIM")) {
+        return take_count(arguments, 1, SCHEMA_DIMENSION_MAX, &options->dimension);
+    }
+    /* These two are hints for allocation, and memory here grows as it is needed. */
+    if (arguments_take_keyword(arguments, "INITIAL_CAP") ||
+        arguments_take_keyword(arguments, "BLOCK_SIZE")) {
+        int64_t hint;
+        return arguments_take_integer(arguments, 0, INT64_MAX, &hint);
+    }
+    if (options->algorithm == VECTOR_HNSW) {
+        if (arguments_take_keyword(arguments, "M")) {
+            return take_count(arguments, 2, SCHEMA_M_MAX, &options->m);
+        }
+        if (arguments_take_keyword(arguments, "EF_CONSTRUCTION")) {
+            return take_count(arguments, 1, SCHEMA_EF_MAX, &options->ef_construction);
+        }
+        if (arguments_take_keyword(arguments, "EF_RUNTIME")) {
+            return take_count(arguments, 1, SCHEMA_EF_MAX, &options->ef_runtime);
+        }
+        if (arguments_take_keyword(arguments, "EPSILON")) {
+            return take_factor(arguments, &options->epsilon);
+        }
+    }
+    const struct slice word = arguments->rest.items[0];
+    return check_supported(word, arguments->error) &&
+           search_fail(arguments->error, "Bad arguments for algorithm %s: %.*s",
+                       algorithm_names[options->algorithm], SEARCH_SHOWN(word));
+}
+
+static bool take_vector(struct search_arguments *arguments, struct vector_options *out)
+{
+    int algorithm;
+    struct search_arguments parameters = *arguments;
+    if (!take_choice(arguments, algorithm_names, "FLAT or HNSW", &algorithm)) {
+        return false;
+    }
+    arguments->keyword = "vector similarity number of parameters";
+    if (!arguments_take_list(arguments, &parameters.rest)) {
+        return false;
+    }
+    if (parameters.rest.count % 2 != 0) {
+        return search_fail(arguments->error,
+                           "Bad number of arguments for vector similarity index: got %u but "
+                           "expected even number, which counts both names and values",
+                           parameters.rest.count);
+    }
+    struct vector_draft draft = {
+        .options = {.algorithm = (enum vector_algorithm)algorithm,
+                    .m = DEFAULT_M,
+                    .ef_construction = DEFAULT_EF_CONSTRUCTION,
+                    .ef_runtime = DEFAULT_EF_RUNTIME,
+                    .epsilon = DEFAULT_EPSILON},
+        .element = -1,
+        .metric = -1,
+    };
+    while (arguments_remain(&parameters)) {
+        if (!take_vector_parameter(&parameters, &draft)) {
+            return false;
+        }
+    }
+    if (draft.element < 0 || draft.options.dimension == 0 || draft.metric < 0) {
+        return search_fail(arguments->error,
+                           "Missing mandatory parameter: cannot create %s index without "
+                           "specifying %s argument",
+                           algorithm_names[algorithm],
+                           draft.element < 0              ? "TYPE"
+                           : draft.options.dimension == 0 ? "DIM"
+                                                          : "DISTANCE_METRIC");
+    }
+    *out = draft.options;
+    out->element = (enum vector_element)draft.element;
+    out->metric = (enum vector_metric)draft.metric;
+    return true;
+}
+
+/* Takes a keyword, unless it is the path of the next field, as in `weight AS w NUMERIC`. FT.ALTER
+ * can add such a field after any other, and the definition has to remain readable. */
+static bool take_option(struct search_arguments *arguments, const char *keyword)
+{
+    const struct text_list rest = arguments->rest;
+    const bool begins_field = rest.count >= 4 && slice_is_word(rest.items[1], "as") &&
+                              find_name(type_names, rest.items[3]) >= 0;
+    return !begins_field && arguments_take_keyword(arguments, keyword);
+}
+
+static bool take_flag(struct search_arguments *arguments, const char *keyword, bool *flag)
+{
+    const bool is_taken = take_option(arguments, keyword);
+    *flag = *flag || is_taken;
+    return is_taken;
+}
+
+static bool take_separator(struct search_arguments *arguments, uint8_t *out)
+{
+    struct slice text;
+    if (!arguments_take_text(arguments, &text)) {
+        return false;
+    }
+    if (text.size != 1) {
+        return search_fail(arguments->error, "Tag separator must be a single character. Got `%.*s`",
+                           SEARCH_SHOWN(text));
+    }
+    *out = text.bytes[0];
+    return true;
+}
+
+/* False: the next argument is no option of the field's type, or there is an error. */
+static bool take_option_of_type(struct search_arguments *arguments, struct schema_field *field)
+{
+    if (take_flag(arguments, "INDEXMISSING", &field->indexes_missing)) {
+        return true;
+    }
+    if (field->type != FIELD_TEXT && field->type != FIELD_TAG) {
+        return false;
+    }
+    if (take_flag(arguments, "INDEXEMPTY", &field->indexes_empty) ||
+        take_flag(arguments, "WITHSUFFIXTRIE", &field->has_suffix_trie)) {
+        return true;
+    }
+    if (field->type == FIELD_TAG) {
+        return take_option(arguments, "SEPARATOR")
+                   ? take_separator(arguments, &field->separator)
+                   : take_flag(arguments, "CASESENSITIVE", &field->is_case_sensitive);
+    }
+    if (take_option(arguments, "PHONETIC")) {
+        return search_refuse(arguments->error, "PHONETIC");
+    }
+    return take_option(arguments, "WEIGHT") ? take_factor(arguments, &field->weight)
+                                            : take_flag(arguments, "NOSTEM", &field->has_no_stems);
+}
+
+/* As in RediSearch, SORTABLE and NOINDEX come last. A word like `weight` after them is a path. */
+static bool take_options(struct search_arguments *arguments, bool is_json,
+                         struct schema_field *field)
+{
+    while (take_option_of_type(arguments, field)) {
+    }
+    if (arguments->error->text[0] != '\0') {
+        return false;
+    }
+    while (field->type != FIELD_VECTOR) {
+        if (take_flag(arguments, "SORTABLE", &field->is_sortable)) {
+            field->is_unnormalized = take_option(arguments, "UNF") || is_json ||
+                                     field->type == FIELD_NUMERIC || field->is_case_sensitive;
+        } else if (!take_flag(arguments, "NOINDEX", &field->is_unindexed)) {
+            break;
+        }
+    }
+    return !field->is_unindexed || !field->indexes_missing ||
+           search_fail(arguments->error,
+                       "Field `%.*s` cannot be defined with both `NOINDEX` and `INDEXMISSING`",
+                       SEARCH_SHOWN(field->name));
+}
+
+static bool take_type(struct search_arguments *arguments, struct schema_field *field)
+{
+    struct slice word;
+    if (!arguments_remain(arguments) || !arguments_take_text(arguments, &word)) {
+        return search_fail(arguments->error, "Field `%.*s` does not have a type",
+                           SEARCH_SHOWN(field->name));
+    }
+    const int type = find_name(type_names, word);
+    if (type < 0) {
+        return check_supported(word, arguments->error) &&
+               search_fail(arguments->error, "Invalid field type for field `%.*s`",
+                           SEARCH_SHOWN(field->name));
+    }
+    field->type = (enum field_type)type;
+    arguments->keyword = type_names[type];
+    return true;
+}
+
+static uint8_t default_separator(const struct schema_field *field, bool is_json)
+{
+    return field->type == FIELD_TAG && !is_json ? ',' : 0;
+}
+
+bool schema_field_parse(struct search_arguments *arguments, bool is_json, struct schema_field *out)
+{
+    *out = (struct schema_field){.weight = 1};
+    if (!arguments_take_text(arguments, &out->path)) {
+        return false;
+    }
+    out->name = out->path;
+    if (arguments_take_keyword(arguments, "AS") && !arguments_take_text(arguments, &out->name)) {
+        return false;
+    }
+    /* After an option, take_option could not tell where such a field begins. */
+    if (slice_is_word(out->path, "as") && find_name(type_names, out->name) >= 0) {
+        return search_fail(arguments->error,
+                           "ERR the field `as` cannot be named like a type; choose another name");
+    }
+    if (!take_type(arguments, out)) {
+        return false;
+    }
+    out->separator = default_separator(out, is_json);
+    return (out->type != FIELD_VECTOR || take_vector(arguments, &out->vector)) &&
+           take_options(arguments, is_json, out);
+}
+
+void schema_put_word(struct buf *out, const char *word)
+{
+    bytes_put_slice(out, slice_of_string(word));
+}
+
+void schema_put_flag(struct buf *out, const char *keyword, bool is_set)
+{
+    if (is_set) {
+        schema_put_word(out, keyword);
+    }
+}
+
+void schema_put_number(struct buf *out, const char *keyword, double number)
+{
+    char text[NUMBER_DOUBLE_BYTES];
+    schema_put_word(out, keyword);
+    bytes_put_slice(out, slice_of(text, number_format_double(number, text)));
+}
+
+static void encode_vector(const struct vector_options *options, struct buf *out)
+{
+    const bool is_graph = options->algorithm == VECTOR_HNSW;
+    schema_put_number(out, algorithm_names[options->algorithm], is_graph ? 14 : 6);
+    schema_put_word(out, "TYPE");
+    schema_put_word(out, element_names[options->element]);
+    schema_put_number(out, "DIM", options->dimension);
+    schema_put_word(out, "DISTANCE_METRIC");
+    schema_put_word(out, metric_names[options->metric]);
+    if (is_graph) {
+        schema_put_number(out, "M", options->m);
+        schema_put_number(out, "EF_CONSTRUCTION", options->ef_construction);
+        schema_put_number(out, "EF_RUNTIME", options->ef_runtime);
+        schema_put_number(out, "EPSILON", options->epsilon);
+    }
+}
+
+void schema_field_encode(const struct schema_field *field, bool is_json, struct buf *out)
+{
+    bytes_put_slice(out, field->path);
+    if (!slice_equals(field->path, field->name) || find_name(reserved_words, field->path) >= 0) {
+        schema_put_word(out, "AS");
+        bytes_put_slice(out, field->name);
+    }
+    schema_put_word(out, type_names[field->type]);
+    if (field->type == FIELD_VECTOR) {
+        encode_vector(&field->vector, out);
+    }
+    if (field->type == FIELD_TEXT && field->weight != 1) {
+        schema_put_number(out, "WEIGHT", field->weight);
+    }
+    if (field->separator != default_separator(field, is_json)) {
+        schema_put_word(out, "SEPARATOR");
+        bytes_put_slice(out, slice_of(&field->separator, 1));
+    }
+    schema_put_flag(out, "NOSTEM", field->has_no_stems);
+    schema_put_flag(out, "CASESENSITIVE", field->is_case_sensitive);
+    schema_put_flag(out, "WITHSUFFIXTRIE", field->has_suffix_trie);
+    schema_put_flag(out, "INDEXEMPTY", field->indexes_empty);
+    schema_put_flag(out, "INDEXMISSING", field->indexes_missing);
+    schema_put_flag(out, "SORTABLE", field->is_sortable);
+    schema_put_flag(out, "UNF", field->is_sortable && field->is_unnormalized);
+    schema_put_flag(out, "NOINDEX", field->is_unindexed);
+}
