@@ -7,7 +7,7 @@
 #include "search/search_error.h"
 
 /* Languages are numbered as in RediSearch's RDB files. */
-enum { LANGUAGE_ENGLISH = 0 };
+enum { LANGUAGE_ENGLISH = 0, LANGUAGES = 29 };
 
 /* Finds a language by its name, in any case. Chinese is refused by name. */
 MUST_CHECK bool language_find(struct slice name, uint8_t *out, struct search_error *error);

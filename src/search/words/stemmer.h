@@ -4,6 +4,9 @@
 
 #include "base/buf.h"
 
+/* A longer word is its own stem, and no other stem is longer. */
+enum { STEMMED_BYTES_MAX = 120 };
+
 /* Appends the stem of a folded word. That is the word itself where RediSearch would not stem it. */
 void stemmer_stem(uint8_t language, struct slice word, struct buf *out);
 

@@ -1,17 +1,22 @@
 /* tokenizer.h -- splits text into words and folds their case, as RediSearch does.
  *
+ * Unlike in RediSearch, control characters such as line breaks separate words.
  * Any bytes are accepted. Bytes that are not UTF-8 stay as they are.
  */
 #ifndef QUORUM_SEARCH_WORDS_TOKENIZER_H
 #define QUORUM_SEARCH_WORDS_TOKENIZER_H
 
 #include "search/schema.h"
+#include "search/search_work.h"
 
 /* Whether this byte separates words unless a backslash precedes it. */
 bool word_is_separator(uint8_t byte);
 
 /* Appends the text in lower case. */
 void word_fold(struct slice text, struct buf *out);
+
+/* As word_fold, for a text of any size. It reports its steps. */
+void word_fold_long(struct slice text, struct buf *out, struct search_work *work);
 
 /* Whether a folded word is one of the schema's stop words, or else of the default ones. */
 bool word_is_stop_word(const struct schema *schema, struct slice word);
@@ -21,6 +26,7 @@ struct tokenizer {
     struct slice text;
     size_t offset;
     struct buf scratch;
+    struct search_work *work; /* gets the steps, also within a huge word; may be NULL */
 };
 
 struct token {

@@ -1,0 +1,26 @@
+/* stemmer.c -- see stemmer.h. */
+#include "search/words/stemmer.h"
+
+#include <libstemmer.h>
+
+#include "base/assert.h"
+#include "base/utf8.h"
+#include "search/language.h"
+
+enum { STEMMED_BYTES_MIN = 4 };
+
+void stemmer_stem(uint8_t language, struct slice word, struct buf *out)
+{
+    if (word.size < STEMMED_BYTES_MIN || word.size > STEMMED_BYTES_MAX || !utf8_is_valid(word)) {
+        buf_append_slice(out, word);
+        return;
+    }
+    /* A stemmer has state. Creating one costs about as much as stemming a word. */
+    struct sb_stemmer *stemmer = sb_stemmer_new(language_name(language), NULL);
+    ASSERT(stemmer != NULL);
+    const sb_symbol *bytes = sb_stemmer_stem(stemmer, word.bytes, (int)word.size);
+    ASSERT(bytes != NULL);
+    const struct slice stem = slice_of(bytes, (size_t)sb_stemmer_length(stemmer));
+    buf_append_slice(out, stem.size == 0 || stem.size > STEMMED_BYTES_MAX ? word : stem);
+    sb_stemmer_delete(stemmer);
+}

@@ -1,0 +1,195 @@
+/* tokenizer.c -- see tokenizer.h. */
+#include "search/words/tokenizer.h"
+
+#include <utf8proc.h>
+
+#include "base/min_max.h"
+#include "base/utf8.h"
+
+/* Steps are reported after this many bytes at the latest. */
+enum { STRETCH_BYTES = 1024 };
+
+enum byte_class { PLAIN = 0, SEPARATOR = 1, FOLDED = 2, ESCAPE = 4 };
+
+#define CLASS_OF(c)                                                                                \
+    ((c) >= 0x80 || ((c) >= 'A' && (c) <= 'Z')                                ? FOLDED             \
+     : ((c) >= 'a' && (c) <= 'z') || ((c) >= '0' && (c) <= '9') || (c) == '_' ? PLAIN              \
+     : (c) == '\\'                                                            ? ESCAPE             \
+                                                                              : SEPARATOR)
+#define CLASSES_4(c) CLASS_OF(c), CLASS_OF((c) + 1), CLASS_OF((c) + 2), CLASS_OF((c) + 3)
+#define CLASSES_16(c) CLASSES_4(c), CLASSES_4((c) + 4), CLASSES_4((c) + 8), CLASSES_4((c) + 12)
+#define CLASSES_64(c)                                                                              \
+    CLASSES_16(c), CLASSES_16((c) + 16), CLASSES_16((c) + 32), CLASSES_16((c) + 48)
+static const uint8_t CLASSES[256] = {CLASSES_64(0), CLASSES_64(64), CLASSES_64(128),
+                                     CLASSES_64(192)};
+
+bool word_is_separator(uint8_t byte)
+{
+    return CLASSES[byte] == SEPARATOR;
+}
+
+/* ---- Case ---- */
+
+/* Writes the character at *offset in lower case, and returns its new size. */
+static inline size_t fold_character(struct slice text, size_t *offset, uint8_t out[4])
+{
+    const uint8_t byte = text.bytes[*offset];
+    if (byte >= 0x80) {
+        struct slice rest = slice_of(text.bytes + *offset, text.size - *offset);
+        const uint32_t code = utf8_take(&rest);
+        if (text.size - rest.size > *offset + 1) {
+            *offset = text.size - rest.size;
+            return utf8_encode((uint32_t)utf8proc_tolower((utf8proc_int32_t)code), out);
+        }
+    }
+    *offset += 1;
+    out[0] = byte >= 'A' && byte <= 'Z' ? byte | 0x20 : byte;
+    return 1;
+}
+
+static void charge(struct search_work *work, uint64_t steps)
+{
+    if (work != NULL) {
+        search_charge(work, steps);
+    }
+}
+
+static void fold(struct slice text, bool unescapes, struct buf *out, struct search_work *work)
+{
+    if (text.size == 0) {
+        return;
+    }
+    /* Lower case turns two bytes into three at most. */
+    uint8_t *bytes = buf_reserve(out, text.size + text.size / 2 + 4);
+    size_t size = 0;
+    for (size_t offset = 0; offset < text.size;) {
+        const size_t end = min_u64(text.size, offset + STRETCH_BYTES);
+        charge(work, end - offset);
+        while (offset < end) {
+            if (unescapes && text.bytes[offset] == '\\' && ++offset == text.size) {
+                break;
+            }
+            size += fold_character(text, &offset, bytes + size);
+        }
+    }
+    buf_commit(out, size);
+}
+
+void word_fold(struct slice text, struct buf *out)
+{
+    fold(text, false, out, NULL);
+}
+
+void word_fold_long(struct slice text, struct buf *out, struct search_work *work)
+{
+    fold(text, false, out, work);
+}
+
+/* ---- Stop words ---- */
+
+static bool folds_to(struct slice text, struct slice word)
+{
+    size_t size = 0;
+    for (size_t offset = 0; offset < text.size;) {
+        uint8_t bytes[4];
+        const size_t added = fold_character(text, &offset, bytes);
+        if (added > word.size - size || memcmp(bytes, word.bytes + size, added) != 0) {
+            return false;
+        }
+        size += added;
+    }
+    return size == word.size;
+}
+
+static bool is_default_stop_word(struct slice word)
+{
+    /* By their size, and without blanks between them. */
+    static const char *const WORDS[] = {
+        "",
+        "a",
+        "anasatbebyifinisitnoofonorto",
+        "andarebutfornotthewas",
+        "intosuchthatthentheythiswillwith",
+        "theirtherethese",
+    };
+    if (word.size >= sizeof(WORDS) / sizeof(WORDS[0])) {
+        return false;
+    }
+    for (const char *at = WORDS[word.size]; *at != '\0'; at += word.size) {
+        if ((uint8_t)*at == word.bytes[0] && memcmp(at, word.bytes, word.size) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool word_is_stop_word(const struct schema *schema, struct slice word)
+{
+    if (!schema->has_own_stop_words) {
+        return is_default_stop_word(word);
+    }
+    for (uint32_t i = 0; i < schema->stop_words.count; i++) {
+        if (word.size > 0 && folds_to(schema->stop_words.items[i], word)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- Words ---- */
+
+static void skip_separators(struct tokenizer *tokenizer)
+{
+    const struct slice text = tokenizer->text;
+    size_t offset = tokenizer->offset;
+    while (offset < text.size && word_is_separator(text.bytes[offset])) {
+        if (++offset % STRETCH_BYTES == 0) {
+            charge(tokenizer->work, STRETCH_BYTES);
+        }
+    }
+    tokenizer->offset = offset;
+}
+
+/* Returns the classes of all bytes of the word. */
+static unsigned skip_word(struct tokenizer *tokenizer)
+{
+    const struct slice text = tokenizer->text;
+    size_t offset = tokenizer->offset;
+    unsigned classes = PLAIN;
+    while (offset < text.size && !word_is_separator(text.bytes[offset])) {
+        const size_t begin = offset;
+        const size_t end = min_u64(text.size, offset + STRETCH_BYTES);
+        for (; offset < end && !word_is_separator(text.bytes[offset]); offset++) {
+            classes |= CLASSES[text.bytes[offset]];
+            if (text.bytes[offset] == '\\') {
+                offset++;
+            }
+        }
+        charge(tokenizer->work, offset - begin);
+    }
+    tokenizer->offset = min_u64(offset, text.size);
+    return classes;
+}
+
+bool tokenizer_next(struct tokenizer *tokenizer, struct token *out)
+{
+    skip_separators(tokenizer);
+    if (tokenizer->offset == tokenizer->text.size) {
+        return false;
+    }
+    out->begin = tokenizer->offset;
+    const unsigned classes = skip_word(tokenizer);
+    out->end = tokenizer->offset;
+    out->word = slice_of(tokenizer->text.bytes + out->begin, out->end - out->begin);
+    if (classes != PLAIN) {
+        buf_clear(&tokenizer->scratch);
+        fold(out->word, true, &tokenizer->scratch, tokenizer->work);
+        out->word = buf_slice(&tokenizer->scratch);
+    }
+    return out->word.size > 0; /* only a backslash at the end of the text is empty */
+}
+
+void tokenizer_deinit(struct tokenizer *tokenizer)
+{
+    buf_deinit(&tokenizer->scratch);
+}
