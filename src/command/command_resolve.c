@@ -21,6 +21,15 @@ static struct slice shown(struct slice text, size_t size_max)
 __attribute__((cold, noinline)) void
 command_refuse_unknown(const struct slice *arguments, uint32_t arguments_count, struct reply *reply)
 {
+    const struct slice name = shown(arguments[0], SHOWN_BYTES_MAX);
+    if (name.size > 3 && slice_is_word(slice_of(name.bytes, 3), "ft.") &&
+        command_lookup(arguments[0]) == NULL) {
+        reply_error_format(reply,
+                           "ERR unknown command '%.*s': Quorum lacks this search command. ACL CAT "
+                           "search lists the supported ones",
+                           (int)name.size, (const char *)name.bytes);
+        return;
+    }
     char list[SHOWN_BYTES_MAX + 8] = "";
     size_t size = 0;
     for (uint32_t i = 1; i < arguments_count && size < SHOWN_BYTES_MAX; i++) {
@@ -29,7 +38,6 @@ command_refuse_unknown(const struct slice *arguments, uint32_t arguments_count, 
                                (const char *)argument.bytes);
         size += (size_t)written;
     }
-    struct slice name = shown(arguments[0], SHOWN_BYTES_MAX);
     reply_error_format(reply, "ERR unknown command '%.*s', with args beginning with: %s",
                        (int)name.size, (const char *)name.bytes, list);
 }

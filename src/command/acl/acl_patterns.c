@@ -125,7 +125,21 @@ bool acl_patterns_contain(const struct acl_patterns *patterns, struct slice text
            (row != ROW_INDEX_NONE && (patterns->rows[row].rights & rights) == rights);
 }
 
-bool acl_patterns_match(const struct acl_patterns *patterns, struct slice name, uint32_t rights)
+/* Whether a pattern ends with a star that is neither escaped nor, possibly, inside a class. */
+static bool is_open_ended(struct slice text)
+{
+    bool is_star = false;
+    for (size_t i = 0; i < text.size; i += text.bytes[i] == '\\' ? 2 : 1) {
+        if (text.bytes[i] == '[') {
+            return false;
+        }
+        is_star = text.bytes[i] == '*';
+    }
+    return is_star;
+}
+
+static inline bool has_match(const struct acl_patterns *patterns, struct slice name,
+                             uint32_t rights, bool is_prefix)
 {
     for (uint32_t i = 0; i < patterns->ends_index.count; i++) {
         struct acl_ends ends = patterns->ends[i];
@@ -133,11 +147,24 @@ bool acl_patterns_match(const struct acl_patterns *patterns, struct slice name, 
             continue;
         }
         row_index_for_each (row, &patterns->by_ends, hash_ends(name, ends)) {
+            const struct slice text = acl_patterns_text(patterns, row);
             if ((patterns->rows[row].rights & rights) == rights &&
-                glob_matches(acl_patterns_text(patterns, row), name, false)) {
+                (!is_prefix || is_open_ended(text)) && glob_matches(text, name, false)) {
                 return true;
             }
         }
     }
     return patterns->is_all;
+}
+
+bool acl_patterns_match(const struct acl_patterns *patterns, struct slice name, uint32_t rights)
+{
+    return has_match(patterns, name, rights, false);
+}
+
+/* The final star of a pattern that matches the prefix also takes whatever follows the prefix. */
+bool acl_patterns_cover(const struct acl_patterns *patterns, struct slice prefix, uint32_t rights)
+{
+    return acl_patterns_contain(patterns, SLICE_LITERAL("*"), rights) ||
+           has_match(patterns, prefix, rights, true);
 }

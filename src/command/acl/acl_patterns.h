@@ -49,4 +49,8 @@ bool acl_patterns_contain(const struct acl_patterns *patterns, struct slice text
 /* Whether is_all is set, or a pattern with all these rights matches the name. */
 bool acl_patterns_match(const struct acl_patterns *patterns, struct slice name, uint32_t rights);
 
+/* Whether is_all is set, or one pattern with all these rights certainly matches every name that
+ * begins with the prefix. A pattern with a character class never counts. */
+bool acl_patterns_cover(const struct acl_patterns *patterns, struct slice prefix, uint32_t rights);
+
 #endif

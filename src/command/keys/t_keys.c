@@ -5,6 +5,7 @@
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/meter.h"
+#include "command/search/catalog.h"
 #include "command/transfer/import_mark.h"
 #include "kv/keyspace/keyspace_slots.h"
 
@@ -181,6 +182,9 @@ static void flush(struct command_context *context, uint32_t database)
 {
     keyspace_flush(context->keyspace, database);
     import_mark_clear(context->keyspace);
+    if (database == 0) {
+        catalog_flush(context->keyspace);
+    }
     command_notify_in(context, NOTIFY_ALL_READY, "", database, slice_of(NULL, 0));
 }
 

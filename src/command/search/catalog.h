@@ -1,6 +1,7 @@
 /* catalog.h -- the definitions of indexes and their aliases, which are replicated.
  *
- * They are rows of KEYSPACE_LIBRARY, so snapshots and backups have them.
+ * They are rows of KEYSPACE_LIBRARY, so snapshots and backups have them. In a sharded cluster only
+ * shard 0 changes them, and the other shards get copies (replica/shard/definitions.h).
  */
 #ifndef QUORUM_COMMAND_SEARCH_CATALOG_H
 #define QUORUM_COMMAND_SEARCH_CATALOG_H
@@ -11,6 +12,14 @@
 
 /* The first byte of the key of every such row. */
 #define CATALOG_ROW 'x'
+
+/* Part of the replicated behaviour. */
+enum {
+    CATALOG_INDEXES_MAX = 1024,
+    CATALOG_ALIASES_MAX = 4096,
+    CATALOG_NAME_BYTES_MAX = 512,
+    CATALOG_SCHEMA_BYTES_MAX = 1024 * 1024,
+};
 
 /* It is borrowed until the library changes. */
 struct catalog_entry {
@@ -33,5 +42,46 @@ void catalog_visit(struct keyspace *keyspace, catalog_visitor *visit, void *cont
 typedef void alias_visitor(void *context, struct slice alias);
 void catalog_visit_aliases(struct keyspace *keyspace, struct slice index, alias_visitor *visit,
                            void *context);
+
+uint32_t catalog_count_indexes(struct keyspace *keyspace);
+uint32_t catalog_count_aliases(struct keyspace *keyspace);
+
+/* ---- Changes. The caller has checked the limits, and no argument lies in the keyspace. ---- */
+
+void catalog_add(struct keyspace *keyspace, struct slice name, struct slice schema,
+                 bool skips_initial_scan);
+/* Replaces the schema of an existing index, which keeps its first_index. */
+void catalog_alter(struct keyspace *keyspace, struct slice name, struct slice schema);
+/* Removes an index, if it exists, and its aliases. */
+void catalog_remove(struct keyspace *keyspace, struct slice name);
+
+/* Adds an alias of an existing index, or moves it there. */
+void catalog_set_alias(struct keyspace *keyspace, struct slice alias, struct slice index);
+void catalog_remove_alias(struct keyspace *keyspace, struct slice alias);
+
+/* Removes all indexes and aliases after a client's flush of database 0, unless they are copies. */
+void catalog_flush(struct keyspace *keyspace);
+
+/* ---- Shards ---- */
+
+/* Whether the keyspace belongs to another shard than shard 0. */
+bool catalog_is_copy(struct keyspace *keyspace);
+
+/* True once after catalog_flush has removed definitions from shard 0, unless that was undone. */
+bool catalog_take_flush(struct keyspace *keyspace);
+
+/* Whether a key of the library names a row that all shards have. */
+bool catalog_row_is_shared(struct slice key);
+/* Whether it names a row that holds an index of this shard's log, and means nothing in another. */
+bool catalog_row_is_local(struct slice key);
+
+/* Whether this version can read a shared row. */
+bool catalog_row_is_sound(struct slice key, struct slice value);
+
+/* Stores a sound row from shard 0, or deletes it if the value is empty. With is_late, clients may
+ * have written to this shard since the row's change was acknowledged, so a new index skips no key.
+ */
+void catalog_copy_row(struct keyspace *keyspace, struct slice key, struct slice value,
+                      bool is_late);
 
 #endif

@@ -10,4 +10,8 @@
 MUST_CHECK bool search_access_allows(struct command_context *context, const struct schema *schema,
                                      bool writes);
 
+/* The verdict of search_access_allows, without a reply or a denial. */
+bool search_user_has_access(const struct command_context *context, const struct schema *schema,
+                            bool writes);
+
 #endif
