@@ -7,7 +7,14 @@
 
 #include <stdint.h>
 
-#include "base/slice.h"
+#include "base/buf.h"
+#include "search/search_error.h"
+
+enum {
+    CURSORS_MAX = 1024,
+    CURSORS_BYTES_MAX = 256 * 1024 * 1024,
+    CURSOR_IDLE_MS_MAX = 300000,
+};
 
 struct cursors;
 
@@ -21,6 +28,30 @@ uint64_t cursors_expire(struct cursors *cursors, uint64_t now_ms);
 
 /* Drops the cursors of an index that is gone. */
 void cursors_drop_index(struct cursors *cursors, struct slice index);
+
+struct cursor {
+    uint64_t id;     /* never 0 */
+    struct buf rows; /* reading consumes them */
+    uint64_t page_rows;
+    uint64_t idle_ms;
+};
+
+/* Only its user can use a cursor, and only with its index. */
+struct cursor_owner {
+    struct slice index;
+    struct slice user;
+};
+
+/* Adds a cursor, gives it an ID, and takes ownership of its rows. False: there is no room. */
+MUST_CHECK bool cursors_add(struct cursors *cursors, struct cursor *cursor,
+                            struct cursor_owner owner, uint64_t now_ms, struct search_error *error);
+
+/* Finds a cursor, and restarts its idle time. NULL: there is none. */
+struct cursor *cursors_use(struct cursors *cursors, uint64_t id, struct cursor_owner owner,
+                           uint64_t now_ms);
+
+/* Drops a cursor that cursors_use has returned. */
+void cursors_drop(struct cursors *cursors, struct cursor *cursor);
 
 struct cursor_figures {
     uint64_t count;

@@ -6,22 +6,15 @@
 #ifndef QUORUM_SEARCH_AGGREGATE_EXPRESSION_H
 #define QUORUM_SEARCH_AGGREGATE_EXPRESSION_H
 
+#include "search/aggregate/datum.h"
 #include "search/search_arguments.h"
-#include "search/search_work.h"
 
-enum datum_kind { DATUM_MISSING, DATUM_NULL, DATUM_NUMBER, DATUM_TEXT, DATUM_ARRAY };
-
-/* It borrows its text or items. */
-struct datum {
-    enum datum_kind kind;
-    union {
-        double number;
-        struct slice text;
-        struct {
-            const struct datum *items;
-            uint32_t count;
-        } array;
-    };
+enum {
+    EXPRESSION_TEXT_BYTES_MAX = 64 * 1024,
+    EXPRESSION_DEPTH_MAX = 128,
+    EXPRESSION_PROPERTIES_MAX = 256,
+    /* Of all texts and arrays that the functions make in one evaluation. */
+    EXPRESSION_RESULT_BYTES_MAX = 16 * 1024 * 1024,
 };
 
 struct expression;
@@ -35,11 +28,10 @@ void expression_destroy(struct expression *expression);
 struct text_list expression_properties(const struct expression *expression);
 
 /* Evaluates it with a value for each property. The result may borrow from those, and from the
- * expression until its next evaluation. False: an error, or the work was stopped. */
+ * expression until its next evaluation. A missing value is an error, except in exists(). The steps
+ * depend only on the values. False: an error, or the work was stopped. */
 MUST_CHECK bool expression_evaluate(struct expression *expression, const struct datum *properties,
                                     struct datum *out, struct search_work *work,
                                     struct search_error *error);
-
-bool datum_is_true(const struct datum *datum);
 
 #endif

@@ -1,0 +1,144 @@
+/* cursors.c -- see cursors.h. */
+#include "command/search/cursors.h"
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "base/prng.h"
+
+/* JavaScript clients read an ID as a double. */
+#define ID_MAX (UINT64_C(1) << 52)
+
+struct entry {
+    struct cursor cursor;
+    struct cursor_owner owner; /* borrows from names */
+    uint64_t due_ms;
+    uint64_t bytes;
+    uint32_t position;
+    uint8_t names[];
+};
+
+struct cursors {
+    struct entry *entries[CURSORS_MAX];
+    uint32_t count;
+    uint64_t bytes;
+    uint64_t due_ms; /* no cursor is due earlier */
+    struct prng prng;
+};
+
+struct cursors *cursors_create(uint64_t seed)
+{
+    struct cursors *cursors = mem_alloc_zeroed(1, sizeof(*cursors));
+    cursors->due_ms = UINT64_MAX;
+    prng_init(&cursors->prng, seed);
+    return cursors;
+}
+
+void cursors_drop(struct cursors *cursors, struct cursor *cursor)
+{
+    struct entry *entry = (struct entry *)cursor;
+    cursors->entries[entry->position] = cursors->entries[--cursors->count];
+    cursors->entries[entry->position]->position = entry->position;
+    cursors->bytes -= entry->bytes;
+    buf_deinit(&cursor->rows);
+    mem_free(entry);
+}
+
+void cursors_destroy(struct cursors *cursors)
+{
+    if (cursors != NULL) {
+        (void)cursors_expire(cursors, UINT64_MAX);
+        mem_free(cursors);
+    }
+}
+
+uint64_t cursors_expire(struct cursors *cursors, uint64_t now_ms)
+{
+    if (now_ms >= cursors->due_ms) {
+        cursors->due_ms = UINT64_MAX;
+        for (uint32_t i = cursors->count; i-- > 0;) {
+            struct entry *entry = cursors->entries[i];
+            if (entry->due_ms <= now_ms) {
+                cursors_drop(cursors, &entry->cursor);
+            } else {
+                cursors->due_ms = min_u64(cursors->due_ms, entry->due_ms);
+            }
+        }
+    }
+    return cursors->count == 0 ? UINT64_MAX : cursors->due_ms;
+}
+
+void cursors_drop_index(struct cursors *cursors, struct slice index)
+{
+    for (uint32_t i = cursors->count; i-- > 0;) {
+        if (slice_equals(cursors->entries[i]->owner.index, index)) {
+            cursors_drop(cursors, &cursors->entries[i]->cursor);
+        }
+    }
+}
+
+static struct entry *find(const struct cursors *cursors, uint64_t id)
+{
+    for (uint32_t i = 0; i < cursors->count; i++) {
+        if (cursors->entries[i]->cursor.id == id) {
+            return cursors->entries[i];
+        }
+    }
+    return NULL;
+}
+
+static struct slice copy_name(uint8_t *at, struct slice name)
+{
+    return slice_of(name.size == 0 ? at : memcpy(at, name.bytes, name.size), name.size);
+}
+
+bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_owner owner,
+                 uint64_t now_ms, struct search_error *error)
+{
+    const size_t size = sizeof(struct entry) + owner.index.size + owner.user.size;
+    const uint64_t bytes = size + cursor->rows.capacity;
+    (void)cursors_expire(cursors, now_ms);
+    if (cursors->count == CURSORS_MAX || cursors->bytes + bytes > CURSORS_BYTES_MAX) {
+        return search_fail(error,
+                           "Too many cursors allocated for index: a node keeps at most %d cursors "
+                           "with %d bytes of rows; delete unused ones, or select fewer rows",
+                           CURSORS_MAX, CURSORS_BYTES_MAX);
+    }
+    do {
+        cursor->id = 1 + prng_below(&cursors->prng, ID_MAX);
+    } while (find(cursors, cursor->id) != NULL);
+    struct entry *entry = mem_alloc(size);
+    *entry = (struct entry){.cursor = *cursor,
+                            .due_ms = now_ms + cursor->idle_ms,
+                            .bytes = bytes,
+                            .position = cursors->count};
+    entry->owner.index = copy_name(entry->names, owner.index);
+    entry->owner.user = copy_name(entry->names + owner.index.size, owner.user);
+    buf_init(&cursor->rows);
+    cursors->entries[cursors->count++] = entry;
+    cursors->bytes += bytes;
+    cursors->due_ms = min_u64(cursors->due_ms, entry->due_ms);
+    return true;
+}
+
+struct cursor *cursors_use(struct cursors *cursors, uint64_t id, struct cursor_owner owner,
+                           uint64_t now_ms)
+{
+    (void)cursors_expire(cursors, now_ms);
+    struct entry *entry = find(cursors, id);
+    if (entry == NULL || !slice_equals(entry->owner.index, owner.index) ||
+        !slice_equals(entry->owner.user, owner.user)) {
+        return NULL;
+    }
+    entry->due_ms = now_ms + entry->cursor.idle_ms;
+    return &entry->cursor;
+}
+
+struct cursor_figures cursors_figures(const struct cursors *cursors, struct slice index)
+{
+    struct cursor_figures figures = {
+        .count = cursors->count, .capacity = CURSORS_MAX, .bytes = cursors->bytes};
+    for (uint32_t i = 0; i < cursors->count && index.size > 0; i++) {
+        figures.of_index += slice_equals(cursors->entries[i]->owner.index, index);
+    }
+    return figures;
+}

@@ -1,0 +1,131 @@
+/* expression.c -- evaluates the code of an expression. */
+#include "search/aggregate/expression.h"
+
+#include <math.h>
+
+#include "base/elementary.h"
+#include "base/mem.h"
+#include "search/aggregate/expression_code.h"
+
+void expression_destroy(struct expression *expression)
+{
+    if (expression != NULL) {
+        datum_store_deinit(&expression->results, NULL);
+        mem_free(expression->stack);
+        mem_free(expression->properties);
+        mem_free(expression->code);
+        mem_free(expression->text);
+        mem_free(expression);
+    }
+}
+
+struct text_list expression_properties(const struct expression *expression)
+{
+    return (struct text_list){expression->properties, expression->properties_count};
+}
+
+/* Replaces the first of two values with the result. */
+static bool calculate(struct datum *values, uint32_t sign, struct search_work *work,
+                      struct search_error *error)
+{
+    double a;
+    double b;
+    if (!datum_to_number(&values[0], &a, work) || !datum_to_number(&values[1], &b, work)) {
+        return search_fail(error, "Could not convert value to a number for operator %c", (int)sign);
+    }
+    search_charge(work, sign == '^' ? 400 : sign == '%' ? 40 : 0);
+    values[0] = datum_of_number(sign == '+'   ? a + b
+                                : sign == '-' ? a - b
+                                : sign == '*' ? a * b
+                                : sign == '/' ? a / b
+                                : sign == '%' ? fmod(a, b)
+                                              : elementary_pow(a, b));
+    return true;
+}
+
+/* A text is converted if the other value is a number. Null is less than every other value. */
+static bool compare(struct datum *values, uint32_t wanted, struct search_work *work,
+                    struct search_error *error)
+{
+    uint32_t outcome = OUTCOME_UNORDERED;
+    double a;
+    double b;
+    if ((values[0].kind != DATUM_NUMBER && values[1].kind != DATUM_NUMBER) ||
+        values[0].kind == DATUM_NULL || values[1].kind == DATUM_NULL) {
+        const int order = datum_compare(&values[0], &values[1], work);
+        outcome = order < 0 ? OUTCOME_LESS : order > 0 ? OUTCOME_GREATER : OUTCOME_EQUAL;
+    } else if (datum_to_number(&values[0], &a, work) && datum_to_number(&values[1], &b, work)) {
+        outcome = a < b ? OUTCOME_LESS : a > b ? OUTCOME_GREATER : a == b ? OUTCOME_EQUAL : outcome;
+    } else if (wanted != OUTCOME_EQUAL && (wanted & OUTCOME_UNORDERED) == 0) {
+        return search_fail(error, "Error converting string to number: only a number can be less "
+                                  "or greater than a number");
+    }
+    values[0] = datum_of_number((outcome & wanted) != 0);
+    return true;
+}
+
+static bool fail_missing(struct slice name, struct search_error *error)
+{
+    return search_fail(error,
+                       "Could not find the value for a parameter name, consider using EXISTS if "
+                       "applicable for %.*s",
+                       SEARCH_SHOWN(name));
+}
+
+bool expression_evaluate(struct expression *expression, const struct datum *properties,
+                         struct datum *out, struct search_work *work, struct search_error *error)
+{
+    struct datum *top = expression->stack; /* after the last value */
+    uint64_t bytes = 0;
+    bool is_good = true;
+    datum_store_clear(&expression->results);
+    for (uint32_t next = 0; is_good && next < expression->code_count;) {
+        const struct instruction *instruction = &expression->code[next++];
+        const enum operation operation = instruction->operation;
+        const uint32_t operand = instruction->operand;
+        switch (operation) {
+        case OPERATION_CONSTANT:
+            *top++ = instruction->constant;
+            break;
+        case OPERATION_PROPERTY:
+        case OPERATION_OPTIONAL_PROPERTY:
+            *top++ = properties[operand];
+            is_good = top[-1].kind != DATUM_MISSING || operation == OPERATION_OPTIONAL_PROPERTY ||
+                      fail_missing(expression->properties[operand], error);
+            break;
+        case OPERATION_CALL: {
+            top -= operand;
+            struct function_call call = {.function = instruction->function,
+                                         .arguments = top,
+                                         .count = operand,
+                                         .store = &expression->results,
+                                         .bytes = &bytes,
+                                         .work = work,
+                                         .error = error};
+            is_good = function_run(&call);
+            *top++ = call.result;
+            break;
+        }
+        case OPERATION_NOT:
+        case OPERATION_TRUTH:
+            top[-1] = datum_of_number(datum_is_true(&top[-1]) == (operation == OPERATION_TRUTH));
+            break;
+        case OPERATION_AND:
+        case OPERATION_OR:
+            if (datum_is_true(--top) == (operation == OPERATION_OR)) {
+                *top++ = datum_of_number(operation == OPERATION_OR);
+                next = operand;
+            }
+            break;
+        case OPERATION_COMPARE:
+            is_good = compare(--top - 1, operand, work, error);
+            break;
+        case OPERATION_ARITHMETIC:
+            is_good = calculate(--top - 1, operand, work, error);
+            break;
+        }
+        is_good = is_good && search_spend(work, 2);
+    }
+    *out = expression->stack[0];
+    return is_good;
+}
