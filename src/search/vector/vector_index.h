@@ -3,6 +3,9 @@
  * A vector can be found as soon as it is stored. vector_index_maintain links it into the graph
  * later, and queries scan it until then. A document may have several vectors, of which the nearest
  * one counts. Distances are those of Redis: squared L2, 1 - IP, and 1 - cosine.
+ *
+ * Any bytes are a valid vector. A distance can be infinite or NaN, and NaN is the farthest. The
+ * cosine of a zero vector is NaN, as in Redis.
  */
 #ifndef QUORUM_SEARCH_VECTOR_VECTOR_INDEX_H
 #define QUORUM_SEARCH_VECTOR_VECTOR_INDEX_H
@@ -60,7 +63,7 @@ MUST_CHECK bool vector_index_find_within(const struct vector_index *index,
 
 struct vector_figures {
     uint64_t vectors;
-    uint64_t unlinked; /* of them, those that are not in the graph yet */
+    uint64_t unlinked; /* of them, the distinct ones that wait for the graph */
 };
 struct vector_figures vector_index_figures(const struct vector_index *index);
 
