@@ -6,7 +6,7 @@
 #define QUORUM_COMMAND_FORMER_ARITHMETIC_H
 
 #include "base/extended.h"
-#include "command/collection/geo_hash.h"
+#include "base/geo_hash.h"
 
 extern const struct geo_functions former_functions;
 

@@ -2,12 +2,8 @@
 #ifndef QUORUM_SEARCH_DOCUMENT_H
 #define QUORUM_SEARCH_DOCUMENT_H
 
+#include "base/geo_hash.h"
 #include "search/schema.h"
-
-struct geo_point {
-    double longitude;
-    double latitude;
-};
 
 /* The member follows from the field's type. The reader of the key has validated it. */
 union field_value {

@@ -2,7 +2,7 @@
 #ifndef QUORUM_COMMAND_COLLECTION_GEO_SUPPORT_H
 #define QUORUM_COMMAND_COLLECTION_GEO_SUPPORT_H
 
-#include "command/collection/geo_hash.h"
+#include "base/geo_hash.h"
 #include "command/collection/zset_support.h"
 
 /* What the cluster's level has distances computed with. */

@@ -10,7 +10,8 @@
 struct document_loader;
 
 /* Prepares to load one property. The name is that of a field of the schema, or else a hash's field
- * or a JSON path. Both are borrowed. NULL: the path is malformed. */
+ * or a JSON path. Both are borrowed. NULL: the path is malformed. The error is borrowed too: a load
+ * that is too expensive sets it, and stops the work. */
 struct document_loader *document_loader_create(const struct schema *schema, struct slice name,
                                                uint32_t dialect, struct search_error *error);
 /* Accepts NULL. */
@@ -24,8 +25,9 @@ enum load_form {
     LOAD_FIRST_VALUE, /* for sorting: the first match, or its first element if it is an array */
 };
 
-/* Appends the value as text: a JSON string without its quotes, other JSON values serialized.
- * False: the document has none. It adds steps to the work, but never pauses. */
+/* Appends the value as text: a JSON string without its quotes, a boolean as 1 or 0, other
+ * JSON values serialized. False: the document has none, or null, or the work was stopped. It adds
+ * steps to the work, but never pauses. */
 bool document_load(struct document_loader *loader, const struct value *document,
                    enum load_form form, struct buf *out, struct search_work *work);
 

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/geo_hash.h"
 #include "base/level.h"
 #include "base/prng.h"
-#include "command/collection/geo_hash.h"
 #include "command/command.h"
 #include "lib/unit.h"
 

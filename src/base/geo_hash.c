@@ -1,12 +1,12 @@
 /* geo_hash.c -- geohashes, distances and neighbourhoods: see geo_hash.h. */
-#include "command/collection/geo_hash.h"
+#include "base/geo_hash.h"
 
 #include <math.h>
 
 #include "base/trigonometry.h"
 
-static const double earth_radius = 6372797.560856; /* meters */
-static const double half_equator = 20037726.37;    /* meters, as Mercator has it */
+static const double earth_radius = GEO_EARTH_RADIUS;
+static const double half_equator = 20037726.37; /* meters, as Mercator has it */
 static const double radians_per_degree = M_PI / 180.0;
 
 const struct geo_functions geo_portable_functions = {

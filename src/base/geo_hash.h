@@ -1,5 +1,4 @@
-/* geo_hash.h -- points on the earth as numbers, and where those near a point are. Private to this
- * directory.
+/* geo_hash.h -- points on the earth as numbers, and where those near a point are.
  *
  * A geohash (G. Niemeyer, 2008) halves the ranges of longitude and latitude in turn and notes a bit
  * each time: of GEO_STEPS halvings each, 52 bits, which a sorted set's score holds exactly. Points
@@ -9,8 +8,8 @@
  * What is found and how far it is goes into replicated state with STORE and STOREDIST, so the sines
  * are not those of libm, which differ between processors.
  */
-#ifndef QUORUM_COMMAND_COLLECTION_GEO_HASH_H
-#define QUORUM_COMMAND_COLLECTION_GEO_HASH_H
+#ifndef QUORUM_BASE_GEO_HASH_H
+#define QUORUM_BASE_GEO_HASH_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -20,6 +19,7 @@
 #define GEO_LONGITUDE_MAX 180.0
 #define GEO_LATITUDE_MAX 85.05112878
 #define GEO_STEPS 26
+#define GEO_EARTH_RADIUS 6372797.560856 /* meters */
 
 /* Degrees. */
 struct geo_point {
