@@ -1,14 +1,22 @@
 /* query.h -- RediSearch's query language, parsed into a tree for one schema.
  *
  * In the tree, parameters are replaced and fields are resolved. Words are unescaped and folded,
- * except the tags of a case-sensitive field. Stop words are gone.
+ * except the tags of a case-sensitive field. Stop words are gone, except those in parameters.
  */
 #ifndef QUORUM_SEARCH_QUERY_QUERY_H
 #define QUORUM_SEARCH_QUERY_QUERY_H
 
 #include "search/document.h"
 
-enum { QUERY_DEPTH_MAX = 128, QUERY_DIALECT_MAX = 4 };
+/* Parsing cannot pause, so these limits also bound its time. */
+enum {
+    QUERY_DEPTH_MAX = 128,     /* of the tree */
+    QUERY_NODES_MAX = 32768,   /* stop words count too */
+    QUERY_BYTES_MAX = 1 << 20, /* of the text, with each use of a parameter replaced */
+    QUERY_PARAMETERS_MAX = 8192,
+    QUERY_DISTANCES_MAX = 64,
+    QUERY_DIALECT_MAX = 4,
+};
 
 enum query_kind {
     QUERY_NOTHING,
@@ -70,7 +78,7 @@ struct query_node {
     uint32_t edits;   /* of QUERY_FUZZY: 1 to 3 */
     union {
         struct slice text;
-        struct numeric_range range; /* != becomes QUERY_OR of two ranges */
+        struct numeric_range range; /* != becomes QUERY_NOT of a range */
         struct geo_circle circle;
         struct vector_query vector;
     };

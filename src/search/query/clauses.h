@@ -1,0 +1,44 @@
+/* clauses.h -- the parts of the grammar that contain no further expressions. */
+#ifndef QUORUM_SEARCH_QUERY_CLAUSES_H
+#define QUORUM_SEARCH_QUERY_CLAUSES_H
+
+#include "search/query/parser.h"
+
+/* word_clauses.c */
+
+/* Parses a word, a phrase or a pattern. In dialect 1, it parses a run of plain words. */
+struct clause *parse_words(struct parser *parser);
+
+/* Parses what follows `@name:{`. */
+struct clause *parse_tags(struct parser *parser, const struct lexeme *name);
+
+/* range_clauses.c */
+
+/* Parses a numeric range or a circle, after `@name:[`. */
+struct clause *parse_range(struct parser *parser, const struct lexeme *name);
+
+/* Parses the operator and the number after `@name`. */
+struct clause *parse_comparison(struct parser *parser, const struct lexeme *name);
+
+/* Parses the arguments of FILTER or GEOFILTER. */
+struct clause *parse_filter(struct parser *parser, struct text_list words);
+
+/* Takes a number or a parameter, with its signs. With is_excluded, it may begin with `(`. */
+bool parse_number(struct parser *parser, double *out, bool *is_excluded);
+
+/* vector_clauses.c */
+
+/* Parses what follows `@name:[VECTOR_RANGE`. */
+struct clause *parse_vector_range(struct parser *parser, const struct lexeme *name);
+
+/* Parses `[KNN ...]`. The clause has the kind QUERY_NOTHING. */
+struct clause *parse_nearest(struct parser *parser);
+
+/* Applies an attribute to a clause of those two functions. False: the name is unknown. */
+bool apply_vector_attribute(struct parser *parser, struct clause *clause, struct slice name,
+                            struct slice value);
+
+/* Fills query.distance_names after parsing. There may be no nearest clause. */
+void name_distances(struct parser *parser, struct clause *nearest);
+
+#endif

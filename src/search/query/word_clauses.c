@@ -1,0 +1,201 @@
+/* word_clauses.c -- parses words, phrases, patterns and tags. */
+#include "search/query/clauses.h"
+
+#include "search/words/tokenizer.h"
+
+/* The result is valid until the next call. */
+static struct slice fold(struct parser *parser, struct slice text)
+{
+    buf_clear(&parser->folded);
+    word_fold(text, &parser->folded);
+    return buf_slice(&parser->folded);
+}
+
+static bool is_stop_word(const struct parser *parser, struct slice word)
+{
+    return !parser->options->keeps_stop_words && word_is_stop_word(parser->schema, word);
+}
+
+static void refuse_empty(struct parser *parser)
+{
+    search_fail(parser->error,
+                "Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
+}
+
+static bool allows_empty_text(const struct parser *parser)
+{
+    for (uint32_t i = 0; parser->fields != TEXT_MASK_ALL && i < parser->schema->fields_count; i++) {
+        const struct schema_field *field = &parser->schema->fields[i];
+        if (field->type == FIELD_TEXT && field->indexes_empty &&
+            (parser->fields >> field->text_id & 1) != 0) {
+            return true;
+        }
+    }
+    return parser->fields == TEXT_MASK_ALL;
+}
+
+static struct clause *create_word(struct parser *parser, enum query_kind kind, struct slice text)
+{
+    struct clause *clause = parser_create(parser, kind);
+    clause->node.text = parser_copy(parser, text);
+    clause->node.is_verbatim = parser->options->is_verbatim;
+    return clause;
+}
+
+/* Takes a word, a number or a parameter. */
+static struct clause *parse_word(struct parser *parser)
+{
+    const struct lexeme lexeme = parser_take(parser);
+    const struct slice word =
+        fold(parser, parser_unescape(parser, parser_resolve(parser, &lexeme)));
+    if (lexeme.kind == LEXEME_WORD && is_stop_word(parser, word)) {
+        (void)parser_count_node(parser);
+        return NULL;
+    }
+    if (word.size == 0 && !allows_empty_text(parser)) {
+        refuse_empty(parser);
+    }
+    return create_word(parser, QUERY_WORD, word);
+}
+
+static bool is_at_searched_word(struct parser *parser)
+{
+    return parser_is_at(parser, LEXEME_WORD) &&
+           !is_stop_word(parser, fold(parser, parser_unescape(parser, parser->lexer.current.text)));
+}
+
+/* In dialect 1, adjacent words are one operand of a field, a negation or a union. As in RediSearch,
+ * a stop word ends the run, and so does a number after the second word. */
+static struct clause *parse_run(struct parser *parser)
+{
+    struct clause *run = parse_word(parser);
+    if (run != NULL && parser_is_at(parser, LEXEME_NUMBER)) {
+        run = parser_join(parser, QUERY_AND, run, parse_word(parser));
+    }
+    while (run != NULL && is_at_searched_word(parser)) {
+        run = parser_join(parser, QUERY_AND, run, parse_word(parser));
+    }
+    return run;
+}
+
+static struct clause *parse_phrase(struct parser *parser)
+{
+    struct tokenizer tokenizer = {.text = parser_take(parser).text};
+    if (tokenizer.text.size == 0) {
+        if (!allows_empty_text(parser)) {
+            refuse_empty(parser);
+        }
+        return create_word(parser, QUERY_WORD, tokenizer.text);
+    }
+    struct clause *phrase = NULL;
+    struct token token;
+    while (!parser_has_failed(parser) && tokenizer_next(&tokenizer, &token)) {
+        if (is_stop_word(parser, token.word)) {
+            (void)parser_count_node(parser);
+            continue;
+        }
+        struct clause *word = create_word(parser, QUERY_WORD, token.word);
+        word->node.is_verbatim = true;
+        phrase = parser_join(parser, QUERY_PHRASE, phrase, word);
+    }
+    tokenizer_deinit(&tokenizer);
+    return phrase != NULL ? phrase : parser_create(parser, QUERY_NOTHING);
+}
+
+/* Takes a LEXEME_AFFIX or a LEXEME_WILDCARD. */
+static struct clause *parse_pattern(struct parser *parser, bool keeps_case)
+{
+    const struct lexeme lexeme = parser_take(parser);
+    const enum query_kind kind = lexeme.kind == LEXEME_WILDCARD ? QUERY_WILDCARD
+                                 : !lexeme.has_star_before      ? QUERY_PREFIX
+                                 : !lexeme.has_star_after       ? QUERY_SUFFIX
+                                                                : QUERY_INFIX;
+    buf_clear(&parser->unescaped);
+    lexer_unescape(parser_resolve(parser, &lexeme), kind == QUERY_WILDCARD ? "*?\\" : "",
+                   &parser->unescaped);
+    const struct slice text = buf_slice(&parser->unescaped);
+    if (text.size == 0) {
+        return parser_create(parser, QUERY_NOTHING);
+    }
+    return create_word(parser, kind, keeps_case ? text : fold(parser, text));
+}
+
+static struct clause *parse_fuzzy(struct parser *parser)
+{
+    uint32_t edits = 0;
+    while (edits < 3 && parser_accept(parser, '%')) {
+        edits++;
+    }
+    struct slice word;
+    if (!parser_take_value(parser, &word)) {
+        return NULL;
+    }
+    struct clause *clause = create_word(parser, word.size > 0 ? QUERY_FUZZY : QUERY_NOTHING,
+                                        fold(parser, parser_unescape(parser, word)));
+    clause->node.edits = edits;
+    while (edits > 0 && parser_expect(parser, '%')) {
+        edits--;
+    }
+    return clause;
+}
+
+struct clause *parse_words(struct parser *parser)
+{
+    switch (parser->lexer.current.kind) {
+    case LEXEME_WORD:
+    case LEXEME_NUMBER:
+    case LEXEME_PARAMETER:
+        return parser->lexer.is_first_dialect ? parse_run(parser) : parse_word(parser);
+    case LEXEME_QUOTED:
+        return parse_phrase(parser);
+    case LEXEME_AFFIX:
+    case LEXEME_WILDCARD:
+        return parse_pattern(parser, false);
+    case '%':
+        return parse_fuzzy(parser);
+    default:
+        (void)parser_fail(parser);
+        return NULL;
+    }
+}
+
+/* The words of a tag are joined with single spaces, whatever separates them in the query. */
+static struct clause *parse_tag(struct parser *parser, const struct schema_field *field)
+{
+    const bool keeps_case = field != NULL && field->is_case_sensitive;
+    if (parser_is_at(parser, LEXEME_AFFIX) || parser_is_at(parser, LEXEME_WILDCARD)) {
+        return parse_pattern(parser, keeps_case);
+    }
+    buf_clear(&parser->unescaped);
+    struct slice word;
+    while (parser_take_value(parser, &word)) {
+        lexer_unescape(word, "", &parser->unescaped);
+        if (!parser_is_at_value(parser)) {
+            break;
+        }
+        buf_append_byte(&parser->unescaped, ' ');
+    }
+    const struct slice tag = buf_slice(&parser->unescaped);
+    if (tag.size == 0 && field != NULL && !field->indexes_empty) {
+        refuse_empty(parser);
+    }
+    return create_word(parser, QUERY_WORD, keeps_case ? tag : fold(parser, tag));
+}
+
+struct clause *parse_tags(struct parser *parser, const struct lexeme *name)
+{
+    const struct schema_field *field = parser_find_field(parser, name, FIELD_TAG);
+    struct clause *tags = parser_create_for_field(parser, QUERY_TAG, field);
+    do {
+        struct clause *tag = parse_tag(parser, field);
+        if (tags->node.kind == QUERY_TAG && tag->node.kind != QUERY_NOTHING) {
+            tag->node.field = tags->node.field;
+            tag->node.is_verbatim = true;
+            parser_add_child(parser, tags, tag);
+        }
+    } while (parser_accept(parser, '|'));
+    if (tags->last_child == NULL) {
+        tags->node.kind = QUERY_NOTHING;
+    }
+    return parser_expect(parser, '}') ? tags : NULL;
+}
