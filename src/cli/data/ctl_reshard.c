@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/data/restore_memory.h"
+#include "command/search/catalog.h"
 #include "command/value_types.h"
 #include "kv/types/type_table.h"
 #include "storage/file/file_copy.h"
@@ -130,8 +131,10 @@ static bool take_row(const struct resharding *resharding, struct source *source)
     struct state_row *row = &source->row;
     *row = source->cursor.row;
     if (row->slot == STATE_ROW_LIBRARY_SLOT) {
+        /* Keys keep the modification indexes of their old logs, which cannot be compared. */
+        const bool is_void = resharding->parts->count > 1 && catalog_row_is_local(row->key);
         return is_of_drops(row) ||
-               (source == &resharding->sources[0] && !is_of_old_shard(row->key));
+               (source == &resharding->sources[0] && !is_of_old_shard(row->key) && !is_void);
     }
     if (row->slot == STATE_ROW_RETRIES_SLOT) {
         return true;

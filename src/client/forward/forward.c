@@ -51,6 +51,9 @@ bool forward_takes(const struct session *session, const struct command *command,
     if (command->class == COMMAND_CLASS_NODE) {
         return false;
     }
+    if (command->id == COMMAND_FT_LIST && definitions_are_shared(session->executor->replica)) {
+        return true; /* shard 0 answers, also to a cluster client */
+    }
     if (!forward_is_on(session)) {
         /* A cluster client could wait in vain for a gap between locks. */
         return met_locks_find(session, command, arguments, arguments_count).needs_calls &&

@@ -184,6 +184,8 @@ struct run {
     bool has_number; /* the home checks it; else the commands have theirs */
     bool has_node_parts;
     bool changes_definitions;
+    bool uses_catalog;     /* a transaction lists or changes search indexes */
+    bool drops_documents;  /* it was planned by the definition of an index, which must not change */
     bool has_reply;        /* reply is known before the shares run */
     uint32_t shares_count; /* the first is the home */
 
@@ -459,10 +461,11 @@ void run_define_note(struct run *run, const struct command *part,
                      const struct command_arguments *arguments);
 void run_define_end(struct run *run);
 const struct acl_user *run_define_user(const struct run *run);
-/* The keyspace that has its script or function. */
+/* The keyspace that has its script, function or index. */
 struct keyspace *run_define_library(const struct run *run, const struct command *part,
                                     const struct command_arguments *arguments);
-/* Whether it changes definitions, or reads those that the transaction has changed. */
+/* Whether it changes definitions, lists the indexes, or reads definitions that the transaction has
+ * changed. */
 bool run_define_needs_first(const struct run *run, const struct command *part);
 /* Whether it would run with outdated code or permissions outside shard 0. */
 bool run_define_affects(const struct run *run, const struct command *part,
@@ -475,6 +478,23 @@ bool run_define_refuses(struct run *run, const struct command *part,
 bool run_define_by_message(struct run *run);
 /* For a run that is over. True: the reply waits for other shards, so call this again later. */
 bool run_define_waits(struct run *run);
+
+/* ---- run_catalog.c ---- */
+
+/* Whether a command drops an index, and has to be planned by one of the next two functions. */
+bool run_catalog_is_drop(const struct command *command, const struct command_arguments *arguments);
+/* Plans it as a run by itself. */
+void run_catalog_plan_drop(struct run *run, const struct command *command,
+                           const struct command_arguments *arguments);
+/* Adds its step to a transaction. */
+void run_catalog_add_drop(struct run *run, const struct command *command,
+                          const struct command_arguments *arguments);
+
+/* Notes what the next command of a transaction needs because of search indexes. */
+void run_catalog_survey(struct run *run, const struct command *part,
+                        const struct command_arguments *arguments);
+/* Completes the plan of a run that may flush or drop indexes. It may end the oldest item. */
+void run_catalog_review(struct run *run);
 
 /* ---- run_calls.c ---- */
 

@@ -77,7 +77,7 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
     survey->item.is_read = true;
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
         if (part->id == COMMAND_HELLO || part->across == ACROSS_ALL_SHARDS ||
-            definitions_are_changed_by(part)) {
+            definitions_are_changed_by(part) || part->id == COMMAND_FT_LIST) {
             return ITEM_ALONE;
         }
         if (part->class == COMMAND_CLASS_NODE) {
@@ -99,11 +99,12 @@ static enum item_kind survey_command(const struct run *run, struct item_survey *
                                      const struct command *command,
                                      const struct command_arguments *arguments)
 {
-    if (command->id == COMMAND_WATCH || command->across == ACROSS_ALL_SHARDS) {
+    if (command->id == COMMAND_WATCH || command->across == ACROSS_ALL_SHARDS ||
+        run_catalog_is_drop(command, arguments)) {
         return ITEM_ALONE;
     }
     survey->item.is_read = command->class == COMMAND_CLASS_READ;
-    if (run_is_definition(command)) {
+    if (run_is_definition(command) || command->id == COMMAND_FT_LIST) {
         survey->place = survey->item.shard = SHARD_FIRST;
         survey->item.is_lendable = false;
         return ITEM_WHOLE;

@@ -1,9 +1,10 @@
-/* run_define.c -- holds the reply to a change of users, functions, scripts or options until all
- * shards have the change (replica/shard/definitions.h), and shows the change to the later commands
- * of its transaction. */
+/* run_define.c -- holds the reply to a change of users, functions, scripts, options or indexes
+ * until all shards have the change (replica/shard/definitions.h), and shows the change to the later
+ * commands of its transaction. */
 #include "client/forward/forward_internal.h"
 
 #include "client/auth/identity.h"
+#include "command/command_slots.h"
 #include "replica/apply/run.h"
 #include "replica/shard/definitions.h"
 #include "replica/shard/definitions_preview.h"
@@ -25,7 +26,8 @@ bool run_is_definition_part(const struct run *run, const struct command *part)
 void run_define_note(struct run *run, const struct command *part,
                      const struct command_arguments *arguments)
 {
-    if (run->preview == NULL && run_is_definition_part(run, part)) {
+    if (run->preview == NULL && (run_is_definition_part(run, part) ||
+                                 (run->drops_documents && command_replaces_database(part)))) {
         run->preview = definitions_preview_begin(run->replica, login_user(run->session));
     }
     if (run->preview != NULL) {
@@ -57,7 +59,7 @@ bool run_define_needs_first(const struct run *run, const struct command *part)
 {
     const char *group = part->container;
     if (run->preview == NULL || group == NULL) {
-        return run_is_definition_part(run, part);
+        return run_is_definition_part(run, part) || part->id == COMMAND_FT_LIST;
     }
     return strcmp(group, "function") == 0 || strcmp(group, "script") == 0 ||
            strcmp(group, "acl") == 0;
@@ -96,6 +98,9 @@ bool run_define_by_message(struct run *run)
     }
     const struct command_arguments *arguments =
         forward_decode(run->session->executor, forward_item_command(forwarding, 0));
+    if (item->command->id == COMMAND_FT_CREATE && arguments->database != 0) {
+        return false; /* a message has no database, so it would succeed */
+    }
     run->change = definitions_begin_request(
         run->replica,
         &(struct given_command){.database = arguments->is_for_shard ? BATCH_IS_FOR_SHARD : 0,

@@ -296,6 +296,7 @@ static void decide(struct run *run)
         call.lock = calls_number(home->first);
         call.commands = run->is_read ? slice_of(NULL, 0) : buf_slice(&home->commands);
         call.effects = buf_slice(&home->effects);
+        call.definitions = run->drops_documents ? run->definitions + 1 : 0;
     }
     call.participants = buf_slice(&participants);
     call.token = run->is_read ? 0 : run->token + 1;

@@ -56,7 +56,8 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         }
         survey.place = run_join_places(survey.place, place);
         survey.needs_lending |= place == PLACE_SEVERAL && part->across != ACROSS_SPLIT;
-        survey.has_definitions |= definitions_are_changed_by(part);
+        survey.has_definitions |= definitions_are_changed_by(part) || part->id == COMMAND_FT_LIST;
+        run_catalog_survey(run, part, arguments);
         run->claims_all |= run_concerns_all_shards(part, arguments);
         run->walks_keys |= part->across == ACROSS_ALL_SHARDS;
         run->changes_definitions |= run_is_definition_part(run, part);
@@ -125,6 +126,10 @@ static void add_part(struct run *run, const struct command *part,
         run->protocol =
             transaction_protocol_after(part, arguments->slices, arguments->count, run->protocol);
         run_add_local_step(run, SLICE_LITERAL("+OK\r\n"));
+        return;
+    }
+    if (run_catalog_is_drop(part, arguments)) {
+        run_catalog_add_drop(run, part, arguments);
         return;
     }
     if (run->is_lent && !run_define_needs_first(run, part)) {

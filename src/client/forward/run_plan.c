@@ -64,6 +64,8 @@ static void plan_alone(struct run *run)
         forward_item_fail(forwarding, 0, REQUEST_REFUSED, refusal);
     } else if (command->id == COMMAND_WATCH) {
         plan_watch(run, arguments);
+    } else if (run_catalog_is_drop(command, arguments)) {
+        run_catalog_plan_drop(run, command, arguments);
     } else {
         plan_command(run, command, arguments);
     }
@@ -127,6 +129,7 @@ void run_plan(struct run *run)
     note_levels(run);
     if (!run_pipeline_plan(run)) {
         plan_alone(run);
+        run_catalog_review(run);
     }
     if (size_of_shares(run) > CALL_BYTES_MAX) {
         forward_item_fail(run->session->forwarding, 0, REQUEST_REFUSED, ERROR_TOO_LARGE);

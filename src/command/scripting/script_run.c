@@ -12,6 +12,7 @@
 #include "command/debug_protocol.h"
 #include "command/meter.h"
 #include "command/scripting/script_clock.h"
+#include "command/search/catalog.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "wire/reply_reader.h"
 
@@ -259,6 +260,11 @@ static const char *find_obstacle(const struct command_context *inner)
     uint32_t slot;
     if (inner->is_forwarded && command_concerns_all_keys(inner->command) &&
         !keyspace_serves_all(keyspace)) {
+        return OTHER_SHARD;
+    }
+    /* Shard 0 removes the search indexes, even if this shard has all slots. */
+    if (inner->may_escape && command_replaces_database(inner->command) &&
+        catalog_count_indexes(inner->keyspace) > 0) {
         return OTHER_SHARD;
     }
     if ((command_replaces_database(inner->command) ||

@@ -8,6 +8,7 @@
 #include "command/meter.h"
 #include "command/search/catalog.h"
 #include "command/search/document_reader.h"
+#include "kv/keyspace/keyspace_slots.h"
 
 /* Part of the replicated behaviour. */
 enum { SCAN_STEPS = 20, KEY_STEPS = 20, DELETION_STEPS = 50 };
@@ -107,6 +108,14 @@ static bool delete_covered(struct command_context *context, struct document_read
 
 static bool delete_documents(struct command_context *context, const struct schema *schema)
 {
+    if (!ft_drop_is_piece(context) &&
+        (!keyspace_serves_all(context->keyspace) || keyspace_has_guard(context->keyspace))) {
+        reply_error(context->reply,
+                    "TRYAGAIN deleting the documents of an index needs a lock on all shards. "
+                    "Nothing was changed. Try again; a cluster client must send the command "
+                    "outside MULTI and not as a numbered write");
+        return false;
+    }
     struct search_error error = {""};
     struct document_reader *reader = document_reader_create(schema, &error);
     if (reader == NULL) {
@@ -128,6 +137,7 @@ void handle_ft_dropindex(struct command_context *context)
     }
     if (ft_drop_is_piece(context)) {
         entry.schema = context->arguments[FT_DROP_PIECE_ARGUMENTS - 1];
+        context->user = NULL; /* the origin has checked the access, once for all shards */
     } else if (!catalog_find(context->keyspace, context->arguments[1], &entry)) {
         reply_error(context->reply, "Unknown Index name");
         return;

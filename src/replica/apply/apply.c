@@ -289,6 +289,7 @@ static void apply_batches(struct replica *replica, struct bytes_reader *reader, 
         }
     }
     calls_end_entry(replica);
+    definitions_end_entry(replica);
 }
 
 static void apply_payload(struct replica *replica, const struct raft_entry *entry)

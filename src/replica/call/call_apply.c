@@ -325,7 +325,9 @@ static void commit(struct replica *replica, struct applied_call *applied)
         applied->answer.outcome = CALL_ABORTED;
         return;
     }
-    if (call->participants.size > 0 && shard_cut_defers_commits(replica)) {
+    /* A lock does not hold up changes of definitions, so a decision may ask for the check again. */
+    if ((call->participants.size > 0 && shard_cut_defers_commits(replica)) ||
+        call_gate_has_newer_definitions(replica, call)) {
         applied->answer.outcome = CALL_LATER;
         return;
     }

@@ -49,6 +49,11 @@ static bool meets_lock(const struct replica *replica, const struct call *call,
     return locks_conflict(replica, call, answer);
 }
 
+bool call_gate_has_newer_definitions(const struct replica *replica, const struct call *call)
+{
+    return call->definitions != 0 && replica->shards->state.definitions >= call->definitions;
+}
+
 bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer)
 {
     if (!call_gate_admits_slots(replica, call, answer)) {
@@ -58,7 +63,7 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
     if (replica->shards->state.standing == SHARD_REMOVED && call_is_bounded(replica, call)) {
         return refuse(answer, CALL_LATER);
     }
-    if (call->definitions != 0 && replica->shards->state.definitions >= call->definitions) {
+    if (call_gate_has_newer_definitions(replica, call)) {
         return refuse(answer, CALL_LATER);
     }
     return !meets_lock(replica, call, answer) || refuse(answer, CALL_LOCKED);

@@ -156,6 +156,9 @@ void call_serve_destroy(struct calls *calls);
 
 /* ---- call_gate.c ---- */
 
+/* Whether the call was planned by older definitions than the shard has. */
+bool call_gate_has_newer_definitions(const struct replica *replica, const struct call *call);
+
 /* Whether the shard's slots, locks and users allow a call now. If not, fills in the answer. */
 bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer);
 /* The same for the slots alone. */

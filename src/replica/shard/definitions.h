@@ -1,9 +1,11 @@
-/* definitions.h -- one set of users, functions, loaded scripts and cluster options for all shards.
+/* definitions.h -- one set of users, functions, loaded scripts, cluster options and search indexes
+ * for all shards.
  *
  * Only shard 0's log changes these definitions. Their version is the index of the last entry that
  * did. Every other shard gets copies through its own log, and refuses the commands themselves.
  * SCRIPT LOAD is the exception: a script is named by its text, so any shard may load one at once.
- * Its leader then offers the script to shard 0.
+ * Its leader then offers the script to shard 0. A flush of shard 0's database 0 is a change too,
+ * because it removes the search indexes.
  *
  * A shard at a lower feature level gets every version too, reduced to what that level can read.
  * It gets the rest when its level rises.
@@ -34,7 +36,7 @@ static inline bool definitions_are_changed_by(const struct command *command)
     return command->across == ACROSS_DEFINITION;
 }
 
-/* Whether a row of the library is a function or a loaded script. */
+/* Whether a row of the library is a function, a loaded script, or of a search index. */
 bool definitions_is_code(const struct item *row);
 
 /* Whether there are other shards, or this cluster is about to become one. Otherwise nothing below

@@ -23,6 +23,7 @@
 #include "command/acl/acl_users.h"
 #include "command/admin/retry_store.h"
 #include "command/scripting/script_store.h"
+#include "command/search/catalog.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/value.h"
 #include "replica/settings/shared_options.h"
@@ -94,6 +95,9 @@ static bool is_sound(const struct row *row)
     }
     if (kind == DEFINITION_FUNCTION && row->value.size > sizeof(uint32_t)) {
         return row->key.bytes[0] == 'f' || memchr(row->value.bytes, '\n', row->value.size) != NULL;
+    }
+    if (kind == DEFINITION_INDEX) {
+        return catalog_row_is_sound(row->key, row->value);
     }
     return kind == DEFINITION_SCRIPT ? script_store_is_loaded(row->value)
                                      : kind == DEFINITION_OPTION && row->value.size > 0;
@@ -238,6 +242,18 @@ static void find_leftover(const struct item *item, void *context)
     }
 }
 
+/* An empty value deletes the row. */
+static void write_row(const struct update *update, struct slice key, struct slice value)
+{
+    struct replica *replica = update->replica;
+    if (definitions_kind_of(key) == DEFINITION_INDEX) {
+        const bool is_late = replica->shards->state.definitions == 0 || update->copy->raises_level;
+        catalog_copy_row(replica->keyspace, key, value, is_late);
+    } else {
+        definitions_write(replica, key, value);
+    }
+}
+
 static void put_row(struct update *update, const struct row *row)
 {
     struct replica *replica = update->replica;
@@ -261,7 +277,7 @@ static void put_row(struct update *update, const struct row *row)
         struct value value = value_of_text(row->value);
         keyspace_set_option(replica->keyspace, row->key, &value);
     } else {
-        definitions_write(replica, row->key, row->value);
+        write_row(update, row->key, row->value);
     }
 }
 
@@ -307,7 +323,7 @@ static bool replace_rows(struct replica *replica, const struct copy *copy)
             buf_append_slice(&rows, definitions_read(replica, key));
         }
         update.changes_users |= definitions_kind_of(key) == DEFINITION_USER;
-        definitions_write(replica, key, slice_of(NULL, 0));
+        write_row(&update, key, slice_of(NULL, 0));
     }
     buf_append_slice(&rows, copy->rows);
     struct bytes_reader reader = bytes_reader_of(buf_slice(&rows));

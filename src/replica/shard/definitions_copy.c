@@ -4,9 +4,9 @@
  * several steps, and the shard reports how far it is. definitions_apply.c describes the bytes.
  *
  * A shard may have a lower feature level, and nodes that refuse a step with a row of a higher one.
- * So its copy lacks such options, and has reduced rules for such users (acl_reduce.h). These rows
- * are sent again when the shard reports a higher level than its copy has. Functions and scripts are
- * only text, and need no level.
+ * So its copy lacks such options and search indexes, and has reduced rules for such users
+ * (acl_reduce.h). These rows are sent again when the shard reports a higher level than its copy
+ * has. Functions and scripts are only text, and need no level.
  */
 #include "replica/shard/definitions_internal.h"
 
@@ -61,6 +61,9 @@ static bool exceeds(const struct item *item, uint32_t level)
     if (kind == DEFINITION_OPTION) {
         return cluster_options_level_of_name(slice_of(key.bytes + 1, key.size - 1)) > level;
     }
+    if (kind == DEFINITION_INDEX) {
+        return level < LEVEL_MODULE_TYPES;
+    }
     return kind == DEFINITION_USER &&
            acl_rules_exceed(definitions_rules_of(keyspace_item_value(item).string), level);
 }
@@ -73,7 +76,7 @@ static void put_row(const struct item *item, uint32_t level, struct buf *out)
     struct slice text = value_text(&value, scratch);
     struct buf reduced = {0};
     if (level < LEVEL_LATEST && exceeds(item, level)) {
-        if (definitions_kind_of(key) == DEFINITION_OPTION) {
+        if (definitions_kind_of(key) != DEFINITION_USER) {
             return;
         }
         buf_append(&reduced, text.bytes, sizeof(uint64_t));

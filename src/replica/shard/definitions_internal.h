@@ -84,6 +84,7 @@ enum definition_kind {
     DEFINITION_FUNCTION, /* or a library */
     DEFINITION_OPTION,
     DEFINITION_SCRIPT,
+    DEFINITION_INDEX, /* or an alias, or a list of either: command/search/catalog.h */
 };
 /* By the key of a row of the library. */
 enum definition_kind definitions_kind_of(struct slice key);

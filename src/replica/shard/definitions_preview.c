@@ -3,8 +3,10 @@
 
 #include "base/mem.h"
 #include "command/acl/acl_users.h"
+#include "command/command_slots.h"
 #include "command/scripting/function_store.h"
 #include "command/scripting/script_store.h"
+#include "command/search/ft_define.h"
 #include "kv/value.h"
 #include "replica/apply/work.h"
 #include "replica/shard/definitions_internal.h"
@@ -16,6 +18,7 @@ struct definitions_preview {
     struct keyspace *keyspace;
     bool has_functions; /* the keyspace has all functions; else they are unchanged */
     bool has_scripts;   /* likewise, after SCRIPT FLUSH */
+    bool has_indexes;   /* the keyspace has all search indexes; else they are unchanged */
     bool has_new_permissions;
 };
 
@@ -63,11 +66,28 @@ static void run_on_copy(struct definitions_preview *preview, struct command_cont
     script_engine_set_rest(replica->scripts, work_rest_in_script, replica);
 }
 
-static void copy_function_row(const struct item *item, void *context)
+struct copying {
+    struct keyspace *keyspace;
+    enum definition_kind kind;
+};
+
+static void copy_row(const struct item *item, void *context)
 {
-    if (definitions_kind_of(keyspace_item_key(item)) == DEFINITION_FUNCTION) {
+    const struct copying *copying = context;
+    const struct slice key = keyspace_item_key(item);
+    if (definitions_kind_of(key) == copying->kind) {
         struct value value = value_of_bytes(keyspace_item_value(item).string);
-        keyspace_set(context, KEYSPACE_LIBRARY, keyspace_item_key(item), &value, KEYSPACE_NEVER);
+        keyspace_set(copying->keyspace, KEYSPACE_LIBRARY, key, &value, KEYSPACE_NEVER);
+    }
+}
+
+static void copy_rows_once(struct definitions_preview *preview, enum definition_kind kind,
+                           bool *has_them)
+{
+    if (!*has_them) {
+        keyspace_for_each(preview->replica->keyspace, KEYSPACE_LIBRARY, copy_row,
+                          &(struct copying){preview->keyspace, kind});
+        *has_them = true;
     }
 }
 
@@ -101,11 +121,13 @@ void definitions_preview_note(struct definitions_preview *preview,
         run.arguments = words;
         run.arguments_count = 3;
         run_on_copy(preview, run);
+    } else if (ft_changes_catalog(run.command) || command_replaces_database(run.command)) {
+        copy_rows_once(preview, DEFINITION_INDEX, &preview->has_indexes);
+        run.user = definitions_preview_user(preview);
+        run_on_copy(preview, run);
     } else if (definitions_are_changed_by(run.command) && !definitions_is_too_large(&run)) {
-        if (!preview->has_functions && strcmp(run.command->container, "function") == 0) {
-            keyspace_for_each(preview->replica->keyspace, KEYSPACE_LIBRARY, copy_function_row,
-                              preview->keyspace);
-            preview->has_functions = true;
+        if (strcmp(run.command->container, "function") == 0) {
+            copy_rows_once(preview, DEFINITION_FUNCTION, &preview->has_functions);
         }
         run_on_copy(preview, run);
         preview->has_scripts |= id == COMMAND_SCRIPT_FLUSH && buf_slice(&out).bytes[0] != '-';
@@ -140,6 +162,9 @@ struct keyspace *definitions_preview_library(const struct definitions_preview *p
                                              const struct command_context *given)
 {
     enum command_id id = given->command->id;
+    if (ft_changes_catalog(given->command)) {
+        return preview->has_indexes ? preview->keyspace : preview->replica->keyspace;
+    }
     bool is_in_copy =
         id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO
             ? preview->has_scripts || find_code(preview->keyspace, given).bytes != NULL
@@ -150,7 +175,8 @@ struct keyspace *definitions_preview_library(const struct definitions_preview *p
 bool definitions_preview_refuses(struct definitions_preview *preview,
                                  const struct command_context *given)
 {
-    bool is_gone = definitions_preview_library(preview, given) == preview->keyspace &&
+    bool is_gone = command_runs_script(given->command) &&
+                   definitions_preview_library(preview, given) == preview->keyspace &&
                    find_code(preview->keyspace, given).bytes == NULL;
     if (is_gone) {
         run_on_copy(preview, *given);
@@ -168,7 +194,8 @@ bool definitions_preview_affects(const struct definitions_preview *preview,
                      given->arguments, given->arguments_count, &denial))) {
         return true;
     }
-    if (definitions_preview_library(preview, given) != preview->keyspace) {
+    if (!command_runs_script(given->command) ||
+        definitions_preview_library(preview, given) != preview->keyspace) {
         return false;
     }
     struct slice code = find_code(preview->keyspace, given);

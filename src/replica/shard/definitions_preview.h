@@ -26,7 +26,7 @@ void definitions_preview_note(struct definitions_preview *preview,
 /* The transaction's user after the commands so far. */
 const struct acl_user *definitions_preview_user(const struct definitions_preview *preview);
 
-/* The keyspace in which to look for the script or function that a command names. */
+/* The keyspace in which to look for the script, function or index that a command names. */
 struct keyspace *definitions_preview_library(const struct definitions_preview *preview,
                                              const struct command_context *given);
 

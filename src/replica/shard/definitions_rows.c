@@ -3,6 +3,7 @@
 
 #include "command/admin/cluster_options.h"
 #include "command/scripting/script_store.h"
+#include "command/search/catalog.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/value.h"
@@ -21,6 +22,8 @@ enum definition_kind definitions_kind_of(struct slice key)
         return DEFINITION_FUNCTION;
     case 's':
         return key.size == 1 + SCRIPT_DIGEST_BYTES ? DEFINITION_SCRIPT : DEFINITION_NONE;
+    case CATALOG_ROW:
+        return catalog_row_is_shared(key) ? DEFINITION_INDEX : DEFINITION_NONE;
     case KEYSPACE_OPTION: /* the pause of expiry has no level, and belongs to one shard */
         return cluster_options_level_of_name(slice_of(key.bytes + 1, key.size - 1)) != 0
                    ? DEFINITION_OPTION
@@ -33,7 +36,7 @@ enum definition_kind definitions_kind_of(struct slice key)
 bool definitions_is_code(const struct item *row)
 {
     enum definition_kind kind = definitions_kind_of(keyspace_item_key(row));
-    return kind == DEFINITION_FUNCTION ||
+    return kind == DEFINITION_FUNCTION || kind == DEFINITION_INDEX ||
            (kind == DEFINITION_SCRIPT && script_store_is_loaded(keyspace_item_value(row).string));
 }
 

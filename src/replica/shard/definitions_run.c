@@ -10,6 +10,8 @@
 #include "base/min_max.h"
 #include "command/meter.h"
 #include "command/scripting/function_store.h"
+#include "command/search/catalog.h"
+#include "command/search/ft_define.h"
 #include "kv/value.h"
 #include "replica/call/calls.h"
 #include "replica/settings/access.h"
@@ -30,6 +32,10 @@ const char *definitions_find_refusal(const struct replica *replica, const struct
     if (state->number == SHARD_FIRST || command->id == COMMAND_SCRIPT_LOAD ||
         !definitions_are_changed_by(command)) {
         return NULL;
+    }
+    if (ft_changes_catalog(command) && state->standing != SHARD_REMOVED) {
+        return "ERR shard 0 keeps the search indexes of all shards. Send this command outside "
+               "MULTI and not as a numbered write, or send it to shard 0";
     }
     return state->standing == SHARD_REMOVED
                ? "ERR this shard was removed. Send the command to a node of another shard"
@@ -321,7 +327,9 @@ static void run_change(struct replica *replica, struct command_context *run)
     bool has_others = shard_catalog_count(replica->shards->catalog) > 1;
     bool is_plain = has_call_level(replica) && !replica->arguments.is_for_shard &&
                     !replica->shards->definitions->is_forwarded;
-    if (refusal != NULL) {
+    if (refusal != NULL && ft_drop_is_piece(run)) {
+        command_run(run); /* it only deletes keys here */
+    } else if (refusal != NULL) {
         reply_error(run->reply, refusal);
     } else if (run->command->id == COMMAND_SCRIPT_LOAD) {
         load_script(replica, run);
@@ -360,4 +368,14 @@ bool definitions_run(struct replica *replica, struct command_context *run)
     buf_append_slice(reply->out, buf_slice(&bytes));
     buf_deinit(&bytes);
     return true;
+}
+
+/* The version cannot be undone, so it grows only now that no script can take its flush back. */
+void definitions_end_entry(struct replica *replica)
+{
+    const struct shard_state *state = &replica->shards->state;
+    if (state->standing != SHARD_ALONE && state->number == SHARD_FIRST &&
+        catalog_take_flush(replica->keyspace)) {
+        note_change(replica, COMMAND_FLUSHALL);
+    }
 }

@@ -33,6 +33,9 @@ bool shard_gate_refuses(struct replica *replica, const struct command *command, 
  * is not sharded, or this is another command. */
 bool definitions_run(struct replica *replica, struct command_context *run);
 
+/* After the commands of an entry: counts a flush that has removed search indexes as a change. */
+void definitions_end_entry(struct replica *replica);
+
 /* If replica->arguments hold a forwarded command that is due, makes them those of that command, and
  * returns it. Otherwise returns NULL. After the command, the second function stores its reply. */
 const struct command *definitions_begin_forwarded(struct replica *replica);
