@@ -25,7 +25,7 @@ struct search_index *search_index_create(const struct schema *schema, uint64_t s
     struct search_index *index = mem_alloc_zeroed(1, sizeof(*index));
     index->schema = schema;
     index->table.seed = seed;
-    index->terms = term_index_create(schema, &index->term_memory, seed);
+    index->terms = term_index_create(schema, &index->term_memory);
     index->fields = mem_alloc_zeroed(schema->fields_count, sizeof(*index->fields));
     for (uint32_t i = 0; i < schema->fields_count; i++) {
         const struct schema_field *field = &schema->fields[i];

@@ -1,6 +1,13 @@
 /* matcher.h -- walks the documents that match a query tree in ascending order, and scores them.
  *
  * Matches and scores depend only on the live documents, and never on the history of the index.
+ *
+ * A word matches itself. Unless it is verbatim, it also matches its stem and the words with that
+ * stem, in fields without NOSTEM. The query's language stems it, and a document's language stems
+ * the document's words.
+ * Positions count the words of a document without its stop words, through all its TEXT fields in
+ * the schema's order. A field's further value begins 100 after the previous word. A slop limits the
+ * other words between the first and the last one. Children without words do not take part in it.
  */
 #ifndef QUORUM_SEARCH_TERMS_MATCHER_H
 #define QUORUM_SEARCH_TERMS_MATCHER_H
@@ -15,6 +22,7 @@ enum scorer {
     SCORER_BM25STD,
     SCORER_DISMAX,
     SCORER_DOCSCORE,
+    SCORER_HAMMING, /* always 0, because a query has no payload */
 };
 
 /* Finds a scorer by its name. An empty name means TFIDF. */

@@ -9,9 +9,8 @@
 
 struct term_index;
 
-/* Borrows the schema and the memory. The seed keys its hash tables. */
-struct term_index *term_index_create(const struct schema *schema, struct search_memory *memory,
-                                     uint64_t seed);
+/* Borrows the schema and the memory. */
+struct term_index *term_index_create(const struct schema *schema, struct search_memory *memory);
 void term_index_destroy(struct term_index *index, struct search_work *work);
 
 /* Adds the TEXT and TAG values of a document, apart from those of NOINDEX fields. */

@@ -1,0 +1,108 @@
+/* postings.h -- for each term of a tree, the ascending list of the documents that contain it.
+ *
+ * A list is cut into small blocks. Each block is an entry of the tree, whose key is the term and
+ * the block's first document. So the tree also does the skipping, a change rewrites one block, and
+ * a rare term is one short entry. A record is a document with the term's occurrences in it.
+ */
+#ifndef QUORUM_SEARCH_TERMS_POSTINGS_H
+#define QUORUM_SEARCH_TERMS_POSTINGS_H
+
+#include "search/doc_set.h"
+#include "search/terms/term_tree.h"
+#include "search/terms/varint.h"
+
+/* An occurrence is one varint. Its low bits are the field's text_id, and the others are the
+ * distance from the previous position. */
+struct occurrence_format {
+    unsigned field_bits;
+    const uint32_t *frequencies; /* what one occurrence counts, for each text_id */
+};
+
+/* It begins before the first occurrence. */
+struct occurrence_reader {
+    const uint8_t *at;
+    const uint8_t *end;
+    uint64_t position;
+    uint32_t field;
+};
+
+static inline struct occurrence_reader occurrence_reader_of(struct slice occurrences)
+{
+    return (struct occurrence_reader){.at = occurrences.bytes,
+                                      .end = occurrences.bytes + occurrences.size};
+}
+
+static inline bool occurrence_next(struct occurrence_reader *reader, unsigned field_bits)
+{
+    if (reader->at == reader->end) {
+        return false;
+    }
+    const uint64_t code = varint_take(&reader->at);
+    reader->position += code >> field_bits;
+    reader->field = (uint32_t)code & ((1u << field_bits) - 1);
+    return true;
+}
+
+/* ---- Changes ---- */
+
+struct posting {
+    struct slice term;
+    uint32_t doc;
+    const struct occurrence_format *format; /* NULL: a tag, which has no occurrences */
+    uint64_t position;                      /* not below that of the previous occurrence */
+    uint32_t field;
+};
+
+struct posting_effect {
+    bool is_new_term;
+    bool is_new_record;
+    uint64_t frequency; /* of the term in the document, so far */
+};
+
+struct posting_effect postings_add(struct term_tree *tree, const struct posting *posting,
+                                   struct search_work *work);
+
+struct postings_sweep {
+    const struct doc_set *dead;
+    /* Is called before the last block of a term is removed. It must not change this tree. */
+    void (*forget_term)(void *context, struct slice term, struct search_work *work);
+    void *context;
+    uint64_t records; /* counts the removed ones */
+};
+
+/* Removes the dead documents from the cursor's block, and advances the cursor. */
+void postings_sweep_block(struct term_tree *tree, struct term_cursor *cursor,
+                          struct postings_sweep *sweep);
+
+void postings_deinit(struct term_tree *tree, struct search_work *work);
+
+/* ---- Reading ---- */
+
+/* The records of one block. */
+struct record_reader {
+    const uint8_t *at;
+    const uint8_t *end;
+    uint32_t doc;
+    uint32_t size; /* of the current record's occurrences, which end at .at, or RECORD_LONG */
+};
+
+/* The records of one term, dead ones included. */
+struct posting_reader {
+    struct record_reader records; /* its .doc is DOC_NONE at the end */
+    uint32_t block_last;          /* no document of the block is above it */
+    struct term_cursor block;
+};
+
+/* Goes to the first record of the term whose first block is at the cursor. */
+void posting_reader_open(struct posting_reader *reader, const struct term_cursor *first);
+
+/* Advances to the first record from this document on, and returns its document. */
+uint32_t posting_reader_seek(struct posting_reader *reader, uint32_t doc);
+
+struct slice posting_reader_occurrences(const struct posting_reader *reader);
+
+/* Counts the records of the term whose first block is at the cursor: those of a set, or all if it
+ * is NULL, which is much faster. */
+uint32_t postings_count(const struct term_cursor *first, const struct doc_set *docs);
+
+#endif
