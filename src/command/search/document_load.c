@@ -16,6 +16,7 @@ struct document_loader {
     struct slice path;
     bool has_json_path;
     bool lists_matches;
+    bool had_number;
     struct json_path json_path;
     struct search_error *error;
 };
@@ -49,6 +50,11 @@ void document_loader_destroy(struct document_loader *loader)
 const struct schema_field *document_loader_field(const struct document_loader *loader)
 {
     return loader->field;
+}
+
+bool document_loader_had_number(const struct document_loader *loader)
+{
+    return loader->had_number;
 }
 
 /* ---- JSON ---- */
@@ -130,7 +136,7 @@ static bool load_list(const struct document_loader *loader, const struct contain
     return listing.has_match;
 }
 
-static bool load_first(const struct document_loader *loader, const struct container *document,
+static bool load_first(struct document_loader *loader, const struct container *document,
                        enum load_form form, struct buf *out, struct search_work *work)
 {
     struct json_child first = {0}; /* its position counts the matches */
@@ -146,8 +152,13 @@ static bool load_first(const struct document_loader *loader, const struct contai
     }
     const bool takes_element =
         form == LOAD_FIRST_VALUE && json_kind_of(first.value) == JSON_KIND_ARRAY;
-    return (!takes_element || json_child_at(first.value, 0, &first)) &&
-           put_single(first.value, out);
+    if (takes_element && !json_child_at(first.value, 0, &first)) {
+        return false;
+    }
+    const enum json_kind kind = json_kind_of(first.value);
+    loader->had_number =
+        kind == JSON_KIND_INTEGER || kind == JSON_KIND_DOUBLE || kind == JSON_KIND_BOOLEAN;
+    return put_single(first.value, out);
 }
 
 /* ---- Both types ---- */

@@ -31,6 +31,9 @@ enum load_form {
 bool document_load(struct document_loader *loader, const struct value *document,
                    enum load_form form, struct buf *out, struct search_work *work);
 
+/* Whether the last single value that it loaded was a JSON number or boolean. */
+bool document_loader_had_number(const struct document_loader *loader);
+
 /* Appends all fields of a hash, or "$" and the text of a JSON document. Each name and each value is
  * as by bytes_put_slice. Returns the number of pairs. It adds steps, but never pauses. */
 uint32_t document_load_all(const struct value *document, uint32_t dialect, struct buf *out,
