@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "base/min_max.h"
 
 enum { VARINT_BYTES_MAX = 10, BYTES_PER_STEP = 32 };
@@ -97,6 +98,22 @@ uint64_t datum_rank(const struct datum *datum)
         }
     }
     return (uint64_t)datum->kind << 60 | bits >> 4;
+}
+
+uint64_t datum_hash(uint64_t seed, const struct datum *datum, struct search_work *work)
+{
+    if (datum->kind == DATUM_TEXT) {
+        search_charge(work, 3 + datum->text.size / BYTES_PER_STEP);
+        return hash_bytes(seed, datum->text);
+    }
+    search_charge(work, 3);
+    if (datum->kind != DATUM_ARRAY) {
+        return hash_mix(seed, datum->kind == DATUM_NUMBER ? bits_of(datum->number) : datum->kind);
+    }
+    for (uint32_t i = 0; i < datum->array.count; i++) {
+        seed = datum_hash(seed, &datum->array.items[i], work);
+    }
+    return seed;
 }
 
 static size_t aligned(size_t size)

@@ -54,6 +54,9 @@ int datum_compare(const struct datum *a, const struct datum *b, struct search_wo
  */
 uint64_t datum_rank(const struct datum *datum);
 
+/* Equal values have equal hashes, on every machine. */
+uint64_t datum_hash(uint64_t seed, const struct datum *datum, struct search_work *work);
+
 /* The bytes that datum_copy needs. */
 size_t datum_copy_bytes(const struct datum *items, uint32_t count, struct search_work *work);
 

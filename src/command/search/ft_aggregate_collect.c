@@ -1,0 +1,221 @@
+/* ft_aggregate_collect.c -- see ft_aggregate_collect.h.
+ *
+ * Values that a step uses are loaded for every match. Those that only the reply shows are loaded
+ * later, for the rows that remain in the part.
+ */
+#include "command/search/ft_aggregate_collect.h"
+
+#include <math.h>
+
+#include "base/mem.h"
+#include "command/search/document_load.h"
+#include "search/words/tokenizer.h"
+
+struct column_loader {
+    uint32_t column;
+    enum source_kind kind;
+    enum load_form form;
+    bool is_numeric;
+    struct document_loader *loader;
+    struct buf text;
+    struct buf folded;
+    size_t reserved;
+};
+
+struct loader_list {
+    struct column_loader *items;
+    uint32_t count;
+    uint32_t capacity;
+};
+
+struct collector {
+    struct search_run *run;
+    const struct plan *plan;
+    uint32_t dialect;
+    struct loader_list early;
+    struct loader_list late;
+};
+
+static bool add_loader(struct collector *collector, uint32_t column)
+{
+    enum { LIST_DIALECT = 3 };
+    const struct search_run *run = collector->run;
+    const struct plan_source *source = &collector->plan->sources[column];
+    struct loader_list *list = source->is_used ? &collector->early : &collector->late;
+    list->items = mem_grow(list->items, list->count, &list->capacity, sizeof(*list->items));
+    struct column_loader *item = &list->items[list->count++];
+    *item = (struct column_loader){.column = column, .kind = source->kind};
+    if (source->kind == SOURCE_ALL_FIELDS) {
+        return true;
+    }
+    item->loader =
+        document_loader_create(run->schema, source->name, collector->dialect, run->error);
+    if (item->loader == NULL) {
+        return false;
+    }
+    const struct schema_field *field = document_loader_field(item->loader);
+    if (source->kind != SOURCE_JSON_TEXT) {
+        item->is_numeric = field != NULL && field->type == FIELD_NUMERIC;
+        item->form = item->is_numeric || collector->dialect >= LIST_DIALECT ? LOAD_FIRST_VALUE
+                                                                            : LOAD_AS_REPLIED;
+    }
+    return search_spend(run->work, 100 + run->schema->fields_count + 16 * source->name.size);
+}
+
+static void free_loaders(struct loader_list *list)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        document_loader_destroy(list->items[i].loader);
+        buf_deinit(&list->items[i].text);
+        buf_deinit(&list->items[i].folded);
+    }
+    mem_free(list->items);
+}
+
+/* Copies the text of a value. This never pauses, so the document stays valid. */
+static bool load_text(const struct collector *collector, struct column_loader *item,
+                      const struct value *document, struct datum *out)
+{
+    struct search_work *work = collector->run->work;
+    bool is_found = true;
+    buf_clear(&item->text);
+    if (item->kind == SOURCE_ALL_FIELDS) {
+        (void)document_load_all(document, collector->dialect, &item->text, work);
+    } else {
+        is_found = document_load(item->loader, document, item->form, &item->text, work);
+    }
+    *out = is_found ? datum_of_text(buf_slice(&item->text)) : (struct datum){0};
+    const size_t growth = item->text.capacity + item->folded.capacity - item->reserved;
+    item->reserved += growth;
+    return search_reserve(work, growth);
+}
+
+static void convert(struct column_loader *item, struct datum *value, struct search_work *work)
+{
+    double number;
+    if (item->kind == SOURCE_FOLDED_VALUE) {
+        buf_clear(&item->folded);
+        word_fold_long(value->text, &item->folded, work);
+        value->text = buf_slice(&item->folded);
+    } else if (item->kind == SOURCE_VALUE &&
+               (item->is_numeric || document_loader_had_number(item->loader)) &&
+               datum_to_number(value, &number, work)) {
+        *value = datum_of_number(number);
+    }
+}
+
+static bool load_columns(const struct collector *collector, const struct loader_list *list,
+                         struct datum *row)
+{
+    struct search_work *work = collector->run->work;
+    struct value document;
+    bool has_document = false;
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct column_loader *item = &list->items[i];
+        if ((!has_document && !search_run_load(collector->run, row[0].text, &document)) ||
+            !load_text(collector, item, &document, &row[item->column])) {
+            return false;
+        }
+        /* Many large values need a pause, after which the document has to be found again. */
+        has_document = work->look == NULL || work->steps < work->look_at;
+        if (!has_document && !search_spend(work, 0)) {
+            return false;
+        }
+    }
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct datum *value = &row[list->items[i].column];
+        if (value->kind == DATUM_TEXT) {
+            convert(&list->items[i], value, work);
+        }
+    }
+    return search_spend(work, 4 * (uint64_t)collector->plan->sources_count);
+}
+
+static bool complete_row(void *context, struct datum *row)
+{
+    const struct collector *collector = context;
+    return load_columns(collector, &collector->late, row);
+}
+
+static void describe_hit(const struct plan *plan, const struct hit *hit, struct datum *row)
+{
+    for (uint32_t i = 0; i < plan->sources_count; i++) {
+        const struct plan_source *source = &plan->sources[i];
+        if (source->kind == SOURCE_KEY) {
+            row[i] = datum_of_text(hit->key);
+        } else if (source->kind == SOURCE_SCORE) {
+            row[i] = datum_of_number(hit->score);
+        } else if (source->kind == SOURCE_DISTANCE) {
+            row[i] = datum_of_number(hit->distances[source->distance]);
+            row[i].kind = isnan(row[i].number) ? DATUM_MISSING : DATUM_NUMBER;
+        }
+    }
+}
+
+/* The index can do the first step if that is a limit in the order of the keys or of one number. */
+static void delegate_limit(const struct plan *plan, const struct schema *schema,
+                           struct index_search *search)
+{
+    const struct plan_step *step = &plan->steps[0];
+    if (step->kind != STEP_ARRANGE || step->limit == PLAN_NO_LIMIT || step->order.count > 2) {
+        return;
+    }
+    const struct plan_source *source = &plan->sources[step->order.keys[0].column];
+    const struct schema_field *field =
+        source->kind == SOURCE_VALUE ? schema_find_field(schema, source->name) : NULL;
+    if (step->order.count == 1) {
+        search->order = HIT_ORDER_KEY;
+    } else if (field != NULL && field->type == FIELD_NUMERIC && !field->is_unindexed &&
+               !schema->is_json) {
+        search->order = HIT_ORDER_VALUE;
+        search->field = (uint32_t)(field - schema->fields);
+        search->is_descending = step->order.keys[0].is_descending;
+    } else {
+        return;
+    }
+    search->limit = plan_rows_wanted(step);
+}
+
+static bool push_matches(const struct collector *collector, const struct aggregation *aggregation)
+{
+    const struct plan *plan = collector->plan;
+    struct index_search search = {.query = &aggregation->query,
+                                  .scorer = aggregation->request.options.scorer,
+                                  .has_scores = aggregation->request.has_scores,
+                                  .limit = UINT64_MAX};
+    delegate_limit(plan, collector->run->schema, &search);
+    struct hits hits = {0};
+    struct datum *row = mem_alloc_zeroed(plan->sources_count, sizeof(*row));
+    bool is_good = search_run_find(collector->run, &search, &hits);
+    for (uint32_t i = 0; is_good && i < hits.count; i++) {
+        describe_hit(plan, &hits.items[i], row);
+        is_good = load_columns(collector, &collector->early, row) &&
+                  pipeline_push(aggregation->pipeline, row);
+    }
+    if (search.limit != UINT64_MAX) {
+        pipeline_skip(aggregation->pipeline, hits.total - hits.count);
+    }
+    mem_free(row);
+    hits_deinit(&hits);
+    return is_good;
+}
+
+bool ft_aggregate_collect(struct search_run *run, const struct aggregation *aggregation,
+                          struct buf *part)
+{
+    const struct plan *plan = &aggregation->plan;
+    struct collector collector = {
+        .run = run, .plan = plan, .dialect = aggregation->request.options.dialect};
+    search_run_set_timeout(run, aggregation->request.options.timeout_ms);
+    bool is_good = true;
+    for (uint32_t i = 0; is_good && i < plan->sources_count; i++) {
+        const struct plan_source *source = &plan->sources[i];
+        is_good = source->kind < SOURCE_VALUE || !(source->is_used || source->is_replied) ||
+                  add_loader(&collector, i);
+    }
+    is_good = is_good && push_matches(&collector, aggregation) &&
+              pipeline_put_part(aggregation->pipeline, part, complete_row, &collector);
+    free_loaders(&collector.early);
+    free_loaders(&collector.late);
+    return is_good;
+}
