@@ -199,9 +199,7 @@ static bool add_blob(struct document_reader *reader, struct slice blob)
                        blob.size, vector_bytes(options));
         return fail(reader, problem);
     }
-    reader->steps += options->dimension / 4;
-    return vector_has_nan(options->element, blob) ? fail(reader, "has an element that is NaN")
-                                                  : add_bytes(reader, blob);
+    return add_bytes(reader, blob);
 }
 
 static bool read_hash_field(struct document_reader *reader, const struct container *hash)
