@@ -5,7 +5,7 @@ import {call, Refusal} from './node.js';
 import {confirmFirst, el, linkToOwner} from './parts.js';
 
 /** They hit everybody, and cannot be taken back. */
-const GRAVE = ['flushall', 'flushdb', 'swapdb', 'shutdown', 'debug', 'script flush', 'function flush'];
+const GRAVE = ['flushall', 'flushdb', 'swapdb', 'shutdown', 'debug', 'script flush', 'function flush', 'ft.dropindex', 'ft.drop'];
 const SHOWN_LINES = 2000;
 const KEPT_ANSWERS = 50;
 const lines = []; // typed so far; they last as long as the page

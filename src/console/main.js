@@ -4,6 +4,7 @@ import {activity} from './activity.js';
 import {backup} from './backup.js';
 import {cluster} from './cluster.js';
 import {command} from './command.js';
+import {indexes} from './indexes.js';
 import {keys} from './keys.js';
 import {memory} from './memory.js';
 import {call, forgetUser, hasUser, setUser} from './node.js';
@@ -12,7 +13,7 @@ import {beat, consoleOf, latest, listeners} from './pulse.js';
 import {shards} from './shards.js';
 import {judge, PROBLEM, sentence, sum} from './verdict.js';
 
-const VIEWS = {cluster, shards, keys, memory, command, activity, backup};
+const VIEWS = {cluster, shards, keys, indexes, memory, command, activity, backup};
 const view = document.getElementById('view');
 let leave = null;
 

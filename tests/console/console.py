@@ -168,6 +168,32 @@ class Person:
             self.node.ask("DEL", key)
         self.keep("sketch")
 
+    def queries_an_index(self) -> None:
+        browser = self.browser
+        browser.click("Indexes")
+        browser.reads("There are no indexes.")
+        for i in range(12):
+            self.node.ask("HSET", f"book:{i:02}", "title", f"Tales of <b>Zoë</b>, part {i}", "year", 1900 + i)
+        self.node.ask("HSET", "book:odd", "year", "soon")
+        self.node.ask(*"FT.CREATE books PREFIX 1 book: SCHEMA title TEXT year NUMERIC".split())
+        browser.reads("title TEXT, year NUMERIC\t12\t")
+        browser.reads("Ready")
+        browser.click("1")
+        browser.reads("book:odd: ")
+        browser.write("Query", "zoë")
+        browser.click("Search")
+        browser.reads("12 documents match.")
+        browser.click("Next")
+        browser.reads("11 to 12")
+        browser.reads("title: Tales of <b>Zoë</b>, part 11")
+        self.keep("indexes")
+        browser.write("Query", "@year:[1900")
+        browser.click("Search")
+        browser.reads("Syntax error at offset")
+        self.node.ask("FT.DROPINDEX", "books", "DD")
+        browser.reads("There are no indexes.")
+        browser.click("Keys")
+
     def tells_similar_names_apart(self) -> None:
         browser = self.browser
         names = {"odd:a b": "odd:a b", "odd:a  b": r"odd:a\x20\x20b", "odd:a b ": r"odd:a b\x20",
@@ -371,6 +397,7 @@ STEPS: list[Callable[[Person], None]] = [
     Person.goes_through_keys_of_all_types,
     Person.explores_a_document,
     Person.sees_what_sketches_hold,
+    Person.queries_an_index,
     Person.tells_similar_names_apart,
     Person.sees_invisible_characters_in_values,
     Person.searches_by_pattern,
