@@ -324,6 +324,10 @@ bench-spanning: $(BUILD)/quorum $(BUILD)/delay-proxy    ## measure scripts and l
 bench-scaling: $(addprefix $(BUILD)/,quorum delay-proxy)    ## measure round trips and capacity with more shards (4 minutes)
 	@deps/install.sh build test
 	@cd build && ../tests/bench/scaling.py $(abspath $(BUILD))
+.PHONY: bench-search
+bench-search: $(addprefix $(BUILD)/,quorum bench-text bench-vectors)    ## measure text and vector indexes (10 minutes)
+	@deps/install.sh build test bench
+	@cd build && ../tests/bench/search.py $(abspath $(BUILD))
 .PHONY: bench-modules
 bench-modules: $(addprefix $(BUILD)/,quorum bench-json)    ## measure JSON documents and Bloom filters (2 minutes)
 	@deps/install.sh build test

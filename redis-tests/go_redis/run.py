@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""run.py -- go-redis's own specs for JSON and the sketches, against real nodes.
+"""run.py -- go-redis's own specs for JSON, search and the sketches, against real nodes.
 
     redis-tests/go_redis/run.py BUILD PROGRAM [--target follower|shards|one] [--labels EXPRESSION]
 
@@ -66,7 +66,7 @@ def main() -> int:
     parser.add_argument("build")
     parser.add_argument("program", type=Path)
     parser.add_argument("--target", choices=TARGETS, default="follower")
-    parser.add_argument("--labels", default="json || probabilistic", help="such as 'bloom || cms'")
+    parser.add_argument("--labels", default="json || search || probabilistic", help="such as 'bloom || cms'")
     options = parser.parse_args()
     enter_own_network()
     shards, nodes = TARGETS[options.target]

@@ -28,6 +28,7 @@ import modules
 import network
 import pipelines
 import scaling
+import search
 import servers
 import shards
 import spanning
@@ -63,7 +64,7 @@ class Plan:
             self.phases += ["overload", "types", "growth", "nodes", "values", "dataset", "storage",
                             "amplification", "start", "containers", "snapshots", "network",
                             "pipelines", "writes", "memory", "shards", "forwarding", "spanning",
-                            "scaling", "archive", "modules"]
+                            "scaling", "archive", "modules", "search"]
 
 
 class Bench:
@@ -470,6 +471,9 @@ class Bench:
 
     def phase_modules(self) -> None:
         self.texts.append(modules.run(self.build, self.directory))
+
+    def phase_search(self) -> None:
+        self.texts.append(search.run(self.build, self.directory))
 
     def run(self, phases):
         try:
