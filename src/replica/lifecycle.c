@@ -3,6 +3,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "command/acl/acl_users.h"
+#include "command/search/search_node.h"
 #include "replica/apply/apply.h"
 #include "replica/apply/metering.h"
 #include "replica/apply/retries.h"
@@ -21,6 +22,7 @@
 #include "replica/read/due_reads.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/eviction.h"
+#include "replica/resources/indexes.h"
 #include "replica/resources/log_debt.h"
 #include "replica/resources/recency.h"
 #include "replica/settings/access.h"
@@ -136,6 +138,7 @@ static void init_parts(struct replica *replica, const struct replica_start *star
     read_rounds_init(&replica->rounds, hash_mix(seed, 1) << 20);
     list_init(&replica->inbox.batches);
     prng_init(&replica->prng, hash_mix(seed, 2));
+    indexes_create(replica, hash_mix(seed, start->incarnation));
     replica->is_state_missing = start->is_state_missing;
     quarantine_init(replica, start->applying);
     skips_note_entries(replica->skips, start->raft.entries, start->raft.entries_count);
@@ -146,6 +149,7 @@ static void init_parts(struct replica *replica, const struct replica_start *star
     } else {
         replica->hash_seed = replica_hash_seed(start->raft.configuration.cluster_id);
         replica->keyspace = keyspace_create(replica->hash_seed);
+        search_node_attach(replica->search, replica->keyspace);
         replica->applied_configuration = start->raft.configuration;
         sequences_set_members(&replica->sequences, &start->raft.configuration);
     }
@@ -252,6 +256,7 @@ void replica_destroy(struct replica *replica)
     acl_users_deinit(replica->users);
     buf_deinit(&replica->first_users->lines);
     mem_free(replica->users);
+    search_node_destroy(replica->search);
     keyspace_destroy(replica->keyspace);
     change_log_deinit(&replica->changes);
     raft_destroy(replica->raft);

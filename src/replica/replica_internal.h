@@ -31,6 +31,7 @@ struct replica {
     struct raft *raft;
     struct keyspace *keyspace;
     struct script_engine *scripts;
+    struct search_node *search; /* resources/indexes.h */
     struct script_clock script_clock;
     struct acl_users *users;
     struct first_users *first_users;

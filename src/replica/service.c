@@ -141,6 +141,7 @@ void replica_prepare_read(struct replica *replica, struct command_context *conte
     context->told_ms = told_ms > now_ms ? told_ms : now_ms;
     context->bulk_bytes_max = replica->options.bulk_bytes_max;
     context->is_redis_7_0 = replica->options.redis_version < REDIS_VERSION_7_2;
+    context->search = replica->search;
     context->scripts = replica->scripts;
     context->clock = &replica->script_clock;
     script_engine_set_level(context->scripts, keyspace_level(context->keyspace));
@@ -150,6 +151,11 @@ void replica_prepare_read(struct replica *replica, struct command_context *conte
 struct script_engine *replica_scripts(const struct replica *replica)
 {
     return replica->scripts;
+}
+
+struct search_node *replica_search(const struct replica *replica)
+{
+    return replica->search;
 }
 
 bool replica_is_state_missing(const struct replica *replica)

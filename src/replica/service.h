@@ -111,6 +111,9 @@ bool replica_is_data_dropped(const struct replica *replica);
 /* What scripts run in: replica_prepare_read hands it over. */
 struct script_engine *replica_scripts(const struct replica *replica);
 
+/* The contents of the search indexes on this node. */
+struct search_node *replica_search(const struct replica *replica);
+
 /* Who may log in and do what, as of the applied index. */
 struct acl_users *replica_users(const struct replica *replica);
 

@@ -25,6 +25,7 @@
 #include "replica/read/due_reads.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/disk_full.h"
+#include "replica/resources/indexes.h"
 #include "replica/resources/log_debt.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/resources/recency.h"
@@ -250,6 +251,7 @@ static uint64_t next_deadline(const struct replica *replica)
     earlier(&deadline_ms, snapshot_save_deadline_ms(replica));
     earlier(&deadline_ms, snapshot_send_deadline_ms(replica));
     earlier(&deadline_ms, snapshot_receive_deadline_ms(replica));
+    earlier(&deadline_ms, indexes_deadline_ms(replica));
     earlier(&deadline_ms, shards_deadline_ms(replica));
     earlier(&deadline_ms, calls_deadline_ms(replica));
     earlier(&deadline_ms, replica->audience.deadline_ms(replica->audience.context));
@@ -346,6 +348,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     ask_reads(replica);
     complete_reads(replica);
     give_up_overdue(replica);
+    has_more = indexes_turn(replica) || has_more; /* before the clients of its jobs are answered */
     if (!replica_is_paused(replica)) {
         has_more = work_do(replica, end_for_audience) || has_more;
     } else {
@@ -354,7 +357,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     if (!replica_is_paused(replica)) {
         has_more = keyspace_do_housekeeping(replica->keyspace) || has_more;
     }
-    has_more = calls_turn(replica) || has_more;
+    has_more = calls_turn(replica) || indexes_have_work(replica) || has_more;
     shards_flush(replica);
     *ready = (struct replica_ready){.deadline_ms = next_deadline(replica),
                                     .has_more_work = has_more || replica->pace->is_answering,

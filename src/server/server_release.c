@@ -6,6 +6,7 @@
  */
 #include "base/min_max.h"
 #include "base/queue_memory.h"
+#include "command/search/search_node.h"
 #include "kv/keyspace/keyspace_compact.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_snapshot.h"
@@ -40,7 +41,9 @@ static void look(struct server *server)
     struct release_view view = {.now_ms = server->loop.now_ms,
                                 .node_bytes = server->memory.usable_bytes,
                                 .data_bytes = keyspace_data_bytes(keyspace),
-                                .used_bytes = server->startup_bytes + stats.memory_bytes,
+                                .used_bytes =
+                                    server->startup_bytes + stats.memory_bytes +
+                                    search_node_bytes(replica_search(server->loop.replica)),
                                 .removed_bytes = keyspace_snapshot_memory(keyspace),
                                 .reads = stats.hits + stats.misses,
                                 .writes = stats.mutations,

@@ -2,6 +2,8 @@
 #include "client/stats/client_stats.h"
 
 #include "client/executor_internal.h"
+#include "command/search/search_node.h"
+#include "replica/service.h"
 #include "script/script.h"
 
 bool executor_sample(struct executor *executor)
@@ -40,7 +42,8 @@ void executor_count_error(struct executor *executor, struct slice text)
 uint64_t executor_note_memory(struct executor *executor, const struct host_facts *facts,
                               const struct keyspace_stats *stats)
 {
-    uint64_t used_bytes = facts->memory_startup_bytes + stats->memory_bytes;
+    uint64_t used_bytes = facts->memory_startup_bytes + stats->memory_bytes +
+                          search_node_bytes(replica_search(executor->replica));
     if (used_bytes > executor->stats->memory_peak_bytes) {
         executor->stats->memory_peak_bytes = used_bytes;
     }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/address.h"
+#include "base/min_max.h"
 #include "base/version.h"
 #include "client/auth/audit.h"
 #include "client/blocking/blocked.h"
@@ -160,9 +161,8 @@ static void memory(struct info *info)
              (double)(info->executor->stats->memory_peak_bytes + (stats.memory_bytes == 0)));
     LINE("maxmemory_policy:%s\r\n", eviction_policy_names[options->policy]);
     info_allocator_memory(info->out, stats.memory_bytes, facts->memory_resident_bytes);
-    uint64_t counted_bytes =
-        facts->memory_startup_bytes + keyspace_lasting_bytes(replica_keyspace(info->replica));
-    LINE("mem_not_counted_for_evict:%llu\r\n", (u64)(stats.memory_bytes - counted_bytes));
+    uint64_t counted_bytes = facts->memory_startup_bytes + memory_guard_data_bytes(info->replica);
+    LINE("mem_not_counted_for_evict:%llu\r\n", (u64)minus_u64(stats.memory_bytes, counted_bytes));
     const struct keyspace *keyspace = replica_keyspace(info->replica);
     LINE("retry_memory:%llu\r\nretry_max_memory:%llu\r\n", (u64)keyspace_retry_use(keyspace)->bytes,
          (u64)keyspace_budgets(keyspace)->retry_bytes_max);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "client/stats/metrics_internal.h"
+#include "command/search/search_node.h"
 #include "replica/resources/memory_guard.h"
 
 static void write_memory(struct metrics *metrics)
@@ -12,7 +13,8 @@ static void write_memory(struct metrics *metrics)
     keyspace_get_stats(replica_keyspace(replica), &stats);
     metric_text_gauge(text, "quorum_memory_used_bytes",
                       "Memory used by keys and values, plus the memory allocated at startup.",
-                      (int64_t)(stats.memory_bytes + metrics->facts.memory_startup_bytes),
+                      (int64_t)(stats.memory_bytes + search_node_bytes(replica_search(replica)) +
+                                metrics->facts.memory_startup_bytes),
                       METRIC_WHOLE);
     metric_text_gauge(text, "quorum_memory_max_bytes",
                       "Memory limit for data (maxmemory); 0 means no limit.",

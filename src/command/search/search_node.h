@@ -8,16 +8,9 @@
 
 #include "command/command.h"
 #include "command/search/search_run.h"
+#include "command/search/search_site.h"
 
 struct search_node;
-
-struct search_host {
-    void *context;
-    uint64_t (*now_us)(void *context); /* monotonic */
-    /* The bytes by which indexes and queries may still grow on this node. */
-    uint64_t (*find_room)(void *context);
-    uint64_t (*request_timeout_ms)(void *context);
-};
 
 /* The host is copied. */
 struct search_node *search_node_create(const struct search_host *host, uint64_t seed);
@@ -30,6 +23,8 @@ void search_node_attach(struct search_node *node, struct keyspace *keyspace);
 
 /* Works for one slice, and returns whether more is left. Call it only between entries. */
 bool search_node_turn(struct search_node *node);
+/* Whether work is left, which a handler may have added since the last turn. */
+bool search_node_has_work(const struct search_node *node);
 /* When search_node_turn is due although no work is left, or UINT64_MAX. */
 uint64_t search_node_due_ms(const struct search_node *node);
 
@@ -38,6 +33,16 @@ bool search_node_is_behind(const struct search_node *node);
 
 /* Of indexes, marks, queries and cursors. This takes no longer than a visit of each index. */
 uint64_t search_node_bytes(const struct search_node *node);
+
+/* The part of that which only removing keys or indexes would give back. It is an estimate, in which
+ * a document stops counting when its key is removed, although its memory is freed later. */
+uint64_t search_node_lasting_bytes(const struct search_node *node);
+
+/* What removing a key of database 0 takes off search_node_lasting_bytes. */
+uint64_t search_node_key_bytes(const struct search_node *node, const struct item *item);
+
+/* Of indexes that were dropped or replaced, and that search_node_turn has yet to free. */
+uint64_t search_node_freeing_bytes(const struct search_node *node);
 
 typedef void index_state_visitor(void *context, struct slice name, const struct index_state *state);
 void search_node_visit(const struct search_node *node, index_state_visitor *visit, void *context);

@@ -38,7 +38,8 @@ MUST_CHECK bool search_run_load(struct search_run *run, struct slice key, struct
 struct index_state {
     struct index_figures figures;
     bool is_building;
-    double progress; /* of the build, from 0 to 1 */
+    bool lacks_memory; /* so the build has paused */
+    double progress;   /* of the build, from 0 to 1 */
     uint64_t marked_keys;
     uint64_t uses; /* queries on this node */
 };
@@ -68,7 +69,7 @@ struct search_form {
 
 extern const struct search_form ft_search_form, ft_aggregate_form, ft_info_form;
 
-/* The cursors of the node, and its monotonic time, for FT.CURSOR. */
+/* The cursors of the node, and its monotonic time, for FT.CURSOR. NULL: context->search is. */
 struct cursors *search_run_cursors(const struct command_context *context, uint64_t *now_ms);
 
 #endif

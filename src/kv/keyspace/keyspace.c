@@ -242,6 +242,9 @@ struct item *keyspace_take(struct keyspace *keyspace, const struct spot *spot)
 void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
 {
     keyspace_preserve(keyspace, spot);
+    if (spot->number == 0 && (keyspace->watched_databases & 1) != 0) {
+        keyspace->watcher->on_removal(keyspace->watcher->context, *spot->link);
+    }
     keyspace_note_leaving(keyspace, spot, *spot->link);
     keyspace_tell_gone(keyspace, spot, *spot->link);
     keyspace_retire(keyspace, spot, keyspace_take(keyspace, spot), false);

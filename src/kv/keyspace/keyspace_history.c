@@ -77,6 +77,9 @@ static void record_database(struct keyspace *keyspace, uint32_t database, uint64
 
 void keyspace_note_flushing(struct keyspace *keyspace, uint32_t database)
 {
+    if (database == 0 && keyspace->watcher != NULL) {
+        keyspace->watcher->on_database(keyspace->watcher->context);
+    }
     if (keyspace->section != NULL) {
         journal_save_databases(keyspace);
     }

@@ -24,6 +24,7 @@
 #include "kv/keyspace/large_containers.h"
 #include "kv/keyspace/recorder.h"
 #include "kv/keyspace/removals.h"
+#include "kv/keyspace/watcher.h"
 #include "kv/snapshot_window.h"
 #include "kv/state_hash.h"
 #include "kv/types/expiry_clock.h"
@@ -171,6 +172,8 @@ struct keyspace {
     void *listener_context;
     struct change_log *changes;      /* NULL: none is kept */
     const struct recorder *recorder; /* NULL: none */
+    const struct watcher *watcher;   /* NULL: none */
+    uint32_t watched_databases;      /* a bit for each one whose keys it is notified of */
     struct slot_state slots;
     struct journal_section *section; /* the innermost one; NULL: changes are not journaled */
     struct journal *journal;         /* NULL before the first section */
@@ -193,7 +196,20 @@ struct spot keyspace_spot(struct keyspace *keyspace, uint32_t database, struct s
 /* The number of the database with a slot, or KEYSPACE_DATABASES. */
 uint32_t keyspace_database_of_slot(const struct keyspace *keyspace, uint32_t slot);
 
-bool keyspace_is_due(const struct keyspace *keyspace, const struct item *item);
+void keyspace_call_watcher(const struct keyspace *keyspace, const struct spot *spot,
+                           const struct item *item);
+
+/* The key at the spot is about to change; the link is to its item, or NULL. */
+static inline void keyspace_notify_watcher(const struct keyspace *keyspace, const struct spot *spot,
+                                           struct item *const *link)
+{
+    if ((keyspace->watched_databases >> spot->number & 1) != 0) {
+        keyspace_call_watcher(keyspace, spot, link == NULL ? NULL : *link);
+    }
+}
+
+/* Returns an exact copy of a key's container, with its due fields. */
+struct container *keyspace_copy_stored(struct keyspace *keyspace, const struct container *from);
 
 static inline bool keyspace_is_hidden(const struct keyspace *keyspace, uint32_t database,
                                       struct slice key)
@@ -334,6 +350,7 @@ void keyspace_encode_ahead(struct keyspace *keyspace, const struct spot *spot);
 static inline void keyspace_preserve(struct keyspace *keyspace, const struct spot *spot)
 {
     changed_map_add(&spot->database->changed, spot->hash);
+    keyspace_notify_watcher(keyspace, spot, spot->link);
     if (keyspace->section != NULL) {
         journal_save_key(keyspace, spot);
     }

@@ -93,29 +93,15 @@ static struct item *take_held(struct saved_key *saved)
     return item;
 }
 
-static struct container *copy_container(struct keyspace *keyspace, const struct container *from)
-{
-    if (from->is_pack) {
-        size_t size = container_pack_size(container_as_pack(from));
-        return memcpy(cell_alloc(size), from, size);
-    }
-    /* container_copy leaves out the fields that are due. */
-    const struct expiry_clock clock = keyspace->expiry;
-    keyspace->expiry = (struct expiry_clock){.due_ms = 0};
-    struct container *copy = container_copy(from, keyspace->databases[0].dict.hash_seed);
-    keyspace->expiry = clock;
-    return copy;
-}
-
 static void hold_copy(struct keyspace *keyspace, struct saved_key *saved, const struct value *value)
 {
     const struct saved_key *origin = saved->origin;
     bool is_volatile = origin->expiry_ms != KEYSPACE_NEVER;
-    hold(saved,
-         value->container == NULL
-             ? item_create(origin->name.key, value, is_volatile)
-             : item_create_container(origin->name.key, copy_container(keyspace, value->container),
-                                     is_volatile));
+    hold(saved, value->container == NULL
+                    ? item_create(origin->name.key, value, is_volatile)
+                    : item_create_container(origin->name.key,
+                                            keyspace_copy_stored(keyspace, value->container),
+                                            is_volatile));
 }
 
 /* Returns whether the value at the key is still live. */

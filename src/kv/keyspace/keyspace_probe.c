@@ -19,6 +19,17 @@ int64_t keyspace_end_probe(struct keyspace *keyspace)
     return met_ms == 0 || met_ms > keyspace->paused_until_ms ? met_ms : keyspace->paused_until_ms;
 }
 
+int64_t keyspace_probe_horizon_ms(const struct keyspace *keyspace)
+{
+    return expiry_clock_horizon_ms(&keyspace->expiry);
+}
+
+bool keyspace_probe_note(struct keyspace *keyspace, int64_t expiry_ms)
+{
+    return !expiry_clock_is_due(&keyspace->expiry, expiry_ms) &&
+           expiry_ms <= keyspace_probe_horizon_ms(keyspace);
+}
+
 void keyspace_uncount_probe(struct keyspace *keyspace)
 {
     struct keyspace_stats *stats = &keyspace->stats;

@@ -235,6 +235,9 @@ uint64_t keyspace_operations_in_slot(const struct keyspace *keyspace, uint32_t s
 
 void keyspace_hide_slots(struct keyspace *keyspace, const struct slot_set *slots)
 {
+    if (keyspace->watcher != NULL && memcmp(&keyspace->slots.hidden, slots, sizeof(*slots)) != 0) {
+        keyspace->watcher->on_hidden(keyspace->watcher->context);
+    }
     keyspace->slots.hidden = *slots;
     keyspace->slots.has_hidden = slot_set_count(slots) > 0;
     if (keyspace->slots.has_hidden) {

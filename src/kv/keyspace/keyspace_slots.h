@@ -53,7 +53,7 @@ uint64_t keyspace_operations_in_slot(const struct keyspace *keyspace, uint32_t s
 /* Hides the keys of exactly these slots; the set is copied. This is no mutation: the caller keeps
  * the set in replicated state, and calls this function again after a restore. */
 void keyspace_hide_slots(struct keyspace *keyspace, const struct slot_set *slots);
-/* The value of a hidden key may have arrived only in part, so its type's code must not read it. */
+/* The value of a hidden key may have arrived only in part, so no command may read it. */
 bool keyspace_hides(const struct keyspace *keyspace, struct slice key);
 
 /* As keyspace_content_hash, but with the hidden keys, which a snapshot has too. */

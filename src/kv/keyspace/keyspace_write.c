@@ -16,6 +16,7 @@ void keyspace_stamp(const struct keyspace *keyspace, struct item *item)
 void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct item *item,
                      int64_t expiry_ms)
 {
+    keyspace_notify_watcher(keyspace, spot, NULL);
     if (keyspace->section != NULL) {
         journal_save_key(keyspace, spot);
     }

@@ -9,6 +9,7 @@
 #include "base/logger.h"
 #include "command/acl/acl_users.h"
 #include "command/meter.h"
+#include "command/search/search_node.h"
 #include "command/stream/stream_wait.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/metering.h"
@@ -349,6 +350,7 @@ static void apply_configuration(struct replica *replica, const struct raft_entry
         struct keyspace *empty = replica->keyspace;
         replica->hash_seed = replica_hash_seed(configuration.cluster_id);
         replica->keyspace = keyspace_create(replica->hash_seed);
+        search_node_attach(replica->search, replica->keyspace);
         keyspace_bury(replica->keyspace, empty);
         options_follow_changes(replica);
     }
@@ -432,7 +434,7 @@ bool apply_committed(struct replica *replica)
     if (snapshot_receive_holds_apply(replica)) {
         return false;
     }
-    if (replica->patience->holds_apply) {
+    if (replica->patience->holds_apply || search_node_is_behind(replica->search)) {
         return true;
     }
     if (replica->applied_index < replica->commit_index) {

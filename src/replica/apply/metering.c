@@ -20,7 +20,7 @@ enum {
     UNSAVED_STEPS_MAX = 500 * 1000 * 1000,
 };
 
-static uint64_t find_room_below_maxmemory(const struct replica *replica)
+uint64_t metering_room_below_maxmemory(const struct replica *replica)
 {
     uint64_t limit = replica->options.memory.bytes_max;
     if (limit == 0) {
@@ -31,7 +31,7 @@ static uint64_t find_room_below_maxmemory(const struct replica *replica)
         limit = max_u64(limit, eviction->bytes);
     }
     limit += limit / 4 > OVERSHOOT_BYTES_MIN ? limit / 4 : OVERSHOOT_BYTES_MIN;
-    uint64_t used = keyspace_lasting_bytes(replica->keyspace);
+    uint64_t used = memory_guard_data_bytes(replica);
     return limit > used ? limit - used : 0;
 }
 
@@ -47,7 +47,7 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
     if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
         return;
     }
-    uint64_t room = find_room_below_maxmemory(replica);
+    uint64_t room = metering_room_below_maxmemory(replica);
     uint64_t safe_room = memory_guard_room_bytes(replica);
     room = room < safe_room ? room : safe_room;
     if (memory_guard_is_overrun(replica)) {
@@ -83,13 +83,18 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
     return meter;
 }
 
+uint64_t metering_read_room(const struct replica *replica)
+{
+    uint64_t bytes = memory_guard_transient_bytes(replica);
+    /* A read frees its memory again, so it may use some of what a snapshot install would need. */
+    return bytes == UINT64_MAX ? bytes : bytes / 2;
+}
+
 static uint64_t find_read_room(void *context)
 {
     struct replica *replica = context;
-    uint64_t bytes = memory_guard_transient_bytes(replica);
     replica->metering->has_asked_room = true;
-    /* A read frees its memory again, so it may use some of what a snapshot install would need. */
-    return bytes == UINT64_MAX ? bytes : bytes / 2;
+    return metering_read_room(replica);
 }
 
 void replica_meter_read(struct replica *replica, struct meter *meter)

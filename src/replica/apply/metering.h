@@ -32,6 +32,11 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
 /* Bytes by which the entry that is being applied may still grow the data; UINT64_MAX: no limit. */
 uint64_t metering_entry_room(const struct replica *replica);
 
+/* Bytes by which admitted work may still grow the data under maxmemory, which it may exceed a
+ * little; and bytes that a read may take for a moment. UINT64_MAX: no limit. */
+uint64_t metering_room_below_maxmemory(const struct replica *replica);
+uint64_t metering_read_room(const struct replica *replica);
+
 /* Prepares a meter for a command of the entry. Returns NULL below LEVEL_BUDGETS. */
 struct meter *metering_begin(struct replica *replica, struct meter *meter);
 

@@ -12,8 +12,10 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "command/command_events.h"
+#include "command/search/search_node.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/memory_guard.h"
 
 enum {
     /* Victims of a page, and keys looked at for them in one database. */
@@ -83,7 +85,7 @@ void eviction_deinit(struct eviction *eviction)
 /* What is held against maxmemory: used_memory without what goes by itself. */
 static uint64_t counted_bytes(const struct replica *replica)
 {
-    return keyspace_lasting_bytes(replica->keyspace) + replica->options.memory.startup_bytes;
+    return memory_guard_data_bytes(replica) + replica->options.memory.startup_bytes;
 }
 
 /* ---- Refusing ---- */
@@ -235,6 +237,7 @@ static uint64_t name_best(struct replica *replica, uint64_t wanted_bytes, uint32
         struct slice key = keyspace_item_key(victim->item);
         batch_put_command(&eviction->names, victim->database, &key, 1);
         bytes += keyspace_item_memory(victim->item);
+        bytes += victim->database == 0 ? search_node_key_bytes(replica->search, victim->item) : 0;
         *names_count += 1;
     }
     return bytes;
@@ -290,7 +293,7 @@ uint32_t eviction_put_batch(struct replica *replica, struct buf *payload)
         replica->applied_index < eviction->settled_index) {
         return 0;
     }
-    uint64_t bytes = keyspace_lasting_bytes(replica->keyspace);
+    uint64_t bytes = memory_guard_data_bytes(replica);
     uint64_t grown_bytes = bytes > eviction->expected_bytes ? bytes - eviction->expected_bytes : 0;
     grown_bytes = eviction->expected_bytes == 0 ? 0 : grown_bytes;
     eviction->expected_bytes = bytes;

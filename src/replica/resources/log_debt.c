@@ -3,6 +3,7 @@
 
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/memory_guard.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/patience.h"
 
@@ -47,7 +48,7 @@ static void count_waiting(struct replica *replica)
 static uint64_t budget_bytes(const struct replica *replica)
 {
     uint64_t node_bytes = replica->options.snapshot.node_bytes;
-    uint64_t data_bytes = keyspace_lasting_bytes(replica->keyspace);
+    uint64_t data_bytes = memory_guard_data_bytes(replica);
     uint64_t available_bytes = replica->self_info.memory.available_bytes;
     if (available_bytes != 0 && available_bytes < data_bytes + node_bytes / TIGHT_DIVISOR) {
         return node_bytes / TIGHT_BUDGET_DIVISOR;

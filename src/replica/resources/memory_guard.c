@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "command/search/search_node.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_compact.h"
 #include "replica/members/node_info.h"
@@ -142,6 +143,7 @@ static uint64_t available_bytes(const struct replica *replica,
     uint64_t held = keyspace_has_garbage(keyspace) && !keyspace_snapshot_holds_flushed(keyspace)
                         ? held_bytes(keyspace)
                         : keyspace_lasting_bytes(keyspace);
+    held += search_node_bytes(replica->search);
     if (replica->receive->restore != NULL) {
         held += held_bytes(replica_restore_keyspace(replica->receive->restore));
     }
@@ -179,7 +181,7 @@ bool memory_guard_fits_snapshot(const struct replica *replica, uint64_t file_byt
     if (memory->capacity_bytes != 0) {
         loaded = min_u64(loaded, safe_bytes_of(replica, memory));
     }
-    uint64_t both = held_bytes(replica->keyspace) + loaded;
+    uint64_t both = held_bytes(replica->keyspace) + search_node_bytes(replica->search) + loaded;
     return (node_bytes == 0 || both <= node_bytes / 8 * 7) &&
            (memory->available_bytes == 0 || both <= memory->available_bytes);
 }
@@ -287,7 +289,8 @@ void memory_guard_turn(struct replica *replica)
     for (uint32_t i = 0; i < configuration->members_count; i++) {
         count_member(replica, configuration->members[i].id, guard);
     }
-    guard->data_bytes = keyspace_lasting_bytes(replica->keyspace);
+    guard->index_bytes = search_node_lasting_bytes(replica->search);
+    guard->data_bytes = memory_guard_data_bytes(replica);
     review_eviction(replica, guard);
     guard->is_full = guard->is_known && guard->data_bytes >= guard->full_bytes;
     uint64_t share = minus_u64(guard->full_bytes, guard->data_bytes) / PENDING_DIVISOR;
@@ -303,10 +306,15 @@ const struct memory_guard *memory_guard_of(const struct replica *replica)
     return &replica->eviction->guard;
 }
 
+uint64_t memory_guard_data_bytes(const struct replica *replica)
+{
+    return keyspace_lasting_bytes(replica->keyspace) + memory_guard_of(replica)->index_bytes;
+}
+
 uint64_t memory_guard_room_bytes(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
-    return guard->is_known ? minus_u64(guard->full_bytes, keyspace_lasting_bytes(replica->keyspace))
+    return guard->is_known ? minus_u64(guard->full_bytes, memory_guard_data_bytes(replica))
                            : UINT64_MAX;
 }
 

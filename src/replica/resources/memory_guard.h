@@ -35,7 +35,8 @@ struct memory_guard {
     uint64_t available_bytes; /* the lowest size that a member's free memory allows the data */
     uint64_t full_bytes;      /* where writes are refused: safe_bytes, or more under eviction */
     uint64_t longest_string_bytes;
-    uint64_t data_bytes;        /* what the data takes */
+    uint64_t data_bytes;        /* what the data takes, with the indexes */
+    uint64_t index_bytes;       /* search_node_lasting_bytes */
     uint64_t capacity_member;   /* the member with the lowest capacity */
     uint64_t capacity_bytes;    /* what the data and a write in transit may take */
     uint64_t borrowed_bytes;    /* what the reserve lends when the capacity is used up */
@@ -74,7 +75,11 @@ void memory_guard_turn(struct replica *replica);
 /* The result of the last review; borrowed for the replica's life. */
 const struct memory_guard *memory_guard_of(const struct replica *replica);
 
-/* Bytes by which the data, as keyspace_lasting_bytes counts it, may still grow before the guard
+/* What is held against the limits: the keys as they are now, and the search indexes as of the last
+ * review. Nodes differ in it, so no applied command may depend on it. Takes constant time. */
+uint64_t memory_guard_data_bytes(const struct replica *replica);
+
+/* Bytes by which the data, as memory_guard_data_bytes counts it, may still grow before the guard
  * refuses writes. 0: it refuses them. UINT64_MAX: no limit is known. maxmemory is
  * not part of it. Takes constant time. */
 uint64_t memory_guard_room_bytes(const struct replica *replica);

@@ -1,6 +1,7 @@
 /* move_target.c -- the leader of a move's target puts the source's steps into its log. */
 #include "replica/resources/eviction.h"
 #include "replica/resources/log_debt.h"
+#include "replica/resources/memory_guard.h"
 #include "replica/settings/settings.h"
 #include "replica/shard/shards_internal.h"
 #include "replica/write/pace.h"
@@ -69,7 +70,7 @@ static enum room find_room(const struct replica *replica, uint64_t more_bytes)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
     uint64_t limit = shard_status_memory_limit(replica);
-    uint64_t bytes = keyspace_lasting_bytes(replica->keyspace);
+    uint64_t bytes = memory_guard_data_bytes(replica);
     uint64_t grown_bytes = bytes + move_room_for_chunk(more_bytes);
     if (limit == 0 || (more_bytes == 0 && replica->shards->state.move.chunks == 0) ||
         grown_bytes <= move_room_ceiling(limit)) {

@@ -122,7 +122,7 @@ static const char *find_load_refusal(const struct replica *replica,
                                      char text[SHARD_REPLACE_REFUSAL_BYTES])
 {
     const struct memory_guard *guard = memory_guard_of(replica);
-    if (guard->is_known && keyspace_lasting_bytes(replica->keyspace) > guard->safe_bytes) {
+    if (guard->is_known && memory_guard_data_bytes(replica) > guard->safe_bytes) {
         (void)snprintf(
             text, SHARD_REPLACE_REFUSAL_BYTES,
             "OOM the data exceeds the %llu MB that the new nodes can hold. Give them more "

@@ -12,6 +12,7 @@
 #include "replica/members/leader_priority.h"
 #include "replica/members/roster.h"
 #include "replica/resources/eviction.h"
+#include "replica/resources/memory_guard.h"
 #include "replica/settings/access.h"
 
 enum {
@@ -87,7 +88,7 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
         .move = state->move,
         .is_purging = shards->is_purging,
         .has_conflict = catalog_has_conflict(replica),
-        .memory_bytes = keyspace_lasting_bytes(replica->keyspace),
+        .memory_bytes = memory_guard_data_bytes(replica),
         .memory_limit_bytes = shard_status_memory_limit(replica),
         .operations = reported->operations,
         .has_access = true,

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "command/acl/acl_users.h"
 #include "command/command_events.h"
+#include "command/search/search_node.h"
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "replica/call/calls_turn.h"
 #include "replica/members/membership.h"
@@ -138,6 +139,7 @@ static void tell_all_changed(struct replica *replica)
 void restore_take(struct replica *replica, struct replica_restore *restore)
 {
     const struct replica_state_meta *meta = &restore->meta;
+    search_node_attach(replica->search, restore->keyspace);
     if (replica->keyspace != NULL) {
         shards_unload(replica);
         keyspace_bury(restore->keyspace, replica->keyspace);

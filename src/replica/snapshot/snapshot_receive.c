@@ -27,6 +27,7 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
+#include "command/search/search_node.h"
 #include "replica/apply/work.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
@@ -379,6 +380,7 @@ static void drop_data(struct replica *replica)
     replica->is_state_missing = true;
     replica->is_data_dropped = true;
     snapshot_save_abandon(replica);
+    search_node_attach(replica->search, NULL);
     keyspace_drop_data(replica->keyspace);
     /* The change feed reads the present value of each key that it reports. */
     change_log_restart(&replica->changes, replica->applied_index + 1);
@@ -400,7 +402,8 @@ static void make_room(struct replica *replica)
     if (!replica->is_data_dropped) {
         drop_data(replica);
     }
-    if (!keyspace_do_housekeeping(replica->keyspace)) {
+    if (!keyspace_do_housekeeping(replica->keyspace) &&
+        search_node_freeing_bytes(replica->search) == 0) {
         receive->awaits_room = false;
         orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
     }

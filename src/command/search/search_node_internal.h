@@ -1,0 +1,149 @@
+/* search_node_internal.h -- what the search_node*.c files and t_ft_query.c share. */
+#ifndef QUORUM_COMMAND_SEARCH_SEARCH_NODE_INTERNAL_H
+#define QUORUM_COMMAND_SEARCH_SEARCH_NODE_INTERNAL_H
+
+#include "command/search/live_index.h"
+#include "command/search/search_node.h"
+#include "kv/keyspace/watcher.h"
+
+/* How long FT.INFO, and a command that cannot wait for later turns, wait for a build. */
+enum { SEARCH_BRIEF_WAIT_MS = 100 };
+
+struct index_list {
+    struct live_index **items;
+    uint32_t count;
+    uint32_t capacity;
+};
+
+struct search_node {
+    struct search_site site;
+    struct watcher watcher;
+    bool must_review;          /* the indexes may differ from the catalog, or be stale */
+    struct index_list indexes; /* in the order of their names */
+    struct index_list retired;
+    uint32_t next_index;     /* the first one to work in the next turn */
+    uint64_t hidden_changes; /* how often other slots were hidden */
+
+    struct list jobs;
+    uint32_t jobs_count;
+    uint32_t paused_count; /* jobs that have a fiber */
+    uint64_t job_bytes;
+    bool has_completed; /* a job has become done in this turn */
+
+    struct cursors *cursors; /* NULL until they are needed */
+    uint64_t cursors_due_ms;
+};
+
+enum job_state {
+    JOB_READY,   /* its stage has not begun, or has to begin again */
+    JOB_WAITING, /* for its index; it has no fiber meanwhile */
+    JOB_RUNNING,
+    JOB_DONE, /* with its stage, or with an error */
+};
+
+/* Why a stage was stopped without an error. */
+enum job_interruption { JOB_UNINTERRUPTED, JOB_MUST_WAIT, JOB_MUST_RESTART };
+
+struct search_job {
+    struct list link;
+    struct search_node *node;
+    const struct search_form *form;
+    struct live_index *index; /* NULL: it merges parts */
+    struct schema *schema;    /* its own, if it merges parts */
+    /* Not NULL: it runs on the stack of this command, and pauses only through its meter. */
+    const struct command_context *caller;
+    enum job_state state;
+    enum job_interruption interruption;
+    bool is_finishing; /* the second stage; the first one collects the part */
+    struct search_task task;
+    struct search_error error;
+
+    struct text_list arguments;
+    struct text_list parts;
+    struct slice user;
+    void *texts; /* the memory of these three */
+    uint64_t text_bytes;
+    struct buf part;
+    struct buf out;
+    struct reply reply;
+    uint64_t counted_bytes; /* its share of job_bytes */
+
+    uint64_t begun_ms;
+    uint64_t timeout_at_ms;
+    uint64_t steps_max;
+    uint64_t steps_option; /* command-max-steps */
+    uint64_t paid_steps;   /* to the caller's meter */
+
+    bool describes;      /* it does not need a complete build */
+    uint64_t syncs_seen; /* it waits for a later sync */
+    bool is_reader;      /* the contents stay at its instant */
+    struct instant instant;
+    /* These outlive the instant, so that the part can be checked before it is used. */
+    bool has_seen_index;
+    uint64_t hidden_changes;
+    int64_t next_expiry_ms; /* of all documents at the instant */
+    int64_t horizon_ms;     /* what expires until then must not be returned (keyspace_probe.h) */
+    bool has_yielded;       /* once, so that its caller could wait for an expiry */
+};
+
+/* ---- search_node.c ---- */
+
+/* Finds an index by its name, after the indexes were made to match the catalog. */
+struct live_index *search_node_find(struct search_node *node, struct slice name);
+
+struct cursors *search_node_cursors(struct search_node *node);
+
+/* ---- search_node_job.c: one job ---- */
+
+/* Copies the context's arguments and the parts. NULL: there are too many jobs. */
+struct search_job *search_job_create(const struct command_context *context,
+                                     const struct search_form *form, struct live_index *index,
+                                     struct text_list parts);
+
+/* Begins the second stage, whose reply is meant for this one. */
+void search_job_begin_finish(struct search_job *job, const struct reply *reply);
+
+/* Starts or continues a job that is ready or running, until a monotonic time. */
+void search_job_run(struct search_job *job, uint64_t end_us);
+
+/* Lets a job read its index: at the instant of the sync that was reached, or else at present. */
+void search_job_admit(struct search_job *job);
+void search_job_stop_reading(struct search_job *job);
+
+/* Whether the part that it has or is collecting must not be used. */
+bool search_job_is_outdated(const struct search_job *job);
+
+/* Discards its work. It is then ready, or has failed because request-timeout has passed. */
+void search_job_restart(struct search_job *job);
+
+/* Discards its work. It is then done, and its error is the caller's to set. */
+void search_job_stop(struct search_job *job);
+
+/* Sets the error of a job that cannot wait for its index any longer. */
+void search_job_explain_wait(struct search_job *job);
+
+/* Returns false, and sets the error, if the time of its TIMEOUT option has come. */
+bool search_job_is_in_time(struct search_job *job, uint64_t now_ms);
+
+/* ---- search_node_schedule.c: all jobs ---- */
+
+/* Works on an index, and admits the jobs that have waited for it. */
+void search_jobs_work_on(struct search_node *node, struct live_index *index, uint64_t end_us);
+
+/* Does what it can for a job that is not done, until a monotonic time. */
+void search_jobs_advance(struct search_job *job, uint64_t end_us);
+
+/* Restarts the jobs that read an index. */
+void search_jobs_evict(struct search_node *node, const struct live_index *index);
+
+/* Stops the jobs of an index that is about to be retired. Their handlers start over. */
+void search_jobs_abandon(struct search_node *node, const struct live_index *index);
+
+/* Restarts outdated jobs, and ends the waits that are over. */
+void search_jobs_review(struct search_node *node);
+
+void search_jobs_run(struct search_node *node);
+bool search_jobs_have_work(const struct search_node *node);
+uint64_t search_jobs_due_ms(const struct search_node *node);
+
+#endif

@@ -1,0 +1,135 @@
+/* search_node_run.c -- what a command calls while it collects its part: see search_run.h. */
+#include "base/min_max.h"
+#include "command/meter.h"
+#include "command/search/search_node_internal.h"
+
+enum {
+    /* What a caller pays for a slice of indexing. This is enough for its meter to let it pause. */
+    SLICE_PRICE_STEPS = 100 * 1000,
+    /* Bounds a caller's wait for a build where the clock is simulated. */
+    BUILD_SLICES_MAX = 200,
+    LOAD_STEPS = 30,
+};
+
+void search_run_set_timeout(struct search_run *run, uint64_t timeout_ms)
+{
+    struct search_job *job = run->job;
+    if (timeout_ms != 0) {
+        /* One more, because begun_ms is rounded down. */
+        job->timeout_at_ms = job->begun_ms + min_u64(timeout_ms, INT64_MAX) + 1;
+    }
+}
+
+static bool interrupt(struct search_job *job, enum job_interruption interruption)
+{
+    job->interruption = interruption;
+    job->task.work.is_stopped = true;
+    return false;
+}
+
+static bool has_waited_for_build(const struct search_job *job, uint32_t slices)
+{
+    const struct index_build *build = &job->index->build;
+    return build->is_running &&
+           (build->lacks_memory || slices >= BUILD_SLICES_MAX ||
+            search_site_now_ms(job->task.site) >= job->begun_ms + SEARCH_BRIEF_WAIT_MS);
+}
+
+/* The caller cannot wait for later turns, so it does the indexing. No write is applied meanwhile.
+ * False: the job has an error. */
+static bool catch_up(struct search_job *job)
+{
+    struct live_index *index = job->index;
+    for (uint32_t slices = 0; !live_index_admits(index); slices++) {
+        if (slices > 0 && has_waited_for_build(job, slices)) {
+            return true;
+        }
+        if (slices > 0 && !command_spend(job->caller, SLICE_PRICE_STEPS)) {
+            return search_fail(&job->error, "ERR the command was stopped");
+        }
+        const uint64_t now_us = search_site_now_us(job->task.site);
+        if (!search_job_is_in_time(job, now_us / 1000)) {
+            return false;
+        }
+        search_jobs_evict(job->node, index);
+        index->sync.is_wanted = true;
+        search_jobs_work_on(job->node, index, now_us + SEARCH_SLICE_US);
+    }
+    return true;
+}
+
+/* False: the work was stopped. A job that only describes may continue during a build. */
+static bool begin_reading(struct search_job *job)
+{
+    struct search_work *work = &job->task.work;
+    if (work->is_stopped || (job->caller != NULL && !catch_up(job))) {
+        work->is_stopped = true;
+        return false;
+    }
+    if (job->is_reader) {
+        return true;
+    }
+    if (live_index_admits(job->index)) {
+        search_job_admit(job);
+        return true;
+    }
+    if (job->describes && (job->caller != NULL || has_waited_for_build(job, 0))) {
+        return true;
+    }
+    if (job->caller == NULL) {
+        return interrupt(job, JOB_MUST_WAIT);
+    }
+    search_job_explain_wait(job);
+    work->is_stopped = true;
+    return false;
+}
+
+bool search_run_find(struct search_run *run, const struct index_search *search, struct hits *out)
+{
+    struct search_job *job = run->job;
+    if (!begin_reading(job)) {
+        return false;
+    }
+    struct index_search visible = *search;
+    visible.hidden = keyspace_hidden_slots(job->task.site->keyspace);
+    const bool is_found =
+        search_index_find(job->index->contents, &visible, out, run->work, run->error);
+    search_job_stop_reading(job);
+    return is_found;
+}
+
+bool search_run_load(struct search_run *run, struct slice key, struct value *out)
+{
+    struct search_job *job = run->job;
+    if (!search_spend(run->work, LOAD_STEPS)) {
+        return false;
+    }
+    const struct item *item = NULL;
+    if (key_versions_find(&job->index->versions, &job->instant, key, &item) == VERSION_LOST ||
+        item == NULL) {
+        return interrupt(job, JOB_MUST_RESTART);
+    }
+    *out = keyspace_item_value(item);
+    return true;
+}
+
+bool search_run_describe(struct search_run *run, struct index_state *out)
+{
+    struct search_job *job = run->job;
+    job->describes = true;
+    if (!begin_reading(job)) {
+        return false;
+    }
+    *out = live_index_state(job->index);
+    search_job_stop_reading(job);
+    return true;
+}
+
+struct cursors *search_run_cursors(const struct command_context *context, uint64_t *now_ms)
+{
+    if (context->search == NULL) {
+        return NULL;
+    }
+    *now_ms = search_site_now_ms(&context->search->site);
+    return search_node_cursors(context->search);
+}

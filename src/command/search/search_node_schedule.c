@@ -1,0 +1,180 @@
+/* search_node_schedule.c -- decides which queries run, and ends their waits. */
+#include "base/min_max.h"
+#include "command/search/search_node_internal.h"
+
+/* Further queries wait until one of the paused ones has ended. */
+enum { PAUSED_JOBS_MAX = 64 };
+
+/* The job after a link of the node's list, or NULL. */
+static struct search_job *job_after(const struct search_node *node, const struct list *link)
+{
+    return link->next == &node->jobs ? NULL : LIST_MEMBER(link->next, struct search_job, link);
+}
+
+#define search_jobs_for_each(job, node)                                                            \
+    for (struct search_job * (job) = job_after(node, &(node)->jobs); (job) != NULL;                \
+         (job) = job_after(node, &(job)->link))
+
+void search_jobs_work_on(struct search_node *node, struct live_index *index, uint64_t end_us)
+{
+    live_index_work(index, end_us);
+    if (index->sync.phase != SYNC_REACHED) {
+        return;
+    }
+    search_jobs_for_each (job, node) {
+        if (job->index == index && job->state == JOB_WAITING &&
+            job->syncs_seen < index->sync.count) {
+            search_job_admit(job);
+            job->state = JOB_READY;
+        }
+    }
+    live_index_end_sync(index);
+}
+
+/* A job that gets no fiber must not keep its index from changing. */
+static void start(struct search_job *job, uint64_t end_us)
+{
+    if (job->caller != NULL || job->node->paused_count < PAUSED_JOBS_MAX) {
+        search_job_run(job, end_us);
+    } else if (job->is_reader) {
+        search_job_restart(job);
+    }
+}
+
+void search_jobs_advance(struct search_job *job, uint64_t end_us)
+{
+    struct live_index *index = job->index;
+    if (job->state != JOB_READY) {
+        return;
+    }
+    if (job->caller == NULL && !job->is_finishing && !job->is_reader && !live_index_admits(index)) {
+        index->sync.is_wanted = true;
+        search_jobs_work_on(job->node, index, end_us);
+    }
+    /* Even if it has to wait, it first finds out whether its arguments are valid. */
+    start(job, end_us);
+}
+
+void search_jobs_evict(struct search_node *node, const struct live_index *index)
+{
+    search_jobs_for_each (job, node) {
+        if (job->index == index && job->is_reader) {
+            search_job_restart(job);
+            node->has_completed |= job->state == JOB_DONE;
+        }
+    }
+}
+
+void search_jobs_abandon(struct search_node *node, const struct live_index *index)
+{
+    search_jobs_for_each (job, node) {
+        if (job->index == index) {
+            search_job_stop(job);
+            node->has_completed = true;
+        }
+    }
+}
+
+/* When a job that is ready or waiting stops waiting. */
+static uint64_t find_wait_end_ms(const struct search_job *job)
+{
+    const struct search_host *host = &job->task.site->host;
+    return min_u64(job->begun_ms + host->request_timeout_ms(host->context), job->timeout_at_ms);
+}
+
+static bool is_blocked(const struct search_job *job)
+{
+    return job->state == JOB_WAITING ||
+           (job->state == JOB_READY && job->node->paused_count >= PAUSED_JOBS_MAX);
+}
+
+static void review(struct search_job *job, uint64_t now_ms)
+{
+    if (search_job_is_outdated(job)) {
+        search_job_restart(job);
+    }
+    if (!is_blocked(job)) {
+        return;
+    }
+    const struct index_build *build = job->state == JOB_WAITING ? &job->index->build : NULL;
+    const bool awaits_build = build != NULL && build->is_running;
+    if (awaits_build && job->describes) {
+        if (build->lacks_memory || now_ms >= job->begun_ms + SEARCH_BRIEF_WAIT_MS) {
+            job->state = JOB_READY;
+        }
+    } else if (now_ms >= find_wait_end_ms(job) || (awaits_build && build->lacks_memory)) {
+        search_job_stop(job);
+        if (search_job_is_in_time(job, now_ms)) {
+            search_job_explain_wait(job);
+        }
+    }
+}
+
+void search_jobs_review(struct search_node *node)
+{
+    if (node->jobs_count == 0) {
+        return;
+    }
+    const uint64_t now_ms = search_site_now_ms(&node->site);
+    search_jobs_for_each (job, node) {
+        if (job->state != JOB_DONE) {
+            review(job, now_ms);
+            node->has_completed |= job->state == JOB_DONE;
+        }
+    }
+}
+
+/* Gives one slice to the jobs in a state. A job that has run goes to the end of the list. */
+static void run_all(struct search_node *node, enum job_state state)
+{
+    uint64_t end_us = 0;
+    struct list *link = node->jobs.next;
+    for (uint32_t left = node->jobs_count; left > 0; left--) {
+        struct search_job *job = LIST_MEMBER(link, struct search_job, link);
+        link = link->next;
+        if (job->state != state) {
+            continue;
+        }
+        const uint64_t now_us = search_site_now_us(&node->site);
+        if (end_us != 0 && now_us >= end_us) {
+            return;
+        }
+        end_us = end_us != 0 ? end_us : now_us + SEARCH_SLICE_US;
+        if (state == JOB_READY) {
+            start(job, end_us);
+        } else {
+            search_job_run(job, end_us);
+        }
+        node->has_completed |= job->state == JOB_DONE;
+        list_remove(&job->link);
+        list_push_back(&node->jobs, &job->link);
+    }
+}
+
+/* Most queries are short, so those that have not begun do not queue up with the long ones. */
+void search_jobs_run(struct search_node *node)
+{
+    run_all(node, JOB_RUNNING);
+    run_all(node, JOB_READY);
+}
+
+bool search_jobs_have_work(const struct search_node *node)
+{
+    search_jobs_for_each (job, node) {
+        if (job->state == JOB_READY || job->state == JOB_RUNNING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t search_jobs_due_ms(const struct search_node *node)
+{
+    uint64_t due_ms = UINT64_MAX;
+    search_jobs_for_each (job, node) {
+        if (job->state == JOB_WAITING) {
+            due_ms = min_u64(due_ms, find_wait_end_ms(job));
+        }
+    }
+    return due_ms;
+}

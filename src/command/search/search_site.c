@@ -1,0 +1,50 @@
+/* search_site.c -- see search_site.h. */
+#include "command/search/search_site.h"
+
+#include "base/fiber.h"
+#include "base/min_max.h"
+
+enum {
+    /* JSON documents and queries nest at most 128 deep. Untouched pages take no memory. */
+    STACK_BYTES = 1024 * 1024,
+    SLICE_STEPS_MAX = 1000 * 1000,
+    QUERY_BYTES_MIN = 32 * 1024 * 1024,
+};
+
+void search_site_deinit(struct search_site *site)
+{
+    while (site->idle_count > 0) {
+        fiber_destroy(site->idle_fibers[--site->idle_count]);
+    }
+}
+
+uint64_t search_site_query_room(const struct search_site *site)
+{
+    return max_u64(site->host.find_query_room(site->host.context), QUERY_BYTES_MIN);
+}
+
+bool search_task_run(struct search_task *task, uint64_t end_us)
+{
+    struct search_site *site = task->site;
+    task->end_us = end_us;
+    task->end_steps = task->work.steps + SLICE_STEPS_MAX;
+    task->work.look_at = task->work.steps + SEARCH_LOOK_STEPS;
+    bool is_paused = false;
+    if (task->fiber != NULL) {
+        is_paused = fiber_resume(task->fiber);
+    } else {
+        task->fiber = site->idle_count > 0 ? site->idle_fibers[--site->idle_count]
+                                           : fiber_create(STACK_BYTES);
+        is_paused = fiber_run(task->fiber, task->function, task->work.context);
+    }
+    if (is_paused) {
+        return true;
+    }
+    if (site->idle_count < SEARCH_IDLE_FIBERS_MAX) {
+        site->idle_fibers[site->idle_count++] = task->fiber;
+    } else {
+        fiber_destroy(task->fiber);
+    }
+    task->fiber = NULL;
+    return false;
+}

@@ -1,0 +1,69 @@
+/* search_site.h -- what the indexes and queries of a node share: its keyspace, clock and fibers. */
+#ifndef QUORUM_COMMAND_SEARCH_SEARCH_SITE_H
+#define QUORUM_COMMAND_SEARCH_SEARCH_SITE_H
+
+#include "search/search_work.h"
+
+struct fiber;
+struct keyspace;
+
+struct search_host {
+    void *context;
+    uint64_t (*now_us)(void *context); /* monotonic */
+    /* The bytes by which search_node_lasting_bytes may still grow before builds pause. */
+    uint64_t (*find_room)(void *context);
+    /* The bytes that all queries together may take for a moment. */
+    uint64_t (*find_query_room)(void *context);
+    uint64_t (*request_timeout_ms)(void *context);
+};
+
+enum {
+    SEARCH_SLICE_US = 1000,
+    SEARCH_LOOK_STEPS = 10 * 1000, /* between two readings of the clock */
+    SEARCH_IDLE_FIBERS_MAX = 4,
+};
+
+struct search_site {
+    struct search_host host;
+    struct keyspace *keyspace; /* NULL: the node has no data */
+    uint64_t seed;
+    uint64_t version_bytes; /* of all struct key_versions */
+    struct fiber *idle_fibers[SEARCH_IDLE_FIBERS_MAX];
+    uint32_t idle_count;
+};
+
+void search_site_deinit(struct search_site *site);
+
+static inline uint64_t search_site_now_us(const struct search_site *site)
+{
+    return site->host.now_us(site->host.context);
+}
+
+static inline uint64_t search_site_now_ms(const struct search_site *site)
+{
+    return search_site_now_us(site) / 1000;
+}
+
+/* The bytes that all queries may take. Some work even when memory is used up. */
+uint64_t search_site_query_room(const struct search_site *site);
+
+/* A function that runs in slices. It has a fiber only while it is paused or running. */
+struct search_task {
+    struct search_site *site;
+    void (*function)(void *context);
+    struct search_work work; /* its context is that of the function */
+    struct fiber *fiber;
+    uint64_t end_us;
+    uint64_t end_steps; /* a slice also ends here, because a simulated clock may stand still */
+};
+
+/* Starts or continues the function until a monotonic time. True: it has paused. */
+bool search_task_run(struct search_task *task, uint64_t end_us);
+
+/* For the function: whether its slice has ended at this time. */
+static inline bool search_task_is_over(const struct search_task *task, uint64_t now_us)
+{
+    return now_us >= task->end_us || task->work.steps >= task->end_steps;
+}
+
+#endif

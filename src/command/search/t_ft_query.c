@@ -1,0 +1,260 @@
+/* t_ft_query.c -- FT.SEARCH, FT.AGGREGATE and FT.INFO: turns a command into a job, and a job that
+ * is done into a reply. See search_node.h.
+ *
+ * A part that is sent to another shard's node is ENVELOPE_VERSION (u8), the encoded schema (slice),
+ * and then the bytes that the command has collected.
+ */
+#include "base/bytes.h"
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "command/command_handlers.h"
+#include "command/search/search_access.h"
+#include "command/search/search_node_internal.h"
+#include "kv/keyspace/keyspace_probe.h"
+
+enum { ENVELOPE_VERSION = 1 };
+
+#define ERROR_TOO_MANY_JOBS "TRYAGAIN too many queries are running or waiting on this node"
+
+static const struct search_form *form_of(const struct command_context *context)
+{
+    const enum command_id id = context->command->id;
+    return id == COMMAND_FT_SEARCH ? &ft_search_form
+           : id == COMMAND_FT_INFO ? &ft_info_form
+                                   : &ft_aggregate_form;
+}
+
+/* ---- Replies ---- */
+
+static struct search_job *take_job(const struct command_context *context)
+{
+    struct search_job *job = NULL;
+    if (context->job != NULL) {
+        job = *context->job;
+        *context->job = NULL;
+    }
+    return job;
+}
+
+static void leave_job(const struct command_context *context, struct search_job *job)
+{
+    *context->job = job;
+    reply_null(context->reply);
+}
+
+static void reply_part(struct reply *reply, const struct search_job *job)
+{
+    const size_t begin = reply_bulk_begin(reply);
+    bytes_put_u8(reply->out, ENVELOPE_VERSION);
+    bytes_put_slice(reply->out, buf_slice(&job->index->definition));
+    buf_append_slice(reply->out, buf_slice(&job->part));
+    reply_bulk_end(reply, begin);
+}
+
+/* The reply ends up as if the job had written to it. */
+static void copy_reply(struct reply *reply, const struct reply *made)
+{
+    const size_t begin = buf_size(reply->out);
+    const size_t size = buf_size(made->out);
+    reply->longest = max_u64(reply->longest, begin + made->longest);
+    reply->is_cut |=
+        made->is_cut || (reply->bytes_max != 0 && begin + made->longest > reply->bytes_max);
+    reply->strings_count += made->strings_count;
+    reply->doubles_count += made->doubles_count;
+    reply->omitted_bytes += made->omitted_bytes;
+    if (reply->is_cut) {
+        reply_null(reply);
+        reply->omitted_bytes += size;
+    } else {
+        buf_append_slice(reply->out, buf_slice(made->out));
+    }
+}
+
+static bool has_failed(const struct search_job *job)
+{
+    return job->error.text[0] != '\0';
+}
+
+/* Replies and ends the job if it is done. */
+static void conclude(const struct command_context *context, struct search_job *job)
+{
+    if (job->state != JOB_DONE) {
+        leave_job(context, job);
+        return;
+    }
+    if (has_failed(job)) {
+        reply_error(context->reply, job->error.text);
+    } else if (job->is_finishing) {
+        copy_reply(context->reply, &job->reply);
+    } else {
+        reply_part(context->reply, job);
+    }
+    search_job_end(job);
+}
+
+/* ---- One shard ---- */
+
+static bool has_node(const struct command_context *context)
+{
+    if (context->search == NULL || context->is_applied) {
+        reply_error(context->reply, "ERR a script or transaction may search or write, but not "
+                                    "both: run the query by itself");
+        return false;
+    }
+    return true;
+}
+
+/* NULL: it has replied with an error. */
+static struct live_index *find_index(struct command_context *context)
+{
+    const struct slice name = context->arguments[1];
+    struct catalog_entry entry;
+    if (!has_node(context)) {
+        return NULL;
+    }
+    if (context->search->site.keyspace != context->keyspace) {
+        reply_error(context->reply, "TRYAGAIN the indexes of this node are not available here");
+        return NULL;
+    }
+    if (context->database != 0) {
+        reply_error(context->reply, "ERR indexes cover only database 0: run SELECT 0 first");
+        return NULL;
+    }
+    struct live_index *index = search_node_find(context->search, name);
+    if (index == NULL && catalog_find(context->keyspace, name, &entry)) {
+        index = search_node_find(context->search, entry.name);
+    }
+    if (index == NULL && context->command->id == COMMAND_FT_INFO) {
+        reply_error(context->reply, "Unknown index name");
+    } else if (index == NULL) {
+        reply_error_format(context->reply, "%.*s: no such index", SEARCH_SHOWN(name));
+    } else if (index->schema == NULL) {
+        reply_error_format(context->reply, "ERR this node cannot use the index's definition: %s",
+                           index->error.text);
+    } else if (search_access_allows(context, index->schema, false)) {
+        return index;
+    }
+    return NULL;
+}
+
+/* A job whose index was replaced starts over, but its time continues to run. */
+static struct search_job *find_job(struct command_context *context, struct search_job *former,
+                                   struct live_index *index)
+{
+    if (former != NULL && former->index == index) {
+        return former;
+    }
+    struct search_job *job =
+        search_job_create(context, form_of(context), index, (struct text_list){NULL, 0});
+    if (job == NULL) {
+        reply_error(context->reply, ERROR_TOO_MANY_JOBS);
+    } else if (former == NULL) {
+        job->horizon_ms = keyspace_probe_horizon_ms(context->keyspace);
+        index->uses += context->command->id != COMMAND_FT_INFO;
+    } else {
+        job->horizon_ms = former->horizon_ms;
+        job->begun_ms = former->begun_ms;
+        search_job_restart(job);
+    }
+    search_job_end(former);
+    return job;
+}
+
+void handle_ft_query(struct command_context *context)
+{
+    struct search_job *job = take_job(context);
+    struct live_index *index = find_index(context);
+    if (index == NULL) {
+        search_job_end(job);
+        return;
+    }
+    job = find_job(context, job, index);
+    if (job == NULL) {
+        return;
+    }
+    const uint64_t end_us = search_site_now_us(index->site) + SEARCH_SLICE_US;
+    if (search_job_is_outdated(job)) {
+        search_job_restart(job);
+    }
+    search_jobs_advance(job, end_us);
+    if (job->state != JOB_DONE || has_failed(job)) {
+        conclude(context, job);
+        return;
+    }
+    const bool may_be_dropped =
+        job->has_seen_index && keyspace_probe_note(context->keyspace, job->next_expiry_ms);
+    if (!job->is_finishing && !context->wants_part) {
+        /* The second stage may open a cursor, so it should not run for a reply that is dropped. */
+        if (may_be_dropped && context->job != NULL && !job->has_yielded) {
+            job->has_yielded = true;
+            leave_job(context, job);
+            return;
+        }
+        search_job_begin_finish(job, context->reply);
+        search_jobs_advance(job, end_us);
+    }
+    conclude(context, job);
+}
+
+/* ---- All shards ---- */
+
+/* Replaces each envelope with its part. NULL: an error. */
+static struct schema *open_envelopes(struct slice *parts, uint32_t count,
+                                     struct search_error *error)
+{
+    struct slice first = slice_of(NULL, 0);
+    for (uint32_t i = 0; i < count; i++) {
+        struct bytes_reader reader = bytes_reader_of(parts[i]);
+        const uint8_t version = bytes_get_u8(&reader);
+        const struct slice definition = bytes_get_slice(&reader);
+        parts[i] = bytes_get_bytes(&reader, bytes_left(&reader));
+        first = i == 0 ? definition : first;
+        if (reader.bad || version != ENVELOPE_VERSION) {
+            (void)search_fail(error, "ERR a shard has sent a malformed search result");
+            return NULL;
+        }
+        if (!slice_equals(definition, first)) {
+            (void)search_fail(error, "TRYAGAIN a change of the index's definition has not reached "
+                                     "all shards yet");
+            return NULL;
+        }
+    }
+    return schema_decode(first, error);
+}
+
+/* NULL: it has replied with an error. */
+static struct search_job *begin_merge(const struct command_context *context,
+                                      struct text_list envelopes)
+{
+    struct slice *parts = mem_alloc_zeroed(envelopes.count + 1, sizeof(*parts));
+    for (uint32_t i = 0; i < envelopes.count; i++) {
+        parts[i] = envelopes.items[i];
+    }
+    struct search_error error = {""};
+    struct schema *schema = open_envelopes(parts, envelopes.count, &error);
+    struct search_job *job = schema == NULL
+                                 ? NULL
+                                 : search_job_create(context, form_of(context), NULL,
+                                                     (struct text_list){parts, envelopes.count});
+    mem_free(parts);
+    if (job == NULL) {
+        reply_error(context->reply, schema == NULL ? error.text : ERROR_TOO_MANY_JOBS);
+        schema_destroy(schema);
+        return NULL;
+    }
+    job->schema = schema;
+    search_job_begin_finish(job, context->reply);
+    return job;
+}
+
+void search_merge(struct command_context *context, struct text_list parts)
+{
+    struct search_job *job = take_job(context);
+    if (job == NULL && has_node(context)) {
+        job = begin_merge(context, parts);
+    }
+    if (job != NULL) {
+        search_jobs_advance(job, search_site_now_us(job->task.site) + SEARCH_SLICE_US);
+        conclude(context, job);
+    }
+}
