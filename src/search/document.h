@@ -23,6 +23,8 @@ struct document {
     struct slice key;
     /* When the key or one of its hash fields expires first; INT64_MAX: never. */
     int64_t expiry_ms;
+    /* The filter rejects the key, but may accept it at expiry_ms. The other members are unused. */
+    bool is_excluded;
     /* Why the key cannot be indexed, or NULL. The members after it are then unused. */
     const char *failure;
     double score;

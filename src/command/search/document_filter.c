@@ -74,9 +74,10 @@ static struct datum load_property(struct property *property, struct slice key,
         return (struct datum){.kind = DATUM_MISSING};
     }
     const struct schema_field *field = document_loader_field(property->loader);
+    const bool is_numeric = document_loader_had_number(property->loader) ||
+                            (field != NULL && field->type == FIELD_NUMERIC);
     double number;
-    if (field != NULL && field->type == FIELD_NUMERIC &&
-        number_parse_double(buf_slice(&property->text), &number)) {
+    if (is_numeric && number_parse_double(buf_slice(&property->text), &number)) {
         return (struct datum){.kind = DATUM_NUMBER, .number = number};
     }
     return (struct datum){.kind = DATUM_TEXT, .text = buf_slice(&property->text)};

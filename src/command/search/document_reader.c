@@ -35,7 +35,8 @@ struct document_reader {
     struct field_values *fields;
     /* The values of all fields in order. Until the end, a text or vector has only its size. */
     struct buf values;
-    struct buf bytes; /* of those texts and vectors in the same order, and then of the key */
+    struct buf bytes; /* of those texts and vectors in the same order */
+    struct buf key;
     struct buf scratch;
     struct search_error failure;
     uint32_t field; /* that is being read */
@@ -91,22 +92,33 @@ void document_reader_destroy(struct document_reader *reader)
     document_loader_destroy(reader->score);
     buf_deinit(&reader->values);
     buf_deinit(&reader->bytes);
+    buf_deinit(&reader->key);
     buf_deinit(&reader->scratch);
     mem_free(reader->paths);
     mem_free(reader->fields);
     mem_free(reader);
 }
 
+static bool has_type_and_prefix(const struct schema *schema, const struct item *item,
+                                uint64_t *steps)
+{
+    *steps += VALUE_STEPS + schema->prefixes.count;
+    return keyspace_item_value(item).type ==
+               (schema->is_json ? VALUE_TYPE_JSON : VALUE_TYPE_HASH) &&
+           schema_covers_key(schema, keyspace_item_key(item));
+}
+
+static bool passes_filter(struct document_reader *reader, const struct item *item, uint64_t *steps)
+{
+    const struct value value = keyspace_item_value(item);
+    return reader->filter == NULL ||
+           document_filter_accepts(reader->filter, keyspace_item_key(item), &value, steps);
+}
+
 bool document_reader_covers(struct document_reader *reader, const struct item *item,
                             uint64_t *steps)
 {
-    const struct schema *schema = reader->schema;
-    const struct slice key = keyspace_item_key(item);
-    const struct value value = keyspace_item_value(item);
-    *steps += VALUE_STEPS + schema->prefixes.count;
-    return value.type == (schema->is_json ? VALUE_TYPE_JSON : VALUE_TYPE_HASH) &&
-           schema_covers_key(schema, key) &&
-           (reader->filter == NULL || document_filter_accepts(reader->filter, key, &value, steps));
+    return has_type_and_prefix(reader->schema, item, steps) && passes_filter(reader, item, steps);
 }
 
 /* ---- Values ---- */
@@ -319,17 +331,13 @@ static bool read_json_field(struct document_reader *reader, const struct contain
 
 /* ---- Documents ---- */
 
-/* Points the fields, their values and the key into the buffers, which no longer move. */
-static void resolve_pointers(struct document_reader *reader, struct slice key)
+/* Points the fields and their values into the buffers, which no longer move. */
+static void resolve_pointers(struct document_reader *reader)
 {
-    (void)buf_reserve(&reader->bytes, 1);
-    (void)buf_reserve(&reader->values, 1);
-    buf_append_slice(&reader->bytes, key);
     const uint8_t *bytes = reader->bytes.bytes;
-    reader->document.key = slice_of(bytes + buf_size(&reader->bytes) - key.size, key.size);
+    (void)buf_reserve(&reader->values, 1);
     union field_value *values = (void *)reader->values.bytes;
-    for (uint32_t i = 0; reader->document.failure == NULL && i < reader->schema->fields_count;
-         i++) {
+    for (uint32_t i = 0; i < reader->schema->fields_count; i++) {
         const enum field_type type = reader->schema->fields[i].type;
         struct field_values *field = &reader->fields[i];
         for (uint32_t k = 0; type != FIELD_NUMERIC && type != FIELD_GEO && k < field->count; k++) {
@@ -379,33 +387,59 @@ static int64_t find_expiry(const struct item *item, const struct value *value)
     return field_ms < key_ms ? field_ms : key_ms;
 }
 
+static void clear_values(struct document_reader *reader)
+{
+    buf_clear_and_shrink(&reader->values, KEPT_BYTES_MAX);
+    buf_clear_and_shrink(&reader->bytes, KEPT_BYTES_MAX);
+    (void)buf_reserve(&reader->bytes, 1);
+}
+
+static void read_values(struct document_reader *reader, const struct value *value)
+{
+    const struct schema *schema = reader->schema;
+    reader->failure.text[0] = '\0';
+    reader->steps = 0;
+    read_options(reader, value);
+    bool is_valid = reader->failure.text[0] == '\0';
+    for (reader->field = 0; is_valid && reader->field < schema->fields_count; reader->field++) {
+        reader->fields[reader->field] = (struct field_values){.is_missing = true};
+        is_valid = schema->is_json ? read_json_field(reader, value->container)
+                                   : read_hash_field(reader, value->container);
+    }
+    if (is_valid) {
+        resolve_pointers(reader);
+    } else {
+        reader->document.failure = reader->failure.text;
+        clear_values(reader);
+    }
+    buf_clear_and_shrink(&reader->scratch, KEPT_BYTES_MAX);
+}
+
 const struct document *document_reader_read(struct document_reader *reader, const struct item *item,
                                             uint64_t *steps)
 {
     const struct schema *schema = reader->schema;
+    if (!has_type_and_prefix(schema, item, steps)) {
+        return NULL;
+    }
     const struct value value = keyspace_item_value(item);
-    buf_clear_and_shrink(&reader->values, KEPT_BYTES_MAX);
-    buf_clear_and_shrink(&reader->bytes, KEPT_BYTES_MAX);
-    reader->failure.text[0] = '\0';
-    reader->steps = 0;
-    reader->document = (struct document){.expiry_ms = find_expiry(item, &value),
+    const int64_t expiry_ms = find_expiry(item, &value);
+    const bool is_excluded = !passes_filter(reader, item, steps);
+    if (is_excluded && expiry_ms == keyspace_item_expiry(item)) {
+        return NULL;
+    }
+    clear_values(reader);
+    buf_clear_and_shrink(&reader->key, KEPT_BYTES_MAX);
+    buf_append_slice(&reader->key, keyspace_item_key(item));
+    reader->document = (struct document){.key = buf_slice(&reader->key),
+                                         .expiry_ms = expiry_ms,
+                                         .is_excluded = is_excluded,
                                          .score = schema->score,
                                          .language = schema->language,
                                          .fields = reader->fields};
-    read_options(reader, &value);
-    bool is_valid = reader->failure.text[0] == '\0';
-    for (reader->field = 0; is_valid && reader->field < schema->fields_count; reader->field++) {
-        reader->fields[reader->field] = (struct field_values){.is_missing = true};
-        is_valid = schema->is_json ? read_json_field(reader, value.container)
-                                   : read_hash_field(reader, value.container);
+    if (!is_excluded) {
+        read_values(reader, &value);
+        *steps += reader->steps;
     }
-    if (!is_valid) {
-        reader->document.failure = reader->failure.text;
-        buf_clear_and_shrink(&reader->values, KEPT_BYTES_MAX);
-        buf_clear_and_shrink(&reader->bytes, KEPT_BYTES_MAX);
-    }
-    resolve_pointers(reader, keyspace_item_key(item));
-    buf_clear_and_shrink(&reader->scratch, KEPT_BYTES_MAX);
-    *steps += reader->steps;
     return &reader->document;
 }

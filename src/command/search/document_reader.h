@@ -19,8 +19,8 @@ void document_reader_destroy(struct document_reader *reader);
 bool document_reader_covers(struct document_reader *reader, const struct item *item,
                             uint64_t *steps);
 
-/* Copies the values of a covered key, without pausing. The document is valid until the next call,
- * whatever happens to the key. */
+/* Copies the values of a key, without pausing. The document is valid until the next call, whatever
+ * happens to the key. NULL: the key is not covered, and only a write can change that. */
 const struct document *document_reader_read(struct document_reader *reader, const struct item *item,
                                             uint64_t *steps);
 

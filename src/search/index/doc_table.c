@@ -110,14 +110,21 @@ uint32_t doc_table_find(const struct doc_table *table, struct slice key)
 
 /* ---- Slots ---- */
 
-static struct doc_counts *counts_of_slot(struct doc_table *table, uint32_t slot)
+static void count_record(struct doc_table *table, const struct doc_record *record, int32_t change)
 {
-    struct doc_counts **page = &table->slot_pages[slot / DOC_TABLE_PAGE_SLOTS];
+    struct doc_counts **page = &table->slot_pages[record->slot / DOC_TABLE_PAGE_SLOTS];
     if (*page == NULL) {
         *page = search_alloc(&table->memory, DOC_TABLE_PAGE_SLOTS * sizeof(**page));
         memset(*page, 0, DOC_TABLE_PAGE_SLOTS * sizeof(**page));
     }
-    return &(*page)[slot % DOC_TABLE_PAGE_SLOTS];
+    struct doc_counts *of_slot = &(*page)[record->slot % DOC_TABLE_PAGE_SLOTS];
+    if (record->state == DOC_LIVE) {
+        table->counts.live += (uint32_t)change;
+        of_slot->live += (uint32_t)change;
+    } else if (record->state == DOC_FAILED) {
+        table->counts.failed += (uint32_t)change;
+        of_slot->failed += (uint32_t)change;
+    }
 }
 
 struct doc_counts doc_table_count(const struct doc_table *table, const struct slot_set *hidden)
@@ -196,7 +203,7 @@ static uint32_t take_number(struct doc_table *table)
     return table->numbers++;
 }
 
-uint32_t doc_table_add(struct doc_table *table, struct slice key, bool is_failed)
+uint32_t doc_table_add(struct doc_table *table, struct slice key, enum doc_state state)
 {
     const uint32_t doc = take_number(table);
     struct doc_record *record = &table->records[doc];
@@ -204,20 +211,16 @@ uint32_t doc_table_add(struct doc_table *table, struct slice key, bool is_failed
                                   .key_size = (uint32_t)key.size,
                                   .hash = (uint32_t)hash_bytes(table->seed, key),
                                   .heap_position = DOC_NONE,
-                                  .slot = (uint16_t)hash_slot(key)};
+                                  .slot = (uint16_t)hash_slot(key),
+                                  .state = (uint8_t)state};
     if (key.size > 0) {
         memcpy(record->key, key.bytes, key.size);
     }
-    struct doc_counts *of_slot = counts_of_slot(table, record->slot);
-    if (is_failed) {
-        table->counts.failed++;
-        of_slot->failed++;
-    } else {
-        table->counts.live++;
-        of_slot->live++;
+    count_record(table, record, 1);
+    if (state == DOC_LIVE) {
         doc_set_insert(&table->live, doc, &table->memory);
     }
-    if (table->counts.live + table->counts.failed > table->buckets_count) {
+    if (table->numbers > table->buckets_count) {
         add_bucket(table);
     }
     link_doc(table, doc);
@@ -233,14 +236,9 @@ void doc_table_remove(struct doc_table *table, uint32_t doc)
     }
     *link = record->next;
     doc_table_set_expiry(table, doc, INT64_MAX);
-    struct doc_counts *of_slot = counts_of_slot(table, record->slot);
-    if (doc_set_has(&table->live, doc)) {
-        table->counts.live--;
-        of_slot->live--;
+    count_record(table, record, -1);
+    if (record->state == DOC_LIVE) {
         doc_set_remove(&table->live, doc);
-    } else {
-        table->counts.failed--;
-        of_slot->failed--;
     }
     search_free(&table->memory, record->key, record->key_size);
     *record = (struct doc_record){0};

@@ -10,6 +10,9 @@
 #include "search/search_memory.h"
 #include "search/search_work.h"
 
+/* An excluded key is kept only for its expiry time. */
+enum doc_state { DOC_LIVE, DOC_FAILED, DOC_EXCLUDED };
+
 struct doc_record {
     uint8_t *key;
     uint64_t fingerprint; /* of the indexed values */
@@ -20,9 +23,9 @@ struct doc_record {
     uint32_t heap_position; /* DOC_NONE: it does not expire */
     uint32_t weight;        /* what it adds to the work of a sweep */
     uint16_t slot;
+    uint8_t state;
 };
 
-/* Failed keys have a number too, but are not live. */
 struct doc_counts {
     uint32_t live;
     uint32_t failed;
@@ -67,7 +70,7 @@ static inline struct slice doc_table_key(const struct doc_table *table, uint32_t
 uint32_t doc_table_find(const struct doc_table *table, struct slice key);
 
 /* Copies a key that is not there, and returns its number: the lowest unused one. */
-uint32_t doc_table_add(struct doc_table *table, struct slice key, bool is_failed);
+uint32_t doc_table_add(struct doc_table *table, struct slice key, enum doc_state state);
 
 /* Removes the key. Its number is dead until it is released. */
 void doc_table_remove(struct doc_table *table, uint32_t doc);

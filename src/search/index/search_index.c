@@ -242,17 +242,20 @@ static void replace_values(struct search_index *index, uint32_t old_doc, uint32_
     }
 }
 
-static void put_failure(struct search_index *index, const struct document *document,
-                        struct search_work *work)
+static void put_without_values(struct search_index *index, const struct document *document,
+                               struct search_work *work)
 {
     const uint32_t old_doc = remove_key(index, doc_table_find(&index->table, document->key));
-    const uint32_t doc = doc_table_add(&index->table, document->key, true);
+    const uint32_t doc = doc_table_add(&index->table, document->key,
+                                       document->is_excluded ? DOC_EXCLUDED : DOC_FAILED);
     doc_table_set_expiry(&index->table, doc, document->expiry_ms);
-    buf_clear(&index->failed_key);
-    buf_append(&index->failed_key, document->key.bytes,
-               min_u64(document->key.size, FAILED_KEY_BYTES_MAX));
-    buf_clear(&index->failure);
-    buf_append_slice(&index->failure, slice_of_string(document->failure));
+    if (!document->is_excluded) {
+        buf_clear(&index->failed_key);
+        buf_append(&index->failed_key, document->key.bytes,
+                   min_u64(document->key.size, FAILED_KEY_BYTES_MAX));
+        buf_clear(&index->failure);
+        buf_append_slice(&index->failure, slice_of_string(document->failure));
+    }
     replace_values(index, old_doc, DOC_NONE, NULL, work);
 }
 
@@ -261,8 +264,8 @@ void search_index_put(struct search_index *index, const struct document *documen
 {
     struct doc_table *table = &index->table;
     search_charge(work, DOCUMENT_STEPS + document->key.size);
-    if (document->failure != NULL) {
-        put_failure(index, document, work);
+    if (document->is_excluded || document->failure != NULL) {
+        put_without_values(index, document, work);
         return;
     }
     const struct summary summary = summarize(index, document, work);
@@ -270,7 +273,7 @@ void search_index_put(struct search_index *index, const struct document *documen
     if (!doc_set_has(&table->live, doc) || table->records[doc].fingerprint != summary.fingerprint) {
         const uint32_t weight = (uint32_t)min_u64(summary.weight, UINT32_MAX);
         const uint32_t old_doc = remove_key(index, doc);
-        doc = doc_table_add(table, document->key, false);
+        doc = doc_table_add(table, document->key, DOC_LIVE);
         table->records[doc].fingerprint = summary.fingerprint;
         table->records[doc].weight = weight;
         index->live_weight += weight;
