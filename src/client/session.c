@@ -301,3 +301,8 @@ bool forward_is_on(const struct session *session)
 {
     return calls_are_needed(session->executor->replica) && forward_is_wanted(session);
 }
+
+bool forward_searches(const struct session *session)
+{
+    return calls_are_needed(session->executor->replica) && session->routing != FORWARD_NEVER;
+}

@@ -73,6 +73,15 @@ static inline struct waiter session_waiter_of(const struct request *request)
                            .notes_keys = request->notes_keys};
 }
 
+/* A query may wait for a job (command/search/search_node.h) while entries are applied. So it runs
+ * only between entries, and a later write of its session stalls until it is answered. */
+struct session_queries {
+    uint32_t count;         /* in the queue */
+    struct search_job *job; /* of the one at the head, as are the times */
+    uint64_t begun_us;      /* its first run */
+    uint64_t waited_ms;     /* the last time that it was put off */
+};
+
 /* CLIENT REPLY. */
 enum session_reply_mode { SESSION_REPLY_ON, SESSION_REPLY_OFF, SESSION_REPLY_SKIP };
 
@@ -148,6 +157,7 @@ struct session {
     uint64_t selecting_write; /* writes_taken after the last EXEC that may change the database */
     struct list resumed_link; /* of those that continue after the entries of this turn */
     struct due_wait due;      /* of the read at the head of the queue */
+    struct session_queries queries;
     struct followers *followers;
     uint64_t write_index;    /* entry of the newest write that was answered; 0: none */
     uint64_t answered_index; /* that the newest answer to a read or write shows; 0: none */
@@ -226,6 +236,10 @@ bool node_is_in_cluster_mode(const struct session *session);
 bool forward_is_wanted(const struct session *session);
 /* Whether its data commands are forwarded now. */
 bool forward_is_on(const struct session *session);
+
+/* Whether its queries are. A cluster client sends them to any node, and expects all shards'
+ * results. */
+bool forward_searches(const struct session *session);
 
 /* Whether MONITOR is in force. */
 static inline bool session_monitors(const struct session *session)

@@ -12,6 +12,7 @@
 #include "client/request/pipeline.h"
 #include "client/request/reply_weight.h"
 #include "client/session_internal.h"
+#include "command/command_search.h"
 #include "command/scripting/script_demands.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/watches.h"
@@ -172,6 +173,15 @@ static bool is_unsettling(const struct session *session, const struct command *c
             command->id != COMMAND_UNWATCH);
 }
 
+/* flags are those of transaction_flags. */
+static bool may_write(const struct command *command, uint32_t flags, const struct slice *arguments,
+                      uint32_t arguments_count)
+{
+    return command_read_form(command, arguments, arguments_count)->class == COMMAND_CLASS_WRITE &&
+           (!command_runs_script(command) ||
+            (flags & (COMMAND_FLAG_WRITE | COMMAND_FLAG_MAY_REPLICATE)) != 0);
+}
+
 /* Adds a command to the transaction. Returns an error if there is no room for it, or NULL. */
 static const char *gather(struct session *session, const struct command *command,
                           const struct slice *arguments, uint32_t arguments_count,
@@ -201,6 +211,9 @@ static const char *gather(struct session *session, const struct command *command
     }
     transaction->commands_count++;
     transaction->flags |= flags;
+    transaction->has_searches |= command_searches(command);
+    transaction->may_write =
+        transaction->may_write || may_write(command, flags, arguments, arguments_count);
     transaction->is_unsettling |= is_unsettling(session, command, arguments_count);
     transaction->reply_weight +=
         reply_weight_of(session, command, database, arguments, arguments_count);
@@ -295,16 +308,39 @@ void transaction_refuse_exec(struct session *session, size_t start)
     transaction_reset(session);
 }
 
+/* Why a transaction with searches cannot run, or NULL. */
+static const char *find_refusal_of_searches(const struct session *session)
+{
+    const struct transaction *transaction = session->transaction;
+    if (transaction->may_write) {
+        return "a transaction cannot both write and search, because each node has its own indexes. "
+               "Send the queries separately, or use a pipeline without MULTI. A script counts as a "
+               "write unless it is sent with EVAL_RO or FCALL_RO, or has the flag no-writes";
+    }
+    if (forward_searches(session) && !forward_is_wanted(session) &&
+        (session->numbering->is_on ||
+         transaction->watches_count + transaction->queued_watches > 0)) {
+        return "a cluster client's WATCH and CLIENT SESSION concern one shard, but a query needs "
+               "all "
+               "of them. Send the queries separately, or use the plain port";
+    }
+    return NULL;
+}
+
 bool transaction_begin_exec(struct session *session, const struct slice *arguments)
 {
     struct transaction *transaction = session->transaction;
     size_t before = buf_size(&session->output);
     bool is_empty = transaction->commands_count == 0 && transaction->watches_count == 0 &&
                     transaction->queued_watches == 0;
+    const char *refusal = transaction->has_searches ? find_refusal_of_searches(session) : NULL;
     if (!transaction->is_open) {
         reply_error(&session->reply, "ERR EXEC without MULTI");
     } else if (transaction->is_aborted) {
         reply_error(&session->reply, "EXECABORT Transaction discarded because of previous errors.");
+    } else if (refusal != NULL) {
+        reply_error_format(&session->reply, "EXECABORT Transaction discarded because of: %s",
+                           refusal);
     } else if (transaction->has_changed && !session->numbering->is_on) {
         reply_null_array(&session->reply);
     } else if (is_empty) {

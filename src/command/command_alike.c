@@ -1,5 +1,6 @@
 /* command_alike.c -- which commands every node answers with the same bytes. */
 #include "command/command.h"
+#include "command/command_search.h"
 
 bool command_replies_alike(const struct command *command)
 {
@@ -25,7 +26,7 @@ bool command_replies_alike(const struct command *command)
     case COMMAND_FUNCTION_STATS:
         return false;
     default: /* PING, SELECT and TIME in a script, where they go by the log */
-        return true;
+        return !command_searches(command);
     }
 }
 
@@ -48,6 +49,6 @@ bool command_tells_of_node(const struct command *command)
     case COMMAND_SLOWLOG_LEN:
         return true;
     default:
-        return false;
+        return command_searches(command);
     }
 }

@@ -10,6 +10,7 @@
 #include "client/scripting/script_debug.h"
 #include "client/shard/met_locks.h"
 #include "client/transaction.h"
+#include "command/command_search.h"
 #include "command/command_slots.h"
 #include "replica/shard/definitions.h"
 
@@ -53,6 +54,10 @@ bool forward_takes(const struct session *session, const struct command *command,
     }
     if (command->id == COMMAND_FT_LIST && definitions_are_shared(session->executor->replica)) {
         return true; /* shard 0 answers, also to a cluster client */
+    }
+    if (command_is_query(command) ||
+        (command->id == COMMAND_EXEC && session->transaction->has_searches)) {
+        return forward_searches(session);
     }
     if (!forward_is_on(session)) {
         /* A cluster client could wait in vain for a gap between locks. */
@@ -131,7 +136,9 @@ void forward_push(struct session *session, const struct admitted *given,
                                 .taken_ms = executor_now_ms(session->executor),
                                 .waiter = *waiter,
                                 .number = is_numbered ? session->numbering->next : 0,
-                                .is_no_touch = session->is_no_touch};
+                                .is_no_touch = session->is_no_touch,
+                                .has_searches = command->id == COMMAND_EXEC &&
+                                                session->transaction->has_searches};
     struct given_command logged = {.database = session->database,
                                    .arguments_count = given->arguments_count,
                                    .arguments = given->arguments,

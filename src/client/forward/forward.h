@@ -18,6 +18,7 @@
  *     run_compute.c      commands whose shares follow from a look at locked keys
  *     run_lend.c         commands that run here, on the values that the shards lend
  *     run_step.c         the rounds in which those get further keys, trials and pieces
+ *     run_search.h       queries, which need a part from every shard
  *     run_escape.c       scripts that have to leave their shard
  *     run_kill.c         SCRIPT KILL between two rounds
  *     run_define.c       changes that all shards must have before they are answered
@@ -37,6 +38,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "command/command.h"
+#include "replica/lend/search_memo.h"
 #include "wire/entry_payload.h"
 
 struct admitted;
@@ -73,6 +75,8 @@ struct forward_tries {
     bool needs_certain_shards;
     bool is_killed;
     uint32_t restarts;
+    bool has_memo;     /* forwarding.searches belongs to this command */
+    bool has_searched; /* a search round has answered one of its searches */
 };
 
 /* Of a session. */
@@ -98,8 +102,9 @@ struct forwarding {
     uint64_t *write_indexes; /* for WAIT: the entry of its last write in each shard; NULL: none */
     struct run *run;
     struct forward_tries tries;
-    struct buf reach;     /* struct call_key, valid with tries.has_reach */
-    struct buf slots;     /* the claims of the slots that it needs whole, likewise */
+    struct buf reach; /* struct call_key, valid with tries.has_reach */
+    struct buf slots; /* the claims of the slots that it needs whole, likewise */
+    struct search_memo searches;
     uint64_t progress_ms; /* when a command last succeeded */
     uint64_t written_ms;  /* when a write was last answered */
     uint64_t wake_ms;
@@ -177,8 +182,8 @@ void forwarder_deinit(struct executor *executor);
 
 void forwarding_init(struct forwarding *forwarding);
 
-/* Whether a command is forwarded. A change of the shared definitions is, also a cluster client's.
- */
+/* Whether a command is forwarded. Queries and changes of the shared definitions are, also a cluster
+ * client's. */
 bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count);
 

@@ -28,6 +28,7 @@ struct forward_item {
     bool is_unconfirmed; /* as its client's login was, which ends with the connection */
     bool was_shown;      /* at the first try of a command that blocks */
     bool has_escaped;    /* from its shard, so this node runs it on lent values */
+    bool has_searches;   /* among the commands of its transaction */
 
     enum request_state state;
     size_t reply_at; /* in forwarding.replies */
@@ -122,6 +123,26 @@ struct step {
     bool opens_exec; /* in a pipeline: the tape has the shares whose replies are in an array */
 };
 
+/* Of one search round (run_search.h). */
+enum { SEARCHES_MAX = 64 };
+
+struct searched_shard {
+    struct open_call *call;
+    struct large_replies large;
+    struct slice parts; /* those that were not merged yet */
+};
+
+struct search_round {
+    struct bytes_reader questions; /* that have no reply yet */
+    struct search_job *job;        /* that merges the parts of the first one */
+    struct buf reply;
+    bool has_merged;
+    size_t item;       /* of the first question, if the questions are items */
+    uint64_t since_us; /* when that item's time began */
+    uint32_t shards_count;
+    struct searched_shard shards[LIMIT_SHARDS];
+};
+
 enum run_form {
     RUN_DIRECT,    /* one call for each share, which takes effect by itself */
     RUN_VALIDATED, /* reads, and a check that nothing has changed */
@@ -140,6 +161,8 @@ enum run_phase {
     PHASE_RECORD, /* a numbered write that changes nothing gets its number all the same */
     PHASE_KEEP,
     PHASE_SPREAD, /* run_define.c */
+    PHASE_SEARCH, /* run_search.h */
+    PHASE_MERGE,
     PHASE_JOINT,
     PHASE_OVER,
 };
@@ -159,6 +182,7 @@ struct run {
     bool is_read;                 /* the commands of its shares only read */
     bool is_exec;                 /* the steps are the commands of a transaction */
     bool is_lent;
+    bool is_search;    /* it is only a search round, and its shares have no calls */
     bool may_stop;     /* its shares, because no other share has to run later commands */
     bool may_share;    /* another try of its commands could take shared locks */
     bool has_spanning; /* some of its items need lent values even when they run alone */
@@ -212,6 +236,7 @@ struct run {
     uint64_t first_index;  /* of shard 0's last answer */
     struct definition_request *change;
     struct lend_scratch *scratch;
+    struct search_round *search;
     bool has_escaped;    /* as an answer has said */
     bool is_cut;         /* a reply is too large for the client, or nobody needs it */
     bool is_over_budget; /* as an answer has said */
@@ -234,6 +259,8 @@ struct run {
 struct run *run_create(struct session *session);
 /* Closes its calls. */
 void run_destroy(struct run *run);
+/* Closes the calls of its search round, and abandons its job. */
+void run_end_search(struct run *run);
 void run_free_spares(struct forwarder *forwarder);
 
 /* When the oldest command times out. */
@@ -353,6 +380,9 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
                    const struct command_arguments *arguments);
 /* Adds one without watches, scripts and definitions to a pipeline. */
 void run_exec_add(struct run *run, const struct command_arguments *arguments);
+/* Looks up the searches of the oldest command, a transaction, in forwarding.searches. Returns
+ * whether some of them are wanted. */
+bool run_exec_wants_searches(struct run *run);
 
 /* ---- run_pipeline.c ---- */
 
@@ -401,6 +431,7 @@ enum lent_progress {
      * transaction to run, the replies of the other steps are set instead. */
     LENT_IS_READY,
     LENT_NEEDS_ROUND,
+    LENT_NEEDS_SEARCH,
     LENT_BEGINS_AGAIN,
 };
 /* Runs passes, after the first answers of the shares or after a round. This may pause. */
@@ -509,6 +540,9 @@ struct open_call *run_send(struct run *run, uint32_t shard, const struct call *c
 /* False: some are missing. Those that are left may end in the middle of a reply. */
 bool run_take_replies(struct run *run, struct share *share, const struct call_answer *answer);
 
+/* Adds the slots that an answer covers. False: some of them were covered already. */
+bool run_add_slots(struct slot_set *covered, const struct call_answer *answer);
+
 void run_lock(struct run *run, struct share *share);
 /* Ends a lock of that origin if its call, which may be NULL, may have taken effect. */
 void run_unlock(struct replica *replica, const struct call_origin *origin,
@@ -526,6 +560,8 @@ uint64_t run_queue_deadline_ms(const struct replica *replica, uint64_t deadline_
 void run_start(struct run *run);
 /* One of its calls has been answered. */
 void run_note_answer(struct run *run);
+/* Continues a run in PHASE_MERGE. */
+void run_continue_search(struct run *run);
 /* Ends a write as UNKNOWN if one of its calls has timed out, without looking at the state. */
 void run_give_up(struct run *run);
 
@@ -534,6 +570,8 @@ void run_give_up(struct run *run);
 /* Asks for the next pieces of large replies. No shard waits for another, because it would drop its
  * replies meanwhile. False: the run awaits no call at all. */
 bool run_fetch(struct run *run);
+/* As large_replies_take, and counts the bytes as memory of the client. */
+bool run_take_piece(struct run *run, struct large_replies *large, const struct call_answer *answer);
 /* The items have their replies. Frees the other copies, here and on the shards. */
 void run_release_replies(struct run *run);
 

@@ -39,6 +39,7 @@ static void end_queue(struct session *session)
     buf_deinit(&forwarding->reach);
     buf_deinit(&forwarding->slots);
     buf_deinit(&forwarding->pushes);
+    search_memo_clear(&forwarding->searches);
     list_remove(&forwarding->link);
     list_remove(&forwarding->next_link);
     session_release(session);
@@ -262,6 +263,26 @@ static void end_run(struct run *run)
     go_on(session, delay_ms);
 }
 
+/* A run has taken a step. */
+static void follow_run(struct run *run)
+{
+    if (run->phase == PHASE_OVER) {
+        end_run(run);
+    } else if (run->phase == PHASE_MERGE) {
+        go_on(run->session, 1);
+    }
+}
+
+static void resume_run(struct run *run)
+{
+    if (run->phase == PHASE_SPREAD) {
+        end_run(run);
+        return;
+    }
+    run_continue_search(run);
+    follow_run(run);
+}
+
 /* Whether the oldest command waits for blocked clients: blocking/blocked.h. */
 static bool gives_way(struct session *session)
 {
@@ -312,8 +333,8 @@ static void start_run(struct session *session)
     struct forwarding *forwarding = session->forwarding;
     struct executor *executor = session->executor;
     uint64_t now_ms = executor_now_ms(executor);
-    if (forwarding->run != NULL) { /* PHASE_SPREAD */
-        end_run(forwarding->run);
+    if (forwarding->run != NULL) {
+        resume_run(forwarding->run);
         return;
     }
     /* A blocking command that has begun to wait goes on, because others queue behind it. */
@@ -387,9 +408,7 @@ static void take_answer(struct executor *executor, void *owner, uint64_t excused
         run_excuse(run, excused_ms);
     }
     run_note_answer(run);
-    if (run->phase == PHASE_OVER) {
-        end_run(run);
-    }
+    follow_run(run);
 }
 
 /* While this node runs a long command, it starts no try, and its transactions keep their locks. */

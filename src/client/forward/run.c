@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "client/auth/identity.h"
+#include "command/search/search_node.h"
 #include "replica/shard/definitions.h"
 
 enum { SPARE_RUNS_MAX = 256 };
@@ -62,6 +63,23 @@ static void free_run(struct run *run)
     mem_free(run);
 }
 
+void run_end_search(struct run *run)
+{
+    struct search_round *round = run->search;
+    if (round == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < round->shards_count; i++) {
+        run->session->forwarding->fetched_bytes -= round->shards[i].large.bytes.capacity;
+        large_replies_clear(&round->shards[i].large);
+        calls_close(round->shards[i].call);
+    }
+    search_job_end(round->job);
+    buf_deinit(&round->reply);
+    mem_free(round);
+    run->search = NULL;
+}
+
 void run_destroy(struct run *run)
 {
     struct forwarder *forwarder = run->session->executor->forwarder;
@@ -73,6 +91,7 @@ void run_destroy(struct run *run)
     calls_close(run->keeping);
     definitions_end_request(run->change);
     lend_end(run->scratch);
+    run_end_search(run);
     list_remove(&run->link);
     if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
         free_run(run);

@@ -71,7 +71,7 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
     struct executor *executor = run->session->executor;
     struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
     bool is_whole = (item->waiter.flags & (COMMAND_FLAG_WRITE | COMMAND_FLAG_MAY_REPLICATE)) != 0;
-    if (arguments->slices[1].size > 0) {
+    if (arguments->slices[1].size > 0 || item->has_searches) {
         return ITEM_ALONE;
     }
     survey->item.is_read = true;

@@ -5,6 +5,8 @@
  *     RUN_LOCKED      LOCK, for a lent command any number of STEP, then DECIDE, FINISH
  *     RUN_SHARED      forward_joint.h
  *
+ * SEARCH and MERGE are a run by themselves, or lie between two passes of a lent script.
+ *
  * This node holds nothing that recovery needs. It unlocks only when it knows that the decision has
  * not committed and never will. Otherwise it closes its calls, and the shards' leaders take over.
  */
@@ -13,6 +15,7 @@
 #include "base/assert.h"
 #include "base/min_max.h"
 #include "client/forward/forward_joint.h"
+#include "client/forward/run_search.h"
 
 /* ---- Endings ---- */
 
@@ -97,13 +100,9 @@ static bool cover_all_slots(const struct run *run)
 {
     struct slot_set all = {{0}};
     for (uint32_t i = 0; i < run->shares_count; i++) {
-        struct slot_set slots;
-        struct bytes_reader reader = bytes_reader_of(run->shares[i]->answer->slots);
-        slot_set_decode(&reader, &slots);
-        if (reader.bad || slot_set_overlaps(&all, &slots)) {
+        if (!run_add_slots(&all, run->shares[i]->answer)) {
             return false;
         }
-        slot_set_add(&all, &slots);
     }
     return slot_set_count(&all) == HASH_SLOTS;
 }
@@ -169,15 +168,23 @@ static void recheck(struct run *run)
     }
 }
 
+static void use_values(struct run *run)
+{
+    const enum lent_progress progress = run->is_lent ? run_lend(run) : LENT_IS_READY;
+    if (progress == LENT_IS_READY) {
+        complete(run);
+    } else if (progress == LENT_NEEDS_SEARCH) {
+        run_search_send(run);
+    } else {
+        run->phase = PHASE_OVER;
+    }
+}
+
 /* The values that were read have all held at one instant. */
 static void use_reads(struct run *run)
 {
     run->session->executor->forwarder->figures.validated_reads++;
-    if (!run->is_lent || run_lend(run) == LENT_IS_READY) {
-        complete(run);
-    } else {
-        run->phase = PHASE_OVER;
-    }
+    use_values(run);
 }
 
 static void after_unlocked(struct run *run)
@@ -346,6 +353,8 @@ static void use_locks(struct run *run)
     if (progress == LENT_BEGINS_AGAIN || run->refusal != CALL_DONE) {
         run_unlock_all(run);
         run->phase = PHASE_OVER;
+    } else if (progress == LENT_NEEDS_SEARCH) {
+        run_search_send(run);
     } else if (keeps_locks(run, NULL) && progress == LENT_IS_READY) { /* a pass may have paused */
         run_allow_time(run, 4);
         decide(run);
@@ -453,13 +462,32 @@ static void after_decision(struct run *run)
 
 /* ---- Any run ---- */
 
+void run_continue_search(struct run *run)
+{
+    const enum search_progress progress = run_search_advance(run);
+    if (progress == SEARCH_WAITS) {
+        return;
+    }
+    if (progress == SEARCH_IS_DONE && !run->is_search) {
+        lend_end_search(run->scratch);
+        (run->form == RUN_LOCKED ? use_locks : use_values)(run);
+        return;
+    }
+    if (run->form == RUN_LOCKED) {
+        run_unlock_all(run);
+    }
+    run->phase = PHASE_OVER;
+}
+
 void run_start(struct run *run)
 {
     ASSERT(run->session->forwarding->run == run && run->awaited == 0);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         ASSERT(run->positions[run->shares[i]->shard] == i + 1);
     }
-    if (run->has_reply) {
+    if (run->is_search) {
+        run_search_send(run);
+    } else if (run->has_reply) {
         run->phase = PHASE_RECORD;
         conclude(run);
     } else if (run->form == RUN_LOCKED) {
@@ -493,7 +521,7 @@ void run_note_answer(struct run *run)
 {
     ASSERT(run->awaited > 0);
     run->awaited--;
-    if (run_fetch(run)) {
+    if (run->phase != PHASE_SEARCH && run_fetch(run)) {
         return;
     }
     switch (run->phase) {
@@ -529,6 +557,10 @@ void run_note_answer(struct run *run)
     case PHASE_KEEP:
         run_end_item(run, REQUEST_RAN);
         return;
+    case PHASE_SEARCH:
+        run_continue_search(run);
+        return;
+    case PHASE_MERGE:
     case PHASE_SPREAD:
     case PHASE_JOINT:
     case PHASE_OVER:

@@ -1,13 +1,16 @@
 /* run_exec.c -- the plan of a transaction that does not run just as it is on one shard. */
 #include "client/forward/forward_internal.h"
 
+#include "base/assert.h"
 #include "client/auth/acl_log.h"
 #include "client/auth/login.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
+#include "command/command_search.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
 #include "replica/apply/exec.h"
+#include "replica/apply/run.h"
 #include "replica/shard/definitions.h"
 
 struct survey {
@@ -44,6 +47,9 @@ static struct survey survey_parts(struct run *run, struct slice commands)
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
         if (part->class == COMMAND_CLASS_NODE) {
             run->is_read &= part->id != COMMAND_HELLO; /* only a logged EXEC can follow it */
+            continue;
+        }
+        if (command_searches(part)) {
             continue;
         }
         uint32_t place = place_of_part(run, part, arguments);
@@ -118,6 +124,51 @@ static bool is_denied(struct run *run, const struct command *part,
     return true;
 }
 
+/* Appends the reply that an earlier run has got for a search. False: there is none yet. */
+static bool recall_search(const struct run *run, const struct command *part, struct reply *reply)
+{
+    const struct command_context search =
+        run_context(part, &run->session->executor->forwarder->parts, NULL, reply);
+    return search_memo_reply(&run->session->forwarding->searches, &search);
+}
+
+bool run_exec_wants_searches(struct run *run)
+{
+    struct executor *executor = run->session->executor;
+    struct search_memo *memo = &run->session->forwarding->searches;
+    const struct command_arguments *arguments = &executor->forwarder->parts;
+    struct bytes_reader parts = bytes_reader_of(
+        forward_decode(executor, forward_item_command(run->session->forwarding, 0))->slices[2]);
+    struct buf unused = {0};
+    struct reply reply = {.out = &unused, .protocol = run->protocol};
+    struct acl_denial denial;
+    uint32_t wanted_count = 0;
+    search_memo_rewind(memo, 0);
+    for (const struct command *part; wanted_count < SEARCHES_MAX &&
+                                     buf_size(&memo->wanted) < RUN_BYTES_MAX &&
+                                     (part = forward_next_part(executor, &parts)) != NULL;) {
+        if (is_allowed(run, part, arguments, &denial)) {
+            reply.protocol = transaction_protocol_after(part, arguments->slices, arguments->count,
+                                                        reply.protocol);
+            wanted_count += command_searches(part) && !recall_search(run, part, &reply);
+            buf_clear(&unused);
+        }
+    }
+    buf_deinit(&unused);
+    memo->scripts_at = memo->next;
+    memo->next = 0;
+    return wanted_count > 0;
+}
+
+static void add_search(struct run *run, const struct command *part)
+{
+    struct step *step = run_add_step(run, MERGE_LOCAL);
+    const bool is_known =
+        recall_search(run, part, &(struct reply){.out = &run->tape, .protocol = run->protocol});
+    ASSERT(is_known); /* run_exec_wants_searches has just found it */
+    step->tape_size = buf_size(&run->tape) - step->tape_at;
+}
+
 static void add_part(struct run *run, const struct command *part,
                      const struct command_arguments *arguments)
 {
@@ -130,6 +181,10 @@ static void add_part(struct run *run, const struct command *part,
     }
     if (run_catalog_is_drop(part, arguments)) {
         run_catalog_add_drop(run, part, arguments);
+        return;
+    }
+    if (command_searches(part)) {
+        add_search(run, part);
         return;
     }
     if (run->is_lent && !run_define_needs_first(run, part)) {

@@ -23,8 +23,7 @@ static const struct open_call *find_source(const struct run *run, uint32_t posit
     return is_first ? share->first : NULL;
 }
 
-static bool take_piece(struct run *run, struct large_replies *large,
-                       const struct call_answer *answer)
+bool run_take_piece(struct run *run, struct large_replies *large, const struct call_answer *answer)
 {
     const size_t capacity = large->bytes.capacity;
     const bool has_more = large_replies_take(large, answer);
@@ -64,7 +63,7 @@ bool run_fetch(struct run *run)
         struct large_replies *large = &share->large;
         enum call_kind kind;
         const struct open_call *source = find_source(run, i, &kind);
-        if (find_whole_size(run, i) == 0 || !take_piece(run, large, calls_answer(source))) {
+        if (find_whole_size(run, i) == 0 || !run_take_piece(run, large, calls_answer(source))) {
             continue;
         }
         struct call fetch = large_replies_question(

@@ -1,6 +1,7 @@
 /* run_lend.c -- commands that this node runs on the values that the shards lend (lend.h). */
 #include "client/forward/forward_internal.h"
 
+#include "client/forward/run_search.h"
 #include "client/scripting/resting.h"
 #include "client/scripting/script_calls.h"
 #include "client/scripting/script_renewals.h"
@@ -199,10 +200,18 @@ struct slice run_lend_note_keys(const struct run *run)
                : slice_of(buf_slice(reach).bytes + known, buf_size(reach) - known);
 }
 
+/* The debugger's own script only lists its keys. */
+static struct search_memo *find_searches(const struct run *run)
+{
+    const bool is_own = forward_item_at(run->session->forwarding, 0)->is_own;
+    return run->is_pipeline || is_own ? NULL : run_search_memo(run);
+}
+
 /* A pass without any values finds the keys that a script builds from its arguments. */
 static void look_ahead(struct run *run)
 {
-    run->scratch = lend_begin(run->replica, &(struct lend_setup){.has_rounds = true});
+    run->scratch = lend_begin(
+        run->replica, &(struct lend_setup){.has_rounds = true, .searches = find_searches(run)});
     run_pass(run);
     (void)run_lend_note_keys(run);
     if (lend_next(run->scratch) == LEND_WIDER && !run->is_pipeline) {
@@ -314,6 +323,9 @@ void run_lend_widen(struct run *run)
     begin_reach(run);
     if (is_first && run->has_rounds && run->has_scripts && !needs_all) {
         look_ahead(run);
+        if (!run->is_pipeline && !tries->has_searched && run_search_plan(run)) {
+            return;
+        }
     }
     add_reach(run);
     run->lend_flags = CALL_LENDS_KEYS | (run->has_rounds ? CALL_LENDS_STUBS : 0) |
@@ -345,7 +357,8 @@ static bool begin_scratch(struct run *run)
 {
     const struct lend_setup setup = {
         .has_rounds = run->has_rounds,
-        .width = {.has_all = run->claims_all, .may_replace = tries_of(run)->may_replace}};
+        .width = {.has_all = run->claims_all, .may_replace = tries_of(run)->may_replace},
+        .searches = find_searches(run)};
     bool is_sound = true;
     run->scratch = lend_begin(run->replica, &setup);
     for (uint32_t i = 0; i < run->shares_count && is_sound; i++) {
@@ -428,6 +441,20 @@ static enum lent_progress fail(struct run *run, const char *error)
     return LENT_IS_READY;
 }
 
+static enum lent_progress ask_for_search(struct run *run)
+{
+    if (run->is_pipeline) {
+        run_lend_separate(run);
+        return LENT_BEGINS_AGAIN;
+    }
+    if (find_searches(run) == NULL) {
+        list_keys(run);
+        return LENT_IS_READY;
+    }
+    discard_pass(run);
+    return tries_of(run)->has_searched ? LENT_NEEDS_SEARCH : LENT_BEGINS_AGAIN;
+}
+
 enum lent_progress run_lend(struct run *run)
 {
     if (run->scratch == NULL && !begin_scratch(run)) {
@@ -466,6 +493,8 @@ enum lent_progress run_lend(struct run *run)
         run->session->forwarding->progress_ms = replica_now_ms(run->replica);
         run_lend_note_restart(run, CALL_DONE);
         return LENT_BEGINS_AGAIN;
+    case LEND_SEARCH:
+        return ask_for_search(run);
     case LEND_REFUSED:
         if (run_waits_for_rounds(run)) {
             discard_pass(run);

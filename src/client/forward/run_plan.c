@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/auth/login.h"
+#include "client/forward/run_search.h"
 #include "client/scripting/remote_scripts.h"
 #include "command/acl/acl_user.h"
 #include "replica/shard/shard_identity.h"
@@ -127,7 +128,7 @@ void run_plan(struct run *run)
         return;
     }
     note_levels(run);
-    if (!run_pipeline_plan(run)) {
+    if (!run_search_plan(run) && !run_pipeline_plan(run)) {
         plan_alone(run);
         run_catalog_review(run);
     }

@@ -22,6 +22,7 @@
 #include "client/replication/export.h"
 #include "client/stats/monitor.h"
 #include "client/transaction.h"
+#include "command/search/search_node.h"
 
 /* The session and its parts, in one allocation. */
 struct whole_session {
@@ -142,6 +143,8 @@ void session_close(struct session *session)
         audit_note(session, &(struct audit_act){.command = session->last_command,
                                                 .reply = SLICE_LITERAL("-UNKNOWN")});
     }
+    search_job_end(session->queries.job);
+    session->queries.job = NULL;
     blocked_leave(session);
     forward_leave(session);
     tracking_leave(session);

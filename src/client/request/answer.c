@@ -26,14 +26,16 @@
 #include "client/stats/client_stats.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
+#include "command/command_search.h"
+#include "command/search/search_node.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/resources/disk_full.h"
 #include "replica/shard/shards.h"
 
 enum progress {
     PROGRESS_ANSWERED,
-    PROGRESS_BLOCKED,   /* its client waits on (XREAD) */
-    PROGRESS_MEETS_DUE, /* it has no reply yet: due_reads.h */
+    PROGRESS_BLOCKED, /* its client waits on (XREAD) */
+    PROGRESS_REPEATS, /* it has no reply yet, because of a key that is due or a job */
 };
 
 static bool may_wait(enum drain_mode mode)
@@ -63,6 +65,31 @@ static bool try_read(struct session *session, const struct request *request,
     return !due_reads_end(replica, &session->due) || session->reply.is_cut;
 }
 
+static void end_job(struct session *session)
+{
+    search_job_end(session->queries.job);
+    session->queries.job = NULL;
+}
+
+/* As try_read. The reply is also void if the query has left a job. begin_us becomes the time of its
+ * first run. */
+static bool try_query(struct session *session, const struct request *request,
+                      struct command_context *context, uint64_t *begin_us)
+{
+    struct session_queries *queries = &session->queries;
+    queries->begun_us = queries->job == NULL ? *begin_us : queries->begun_us;
+    context->job = &queries->job;
+    const bool is_valid = try_read(session, request, context, DRAIN_READY);
+    long_reads_note_time(session->executor, executor_clock_us(session->executor) - *begin_us);
+    *begin_us = queries->begun_us;
+    /* A job that is done is left over if a check has refused the command. */
+    if (!is_valid || !session->is_open ||
+        (queries->job != NULL && search_job_is_done(queries->job))) {
+        end_job(session);
+    }
+    return is_valid && queries->job == NULL;
+}
+
 static enum progress run_read(struct session *session, const struct request *request,
                               enum drain_mode mode)
 {
@@ -90,7 +117,9 @@ static enum progress run_read(struct session *session, const struct request *req
     executor->resting->run = &context;
     size_t events_before = buf_size(&executor->events.tape);
     uint64_t begin_us = executor_clock_us(executor);
-    bool is_valid = try_read(session, request, &context, mode);
+    bool is_valid = command_is_query(request->command)
+                        ? try_query(session, request, &context, &begin_us)
+                        : try_read(session, request, &context, mode);
     done.took_us = executor_measure(executor, request->command, begin_us);
     done.token = shards_token(executor->replica, replica_shown_index(executor->replica));
     session_release(resting_end(executor, &done.reply_start)); /* the caller refers to it as well */
@@ -99,7 +128,7 @@ static enum progress run_read(struct session *session, const struct request *req
     if (!is_valid) {
         buf_truncate(&session->output, done.reply_start);
         buf_truncate(&executor->events.tape, events_before);
-        return PROGRESS_MEETS_DUE;
+        return PROGRESS_REPEATS;
     }
     if (request->notes_keys && !transaction_watch(session, request->database, context.arguments,
                                                   context.arguments_count)) {
@@ -207,6 +236,27 @@ static bool has_to_wait(struct session *session, enum drain_mode mode, enum fate
     return true;
 }
 
+static bool is_query(const struct session *session, const struct request *request)
+{
+    return session->queries.count > 0 && request_is_read(request) &&
+           command_is_query(request->command);
+}
+
+static bool query_waits(struct session *session, enum drain_mode mode)
+{
+    ASSERT(mode != DRAIN_ALL);
+    session->queries.waited_ms = executor_now_ms(session->executor);
+    if (mode != DRAIN_READY) { /* an entry may be half applied */
+        session_resume_later(session);
+        return true;
+    }
+    if (session->queries.job != NULL && !search_job_is_done(session->queries.job)) {
+        session_resume_next_turn(session);
+        return true;
+    }
+    return false;
+}
+
 /* Whether a request that could run is put off. If it cannot be, its fate may be another one. */
 static bool is_put_off(struct session *session, const struct request *request, enum drain_mode mode,
                        enum fate *fate)
@@ -223,6 +273,9 @@ static bool is_put_off(struct session *session, const struct request *request, e
     if (request->notes_keys && mode != DRAIN_READY) { /* an entry may be half applied */
         ASSERT(mode != DRAIN_ALL);
         session_resume_later(session);
+        return true;
+    }
+    if (is_query(session, request) && query_waits(session, mode)) {
         return true;
     }
     if (script_debug_takes(session, request->command)) {
@@ -268,6 +321,10 @@ void executor_drain(struct session *session, enum drain_mode mode)
             if (request.may_block) {
                 followers_note_read_ended(session);
             }
+            if (is_query(session, &request)) {
+                end_job(session); /* the query may have failed */
+                session->queries.count--;
+            }
             session_pop(session, &request);
         }
     }
@@ -287,7 +344,7 @@ static bool resume_queue(struct session *session)
     }
     uint64_t since_ms = session->transaction->queued_watches > 0 ? session->transaction->queued_ms
                                                                  : session->followers->since_ms;
-    since_ms = max_u64(since_ms, session->due.since_ms);
+    since_ms = max_u64(since_ms, max_u64(session->due.since_ms, session->queries.waited_ms));
     if (executor_now_ms(executor) <
         since_ms + replica_options(executor->replica)->request_timeout_ms) {
         return false;

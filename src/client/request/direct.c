@@ -13,6 +13,7 @@
 #include "client/request/reply_weight.h"
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
+#include "command/command_search.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
@@ -96,8 +97,8 @@ static bool admits_write(struct session *session, const struct admitted *write,
                                                .arguments = write->arguments,
                                                .arguments_count = write->arguments_count});
     }
-    if (transaction_holds_write(session, command) || followers_hold_write(session) ||
-        is_too_heavy(session, write)) {
+    if (session->queries.count > 0 || transaction_holds_write(session, command) ||
+        followers_hold_write(session) || is_too_heavy(session, write)) {
         return end(result, executor_stall(session));
     }
     return true;
@@ -158,7 +159,8 @@ static void queue_read(struct session *session, const struct admitted *read,
     if (request.notes_keys) {
         transaction_note_watch(session, read->arguments, read->arguments_count);
     }
-    if (reads_locally(session) && !is_session) {
+    session->queries.count += command_is_query(command);
+    if ((reads_locally(session) && !is_session) || command_uses_cursor(command)) {
         request.kind = REQUEST_READ_LOCAL;
     } else if (session->writes_count > 0 && !replica_has_sent(replica, session->write_batch)) {
         request.kind = REQUEST_READ_ATTACHED;
@@ -176,7 +178,7 @@ void direct_execute(struct session *session, const struct admitted *admitted,
                     const struct waiter *waiter)
 {
     if (!is_read(session, admitted->command) ||
-        (admitted->may_block &&
+        (admitted->may_block && session->queries.count == 0 &&
          followers_want_read(session, admitted->arguments, admitted->arguments_count) &&
          direct_has_room(session->executor->replica) && !is_too_heavy(session, admitted))) {
         send_to_log(session, admitted, waiter);

@@ -8,7 +8,7 @@
 #include "command/command_price.h"
 
 /* About 5 ms. */
-enum { TURN_STEPS = 1000 * 1000 };
+enum { TURN_STEPS = 1000 * 1000, STEPS_A_US = TURN_STEPS / 5000 };
 
 struct deferred {
     struct session *session; /* referenced */
@@ -62,6 +62,11 @@ bool long_reads_defer(struct session *session, const struct command *command)
         buf_append(&reads->queue, &deferred, sizeof(deferred));
     }
     return true;
+}
+
+void long_reads_note_time(struct executor *executor, uint64_t took_us)
+{
+    executor->long_reads->steps += took_us * STEPS_A_US;
 }
 
 void long_reads_serve(struct executor *executor)

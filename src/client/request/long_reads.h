@@ -30,6 +30,9 @@ void long_reads_deinit(struct long_reads *reads);
 /* Whether the session's next read has to wait. If so, long_reads_serve drains the session later. */
 bool long_reads_defer(struct session *session, const struct command *command);
 
+/* Counts work that no meter has seen. */
+void long_reads_note_time(struct executor *executor, uint64_t took_us);
+
 /* Drains waiting sessions until this iteration's share is used. */
 void long_reads_serve(struct executor *executor);
 

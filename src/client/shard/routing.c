@@ -11,10 +11,14 @@
 #include "client/scripting/script_debug.h"
 #include "client/shard/met_locks.h"
 #include "client/transaction.h"
+#include "command/command_search.h"
 #include "command/command_slots.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
+
+#define ERROR_NEW_SHARD                                                                            \
+    "TRYAGAIN this command was taken just before the cluster got another shard, and was not run"
 
 static bool speaks_cluster(const struct session *session)
 {
@@ -30,9 +34,7 @@ void routing_describe(const struct executor *executor, const struct session *ses
         return;
     }
     if (session != NULL && forward_is_on(session)) {
-        (void)snprintf(error, ROUTING_ERROR_BYTES,
-                       "TRYAGAIN this command was taken just before the cluster got another shard, "
-                       "and was not run");
+        (void)snprintf(error, ROUTING_ERROR_BYTES, "%s", ERROR_NEW_SHARD);
         return;
     }
     if (slot == HASH_SLOTS || shards_route(executor->replica, slot) == SLOT_SERVED) {
@@ -77,12 +79,22 @@ void routing_describe(const struct executor *executor, const struct session *ses
     }
 }
 
+bool routing_lacks_documents(const struct session *session, const struct command *command)
+{
+    return command_is_query(command) && session->routing != FORWARD_NEVER &&
+           !keyspace_serves_all(replica_keyspace(session->executor->replica));
+}
+
 bool routing_refuses_read(const struct executor *executor, struct command_context *read)
 {
     const struct session *session = read->client;
     bool forwards = session != NULL && forward_is_on(session);
     uint32_t slot = HASH_SLOTS;
     read->is_forwarded |= forwards;
+    if (session != NULL && routing_lacks_documents(session, read->command)) {
+        reply_error(read->reply, ERROR_NEW_SHARD);
+        return true;
+    }
     /* It was taken before this node knew of the other shards, and slots have left since. */
     bool is_partial =
         forwards && !keyspace_serves_all(read->keyspace) &&
@@ -207,7 +219,9 @@ static bool needs_membership(const struct session *session, const struct command
                        id == COMMAND_QUORUM_CHANGES || id == COMMAND_CLIENT_TRACKING ||
                        id == COMMAND_QUORUM_FORGET_SESSIONS || id == COMMAND_QUORUM_PAUSE_EXPIRY;
     /* A script without keys can still write one, and a shard with keys never joins. */
-    return command_runs_script(command) || (is_always && session->kind != SESSION_SENTINEL) ||
+    return command_runs_script(command) ||
+           (command_is_query(command) && session->routing != FORWARD_NEVER) ||
+           (is_always && session->kind != SESSION_SENTINEL) ||
            (is_if_plain && forward_is_wanted(session));
 }
 

@@ -31,6 +31,10 @@ enum routing_verdict routing_check(struct session *session, const struct command
 void routing_describe(const struct executor *executor, const struct session *session, uint32_t slot,
                       char error[ROUTING_ERROR_BYTES]);
 
+/* Whether a query that ran here alone would miss other shards' documents that its client expects.
+ */
+bool routing_lacks_documents(const struct session *session, const struct command *command);
+
 /* A read is about to run here. True: it must not, and the error is appended to its reply. */
 bool routing_refuses_read(const struct executor *executor, struct command_context *read);
 

@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "command/acl/acl_user.h"
 #include "command/command_modules.h"
+#include "command/command_search.h"
 #include "command/command_slots.h"
 #include "command/command_support.h"
 #include "command/command_undo.h"
@@ -41,11 +42,12 @@ struct running {
     bool reads_only;
     bool has_asked_node;  /* it was refused a fact of one node, which a rerun would get */
     bool has_tried_write; /* in a rerun */
-    int64_t time_us;      /* its TIME; 0: it has not asked yet */
-    struct meter meter;   /* of its commands, if the context has one */
-    const char *stop;     /* its reply, if it has needed a key that is not served here */
-    bool was_refused;     /* the last error of its calls is one that Redis would not give */
-    bool is_journaled;    /* from its first write on */
+    bool has_searched;
+    int64_t time_us;    /* its TIME; 0: it has not asked yet */
+    struct meter meter; /* of its commands, if the context has one */
+    const char *stop;   /* its reply, if it has needed a key that is not served here */
+    bool was_refused;   /* the last error of its calls is one that Redis would not give */
+    bool is_journaled;  /* from its first write on */
     struct undo_section undo;
 };
 
@@ -54,6 +56,12 @@ struct running {
 #define FACT_AND_WRITE                                                                             \
     "ERR A script cannot both write and call INFO, MEMORY, PUBSUB or another command whose reply " \
     "differs between nodes: call that command in a separate script"
+#define SEARCH_AND_WRITE                                                                           \
+    "ERR A script or transaction cannot both write and search, because each node has its own "     \
+    "indexes: search first, and pass the keys to a separate script"
+#define SEARCH_OF_ONE_SHARD                                                                        \
+    "ERR This script sees only one shard, but a query needs all of them. Send the script to the "  \
+    "plain port without the debugger, or send the query by itself"
 #define NON_LOCAL_KEY                                                                              \
     "ERR Script attempted to access a non local key in a cluster node. It has changed nothing: "   \
     "give all its keys one hash tag, or send it to the plain port"
@@ -152,6 +160,26 @@ static const char *find_refusal_of_fact(struct running *running, const struct co
     return is_read ? NULL : FACT_AND_WRITE;
 }
 
+static const char *find_refusal_of_search(struct running *running, const struct command *command)
+{
+    const struct command_context *context = running->context;
+    if (context->may_escape) {
+        return NULL; /* find_obstacle hands the script over to its origin */
+    }
+    running->has_searched = true;
+    if (find_refusal_of_fact(running, command) != NULL || context->search == NULL) {
+        return SEARCH_AND_WRITE;
+    }
+    return command_is_query(command) && !keyspace_serves_all(context->keyspace)
+               ? SEARCH_OF_ONE_SHARD
+               : NULL;
+}
+
+static const char *find_refusal_of_write(const struct running *running)
+{
+    return running->has_searched ? SEARCH_AND_WRITE : FACT_AND_WRITE;
+}
+
 /* Why a script may not run a command, or NULL. */
 static const char *find_refusal(struct running *running, const struct command *command,
                                 const struct slice *arguments, uint32_t arguments_count)
@@ -172,10 +200,11 @@ static const char *find_refusal(struct running *running, const struct command *c
     }
     if (is_write && running->context->is_rerun) {
         running->has_tried_write = true;
-        return FACT_AND_WRITE;
+        return find_refusal_of_write(running);
     }
     if (command_tells_of_node(command)) {
-        return find_refusal_of_fact(running, command);
+        return command_searches(command) ? find_refusal_of_search(running, command)
+                                         : find_refusal_of_fact(running, command);
     }
     if (script_engine_has_written(running->context->scripts)) {
         return NULL; /* it would be done by halves */
@@ -258,8 +287,9 @@ static const char *find_obstacle(const struct command_context *inner)
 {
     const struct keyspace *keyspace = inner->keyspace;
     uint32_t slot;
-    if (inner->is_forwarded && command_concerns_all_keys(inner->command) &&
-        !keyspace_serves_all(keyspace)) {
+    if ((inner->may_escape && command_searches(inner->command)) ||
+        (inner->is_forwarded && command_concerns_all_keys(inner->command) &&
+         !keyspace_serves_all(keyspace))) {
         return OTHER_SHARD;
     }
     /* Shard 0 removes the search indexes, even if this shard has all slots. */
@@ -363,7 +393,8 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
     refusal = refusal == NULL ? find_missing_key(&inner) : refusal;
     if (refusal != NULL) {
-        running->was_refused = strcmp(refusal, FACT_AND_WRITE) == 0;
+        running->was_refused =
+            strcmp(refusal, FACT_AND_WRITE) == 0 || strcmp(refusal, SEARCH_AND_WRITE) == 0;
         refuse(running, &inner, refusal);
         return false;
     }
@@ -448,7 +479,8 @@ static void reply_ended(const struct running *running)
 {
     const struct command_context *context = running->context;
     if (running->has_tried_write) {
-        reply_error(context->reply, FACT_AND_WRITE ". This script has written nothing");
+        reply_error_format(context->reply, "%s. This script has written nothing",
+                           find_refusal_of_write(running));
         return;
     }
     reply_error_format(context->reply,

@@ -40,7 +40,8 @@ bool call_gate_admits_slots(struct replica *replica, const struct call *call,
 static bool meets_lock(const struct replica *replica, const struct call *call,
                        struct call_answer *answer)
 {
-    if (call->kind == CALL_LOCK && (call->flags & CALL_QUEUES) != 0) {
+    if ((call->kind == CALL_LOCK && (call->flags & CALL_QUEUES) != 0) ||
+        (call->kind == CALL_READ && (call->flags & CALL_SEARCHES) != 0)) {
         return false;
     }
     if (call->kind == CALL_READ && (call->flags & CALL_CLAIMS_ALL) != 0) {

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "command/command_modules.h"
+#include "command/command_search.h"
 #include "command/command_slots.h"
 #include "command/command_support.h"
 #include "kv/keyspace/keyspace_history.h"
@@ -14,6 +15,7 @@
 #include "replica/apply/run.h"
 #include "replica/apply/watches.h"
 #include "replica/apply/work.h"
+#include "replica/call/call_query.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/read/due_reads.h"
 #include "replica/time/patience.h"
@@ -31,6 +33,8 @@ struct waiting_read {
     uint64_t round;
     uint64_t since_ms;
     struct due_wait due;
+    struct query_call *query; /* with CALL_SEARCHES, once the round is done */
+    bool has_run;             /* that query, at the last look at it */
     size_t size;
     struct call call; /* borrows from the bytes that follow */
 };
@@ -74,6 +78,8 @@ bool call_read_add(struct replica *replica, const struct call_origin *origin,
     read->origin = *origin;
     read->since_ms = replica->now_ms;
     read->due = (struct due_wait){0};
+    read->query = NULL;
+    read->has_run = false;
     read->size = sizeof(*read) + bytes.size;
     memcpy(read + 1, bytes.bytes, bytes.size);
     bool is_same = call_decode(slice_of(read + 1, bytes.size), &read->call);
@@ -95,6 +101,7 @@ static void free_read(struct calls *calls, struct waiting_read *read)
     call_serve_end_read(calls, &read->origin, &read->call);
     calls->reads_bytes -= read->size;
     list_remove(&read->link);
+    call_query_end(read->query);
     mem_free(read);
 }
 
@@ -119,7 +126,8 @@ static bool run_command(struct replica *replica, const struct call *call, struct
         return true;
     }
     command = command_read_form(command, arguments->slices, arguments->count);
-    if (command->class != COMMAND_CLASS_READ || command->handler == NULL) {
+    if (command->class != COMMAND_CLASS_READ || command->handler == NULL ||
+        command_searches(command)) {
         reply_error(reply, "ERR this command cannot be forwarded as a read");
         return true;
     }
@@ -339,7 +347,7 @@ static void look_at_parts(struct replica *replica, const struct call *call,
     answer->trace = buf_slice(&calls->trace);
 }
 
-/* lock is NULL for a CALL_READ. False: that has to wait for a key to expire. */
+/* lock is NULL for a CALL_READ. False: that has to wait for a key to expire, or for a job. */
 static bool answer_read(struct replica *replica, struct waiting_read *read, const struct lock *lock)
 {
     struct call_answer answer = {.is_read = lock == NULL,
@@ -360,6 +368,8 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
         }
     } else if ((read->call.flags & CALL_HOLDS_LOCK) != 0) {
         (void)call_step_run(replica, &read->origin, &read->call, &answer);
+    } else if (read->query != NULL) {
+        must_wait = !call_query_run(replica, read->query, &answer);
     } else if (has_parts || admits_read(replica, &read->call, &answer)) {
         due_reads_begin(replica, &read->due, read->since_ms, false);
         replica->calls->locks.is_reading = true;
@@ -428,6 +438,31 @@ static void serve_locks(struct replica *replica)
     }
 }
 
+static bool serve_query(struct replica *replica, struct waiting_read *read)
+{
+    if (read->query == NULL) {
+        read->query = call_query_begin(replica, &read->call, read->since_ms);
+    }
+    read->has_run = !call_query_waits(replica, read->query);
+    return read->has_run && answer_read(replica, read, NULL);
+}
+
+void call_read_report_queries(struct replica *replica, const struct call_origin *origin,
+                              struct buf *message)
+{
+    const struct list *reads = &replica->calls->reads;
+    for (struct list *link = reads->next; link != reads; link = link->next) {
+        const struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
+        if (read->query != NULL && call_origin_equals(&read->origin, origin)) {
+            call_serve_put_progress(replica,
+                                    &(struct running_call){.name.number = read->call.number,
+                                                           .is_read = true,
+                                                           .since_ms = read->since_ms},
+                                    message);
+        }
+    }
+}
+
 /* For a read whose round is done. Returns whether it needs no further answer. */
 static bool serve_read(struct replica *replica, struct waiting_read *read)
 {
@@ -449,6 +484,9 @@ static bool serve_read(struct replica *replica, struct waiting_read *read)
     if (call_answers_are_crowded(replica)) {
         read->since_ms = replica->now_ms;
         return false;
+    }
+    if ((read->call.flags & CALL_SEARCHES) != 0) {
+        return serve_query(replica, read);
     }
     enum due_state state;
     while ((state = due_reads_state(replica, &read->due)) == DUE_READY) {
@@ -472,10 +510,11 @@ static bool serve_reads(struct replica *replica)
         }
         bool is_done = state == REPLICA_ROUND_FAILED || serve_read(replica, read);
         link = link->next;
-        if (!is_done) {
+        if (is_done) {
+            free_read(calls, read);
+        } else if (!read->has_run) {
             continue;
         }
-        free_read(calls, read);
         if (replica_monotonic_us(replica) - begin_us > TURN_US) {
             return true;
         }

@@ -12,6 +12,7 @@
 #include "replica/apply/work.h"
 #include "replica/call/number_set.h"
 #include "replica/members/replicas_up.h"
+#include "replica/quarantine/divergence.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/eviction.h"
@@ -246,15 +247,9 @@ void call_serve_answer(struct replica *replica, const struct call_origin *origin
     }
 }
 
-/* Tells the origin of a long call to keep waiting, unless the call is stuck. */
-static void report_progress(struct replica *replica, struct caller *caller)
+void call_serve_put_progress(struct replica *replica, const struct running_call *running,
+                             struct buf *message)
 {
-    const struct running_call *running = &replica->calls->running;
-    if (running->name.number == 0 || !call_origin_equals(&running->name.origin, &caller->origin) ||
-        caller->reported_pauses == replica->work->pauses || replica_is_cut_off(replica) ||
-        keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS) {
-        return;
-    }
     struct buf *report = call_scratch(replica);
     call_answer_encode(
         &(struct call_answer){.number = CALL_NUMBER_PROGRESS,
@@ -262,7 +257,22 @@ static void report_progress(struct replica *replica, struct caller *caller)
                               .index = running->name.number,
                               .took_us = (replica->now_ms - running->since_ms) * 1000},
         report);
-    bytes_put_slice(&caller->message, buf_slice(report));
+    bytes_put_slice(message, buf_slice(report));
+}
+
+/* Tells the origin of a long call to keep waiting, unless the call is stuck. */
+static void report_progress(struct replica *replica, struct caller *caller)
+{
+    const struct running_call *running = &replica->calls->running;
+    if (!replica_is_cut_off(replica) && !replica->divergence->has_diverged) {
+        call_read_report_queries(replica, &caller->origin, &caller->message);
+    }
+    if (running->name.number == 0 || !call_origin_equals(&running->name.origin, &caller->origin) ||
+        caller->reported_pauses == replica->work->pauses || replica_is_cut_off(replica) ||
+        keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS) {
+        return;
+    }
+    call_serve_put_progress(replica, running, &caller->message);
     caller->reported_pauses = replica->work->pauses;
 }
 

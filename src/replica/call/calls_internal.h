@@ -146,6 +146,9 @@ void call_serve_answer(struct replica *replica, const struct call_origin *origin
                        const struct call_answer *answer);
 /* The same for a CALL_RUN or CALL_STEP that was applied before. */
 void call_serve_answer_again(struct replica *replica, const struct call_name *name);
+/* Appends a progress report to a message of answers. */
+void call_serve_put_progress(struct replica *replica, const struct running_call *running,
+                             struct buf *message);
 /* Hands out the queued answers: those for this node, or those for the others too. */
 void call_serve_flush(struct replica *replica, bool is_all);
 /* Whether an origin has lately told this node that the call is still open. */
@@ -181,6 +184,9 @@ bool call_gate_defers(struct replica *replica, const struct call_origin *origin,
  * origin has to send it again. */
 bool call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes);
+/* Appends a progress report for each query of an origin that is under way. */
+void call_read_report_queries(struct replica *replica, const struct call_origin *origin,
+                              struct buf *message);
 void call_read_destroy(struct calls *calls);
 
 /* ---- call_step.c ---- */

@@ -16,6 +16,7 @@
  *     lend_begin, lend_take
  *     lend_next  --> LEND_PASS    lend_begin_pass, lend_run ..., lend_end_pass
  *                    LEND_ROUND   lend_wanted_keys, lend_ask; lend_take, lend_hear; lend_end_round
+ *                    LEND_SEARCH  lend_end_search
  *                    LEND_DONE    lend_effects
  */
 #ifndef QUORUM_REPLICA_LEND_LEND_H
@@ -31,6 +32,7 @@
 
 struct lend_scratch;
 struct replica;
+struct search_memo;
 
 /* Locks on more than single keys. */
 struct lend_width {
@@ -43,6 +45,7 @@ struct lend_setup {
     /* All shards are at LEVEL_UNDO. Otherwise a command that would need a round is refused. */
     bool has_rounds;
     struct lend_width width;
+    struct search_memo *searches; /* search_memo.h; NULL: no search has a reply */
 };
 
 /* Begins with no keys. A pass before any lend_take is short, and shows which keys are wanted. */
@@ -63,7 +66,8 @@ MUST_CHECK bool lend_take(struct lend_scratch *scratch, const struct lent_values
 enum lend_state {
     LEND_PASS,
     LEND_ROUND,
-    LEND_WIDER, /* it has to begin again with the locks of lend_wanted_width */
+    LEND_WIDER,  /* it has to begin again with the locks of lend_wanted_width */
+    LEND_SEARCH, /* a script needs the search in setup.searches, and then lend_end_search */
     LEND_DONE,
     LEND_REFUSED, /* it must change nothing, and its reply is lend_refusal */
 };
@@ -109,6 +113,7 @@ struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, stru
 MUST_CHECK bool lend_hear(struct lend_scratch *scratch, uint32_t shard, struct slice answers);
 
 void lend_end_round(struct lend_scratch *scratch);
+void lend_end_search(struct lend_scratch *scratch);
 
 /* ---- The result ---- */
 

@@ -100,6 +100,7 @@ struct lend_scratch {
     bool wants_wider;
     struct lend_width wanted_width;
     bool wants_round;
+    bool wants_search;
     bool is_complete;
 
     /* The present pass. */
@@ -129,6 +130,7 @@ struct lend_scratch {
     uint64_t guess_steps_end;
     uint64_t guessed_replies;
     bool is_stopped;
+    bool has_written;
     const struct command *last_read; /* in a script, before any guess; NULL: there was none */
     struct buf last_reply;
     struct scan_window window;

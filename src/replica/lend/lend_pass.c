@@ -3,11 +3,13 @@
 #include "base/hash.h"
 #include "base/min_max.h"
 #include "command/acl/acl_user.h"
+#include "command/command_search.h"
 #include "command/scripting/function_store.h"
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "replica/apply/work.h"
 #include "replica/lend/lend_internal.h"
+#include "replica/lend/search_memo.h"
 #include "replica/replica_internal.h"
 
 enum {
@@ -56,10 +58,26 @@ static bool rest_in_script(void *context)
 
 /* ---- Scripts ---- */
 
+/* A search is too expensive to rest on a guess. */
+static void search(struct lend_scratch *scratch, const struct command_context *inner)
+{
+    struct search_memo *memo = scratch->setup.searches;
+    scratch->commands++;
+    if (scratch->is_guessing || memo == NULL || !search_memo_reply(memo, inner)) {
+        scratch->wants_search = !scratch->is_guessing;
+        scratch->is_stopped = true;
+        reply_null(inner->reply);
+    }
+}
+
 static void run_inner(struct command_context *inner)
 {
     struct lend_scratch *scratch = inner->events->context;
-    lend_route(scratch, inner);
+    if (command_searches(inner->command)) {
+        search(scratch, inner);
+    } else {
+        lend_route(scratch, inner);
+    }
     if (scratch->is_stopped) {
         script_engine_stop(inner->scripts);
     }
@@ -180,6 +198,7 @@ static void run_handler(struct lend_scratch *scratch, struct command_context *ru
     run->is_full = run->is_applied && (scratch->conditions & BATCH_IS_FULL) != 0;
     run->lacks_replicas = (scratch->conditions & BATCH_LACKS_REPLICAS) != 0;
     run->is_disk_low = (scratch->conditions & BATCH_DISK_IS_LOW) != 0;
+    run->search = scratch->has_written ? NULL : run->search;
     run->events = &scratch->events;
     run->meter = &scratch->meter;
     if (is_script) {
@@ -249,7 +268,10 @@ void lend_begin_pass(struct lend_scratch *scratch)
     scratch->passes++;
     scratch->base = scratch->history = hash_mix(scratch->seed, (uint64_t)scratch->now_ms);
     scratch->script_us = scratch->lent_script_us;
-    scratch->has_taken_time = false;
+    scratch->has_taken_time = scratch->has_written = false;
+    if (scratch->setup.searches != NULL) {
+        search_memo_rewind(scratch->setup.searches, scratch->setup.searches->scripts_at);
+    }
     scratch->is_guessing = scratch->has_guessed_keys = scratch->is_stopped = false;
     scratch->events_done = scratch->certain_bytes = 0;
     scratch->written_bytes = scratch->whole_bytes = scratch->wanted_count = 0;

@@ -124,6 +124,11 @@ bool lend_hear(struct lend_scratch *scratch, uint32_t shard, struct slice answer
     return true;
 }
 
+void lend_end_search(struct lend_scratch *scratch)
+{
+    scratch->wants_search = false;
+}
+
 static void drop_fetched(struct key_list *fetches)
 {
     uint32_t kept = 0;

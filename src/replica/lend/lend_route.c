@@ -497,6 +497,7 @@ static void route(struct lend_scratch *scratch, struct command_context *run, boo
     struct routed routed = {
         .run = run, .writes = form->class == COMMAND_CLASS_WRITE, .is_certain = is_certain};
     scratch->commands++;
+    scratch->has_written |= routed.writes;
     scratch->is_stopped |= scratch->is_guessing && scratch->commands > scratch->guess_commands_end;
     if (scratch->is_stopped) {
         reply_null(run->reply);

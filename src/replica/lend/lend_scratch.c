@@ -342,6 +342,7 @@ enum lend_state lend_next(const struct lend_scratch *scratch)
     return scratch->refusal != NULL ? LEND_REFUSED
            : scratch->wants_wider   ? LEND_WIDER
            : scratch->wants_round   ? LEND_ROUND
+           : scratch->wants_search  ? LEND_SEARCH
            : scratch->is_complete   ? LEND_DONE
                                     : LEND_PASS;
 }

@@ -152,6 +152,11 @@ enum {
     /* READ: is refused with CALL_STALE if a key has changed after the index in token. */
     CALL_CHECKS_INDEX = 1 << 24,
     CALL_HAS_PARTS = 1 << 25, /* READ: keys divides it into parts, which are refused separately */
+    /* READ with CALL_CLAIMS_ALL: the commands are queries, and each replies with this shard's part.
+     * No lock refuses the call. It may leave out any query but the first. */
+    CALL_SEARCHES = 1 << 26,
+    /* With CALL_SEARCHES: it first waits for the end of the granted locks that may write. */
+    CALL_FOLLOWS_LOCKS = 1 << 27,
 };
 
 struct call {
@@ -293,10 +298,11 @@ struct slice call_frame_take(struct slice *frames, struct call_answer *part);
  * SHARD_MESSAGE_CALLS and SHARD_MESSAGE_ANSWERS have a header, and then a slice for each call or
  * answer. Without any, they are a heartbeat and its echo.
  *
- * From LEVEL_CALIBRATED_STEPS on, the echo of a node that is running a call of that origin has a
- * progress report: an answer with a number that no call has, which older nodes decode and ignore.
- * Its index is the number of the call, or for a FINISH that of its LOCK, because recovery may have
- * sent the copy that runs. is_read is that of the call, and took_us is its time so far.
+ * From LEVEL_CALIBRATED_STEPS on, the echo of a node that is running a call of that origin, or
+ * one with CALL_SEARCHES, has a progress report for it: an answer with a number that no call has,
+ * which older nodes decode and ignore. Its index is the number of the call, or for a FINISH that of
+ * its LOCK, because recovery may have sent the copy that runs. is_read is that of the call, and
+ * took_us is its time so far.
  */
 
 enum { CALL_NUMBER_PROGRESS = 0 };

@@ -1,0 +1,346 @@
+/* run_search.c -- see run_search.h. */
+#include "client/forward/run_search.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "client/auth/identity.h"
+#include "client/scripting/resting.h"
+#include "command/command_search.h"
+#include "command/search/search_node.h"
+#include "replica/apply/run.h"
+#include "replica/resources/memory_guard.h"
+#include "wire/reply_reader.h"
+
+enum { MERGE_TURN_US = 2000 };
+
+#define ERROR_TOO_MANY_RESULTS                                                                     \
+    "OOM the search results of this script or transaction are too large for the memory of this "   \
+    "node. Nothing was changed: request fewer rows, or send the queries separately"
+
+/* ---- Planning ---- */
+
+struct search_memo *run_search_memo(const struct run *run)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    if (!forwarding->tries.has_memo) {
+        forwarding->tries.has_memo = true;
+        search_memo_clear(&forwarding->searches);
+    }
+    return &forwarding->searches;
+}
+
+static bool answers_items(const struct run *run)
+{
+    return command_is_query(forward_item_at(run->session->forwarding, 0)->command);
+}
+
+/* Pipelined queries share a round. */
+static void want_items(const struct run *run, struct search_memo *memo)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    search_memo_rewind(memo, 0);
+    for (size_t at = 0, count = 0; at < buf_size(&forwarding->items) && count < SEARCHES_MAX;
+         at += forward_item_size(forward_item_at(forwarding, at)), count++) {
+        const struct forward_item *item = forward_item_at(forwarding, at);
+        if (!command_is_query(item->command) ||
+            (at > 0 && buf_size(&memo->wanted) + item->bytes > RUN_BYTES_MAX)) {
+            return;
+        }
+        search_question_put(&memo->wanted,
+                            &(struct search_question){run->session->reply.protocol,
+                                                      forward_item_command(forwarding, at)});
+    }
+}
+
+/* Returns whether forwarding.searches has questions for a run of their own. */
+static bool find_questions(struct run *run)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    const struct forward_tries *tries = &forwarding->tries;
+    if (answers_items(run)) {
+        want_items(run, run_search_memo(run));
+        return true;
+    }
+    if (tries->has_memo && !tries->has_searched && buf_size(&forwarding->searches.wanted) > 0) {
+        return true;
+    }
+    if (forward_item_at(forwarding, 0)->has_searches) {
+        (void)run_search_memo(run);
+        return run_exec_wants_searches(run);
+    }
+    return false;
+}
+
+/* Nobody waits for the reply any more. */
+static void abandon(const struct run *run)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    if (forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
+        forward_item_fail(forwarding, 0, REQUEST_NOT_RUN, "ERR the connection is closed");
+    }
+}
+
+bool run_search_plan(struct run *run)
+{
+    if (!find_questions(run)) {
+        return false;
+    }
+    if (!run->session->is_open) {
+        abandon(run);
+        return true;
+    }
+    const struct shard_catalog *catalog = shards_catalog(run->replica);
+    run->is_search = run->is_read = true;
+    run->is_lent = run->queues = run->claims_all = run->changes_definitions = false;
+    run->form = RUN_DIRECT;
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        if (catalog->shards[shard].exists) {
+            (void)run_share(run, shard); /* the run is refused unless all can be reached */
+        }
+    }
+    return true;
+}
+
+/* ---- Asking ---- */
+
+static const struct command *decode(const struct run *run, const struct search_question *question,
+                                    const struct command_arguments **arguments)
+{
+    *arguments = forward_decode(run->session->executor, question->command);
+    return command_lookup_words((*arguments)->slices, (*arguments)->count);
+}
+
+/* Each shard checks the user's permissions against its own definitions. */
+static void put_queries(const struct run *run, struct bytes_reader questions, struct buf *out)
+{
+    const struct command_arguments *arguments;
+    for (struct search_question question; search_question_next(&questions, &question);) {
+        if (command_is_query(decode(run, &question, &arguments))) {
+            batch_put_command_with(out, arguments->database, arguments->slices, arguments->count,
+                                   &(struct command_tail){.user = login_given(run->session)});
+        }
+    }
+}
+
+void run_search_send(struct run *run)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    const struct shard_catalog *catalog = shards_catalog(run->replica);
+    struct search_round *round = mem_alloc_zeroed(1, sizeof(*round));
+    struct buf commands = {0};
+    ASSERT(run->search == NULL && run->awaited == 0);
+    run->search = round;
+    run->phase = PHASE_SEARCH;
+    round->questions = bytes_reader_of(buf_slice(&forwarding->searches.wanted));
+    if (forwarding->tries.since_us == 0) {
+        forwarding->tries.since_us = executor_clock_us(run->session->executor);
+    }
+    round->since_us = forwarding->tries.since_us;
+    put_queries(run, round->questions, &commands);
+    const struct call call = {
+        .kind = CALL_READ,
+        .flags = CALL_SEARCHES | CALL_CLAIMS_ALL | CALL_IS_BOUNDED | CALL_WANTS_TRACE |
+                 (run->is_search ? CALL_FOLLOWS_LOCKS : 0),
+        .definitions = forward_item_at(forwarding, 0)->is_unconfirmed ? run->definitions + 1 : 0,
+        .commands = buf_slice(&commands)};
+    run_allow_time(run, 4);
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        if (catalog->shards[shard].exists) {
+            round->shards[round->shards_count++].call = run_send(run, shard, &call);
+        }
+    }
+    buf_deinit(&commands);
+}
+
+/* No shard waits for another, because it would drop its parts meanwhile. */
+static void fetch_pieces(struct run *run)
+{
+    for (uint32_t i = 0; i < run->search->shards_count; i++) {
+        struct searched_shard *shard = &run->search->shards[i];
+        if (calls_is_taken(shard->call) && calls_answer(shard->call)->whole_size != 0 &&
+            run_take_piece(run, &shard->large, calls_answer(shard->call))) {
+            const struct call fetch =
+                large_replies_question(&shard->large, calls_number(shard->call), CALL_READ);
+            large_replies_ask(run->replica, &shard->large, calls_shard(shard->call), &fetch, run);
+            run->awaited++;
+        }
+    }
+}
+
+/* Refuses the run unless the answers have the parts of all slots. */
+static void take_answers(struct run *run)
+{
+    struct slot_set covered = {{0}};
+    bool is_disjoint = true;
+    for (uint32_t i = 0; i < run->search->shards_count; i++) {
+        struct searched_shard *shard = &run->search->shards[i];
+        const struct call_answer *answer = calls_answer(shard->call);
+        const bool is_lost = answer->whole_size != 0 && !shard->large.is_whole;
+        /* A lock that does not end is probably waiting for the shard that has failed. */
+        if (answer->outcome != CALL_DONE && run->refusal == CALL_LOCKED) {
+            run->refusal = CALL_DONE;
+        }
+        if (answer->outcome != CALL_DONE || is_lost) {
+            run_refuse(run, is_lost ? CALL_LOST : answer->outcome, calls_shard(shard->call));
+        }
+        shard->parts = shard->large.is_whole ? buf_slice(&shard->large.bytes) : answer->replies;
+        is_disjoint &= run_add_slots(&covered, answer);
+        run->token = max_u64(run->token, answer->token);
+    }
+    if (!is_disjoint || slot_set_count(&covered) != HASH_SLOTS) {
+        run_refuse(run, CALL_MOVED, SHARD_FIRST);
+    }
+}
+
+/* ---- Merging ---- */
+
+enum merging { MERGING_IS_DONE, MERGING_WAITS, MERGING_LACKS_PART, MERGING_IS_REFUSED };
+
+/* A shard's error becomes the reply. */
+static enum merging merge_parts(struct run *run, struct command_context *context)
+{
+    struct search_round *round = run->search;
+    struct slice parts[LIMIT_SHARDS];
+    for (uint32_t i = 0; i < round->shards_count; i++) {
+        struct slice rest = round->shards[i].parts;
+        parts[i] = reply_take_whole(&rest);
+        if (parts[i].size == 0) {
+            return MERGING_LACKS_PART;
+        }
+    }
+    for (uint32_t i = 0; i < round->shards_count; i++) {
+        if (reply_is_error(parts[i], "")) {
+            buf_append_slice(context->reply->out, parts[i]);
+            buf_append_slice(&run->trace, calls_answer(round->shards[i].call)->trace);
+            return MERGING_IS_DONE;
+        }
+        parts[i] = reply_take(&parts[i]).text;
+    }
+    replica_prepare_read(run->replica, context);
+    context->user = login_user(run->session);
+    context->job = &round->job;
+    search_merge(context, (struct text_list){parts, round->shards_count});
+    if (round->job != NULL) {
+        return MERGING_WAITS;
+    }
+    /* The shards get a new definition at slightly different times. */
+    const bool may_retry = reply_is_error(buf_slice(context->reply->out), "TRYAGAIN") &&
+                           replica_now_ms(run->replica) < run_deadline_ms(run);
+    return may_retry ? MERGING_IS_REFUSED : MERGING_IS_DONE;
+}
+
+static enum merging make_reply(struct run *run, const struct search_question *question)
+{
+    struct executor *executor = run->session->executor;
+    struct search_round *round = run->search;
+    const struct command_arguments *arguments;
+    const struct command *command = decode(run, question, &arguments);
+    struct reply reply = {.out = &round->reply, .protocol = question->protocol};
+    struct command_context context = run_context(command, arguments, NULL, &reply);
+    buf_clear(&round->reply);
+    if (command_uses_cursor(command)) {
+        context.client = run->session;
+        resting_begin(executor, NULL, false, NULL);
+        executor->resting->run = &context;
+        executor_run(executor, &context);
+        (void)resting_end(executor, &(size_t){0});
+        return MERGING_IS_DONE;
+    }
+    const enum merging merging = merge_parts(run, &context);
+    for (uint32_t i = 0; i < round->shards_count && merging == MERGING_IS_DONE; i++) {
+        (void)reply_take_whole(&round->shards[i].parts);
+    }
+    return merging;
+}
+
+static void end_item(struct run *run)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    struct search_round *round = run->search;
+    struct forward_item *item = forward_item_at(forwarding, round->item);
+    const size_t reply_at = buf_size(&forwarding->replies);
+    const uint64_t now_us = executor_clock_us(run->session->executor);
+    buf_append_slice(&forwarding->replies, buf_slice(&round->reply));
+    forward_item_end(forwarding, round->item, REQUEST_RAN, reply_at);
+    item->token = run->token;
+    item->shard = SHARD_NONE;
+    item->took_us = now_us - round->since_us;
+    item->spread = (struct slow_spread){round->shards_count, forwarding->tries.count, 0, false};
+    round->since_us = now_us;
+    round->item += forward_item_size(item);
+}
+
+/* False: the command has failed. */
+static bool keep_reply(struct run *run, const struct search_question *question)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    const struct slice reply = buf_slice(&run->search->reply);
+    if (answers_items(run)) {
+        end_item(run);
+        return true;
+    }
+    if (buf_size(&forwarding->searches.answered) + reply.size >
+        memory_guard_buffer_bytes_max(run->replica)) {
+        forward_item_fail(forwarding, 0, REQUEST_NOT_RUN, ERROR_TOO_MANY_RESULTS);
+        return false;
+    }
+    search_memo_add(&forwarding->searches, question, reply);
+    forwarding->tries.has_searched = true;
+    forwarding->progress_ms = replica_now_ms(run->replica);
+    run->deadline_ms = max_u64(run->deadline_ms, run_deadline_ms(run));
+    return true;
+}
+
+/* A shard may stop after its first part. The remaining questions then get another round. */
+static enum search_progress merge_all(struct run *run)
+{
+    struct search_round *round = run->search;
+    const uint64_t begin_us = executor_clock_us(run->session->executor);
+    struct bytes_reader rest = round->questions;
+    for (struct search_question question; search_question_next(&rest, &question);
+         round->questions = rest) {
+        if ((round->job != NULL && !search_job_is_done(round->job)) ||
+            executor_clock_us(run->session->executor) - begin_us > MERGE_TURN_US) {
+            return SEARCH_WAITS;
+        }
+        const enum merging merging = make_reply(run, &question);
+        if (merging == MERGING_WAITS) {
+            return SEARCH_WAITS;
+        }
+        if (merging == MERGING_LACKS_PART && round->has_merged) {
+            break;
+        }
+        if (merging != MERGING_IS_DONE) {
+            run_refuse(run, CALL_LATER, SHARD_FIRST);
+            return SEARCH_HAS_FAILED;
+        }
+        if (!keep_reply(run, &question)) {
+            return SEARCH_HAS_FAILED;
+        }
+        round->has_merged = true;
+    }
+    buf_clear(&run->session->forwarding->searches.wanted);
+    return SEARCH_IS_DONE;
+}
+
+enum search_progress run_search_advance(struct run *run)
+{
+    if (run->phase == PHASE_SEARCH) {
+        fetch_pieces(run);
+        if (run->awaited > 0) {
+            return SEARCH_WAITS;
+        }
+        take_answers(run);
+        run->phase = PHASE_MERGE;
+    }
+    enum search_progress progress = SEARCH_HAS_FAILED;
+    if (!run->session->is_open) {
+        abandon(run);
+    } else if (run->refusal == CALL_DONE) {
+        progress = merge_all(run);
+    }
+    if (progress != SEARCH_WAITS) {
+        run_end_search(run);
+    }
+    return progress;
+}

@@ -1,0 +1,24 @@
+/* command_search.h -- which commands use the indexes or the cursors of the node that runs them. */
+#ifndef QUORUM_COMMAND_COMMAND_SEARCH_H
+#define QUORUM_COMMAND_COMMAND_SEARCH_H
+
+#include "command/command.h"
+
+/* FT.SEARCH, FT.AGGREGATE and FT.INFO. They need all shards, and may leave a job. */
+static inline bool command_is_query(const struct command *command)
+{
+    return command->merge == MERGE_SEARCH;
+}
+
+/* Only the client's node has the cursor. */
+static inline bool command_uses_cursor(const struct command *command)
+{
+    return command->id == COMMAND_FT_CURSOR_READ || command->id == COMMAND_FT_CURSOR_DEL;
+}
+
+static inline bool command_searches(const struct command *command)
+{
+    return command_is_query(command) || command_uses_cursor(command);
+}
+
+#endif
