@@ -79,12 +79,12 @@ static bool try_query(struct session *session, const struct request *request,
     struct session_queries *queries = &session->queries;
     queries->begun_us = queries->job == NULL ? *begin_us : queries->begun_us;
     context->job = &queries->job;
+    const size_t reply_start = buf_size(&session->output);
     const bool is_valid = try_read(session, request, context, DRAIN_READY);
     long_reads_note_time(session->executor, executor_clock_us(session->executor) - *begin_us);
     *begin_us = queries->begun_us;
-    /* A job that is done is left over if a check has refused the command. */
-    if (!is_valid || !session->is_open ||
-        (queries->job != NULL && search_job_is_done(queries->job))) {
+    /* An error in place of the placeholder means that a check has refused the command. */
+    if (!is_valid || !session->is_open || buf_slice(&session->output).bytes[reply_start] == '-') {
         end_job(session);
     }
     return is_valid && queries->job == NULL;

@@ -127,7 +127,8 @@ static bool run_query(struct replica *replica, struct query_call *query)
     due_reads_begin(replica, &query->due, query->arrived_ms, false);
     run_handler(replica, query, &reply);
     const bool meets_due = due_reads_end(replica, &query->due);
-    if (meets_due || (query->job != NULL && search_job_is_done(query->job))) {
+    /* An error in place of the placeholder means that a check has refused the command. */
+    if (meets_due || buf_slice(&query->replies).bytes[begin] == '-') {
         search_job_end(query->job);
         query->job = NULL;
     }

@@ -1,0 +1,299 @@
+"""test_search_paths.py -- a query gives the same answer by every path that a command can take."""
+
+import json
+import select
+import threading
+from contextlib import contextmanager
+
+import pytest
+
+from lib.cluster import eventually
+from lib.resp import Client, encode, fields
+
+CLUSTER = {"cluster_enabled": True}
+DOCUMENTS = 30
+CREATE = "FT.CREATE docs PREFIX 1 doc: SCHEMA n NUMERIC SORTABLE".split()
+COUNT = "FT.SEARCH docs * LIMIT 0 0".split()
+LIST = "FT.SEARCH docs * NOCONTENT SORTBY n LIMIT 0 1000".split()
+ALL = [DOCUMENTS, *(b"doc:%d" % n for n in range(DOCUMENTS))]
+LUA_COUNT = "redis.call('FT.SEARCH', 'docs', '*', 'LIMIT', 0, 0)[1]"
+BOTH = "cannot both write and search"
+
+
+def fill(client):
+    client.ask(*CREATE)
+    client.pipeline(["HSET", f"doc:{n}", "n", n] for n in range(DOCUMENTS))
+
+
+def find(n):
+    return ["FT.SEARCH", "docs", f"@n:[{n} {n}]", "NOCONTENT"]
+
+
+def transaction(client, *commands):
+    return client.pipeline([["MULTI"], *commands, ["EXEC"]])[-1]
+
+
+def calls(client, name):
+    return int(client.info("commandstats")[f"cmdstat_{name}"].split(",")[0].split("=")[1])
+
+
+@contextmanager
+def repeating(cluster, *steps):
+    """Repeats each step on a connection of its own, while the block runs."""
+    stop, failures = threading.Event(), []
+
+    def repeat(shard, step):
+        try:
+            with cluster.client(shard) as connection:
+                while not stop.is_set():
+                    step(connection)
+        except Exception as failure:  # the main thread raises it
+            failures.append(failure)
+
+    threads = [threading.Thread(target=repeat, args=pair) for pair in enumerate(steps)]
+    for thread in threads:
+        thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        for thread in threads:
+            thread.join()
+    if failures:
+        raise failures[0]
+
+
+@pytest.fixture
+def client(cluster):
+    with cluster.client(1) as connection:
+        connection.ask("FLUSHALL")
+        fill(connection)
+        yield connection
+
+
+# ---- Single commands and pipelines ----
+
+def test_every_kind_of_client_finds_all_documents(cluster, client):
+    for node in cluster.nodes:
+        assert node.ask(*LIST) == ALL  # as a cluster client
+        with node.client() as plain:
+            assert plain.pipeline([LIST, ["READONLY"], LIST]) == [ALL, b"OK", ALL]
+            assert int(fields(plain.ask("FT.INFO", "docs"))["num_docs"]) == DOCUMENTS
+    answer = cluster.running(2).open("/command", json.dumps(COUNT).encode(),
+                                     **{"Content-Type": "application/json"})
+    assert json.load(answer)["result"]["total_results"] == DOCUMENTS
+
+
+def test_a_pipelined_query_sees_earlier_writes_and_no_later_ones(client):
+    commands, expected = [], []
+    for n in range(DOCUMENTS):
+        commands += [find(n), COUNT, ["DEL", f"doc:{n}"], find(n), ["FT.INFO", "none"], ["PING"]]
+        expected += [[1, b"doc:%d" % n], [DOCUMENTS - n], 1, [0], "Unknown index name", b"PONG"]
+    assert client.pipeline(commands) == expected
+
+
+def test_many_pipelined_queries_are_each_counted_once(client):
+    client.ask(*COUNT)
+    before = calls(client, "ft.search")
+    replies = client.pipeline(find(n % DOCUMENTS) for n in range(200))
+    assert replies == [[1, b"doc:%d" % (n % DOCUMENTS)] for n in range(200)]
+    client.socket.sendall(encode("CLIENT", "REPLY", "SKIP") + encode(*LIST))
+    assert calls(client, "ft.search") == before + 201
+
+
+def test_a_cursor_is_read_in_order_with_other_commands(client):
+    (_, first), cursor = client.ask(*"FT.AGGREGATE docs * SORTBY 2 @n ASC MAX 30".split(),
+                                    "WITHCURSOR", "COUNT", 1)
+    read = ["FT.CURSOR", "READ", "docs", cursor]
+    replies = client.pipeline([read, ["SET", "other", ""], COUNT, read])
+    rows = [first, replies[0][0][1], replies[3][0][1]]
+    rows += [reply[0][1] for reply in transaction(client, read, read)]
+    twice = "local function read() return redis.call(unpack(ARGV)) end return {read(), read()}"
+    rows += [reply[0][1] for reply in client.ask("EVAL", twice, 0, *read)]
+    assert rows == [[b"n", b"%d" % n] for n in range(7)]
+    assert client.ask("FT.CURSOR", "DEL", "docs", cursor) == b"OK"
+
+
+def test_large_results_arrive_whole(client):
+    text = b"x" * 400_000  # several pieces from each shard
+    client.pipeline(["HSET", f"doc:{n}", "text", text] for n in range(DOCUMENTS))
+    reply = client.ask(*"FT.SEARCH docs * RETURN 1 text SORTBY n LIMIT 0 1000".split())
+    assert reply[1::2] == ALL[1:] and reply[2::2] == [[b"text", text]] * DOCUMENTS
+
+
+def test_a_user_needs_access_to_the_prefix(cluster, client):
+    client.ask(*"ACL SETUSER narrow reset on nopass +@all ~doc:1*".split())
+    with cluster.client(2) as narrow:
+        narrow.ask("AUTH", "narrow", "")
+        assert narrow.text(*COUNT).startswith("NOPERM")
+        assert fields(narrow.ask("ACL", "LOG")[0])["username"] == "narrow"
+        assert transaction(narrow, COUNT)[0].startswith("NOPERM")
+        assert "NOPERM" in narrow.text("EVAL", "return " + LUA_COUNT, 0)
+        client.ask("ACL", "SETUSER", "narrow", "~doc:*")
+        assert narrow.ask(*COUNT) == [DOCUMENTS]
+
+
+# ---- Transactions and scripts ----
+
+def test_a_transaction_that_only_reads_may_search(cluster, client):
+    script = ["EVAL_RO", "return " + LUA_COUNT, 0]
+    assert transaction(client, LIST, ["HGET", "doc:1", "n"], ["PING"], script, find(2),
+                       ["SUNION", "a", "b", "c"], ["DBSIZE"]) == \
+        [ALL, b"1", b"PONG", DOCUMENTS, [1, b"doc:2"], [], DOCUMENTS]
+    assert transaction(client, *[COUNT] * 150) == [[DOCUMENTS]] * 150
+    with Client(cluster.running(2).port) as cluster_client:
+        assert transaction(cluster_client, LIST, COUNT) == [ALL, [DOCUMENTS]]
+    before, _, after = transaction(client, COUNT, ["HELLO", 3], COUNT)
+    assert before == [DOCUMENTS] and fields(after)["total_results"] == DOCUMENTS
+    client.pipeline([["WATCH", "doc:1"], ["DEL", "doc:1"]])
+    assert transaction(client, COUNT) is None
+
+
+@pytest.mark.parametrize("write", [["DEL", "doc:1"], ["EVAL", "redis.call('DEL', 'doc:1')", 0]])
+def test_a_transaction_that_writes_may_not_search(client, write):
+    for commands in ((write, COUNT), (COUNT, write)):
+        refusal = transaction(client, *commands)
+        assert refusal.startswith("EXECABORT") and BOTH in refusal
+    assert client.ask(*LIST) == ALL
+
+
+def test_a_script_that_only_reads_may_search(client):
+    body = """local sum = 0
+        for i, key in ipairs(redis.call('FT.SEARCH', 'docs', '@n:[1 4]', 'NOCONTENT')) do
+            local n = i > 1 and redis.call('HGET', key, 'n') or 0
+            sum = sum + redis.call('FT.SEARCH', 'docs', '@n:[(0 ' .. n .. ']', 'LIMIT', 0, 0)[1]
+        end
+        local below = '@n:[0 ' .. (100 + math.random()) .. ']'
+        return {sum, redis.call('FT.SEARCH', 'docs', below, 'LIMIT', 0, 0)[1]}"""
+    client.ask("FUNCTION", "LOAD", "REPLACE",
+               "#!lua name=searches\nredis.register_function{function_name='sum', "
+               f"flags={{'no-writes'}}, callback=function() {body} end}}")
+    scripts = [["EVAL", body, 0], ["EVAL_RO", body, 1, "doc:1"], ["FCALL", "sum", 1, "doc:2"],
+               ["FCALL_RO", "sum", 0]]
+    assert client.pipeline(scripts * 3) == [[10, DOCUMENTS]] * 12
+
+
+def test_a_script_that_writes_may_not_search(client):
+    delete = "redis.call('DEL', 'doc:1')"
+    assert BOTH in client.text("EVAL", f"{delete} return {LUA_COUNT}", 0)
+    assert BOTH in client.text("EVAL", f"local count = {LUA_COUNT} {delete}", 0)
+    written, searched = transaction(client, ["SET", "other", ""], ["EVAL", "return " + LUA_COUNT, 0])
+    assert written == b"OK" and BOTH in searched
+    assert client.ask(*LIST) == ALL
+
+
+def test_a_script_that_sees_one_shard_gets_all_documents_or_an_error(cluster, client, shards):
+    expected = str(DOCUMENTS) if shards == 1 else "a query needs all of them"
+    for name in ("EVAL", "EVAL_RO"):
+        assert expected in cluster.running(1).text(name, "return " + LUA_COUNT, 0)
+    client.ask("SCRIPT", "DEBUG", "YES")
+    client.ask("EVAL", "return " + LUA_COUNT, 0)
+    assert b"<endsession>" in client.ask("continue")
+    assert expected in str(client.read())
+
+
+# ---- Waiting ----
+
+def add_texts(client):
+    """Adds documents that are slow to index, and returns the number of all of them."""
+    text = " ".join(f"word{i}" for i in range(1000))
+    first = client.ask("DBSIZE") - DOCUMENTS
+    count = first + max(first, 100)
+    client.pipeline(["HSET", f"text:{n}", "text", text] for n in range(first, count))
+    client("FT.DROPINDEX", "texts")
+    return count
+
+
+CREATE_TEXTS = "FT.CREATE texts PREFIX 1 text: SCHEMA text TEXT".split()
+COUNT_TEXTS = "FT.SEARCH texts word7 LIMIT 0 0".split()
+
+
+def test_other_clients_are_served_while_a_query_waits(cluster, client):
+    def is_overtaken():
+        count = add_texts(client)
+        with cluster.client(1) as waiting, cluster.client(1) as killed:
+            victim = killed.ask("CLIENT", "ID")
+            client.ask(*CREATE_TEXTS)
+            killed.send(*COUNT_TEXTS)
+            waiting.socket.sendall(encode(*COUNT_TEXTS) + encode("HDEL", "text:0", "text"))
+            assert client.pipeline([["HSET", "doc:0", "n", 0], COUNT]) == [0, [DOCUMENTS]]
+            assert client.ask("CLIENT", "KILL", "ID", victim) == 1
+            has_waited = not select.select([waiting.socket], [], [], 0)[0]
+            assert [waiting.read(), waiting.read()] == [[count], 1]
+            client.ask("HSET", "text:0", "text", "word7")
+        return has_waited
+    eventually("another client overtakes a query", is_overtaken)
+
+
+def test_a_query_that_waits_too_long_for_a_build_gets_tryagain(new_cluster):
+    cluster = new_cluster()
+    with cluster.client() as client:
+        fill(client)
+
+        def times_out():
+            count = add_texts(client)
+            client.ask(*CREATE_TEXTS)
+            for node in cluster.nodes:
+                node.ask("CONFIG", "SET", "request-timeout", 100)
+            reply = client(*COUNT_TEXTS)
+            for node in cluster.nodes:
+                node.ask("CONFIG", "SET", "request-timeout", 5000)
+            assert reply == [count] or "is being built" in reply
+            return reply != [count]
+        eventually("a build takes longer than request-timeout", times_out)
+
+
+# ---- Changes and faults of the cluster ----
+
+def test_queries_see_acknowledged_transactions_under_load(cluster, client):
+    keys = [cluster.key_in(shard, "doc:extra") for shard in range(3)]
+
+    def write(connection):
+        assert transaction(connection, *(["HSET", key, "other", ""] for key in keys))
+
+    def rename(connection):
+        connection.ask("EVAL", "redis.call('SET', KEYS[1], 1) redis.call('RENAME', unpack(KEYS))",
+                       2, "a", "b")
+
+    locks = client.info().get("shard_whole_cluster_locks")
+    with repeating(cluster, write, write, rename):
+        for n in range(100, 130):
+            transaction(client, *(["HSET", key, "n", n] for key in keys))
+            assert client.ask(*find(n))[0] == len(keys)
+    assert client.info().get("shard_whole_cluster_locks") == locks
+
+
+@pytest.mark.one_topology(3, "slots move between shards")
+def test_each_document_is_found_once_while_slots_move(cluster, client):
+    def search(connection):
+        assert connection.pipeline([LIST, LIST]) == [ALL, ALL]
+
+    def search_in_script(connection):
+        assert connection.ask("EVAL_RO", f"return {{{LUA_COUNT}, {LUA_COUNT}}}", 0) == [DOCUMENTS] * 2
+
+    with repeating(cluster, search, search, search_in_script):
+        for shard in (1, 2, 0):
+            cluster.move("0-4000", shard)
+
+
+def test_queries_continue_after_a_change_of_leader(new_cluster, shards):
+    cluster = new_cluster([1, 1, 3][-shards:])
+    leader = cluster.leader(2)
+    with next(node for node in cluster.nodes if node is not leader).client() as client:
+        fill(client)
+        leader.kill()
+        reply = eventually("a new leader", lambda: (
+            None if str(found := client(*LIST)).startswith("CLUSTERDOWN") else found))
+        assert reply == ALL
+
+
+@pytest.mark.one_topology(3, "another shard fails")
+def test_a_dead_shard_gives_an_error_and_no_partial_result(new_cluster):
+    cluster = new_cluster()
+    with cluster.client() as client:
+        fill(client)
+        client.ask("CONFIG", "SET", "request-timeout", 200)
+        cluster.running(2).kill()
+        assert client.text(*LIST).startswith("CLUSTERDOWN shard 2")
+        assert transaction(client, LIST).startswith("CLUSTERDOWN")
+        assert client.text("EVAL", "return " + LUA_COUNT, 0).startswith("CLUSTERDOWN")
