@@ -38,6 +38,7 @@
 #include "client/stats/client_stats.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
+#include "command/command_search.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shards.h"
 
@@ -87,6 +88,11 @@ static void begin_command(void *context, struct applied_command *command)
         &command->run);
     if (session != NULL) {
         session_begin_lookups(session, command->run.command);
+        /* A search in a transaction is a read that only its client's node runs. */
+        if (command->is_part && command_searches(command->run.command) &&
+            !routing_lacks_documents(session, command->run.command)) {
+            command->run.search = replica_search(executor->replica);
+        }
     }
     executor->audit->applied_index = command->index;
     executor->applies_own_command = command->waiter != NULL || command->is_own_call;

@@ -21,6 +21,7 @@ struct metering {
     uint64_t data_bytes_max;
     uint64_t string_bytes_max;
     uint64_t rerun_steps;   /* of the present command's scripts that only this node ran */
+    bool has_written;       /* an earlier command of the present transaction */
     bool has_asked_room;    /* a read has depended on this node's free memory */
     uint64_t unsaved_steps; /* work that a restart would repeat */
     uint64_t saved_index;   /* of the snapshot since which they are counted */

@@ -104,6 +104,7 @@ static void run_again_locally(struct replica *replica, struct applied_command *c
     read.prng = &replica->prng;
     read.is_applied = false;
     read.is_rerun = true;
+    read.search = replica->metering->has_written ? NULL : replica->search;
     command_run(&read);
     replica->metering->rerun_steps = meter.steps;
     run->repeats_error = read.repeats_error;
@@ -139,6 +140,7 @@ static inline __attribute__((always_inline)) void run_handler(struct replica *re
 void run_whole(struct replica *replica, struct applied_command *command, struct prng *prng)
 {
     replica->metering->rerun_steps = 0;
+    replica->metering->has_written = false;
     if (replica->quarantine->is_skipping) {
         reply_error(command->run.reply, SKIPS_ERROR);
     } else if (command->run.command->id == COMMAND_EXEC) {
@@ -164,6 +166,8 @@ static void run_data_part(struct replica *replica, struct applied_command *part,
     run_begin(replica, part, prng);
     part->run.is_applied = is_applied;
     run_handler(replica, part);
+    replica->metering->has_written |= is_applied && (!command_runs_script(part->run.command) ||
+                                                     script_engine_has_written(replica->scripts));
     replica->retries->may_differ |=
         part->run.may_differ || !command_replies_alike(part->run.command);
     run_end(replica, part);
