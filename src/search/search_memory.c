@@ -6,11 +6,25 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 
+enum { FREES_AT_ONCE = 256 };
+
+/* glibc merges small free blocks only when a large one is requested, and then all of them: after a
+ * million documents were removed, that would take 100 ms. */
+static void merge_free_blocks(void)
+{
+    enum { LARGE_BYTES = 4096 };
+    void *volatile block = mem_alloc(LARGE_BYTES);
+    mem_free(block);
+}
+
 void *search_resize(struct search_memory *memory, void *block, size_t size, size_t new_size)
 {
     memory->bytes += mem_heap_bytes(new_size) - mem_heap_bytes(size);
     if (new_size == 0) {
         mem_free(block);
+        if (++memory->frees % FREES_AT_ONCE == 0) {
+            merge_free_blocks();
+        }
         return NULL;
     }
     return new_size > size && size > 0 ? mem_extend(block, size, new_size)

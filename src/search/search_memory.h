@@ -8,6 +8,7 @@
 /* Zeroed memory has counted nothing. */
 struct search_memory {
     uint64_t bytes;
+    uint32_t frees;
 };
 
 /* Allocates, resizes or frees a block that has size bytes now. It is NULL exactly if its size is

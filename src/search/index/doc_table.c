@@ -19,22 +19,20 @@ void doc_set_free(struct doc_set *set, struct search_memory *memory)
     *set = (struct doc_set){0};
 }
 
-void *doc_array_trim(struct search_memory *memory, void *items, uint32_t *capacity, uint32_t count,
-                     size_t item_bytes)
+void doc_table_init(struct doc_table *table, uint64_t seed)
 {
-    if (count >= *capacity / 2) {
-        return items;
-    }
-    const size_t size = *capacity * item_bytes;
-    *capacity = count;
-    return search_resize(memory, items, size, count * item_bytes);
+    *table =
+        (struct doc_table){.seed = seed,
+                           .records = record_array_of(&table->memory, sizeof(struct doc_record)),
+                           .buckets = record_array_of(&table->memory, sizeof(uint32_t)),
+                           .heap = record_array_of(&table->memory, sizeof(struct doc_expiry))};
 }
 
 void doc_table_deinit(struct doc_table *table, struct search_work *work)
 {
     struct search_memory *memory = &table->memory;
-    for (uint32_t doc = 0; doc < table->numbers; doc++) {
-        search_free(memory, table->records[doc].key, table->records[doc].key_size);
+    for (uint32_t doc = 0; doc < table->records.count; doc++) {
+        search_free(memory, doc_table_at(table, doc)->key, doc_table_at(table, doc)->key_size);
         search_charge(work, FREE_STEPS);
     }
     for (uint32_t i = 0; i < HASH_SLOTS / DOC_TABLE_PAGE_SLOTS; i++) {
@@ -43,9 +41,9 @@ void doc_table_deinit(struct doc_table *table, struct search_work *work)
                         DOC_TABLE_PAGE_SLOTS * sizeof(struct doc_counts));
         }
     }
-    search_free(memory, table->records, table->records_capacity * sizeof(*table->records));
-    search_free(memory, table->buckets, table->buckets_capacity * sizeof(*table->buckets));
-    search_free(memory, table->heap, table->heap_capacity * sizeof(*table->heap));
+    record_array_truncate(&table->records, 0, work);
+    record_array_truncate(&table->buckets, 0, work);
+    record_array_truncate(&table->heap, 0, work);
     doc_set_free(&table->live, memory);
     doc_set_free(&table->unused, memory);
 }
@@ -59,25 +57,23 @@ static uint32_t highest_bit(uint32_t number)
 
 static uint32_t *bucket_of(const struct doc_table *table, uint32_t hash)
 {
-    const uint32_t half = highest_bit(table->buckets_count);
+    const uint32_t half = highest_bit(table->buckets.count);
     const uint32_t bucket = hash & (2 * half - 1);
-    return &table->buckets[bucket < table->buckets_count ? bucket : bucket - half];
+    return record_array_at(&table->buckets, bucket < table->buckets.count ? bucket : bucket - half);
 }
 
 static void link_doc(struct doc_table *table, uint32_t doc)
 {
-    uint32_t *bucket = bucket_of(table, table->records[doc].hash);
-    table->records[doc].next = *bucket;
+    uint32_t *bucket = bucket_of(table, doc_table_at(table, doc)->hash);
+    doc_table_at(table, doc)->next = *bucket;
     *bucket = doc;
 }
 
-/* Empties a bucket, and links its keys where they belong among the current number of buckets. */
-static void redistribute(struct doc_table *table, uint32_t bucket)
+/* Links the keys of a detached chain where they belong among the current number of buckets. */
+static void redistribute(struct doc_table *table, uint32_t doc)
 {
-    uint32_t doc = table->buckets[bucket];
-    table->buckets[bucket] = DOC_NONE;
     while (doc != DOC_NONE) {
-        const uint32_t next = table->records[doc].next;
+        const uint32_t next = doc_table_at(table, doc)->next;
         link_doc(table, doc);
         doc = next;
     }
@@ -85,25 +81,35 @@ static void redistribute(struct doc_table *table, uint32_t bucket)
 
 static void add_bucket(struct doc_table *table)
 {
-    const uint32_t added = table->buckets_count++;
-    table->buckets = search_fit(&table->memory, table->buckets, &table->buckets_capacity,
-                                table->buckets_count, sizeof(*table->buckets));
-    table->buckets[added] = DOC_NONE;
+    const uint32_t added = table->buckets.count;
+    *(uint32_t *)record_array_push(&table->buckets) = DOC_NONE;
     if (added > 0) {
-        redistribute(table, added - highest_bit(added));
+        uint32_t *split = record_array_at(&table->buckets, added - highest_bit(added));
+        const uint32_t chain = *split;
+        *split = DOC_NONE;
+        redistribute(table, chain);
     }
+}
+
+static void remove_bucket(struct doc_table *table, struct search_work *work)
+{
+    const uint32_t last = table->buckets.count - 1;
+    const uint32_t chain = *(uint32_t *)record_array_at(&table->buckets, last);
+    record_array_truncate(&table->buckets, last, work);
+    redistribute(table, chain);
+    search_charge(work, FREE_STEPS);
 }
 
 uint32_t doc_table_find(const struct doc_table *table, struct slice key)
 {
-    if (table->buckets_count == 0) {
+    if (table->buckets.count == 0) {
         return DOC_NONE;
     }
     const uint32_t hash = (uint32_t)hash_bytes(table->seed, key);
     uint32_t doc = *bucket_of(table, hash);
-    while (doc != DOC_NONE &&
-           (table->records[doc].hash != hash || !slice_equals(doc_table_key(table, doc), key))) {
-        doc = table->records[doc].next;
+    while (doc != DOC_NONE && (doc_table_at(table, doc)->hash != hash ||
+                               !slice_equals(doc_table_key(table, doc), key))) {
+        doc = doc_table_at(table, doc)->next;
     }
     return doc;
 }
@@ -143,27 +149,32 @@ struct doc_counts doc_table_count(const struct doc_table *table, const struct sl
 
 /* ---- Expiry ---- */
 
+static struct doc_expiry *entry_at(const struct doc_table *table, uint32_t position)
+{
+    return record_array_at(&table->heap, position);
+}
+
 static void place(struct doc_table *table, uint32_t position, struct doc_expiry entry)
 {
-    table->heap[position] = entry;
-    table->records[entry.doc].heap_position = position;
+    *entry_at(table, position) = entry;
+    doc_table_at(table, entry.doc)->heap_position = position;
 }
 
 /* Stores an entry in a vacant position of the heap, or above or below it as its time requires. */
 static void sift(struct doc_table *table, uint32_t position, struct doc_expiry entry)
 {
-    const struct doc_expiry *heap = table->heap;
-    while (position > 0 && heap[(position - 1) / 2].time_ms > entry.time_ms) {
-        place(table, position, heap[(position - 1) / 2]);
+    while (position > 0 && entry_at(table, (position - 1) / 2)->time_ms > entry.time_ms) {
+        place(table, position, *entry_at(table, (position - 1) / 2));
         position = (position - 1) / 2;
     }
-    while (position < table->heap_count / 2) {
+    while (position < table->heap.count / 2) {
         uint32_t child = 2 * position + 1;
-        child += child + 1 < table->heap_count && heap[child + 1].time_ms < heap[child].time_ms;
-        if (heap[child].time_ms >= entry.time_ms) {
+        child += child + 1 < table->heap.count &&
+                 entry_at(table, child + 1)->time_ms < entry_at(table, child)->time_ms;
+        if (entry_at(table, child)->time_ms >= entry.time_ms) {
             break;
         }
-        place(table, position, heap[child]);
+        place(table, position, *entry_at(table, child));
         position = child;
     }
     place(table, position, entry);
@@ -171,18 +182,19 @@ static void sift(struct doc_table *table, uint32_t position, struct doc_expiry e
 
 void doc_table_set_expiry(struct doc_table *table, uint32_t doc, int64_t time_ms)
 {
-    uint32_t position = table->records[doc].heap_position;
+    uint32_t position = doc_table_at(table, doc)->heap_position;
     if (time_ms != INT64_MAX) {
         if (position == DOC_NONE) {
-            position = table->heap_count++;
-            table->heap = search_fit(&table->memory, table->heap, &table->heap_capacity,
-                                     table->heap_count, sizeof(*table->heap));
+            position = table->heap.count;
+            (void)record_array_push(&table->heap);
         }
         sift(table, position, (struct doc_expiry){time_ms, doc});
     } else if (position != DOC_NONE) {
-        table->records[doc].heap_position = DOC_NONE;
-        if (position < --table->heap_count) {
-            sift(table, position, table->heap[table->heap_count]);
+        const struct doc_expiry last = *entry_at(table, table->heap.count - 1);
+        doc_table_at(table, doc)->heap_position = DOC_NONE;
+        record_array_truncate(&table->heap, table->heap.count - 1, &(struct search_work){0});
+        if (position < table->heap.count) {
+            sift(table, position, last);
         }
     }
 }
@@ -197,16 +209,15 @@ static uint32_t take_number(struct doc_table *table)
         doc_set_remove(&table->unused, doc);
         return doc;
     }
-    ASSERT(table->numbers < INT32_MAX);
-    table->records = search_fit(&table->memory, table->records, &table->records_capacity,
-                                table->numbers + 1, sizeof(*table->records));
-    return table->numbers++;
+    ASSERT(table->records.count < INT32_MAX);
+    (void)record_array_push(&table->records);
+    return table->records.count - 1;
 }
 
 uint32_t doc_table_add(struct doc_table *table, struct slice key, enum doc_state state)
 {
     const uint32_t doc = take_number(table);
-    struct doc_record *record = &table->records[doc];
+    struct doc_record *record = doc_table_at(table, doc);
     *record = (struct doc_record){.key = search_alloc(&table->memory, key.size),
                                   .key_size = (uint32_t)key.size,
                                   .hash = (uint32_t)hash_bytes(table->seed, key),
@@ -220,7 +231,7 @@ uint32_t doc_table_add(struct doc_table *table, struct slice key, enum doc_state
     if (state == DOC_LIVE) {
         doc_set_insert(&table->live, doc, &table->memory);
     }
-    if (table->numbers > table->buckets_count) {
+    if (table->records.count > table->buckets.count) {
         add_bucket(table);
     }
     link_doc(table, doc);
@@ -229,10 +240,10 @@ uint32_t doc_table_add(struct doc_table *table, struct slice key, enum doc_state
 
 void doc_table_remove(struct doc_table *table, uint32_t doc)
 {
-    struct doc_record *record = &table->records[doc];
+    struct doc_record *record = doc_table_at(table, doc);
     uint32_t *link = bucket_of(table, record->hash);
     while (*link != doc) {
-        link = &table->records[*link].next;
+        link = &doc_table_at(table, *link)->next;
     }
     *link = record->next;
     doc_table_set_expiry(table, doc, INT64_MAX);
@@ -250,26 +261,28 @@ void doc_table_release(struct doc_table *table, uint32_t doc)
     table->first_unused = min_u32(table->first_unused, doc);
 }
 
+/* Frees the end of a set that has no member from this number on, if that is more than half. */
+static void trim_set(struct doc_set *set, uint32_t numbers, struct search_memory *memory)
+{
+    const uint32_t count = (numbers + 63) / 64;
+    if (count < set->words_count / 2) {
+        set->words = search_resize(memory, set->words, set->words_count * sizeof(uint64_t),
+                                   count * sizeof(uint64_t));
+        set->words_count = count;
+    }
+}
+
 void doc_table_trim(struct doc_table *table, struct search_work *work)
 {
-    struct search_memory *memory = &table->memory;
-    while (table->numbers > 0 && doc_set_has(&table->unused, table->numbers - 1)) {
-        doc_set_remove(&table->unused, --table->numbers);
+    uint32_t numbers = table->records.count;
+    while (numbers > 0 && doc_set_has(&table->unused, numbers - 1)) {
+        doc_set_remove(&table->unused, --numbers);
         search_charge(work, 1);
     }
-    while (table->buckets_count > max_u32(table->numbers, 1)) {
-        redistribute(table, --table->buckets_count);
-        search_charge(work, FREE_STEPS);
+    record_array_truncate(&table->records, numbers, work);
+    while (table->buckets.count > numbers) {
+        remove_bucket(table, work);
     }
-    table->records = doc_array_trim(memory, table->records, &table->records_capacity,
-                                    table->numbers, sizeof(*table->records));
-    table->buckets = doc_array_trim(memory, table->buckets, &table->buckets_capacity,
-                                    table->buckets_count, sizeof(*table->buckets));
-    table->heap = doc_array_trim(memory, table->heap, &table->heap_capacity, table->heap_count,
-                                 sizeof(*table->heap));
-    const uint32_t words = (table->numbers + 63) / 64;
-    table->live.words = doc_array_trim(memory, table->live.words, &table->live.words_count, words,
-                                       sizeof(uint64_t));
-    table->unused.words = doc_array_trim(memory, table->unused.words, &table->unused.words_count,
-                                         words, sizeof(uint64_t));
+    trim_set(&table->live, numbers, &table->memory);
+    trim_set(&table->unused, numbers, &table->memory);
 }

@@ -7,8 +7,7 @@
 
 #include "base/slot_set.h"
 #include "search/doc_set.h"
-#include "search/search_memory.h"
-#include "search/search_work.h"
+#include "search/vector/record_array.h"
 
 /* An excluded key is kept only for its expiry time. */
 enum doc_state { DOC_LIVE, DOC_FAILED, DOC_EXCLUDED };
@@ -38,32 +37,33 @@ struct doc_expiry {
 
 enum { DOC_TABLE_PAGE_SLOTS = 64 };
 
-/* Zeroed memory with a seed is an empty table. */
 struct doc_table {
     uint64_t seed;
     struct search_memory memory;
-    struct doc_record *records;
-    uint32_t records_capacity;
-    uint32_t numbers; /* every number from this one on is unused */
+    struct record_array records; /* by number */
     struct doc_set live;
-    struct doc_set unused; /* the numbers below .numbers that may be given out again */
+    struct doc_set unused; /* the numbers of records that may be given out again */
     uint32_t first_unused; /* no lower number is unused */
     struct doc_counts counts;
     /* Linear hashing: the table grows and shrinks by one bucket at a time. */
-    uint32_t *buckets;
-    uint32_t buckets_count;
-    uint32_t buckets_capacity;
-    struct doc_expiry *heap;
-    uint32_t heap_count;
-    uint32_t heap_capacity;
+    struct record_array buckets;
+    struct record_array heap; /* of struct doc_expiry, with the earliest first */
     struct doc_counts *slot_pages[HASH_SLOTS / DOC_TABLE_PAGE_SLOTS]; /* allocated when needed */
 };
 
+/* The table must not move afterwards. */
+void doc_table_init(struct doc_table *table, uint64_t seed);
 void doc_table_deinit(struct doc_table *table, struct search_work *work);
+
+static inline struct doc_record *doc_table_at(const struct doc_table *table, uint32_t doc)
+{
+    return record_array_at(&table->records, doc);
+}
 
 static inline struct slice doc_table_key(const struct doc_table *table, uint32_t doc)
 {
-    return slice_of(table->records[doc].key, table->records[doc].key_size);
+    const struct doc_record *record = doc_table_at(table, doc);
+    return slice_of(record->key, record->key_size);
 }
 
 /* DOC_NONE: the key is not there. */
@@ -88,9 +88,5 @@ struct doc_counts doc_table_count(const struct doc_table *table, const struct sl
 /* Makes room in a set for a number, and adds it. */
 void doc_set_insert(struct doc_set *set, uint32_t doc, struct search_memory *memory);
 void doc_set_free(struct doc_set *set, struct search_memory *memory);
-
-/* The reverse of search_fit: frees the end of an array that is less than half full. */
-void *doc_array_trim(struct search_memory *memory, void *items, uint32_t *capacity, uint32_t count,
-                     size_t item_bytes);
 
 #endif

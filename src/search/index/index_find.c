@@ -48,7 +48,7 @@ static bool create_set(const struct finder *finder, struct doc_set *out)
 static bool is_hidden(const struct finder *finder, uint32_t doc)
 {
     return finder->hidden != NULL &&
-           slot_set_has(finder->hidden, finder->index->table.records[doc].slot);
+           slot_set_has(finder->hidden, doc_table_at(&finder->index->table, doc)->slot);
 }
 
 /* ---- Clauses that the matcher leaves to the index ---- */
@@ -291,12 +291,13 @@ static bool collect_matches(struct finder *finder)
     if (matcher == NULL) {
         return false;
     }
-    const struct doc_record *records = finder->index->table.records;
+    const struct doc_table *table = &finder->index->table;
     for (uint32_t doc; (doc = next_match(finder, matcher)) != DOC_NONE;) {
         finder->hits->total++;
         if (!is_full(finder) &&
             !offer(finder, doc,
-                   finder->has_scores ? matcher_score(matcher, records[doc].score) : 0)) {
+                   finder->has_scores ? matcher_score(matcher, doc_table_at(table, doc)->score)
+                                      : 0)) {
             break;
         }
     }

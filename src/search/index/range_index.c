@@ -1,7 +1,7 @@
 /* range_index.c -- see range_index.h. */
 #include "search/index/range_index.h"
 
-#include "search/index/doc_table.h"
+#include <string.h>
 
 enum { LEAF_PAIRS = 256, ADD_STEPS = 60, ACCEPT_STEPS = 20, FREE_STEPS = 20 };
 
@@ -131,8 +131,12 @@ uint64_t range_index_sweep(struct range_index *index, const struct doc_set *dead
 {
     const uint32_t number = cursor == 0 ? 0 : (uint32_t)cursor - 1;
     if (number == index->count) {
-        index->leaves = doc_array_trim(index->memory, index->leaves, &index->capacity, index->count,
-                                       sizeof(*index->leaves));
+        if (index->count < index->capacity / 2) {
+            index->leaves = search_resize(index->memory, index->leaves,
+                                          index->capacity * sizeof(*index->leaves),
+                                          index->count * sizeof(*index->leaves));
+            index->capacity = index->count;
+        }
         return 0;
     }
     struct range_leaf *leaf = &index->leaves[number];

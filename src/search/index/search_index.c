@@ -24,7 +24,7 @@ struct search_index *search_index_create(const struct schema *schema, uint64_t s
 {
     struct search_index *index = mem_alloc_zeroed(1, sizeof(*index));
     index->schema = schema;
-    index->table.seed = seed;
+    doc_table_init(&index->table, seed);
     index->terms = term_index_create(schema, &index->term_memory);
     index->fields = mem_alloc_zeroed(schema->fields_count, sizeof(*index->fields));
     for (uint32_t i = 0; i < schema->fields_count; i++) {
@@ -83,7 +83,7 @@ static void finish_sweep(struct search_index *index, struct search_work *work)
     index->sweep = (struct sweep){0};
     doc_table_trim(&index->table, work);
     for (uint32_t i = 0; i < index->schema->fields_count; i++) {
-        sort_column_trim(&index->fields[i].column, index->table.numbers);
+        sort_column_trim(&index->fields[i].column, index->table.records.count, work);
         search_charge(work, FIELD_STEPS);
     }
 }
@@ -186,7 +186,7 @@ static uint32_t remove_key(struct search_index *index, uint32_t doc)
         return DOC_NONE;
     }
     const bool is_live = doc_set_has(&index->table.live, doc);
-    const uint32_t weight = index->table.records[doc].weight;
+    const uint32_t weight = doc_table_at(&index->table, doc)->weight;
     doc_table_remove(&index->table, doc);
     if (!is_live) {
         doc_table_release(&index->table, doc);
@@ -270,18 +270,19 @@ void search_index_put(struct search_index *index, const struct document *documen
     }
     const struct summary summary = summarize(index, document, work);
     uint32_t doc = doc_table_find(table, document->key);
-    if (!doc_set_has(&table->live, doc) || table->records[doc].fingerprint != summary.fingerprint) {
+    if (!doc_set_has(&table->live, doc) ||
+        doc_table_at(table, doc)->fingerprint != summary.fingerprint) {
         const uint32_t weight = (uint32_t)min_u64(summary.weight, UINT32_MAX);
         const uint32_t old_doc = remove_key(index, doc);
         doc = doc_table_add(table, document->key, DOC_LIVE);
-        table->records[doc].fingerprint = summary.fingerprint;
-        table->records[doc].weight = weight;
+        doc_table_at(table, doc)->fingerprint = summary.fingerprint;
+        doc_table_at(table, doc)->weight = weight;
         index->live_weight += weight;
         replace_values(index, old_doc, doc, document, work);
         term_index_add(index->terms, doc, document, work);
         keep_up_with_sweeps(index, weight, work);
     }
-    table->records[doc].score = document->score;
+    doc_table_at(table, doc)->score = document->score;
     doc_table_set_expiry(table, doc, document->expiry_ms);
 }
 
@@ -295,13 +296,14 @@ void search_index_remove(struct search_index *index, struct slice key, struct se
 int64_t search_index_next_expiry(const struct search_index *index, struct slice *key)
 {
     const struct doc_table *table = &index->table;
-    if (table->heap_count == 0) {
+    if (table->heap.count == 0) {
         return INT64_MAX;
     }
+    const struct doc_expiry *first = record_array_at(&table->heap, 0);
     if (key != NULL) {
-        *key = doc_table_key(table, table->heap[0].doc);
+        *key = doc_table_key(table, first->doc);
     }
-    return table->heap[0].time_ms;
+    return first->time_ms;
 }
 
 struct index_figures search_index_figures(const struct search_index *index,
@@ -311,7 +313,7 @@ struct index_figures search_index_figures(const struct search_index *index,
     const struct term_figures terms = term_index_figures(index->terms);
     struct index_figures figures = {.documents = counts.live,
                                     .failures = counts.failed,
-                                    .max_doc = index->table.numbers,
+                                    .max_doc = index->table.records.count,
                                     .terms = terms.terms,
                                     .records = terms.records,
                                     .term_bytes = index->term_memory.bytes,

@@ -2,7 +2,6 @@
 #include "search/index/sort_column.h"
 
 #include "base/min_max.h"
-#include "search/index/doc_table.h"
 #include "search/words/tokenizer.h"
 
 enum { FOLD_BYTES = 2048, FREE_STEPS = 8 };
@@ -23,7 +22,7 @@ void sort_column_init(struct sort_column *column, const struct schema_field *fie
                       struct search_memory *memory)
 {
     const bool has_texts = field->type == FIELD_TEXT || field->type == FIELD_TAG;
-    *column = (struct sort_column){.memory = memory,
+    *column = (struct sort_column){.cells = record_array_of(memory, sizeof(union sort_cell)),
                                    .kind = field->type == FIELD_NUMERIC      ? SORT_NUMBER
                                            : has_texts && field->is_sortable ? SORT_TEXT
                                                                              : SORT_NONE,
@@ -32,11 +31,11 @@ void sort_column_init(struct sort_column *column, const struct schema_field *fie
 
 void sort_column_deinit(struct sort_column *column, struct search_work *work)
 {
-    for (uint32_t doc = 0; column->kind == SORT_TEXT && doc < column->capacity; doc++) {
+    for (uint32_t doc = 0; column->kind == SORT_TEXT && doc < column->cells.count; doc++) {
         sort_column_clear(column, doc);
         search_charge(work, FREE_STEPS);
     }
-    search_free(column->memory, column->cells, column->capacity * sizeof(*column->cells));
+    record_array_truncate(&column->cells, 0, work);
 }
 
 static struct sort_text *copy_text(const struct sort_column *column, struct slice text,
@@ -58,7 +57,7 @@ static struct sort_text *copy_text(const struct sort_column *column, struct slic
             word_fold(piece, &folded);
             piece = buf_slice(&folded);
         }
-        copy = search_resize(column->memory, copy, copy == NULL ? 0 : sizeof(*copy) + size,
+        copy = search_resize(column->cells.memory, copy, copy == NULL ? 0 : sizeof(*copy) + size,
                              sizeof(*copy) + size + piece.size);
         if (piece.size > 0) {
             memcpy(copy->bytes + size, piece.bytes, piece.size);
@@ -78,47 +77,45 @@ void sort_column_set(struct sort_column *column, uint32_t doc, const struct fiel
     if (column->kind == SORT_NONE || values->count == 0) {
         return;
     }
-    /* A field that few documents have may have to catch up with many numbers. */
-    while (column->capacity <= doc) {
-        enum { CELLS_AT_ONCE = 16 * 1024 };
-        const uint32_t count = min_u32(doc + 1, column->capacity + CELLS_AT_ONCE);
-        search_charge(work, count - column->capacity);
-        column->cells = search_fit(column->memory, column->cells, &column->capacity, count,
-                                   sizeof(*column->cells));
+    while (column->cells.count <= doc) {
+        *(union sort_cell *)record_array_push(&column->cells) = (union sort_cell){0};
+        search_charge(work, 2);
     }
+    union sort_cell *cell = record_array_at(&column->cells, doc);
     if (column->kind == SORT_TEXT) {
-        column->cells[doc].text = copy_text(column, values->items[0].text, work);
+        cell->text = copy_text(column, values->items[0].text, work);
         return;
     }
     uint64_t bits;
     memcpy(&bits, &values->items[0].number, sizeof(bits));
-    column->cells[doc].inverted_number = ~bits;
+    cell->inverted_number = ~bits;
 }
 
 void sort_column_clear(struct sort_column *column, uint32_t doc)
 {
-    if (doc >= column->capacity) {
+    if (doc >= column->cells.count) {
         return;
     }
-    union sort_cell *cell = &column->cells[doc];
+    union sort_cell *cell = record_array_at(&column->cells, doc);
     if (column->kind == SORT_TEXT && cell->text != NULL) {
-        search_free(column->memory, cell->text, sizeof(*cell->text) + cell->text->size);
+        search_free(column->cells.memory, cell->text, sizeof(*cell->text) + cell->text->size);
     }
     cell->inverted_number = 0;
 }
 
-void sort_column_trim(struct sort_column *column, uint32_t numbers)
+void sort_column_trim(struct sort_column *column, uint32_t numbers, struct search_work *work)
 {
-    column->cells = doc_array_trim(column->memory, column->cells, &column->capacity, numbers,
-                                   sizeof(*column->cells));
+    record_array_truncate(&column->cells, min_u32(column->cells.count, numbers), work);
 }
 
 struct sort_value sort_column_get(const struct sort_column *column, uint32_t doc)
 {
-    if (doc >= column->capacity || column->cells[doc].inverted_number == 0) {
+    const union sort_cell cell = doc < column->cells.count
+                                     ? *(union sort_cell *)record_array_at(&column->cells, doc)
+                                     : (union sort_cell){0};
+    if (cell.inverted_number == 0) {
         return (struct sort_value){.kind = SORT_NONE};
     }
-    const union sort_cell cell = column->cells[doc];
     struct sort_value value = {.kind = column->kind};
     if (column->kind == SORT_TEXT) {
         value.text = slice_of(cell.text->bytes, cell.text->size);

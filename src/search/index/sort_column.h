@@ -4,15 +4,13 @@
 
 #include "search/document.h"
 #include "search/index/hits.h"
-#include "search/search_memory.h"
+#include "search/vector/record_array.h"
 
 /* Only a NUMERIC field and a SORTABLE TEXT or TAG field keep values. */
 struct sort_column {
-    struct search_memory *memory;
     enum sort_kind kind;
     bool folds;
-    union sort_cell *cells;
-    uint32_t capacity;
+    struct record_array cells; /* by document, up to the last one that had a value */
 };
 
 /* Borrows the memory. */
@@ -26,7 +24,7 @@ void sort_column_set(struct sort_column *column, uint32_t doc, const struct fiel
 void sort_column_clear(struct sort_column *column, uint32_t doc);
 
 /* Frees the memory for documents from this number on, which have no values. */
-void sort_column_trim(struct sort_column *column, uint32_t numbers);
+void sort_column_trim(struct sort_column *column, uint32_t numbers, struct search_work *work);
 
 /* A text is borrowed until the next change. */
 struct sort_value sort_column_get(const struct sort_column *column, uint32_t doc);

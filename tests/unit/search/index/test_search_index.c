@@ -241,8 +241,9 @@ UNIT_TEST(search_index, grows_in_small_steps_and_gives_its_memory_back)
     }
     CU_ASSERT(longest < KEYS);
     CU_ASSERT_EQUAL(figures().max_doc, 1);
-    CU_ASSERT(figures().column_bytes < full.column_bytes / 100);
-    CU_ASSERT(figures().document_bytes < full.document_bytes / 10);
+    /* Each table keeps one spare block. */
+    CU_ASSERT(figures().column_bytes < full.column_bytes / 2);
+    CU_ASSERT(figures().document_bytes < full.document_bytes / 2);
     put(1, 1);
     EXPECT_TEXT(find("@number:[0 inf]", (struct index_search){.order = HIT_ORDER_KEY, .limit = 9}),
                 "2: k0 k1");
