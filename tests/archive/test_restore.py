@@ -12,7 +12,7 @@ import pytest
 from archives import TIME, Archive, data_of, ranges, seconds_of, time_text, write
 from lib import s3
 from lib.cluster import PATIENCE_SECONDS, Cluster, environment, wait_until
-from lib.module_values import json_option, write_module_values
+from lib.module_values import define_index, json_option, write_module_values
 
 SAME_ON_SHARDS = pytest.mark.one_topology(1, "the store does not depend on the shards")
 
@@ -86,6 +86,7 @@ def test_shards_are_restored_from_one_point_while_the_archive_grows(new_cluster,
                        len(keys), *keys)
         if option == "yes":
             write_module_values(client, "")
+            define_index(client)
     archive.catch_up(cluster)
     expected = data_of(cluster.running())
     assert {key.split(b"-")[0] for key in expected} & {b"yes", b"no"} == {b"yes"}
@@ -97,6 +98,8 @@ def test_shards_are_restored_from_one_point_while_the_archive_grows(new_cluster,
         first.start()
         copy.start([second])
         assert data_of(second) == expected and json_option(second.client()) == "no"
+        second.ask("CONFIG", "SET", "json-and-search", "yes")
+        assert second.ask("FT.SEARCH", "alias", "*") == [0]
 
 
 def test_damage_is_named_and_never_skipped(new_cluster, archive):

@@ -1,4 +1,4 @@
-"""module_values.py -- JSON documents, filters and sketches for the tests that save and load data."""
+"""module_values.py -- JSON, filters, sketches and indexes for the tests that save and load data."""
 
 import json
 
@@ -25,6 +25,25 @@ def write_module_values(client: Client, prefix: str) -> list[str]:
     return keys
 
 
+def found_keys(client: Client, index: str) -> set[bytes]:
+    """Returns the keys of an index. Its node may still be building it."""
+    return set(eventually("the index answers", lambda: client.ask(
+        "FT.SEARCH", index, "*", "NOCONTENT", "LIMIT", 0, 1000))[1:])
+
+
+def define_index(client: Client) -> None:
+    """Defines an index with an alias. It covers the hashes that are written from now on."""
+    client.ask("FT.CREATE", "index", "PREFIX", 1, "indexed:", "SKIPINITIALSCAN", "SCHEMA", "n", "NUMERIC")
+    client.ask("FT.ALIASADD", "alias", "index")
+
+
+def write_indexed(client: Client, count: int = 20) -> set[bytes]:
+    """Writes hashes for that index into all shards, and returns their keys."""
+    for i in range(count):
+        client.ask("HSET", f"indexed:{i}", "n", i)
+    return {f"indexed:{i}".encode() for i in range(count)}
+
+
 def finish_upgrade(cluster: Cluster) -> None:
     """Lifts the HOLD_LEVEL of a cluster. As after an upgrade, json-and-search is then unset."""
     cluster.options.remove(HOLD_LEVEL)
@@ -37,6 +56,6 @@ def finish_upgrade(cluster: Cluster) -> None:
 def json_option(client: Client) -> str:
     """Returns json-and-search as a program detects it: yes, no or unset."""
     modules = tuple(module[1] for module in client.ask("MODULE", "LIST"))
-    option = {(b"ReJSON", b"bf"): "yes", (b"bf",): "no", (): "unset"}[modules]
+    option = {(b"ReJSON", b"search", b"bf"): "yes", (b"bf",): "no", (): "unset"}[modules]
     assert client.text("JSON.GET").startswith("ERR wrong number" if option == "yes" else "ERR unknown command")
     return option

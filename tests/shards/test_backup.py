@@ -10,6 +10,7 @@ import urllib.error
 import pytest
 
 from lib.cluster import Client, Cluster, Error, Follower, Node, environment, eventually
+from lib.module_values import define_index, found_keys, write_indexed
 from lib.resp import ReplyError
 
 pytestmark = pytest.mark.one_topology(0, "each test builds the shards that it backs up or restores")
@@ -169,6 +170,10 @@ class Original:
             shards.move(slots, number)
         numbered(shards.running(1), "{c}once", 2)
         numbered(shards.running(2), "{a}once", 3)
+        for _ in range(50):  # shard 0's log gets ahead of the others
+            self.first.ask("SET", "{b}number", 7)
+        define_index(self.first)
+        self.indexed = write_indexed(self.client)
         self.token = max(token(shards.running(number), f"{{{tag}}}number")
                          for number, tag in enumerate(TAGS))
         self.data = contents(shards)
@@ -187,6 +192,7 @@ class Original:
             assert node.ask("CONFIG", "GET", "retry-max-memory")[1] == b"9000000"
             assert node.ask("FCALL", "answer", 0) == 42
             assert node.ask("EVALSHA", self.script, 0) == 43
+            assert found_keys(node.client(), "alias") == self.indexed
 
 
 @pytest.fixture(scope="module")

@@ -16,7 +16,8 @@ import pytest
 
 from lib.cluster import (DIES_WITH_PARENT, Client, Cluster, environment, eventually, free_port,
                          quorumctl, slot_of)
-from lib.module_values import HOLD_LEVEL, finish_upgrade, json_option, write_module_values
+from lib.module_values import (HOLD_LEVEL, define_index, finish_upgrade, found_keys, json_option,
+                               write_indexed, write_module_values)
 
 pytestmark = pytest.mark.one_topology(0, "each test builds the shards that it loses")
 
@@ -192,6 +193,8 @@ def test_an_archive_replaces_shards_while_its_archiver_runs(build, tmp_path):
         eventually("that time has passed", lambda: time.time() > between + 1)
         modules = [name for key in keys for name in write_module_values(nodes[0].client(), f"{{{key}}}")]
         payloads = dump(nodes[0], modules)
+        define_index(nodes[0])
+        indexed = write_indexed(nodes[0])
         write(b"the second value")
         assert "--until" not in lose(1)("-y")
         assert nodes[0].ask("MGET", *keys) == [b"the second value"] * 2
@@ -199,6 +202,7 @@ def test_an_archive_replaces_shards_while_its_archiver_runs(build, tmp_path):
         lose(0)("-y")
         assert nodes[1].ask("MGET", *keys) == [b"the third value"] * 2
         assert dump(nodes[1], modules) == payloads
+        assert [found_keys(node.client(), "alias") for node in nodes] == [indexed] * 2
         assert [json_option(node.client()) for node in nodes] == ["yes", "yes"]
         write(b"the last")
 

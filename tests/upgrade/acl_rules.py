@@ -82,6 +82,7 @@ if __name__ == "__main__":
     if sys.argv[1] == "--modules":
         del sys.argv[1]
         SETS += ["@json", "@bloom", "@topk", "@write", "@slow", "json.get", "bf.add", "json.debug"]
-        FIRSTS += ["+json.get|a", "+json.debug|memory"]
+        SETS += ["@search", "ft.search", "ft.drop", "ft.cursor", "ft.explain"]
+        FIRSTS += ["+json.get|a", "+json.debug|memory", "+ft.search|a", "+ft.cursor|read"]
         WRONG += ["-json.debug|memory"]
     sys.exit(main(*map(int, sys.argv[1:])))

@@ -30,7 +30,7 @@ have_level() { # level, node...
 # Dapr takes any other reply to JSON.GET for a sign that it should store its state as documents.
 has_no_modules() { # node
     ask "$1" JSON.GET | grep "^ERR unknown command 'JSON.GET'" &&
-        ! { ask "$1" MODULE LIST; ask "$1" HELLO; ask "$1" INFO modules; } | grep -E 'ReJSON|\bbf\b'
+        ! { ask "$1" MODULE LIST; ask "$1" HELLO; ask "$1" INFO modules; } | grep -E 'ReJSON|\bsearch\b|\bbf\b'
 }
 
 has_json() { # node

@@ -14,6 +14,7 @@
 #define REST "$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n"
 #define BLOOM "*8\r\n$4\r\nname\r\n$2\r\nbf\r\n$3\r\nver\r\n:20820\r\n" REST
 #define JSON "*8\r\n$4\r\nname\r\n$6\r\nReJSON\r\n$3\r\nver\r\n:20808\r\n" REST
+#define SEARCH "*8\r\n$4\r\nname\r\n$6\r\nsearch\r\n$3\r\nver\r\n:21015\r\n" REST
 
 /* Waits for the reply, and returns whether it contains the text. */
 static bool shows(uint32_t node, const char *words, const char *text)
@@ -57,8 +58,8 @@ static void open_first_version(void)
 UNIT_TEST(module_check, the_first_command_of_a_new_cluster_sees_yes)
 {
     static const char *const cases[][2] = {{"JSON.GET", OFFERED},
-                                           {"MODULE LIST", "*2\r\n" JSON BLOOM},
-                                           {"HELLO", "modules\r\n*2\r\n" JSON BLOOM},
+                                           {"MODULE LIST", "*3\r\n" JSON SEARCH BLOOM},
+                                           {"HELLO", "modules\r\n*3\r\n" JSON SEARCH BLOOM},
                                            {"INFO modules", "module:name=ReJSON,ver=20808,api=1"},
                                            {"COMMAND INFO json.get", "json.get"}};
     for (uint32_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -111,7 +112,7 @@ UNIT_TEST(module_check, an_empty_cluster_of_the_first_version_is_not_new)
     SHOWS(2, "HELLO", "modules\r\n*0\r\n");
     SHOWS(2, "INFO modules", "# Modules\r\n\r\n");
     SHOWS(0, "CONFIG SET json-and-search yes", "+OK");
-    SHOWS(1, "MODULE LIST", "*2\r\n" JSON BLOOM);
+    SHOWS(1, "MODULE LIST", "*3\r\n" JSON SEARCH BLOOM);
     close_three();
 }
 
@@ -268,7 +269,8 @@ UNIT_TEST(module_check, each_command_with_a_dot_has_its_module_and_needs_the_dot
         char *dot = strchr(name, '.');
         CU_ASSERT_EQUAL_FATAL(command_module(command) != NULL, dot != NULL);
         if (dot != NULL && command->container == NULL) {
-            CU_ASSERT_EQUAL(command_module(command)->is_optional, strncmp(name, "json.", 5) == 0);
+            CU_ASSERT_EQUAL(command_module(command)->is_optional,
+                            strncmp(name, "json.", 5) == 0 || strncmp(name, "ft.", 3) == 0);
             CU_ASSERT_PTR_EQUAL(command_lookup(slice_of_string(name)), command);
             *dot &= ~0x20;
             CU_ASSERT_PTR_NULL(command_lookup(slice_of_string(name)));

@@ -41,7 +41,8 @@ static const struct exchange connection_table[] = {
 
 #define MODULE_REST "$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n"
 #define MODULES(map)                                                                               \
-    "*2\r\n" map "\r\n$4\r\nname\r\n$6\r\nReJSON\r\n$3\r\nver\r\n:20808\r\n" MODULE_REST map       \
+    "*3\r\n" map "\r\n$4\r\nname\r\n$6\r\nReJSON\r\n$3\r\nver\r\n:20808\r\n" MODULE_REST map       \
+    "\r\n$4\r\nname\r\n$6\r\nsearch\r\n$3\r\nver\r\n:21015\r\n" MODULE_REST map                    \
     "\r\n$4\r\nname\r\n$2\r\nbf\r\n$3\r\nver\r\n:20820\r\n" MODULE_REST
 
 static const struct exchange hello_table[] = {

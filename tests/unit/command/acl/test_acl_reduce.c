@@ -71,6 +71,7 @@ UNIT_TEST(acl_reduce, no_command_is_gained_and_none_of_that_level_is_lost)
         "on >pw +quorum|backup (+@admin -acl +quorum|locks)",
         "on >pw +select|0 +get|1 ~* -delifeq",
         "on >pw ~* +@all -json.debug|memory -@bloom",
+        "on >pw ~* +@all -ft.cursor|del -ft.drop (+@search -ft.cursor|read)",
     };
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
         check(slice_of_string(lines[i]), LEVEL_SHARDS);
