@@ -32,6 +32,8 @@ const char *const random_commands_fillers[] = {
     "TDIGEST.CREATE T0",
     "TDIGEST.CREATE T1",
     "TDIGEST.ADD T1[ %]",
+    "FT.CREATE index SKIPINITIALSCAN SCHEMA n NUMERIC", /* which a flush removes */
+    "FT.ALIASADD alias index",
     "JSON.SET j0 . \\{\"n\":1,\"t\":true,\"s\":\"\",\"a\":\\[{%,}1\\],\"o\":\\{\"n\":1\\}\\}",
     NULL};
 

@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "command/command_undo.h"
+#include "command/search/ft_define.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_internal.h"
@@ -400,7 +401,7 @@ static bool needs_no_pattern(const struct command *command)
             return true;
         }
     }
-    return false;
+    return ft_changes_catalog(command); /* no script can call these either */
 }
 
 static uint64_t number_from(const char *variable, uint64_t otherwise)
