@@ -22,11 +22,11 @@ enum {
     /* Under load, a build scans this many buckets after this many marks. */
     SCAN_BUCKETS = 32,
     SCAN_AFTER_MARKS = 128,
-    /* Under load, maintenance gets a step for this many steps of marks. */
+    /* Under load, maintenance earns a step for this many steps of indexing or searching. It goes
+     * first once it has earned a slice. */
     MAINTENANCE_DIVISOR = 2,
-    MAINTENANCE_STEPS_MAX = 200 * 1000,
-    /* After this time without maintenance, new queries wait until the running ones have ended. */
-    MAINTENANCE_WAIT_MS = 1000,
+    MAINTENANCE_STEPS_MIN = 200 * 1000,
+    MAINTENANCE_STEPS_MAX = 10 * 1000 * 1000,
     /* A change may overrun its slice by this much, because a paused one keeps queries waiting. */
     GRACE_US = 250,
 };
@@ -98,18 +98,26 @@ bool live_index_is_congested(const struct live_index *index)
     return index->readers > 0 && index->marks.count > 1 && index->marks.bytes > CONGESTED_BYTES;
 }
 
+void live_index_note_steps(struct live_index *index, uint64_t steps)
+{
+    struct index_maintenance *maintenance = &index->maintenance;
+    if (maintenance->is_wanted && !index->build.is_running) {
+        maintenance->steps =
+            min_u64(maintenance->steps + steps / MAINTENANCE_DIVISOR, MAINTENANCE_STEPS_MAX);
+        maintenance->goes_first |= maintenance->steps >= MAINTENANCE_STEPS_MIN;
+    }
+}
+
 /* ---- Indexing one key ---- */
 
 /* NULL: the item is no document of the index. A hidden value may have arrived only in part. Hashes
  * and JSON documents can be read even then, and the next piece marks the key again. */
 static const struct document *read_document(struct live_index *index, const struct item *item)
 {
-    uint64_t *steps = &index->task.work.steps;
-    const bool is_document = item != NULL &&
-                             keyspace_item_modified_index(item) >= index->first_index &&
-                             !keyspace_is_due(index->site->keyspace, item) &&
-                             document_reader_covers(index->reader, item, steps);
-    return is_document ? document_reader_read(index->reader, item, steps) : NULL;
+    const bool is_alive = item != NULL && !keyspace_is_due(index->site->keyspace, item);
+    return is_alive && keyspace_item_modified_index(item) >= index->first_index
+               ? document_reader_read(index->reader, item, &index->task.work.steps)
+               : NULL;
 }
 
 /* The key has to stay valid during pauses. The item is only used before the first one. */
@@ -122,7 +130,7 @@ static void index_key(struct live_index *index, struct slice key, const struct i
         keyspace_exchange_expiry(keyspace, (struct expiry_clock){.due_ms = due_ms});
     const struct document *document = read_document(index, item);
     (void)keyspace_exchange_expiry(keyspace, clock);
-    index->wants_maintenance = true;
+    index->maintenance.is_wanted = true;
     index->task.work.steps += MARK_STEPS_MIN;
     if (document != NULL) {
         search_index_put(index->contents, document, &index->task.work);
@@ -147,8 +155,7 @@ static void index_first_mark(struct live_index *index, const struct item *item, 
     mem_free(mark);
     const uint64_t steps = index->task.work.steps - steps_before;
     index->mark_steps = max_u64((index->mark_steps * 15 + steps) / 16, MARK_STEPS_MIN);
-    index->maintenance_steps =
-        min_u64(index->maintenance_steps + steps / MAINTENANCE_DIVISOR, MAINTENANCE_STEPS_MAX);
+    live_index_note_steps(index, steps);
 }
 
 /* ---- Syncs ---- */
@@ -197,19 +204,11 @@ static void continue_sync(struct live_index *index)
     }
 }
 
-bool live_index_admits(struct live_index *index)
+bool live_index_is_current(const struct live_index *index)
 {
-    if (index->build.is_running || index->task.fiber != NULL || index->marks.count > 0 ||
-        index->sync.phase != SYNC_NONE ||
-        search_index_next_expiry(index->contents, NULL) <= keyspace_due_ms(index->site->keyspace)) {
-        return false;
-    }
-    if (index->readers > 0 && index->wants_maintenance &&
-        search_site_now_ms(index->site) >= index->maintained_ms + MAINTENANCE_WAIT_MS) {
-        index->maintenance_steps = MAINTENANCE_STEPS_MAX;
-        return false;
-    }
-    return true;
+    return !index->build.is_running && index->task.fiber == NULL && index->marks.count == 0 &&
+           index->sync.phase == SYNC_NONE &&
+           search_index_next_expiry(index->contents, NULL) > keyspace_due_ms(index->site->keyspace);
 }
 
 /* ---- The build, and maintenance ---- */
@@ -245,9 +244,11 @@ static void maintain(struct live_index *index)
     struct search_work *work = &index->task.work;
     const uint64_t steps_before = work->steps;
     work->steps += MARK_STEPS_MIN;
-    index->wants_maintenance = search_index_maintain(index->contents, work);
-    index->maintenance_steps = minus_u64(index->maintenance_steps, work->steps - steps_before);
-    index->maintained_ms = search_site_now_ms(index->site);
+    struct index_maintenance *maintenance = &index->maintenance;
+    maintenance->is_wanted = search_index_maintain(index->contents, work);
+    maintenance->steps =
+        maintenance->is_wanted ? minus_u64(maintenance->steps, work->steps - steps_before) : 0;
+    maintenance->goes_first &= maintenance->steps > 0;
 }
 
 /* ---- Work ---- */
@@ -270,14 +271,14 @@ static bool change_once(struct live_index *index)
 {
     /* Queries wait for a build, but not for maintenance. */
     const bool may_maintain =
-        index->wants_maintenance && (!index->build.is_running || index->build.lacks_memory);
+        index->maintenance.is_wanted && (!index->build.is_running || index->build.lacks_memory);
     const bool may_sync = index->sync.is_wanted && !index->build.is_running;
     if (index->sync.phase == SYNC_RUNNING) {
         continue_sync(index);
     } else if (is_scan_due(index)) {
         scan_some(index);
-    } else if (may_maintain && (index->maintenance_steps == MAINTENANCE_STEPS_MAX ||
-                                (index->marks.count == 0 && !may_sync))) {
+    } else if (may_maintain &&
+               (index->maintenance.goes_first || (index->marks.count == 0 && !may_sync))) {
         maintain(index);
     } else if (may_sync) {
         begin_sync(index);
@@ -327,7 +328,7 @@ static bool has_changes(const struct live_index *index)
     if (index->readers > 0) {
         return false;
     }
-    return index->marks.count > 0 || index->wants_maintenance ||
+    return index->marks.count > 0 || index->maintenance.is_wanted ||
            (index->build.is_running ? !index->build.lacks_memory || has_room(index)
                                     : index->sync.is_wanted || index->sync.phase != SYNC_NONE);
 }
@@ -337,13 +338,20 @@ bool live_index_has_work(const struct live_index *index)
     return has_changes(index) || key_versions_have_garbage(&index->versions);
 }
 
+/* Memory is freed long after a removal, and some of it is only reused. So growth counts as it is
+ * measured, and a removal counts at once with the average of a document. */
 static void count_memory(struct live_index *index)
 {
     const struct index_figures figures = search_index_figures(index->contents, NULL);
     const uint64_t documents = figures.documents + figures.failures;
-    index->bytes = figures.bytes;
+    const uint64_t removed = minus_u64(index->documents, documents);
+    const uint64_t estimate = minus_u64(index->lasting_bytes, removed * index->document_bytes) +
+                              minus_u64(figures.bytes, index->bytes);
+    const uint64_t least = figures.bytes / max_u64(figures.max_doc, 1) * documents;
+    index->lasting_bytes = min_u64(max_u64(estimate, least), figures.bytes);
+    index->document_bytes = index->lasting_bytes / max_u64(documents, 1);
     index->documents = documents;
-    index->document_bytes = figures.bytes / max_u64(max_u64(figures.max_doc, documents), 1);
+    index->bytes = figures.bytes;
 }
 
 void live_index_work(struct live_index *index, uint64_t end_us)
@@ -441,6 +449,7 @@ uint64_t live_index_bytes(const struct live_index *index)
 
 uint64_t live_index_lasting_bytes(const struct live_index *index)
 {
-    return index->is_stale ? 0
-                           : minus_u64(index->documents, index->removals) * index->document_bytes;
+    return index->is_stale
+               ? 0
+               : minus_u64(index->lasting_bytes, index->removals * index->document_bytes);
 }

@@ -33,6 +33,12 @@ struct index_build {
     uint64_t marks_done; /* since the last step of the scan */
 };
 
+struct index_maintenance {
+    bool is_wanted;
+    bool goes_first; /* before marks and further queries, until it has used its steps */
+    uint64_t steps;
+};
+
 struct live_index {
     struct search_site *site;
     struct buf name;
@@ -51,10 +57,7 @@ struct live_index {
     struct key_versions versions;
     struct index_sync sync;
     struct index_build build;
-
-    bool wants_maintenance;
-    uint64_t maintenance_steps; /* that precede the marks */
-    uint64_t maintained_ms;
+    struct index_maintenance maintenance;
 
     bool is_stale; /* it has missed changes, and has to be replaced */
     bool is_retired;
@@ -64,8 +67,9 @@ struct live_index {
 
     /* As of the last slice. */
     uint64_t bytes;
+    uint64_t lasting_bytes;
     uint64_t documents;
-    uint64_t document_bytes; /* the share of one document */
+    uint64_t document_bytes; /* one document's share of lasting_bytes */
 };
 
 /* Begins to build it. */
@@ -94,8 +98,17 @@ void live_index_work(struct live_index *index, uint64_t end_us);
 /* Ends a sync in any phase. */
 void live_index_end_sync(struct live_index *index);
 
-/* Whether the contents show the present instant, and a further query may read them. */
-bool live_index_admits(struct live_index *index);
+/* Whether the contents show the present instant. */
+bool live_index_is_current(const struct live_index *index);
+
+/* Whether a further query should read them at once. */
+static inline bool live_index_admits(const struct live_index *index)
+{
+    return !index->maintenance.goes_first && live_index_is_current(index);
+}
+
+/* Work of this many steps has kept the index from its maintenance. */
+void live_index_note_steps(struct live_index *index, uint64_t steps);
 
 /* Whether its readers have to give way, because too many keys are marked. */
 bool live_index_is_congested(const struct live_index *index);

@@ -147,7 +147,6 @@ struct search_node *search_node_create(const struct search_host *host, uint64_t 
     struct search_node *node = mem_alloc_zeroed(1, sizeof(*node));
     node->site = (struct search_site){.host = *host, .seed = seed};
     node->watcher = (struct watcher){node, on_key, on_removal, on_row, on_database, on_hidden};
-    node->cursors_due_ms = UINT64_MAX;
     list_init(&node->jobs);
     return node;
 }
@@ -196,7 +195,6 @@ struct cursors *search_node_cursors(struct search_node *node)
     if (node->cursors == NULL) {
         node->cursors = cursors_create(node->site.seed);
     }
-    node->cursors_due_ms = 0; /* the caller may add one */
     return node->cursors;
 }
 
@@ -236,6 +234,12 @@ static void work_on_indexes(struct search_node *node)
     destroy_freed(&node->retired);
 }
 
+/* No cursor is due at time 0. */
+static uint64_t find_cursors_due_ms(const struct search_node *node)
+{
+    return node->cursors == NULL ? UINT64_MAX : cursors_expire(node->cursors, 0);
+}
+
 bool search_node_turn(struct search_node *node)
 {
     node->has_completed = false;
@@ -243,8 +247,8 @@ bool search_node_turn(struct search_node *node)
     search_jobs_review(node);
     work_on_indexes(node);
     search_jobs_run(node);
-    if (node->cursors_due_ms != UINT64_MAX) {
-        node->cursors_due_ms = cursors_expire(node->cursors, search_site_now_ms(&node->site));
+    if (find_cursors_due_ms(node) != UINT64_MAX) {
+        (void)cursors_expire(node->cursors, search_site_now_ms(&node->site));
     }
     return node->has_completed || search_node_has_work(node);
 }
@@ -261,7 +265,7 @@ bool search_node_has_work(const struct search_node *node)
 
 uint64_t search_node_due_ms(const struct search_node *node)
 {
-    return min_u64(search_jobs_due_ms(node), node->cursors_due_ms);
+    return min_u64(search_jobs_due_ms(node), find_cursors_due_ms(node));
 }
 
 bool search_node_is_behind(const struct search_node *node)

@@ -31,7 +31,6 @@ struct search_node {
     bool has_completed; /* a job has become done in this turn */
 
     struct cursors *cursors; /* NULL until they are needed */
-    uint64_t cursors_due_ms;
 };
 
 enum job_state {

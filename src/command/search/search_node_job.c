@@ -150,9 +150,7 @@ static bool finish(struct search_job *job)
         .user = job->user,
         .now_ms = search_site_now_ms(job->task.site),
         .reply = &job->reply};
-    const bool is_finished = job->form->finish(&parts);
-    job->node->cursors_due_ms = 0;
-    return is_finished;
+    return job->form->finish(&parts);
 }
 
 static void run_stage(void *context)

@@ -40,7 +40,7 @@ static bool has_waited_for_build(const struct search_job *job, uint32_t slices)
 static bool catch_up(struct search_job *job)
 {
     struct live_index *index = job->index;
-    for (uint32_t slices = 0; !live_index_admits(index); slices++) {
+    for (uint32_t slices = 0; !live_index_is_current(index); slices++) {
         if (slices > 0 && has_waited_for_build(job, slices)) {
             return true;
         }
@@ -69,7 +69,7 @@ static bool begin_reading(struct search_job *job)
     if (job->is_reader) {
         return true;
     }
-    if (live_index_admits(job->index)) {
+    if (job->caller != NULL ? live_index_is_current(job->index) : live_index_admits(job->index)) {
         search_job_admit(job);
         return true;
     }
@@ -92,8 +92,10 @@ bool search_run_find(struct search_run *run, const struct index_search *search, 
     }
     struct index_search visible = *search;
     visible.hidden = keyspace_hidden_slots(job->task.site->keyspace);
+    const uint64_t steps_before = run->work->steps;
     const bool is_found =
         search_index_find(job->index->contents, &visible, out, run->work, run->error);
+    live_index_note_steps(job->index, run->work->steps - steps_before);
     search_job_stop_reading(job);
     return is_found;
 }

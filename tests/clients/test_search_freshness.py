@@ -1,0 +1,150 @@
+"""test_search_freshness.py -- an index follows its keys, however they change or arrive."""
+
+import time
+
+import pytest
+
+from lib.cluster import eventually
+
+PADDING = "x" * 200
+
+
+def define(client):
+    client.ask("FT.CREATE", "i", "PREFIX", 1, "d:", "SCHEMA", "t", "TEXT", "n", "NUMERIC")
+
+
+def found(client, query="*"):
+    count, *keys = client.ask("FT.SEARCH", "i", query, "NOCONTENT", "LIMIT", 0, 100)
+    assert count == len(keys)
+    return sorted(key.decode() for key in keys)
+
+
+def count(client):
+    return client.ask("FT.SEARCH", "i", "*", "LIMIT", 0, 0)[0]
+
+
+def fill(client, numbers):
+    replies = client.pipeline(
+        ["HSET", f"d:{i}", "t", " ".join(f"w{i}x{k}" for k in range(8)), "n", i] for i in numbers)
+    assert set(replies) == {2}
+
+
+@pytest.fixture
+def client(cluster):
+    with cluster.client() as connection:
+        connection.ask("FLUSHALL")
+        define(connection)
+        for name in "abc":
+            connection.ask("HSET", f"d:{name}", "t", f"hello {name}x", "n", 1)
+        yield connection
+
+
+def test_no_query_finds_a_key_or_field_after_its_ttl(client):
+    for _ in range(5):
+        client.ask("HSET", "d:e", "t", "hello")
+        client.ask("HSET", "d:a", "n", 2)
+        client.ask("HPEXPIRE", "d:a", 20, "FIELDS", 1, "n")
+        client.ask("PEXPIRE", "d:e", 20)
+        time.sleep(0.023)
+        assert found(client, "hello") == ["d:a", "d:b", "d:c"]
+        assert found(client, "@n:[2 2]") == []
+
+
+def test_keys_enter_and_leave_by_any_command(client):
+    client.ask("RENAME", "d:a", "other")
+    client.ask("RENAME", "d:b", "d:renamed")
+    assert found(client) == ["d:c", "d:renamed"]
+    client.ask("COPY", "other", "d:c", "REPLACE")
+    client.ask("RESTORE", "d:restored", 0, client.ask("DUMP", "other"))
+    assert found(client, "ax") == ["d:c", "d:restored"]
+    client.ask("MOVE", "d:c", 1)
+    client.ask("SET", "d:renamed", "text")
+    assert found(client) == ["d:restored"]
+    client.ask("SELECT", 1)
+    assert "database 0" in client.text("FT.SEARCH", "i", "*")
+    client.ask("MOVE", "d:c", 0)
+    client.ask("SELECT", 0)
+    assert found(client) == ["d:c", "d:restored"]
+
+
+def test_swapdb_and_flushdb(client):
+    assert count(client) == 3
+    client.ask("SELECT", 1)
+    client.ask("HSET", "d:other", "t", "hello")
+    client.ask("SELECT", 0)
+    client.ask("SWAPDB", 0, 1)
+    assert found(client) == ["d:other"]
+    client.pipeline([["FLUSHDB"], ["FT.CREATE", "i", "PREFIX", 1, "d:", "SCHEMA", "t", "TEXT", "n", "NUMERIC"]])
+    assert found(client) == []
+    client.ask("SWAPDB", 0, 1)
+    assert found(client) == ["d:a", "d:b", "d:c"]
+
+
+@pytest.mark.one_topology(1, "a script cannot flush several shards")
+@pytest.mark.parametrize("change", ["redis.call('DEL', 'd:a') redis.call('HSET', 'd:b', 't', 'gone')",
+                                    "redis.call('FLUSHALL')", "redis.call('SWAPDB', 0, 1)"])
+def test_an_undone_script_leaves_no_trace(client, change):
+    assert count(client) == 3
+    client.ask("CONFIG", "SET", "command-max-steps", 1_000_000)
+    script = f"{change} redis.call('HSET', 'd:new', 't', 'hello') while true do end"
+    assert "command-max-steps" in client.text("EVAL", script, 0)
+    assert found(client, "hello") == ["d:a", "d:b", "d:c"]
+
+
+def test_a_query_is_no_access_of_keys(cluster, client):
+    def hits():
+        return [node.info("stats")["keyspace_hits"] for node in cluster.nodes]
+    before = hits()
+    assert client.ask("FT.SEARCH", "i", "hello")[0] == 3
+    assert hits() == before
+
+
+@pytest.mark.one_topology(1, "snapshots belong to one shard")
+def test_a_node_builds_its_indexes_from_any_state(new_cluster):
+    cluster = new_cluster(3, ["--snapshot-trailing-bytes=1", "--snapshot-log-bytes=64kb"], first_leads=True)
+    leader, _, third = cluster.nodes
+    with leader.client() as client:
+        define(client)
+        fill(client, range(100))
+        assert count(third) == 100
+        third.restart()
+        assert count(third) == 100
+        third.ask("DEBUG", "RELOAD")
+        fill(client, [100])
+        assert count(third) == 101
+        third.kill()
+        client.ask("DEL", "d:0")
+        last = int(leader.info("raft")["raft_last_index"])
+
+        def is_compacted():
+            client.pipeline([["SET", "filler", PADDING * 100]] * 5)
+            return int(leader.info("raft")["raft_first_index"]) > last + 1
+        eventually("the log is compacted", is_compacted)
+        third.start()
+        third.wait_for_log("installed the snapshot")
+        third.wait_ready()
+        fill(client, [101, 102])
+        assert count(third) == 102 and found(third, "@n:[0 1]") == ["d:1"]
+
+
+@pytest.mark.one_topology(1, "maxmemory applies to each shard by itself")
+def test_indexes_count_towards_maxmemory(new_cluster):
+    with new_cluster().client() as client:
+        def used():
+            memory = client.info("memory")
+            return int(memory["used_memory"]) - int(memory["mem_not_counted_for_evict"])
+        empty = used()
+        fill(client, range(4000))
+        plain = used()
+        define(client)
+        assert count(client) == 4000
+        eventually("the index counts", lambda: used() > plain + (plain - empty) // 2)
+        limit = (empty + used()) // 2
+        client.ask("CONFIG", "SET", "maxmemory", limit)
+        assert client.text("HSET", "d:more", "n", 1).startswith("OOM")
+        client.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        for first in range(4000, 12000, 500):
+            fill(client, range(first, first + 500))
+            assert client.ask("DBSIZE") > 1000
+        eventually("eviction has caught up", lambda: used() <= limit)
+        assert 1000 < count(client) == client.ask("DBSIZE") < 3000
