@@ -53,7 +53,7 @@ void search_node_visit(const struct search_node *node, index_state_visitor *visi
  * context->job is not NULL, it stores its job there, and replies with a placeholder. The caller
  * then drops that reply. Once the job is done, the caller runs the same command with the same
  * context->job again, and the handler replies, ends the job and stores NULL. It may also start over
- * and leave a job again, for example because slots have moved.
+ * and leave a job again, for example because slots have moved. It never leaves one that is done.
  *
  * If context->job is NULL, the handler completes the command, and pauses only through its meter. It
  * replies with TRYAGAIN if that would mean a long wait for a build.
@@ -69,7 +69,7 @@ void search_job_end(struct search_job *job);
 
 /* Replies to the command of the context, from the bulk strings of all shards. It copies them, and
  * treats context->job as the handlers do; a later call for the same job ignores them. Of the node's
- * state it needs only context->search. */
+ * state it needs only context->search, and the budgets of context->keyspace. */
 void search_merge(struct command_context *context, struct text_list parts);
 
 #endif

@@ -82,7 +82,6 @@ struct search_job {
     uint64_t hidden_changes;
     int64_t next_expiry_ms; /* of all documents at the instant */
     int64_t horizon_ms;     /* what expires until then must not be returned (keyspace_probe.h) */
-    bool has_yielded;       /* once, so that its caller could wait for an expiry */
 };
 
 /* ---- search_node.c ---- */

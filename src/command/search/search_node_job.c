@@ -322,6 +322,15 @@ static void keep_texts(struct search_job *job, const struct command_context *con
     job->user = copy_texts(&room, user).items[0];
 }
 
+/* A merge has no meter, and gets a whole budget. */
+static void set_budget(struct search_job *job, const struct command_context *context)
+{
+    struct meter whole;
+    meter_init(&whole, context->keyspace, NULL, NULL);
+    job->steps_max = meter_steps_left(context->meter != NULL ? context->meter : &whole);
+    job->steps_option = keyspace_budgets(context->keyspace)->steps_max;
+}
+
 struct search_job *search_job_create(const struct command_context *context,
                                      const struct search_form *form, struct live_index *index,
                                      struct text_list parts)
@@ -339,11 +348,7 @@ struct search_job *search_job_create(const struct command_context *context,
         .site = &node->site, .function = run_stage, .work = {.look = look, .context = job}};
     job->begun_ms = search_site_now_ms(&node->site);
     job->timeout_at_ms = UINT64_MAX;
-    job->steps_max = UINT64_MAX;
-    if (context->meter != NULL) {
-        job->steps_max = meter_steps_left(context->meter);
-        job->steps_option = keyspace_budgets(context->keyspace)->steps_max;
-    }
+    set_budget(job, context);
     if (index != NULL) {
         index->references++;
     }

@@ -184,14 +184,12 @@ void handle_ft_query(struct command_context *context)
     const bool may_be_dropped =
         job->has_seen_index && keyspace_probe_note(context->keyspace, job->next_expiry_ms);
     if (!job->is_finishing && !context->wants_part) {
-        /* The second stage may open a cursor, so it should not run for a reply that is dropped. */
-        if (may_be_dropped && context->job != NULL && !job->has_yielded) {
-            job->has_yielded = true;
-            leave_job(context, job);
-            return;
-        }
         search_job_begin_finish(job, context->reply);
-        search_jobs_advance(job, end_us);
+        /* The second stage may open a cursor, so it should not run for a reply that is dropped. A
+         * caller that has to wait for the expiry ends the job before the next turn. */
+        if (!may_be_dropped || context->job == NULL) {
+            search_jobs_advance(job, end_us);
+        }
     }
     conclude(context, job);
 }

@@ -237,8 +237,13 @@ UNIT_TEST(search_jobs, a_query_does_not_return_a_key_that_was_due_when_it_arrive
     lab.tick_us = 0;
     call(COUNT_ALL, NULL);
     CU_ASSERT_EQUAL(keyspace_end_probe(lab.keyspace), START_MS + 5);
+    /* A local read may decide not to wait, and then needs an answer. */
+    struct search_job *job = NULL;
     keyspace_begin_probe(lab.keyspace, START_MS + 5);
-    struct search_job *job = begin_paused(SUMS);
+    call(COUNT_ALL, &job);
+    CU_ASSERT(job != NULL && !search_job_is_done(job));
+    EXPECT_TEXT(complete(COUNT_ALL, &job, NULL), "*1\r\n:2000\r\n");
+    job = begin_paused(SUMS);
     (void)keyspace_end_probe(lab.keyspace);
     keyspace_set_clock(lab.keyspace, START_MS + 5);
     EXPECT_TEXT(complete(SUMS, &job, NULL), SUMS_OF("1999"));
