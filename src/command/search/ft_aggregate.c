@@ -97,7 +97,7 @@ static bool finish(const struct search_parts *parts)
             ft_aggregate_find_page(buf_slice(&result.rows), UINT64_MAX, SIZE_MAX, parts->work);
         is_good = ft_aggregate_reply(parts->reply, page, result.total, parts->work);
     }
-    buf_deinit(&result.rows);
+    datum_block_free(result.rows.bytes, result.rows.capacity, parts->work);
     end(aggregation);
     return is_good;
 }

@@ -7,7 +7,10 @@
 
 #include "search/aggregate/pipeline.h"
 
-enum { ROW_HEADER_BYTES = 12 };
+enum {
+    ROW_HEADER_BYTES = 12,
+    FRAME_BYTES = 16, /* about what RESP adds to a name and its value */
+};
 
 static bool put_text(struct buf *rows, struct slice text, struct search_work *work)
 {
@@ -136,9 +139,11 @@ bool ft_aggregate_reply(struct reply *reply, struct aggregate_page page, uint64_
     struct bytes_reader reader = bytes_reader_of(page.bytes);
     bool is_good = true;
     for (uint64_t i = 0; is_good && i < page.count; i++) {
-        const size_t size = buf_size(reply->out);
-        (void)bytes_get_u64(&reader);
+        const uint64_t size = bytes_get_u64(&reader);
         const uint64_t count = bytes_get_u32(&reader);
+        if (!datum_make_room(reply->out, size + (count + 4) * FRAME_BYTES, work)) {
+            return false;
+        }
         if (has_maps) {
             reply_map(reply, 2);
             reply_status(reply, "extra_attributes");
@@ -149,8 +154,6 @@ bool ft_aggregate_reply(struct reply *reply, struct aggregate_page page, uint64_
             reply_status(reply, "values");
             reply_array(reply, 0);
         }
-        is_good =
-            is_good && search_reserve(work, buf_size(reply->out) - size) && search_spend(work, 16);
     }
     if (has_maps) {
         reply_status(reply, "total_results");

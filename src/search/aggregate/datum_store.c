@@ -3,8 +3,14 @@
 
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "search/search_memory.h"
 
-enum { CHUNK_BYTES_MIN = 1024, CHUNK_BYTES_MAX = 1024 * 1024, BYTES_PER_STEP = 16 };
+enum {
+    CHUNK_BYTES_MIN = 1024,
+    CHUNK_BYTES_MAX = 1024 * 1024,
+    FREED_AT_ONCE_BYTES = 8 * CHUNK_BYTES_MAX,
+    BYTES_PER_STEP = 16,
+};
 
 struct store_chunk {
     struct store_chunk *older;
@@ -53,28 +59,53 @@ void datum_store_clear(struct datum_store *store)
     store->used = 0;
 }
 
+/* Unmapping takes about 0.1 ms per megabyte, so much memory is returned in pieces. */
+static void discard(uint8_t *bytes, size_t size, struct search_work *work)
+{
+    for (size_t done = 0; done < size; done += CHUNK_BYTES_MAX) {
+        mem_discard(bytes + done, min_u64(size - done, CHUNK_BYTES_MAX));
+        search_charge(work, CHUNK_BYTES_MAX / 32);
+    }
+}
+
 void datum_store_deinit(struct datum_store *store, struct search_work *work)
 {
-    datum_store_clear(store);
-    mem_free(store->chunk);
     if (work != NULL) {
         search_release(work, store->reserved);
+        for (struct store_chunk *chunk = store->chunk;
+             chunk != NULL && store->bytes > FREED_AT_ONCE_BYTES; chunk = chunk->older) {
+            discard(chunk->bytes, chunk->size, work);
+        }
     }
+    datum_store_clear(store);
+    mem_free(store->chunk);
     *store = (struct datum_store){0};
+}
+
+void *datum_block_grow(void *block, size_t size, size_t new_size, struct search_work *work)
+{
+    struct search_memory uncounted = {0};
+    return search_reserve(work, new_size - size) ? search_resize(&uncounted, block, size, new_size)
+                                                 : NULL;
+}
+
+void datum_block_free(void *block, size_t size, struct search_work *work)
+{
+    discard(block, size > FREED_AT_ONCE_BYTES ? size : 0, work);
+    mem_free(block);
+    search_release(work, size);
 }
 
 bool datum_make_room(struct buf *buf, size_t size, struct search_work *work)
 {
     if (!buf_has_room(buf, size)) {
-        const size_t capacity = buf->capacity;
-        if (!search_reserve(work, size)) {
+        const size_t capacity = buf->tail + size + max_u64(buf->tail / 2, CHUNK_BYTES_MIN);
+        uint8_t *bytes = datum_block_grow(buf->bytes, buf->capacity, capacity, work);
+        if (bytes == NULL) {
             return false;
         }
-        (void)buf_reserve(buf, size);
-        search_release(work, size);
-        if (!search_reserve(work, buf->capacity - capacity)) {
-            return false;
-        }
+        buf->bytes = bytes;
+        buf->capacity = capacity;
     }
     return search_spend(work, 1 + size / BYTES_PER_STEP);
 }

@@ -20,8 +20,15 @@ void *datum_store_take(struct datum_store *store, size_t size, struct search_wor
 /* Frees all values, and keeps the reservation for the next ones. */
 void datum_store_clear(struct datum_store *store);
 
-/* Frees all values, and releases the reservation unless work is NULL. */
+/* Frees all values, and releases the reservation unless work is NULL. It may pause. */
 void datum_store_deinit(struct datum_store *store, struct search_work *work);
+
+/* Grows a block that may be NULL, and reserves the growth. A large block is not copied. NULL: the
+ * work was stopped, and the block is unchanged. */
+void *datum_block_grow(void *block, size_t size, size_t new_size, struct search_work *work);
+
+/* Frees such a block, and releases its reservation. It may pause. */
+void datum_block_free(void *block, size_t size, struct search_work *work);
 
 /* As buf_reserve, but it reserves the growth from the work. False: the work was stopped. */
 MUST_CHECK bool datum_make_room(struct buf *buf, size_t size, struct search_work *work);

@@ -1,7 +1,6 @@
 /* rows.c -- see rows.h. */
 #include "search/aggregate/rows.h"
 
-#include "base/mem.h"
 #include "base/min_max.h"
 
 int rows_compare(const struct datum *a, const struct datum *b, struct row_order order,
@@ -54,12 +53,13 @@ static size_t list_bytes(size_t capacity)
 bool row_list_add(struct row_list *list, struct datum *row, struct search_work *work)
 {
     if (list->count == list->capacity) {
-        const size_t growth = list->capacity / 2 + 16;
-        if (!search_reserve(work, list_bytes(growth))) {
+        const size_t capacity = list->capacity + list->capacity / 2 + 16;
+        struct ranked_row *items =
+            datum_block_grow(list->items, list_bytes(list->capacity), list_bytes(capacity), work);
+        if (items == NULL) {
             return false;
         }
-        list->capacity += growth;
-        list->items = mem_realloc(list->items, list_bytes(list->capacity));
+        *list = (struct row_list){items, list->count, capacity};
     }
     list->items[list->count++].row = row;
     return search_spend(work, 2);
@@ -67,8 +67,7 @@ bool row_list_add(struct row_list *list, struct datum *row, struct search_work *
 
 void row_list_deinit(struct row_list *list, struct search_work *work)
 {
-    search_release(work, list_bytes(list->capacity));
-    mem_free(list->items);
+    datum_block_free(list->items, list_bytes(list->capacity), work);
     *list = (struct row_list){0};
 }
 
@@ -224,10 +223,10 @@ struct row_node *row_node_create(struct datum_store *store, const struct datum *
 static bool grow_set(struct row_set *set, struct search_work *work)
 {
     const size_t capacity = max_u64(16, 2 * set->capacity);
-    if (!search_reserve(work, capacity * sizeof(*set->slots))) {
+    struct row_slot *slots = datum_block_grow(NULL, 0, capacity * sizeof(*slots), work);
+    if (slots == NULL) {
         return false;
     }
-    struct row_slot *slots = mem_alloc(capacity * sizeof(*slots));
     for (size_t i = 0; i < capacity; i++) {
         slots[i] = (struct row_slot){0};
         search_charge(work, 2);
@@ -242,8 +241,7 @@ static bool grow_set(struct row_set *set, struct search_work *work)
         }
         search_charge(work, 2);
     }
-    search_release(work, set->capacity * sizeof(*slots));
-    mem_free(set->slots);
+    datum_block_free(set->slots, set->capacity * sizeof(*slots), work);
     set->slots = slots;
     set->capacity = capacity;
     return true;
@@ -279,8 +277,7 @@ struct row_node *row_set_add(struct row_set *set, const void *scope, const struc
 
 void row_set_deinit(struct row_set *set, struct search_work *work)
 {
-    search_release(work, set->capacity * sizeof(*set->slots));
-    mem_free(set->slots);
+    datum_block_free(set->slots, set->capacity * sizeof(*set->slots), work);
     datum_store_deinit(&set->store, work);
     *set = (struct row_set){0};
 }
