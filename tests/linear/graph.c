@@ -17,7 +17,7 @@ struct search {
     struct graph_edge *path;
 };
 
-void graph_add(struct graph *graph, uint32_t from, uint32_t to, const char *reason)
+void graph_add_edge(struct graph *graph, uint32_t from, uint32_t to, const char *reason)
 {
     if (from != to) {
         graph->edges =

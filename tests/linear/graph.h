@@ -18,7 +18,7 @@ struct graph {
 };
 
 /* An edge from a vertex to itself is left out. */
-void graph_add(struct graph *graph, uint32_t from, uint32_t to, const char *reason);
+void graph_add_edge(struct graph *graph, uint32_t from, uint32_t to, const char *reason);
 
 /* Keeps only the edges of one cycle, in their order, or none if there is no cycle. */
 void graph_reduce_to_cycle(struct graph *graph, uint32_t vertices_count);

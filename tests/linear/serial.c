@@ -282,12 +282,12 @@ static bool link_step(struct check *check, const struct step *step)
     key->user = step->transaction + 1;
     key->user_length = after;
     if (before > 0) {
-        graph_add(&check->graph, key->elements[before - 1].writer, step->transaction,
-                  "has appended a value that is seen by");
+        graph_add_edge(&check->graph, key->elements[before - 1].writer, step->transaction,
+                       "has appended a value that is seen by");
     }
     if (after < key->count) {
-        graph_add(&check->graph, step->transaction, key->elements[after].writer,
-                  "does not see a value of");
+        graph_add_edge(&check->graph, step->transaction, key->elements[after].writer,
+                       "does not see a value of");
     }
     return true;
 }
@@ -306,7 +306,7 @@ static void link_clients(struct check *check)
     const struct entry *answered = NULL;
     for (const struct entry *at = check->entries; at < check->entries + count; at++) {
         if (answered != NULL && answered->major == at->major) {
-            graph_add(&check->graph, answered->index, at->index, "was sent before");
+            graph_add_edge(&check->graph, answered->index, at->index, "was sent before");
         }
         answered = check->transactions[at->index].outcome == UNKNOWN ? answered : at;
     }
@@ -329,10 +329,10 @@ static void link_times(struct check *check)
     uint32_t next = check->transactions_count;
     for (const struct entry *at = check->entries; at < check->entries + count; at++) {
         if (next > check->transactions_count) {
-            graph_add(&check->graph, next - 1, at->minor == ENDS ? next : at->index, NULL);
+            graph_add_edge(&check->graph, next - 1, at->minor == ENDS ? next : at->index, NULL);
         }
         if (at->minor == ENDS) {
-            graph_add(&check->graph, at->index, next++, "ended before the beginning of");
+            graph_add_edge(&check->graph, at->index, next++, "ended before the beginning of");
         }
     }
 }
