@@ -1,5 +1,5 @@
 #!/bin/sh
-# build.sh -- builds a node and the unit tests of scripts for arm64, with Debian's cross compiler.
+# build.sh -- builds a node and the unit tests of scripts and search for arm64, with a cross compiler.
 #
 #     tests/arm64/build.sh build/arm64        from the root
 set -eu
@@ -10,4 +10,4 @@ triple=aarch64-linux-gnu
 CPPFLAGS="-isystem $root/usr/include -isystem $root/usr/include/$triple" MAKEFLAGS='' \
     make --no-print-directory -s -j"${JOBS:-$(nproc)}" MODE=release BUILD="$build" \
     CC="$triple-gcc -B$root/usr/lib/$triple" OBJCOPY=$triple-objcopy FLAGS_release=-O1 LINK_FLAGS= \
-    "$build/quorum" "$build/unit-script"
+    "$build/quorum" "$build/unit-script" "$build/unit-search"

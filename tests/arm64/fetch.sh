@@ -7,7 +7,10 @@
 set -eu
 mkdir -p "${1:?the directory is missing}"
 root=$(cd "$1" && pwd)
-[ ! -e "$root/complete" ] || exit 0
+# The C library comes with the cross compiler. Of the others the static archives are linked.
+set -- libevent-dev liburing-dev libsqlite3-dev libjansson-dev liblua5.1-0-dev lua-cjson-dev \
+    lua-bitop-dev libssl-dev libxxhash-dev libcunit1-dev libstemmer-dev libutf8proc-dev
+[ "$(cat "$root/complete" 2>/dev/null)" != "$*" ] || exit 0
 
 mkdir -p "$root/apt/lists/partial" "$root/apt/archives/partial"
 : >"$root/apt/status"
@@ -18,10 +21,8 @@ apt() {
 }
 apt update
 cd "$root/apt/archives"
-# The C library comes with the cross compiler. Of the others the static archives are linked.
-apt download libevent-dev liburing-dev libsqlite3-dev libjansson-dev liblua5.1-0-dev lua-cjson-dev \
-    lua-bitop-dev libssl-dev libxxhash-dev libcunit1-dev
+apt download "$@"
 for package in ./*.deb; do dpkg-deb -x "$package" "$root"; done
 find "$root/usr/lib" -name '*.so' -delete
 rm -rf "$root/apt"
-touch "$root/complete"
+echo "$*" >"$root/complete"

@@ -21,6 +21,9 @@ export QEMU_LD_PREFIX=/usr/aarch64-linux-gnu
 echo '== Unit tests of scripts on arm64'
 counted 900 qemu-aarch64 "$foreign/unit-script"
 
+echo '== Unit tests of the NEON distance kernels'
+counted 300 qemu-aarch64 "$foreign/unit-search" vector_kernel vector_element
+
 echo '== Two amd64 nodes and one arm64 node'
 printf '#!/bin/sh\nexec qemu-aarch64 "%s" "$@"\n' "$foreign/quorum" >"$foreign/emulated-quorum"
 chmod +x "$foreign/emulated-quorum"

@@ -158,7 +158,9 @@ static bool find_in_graph(struct finder *finder)
     const double passed =
         (1 + (double)(graph->dead.count + graph->doomed.count) / graph->live.count) / share;
     uint64_t ef = max_u32(query->ef_runtime, finder->is_range ? RANGE_EF_MIN : finder->limit);
-    for (; (double)ef * passed * graph->m / 2 < budget; ef *= 4) {
+    /* EF_RUNTIME counts documents, and the graph counts vectors. */
+    for (ef = ef * finder->store->owners_count / docs; (double)ef * passed * graph->m / 2 < budget;
+         ef *= 4) {
         const struct graph_search graph_search = {
             .vector = finder->vector,
             .ef = (uint32_t)ef,
@@ -173,7 +175,7 @@ static bool find_in_graph(struct finder *finder)
             scan_nodes(finder, &index->not_finite);
             return true;
         }
-        /* The nodes have belonged to too few documents. */
+        /* The next attempt, or the scan, finds these documents again. */
         finder->found.count = 0;
         visited_set_deinit(&finder->measured);
         if (!is_complete) {

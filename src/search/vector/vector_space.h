@@ -61,7 +61,7 @@ static inline double vector_space_distance(const struct vector_space *space, con
 /* Begins to load the start of a vector. The CPU's own prefetcher follows with the rest. */
 static inline void vector_space_prefetch(const struct vector_space *space, const uint8_t *vector)
 {
-    enum { LINE_BYTES = 64, PREFETCH_BYTES = 512 };
+    enum { LINE_BYTES = 64, PREFETCH_BYTES = 2048 };
     for (size_t at = 0; at < space->bytes && at < PREFETCH_BYTES; at += LINE_BYTES) {
         mem_prefetch(vector + at);
     }
