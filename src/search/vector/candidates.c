@@ -32,13 +32,13 @@ void candidate_heap_deinit(struct candidate_heap *heap)
 static inline bool is_farther(const struct candidate_heap *heap, struct neighbor a,
                               struct neighbor b)
 {
-    if (heap->order == NULL || islessgreater(a.distance, b.distance)) {
+    if (heap->precedes == NULL || islessgreater(a.distance, b.distance)) {
         return a.distance > b.distance;
     }
     if (!isnan(a.distance) != !isnan(b.distance)) {
         return isnan(a.distance);
     }
-    return heap->order->precedes(heap->order->context, b.doc, a.doc);
+    return heap->precedes(heap->context, b.doc, a.doc);
 }
 
 void candidate_heap_push(struct candidate_heap *heap, uint32_t id, double distance)

@@ -6,7 +6,8 @@
 #ifndef QUORUM_SEARCH_VECTOR_CANDIDATES_H
 #define QUORUM_SEARCH_VECTOR_CANDIDATES_H
 
-#include "search/vector/vector_index.h"
+#include "search/search_work.h"
+#include "search/vector/neighbor.h"
 
 /* The first item is the farthest. In the graph's heaps, the member doc holds a node. */
 struct candidate_heap {
@@ -14,7 +15,9 @@ struct candidate_heap {
     uint32_t count;
     uint32_t capacity;
     struct search_work *account;
-    const struct vector_search *order; /* breaks ties; NULL: any order, and no distance is NaN */
+    /* Breaks ties. NULL: they come in any order, and no distance is NaN. */
+    bool (*precedes)(const void *context, uint32_t a, uint32_t b);
+    const void *context;
 };
 
 void candidate_heap_deinit(struct candidate_heap *heap);

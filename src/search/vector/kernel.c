@@ -1,7 +1,7 @@
 /* kernel.c -- the scalar kernels, and the choice of an instruction set. */
 #include "search/vector/kernel.h"
 
-#include "search/vector/kernel_loop.h"
+#include "search/vector/kernel_internal.h"
 
 #define DEFINE_SCALAR_KERNEL(name, kind, element, is_squares)                                      \
     static double name(const uint8_t *a, const uint8_t *b, size_t size, double bound)              \

@@ -1,5 +1,5 @@
 /* kernel_avx2.c -- the distance kernels for AVX2 with FMA and F16C. */
-#include "search/vector/kernel_loop.h"
+#include "search/vector/kernel_internal.h"
 
 #ifdef __x86_64__
 #include <immintrin.h>

@@ -1,5 +1,5 @@
 /* kernel_avx512.c -- the distance kernels for AVX-512 F and BW. */
-#include "search/vector/kernel_loop.h"
+#include "search/vector/kernel_internal.h"
 
 #ifdef __x86_64__
 #include <immintrin.h>

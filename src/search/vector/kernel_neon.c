@@ -1,5 +1,5 @@
 /* kernel_neon.c -- the distance kernels for NEON, which every arm64 CPU has. */
-#include "search/vector/kernel_loop.h"
+#include "search/vector/kernel_internal.h"
 
 #ifdef __aarch64__
 #include <arm_neon.h>

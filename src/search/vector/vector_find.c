@@ -197,7 +197,9 @@ static bool find(const struct vector_index *index, const struct vector_search *s
         .limit = (uint32_t)min_u64(is_range ? UINT64_MAX : search->query->count, store->docs_count),
         .is_range = is_range,
         .bound = is_range ? search->query->radius : INFINITY,
-        .found = {.account = search->work, .order = is_range ? NULL : search},
+        .found = {.account = search->work,
+                  .precedes = is_range ? NULL : search->precedes,
+                  .context = search->context},
         .measured = {.account = search->work},
     };
     if (finder.limit > 0 && search_spend(search->work, store->space.bytes / 4)) {

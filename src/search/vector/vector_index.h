@@ -14,6 +14,7 @@
 #include "search/query/query.h"
 #include "search/search_memory.h"
 #include "search/search_work.h"
+#include "search/vector/neighbor.h"
 
 struct vector_index;
 
@@ -30,11 +31,6 @@ void vector_index_replace(struct vector_index *index, uint32_t old_doc, uint32_t
 /* Links one vector, or repairs the graph around a few removed ones, and returns whether more is
  * left. Anything may happen between two calls. */
 bool vector_index_maintain(struct vector_index *index, struct search_work *work);
-
-struct neighbor {
-    uint32_t doc;
-    double distance;
-};
 
 /* The caller frees the items with mem_free, also after a failure. */
 struct neighbors {

@@ -143,7 +143,7 @@ static void note_distances(uint32_t doc)
 static void find_true_neighbors(void)
 {
     for (uint32_t query = 0; query < QUERIES; query++) {
-        float nearest[K + 1];
+        float nearest[K + 1] = {0};
         uint32_t known = 0;
         for (uint32_t doc = 0; doc < count; doc++) {
             if (allowed.words == NULL || doc_set_has(&allowed, doc)) {

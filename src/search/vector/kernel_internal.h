@@ -1,4 +1,4 @@
-/* kernel_loop.h -- the loop that the kernels of all instruction sets share (private to kernel*.c).
+/* kernel_internal.h -- the loop that the kernels of all instruction sets share.
  *
  * The file of an instruction set defines KERNEL_TARGET, and these functions for KIND floats and
  * doubles, before it uses DEFINE_KERNEL_SET:
@@ -8,8 +8,8 @@
  *   total_KIND(sums)                  adds the lanes
  *   tail_KIND                         as scalar_sum_KIND, for less than one register
  */
-#ifndef QUORUM_SEARCH_VECTOR_KERNEL_LOOP_H
-#define QUORUM_SEARCH_VECTOR_KERNEL_LOOP_H
+#ifndef QUORUM_SEARCH_VECTOR_KERNEL_INTERNAL_H
+#define QUORUM_SEARCH_VECTOR_KERNEL_INTERNAL_H
 
 #include "search/vector/kernel.h"
 
