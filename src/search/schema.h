@@ -20,6 +20,8 @@ enum {
     SCHEMA_TEXT_BYTES_MAX = 256 << 10, /* all names, paths, prefixes and other texts together */
 };
 
+#define SCHEMA_DEFAULT_EPSILON 0.01
+
 /* A bit for each text_id. */
 __extension__ typedef unsigned __int128 text_mask;
 #define TEXT_MASK_ALL (~(text_mask)0)

@@ -7,7 +7,6 @@
 #include "base/number.h"
 
 enum { DEFAULT_M = 16, DEFAULT_EF_CONSTRUCTION = 200, DEFAULT_EF_RUNTIME = 10 };
-#define DEFAULT_EPSILON 0.01
 
 /* Each list is in the order of its enum, and ends with NULL. */
 static const char *const type_names[] = {"TEXT", "NUMERIC", "GEO", "TAG", "VECTOR", NULL};
@@ -167,7 +166,7 @@ static bool take_vector(struct search_arguments *arguments, struct vector_option
                     .m = DEFAULT_M,
                     .ef_construction = DEFAULT_EF_CONSTRUCTION,
                     .ef_runtime = DEFAULT_EF_RUNTIME,
-                    .epsilon = DEFAULT_EPSILON},
+                    .epsilon = SCHEMA_DEFAULT_EPSILON},
         .element = -1,
         .metric = -1,
     };

@@ -67,6 +67,14 @@ static enum result read_rows(void *context, rdb_on_row *on_row, void *row_contex
     return state_file_read(pass.writer->input, &reader);
 }
 
+static enum result read_library(void *context, uint8_t letter, rdb_on_row *on_row,
+                                void *row_context)
+{
+    struct pass pass = {context, on_row, row_context};
+    const struct state_file_reader reader = {&pass, on_meta, pass_row};
+    return state_file_read_library(pass.writer->input, letter, &reader);
+}
+
 /* ---- Writing ---- */
 
 static enum result write_all(struct slice bytes)
@@ -98,6 +106,7 @@ static enum result write_file(struct writer *writer, int64_t unix_s)
 {
     struct rdb_output output = {.write = write_bytes, .context = writer};
     writer->source.read = read_rows;
+    writer->source.read_library = writer->source.has_keys ? read_library : NULL;
     writer->source.context = writer;
     rdb_file_begin(&output.file, RDB_FILE_PLAIN, unix_s);
     enum result result = rdb_convert_rows(&writer->source, &output);

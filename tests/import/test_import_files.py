@@ -606,7 +606,7 @@ def test_module_data_that_is_not_imported_is_named(rig):
         rig.refuses_file(rdb(string(b"a"), item), says)
     rig.write("input", rdb(b"\xf7" + module("scdtype00", 1, 1), b"\xf7" + module("ft_index0", 23, 1, 0), string(b"a")))
     rig.run("import input 2>&1 | grep -c skipped", 1, "0")
-    rig.load(rdb(b"\xf7" + module("ft_index0", 23, 1, 1, b"idx\0"), string(b"a")), says="search indexes")
+    rig.load(rdb(b"\xf7" + module("ft_index0", 23, 1, 1, b"idx\0"), string(b"a")), 1, "1 search indexes")
 
 
 def test_the_json_option_is_checked(rig):

@@ -219,6 +219,12 @@ static void print_done(const struct export_rdb *rdb, FILE *to)
                   "libraries, %llu bytes\n",
                   rdb->name, (u64)rdb->version, is_plain ? "7.0" : "7.4", (u64)rdb->keys_count,
                   (u64)rdb->libraries_count, (u64)rdb->bytes);
+    if (rdb->indexes_count > 0) {
+        (void)fprintf(to,
+                      "The file defines %llu search indexes, so it needs Redis Stack 7.4 or Redis "
+                      "8. For a server without search, drop the indexes before the export.\n",
+                      (u64)rdb->indexes_count);
+    }
     if (rdb->timed_count > 0 && is_plain) {
         (void)fprintf(stderr,
                       "quorumctl: dropped the TTLs of %llu hash fields, which will never expire; "
@@ -270,7 +276,8 @@ const struct ctl_command ctl_command_export = {
              "       [--from ARCHIVE [--until POINT] [--cluster ID] [--encryption-key FILE]]\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Writes the keys, expiry times and functions of all shards, as of one instant, to\n"
-            "an RDB file that redis-server loads. Users and options are not exported.\n\n"
+            "an RDB file that redis-server loads. Users and options are not exported.\n"
+            "JSON documents, sketches and search indexes need Redis's modules there.\n\n"
             "Without --from, it first backs up the running cluster to a temporary file in\n"
             "$TMPDIR or /tmp. An archive, a delta or a piped backup needs space there too.\n\n"
             "FILE appears only when it is complete, and only its owner can read it. Use '-'\n"

@@ -33,6 +33,11 @@ static enum result read_rows(void *db, rdb_on_row *on_row, void *row_context)
     return state_db_load(db, pass_row, &pass);
 }
 
+static enum result read_library(void *db, uint8_t letter, rdb_on_row *on_row, void *row_context)
+{
+    return state_db_load_library(db, letter, on_row, row_context);
+}
+
 static enum result write_bytes(void *context, struct slice bytes)
 {
     struct export_rdb *rdb = context;
@@ -46,7 +51,7 @@ static enum result write_bytes(void *context, struct slice bytes)
     return RESULT_IO;
 }
 
-/* Every shard has a copy of the functions. Those of shard 0 are the newest. */
+/* Every shard has a copy of the functions and search indexes. Those of shard 0 are the newest. */
 static enum result describe(struct ctl_parts *parts, uint32_t at, struct rdb_source *out)
 {
     const struct state_meta *meta = &parts->dbs[at].meta;
@@ -57,6 +62,7 @@ static enum result describe(struct ctl_parts *parts, uint32_t at, struct rdb_sou
         return RESULT_VERSION;
     }
     *out = (struct rdb_source){.read = read_rows,
+                               .read_library = at == 0 ? read_library : NULL,
                                .context = &parts->dbs[at],
                                .meta = {.clock_ms = meta->clock_ms, .next_slot = meta->next_slot},
                                .hash_seed = settings.hash_seed,
@@ -111,6 +117,7 @@ enum result export_rdb_write(struct ctl_parts *parts, struct export_rdb *rdb)
     result = result == RESULT_OK ? rdb_convert_end(&output) : result;
     rdb->keys_count = output.file.keys_count;
     rdb->libraries_count = output.file.libraries_count;
+    rdb->indexes_count = output.file.indexes_count;
     buf_deinit(&output.file.out);
     return result;
 }

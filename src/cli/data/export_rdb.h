@@ -12,6 +12,7 @@ struct export_rdb {
     /* The results: */
     uint64_t keys_count;
     uint64_t libraries_count;
+    uint64_t indexes_count;
     uint64_t timed_count; /* hash fields that have an expiry time in the backup */
     uint64_t bytes;
 };

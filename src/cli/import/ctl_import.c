@@ -34,7 +34,8 @@ static enum ctl_exit find_room(struct import_target *target, bool may_empty, con
             return CTL_NO;
         }
     }
-    *must_empty = *must_empty || (may_empty && target->limits.has_libraries);
+    *must_empty =
+        *must_empty || (may_empty && (target->limits.has_libraries || target->limits.has_indexes));
     if (*must_empty && doubt != NULL) {
         (void)fprintf(stderr, "quorumctl: %s. The cluster holds data, and is unchanged.\n", doubt);
         return CTL_NO;
@@ -185,9 +186,9 @@ const struct ctl_command ctl_command_import = {
             "  --cut-over           cut over as soon as all data is copied\n"
             "  --verify all|sample  which keys the cut-over compares; default: sample. Writes\n"
             "                       on the source stay paused during the comparison\n"
-            "  -f, --force          first remove all keys and function libraries from the\n"
-            "                       cluster. The input is checked before that, but the\n"
-            "                       import can still fail later, so take a backup\n"
+            "  -f, --force          first remove the cluster's keys, function libraries and\n"
+            "                       search indexes. The input is checked before that, but\n"
+            "                       the import can still fail later, so take a backup\n"
             "  --ignore-memory      import even if the estimate says the data will not fit\n"
             "  --single-node        import only the named node of a Redis Cluster\n\n"
             "Anything that cannot be imported, such as a time series, is listed with the\n"

@@ -11,6 +11,7 @@
 #include "cli/import/import_load.h"
 #include "cli/import/import_parts.h"
 #include "cli/import/import_rewrite.h"
+#include "cli/import/import_search.h"
 
 enum {
     ANSWER_SECONDS = 30,
@@ -159,6 +160,9 @@ static void check_dump(struct check *check, struct slice dump)
             import_report_lose(&check->found, item.database, item.key, plan.why_not);
         } else if (item.kind == IMPORT_RDB_LIBRARY) {
             try_library(check, item.key);
+        } else if (item.kind == IMPORT_RDB_INDEX && plan.way != IMPORT_WAY_IGNORED) {
+            const struct slice words[] = {SLICE_LITERAL("FT.CREATE"), item.key};
+            try_own(check, words, 2);
         } else if (item.kind == IMPORT_RDB_KEY && plan.way != IMPORT_WAY_IGNORED) {
             check_key(check, &item, &plan);
         }
@@ -218,10 +222,13 @@ static void check_command(struct check *check, const struct resp_command *comman
     const struct slice *words = command->arguments;
     enum import_fit fit = import_parts_fit_command(check->target, command);
     const char *why_not = NULL;
+    struct search_error error = {""};
     if (find_database(command, database) >= LIMIT_DATABASES) {
         why_not = import_no_such_database;
     } else if (check->target->limits.lacks_json && import_is_json_command(words[0])) {
         why_not = import_needs_json;
+    } else if (!import_search_check(check->target, command, &error)) {
+        why_not = error.text;
     } else if (fit == IMPORT_FIT_NONE) {
         why_not = import_too_large_command;
     } else if (fit == IMPORT_FIT_WHOLE) {

@@ -261,6 +261,44 @@ static bool compare_libraries(struct comparison *comparison)
     return is_answered;
 }
 
+/* ---- Search indexes ---- */
+
+static bool has_name(const redisReply *names, struct slice name)
+{
+    for (size_t i = 0; i < names->elements; i++) {
+        if (slice_equals(import_reply_text(names->element[i]), name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Compares only names. A source without search replies with an error, which has no elements. */
+static bool compare_indexes(struct comparison *comparison)
+{
+    const struct import_target *target = &comparison->live->target;
+    if (target->report->has_lost_index || !import_target_wants(target, 0)) {
+        return true;
+    }
+    struct import_pipeline source = {.count = 0};
+    struct import_pipeline cluster = {.count = 0};
+    (void)import_pipeline_begin(&source, "FT._LIST", 0);
+    (void)import_pipeline_begin(&cluster, "FT._LIST", 0);
+    bool is_answered = import_control_query(&comparison->feed->control, &source);
+    const size_t count = is_answered ? source.replies[0]->elements : 0;
+    is_answered = is_answered && (count == 0 || comparison_ask_cluster(comparison, &cluster));
+    for (size_t i = 0; is_answered && i < count; i++) {
+        const struct slice name = import_reply_text(source.replies[0]->element[i]);
+        if (!has_name(cluster.replies[0], name)) {
+            comparison_note_difference(comparison, name,
+                                       "the search index is missing in the cluster");
+        }
+    }
+    import_pipeline_clear(&source);
+    import_pipeline_clear(&cluster);
+    return is_answered;
+}
+
 /* ---- Databases ---- */
 
 /* Adds a shard's number of keys in each database to counts. */
@@ -370,7 +408,7 @@ static bool compare_databases(struct comparison *comparison)
     bool compares_libraries = comparison->is_full || live->feeds_count > 1;
     for (uint32_t i = 0; i < live->feeds_count && compares_libraries && is_answered; i++) {
         comparison->feed = &live->feeds[i];
-        is_answered = compare_libraries(comparison);
+        is_answered = compare_libraries(comparison) && compare_indexes(comparison);
     }
     return is_answered;
 }

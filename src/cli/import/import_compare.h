@@ -11,9 +11,10 @@
 
 /* Compares a sample of about a thousand keys, and the number of keys in each database. With
  * live->verifies_all, it compares every key, looks for keys that only the cluster has, and checks
- * the function libraries. It also does so if the numbers differ, or if replies of the cluster were
- * lost. The libraries of a Redis Cluster's masters are always checked. Prints the differences.
- * Returns true if the comparison finished and found none. */
+ * the function libraries and the names of the search indexes. It also does so if the numbers
+ * differ, or if replies of the cluster were lost. The libraries of a Redis Cluster's masters are
+ * always checked. Prints the differences. Returns true if the comparison finished and found none.
+ */
 bool import_compare(struct import_live *live);
 
 #endif

@@ -110,7 +110,8 @@ static bool has_data(struct slice dump)
     bool is_found = false;
     bool is_begun = import_rdb_begin(&rdb, dump);
     while (is_begun && !is_found && import_rdb_next(&rdb, &item) < IMPORT_RDB_END) {
-        is_found = item.kind == IMPORT_RDB_KEY || item.kind == IMPORT_RDB_LIBRARY;
+        is_found = item.kind == IMPORT_RDB_KEY || item.kind == IMPORT_RDB_LIBRARY ||
+                   item.kind == IMPORT_RDB_INDEX;
     }
     import_rdb_end(&rdb);
     return is_found;

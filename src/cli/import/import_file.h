@@ -17,7 +17,7 @@ struct import_file {
     bool is_piped;
     struct slice bytes; /* mapped */
     struct import_content content;
-    bool has_data;       /* a key, a library or a command */
+    bool has_data;       /* a key, a library, a search index or a command */
     size_t cut_bytes;    /* of an incomplete command or transaction at the end */
     bool hides_commands; /* see struct import_aof_scan */
 };

@@ -35,6 +35,16 @@ static uint64_t read_option(redisContext *node, const char *name)
     return value;
 }
 
+static bool has_indexes(redisContext *node)
+{
+    const char *words[] = {"FT._LIST"};
+    char error[CTL_ERROR_BYTES];
+    redisReply *reply = ctl_call(node, ANSWER_SECONDS, 1, words, error);
+    const bool has_any = reply != NULL && reply->elements > 0;
+    freeReplyObject(reply);
+    return has_any;
+}
+
 /* maxmemory includes what the node allocates at startup, and the safe limit does not. */
 static void read_memory(const char *info, struct import_limits *out)
 {
@@ -74,6 +84,7 @@ bool import_limits_read(redisContext *node, uint64_t bulk_max, struct import_lim
         const uint64_t json = read_option(node, "json-and-search");
         out->has_json = json == 1;
         out->lacks_json = json == 0;
+        out->has_indexes = !out->lacks_json && has_indexes(node);
     }
     freeReplyObject(reply);
     out->write_max = (is_alone ? LIMIT_ENTRY_BYTES : several) - FRAME_BYTES;

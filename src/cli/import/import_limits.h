@@ -20,6 +20,7 @@ struct import_limits {
     bool has_info;       /* the node answered INFO */
     bool is_maxmemory;   /* maxmemory sets data_max, and not the safe limit */
     bool has_libraries;
+    bool has_indexes;
     /* The option json-and-search. Both are false if the cluster does not report it. */
     bool has_json;
     bool lacks_json;

@@ -6,6 +6,7 @@
 #include "base/rdb.h"
 #include "cli/import/import_interrupt.h"
 #include "cli/import/import_parts.h"
+#include "cli/import/import_search.h"
 #include "cli/import/import_split.h"
 #include "kv/types/container_types.h"
 
@@ -156,9 +157,22 @@ static struct import_plan plan_key(const struct import_target *target,
     return plan;
 }
 
+static struct import_plan plan_index(const struct import_target *target,
+                                     const struct import_rdb_item *item)
+{
+    if (target->skips_libraries || !import_target_wants(target, 0)) {
+        return (struct import_plan){.way = IMPORT_WAY_IGNORED};
+    }
+    const char *why_not = item->why_not != NULL ? item->why_not : import_search_obstacle(target);
+    return why_not != NULL ? refuse(why_not) : (struct import_plan){.way = IMPORT_WAY_WHOLE};
+}
+
 struct import_plan import_load_plan(const struct import_target *target,
                                     const struct import_rdb_item *item)
 {
+    if (item->kind == IMPORT_RDB_INDEX) {
+        return plan_index(target, item);
+    }
     if (item->kind == IMPORT_RDB_LIBRARY && target->skips_libraries) {
         return (struct import_plan){.way = IMPORT_WAY_IGNORED};
     }
@@ -178,7 +192,9 @@ static enum ctl_exit take_item(struct import_target *target, const struct import
     struct import_report *report = target->report;
     struct import_plan plan = import_load_plan(target, item);
     report->has_seen_json |= item->is_document;
-    if (plan.way == IMPORT_WAY_REFUSED && item->is_member) {
+    if (plan.way == IMPORT_WAY_REFUSED && item->kind == IMPORT_RDB_INDEX) {
+        import_search_lose(report, item->key, plan.why_not);
+    } else if (plan.way == IMPORT_WAY_REFUSED && item->is_member) {
         import_report_lose_other(report, item->database, item->key, plan.why_not);
     } else if (plan.way == IMPORT_WAY_REFUSED) {
         import_report_lose(report, item->database, item->key, plan.why_not);
@@ -187,7 +203,11 @@ static enum ctl_exit take_item(struct import_target *target, const struct import
             import_report_say(report, "skipped: %s", item->why_not);
         } else if (item->kind == IMPORT_RDB_LIBRARY) {
             import_report_note(report, import_note_libraries);
+        } else if (item->kind == IMPORT_RDB_INDEX && target->skips_libraries) {
+            import_report_note(report, import_note_indexes);
         }
+    } else if (item->kind == IMPORT_RDB_INDEX) {
+        return import_search_create(target, item->index);
     } else if (item->kind == IMPORT_RDB_KEY) {
         /* A hash disappears with its last field, so the key's own time says too little. */
         if (picks != NULL && !plan.size.may_vanish) {

@@ -37,6 +37,7 @@ enum {
     VERSION_WITH_CHECKSUM = 5,
     CHECKSUM_BYTES = 8,
     METADATA_CLASS_BYTES = 4,
+    INDEX_TEXT_BYTES_MAX = 64 << 20, /* to which the compressed texts of an index may expand */
     KEY_BYTES_SHOWN = 24,
     MS_PER_SECOND = 1000,
 };
@@ -100,6 +101,7 @@ void import_rdb_end(struct import_rdb *rdb)
 {
     buf_deinit(&rdb->text);
     buf_deinit(&rdb->converted);
+    saved_index_deinit(&rdb->index);
     container_free(rdb->module);
     rdb->module = NULL;
 }
@@ -140,25 +142,55 @@ static bool read_note(struct import_rdb *rdb, struct import_rdb_item *item)
     return is_script || is_member;
 }
 
+/* Reads the next search index. If it is unreadable, one item stands for all that are left. */
+static void read_index(struct import_rdb *rdb, struct import_rdb_item *item)
+{
+    struct module_reader fields = {
+        .bytes = &rdb->indexes, .version = rdb->indexes_version, .room = INDEX_TEXT_BYTES_MAX};
+    const bool is_known =
+        fields.version >= SEARCH_CODEC_VERSION_MIN && fields.version <= SEARCH_CODEC_VERSION_MAX;
+    if (module_require(&fields, is_known, "this version is not supported") &&
+        search_codec_read(&fields, &rdb->index)) {
+        rdb->indexes_left--;
+        item->key = buf_slice(&rdb->index.name);
+        item->index = &rdb->index;
+        item->why_not = rdb->index.refusal.text[0] != '\0' ? rdb->index.refusal.text : NULL;
+        item->note = rdb->index.has_synonyms ? "synonyms of search indexes are not imported" : NULL;
+    } else {
+        (void)snprintf(rdb->why_not, sizeof(rdb->why_not),
+                       "%llu search indexes of version %u: %s; create them with FT.CREATE",
+                       (u64)rdb->indexes_left, fields.version, fields.problem);
+        rdb->indexes_left = 0;
+        item->key = SLICE_LITERAL(SEARCH_CODEC_NAME);
+        item->why_not = rdb->why_not;
+    }
+    item->kind = IMPORT_RDB_INDEX;
+    buf_deinit(&fields.scratch);
+}
+
 /* Reads what a module writes apart from the keys. True: it is an item. */
 static bool read_module(struct import_rdb *rdb, struct import_rdb_item *item)
 {
     char name[10];
-    import_value_module_name(rdb_get_length(&rdb->bytes), name);
+    const uint64_t id = rdb_get_length(&rdb->bytes);
+    import_value_module_name(id, name);
     struct bytes_reader bytes = rdb->bytes;
     import_value_skip_module(&rdb->bytes);
     /* The search module always writes its records: a phase, and then a count or nothing. */
-    const bool is_indexes = strcmp(name, "ft_index0") == 0;
     struct module_reader fields = {.bytes = &bytes};
     (void)module_get_integer(&fields);
-    if (module_get_integer(&fields) == 0 && (is_indexes || strcmp(name, "scdtype00") == 0)) {
+    const uint64_t count = module_get_integer(&fields);
+    if (strcmp(name, SEARCH_CODEC_NAME) == 0) {
+        rdb->indexes = (struct bytes_reader){bytes.at, rdb->bytes.at, bytes.at > rdb->bytes.at};
+        rdb->indexes_version = (uint32_t)(id % RDB_MODULE_VERSIONS);
+        rdb->indexes_left = rdb->skips_modules ? 0 : count;
+        return false;
+    }
+    if (count == 0 && strcmp(name, "scdtype00") == 0) {
         return false;
     }
     item->key = slice_of(NULL, 0);
-    item->kind = skip_item(rdb, item,
-                           is_indexes ? "the search indexes (%s), because Quorum has no FT commands"
-                                      : "data of the module %s",
-                           name);
+    item->kind = skip_item(rdb, item, "data of the module %s", name);
     return true;
 }
 
@@ -331,6 +363,10 @@ enum import_rdb_kind import_rdb_next(struct import_rdb *rdb, struct import_rdb_i
     rdb->module = NULL;
     bool is_item = false;
     while (!is_item && !rdb->bytes.bad) {
+        if (rdb->indexes_left > 0) {
+            read_index(rdb, item);
+            return item->kind; /* of database 0 */
+        }
         uint8_t type = bytes_get_u8(&rdb->bytes);
         if (type >= MARKS_BEGIN) {
             is_item = read_mark(rdb, item, type);

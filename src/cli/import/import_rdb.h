@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "cli/ctl.h"
+#include "command/rdb/search_codec.h"
 
 struct container;
 
@@ -22,6 +23,7 @@ enum import_rdb_kind {
     IMPORT_RDB_KEY,
     IMPORT_RDB_LIBRARY, /* of functions */
     IMPORT_RDB_SCRIPT,  /* that EVALSHA knows */
+    IMPORT_RDB_INDEX,   /* a search index, which key names; why_not is set if it is refused */
     IMPORT_RDB_SKIPPED, /* something that only its own server has */
     IMPORT_RDB_END,
     IMPORT_RDB_BAD, /* see error */
@@ -31,14 +33,15 @@ enum import_rdb_kind {
 struct import_rdb_item {
     enum import_rdb_kind kind;
     uint64_t database;
-    struct slice key;               /* of a library or a script: its code */
-    int64_t expiry_ms;              /* Unix time; 0: never */
-    uint8_t type;                   /* as base/rdb.h has them */
-    bool is_member;                 /* key is the name of a member, and not of a key */
-    bool is_document;               /* a JSON document, even if it is skipped */
-    struct slice value;             /* behind the type */
-    const struct container *module; /* the decoded value if type is RDB_MODULE, else NULL */
-    const char *why_not;            /* why it is skipped */
+    struct slice key;                /* of a library or a script: its code */
+    int64_t expiry_ms;               /* Unix time; 0: never */
+    uint8_t type;                    /* as base/rdb.h has them */
+    bool is_member;                  /* key is the name of a member, and not of a key */
+    bool is_document;                /* a JSON document, even if it is skipped */
+    struct slice value;              /* behind the type */
+    const struct container *module;  /* the decoded value if type is RDB_MODULE, else NULL */
+    const struct saved_index *index; /* of IMPORT_RDB_INDEX */
+    const char *why_not;             /* why it is skipped */
     const char *note; /* a static text on what of the key is changed or left out; or NULL */
 };
 
@@ -53,6 +56,11 @@ struct import_rdb {
     struct buf converted;     /* a value that had to be written anew */
     struct container *module; /* of the current item */
     bool skips_modules;       /* their values are not decoded, and count as skipped */
+    /* The record of the search indexes, while some are left in it. */
+    struct bytes_reader indexes;
+    uint32_t indexes_version;
+    uint64_t indexes_left;
+    struct saved_index index;
     char why_not[160];
     char error[CTL_ERROR_BYTES];
 };

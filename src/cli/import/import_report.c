@@ -180,6 +180,9 @@ void import_report_print(struct import_report *report)
     if (report->scripts > 0) {
         (void)printf(", %llu scripts", (u64)report->scripts);
     }
+    if (report->indexes > 0) {
+        (void)printf(", %llu search indexes", (u64)report->indexes);
+    }
     if (report->commands > 0) {
         (void)printf(", %llu changes", (u64)report->commands);
     }

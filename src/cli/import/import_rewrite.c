@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "cli/import/import_load.h"
+#include "cli/import/import_search.h"
 #include "cli/import/import_value.h"
 
 enum {
@@ -238,6 +239,28 @@ static bool rewrite_filter(struct import_rewrite *rewrite, const struct resp_com
     return true;
 }
 
+/* ---- Search indexes ---- */
+
+static bool rewrite_search(struct import_rewrite *rewrite, const struct resp_command *original)
+{
+    const char *verb = import_search_plain_verb(original->arguments[0]);
+    if (verb == NULL || original->arguments_count < 2) {
+        return false;
+    }
+    add(rewrite, slice_of_string(verb));
+    copy(rewrite, original, 1, 2);
+    if (import_search_deletes_keys(original)) {
+        add(rewrite, SLICE_LITERAL("DD"));
+    } else if (strcmp(verb, "FT.DROPINDEX") != 0) {
+        const bool skips_scan = strcmp(verb, "FT.ALTER") == 0 && original->arguments_count > 2 &&
+                                slice_is_word(original->arguments[2], "skipinitialscan");
+        rewrite->note =
+            skips_scan ? "FT.ALTER SKIPINITIALSCAN indexes the existing keys too" : NULL;
+        copy(rewrite, original, 2 + skips_scan, UINT32_MAX);
+    }
+    return true;
+}
+
 /* ---- All commands ---- */
 
 /* Returns whether rewrite->command replaces the original, which has three arguments or more. */
@@ -280,7 +303,8 @@ const struct resp_command *import_rewrite(struct import_rewrite *rewrite,
     rewrite->note = NULL;
     rewrite->command = (struct resp_command){.consumed = original->consumed};
     buf_deinit(&rewrite->payload);
-    if (original->arguments_count < 3 || !rewrite_command(rewrite, original)) {
+    if (!rewrite_search(rewrite, original) &&
+        (original->arguments_count < 3 || !rewrite_command(rewrite, original))) {
         return original;
     }
     return rewrite->command.arguments_count == 0 ? NULL : &rewrite->command;

@@ -4,6 +4,7 @@
 #include "cli/ctl_text.h"
 #include "cli/import/import_aof.h"
 #include "cli/import/import_keys.h"
+#include "cli/import/import_search.h"
 #include "cli/import/import_shards.h"
 
 enum { NAME_BYTES_SHOWN = 64 };
@@ -64,6 +65,12 @@ static struct route find_route(struct import_target *target, const struct resp_c
     struct slice verb = command->arguments[0];
     struct route route = {.way = TO_ONE, .shard = import_target_at(target, 0)};
     if (target->shards == NULL || is_one_of(verb, definitions)) {
+        return route;
+    }
+    if (import_search_is_command(verb)) {
+        const bool has_all_keys = target->shards->sole_owner == route.shard;
+        route.way = import_search_deletes_keys(command) && !has_all_keys ? NOWHERE : TO_ONE;
+        route.why_not = "it deletes keys that it does not name";
         return route;
     }
     if (target->shards->sole_owner != NULL) {

@@ -252,6 +252,7 @@ enum ctl_exit import_shards_open(struct import_target *target)
         answer = answer == CTL_OK ? import_one_open(shard) : answer;
         narrow_limits(target, shard);
     }
+    target->limits.has_indexes = shards->each[0].target.limits.has_indexes;
     target->limits.has_libraries = shards->each[0].target.limits.has_libraries;
     return answer;
 }

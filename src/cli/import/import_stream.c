@@ -12,6 +12,7 @@
 #include "cli/import/import_keys.h"
 #include "cli/import/import_load.h"
 #include "cli/import/import_route.h"
+#include "cli/import/import_search.h"
 
 void import_stream_begin(struct import_stream *stream, uint64_t database)
 {
@@ -61,7 +62,8 @@ static bool is_message(struct slice verb)
 static bool is_global(struct slice verb)
 {
     return slice_is_word(verb, "flushall") || slice_is_word(verb, "swapdb") ||
-           slice_is_word(verb, "function") || slice_is_word(verb, "script") || is_message(verb);
+           slice_is_word(verb, "function") || slice_is_word(verb, "script") || is_message(verb) ||
+           import_search_is_command(verb);
 }
 
 /* Whether a script's text has the quoted name of a command that reaches another database. */
@@ -119,6 +121,9 @@ static enum route route_of(struct import_stream *stream, const struct resp_comma
     const struct slice *words = command->arguments;
     bool is_here = stream->database == only;
     bool has_three = command->arguments_count >= 3;
+    if (import_search_is_command(words[0])) {
+        return only == 0 ? ROUTE_SEND : ROUTE_SKIP; /* indexes cover only database 0 */
+    }
     if (has_three && (slice_is_word(words[0], "move") || slice_is_word(words[0], "copy"))) {
         return route_transfer(command, is_here, only);
     }
@@ -157,6 +162,12 @@ static bool withhold(struct import_stream *stream, const struct import_target *t
     if (slice_is_word(words[0], "function") && !slot_set_has(stream->slots, 0)) {
         import_report_note(target->report, import_note_libraries);
         return true;
+    }
+    if (import_search_is_command(words[0])) {
+        if (!slot_set_has(stream->slots, 0)) {
+            import_report_note(target->report, import_note_indexes);
+        }
+        return !slot_set_has(stream->slots, 0);
     }
     if (slice_is_word(words[0], "script")) { /* Other masters may still run the scripts. */
         return command->arguments_count > 1 && slice_is_word(words[1], "flush");
@@ -213,6 +224,11 @@ static void send_command(struct import_stream *stream, struct import_target *tar
     uint64_t database = needs_database ? stream->database : 0;
     stream->writes += route != ROUTE_LOAD_SCRIPT && !is_message(words[0]);
     if (stream->slots != NULL && withhold(stream, target, command)) {
+        return;
+    }
+    struct search_error error = {""};
+    if (!import_search_check(target, command, &error)) {
+        import_search_lose(target->report, words[command->arguments_count > 1], error.text);
         return;
     }
     const char *obstacle = find_obstacle(database, target, command);

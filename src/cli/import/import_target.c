@@ -12,6 +12,7 @@
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "cli/import/import_search.h"
 #include "cli/import/import_shards.h"
 #include "wire/reply_reader.h"
 #include "wire/resp_parser.h"
@@ -294,7 +295,9 @@ static void note_refusal(struct import_target *target, uint32_t number, const ch
         }
     }
     uint64_t database = target->commands[number].database;
-    if (is_code) {
+    if (command.arguments_count > 0 && import_search_is_command(command.arguments[0])) {
+        import_search_note_error(target->report, name, error, reason);
+    } else if (is_code) {
         import_report_lose_other(target->report, database, name, reason);
     } else {
         import_report_lose(target->report, database, name, reason);

@@ -42,7 +42,7 @@ struct import_target {
     const struct import_other *other; /* NULL: none */
     struct import_shards *shards;     /* NULL unless this stands for a sharded cluster */
     struct import_shard *shard;       /* NULL unless this stands for one shard of such a cluster */
-    bool skips_libraries;             /* of an RDB file */
+    bool skips_libraries;             /* and the search indexes, of an RDB file */
     bool has_only;                    /* one database alone is wanted */
     uint64_t only;
     struct import_limits limits;
@@ -122,8 +122,8 @@ enum ctl_exit import_target_keep_paused(struct import_target *target);
 /* Ends it, if it was begun; fails if it did not hold all the time. */
 enum ctl_exit import_target_resume_expiry(struct import_target *target);
 
-/* Removes all keys and function libraries of the cluster, and forgets what was not sent. Answers as
- * import_target_flush. */
+/* Removes all keys, function libraries and search indexes of the cluster, and forgets what was not
+ * sent. Answers as import_target_flush. */
 enum ctl_exit import_target_empty(struct import_target *target);
 
 /* Forgets what was not sent. */

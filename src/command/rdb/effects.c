@@ -286,6 +286,7 @@ static void on_mutation(void *context, const struct mutation *mutation)
     }
     if (mutation->database == KEYSPACE_LIBRARY) {
         change_library(effects, mutation);
+        effects_of_catalog(effects, mutation);
         return;
     }
     if (mutation->database == KEYSPACE_RETRIES) {
@@ -327,6 +328,7 @@ static void on_mutation(void *context, const struct mutation *mutation)
         break;
     case MUTATION_FLUSH:
         effects_begin(effects, mutation->database, "FLUSHDB", 1);
+        effects_keep_indexes(effects, mutation->database);
         break;
     case MUTATION_ELEMENTS:
         end_elements(effects, mutation);

@@ -11,7 +11,7 @@
  * here.
  *
  * JSON documents and sketches need the modules there. A change of one becomes the commands that it
- * reports (blocks_tell_command), or else RESTORE.
+ * reports (blocks_tell_command), or else RESTORE. Search indexes need RediSearch there.
  */
 #ifndef QUORUM_COMMAND_RDB_EFFECTS_H
 #define QUORUM_COMMAND_RDB_EFFECTS_H

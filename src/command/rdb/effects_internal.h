@@ -26,6 +26,11 @@ void effects_add_key(struct effects *effects, uint32_t database, const char *nam
 void effects_of_stream(struct effects *effects, const struct element_change *change);
 void effects_end_stream(struct effects *effects, const struct mutation *mutation);
 
+/* effects_search.c: a mutation of the library, if it concerns a search index or an alias. */
+void effects_of_catalog(struct effects *effects, const struct mutation *mutation);
+/* Follows a FLUSHDB with the indexes that RediSearch drops for it and Quorum keeps. */
+void effects_keep_indexes(struct effects *effects, uint32_t flushed_database);
+
 /* effects_elements.c: the same for the other types. */
 void effects_of_list(struct effects *effects, const struct element_change *change);
 void effects_of_hash(struct effects *effects, const struct element_change *change);

@@ -13,6 +13,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "command/admin/cluster_options.h"
+#include "command/search/catalog.h"
 #include "command/value_types.h"
 #include "kv/dense_parts.h"
 #include "kv/types/type_table.h"
@@ -364,10 +365,34 @@ static enum result convert(struct writer *writer)
     return result;
 }
 
+static enum result on_catalog_row(const struct state_row *row, void *context)
+{
+    return add_row(context, row, row->key);
+}
+
+/* RediSearch indexes only the keys that follow the definitions, but their rows follow the keys. */
+static enum result write_indexes(const struct rdb_source *source, struct rdb_output *output)
+{
+    struct writer writer = {.source = source, .output = output};
+    enum result result =
+        source->read_library(source->context, CATALOG_ROW, on_catalog_row, &writer);
+    if (result == RESULT_OK && buf_size(&writer.rows) > 0) {
+        struct keyspace *keyspace = NULL;
+        result = restore_rows(&writer, &keyspace);
+        if (result == RESULT_OK && !rdb_file_put_indexes(&output->file, keyspace)) {
+            result = RESULT_CORRUPT;
+        }
+        keyspace_destroy(keyspace);
+    }
+    free_buffers(&writer);
+    return result;
+}
+
 enum result rdb_convert_rows(const struct rdb_source *source, struct rdb_output *output)
 {
     struct writer writer = {.source = source, .output = output};
-    enum result result = convert(&writer);
+    enum result result = source->read_library != NULL ? write_indexes(source, output) : RESULT_OK;
+    result = result == RESULT_OK ? convert(&writer) : result;
     mem_free(writer.heads);
     return result;
 }

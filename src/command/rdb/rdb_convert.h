@@ -18,8 +18,12 @@ typedef enum result rdb_on_row(const struct state_row *row, void *context);
 struct rdb_source {
     /* Passes all rows in order. It is called again from within on_row if there are large hashes. */
     enum result (*read)(void *context, rdb_on_row *on_row, void *row_context);
+    /* Passes the library's rows whose keys begin with a letter. NULL: the search indexes are not
+     * taken. Only the first source of a file may have this. */
+    enum result (*read_library)(void *context, uint8_t letter, rdb_on_row *on_row,
+                                void *row_context);
     void *context;
-    /* These four are first used after the first row, so read may set them. */
+    /* These four are first used after the first row, so reading may set them. */
     struct keyspace_meta meta;
     uint64_t hash_seed;
     uint32_t level;

@@ -7,12 +7,15 @@
 #include "base/rdb.h"
 #include "base/redis_version.h"
 #include "command/rdb/dump_internal.h"
+#include "command/rdb/search_codec.h"
 #include "command/scripting/function_store.h"
+#include "command/search/catalog.h"
 #include "kv/types/hash_table.h"
 
 /* Bytes that stand where the type of a value does, and say what follows. */
 enum rdb_mark {
     RDB_MARK_FUNCTION = 0xf5,
+    RDB_MARK_MODULE = 0xf7,
     RDB_MARK_NOTE = 0xfa,
     RDB_MARK_EXPIRY = 0xfc, /* Unix milliseconds */
     RDB_MARK_DATABASE = 0xfe,
@@ -186,6 +189,16 @@ static void put_library(const struct item *item, void *context)
 void rdb_file_put_functions(struct rdb_file *file, struct keyspace *keyspace)
 {
     keyspace_for_each(keyspace, KEYSPACE_LIBRARY, put_library, file);
+}
+
+bool rdb_file_put_indexes(struct rdb_file *file, struct keyspace *keyspace)
+{
+    file->indexes_count = catalog_count_indexes(keyspace);
+    if (file->indexes_count == 0) {
+        return true;
+    }
+    bytes_put_u8(&file->out, RDB_MARK_MODULE);
+    return search_codec_write(keyspace, &file->out);
 }
 
 void rdb_file_note_taken(struct rdb_file *file)

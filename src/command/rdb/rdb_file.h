@@ -1,5 +1,5 @@
-/* rdb_file.h -- a Redis database file (RDB): keys, their expiry times, and functions.
- */
+/* rdb_file.h -- a Redis database file (RDB): keys, their expiry times, functions and
+ * the definitions of search indexes. */
 #ifndef QUORUM_COMMAND_RDB_RDB_FILE_H
 #define QUORUM_COMMAND_RDB_RDB_FILE_H
 
@@ -21,6 +21,7 @@ struct rdb_file {
     uint32_t database;
     uint64_t keys_count; /* written so far */
     uint64_t libraries_count;
+    uint64_t indexes_count;
 };
 
 /* The unexpired elements of some values. */
@@ -39,6 +40,10 @@ void rdb_file_begin(struct rdb_file *file, enum rdb_file_version version, int64_
 /* Appends what a keyspace has in the databases of clients, or its functions. */
 void rdb_file_put_keys(struct rdb_file *file, struct keyspace *keyspace);
 void rdb_file_put_functions(struct rdb_file *file, struct keyspace *keyspace);
+
+/* Appends the search indexes, if there are any, which only a Redis with RediSearch can load. They
+ * must precede all keys. False: a stored definition is damaged. */
+MUST_CHECK bool rdb_file_put_indexes(struct rdb_file *file, struct keyspace *keyspace);
 
 /* Appends a piece of a large list, hash, set or sorted set: the elements of the keyspace's only
  * key. Returns how many have not expired. is_first: all earlier pieces returned 0. total: of all

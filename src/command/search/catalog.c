@@ -361,6 +361,19 @@ bool catalog_row_is_local(struct slice key)
     return is_row(key, ROW_START);
 }
 
+bool catalog_read_row(struct slice key, struct slice value, struct catalog_row *out)
+{
+    if (!is_row(key, ROW_INDEX) && !is_row(key, ROW_ALIAS)) {
+        return false;
+    }
+    struct bytes_reader row = bytes_reader_of(value);
+    (void)bytes_get_bytes(&row, is_row(key, ROW_INDEX) ? 1 + sizeof(uint64_t) : 1);
+    *out = (struct catalog_row){.is_alias = is_row(key, ROW_ALIAS),
+                                .name = name_of(key),
+                                .content = bytes_get_bytes(&row, bytes_left(&row))};
+    return true;
+}
+
 bool catalog_row_is_sound(struct slice key, struct slice value)
 {
     struct bytes_reader row = bytes_reader_of(value);

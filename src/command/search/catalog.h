@@ -75,6 +75,16 @@ bool catalog_row_is_shared(struct slice key);
 /* Whether it names a row that holds an index of this shard's log, and means nothing in another. */
 bool catalog_row_is_local(struct slice key);
 
+/* The row of an index or of an alias. It borrows from the key and the value. */
+struct catalog_row {
+    bool is_alias;
+    struct slice name;
+    struct slice content; /* the index's schema, or the name of the alias's index */
+};
+
+/* False: the key names another row of the library. The value of a deleted row is empty. */
+MUST_CHECK bool catalog_read_row(struct slice key, struct slice value, struct catalog_row *out);
+
 /* Whether this version can read a shared row. */
 bool catalog_row_is_sound(struct slice key, struct slice value);
 

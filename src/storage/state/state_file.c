@@ -229,7 +229,9 @@ enum result state_file_verify(const char *path, struct state_meta *meta, uint8_t
 
 /* ---- Read ---- */
 
-enum result state_file_read(struct held_file file, const struct state_file_reader *reader)
+/* letter: of the wanted rows of the library; NULL: all rows are wanted. */
+static enum result read_file(struct held_file file, const uint8_t *letter,
+                             const struct state_file_reader *reader)
 {
     struct state_db db;
     enum result result = state_db_open_held(&db, file);
@@ -237,8 +239,21 @@ enum result state_file_read(struct held_file file, const struct state_file_reade
         result = reader->on_meta(reader->context, &db.meta);
     }
     if (result == RESULT_OK) {
-        result = state_db_load(&db, reader->on_row, reader->context);
+        result = letter == NULL
+                     ? state_db_load(&db, reader->on_row, reader->context)
+                     : state_db_load_library(&db, *letter, reader->on_row, reader->context);
     }
     state_db_close(&db, true);
     return result;
+}
+
+enum result state_file_read(struct held_file file, const struct state_file_reader *reader)
+{
+    return read_file(file, NULL, reader);
+}
+
+enum result state_file_read_library(struct held_file file, uint8_t letter,
+                                    const struct state_file_reader *reader)
+{
+    return read_file(file, &letter, reader);
 }

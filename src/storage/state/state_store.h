@@ -153,6 +153,10 @@ struct state_file_reader {
 MUST_CHECK enum result state_file_read(struct held_file file,
                                        const struct state_file_reader *reader);
 
+/* As state_file_read, but only for the library's rows whose keys begin with a letter. */
+MUST_CHECK enum result state_file_read_library(struct held_file file, uint8_t letter,
+                                               const struct state_file_reader *reader);
+
 /* Puts a verified state file in the place of state.db, and of the changes beside it, in a directory
  * whose store is closed, by rename, synced; its identity becomes that of options. A crash leaves
  * the old or the new state. */

@@ -1,0 +1,508 @@
+/* search_codec.c -- see search_codec.h. */
+#include "command/rdb/search_codec.h"
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "base/rdb.h"
+#include "command/search/catalog.h"
+#include "search/language.h"
+#include "search/words/tokenizer.h"
+
+enum index_flag {
+    INDEX_OFFSETS = 0x1,
+    INDEX_FIELD_FLAGS = 0x2,
+    INDEX_STOP_WORDS = 0x8,
+    INDEX_FREQUENCIES = 0x10,
+    INDEX_HIGHLIGHTS = 0x40,
+    INDEX_WIDE = 0x80,
+    INDEX_SYNONYMS = 0x100,
+    INDEX_TEMPORARY = 0x200,
+    INDEX_SKIPS_SCAN = 0x1000,
+    INDEX_RENAMES_FIELDS = 0x4000,
+    INDEX_VECTORS = 0x8000,
+    INDEX_SUFFIX_TRIE = 0x10000,
+};
+
+enum field_option {
+    OPTION_SORTABLE = 0x1,
+    OPTION_NO_STEMS = 0x2,
+    OPTION_UNINDEXED = 0x4,
+    OPTION_PHONETIC = 0x8,
+    OPTION_UNNORMALIZED = 0x20,
+    OPTION_SUFFIX_TRIE = 0x40,
+    OPTION_EMPTY = 0x100,
+    OPTION_MISSING = 0x200,
+};
+
+enum {
+    VERSION_TIERED = 22,
+    VERSION_INDEX_ALL = 24,
+    PHASE_BEFORE_KEYS = 1,
+    /* The other types are the bits of enum field_type. */
+    TYPE_GEOSHAPE = 32,
+    TAG_CASE_SENSITIVE = 0x1,
+    TAG_TRIMMED = 0x2,
+    /* An HNSW index with a buffer in front of it. */
+    ALGORITHM_TIERED = 2,
+    ELEMENT_INT8 = 4,
+    ELEMENT_UINT8 = 5,
+    LANGUAGE_CHINESE = 4,
+    NARROW_TEXT_FIELDS_MAX = 32,
+    NO_TEXT_ID = 0xffff,
+    NO_TIMEOUT = -1000,
+    VECTOR_BLOCK = 1024, /* RediSearch's default of INITIAL_CAP and BLOCK_SIZE */
+};
+
+/* ---- Reading ---- */
+
+/* The schema borrows its texts from the copies. */
+struct reading {
+    struct module_reader *reader;
+    struct saved_index *index;
+    struct schema schema;
+    void **copies;
+    uint32_t copies_count;
+    uint32_t copies_capacity;
+};
+
+static void *keep(struct reading *reading, void *memory)
+{
+    reading->copies = mem_grow(reading->copies, reading->copies_count, &reading->copies_capacity,
+                               sizeof(*reading->copies));
+    return reading->copies[reading->copies_count++] = memory;
+}
+
+static void refuse_if(struct reading *reading, bool is_used, const char *feature)
+{
+    if (is_used) {
+        search_fail(&reading->index->refusal, "the index uses %s, which Quorum does not support",
+                    feature);
+    }
+}
+
+static struct slice get_string(struct module_reader *reader, bool has_nul)
+{
+    struct slice text = module_get_string(reader);
+    if (has_nul && module_require(reader, text.size > 0 && text.bytes[text.size - 1] == '\0',
+                                  "a string lacks its end")) {
+        text.size--;
+    }
+    return text;
+}
+
+static struct slice get_text(struct reading *reading, bool has_nul)
+{
+    const struct slice text = get_string(reading->reader, has_nul);
+    return text.size == 0
+               ? SLICE_LITERAL("")
+               : slice_of(keep(reading, mem_copy_bytes(text.bytes, text.size)), text.size);
+}
+
+static struct slice get_optional_text(struct reading *reading, struct slice otherwise)
+{
+    return module_get_integer(reading->reader) != 0 ? get_text(reading, true) : otherwise;
+}
+
+/* Each item has at least two bytes. */
+static uint64_t get_count(struct module_reader *reader)
+{
+    const uint64_t count = module_get_integer(reader);
+    return module_require(reader, count <= bytes_left(reader->bytes) / 2, "a count is too large")
+               ? count
+               : 0;
+}
+
+/* It keeps one item more than the limit, so that schema_decode refuses a longer list. */
+static struct text_list get_list(struct reading *reading, uint32_t max, bool has_nul)
+{
+    const uint64_t count = get_count(reading->reader);
+    const uint32_t kept = (uint32_t)min_u64(count, max + 1);
+    struct slice *items = keep(reading, mem_alloc_zeroed(kept, sizeof(*items)));
+    for (uint64_t i = 0; i < count && reading->reader->problem == NULL; i++) {
+        if (i < kept) {
+            items[i] = get_text(reading, has_nul);
+        } else {
+            (void)module_get_string(reading->reader);
+        }
+    }
+    return (struct text_list){items, kept};
+}
+
+static uint32_t get_small(struct module_reader *reader)
+{
+    return (uint32_t)min_u64(module_get_integer(reader), UINT32_MAX);
+}
+
+static void get_vector(struct reading *reading, struct vector_options *out)
+{
+    struct module_reader *reader = reading->reader;
+    (void)module_get_integer(reader); /* the size of a vector */
+    uint64_t algorithm = module_get_integer(reader);
+    if (algorithm == ALGORITHM_TIERED && reader->version >= VERSION_TIERED) {
+        algorithm = module_get_integer(reader);
+        (void)module_get_integer(reader); /* when the buffer is merged */
+    }
+    const uint64_t element = module_get_integer(reader);
+    out->dimension = get_small(reader);
+    const uint64_t metric = module_get_integer(reader);
+    (void)module_get_integer(reader); /* whether the path gives several vectors */
+    (void)module_get_integer(reader); /* INITIAL_CAP */
+    if (algorithm == VECTOR_HNSW) {
+        out->m = get_small(reader);
+        out->ef_construction = get_small(reader);
+        out->ef_runtime = get_small(reader);
+        out->epsilon = SCHEMA_DEFAULT_EPSILON;
+    } else {
+        (void)module_get_integer(reader); /* BLOCK_SIZE */
+    }
+    refuse_if(reading, element == ELEMENT_INT8, "INT8");
+    refuse_if(reading, element == ELEMENT_UINT8, "UINT8");
+    if (module_require(
+            reader, algorithm <= VECTOR_HNSW && element <= ELEMENT_UINT8 && metric <= VECTOR_COSINE,
+            "a vector field has an unknown algorithm, type or metric") &&
+        element <= VECTOR_FLOAT16) {
+        out->algorithm = (enum vector_algorithm)algorithm;
+        out->element = (enum vector_element)element;
+        out->metric = (enum vector_metric)metric;
+    }
+}
+
+static void get_details(struct reading *reading, uint64_t type, struct schema_field *field)
+{
+    struct module_reader *reader = reading->reader;
+    while (field->type < FIELD_VECTOR && type != 1U << field->type) {
+        field->type++;
+    }
+    if (type == TYPE_GEOSHAPE) {
+        (void)module_get_integer(reader); /* its coordinate system */
+        refuse_if(reading, true, "GEOSHAPE");
+    } else if (!module_require(reader, type == 1U << field->type, "a field has an unknown type")) {
+        return;
+    } else if (field->type == FIELD_TEXT) {
+        (void)module_get_integer(reader); /* its text_id */
+        field->weight = module_get_double(reader);
+    } else if (field->type == FIELD_TAG) {
+        field->is_case_sensitive = (module_get_integer(reader) & TAG_CASE_SENSITIVE) != 0;
+        const struct slice separator = module_get_string(reader);
+        if (module_require(reader, separator.size == 1, "a separator is not one byte")) {
+            field->separator = separator.bytes[0];
+        }
+    } else if (field->type == FIELD_VECTOR) {
+        get_vector(reading, &field->vector);
+    }
+}
+
+static struct schema_field get_field(struct reading *reading)
+{
+    const struct slice name = get_text(reading, true);
+    const struct slice path = get_optional_text(reading, name);
+    const uint64_t type = module_get_integer(reading->reader);
+    const uint64_t options = module_get_integer(reading->reader);
+    (void)module_get_integer(reading->reader); /* its position among the sortable fields */
+    struct schema_field field = {
+        .path = path,
+        .name = name,
+        .is_sortable = (options & OPTION_SORTABLE) != 0,
+        .is_unnormalized = (options & OPTION_UNNORMALIZED) != 0,
+        .is_unindexed = (options & OPTION_UNINDEXED) != 0,
+        .indexes_empty = (options & OPTION_EMPTY) != 0,
+        .indexes_missing = (options & OPTION_MISSING) != 0,
+        .has_suffix_trie = (options & OPTION_SUFFIX_TRIE) != 0,
+        .has_no_stems = (options & OPTION_NO_STEMS) != 0,
+    };
+    refuse_if(reading, (options & OPTION_PHONETIC) != 0, "PHONETIC");
+    get_details(reading, type, &field);
+    return field;
+}
+
+static void get_rule(struct reading *reading)
+{
+    struct module_reader *reader = reading->reader;
+    struct schema *schema = &reading->schema;
+    const struct slice key_type = get_string(reader, true);
+    schema->is_json = slice_is_word(key_type, "json");
+    (void)module_require(reader, schema->is_json || slice_is_word(key_type, "hash"),
+                         "an index covers neither hashes nor JSON");
+    schema->prefixes = get_list(reading, SCHEMA_PREFIXES_MAX, true);
+    schema->filter = get_optional_text(reading, SLICE_LITERAL(""));
+    schema->language_field = get_optional_text(reading, SLICE_LITERAL(""));
+    schema->score_field = get_optional_text(reading, SLICE_LITERAL(""));
+    schema->payload_field = get_optional_text(reading, SLICE_LITERAL(""));
+    schema->score = module_get_double(reader);
+    const uint32_t language = get_small(reader);
+    refuse_if(reading, language_name(language) == NULL,
+              language == LANGUAGE_CHINESE ? "LANGUAGE chinese" : "an unknown LANGUAGE");
+    schema->language = (uint8_t)language;
+    if (reader->version >= VERSION_INDEX_ALL) {
+        (void)module_get_integer(reader); /* INDEXALL, which changes no result */
+    }
+}
+
+/* Each term has a list of groups. */
+static bool skip_synonyms(struct module_reader *reader)
+{
+    const uint64_t terms = get_count(reader);
+    for (uint64_t i = 0; i < terms && reader->problem == NULL; i++) {
+        (void)module_get_string(reader);
+        for (uint64_t groups = get_count(reader); groups > 0 && reader->problem == NULL; groups--) {
+            (void)module_get_string(reader);
+        }
+    }
+    return terms > 0;
+}
+
+static void get_index(struct reading *reading)
+{
+    struct module_reader *reader = reading->reader;
+    struct schema *schema = &reading->schema;
+    const struct slice name = get_text(reading, true);
+    const uint64_t flags = module_get_integer(reader);
+    *schema = (struct schema){
+        .name = name,
+        .has_max_text_fields = (flags & INDEX_WIDE) != 0,
+        .has_no_offsets = (flags & INDEX_OFFSETS) == 0,
+        .has_no_highlights = (flags & INDEX_HIGHLIGHTS) == 0,
+        .has_no_field_flags = (flags & INDEX_FIELD_FLAGS) == 0,
+        .has_no_frequencies = (flags & INDEX_FREQUENCIES) == 0,
+        .skips_initial_scan = (flags & INDEX_SKIPS_SCAN) != 0,
+        .has_own_stop_words = (flags & INDEX_STOP_WORDS) != 0,
+    };
+    refuse_if(reading, (flags & INDEX_TEMPORARY) != 0, "TEMPORARY");
+    const uint64_t count = get_count(reader);
+    if (module_require(reader, count <= SCHEMA_FIELDS_MAX, "an index has too many fields")) {
+        schema->fields = keep(reading, mem_alloc_zeroed(count, sizeof(*schema->fields)));
+        while (schema->fields_count < count) {
+            schema->fields[schema->fields_count++] = get_field(reading);
+        }
+    }
+    get_rule(reading);
+    if (schema->has_own_stop_words) {
+        schema->stop_words = get_list(reading, SCHEMA_STOP_WORDS_MAX, false);
+    }
+    reading->index->has_synonyms = (flags & INDEX_SYNONYMS) != 0 && skip_synonyms(reader);
+    (void)module_get_integer(reader); /* the timeout of TEMPORARY */
+    for (uint64_t left = get_count(reader); left > 0 && reader->problem == NULL; left--) {
+        bytes_put_slice(&reading->index->aliases, get_string(reader, true));
+    }
+}
+
+bool search_codec_read(struct module_reader *reader, struct saved_index *out)
+{
+    struct reading reading = {.reader = reader, .index = out};
+    saved_index_deinit(out);
+    get_index(&reading);
+    buf_append_slice(&out->name, reading.schema.name);
+    if (reader->problem == NULL && out->refusal.text[0] == '\0') {
+        schema_encode(&reading.schema, &out->arguments);
+        schema_destroy(schema_decode(buf_slice(&out->arguments), &out->refusal));
+    }
+    for (uint32_t i = 0; i < reading.copies_count; i++) {
+        mem_free(reading.copies[i]);
+    }
+    mem_free(reading.copies);
+    return reader->problem == NULL;
+}
+
+void saved_index_deinit(struct saved_index *index)
+{
+    buf_deinit(&index->name);
+    buf_deinit(&index->arguments);
+    buf_deinit(&index->aliases);
+    *index = (struct saved_index){0};
+}
+
+/* ---- Writing ---- */
+
+struct record {
+    struct keyspace *keyspace;
+    struct buf *out;
+    uint32_t count; /* of the indexes in out */
+};
+
+/* Of one index. */
+struct writing {
+    struct buf *out;
+    uint32_t sortable_count;
+    uint32_t text_count;
+    uint32_t aliases_count;
+    struct buf aliases;
+};
+
+static void put_text(struct buf *out, struct slice text)
+{
+    module_put_string_head(out, text.size + 1);
+    buf_append_slice(out, text);
+    buf_append_byte(out, '\0');
+}
+
+static void put_optional_text(struct buf *out, struct slice text, bool is_there)
+{
+    module_put_integer(out, is_there);
+    if (is_there) {
+        put_text(out, text);
+    }
+}
+
+static uint64_t bit_if(bool is_set, uint64_t bit)
+{
+    return is_set ? bit : 0;
+}
+
+/* Whether a JSON path has a wildcard, a descent, a filter, a union or a slice. */
+static bool may_match_several(struct slice path)
+{
+    bool is_in_brackets = false;
+    for (size_t i = 0; i < path.size; i++) {
+        const uint8_t byte = path.bytes[i];
+        is_in_brackets = byte == '[' || (is_in_brackets && byte != ']');
+        if (byte == '*' || (byte == '.' && i > 0 && path.bytes[i - 1] == '.') ||
+            (is_in_brackets && (byte == '?' || byte == ',' || byte == ':'))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void put_vector(struct buf *out, const struct vector_options *options, bool has_several)
+{
+    const bool is_graph = options->algorithm == VECTOR_HNSW;
+    module_put_integer(out, vector_bytes(options));
+    module_put_integer(out, is_graph ? ALGORITHM_TIERED : VECTOR_FLAT);
+    if (is_graph) {
+        module_put_integer(out, VECTOR_HNSW);
+        module_put_integer(out, 0); /* the buffer is merged at the default size */
+    }
+    module_put_integer(out, options->element);
+    module_put_integer(out, options->dimension);
+    module_put_integer(out, options->metric);
+    module_put_integer(out, has_several);
+    module_put_integer(out, VECTOR_BLOCK);
+    module_put_integer(out, is_graph ? options->m : VECTOR_BLOCK);
+    if (is_graph) {
+        module_put_integer(out, options->ef_construction);
+        module_put_integer(out, options->ef_runtime);
+    }
+}
+
+static void put_field(struct writing *writing, const struct schema_field *field, bool is_json)
+{
+    struct buf *out = writing->out;
+    put_text(out, field->name);
+    put_optional_text(out, field->path, !slice_equals(field->path, field->name));
+    module_put_integer(out, 1U << field->type);
+    module_put_integer(out, bit_if(field->is_sortable, OPTION_SORTABLE) |
+                                bit_if(field->has_no_stems, OPTION_NO_STEMS) |
+                                bit_if(field->is_unindexed, OPTION_UNINDEXED) |
+                                bit_if(field->is_unnormalized, OPTION_UNNORMALIZED) |
+                                bit_if(field->has_suffix_trie, OPTION_SUFFIX_TRIE) |
+                                bit_if(field->indexes_empty, OPTION_EMPTY) |
+                                bit_if(field->indexes_missing, OPTION_MISSING));
+    module_put_integer(out, field->is_sortable ? writing->sortable_count++ : UINT64_MAX);
+    if (field->type == FIELD_TEXT) {
+        module_put_integer(out, field->is_unindexed ? NO_TEXT_ID : writing->text_count++);
+        module_put_double(out, field->weight);
+    } else if (field->type == FIELD_TAG) {
+        module_put_integer(out, TAG_TRIMMED | bit_if(field->is_case_sensitive, TAG_CASE_SENSITIVE));
+        module_put_string(out, slice_of(&field->separator, 1));
+    } else if (field->type == FIELD_VECTOR) {
+        put_vector(out, &field->vector, is_json && may_match_several(field->path));
+    }
+}
+
+static uint64_t flags_of(const struct schema *schema)
+{
+    const bool is_wide =
+        schema->has_max_text_fields || schema->text_fields_count > NARROW_TEXT_FIELDS_MAX;
+    uint64_t flags = bit_if(!schema->has_no_offsets, INDEX_OFFSETS) |
+                     bit_if(!schema->has_no_field_flags, INDEX_FIELD_FLAGS) |
+                     bit_if(schema->has_own_stop_words, INDEX_STOP_WORDS) |
+                     bit_if(!schema->has_no_frequencies, INDEX_FREQUENCIES) |
+                     bit_if(!schema->has_no_highlights, INDEX_HIGHLIGHTS) |
+                     bit_if(is_wide, INDEX_WIDE) |
+                     bit_if(schema->skips_initial_scan, INDEX_SKIPS_SCAN);
+    for (uint32_t i = 0; i < schema->fields_count; i++) {
+        const struct schema_field *field = &schema->fields[i];
+        flags |= bit_if(!slice_equals(field->path, field->name), INDEX_RENAMES_FIELDS) |
+                 bit_if(field->type == FIELD_VECTOR, INDEX_VECTORS) |
+                 bit_if(field->type == FIELD_TEXT && field->has_suffix_trie, INDEX_SUFFIX_TRIE);
+    }
+    return flags;
+}
+
+static void put_rule(struct buf *out, const struct schema *schema)
+{
+    const struct slice texts[] = {schema->filter, schema->language_field, schema->score_field,
+                                  schema->payload_field};
+    put_text(out, slice_of_string(schema->is_json ? "JSON" : "HASH"));
+    module_put_integer(out, schema->prefixes.count);
+    for (uint32_t i = 0; i < schema->prefixes.count; i++) {
+        put_text(out, schema->prefixes.items[i]);
+    }
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        put_optional_text(out, texts[i], texts[i].size > 0);
+    }
+    module_put_double(out, schema->score);
+    module_put_integer(out, schema->language);
+}
+
+/* RediSearch folds stop words when it creates an index, and not when it loads one. */
+static void put_stop_words(struct buf *out, struct text_list words)
+{
+    struct buf folded = {0};
+    module_put_integer(out, words.count);
+    for (uint32_t i = 0; i < words.count; i++) {
+        buf_clear(&folded);
+        word_fold(words.items[i], &folded);
+        module_put_string(out, buf_slice(&folded));
+    }
+    buf_deinit(&folded);
+}
+
+static void note_alias(void *context, struct slice alias)
+{
+    struct writing *writing = context;
+    put_text(&writing->aliases, alias);
+    writing->aliases_count++;
+}
+
+static void put_index(void *context, const struct catalog_entry *entry)
+{
+    struct record *record = context;
+    struct writing writing = {.out = record->out};
+    struct search_error error = {""};
+    struct schema *schema = schema_decode(entry->schema, &error);
+    if (schema == NULL) {
+        return;
+    }
+    record->count++;
+    put_text(writing.out, schema->name);
+    module_put_integer(writing.out, flags_of(schema));
+    module_put_integer(writing.out, schema->fields_count);
+    for (uint32_t i = 0; i < schema->fields_count; i++) {
+        put_field(&writing, &schema->fields[i], schema->is_json);
+    }
+    put_rule(writing.out, schema);
+    if (schema->has_own_stop_words) {
+        put_stop_words(writing.out, schema->stop_words);
+    }
+    module_put_integer(writing.out, (uint64_t)NO_TIMEOUT);
+    catalog_visit_aliases(record->keyspace, entry->name, note_alias, &writing);
+    module_put_integer(writing.out, writing.aliases_count);
+    buf_append_slice(writing.out, buf_slice(&writing.aliases));
+    buf_deinit(&writing.aliases);
+    schema_destroy(schema);
+}
+
+bool search_codec_write(struct keyspace *keyspace, struct buf *out)
+{
+    struct buf indexes = {0};
+    struct record record = {.keyspace = keyspace, .out = &indexes};
+    catalog_visit(keyspace, put_index, &record);
+    rdb_put_length(out, rdb_module_id(SEARCH_CODEC_NAME, SEARCH_CODEC_VERSION));
+    module_put_integer(out, PHASE_BEFORE_KEYS);
+    module_put_integer(out, record.count);
+    buf_append_slice(out, buf_slice(&indexes));
+    rdb_put_length(out, RDB_MODULE_END);
+    buf_deinit(&indexes);
+    return record.count == catalog_count_indexes(keyspace);
+}
