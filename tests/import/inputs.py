@@ -34,11 +34,12 @@ def string(name: bytes, value: bytes = b"v") -> bytes:
     return key(0, name, text(value))
 
 
-def module(name: str, version: int, *fields: int | bytes) -> bytes:
+def module(name: str, version: int, *fields: int | float | bytes) -> bytes:
     """A module's value or auxiliary record."""
     letters = ascii_uppercase + ascii_lowercase + digits + "-_"
     number = sum(letters.index(letter) << 6 * i for i, letter in enumerate(reversed(name)))
-    body = (b"\2" + length(f) if isinstance(f, int) else b"\5" + text(f) for f in fields)
+    body = (b"\2" + length(f) if isinstance(f, int) else
+            b"\4" + struct.pack("<d", f) if isinstance(f, float) else b"\5" + text(f) for f in fields)
     return length(number << 10 | version) + b"".join(body) + b"\0"
 
 

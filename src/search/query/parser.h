@@ -36,6 +36,7 @@ struct parser {
     const struct slice **by_name; /* the names of the parameters, sorted */
     struct distance distances[QUERY_DISTANCES_MAX];
     uint32_t distances_count;
+    struct slice *stop_words; /* the schema's own, folded and sorted; NULL until that pays */
     struct buf unescaped;
     struct buf folded;
 };

@@ -1,6 +1,8 @@
 /* word_clauses.c -- parses words, phrases, patterns and tags. */
 #include "search/query/clauses.h"
 
+#include <stdlib.h>
+
 #include "search/words/tokenizer.h"
 
 /* The result is valid until the next call. */
@@ -11,9 +13,42 @@ static struct slice fold(struct parser *parser, struct slice text)
     return buf_slice(&parser->folded);
 }
 
-static bool is_stop_word(const struct parser *parser, struct slice word)
+static int compare_words(const void *left, const void *right)
 {
-    return !parser->options->keeps_stop_words && word_is_stop_word(parser->schema, word);
+    return slice_compare(*(const struct slice *)left, *(const struct slice *)right);
+}
+
+static void sort_stop_words(struct parser *parser)
+{
+    const struct text_list words = parser->schema->stop_words;
+    struct buf folded = {0};
+    parser->stop_words = parser_alloc(parser, words.count * sizeof(struct slice));
+    for (uint32_t i = 0; i < words.count; i++) {
+        buf_clear(&folded);
+        word_fold(words.items[i], &folded);
+        parser->stop_words[i] = parser_copy(parser, buf_slice(&folded));
+    }
+    buf_deinit(&folded);
+    qsort(parser->stop_words, words.count, sizeof(struct slice), compare_words);
+}
+
+/* word_is_stop_word scans the schema's own list, which is too slow for each word of a long query.
+ */
+static bool is_stop_word(struct parser *parser, struct slice word)
+{
+    enum { SCANNED_WORDS_MAX = 16 };
+    const struct schema *schema = parser->schema;
+    if (parser->options->keeps_stop_words) {
+        return false;
+    }
+    if (!schema->has_own_stop_words || parser->nodes_count < SCANNED_WORDS_MAX) {
+        return word_is_stop_word(schema, word);
+    }
+    if (parser->stop_words == NULL) {
+        sort_stop_words(parser);
+    }
+    return bsearch(&word, parser->stop_words, schema->stop_words.count, sizeof(struct slice),
+                   compare_words) != NULL;
 }
 
 static void refuse_empty(struct parser *parser)

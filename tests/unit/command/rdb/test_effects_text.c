@@ -85,6 +85,28 @@ UNIT_TEST(effects_text, a_change_at_an_end_of_a_list_is_a_push_or_a_pop)
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
 
+UNIT_TEST(effects_text, search_indexes_are_defined_for_redisearch)
+{
+    static const char *const rows[][2] = {
+        {"FT.CREATE i PREFIX 1 p SCHEMA a TEXT", "FT.CREATE i ON HASH PREFIX 1 p SCHEMA a TEXT"},
+        {"FT.ALTER i SCHEMA ADD b TAG", "FT.ALTER i SCHEMA ADD b TAG"},
+        {"FT.ALIASADD x i", "FT.ALIASUPDATE x i"},
+        {"FT.ALIASDEL x", "FT._ALIASDELIFX x"},
+        {"FT.ALIASADD y i", NULL},
+    };
+    begin();
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        (void)command_lab_run("%s", rows[i][0]);
+        EXPECT_TEXT(take_unit(), rows[i][1] == NULL ? "..." : rows[i][1]);
+    }
+    keyspace_flush(keyspace, 1);
+    EXPECT_TEXT(take_unit(), "MULTI; SELECT 1; FLUSHDB; SELECT 0; FT.CREATE i ... a TEXT b TAG; "
+                             "FT.ALIASUPDATE y i; EXEC");
+    (void)command_lab_run("FT.DROPINDEX i");
+    EXPECT_TEXT(take_unit(), "MULTI; FT._ALIASDELIFX y; FT._DROPINDEXIFX i; EXEC");
+    end();
+}
+
 UNIT_TEST(effects_text, a_stream_is_sent_whole_only_if_redis_would_refuse_xsetid)
 {
     static const char *const rows[][2] = {
