@@ -13,7 +13,7 @@ enum { WORDS_MAX = 256, DOCUMENTS = 12, FIELDS = 7, PROPERTIES_MAX = 8 };
 static struct text_list split(struct slice line, struct slice words[WORDS_MAX])
 {
     uint32_t count = 0;
-    while (count < WORDS_MAX && (words[count] = slice_take_word(&line)).bytes != NULL) {
+    while (count < WORDS_MAX && (words[count] = slice_take_word(&line)).size > 0) {
         count++;
     }
     return (struct text_list){words, count};

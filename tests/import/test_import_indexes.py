@@ -94,10 +94,10 @@ def test_each_version_is_read(client, load, export):
     graph = (0, 2, 0, 0, 1000, 7, 8, 9)
     saved = in_short_form(module("ft_index0", 23, *vector, 2, 1, 0, 0, 2, 0, 0, 1024, 7, 8, 9))[9:-1]
     for version, field, rule in (21, (*vector, 1, *graph), RULE), (24, (*vector, 2, 1, 0, *graph), (*RULE, 0)):
-        client.ask("FLUSHALL")
-        client.ask("FT.CREATE", "idx", "SCHEMA", "replaced", "TAG")
-        load(rdb(indexes(index("idx", field, 0x8053, rule), version=version)))
-        assert saved in export()
+        client.ask("FT.CREATE", f"idx{version}", "SCHEMA", "replaced", "TAG")
+        load(rdb(indexes(index(f"idx{version}", field, 0x8053, rule), version=version)))
+    exported = export()
+    assert exported.count(saved) == 2 and b"replaced" not in exported
 
 
 @pytest.mark.one_topology(1, reason="the decoding does not depend on shards")

@@ -10,7 +10,7 @@ static inline struct text_list words_of(const char *line)
     static struct slice words[8192];
     struct slice rest = slice_of_string(line);
     uint32_t count = 0;
-    while ((words[count] = slice_take_word(&rest)).bytes != NULL) {
+    while ((words[count] = slice_take_word(&rest)).size > 0) {
         count++;
     }
     return (struct text_list){words, count};

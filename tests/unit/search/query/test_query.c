@@ -141,7 +141,7 @@ UNIT_TEST(query, words_are_unescaped_folded_and_filtered)
         {"HÉllo\\-World foo.bar,x_y", "and(héllo-world,foo,bar,x_y)", NULL},
         {"the -of ~(an|is)", "nothing", NULL},
         {"x the y", "and(x,y)", NULL},
-        {"x -5 1.5 3d -info", "and(x,-5,1.5,3d,not(info))", NULL},
+        {"x -5 1.5 3d -info", "and(x,-5,and(1.5,3d),not(info))", "and(x,-5,1.5,3d,not(info))"},
         {"\"Lord of the Rings\"", "phrase(=lord,=rings)", NULL},
         {"x \"the\"", "and(x,nothing)", NULL},
         {"'x y'", "and(x,y)", "phrase(=x,=y)"},
@@ -177,7 +177,7 @@ UNIT_TEST(query, tags_and_ranges)
         {"@none:x", "0:x", "Unknown field at offset 0 near none"},
         {"x @a:[1 2]", "and(x,nothing)", "Expected a NUMERIC field at offset 2 near a"},
         /* These come from Dapr and redis-om. */
-        {"((@x\\.y:(A))|(@n:[(1.000000 +inf]))", "or(4:a,<1 inf])", NULL},
+        {"((@x\\.y:(B))|(@n:[(1.000000 +inf]))", "or(4:b,<1 inf])", NULL},
         {"(-(@t:{x})| (@n:[1 1])) (@a:y)", NULL, "and(or(not(tag(x)),[1 1]),1:y)"},
         {0},
     });
