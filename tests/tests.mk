@@ -313,6 +313,8 @@ $(BUILD)/bench-vectors: $(addprefix $(BUILD)/tests/bench/vectors/,main.o referen
 $(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/json_samples.c) \
                      $(BUILD)/tests/bench/json/rapidjson.o $(call archives,kv base)
 	$(call link,-lstdc++ -lm)
+$(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,search base)
+	$(call link,-lsqlite3 -lstemmer -lutf8proc -lm)
 BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bare-http bare-majority delay-proxy)
 bench: $(BENCHED)    ## benchmark against Redis and etcd (an hour)
 	@deps/install.sh build test bench
