@@ -119,7 +119,7 @@ static struct match *open_variants(struct variants *variants, struct slice stem)
         return NULL;
     }
     variants->group->group.score = UNION_STEM;
-    stems_visit(term_cursor_of(&matcher->setup.terms->stems, matcher->setup.work), stem,
+    stems_visit(term_cursor_of(&matcher->setup.terms->stems.tree, matcher->setup.work), stem,
                 add_variant, variants);
     return match_finish_group(matcher, variants->group);
 }
@@ -248,7 +248,7 @@ struct match *match_word(struct matcher *matcher, const struct term_tree *tree,
                          const struct query_node *word, struct match_needs needs)
 {
     const struct term_index *index = matcher->setup.terms;
-    const bool is_text = tree == term_index_words(index);
+    const bool is_text = tree == &term_index_words(index)->tree;
     const struct lookup lookup = {
         .matcher = matcher,
         .tree = tree,

@@ -13,7 +13,7 @@ static struct match *build_child(struct matcher *matcher, const struct query_nod
 {
     const struct term_index *index = matcher->setup.terms;
     if (parent->kind == QUERY_TAG && child->kind >= QUERY_WORD && child->kind <= QUERY_FUZZY) {
-        return match_word(matcher, &index->trees[parent->field], child, needs);
+        return match_word(matcher, &index->postings[parent->field].tree, child, needs);
     }
     if (parent->kind == QUERY_PHRASE) {
         struct query_node word = *child;
@@ -95,7 +95,7 @@ static struct match *build(struct matcher *matcher, const struct query_node *nod
     case QUERY_INFIX:
     case QUERY_WILDCARD:
     case QUERY_FUZZY:
-        return match_word(matcher, term_index_words(matcher->setup.terms), node, needs);
+        return match_word(matcher, &term_index_words(matcher->setup.terms)->tree, node, needs);
     case QUERY_ALL:
     case QUERY_NUMERIC:
     case QUERY_GEO:

@@ -1,149 +1,76 @@
-/* postings.c -- see postings.h.
- *
- * A record begins with a varint: the distance from the previous document, and in two low bits the
- * size of the occurrences. From 3 bytes on, the size follows as a byte. Many occurrences are stored
- * apart; their size is RECORD_LONG, and a pointer stands in for them.
- * A block of TRAILED_BYTES or more ends with its last document and its number of records.
- */
+/* postings.c -- adds and removes records. See postings.h. */
 #include "search/terms/postings.h"
 
-#include "base/min_max.h"
+#include "base/mem.h"
+#include "search/terms/posting_block.h"
 
 enum {
-    RECORDS_BYTES = 160, /* a larger block is split */
-    TRAILED_BYTES = 32,
-    TRAILER_BYTES = 5,
-    SIZE_FOLLOWS = 3,
-    INLINE_OCCURRENCES_BYTES_MAX = 48,
-    RECORD_LONG = 255,
+    ADDITION_STEPS = 10,
+    TAIL_VALUE_BYTES = 1 + sizeof(void *),
+    SLOTS_A_TAIL = 4,
+    SLOTS_MAX = 32768,
 };
 
-struct long_occurrences {
-    size_t size;
-    size_t capacity;
-    uint64_t position; /* the last one */
-    uint64_t frequency;
-    uint8_t bytes[];
-};
+/* ---- Tails ---- */
 
-/* ---- Reading a block ---- */
-
-static inline size_t stored_size(uint32_t size)
+/* The slots are only a cache of the tree, so a collision costs a search there and no more. */
+static inline struct tail **slot_of(const struct postings *postings, const union short_term *term)
 {
-    return size == RECORD_LONG ? sizeof(void *) : size;
+    const uint64_t odd = 0x9e3779b97f4a7c15u;
+    const uint64_t hash = (term->words[0] ^ (term->words[1] + term->words[2] * odd) * odd) * odd;
+    return &postings->slots[(hash >> 32) * postings->slots_count >> 32];
 }
 
-/* The reader must not be at its end. */
-static inline void take_record(struct record_reader *reader)
+static inline struct tail *find_tail(const struct postings *postings, const union short_term *term)
 {
-    const uint64_t head = varint_take(&reader->at);
-    reader->doc += (uint32_t)(head >> 2);
-    reader->size = head & SIZE_FOLLOWS;
-    if (reader->size == SIZE_FOLLOWS) {
-        reader->size = *reader->at++;
-        reader->at += stored_size(reader->size);
-    } else {
-        reader->at += reader->size;
+    struct tail *tail = postings->tails_count == 0 ? NULL : *slot_of(postings, term);
+    return tail != NULL && memcmp(tail->term.bytes, term->bytes, sizeof(term->bytes)) == 0 ? tail
+                                                                                           : NULL;
+}
+
+static void reset_slots(struct postings *postings, uint32_t count)
+{
+    search_free(postings->tree.memory, (void *)postings->slots,
+                postings->slots_count * sizeof(void *));
+    postings->slots = (struct tail **)search_alloc(postings->tree.memory, count * sizeof(void *));
+    postings->slots_count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        postings->slots[i] = NULL;
     }
 }
 
-static inline const uint8_t *stored_bytes(const struct record_reader *reader)
+/* Makes a tail of a block, and returns the value of its entry. */
+static struct slice open_tail(struct postings *postings, const union short_term *term,
+                              const struct block_writer *writer, uint8_t value[TAIL_VALUE_BYTES])
 {
-    return reader->at - stored_size(reader->size);
-}
-
-static struct long_occurrences *long_occurrences_at(const uint8_t *stored)
-{
-    struct long_occurrences *occurrences;
-    memcpy((void *)&occurrences, stored, sizeof(void *));
-    return occurrences;
-}
-
-static inline bool has_trailer(const struct term_cursor *block)
-{
-    return block->value.size >= TRAILED_BYTES;
-}
-
-/* It is before the first record. */
-static inline struct record_reader records_of(const struct term_cursor *block)
-{
-    const uint8_t *end = block->value.bytes + block->value.size;
-    return (struct record_reader){.at = block->value.bytes,
-                                  .end = has_trailer(block) ? end - TRAILER_BYTES : end,
-                                  .doc = block->key.number};
-}
-
-struct block_summary {
-    uint32_t last;
-    uint32_t count;
-};
-
-static inline struct block_summary summary_of(const struct term_cursor *block)
-{
-    struct record_reader reader = records_of(block);
-    struct block_summary summary = {0};
-    if (has_trailer(block)) {
-        memcpy(&summary.last, reader.end, sizeof(summary.last));
-        summary.count = reader.end[sizeof(summary.last)];
-        return summary;
+    if (++postings->tails_count > postings->slots_count / SLOTS_A_TAIL &&
+        postings->slots_count < SLOTS_MAX) {
+        reset_slots(postings, max_u32(SLOTS_A_TAIL, 2 * postings->slots_count));
     }
-    for (; reader.at < reader.end; summary.count++) {
-        take_record(&reader);
+    struct tail *tail = search_alloc(postings->tree.memory, sizeof(*tail));
+    tail->last_offset = 0;
+    tail->term = *term;
+    tail->block = *writer;
+    *slot_of(postings, term) = tail;
+    value[0] = TAIL_MARK;
+    memcpy(value + 1, (const void *)&tail, sizeof(void *));
+    return slice_of(value, TAIL_VALUE_BYTES);
+}
+
+/* Frees the block if it is a tail, and returns whether it was. The caller replaces its entry. */
+static bool close_tail(struct postings *postings, const struct term_cursor *block)
+{
+    struct tail *tail = tail_of(block);
+    if (tail == NULL) {
+        return false;
     }
-    summary.last = reader.doc;
-    return summary;
-}
-
-/* ---- Writing a block ---- */
-
-struct block_writer {
-    uint32_t first;
-    struct block_summary summary;
-    size_t size;
-    uint8_t bytes[2 * RECORDS_BYTES];
-};
-
-static void begin_block(struct block_writer *writer)
-{
-    writer->first = 0;
-    writer->summary = (struct block_summary){0};
-    writer->size = 0;
-}
-
-static void put_bytes(struct block_writer *writer, const uint8_t *bytes, size_t size)
-{
-    memcpy(writer->bytes + writer->size, bytes, size);
-    writer->size += size;
-}
-
-static void put_record(struct block_writer *writer, uint32_t doc, const uint8_t *stored,
-                       uint32_t size)
-{
-    if (writer->summary.count++ == 0) {
-        writer->first = writer->summary.last = doc;
+    struct tail **slot = slot_of(postings, &tail->term);
+    *slot = *slot == tail ? NULL : *slot;
+    search_free(postings->tree.memory, tail, sizeof(*tail));
+    if (--postings->tails_count == 0) {
+        reset_slots(postings, 0);
     }
-    const uint64_t head = (uint64_t)(doc - writer->summary.last) << 2 | min_u32(size, SIZE_FOLLOWS);
-    writer->size += varint_write(writer->bytes + writer->size, head);
-    if (size >= SIZE_FOLLOWS) {
-        writer->bytes[writer->size++] = (uint8_t)size;
-    }
-    put_bytes(writer, stored, stored_size(size));
-    writer->summary.last = doc;
-}
-
-static void copy_record(struct block_writer *writer, const struct record_reader *reader)
-{
-    put_record(writer, reader->doc, stored_bytes(reader), reader->size);
-}
-
-static struct slice end_block(struct block_writer *writer)
-{
-    if (writer->size < TRAILED_BYTES) {
-        return slice_of(writer->bytes, writer->size);
-    }
-    memcpy(writer->bytes + writer->size, &writer->summary.last, sizeof(writer->summary.last));
-    writer->bytes[writer->size + sizeof(writer->summary.last)] = (uint8_t)writer->summary.count;
-    return slice_of(writer->bytes, writer->size + TRAILER_BYTES);
+    return true;
 }
 
 /* ---- Adding ---- */
@@ -153,6 +80,12 @@ struct record {
     uint32_t size;
     uint8_t stored[INLINE_OCCURRENCES_BYTES_MAX + VARINT_BYTES_MAX];
 };
+
+static void load_record(struct record *record, const struct record_reader *reader)
+{
+    record->size = reader->size;
+    memcpy(record->stored, stored_bytes(reader), stored_size(reader->size));
+}
 
 static size_t write_occurrence(uint8_t *at, const struct posting *posting, uint64_t previous)
 {
@@ -210,6 +143,7 @@ static struct record_reader copy_lower_records(struct block_writer *writer,
                                                struct block_summary summary, uint32_t doc)
 {
     struct record_reader reader = records_of(block);
+    const uint8_t *bytes = reader.at;
     if (summary.last < doc) {
         reader.at = reader.end;
         writer->summary = summary;
@@ -221,7 +155,7 @@ static struct record_reader copy_lower_records(struct block_writer *writer,
         }
     }
     writer->first = block->key.number;
-    put_bytes(writer, block->value.bytes, (size_t)(reader.at - block->value.bytes));
+    put_bytes(writer, bytes, (size_t)(reader.at - bytes));
     return reader;
 }
 
@@ -240,8 +174,7 @@ static size_t rewrite_block(struct block_writer *writer, const struct term_curso
         take_record(&ahead);
         if (ahead.doc == posting->doc) {
             reader = ahead;
-            record.size = reader.size;
-            memcpy(record.stored, stored_bytes(&reader), stored_size(reader.size));
+            load_record(&record, &reader);
             effect->is_new_record = false;
         }
     }
@@ -266,7 +199,7 @@ static void split_block(struct block_writer *left, size_t offset, struct block_w
         take_record(&reader);
         left->summary = (struct block_summary){reader.doc, left->summary.count + 1};
     }
-    left->size = (size_t)(reader.at - left->bytes);
+    left->size = (uint32_t)(reader.at - left->bytes);
     begin_block(right);
     while (reader.at < reader.end) {
         take_record(&reader);
@@ -274,38 +207,113 @@ static void split_block(struct block_writer *left, size_t offset, struct block_w
     }
 }
 
-struct posting_effect postings_add(struct term_tree *tree, const struct posting *posting,
+static bool has_next_block(const struct term_cursor *block, struct term_cursor *next)
+{
+    *next = *block;
+    term_cursor_next(next);
+    return term_cursor_has_text(next, block->key.text);
+}
+
+static void add_to_block(struct postings *postings, struct term_cursor *block,
+                         const struct posting *posting, struct posting_effect *effect)
+{
+    struct term_tree *tree = &postings->tree;
+    struct block_writer writer;
+    uint8_t pointer[TAIL_VALUE_BYTES];
+    begin_block(&writer);
+    const size_t middle = rewrite_block(&writer, block, posting, effect);
+    const bool had_tail = close_tail(postings, block);
+    if (writer.size <= RECORDS_BYTES) {
+        term_tree_replace(tree, block, writer.first,
+                          had_tail ? open_tail(postings, &posting->copy, &writer, pointer)
+                                   : end_block(&writer));
+        return;
+    }
+    struct term_cursor next;
+    const bool gets_tail =
+        posting->term.size <= SHORT_TERM_BYTES_MAX && !has_next_block(block, &next);
+    struct block_writer right;
+    split_block(&writer, middle, &right);
+    term_tree_replace(tree, block, writer.first, end_block(&writer));
+    term_tree_insert(tree, block, (struct term_key){posting->term, right.first},
+                     gets_tail ? open_tail(postings, &posting->copy, &right, pointer)
+                               : end_block(&right));
+}
+
+/* False: the posting does not belong at the end of the tail, or the tail is full. */
+static bool add_to_tail(struct search_memory *memory, struct tail *tail,
+                        const struct posting *posting, struct posting_effect *effect)
+{
+    struct block_writer *writer = &tail->block;
+    const bool is_last = posting->doc == writer->summary.last;
+    if (posting->doc < writer->summary.last || writer->size > RECORDS_BYTES ||
+        (is_last && tail->last_offset == 0)) {
+        return false;
+    }
+    struct record record;
+    record.size = 0;
+    if (is_last) {
+        struct record_reader reader = {.at = writer->bytes + tail->last_offset};
+        take_record(&reader);
+        load_record(&record, &reader);
+        writer->size = tail->last_offset;
+        writer->summary = (struct block_summary){tail->previous_doc, writer->summary.count - 1};
+    }
+    tail->last_offset = writer->size;
+    tail->previous_doc = writer->summary.last;
+    effect->is_new_record = !is_last;
+    effect->frequency = add_occurrence(memory, &record, posting);
+    put_record(writer, posting->doc, record.stored, record.size);
+    return true;
+}
+
+void postings_prefetch(const struct postings *postings, struct posting *batch, size_t count,
+                       struct search_work *work)
+{
+    for (size_t i = 0; i < count && postings->tails_count > 0; i++) {
+        mem_prefetch(*slot_of(postings, &batch[i].copy));
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct tail *tail = find_tail(postings, &batch[i].copy);
+        if (tail != NULL) {
+            mem_prefetch(tail->block.bytes + tail->block.size);
+        } else {
+            batch[i].hint = term_tree_prefetch(
+                &postings->tree, (struct term_key){batch[i].term, batch[i].doc}, work);
+        }
+    }
+}
+
+struct posting_effect postings_add(struct postings *postings, const struct posting *posting,
                                    struct search_work *work)
 {
+    struct term_tree *tree = &postings->tree;
     struct posting_effect effect = {.is_new_record = true};
-    struct term_key key = {posting->term, posting->doc};
+    struct tail *tail = find_tail(postings, &posting->copy);
+    search_charge(work, ADDITION_STEPS);
+    if (tail != NULL && add_to_tail(tree->memory, tail, posting, &effect)) {
+        return effect;
+    }
+    const struct term_key key = {posting->term, posting->doc};
     struct term_cursor block = term_cursor_of(tree, work);
+    block.position = posting->hint;
     const bool has_floor = term_cursor_floor(&block, key);
     bool has_block = term_cursor_has_text(&block, key.text);
     if (has_floor && !has_block) {
         term_cursor_next(&block);
         has_block = term_cursor_has_text(&block, key.text);
     }
+    if (has_block) {
+        add_to_block(postings, &block, posting, &effect);
+        return effect;
+    }
     struct block_writer writer;
+    struct record record = {0};
     begin_block(&writer);
-    if (!has_block) {
-        struct record record = {0};
-        effect.is_new_term = true;
-        effect.frequency = add_occurrence(tree->memory, &record, posting);
-        put_record(&writer, posting->doc, record.stored, record.size);
-        term_tree_insert(tree, key, end_block(&writer), work);
-        return effect;
-    }
-    const size_t middle = rewrite_block(&writer, &block, posting, &effect);
-    if (writer.size <= RECORDS_BYTES) {
-        term_tree_replace(tree, &block, writer.first, end_block(&writer));
-        return effect;
-    }
-    struct block_writer right;
-    split_block(&writer, middle, &right);
-    term_tree_replace(tree, &block, writer.first, end_block(&writer));
-    key.number = right.first;
-    term_tree_insert(tree, key, end_block(&right), work);
+    effect.is_new_term = true;
+    effect.frequency = add_occurrence(tree->memory, &record, posting);
+    put_record(&writer, posting->doc, record.stored, record.size);
+    term_tree_insert(tree, &block, key, end_block(&writer));
     return effect;
 }
 
@@ -331,7 +339,7 @@ static void copy_survivors(struct block_writer *writer, const struct term_cursor
             copy_record(writer, &reader);
         }
     }
-    search_charge(block->work, block->value.size);
+    search_charge(block->work, RECORDS_BYTES / 2);
 }
 
 static bool is_first_block(const struct term_cursor *block)
@@ -341,9 +349,10 @@ static bool is_first_block(const struct term_cursor *block)
     return first.key.number == block->key.number;
 }
 
-void postings_sweep_block(struct term_tree *tree, struct term_cursor *cursor,
+void postings_sweep_block(struct postings *postings, struct term_cursor *cursor,
                           struct postings_sweep *sweep)
 {
+    struct term_tree *tree = &postings->tree;
     const uint64_t removed_before = sweep->records;
     struct block_writer writer;
     begin_block(&writer);
@@ -352,9 +361,9 @@ void postings_sweep_block(struct term_tree *tree, struct term_cursor *cursor,
         term_cursor_next(cursor);
         return;
     }
-    struct term_cursor next = *cursor;
-    term_cursor_next(&next);
-    const bool has_next = term_cursor_has_text(&next, cursor->key.text);
+    (void)close_tail(postings, cursor);
+    struct term_cursor next;
+    const bool has_next = has_next_block(cursor, &next);
     if (writer.size == 0) {
         if (!has_next && is_first_block(cursor)) {
             sweep->forget_term(sweep->context, cursor->key.text, cursor->work);
@@ -363,7 +372,8 @@ void postings_sweep_block(struct term_tree *tree, struct term_cursor *cursor,
         return;
     }
     /* Small neighbours are joined. The joined block has no dead documents, so it ends the call. */
-    if (has_next && writer.size + next.value.size + VARINT_BYTES_MAX <= RECORDS_BYTES) {
+    if (has_next && tail_of(&next) == NULL &&
+        writer.size + next.value.size + VARINT_BYTES_MAX <= RECORDS_BYTES) {
         term_tree_remove(tree, cursor);
         copy_survivors(&writer, cursor, sweep);
     }
@@ -372,8 +382,9 @@ void postings_sweep_block(struct term_tree *tree, struct term_cursor *cursor,
     term_cursor_next(cursor);
 }
 
-void postings_deinit(struct term_tree *tree, struct search_work *work)
+void postings_deinit(struct postings *postings, struct search_work *work)
 {
+    struct term_tree *tree = &postings->tree;
     struct term_cursor block = term_cursor_of(tree, work);
     for (term_cursor_resume(&block, block.position); term_cursor_has_entry(&block);
          term_cursor_next(&block)) {
@@ -381,83 +392,8 @@ void postings_deinit(struct term_tree *tree, struct search_work *work)
             take_record(&reader);
             free_occurrences(tree->memory, &reader);
         }
-        search_charge(work, block.value.size);
+        (void)close_tail(postings, &block);
+        search_charge(work, RECORDS_BYTES / 2);
     }
     term_tree_deinit(tree, work);
-}
-
-/* ---- Reading a list ---- */
-
-static void enter_block(struct posting_reader *reader)
-{
-    reader->records = records_of(&reader->block);
-    reader->block_last = summary_of(&reader->block).last;
-    take_record(&reader->records);
-}
-
-void posting_reader_open(struct posting_reader *reader, const struct term_cursor *first)
-{
-    reader->block = *first;
-    enter_block(reader);
-}
-
-/* Goes to the first block that ends at or after a document. False: there is none. */
-static bool skip_blocks(struct posting_reader *reader, uint32_t doc)
-{
-    const struct term_key key = {reader->block.key.text, doc};
-    for (uint32_t skipped = 0; reader->block_last < doc; skipped++) {
-        if (skipped == 2) {
-            (void)term_cursor_floor(&reader->block, key);
-        } else {
-            term_cursor_next(&reader->block);
-        }
-        if (!term_cursor_has_text(&reader->block, key.text)) {
-            return false;
-        }
-        enter_block(reader);
-        search_charge(reader->block.work, reader->block.value.size / 2);
-    }
-    return true;
-}
-
-uint32_t posting_reader_seek(struct posting_reader *reader, uint32_t doc)
-{
-    if (doc > reader->block_last && !skip_blocks(reader, doc)) {
-        reader->block_last = reader->records.doc = DOC_NONE;
-    }
-    struct record_reader records = reader->records;
-    while (records.doc < doc) {
-        take_record(&records);
-    }
-    reader->records = records;
-    return records.doc;
-}
-
-struct slice posting_reader_occurrences(const struct posting_reader *reader)
-{
-    const uint8_t *stored = stored_bytes(&reader->records);
-    if (reader->records.size != RECORD_LONG) {
-        return slice_of(stored, reader->records.size);
-    }
-    const struct long_occurrences *all = long_occurrences_at(stored);
-    return slice_of(all->bytes, all->size);
-}
-
-uint32_t postings_count(const struct term_cursor *first, const struct doc_set *docs)
-{
-    uint32_t count = 0;
-    struct term_cursor block = *first;
-    do {
-        if (docs == NULL) {
-            count += summary_of(&block).count;
-        } else {
-            for (struct record_reader reader = records_of(&block); reader.at < reader.end;) {
-                take_record(&reader);
-                count += doc_set_has(docs, reader.doc);
-            }
-        }
-        term_cursor_next(&block);
-    } while (search_spend(block.work, docs == NULL ? 4 : block.value.size / 2) &&
-             term_cursor_has_text(&block, first->key.text));
-    return count;
 }

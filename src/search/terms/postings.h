@@ -45,13 +45,49 @@ static inline bool occurrence_next(struct occurrence_reader *reader, unsigned fi
 
 /* ---- Changes ---- */
 
+/* Zeroed memory with the tree's .memory is empty. */
+struct postings {
+    struct term_tree tree;
+    /* The last blocks of long lists are also found by the hash of their term. */
+    struct tail **slots;
+    uint32_t slots_count;
+    uint32_t tails_count;
+};
+
+enum { SHORT_TERM_BYTES_MAX = 23 };
+
+/* A term that is padded with zeros, and then its size. It is hashed and compared without loops. */
+union short_term {
+    uint8_t bytes[SHORT_TERM_BYTES_MAX + 1];
+    uint64_t words[3];
+};
+
 struct posting {
     struct slice term;
+    union short_term copy;
     uint32_t doc;
     const struct occurrence_format *format; /* NULL: a tag, which has no occurrences */
     uint64_t position;                      /* not below that of the previous occurrence */
     uint32_t field;
+    struct term_position hint; /* from postings_prefetch; any value gives the same result */
 };
+
+/* Sets the term of a zeroed posting. True: it is short, and the posting has its own copy. */
+static inline bool posting_set_term(struct posting *posting, struct slice term)
+{
+    posting->term = term;
+    if (term.size > 0 && term.size <= SHORT_TERM_BYTES_MAX) {
+        posting->term.bytes = memcpy(posting->copy.bytes, term.bytes, term.size);
+    }
+    posting->copy.bytes[SHORT_TERM_BYTES_MAX] =
+        term.size <= SHORT_TERM_BYTES_MAX ? (uint8_t)term.size : UINT8_MAX;
+    return term.size <= SHORT_TERM_BYTES_MAX;
+}
+
+/* Prepares the addition of some postings, so that their cache misses overlap. */
+enum { POSTINGS_BATCH_MAX = 16 };
+void postings_prefetch(const struct postings *postings, struct posting *batch, size_t count,
+                       struct search_work *work);
 
 struct posting_effect {
     bool is_new_term;
@@ -59,7 +95,7 @@ struct posting_effect {
     uint64_t frequency; /* of the term in the document, so far */
 };
 
-struct posting_effect postings_add(struct term_tree *tree, const struct posting *posting,
+struct posting_effect postings_add(struct postings *postings, const struct posting *posting,
                                    struct search_work *work);
 
 struct postings_sweep {
@@ -71,10 +107,10 @@ struct postings_sweep {
 };
 
 /* Removes the dead documents from the cursor's block, and advances the cursor. */
-void postings_sweep_block(struct term_tree *tree, struct term_cursor *cursor,
+void postings_sweep_block(struct postings *postings, struct term_cursor *cursor,
                           struct postings_sweep *sweep);
 
-void postings_deinit(struct term_tree *tree, struct search_work *work);
+void postings_deinit(struct postings *postings, struct search_work *work);
 
 /* ---- Reading ---- */
 

@@ -3,16 +3,25 @@
 
 enum { STEMMING_STEPS = 100 };
 
+void stems_deinit(struct stems *stems, struct search_work *work)
+{
+    term_tree_deinit(&stems->tree, work);
+    stemmer_deinit(&stems->stemmer);
+    buf_deinit(&stems->key);
+}
+
 /* Writes the text of a word's key. False: the word is its own stem. */
-static bool write_key(struct slice word, uint8_t language, struct buf *out,
+static bool write_key(struct stems *stems, struct slice word, uint8_t language,
                       struct search_work *work)
 {
+    struct buf *out = &stems->key;
+    buf_clear(out);
     if (word.size > STEMMED_BYTES_MAX) {
         return false;
     }
     search_charge(work, STEMMING_STEPS);
     buf_append_byte(out, 0);
-    stemmer_stem(language, word, out);
+    stemmer_run(&stems->stemmer, language, word, out);
     const struct slice stem = slice_of(out->bytes + 1, buf_size(out) - 1);
     size_t shared = 0;
     while (shared < stem.size && shared < word.size && stem.bytes[shared] == word.bytes[shared]) {
@@ -33,30 +42,25 @@ static bool find(struct term_cursor *cursor, struct term_key key)
            term_cursor_has_text(cursor, key.text);
 }
 
-void stems_add(struct term_tree *tree, struct slice word, uint8_t language,
-               struct search_work *work)
+void stems_add(struct stems *stems, struct slice word, uint8_t language, struct search_work *work)
 {
-    struct buf text = {0};
-    if (write_key(word, language, &text, work)) {
-        const struct term_key key = {buf_slice(&text), language};
-        struct term_cursor cursor = term_cursor_of(tree, work);
+    if (write_key(stems, word, language, work)) {
+        const struct term_key key = {buf_slice(&stems->key), language};
+        struct term_cursor cursor = term_cursor_of(&stems->tree, work);
         if (!find(&cursor, key)) {
-            term_tree_insert(tree, key, slice_of(NULL, 0), work);
+            term_tree_insert(&stems->tree, &cursor, key, slice_of(NULL, 0));
         }
     }
-    buf_deinit(&text);
 }
 
-void stems_remove(struct term_tree *tree, struct slice word, uint8_t language,
+void stems_remove(struct stems *stems, struct slice word, uint8_t language,
                   struct search_work *work)
 {
-    struct buf text = {0};
-    struct term_cursor cursor = term_cursor_of(tree, work);
-    if (write_key(word, language, &text, work) &&
-        find(&cursor, (struct term_key){buf_slice(&text), language})) {
-        term_tree_remove(tree, &cursor);
+    struct term_cursor cursor = term_cursor_of(&stems->tree, work);
+    if (write_key(stems, word, language, work) &&
+        find(&cursor, (struct term_key){buf_slice(&stems->key), language})) {
+        term_tree_remove(&stems->tree, &cursor);
     }
-    buf_deinit(&text);
 }
 
 void stems_visit(struct term_cursor cursor, struct slice stem, stem_visitor *visit, void *context)

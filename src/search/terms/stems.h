@@ -10,12 +10,20 @@
 #include "search/terms/term_tree.h"
 #include "search/words/stemmer.h"
 
+/* Zeroed memory with the tree's .memory is empty. */
+struct stems {
+    struct term_tree tree;
+    struct stemmer stemmer;
+    struct buf key;
+};
+
+void stems_deinit(struct stems *stems, struct search_work *work);
+
 /* The word may be there already. */
-void stems_add(struct term_tree *tree, struct slice word, uint8_t language,
-               struct search_work *work);
+void stems_add(struct stems *stems, struct slice word, uint8_t language, struct search_work *work);
 
 /* The word need not be there. */
-void stems_remove(struct term_tree *tree, struct slice word, uint8_t language,
+void stems_remove(struct stems *stems, struct slice word, uint8_t language,
                   struct search_work *work);
 
 /* Is called for each word, with a bit for each language in which it has the stem. */

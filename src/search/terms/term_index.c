@@ -10,14 +10,15 @@
 enum {
     VALUE_GAP = 100, /* between the positions of two values of one field */
     SWEPT_BLOCKS = 64,
+
     STRETCH_BYTES = 4096, /* of a huge tag, between two reports of steps */
 };
 
 _Static_assert(LANGUAGES <= 32, "a set of languages is 32 bits");
 
-static size_t trees_bytes(const struct schema *schema)
+static size_t postings_bytes(const struct schema *schema)
 {
-    return (schema->fields_count + 1) * sizeof(struct term_tree);
+    return (schema->fields_count + 1) * sizeof(struct postings);
 }
 
 static bool is_own_stop_word(const struct term_index *index, struct slice word,
@@ -32,13 +33,14 @@ static void add_stop_words(struct term_index *index)
 {
     const struct text_list words = index->schema->stop_words;
     struct search_work work = {0};
+    struct term_cursor cursor = term_cursor_of(&index->stop_words, &work);
     struct buf word = {0};
     for (uint32_t i = 0; index->schema->has_own_stop_words && i < words.count; i++) {
         buf_clear(&word);
         word_fold(words.items[i], &word);
         if (!is_own_stop_word(index, buf_slice(&word), &work)) {
-            term_tree_insert(&index->stop_words, (struct term_key){buf_slice(&word), 0},
-                             slice_of(NULL, 0), &work);
+            term_tree_insert(&index->stop_words, &cursor, (struct term_key){buf_slice(&word), 0},
+                             slice_of(NULL, 0));
         }
     }
     buf_deinit(&word);
@@ -51,16 +53,16 @@ struct term_index *term_index_create(const struct schema *schema, struct search_
     *index = (struct term_index){
         .schema = schema,
         .memory = memory,
-        .trees = search_alloc(memory, trees_bytes(schema)),
-        .stems = empty,
+        .postings = search_alloc(memory, postings_bytes(schema)),
+        .stems.tree = empty,
         .stop_words = empty,
         .frequencies = search_alloc(memory, schema->text_fields_count * sizeof(uint32_t)),
         .languages = 1u << schema->language,
     };
-    *term_index_words(index) = empty;
+    *term_index_words(index) = (struct postings){.tree = empty};
     for (uint32_t i = 0; i < schema->fields_count; i++) {
         const struct schema_field *field = &schema->fields[i];
-        index->trees[i] = empty;
+        index->postings[i] = (struct postings){.tree = empty};
         if (field->type == FIELD_TEXT) {
             /* RediSearch cuts the fraction off a weight, and counts at least 1. */
             index->frequencies[field->text_id] = field->weight > DOC_FREQUENCY_MAX
@@ -82,17 +84,23 @@ void term_index_destroy(struct term_index *index, struct search_work *work)
 {
     const struct schema *schema = index->schema;
     for (uint32_t i = 0; i <= schema->fields_count; i++) {
-        postings_deinit(&index->trees[i], work);
+        postings_deinit(&index->postings[i], work);
     }
-    term_tree_deinit(&index->stems, work);
+    stems_deinit(&index->stems, work);
     term_tree_deinit(&index->stop_words, work);
-    search_free(index->memory, index->trees, trees_bytes(schema));
+    search_free(index->memory, index->postings, postings_bytes(schema));
     search_free(index->memory, index->frequencies, schema->text_fields_count * sizeof(uint32_t));
     search_free(index->memory, index->docs, index->docs_capacity * sizeof(index->docs[0]));
     search_free(index->memory, index, sizeof(*index));
 }
 
 /* ---- Adding ---- */
+
+/* Short words that wait to be added together. */
+struct word_batch {
+    size_t count;
+    struct posting postings[POSTINGS_BATCH_MAX];
+};
 
 struct addition {
     struct term_index *index;
@@ -103,31 +111,25 @@ struct addition {
     uint64_t position;
     uint64_t length;
     uint64_t highest_frequency;
+    struct word_batch *batch;
 };
 
-static struct posting_effect add_posting(struct addition *addition, struct term_tree *tree,
+static struct posting_effect add_posting(struct addition *addition, struct postings *postings,
                                          const struct posting *posting)
 {
-    const struct posting_effect effect = postings_add(tree, posting, addition->work);
+    const struct posting_effect effect = postings_add(postings, posting, addition->work);
     addition->index->figures.terms += effect.is_new_term;
     addition->index->figures.records += effect.is_new_record;
     return effect;
 }
 
-static void add_word(struct addition *addition, const struct schema_field *field, struct slice word)
+static void post_word(struct addition *addition, const struct posting *posting)
 {
     struct term_index *index = addition->index;
     const struct schema *schema = index->schema;
-    addition->position++;
-    const struct posting posting = {
-        .term = word,
-        .doc = addition->doc,
-        .format = &index->format,
-        .position = schema->has_no_offsets ? 0 : addition->position,
-        .field = field->text_id,
-    };
-    const struct posting_effect effect = add_posting(addition, term_index_words(index), &posting);
-    addition->length += index->frequencies[field->text_id];
+    const struct slice word = posting->term;
+    const struct posting_effect effect = add_posting(addition, term_index_words(index), posting);
+    addition->length += index->frequencies[posting->field];
     addition->highest_frequency = max_u64(addition->highest_frequency, effect.frequency);
     if (index->stemmed_fields == 0) {
         return;
@@ -139,6 +141,33 @@ static void add_word(struct addition *addition, const struct schema_field *field
     if (effect.is_new_record && addition->language != schema->language) {
         index->languages |= 1u << addition->language;
         stems_add(&index->stems, word, addition->language, addition->work);
+    }
+}
+
+static void post_batch(struct addition *addition)
+{
+    struct word_batch *batch = addition->batch;
+    postings_prefetch(term_index_words(addition->index), batch->postings, batch->count,
+                      addition->work);
+    for (size_t i = 0; i < batch->count; i++) {
+        post_word(addition, &batch->postings[i]);
+    }
+    batch->count = 0;
+}
+
+static void add_word(struct addition *addition, const struct schema_field *field, struct slice word)
+{
+    struct word_batch *batch = addition->batch;
+    struct posting *posting = &batch->postings[batch->count++];
+    addition->position++;
+    *posting = (struct posting){
+        .doc = addition->doc,
+        .format = &addition->index->format,
+        .position = addition->index->schema->has_no_offsets ? 0 : addition->position,
+        .field = field->text_id,
+    };
+    if (!posting_set_term(posting, word) || batch->count == POSTINGS_BATCH_MAX) {
+        post_batch(addition);
     }
 }
 
@@ -177,8 +206,9 @@ static void add_tag(struct addition *addition, const struct schema_field *field,
         word_fold_long(tag, &addition->tokenizer.scratch, addition->work);
         tag = buf_slice(&addition->tokenizer.scratch);
     }
-    (void)add_posting(addition, &index->trees[field - index->schema->fields],
-                      &(struct posting){.term = tag, .doc = addition->doc});
+    struct posting posting = {.doc = addition->doc};
+    (void)posting_set_term(&posting, tag);
+    (void)add_posting(addition, &index->postings[field - index->schema->fields], &posting);
 }
 
 static bool is_space(uint8_t byte)
@@ -226,7 +256,10 @@ void term_index_add(struct term_index *index, uint32_t doc, const struct documen
                     struct search_work *work)
 {
     const struct schema *schema = index->schema;
+    struct word_batch batch;
+    batch.count = 0;
     struct addition addition = {.index = index,
+                                .batch = &batch,
                                 .doc = doc,
                                 .language = document->language,
                                 .tokenizer.work = work,
@@ -237,6 +270,7 @@ void term_index_add(struct term_index *index, uint32_t doc, const struct documen
             add_field(&addition, field, &document->fields[i]);
         }
     }
+    post_batch(&addition);
     tokenizer_deinit(&addition.tokenizer);
     index->docs = search_fit(index->memory, index->docs, &index->docs_capacity, doc + 1,
                              sizeof(index->docs[0]));
@@ -290,9 +324,19 @@ static void release_documents(struct term_index *index, const struct doc_set *de
         }
         search_charge(work, dead->words[i] == 0 ? 1 : 64);
     }
+    uint32_t used = index->docs_capacity;
+    for (; used > 0 && !index->docs[used - 1].is_held; used--) {
+        search_charge(work, 1);
+    }
+    if (used < index->docs_capacity / 2) {
+        index->docs =
+            search_resize(index->memory, index->docs, index->docs_capacity * sizeof(index->docs[0]),
+                          used * sizeof(index->docs[0]));
+        index->docs_capacity = used;
+    }
 }
 
-/* A cursor consists of a tree's position in 16 bits, a page in 32 and a leaf in 16. */
+/* A cursor consists of a position in .postings in 16 bits, a page in 32 and a leaf in 16. */
 uint64_t term_index_sweep(struct term_index *index, const struct doc_set *dead, uint64_t cursor,
                           struct search_work *work)
 {
@@ -300,9 +344,9 @@ uint64_t term_index_sweep(struct term_index *index, const struct doc_set *dead, 
     struct term_position position = {.page = (uint32_t)(cursor >> 16), .leaf = (uint16_t)cursor};
     uint32_t blocks = 0;
     for (uint64_t i = cursor >> 48; i <= index->schema->fields_count; i++) {
-        struct term_tree *tree = &index->trees[i];
-        struct term_cursor block = term_cursor_of(tree, work);
-        sweep.forget_term = tree == term_index_words(index) ? forget_word : forget_tag;
+        struct postings *postings = &index->postings[i];
+        struct term_cursor block = term_cursor_of(&postings->tree, work);
+        sweep.forget_term = postings == term_index_words(index) ? forget_word : forget_tag;
         for (term_cursor_resume(&block, position); term_cursor_has_entry(&block); blocks++) {
             /* The next call repeats the beginning of the leaf, so this one has to get further. */
             const bool is_due =
@@ -312,7 +356,7 @@ uint64_t term_index_sweep(struct term_index *index, const struct doc_set *dead, 
                 index->figures.records -= sweep.records;
                 return cursor;
             }
-            postings_sweep_block(tree, &block, &sweep);
+            postings_sweep_block(postings, &block, &sweep);
         }
         position = (struct term_position){0};
     }

@@ -3,6 +3,7 @@
 #define QUORUM_SEARCH_TERMS_TERM_STORE_H
 
 #include "search/terms/postings.h"
+#include "search/terms/stems.h"
 #include "search/terms/term_index.h"
 
 enum { DOC_FREQUENCY_MAX = (1 << 24) - 1 };
@@ -19,8 +20,8 @@ struct term_index {
     const struct schema *schema;
     struct search_memory *memory;
     /* The postings of each TAG field at its position, and those of all TEXT fields after them. */
-    struct term_tree *trees;
-    struct term_tree stems;      /* see stems.h */
+    struct postings *postings;
+    struct stems stems;
     struct term_tree stop_words; /* the schema's own, folded */
     struct occurrence_format format;
     uint32_t *frequencies;    /* of the format */
@@ -34,9 +35,9 @@ struct term_index {
     struct term_figures figures;
 };
 
-static inline struct term_tree *term_index_words(const struct term_index *index)
+static inline struct postings *term_index_words(const struct term_index *index)
 {
-    return &index->trees[index->schema->fields_count];
+    return &index->postings[index->schema->fields_count];
 }
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/mem.h"
 #include "base/min_max.h"
 #include "search/terms/varint.h"
 
@@ -18,6 +19,7 @@ enum {
     INLINE_TEXT_BYTES_MAX = 64,
     LONG_TEXT = 255,
     PREFIX_BYTES = 8,
+    CACHE_LINE_BYTES = 64,
     STRETCH_BYTES = 16 * 1024, /* of a huge text, between two reports of steps */
     SEARCH_STEPS = 40,
 };
@@ -37,6 +39,7 @@ struct term_leaf {
 };
 
 struct term_page {
+    uint64_t prefix; /* of its first leaf */
     struct term_leaf *leaves;
     uint32_t count;
     uint32_t capacity;
@@ -92,8 +95,8 @@ static inline uint32_t number_of(const uint8_t *entry)
 /* The first bytes of a text as a number with the same order. It reads beyond a short text. */
 static inline uint64_t prefix_of(struct slice text)
 {
-    const uint64_t bytes = __builtin_bswap64(bytes_read_u64(text.bytes));
-    return text.size >= PREFIX_BYTES ? bytes : bytes & ~(UINT64_MAX >> (8 * text.size));
+    const unsigned half = 4 * (unsigned)min_u64(text.size, PREFIX_BYTES); /* 64 is too far */
+    return __builtin_bswap64(bytes_read_u64(text.bytes)) & ~(UINT64_MAX >> half >> half);
 }
 
 static void free_text(struct term_tree *tree, const uint8_t *entry)
@@ -184,43 +187,83 @@ static inline bool leaf_is_above(const struct term_leaf *leaf, const struct prob
     return entry_is_above(leaf->bytes, probe);
 }
 
-/* The last leaf that does not begin above the key, or else the first one. */
+static inline struct probe probe_of(struct term_key key, struct search_work *work)
+{
+    struct probe probe = {.key = key, .work = work};
+    const uint8_t *bytes = key.text.bytes;
+    const size_t size = min_u64(key.text.size, PREFIX_BYTES);
+    if (size >= 4) { /* two loads, which may overlap */
+        probe.prefix = __builtin_bswap64(
+            bytes_read_u32(bytes) | (uint64_t)bytes_read_u32(bytes + size - 4) << 8 * (size - 4));
+    }
+    for (size_t i = 0; size < 4 && i < size; i++) {
+        probe.prefix |= (uint64_t)bytes[i] << (56 - 8 * i);
+    }
+    return probe;
+}
+
+/* The last leaf that does not begin above the key, or else the first one. The outcome of a
+ * comparison cannot be predicted, so it becomes a mask and not a branch. */
 static struct term_position find_leaf(const struct term_tree *tree, const struct probe *probe)
 {
     uint32_t page = 0;
     for (uint32_t count = tree->pages_count; count > 1; count -= count / 2) {
-        page += leaf_is_above(tree->pages[page + count / 2].leaves, probe) ? 0 : count / 2;
+        const struct term_page *middle = &tree->pages[page + count / 2];
+        const bool is_above = __builtin_expect(middle->prefix != probe->prefix, 1)
+                                  ? middle->prefix > probe->prefix
+                                  : leaf_is_above(middle->leaves, probe);
+        page += ((uint32_t)is_above - 1) & count / 2;
     }
     const struct term_leaf *leaves = tree->pages[page].leaves;
     uint32_t leaf = 0;
     for (uint32_t count = tree->pages[page].count; count > 1; count -= count / 2) {
-        leaf += leaf_is_above(&leaves[leaf + count / 2], probe) ? 0 : count / 2;
+        mem_prefetch(&leaves[leaf + count / 4]);
+        mem_prefetch(&leaves[leaf + count / 2 + count / 4]);
+        leaf += ((uint32_t)leaf_is_above(&leaves[leaf + count / 2], probe) - 1) & count / 2;
+    }
+    for (size_t line = 0; line < leaves[leaf].size; line += CACHE_LINE_BYTES) {
+        mem_prefetch(leaves[leaf].bytes + line);
     }
     return (struct term_position){.page = page, .leaf = (uint16_t)leaf};
 }
 
+/* False may also mean that the leaf is the last of its page. */
+static bool is_leaf_of(const struct term_cursor *cursor, const struct probe *probe)
+{
+    const struct term_position position = cursor->position;
+    return position.page < cursor->tree->pages_count &&
+           position.leaf + 1u < cursor->tree->pages[position.page].count &&
+           leaf_is_above(leaf_at(cursor) + 1, probe) && !leaf_is_above(leaf_at(cursor), probe);
+}
+
+struct term_position term_tree_prefetch(const struct term_tree *tree, struct term_key key,
+                                        struct search_work *work)
+{
+    const struct probe probe = probe_of(key, work);
+    return tree->pages_count == 0 ? (struct term_position){0} : find_leaf(tree, &probe);
+}
+
 bool term_cursor_floor(struct term_cursor *cursor, struct term_key key)
 {
-    struct probe probe = {.key = key, .work = cursor->work};
-    for (size_t i = 0; i < min_u64(key.text.size, PREFIX_BYTES); i++) {
-        probe.prefix |= (uint64_t)key.text.bytes[i] << (56 - 8 * i);
-    }
+    const struct probe probe = probe_of(key, cursor->work);
     search_charge(cursor->work, SEARCH_STEPS);
     if (cursor->tree->pages_count == 0) {
         term_cursor_resume(cursor, (struct term_position){0});
         return false;
     }
-    cursor->position = find_leaf(cursor->tree, &probe);
-    const struct term_leaf *leaf = leaf_at(cursor);
-    size_t found = 0;
-    size_t offset = 0;
-    for (; offset < leaf->size && !entry_is_above(leaf->bytes + offset, &probe);
-         offset += entry_size(leaf->bytes + offset)) {
-        found = offset;
+    if (!is_leaf_of(cursor, &probe)) {
+        cursor->position = find_leaf(cursor->tree, &probe);
     }
-    cursor->position.offset = (uint16_t)found;
+    const uint8_t *bytes = leaf_at(cursor)->bytes;
+    const uint8_t *end = bytes + leaf_at(cursor)->size;
+    const uint8_t *found = bytes;
+    const uint8_t *entry = bytes;
+    for (; entry < end && !entry_is_above(entry, &probe); entry += entry_size(entry)) {
+        found = entry;
+    }
+    cursor->position.offset = (uint16_t)(found - bytes);
     load(cursor);
-    return offset > 0;
+    return entry > bytes;
 }
 
 void term_cursor_seek(struct term_cursor *cursor, struct slice text)
@@ -312,6 +355,7 @@ static void split_page(struct term_tree *tree, struct term_position *position)
     const uint32_t moved = tree->pages[position->page].count - kept;
     struct term_page *right = open_page(tree, position->page + 1, moved);
     memcpy(right->leaves, right[-1].leaves + kept, moved * sizeof(right->leaves[0]));
+    right->prefix = right->leaves[0].prefix;
     resize_page(tree, right - 1, kept);
     if (position->leaf >= kept) {
         position->page++;
@@ -319,10 +363,12 @@ static void split_page(struct term_tree *tree, struct term_position *position)
     }
 }
 
-/* Splits a leaf if it has become too large. The position follows its entry. */
+/* Ends a change of a leaf, and splits it if it has become too large. The position follows its
+ * entry. */
 static void split_leaf(struct term_tree *tree, struct term_position *position)
 {
     struct term_page *page = &tree->pages[position->page];
+    page->prefix = page->leaves[0].prefix;
     if (page->leaves[position->leaf].size <= LEAF_BYTES) {
         return;
     }
@@ -345,8 +391,8 @@ static void split_leaf(struct term_tree *tree, struct term_position *position)
     }
 }
 
-/* Removes a leaf that has become empty, or appends a small one to its predecessor. The position
- * follows its entry. */
+/* Ends a change of a leaf. It is removed if it is empty, or appended to its predecessor if both are
+ * small. The position follows its entry. */
 static void merge_leaf(struct term_tree *tree, struct term_position *position)
 {
     struct term_page *page = &tree->pages[position->page];
@@ -358,12 +404,13 @@ static void merge_leaf(struct term_tree *tree, struct term_position *position)
         splice(tree, leaf - 1, leaf[-1].size, 0, slice_of(leaf->bytes, leaf->size));
         resize_leaf(tree, leaf, 0);
     }
-    if (leaf->size > 0) {
-        return;
+    if (leaf->size == 0) {
+        memmove(leaf, leaf + 1, after * sizeof(*leaf));
+        resize_page(tree, page, page->count - 1);
     }
-    memmove(leaf, leaf + 1, after * sizeof(*leaf));
-    resize_page(tree, page, page->count - 1);
-    if (page->count == 0) {
+    if (page->count > 0) {
+        page->prefix = page->leaves[0].prefix;
+    } else {
         memmove(page, page + 1, (--tree->pages_count - position->page) * sizeof(*page));
     }
 }
@@ -385,20 +432,20 @@ static struct slice write_rest(uint8_t *entry, uint32_t number, struct slice val
     return slice_of(entry, entry_size(entry));
 }
 
-void term_tree_insert(struct term_tree *tree, struct term_key key, struct slice value,
-                      struct search_work *work)
+void term_tree_insert(struct term_tree *tree, struct term_cursor *cursor, struct term_key key,
+                      struct slice value)
 {
     uint8_t entry[ENTRY_BYTES_MAX];
-    write_text(tree, entry, key.text, work);
-    struct term_cursor cursor = term_cursor_of(tree, work);
-    if (term_cursor_floor(&cursor, key)) {
-        cursor.position.offset += cursor.size;
+    write_text(tree, entry, key.text, cursor->work);
+    if (term_cursor_floor(cursor, key)) {
+        cursor->position.offset += cursor->size;
     } else if (tree->pages_count == 0) {
         open_page(tree, 0, 1)->leaves[0] = (struct term_leaf){0};
     }
-    splice(tree, leaf_at(&cursor), cursor.position.offset, 0, write_rest(entry, key.number, value));
-    split_leaf(tree, &cursor.position);
-    search_charge(work, SEARCH_STEPS);
+    splice(tree, leaf_at(cursor), cursor->position.offset, 0, write_rest(entry, key.number, value));
+    split_leaf(tree, &cursor->position);
+    search_charge(cursor->work, SEARCH_STEPS);
+    load(cursor);
 }
 
 void term_tree_replace(struct term_tree *tree, struct term_cursor *cursor, uint32_t number,

@@ -64,8 +64,12 @@ static inline bool term_cursor_has_text(const struct term_cursor *cursor, struct
 }
 
 /* Goes to the last entry that is not above the key. False: there is none, and the cursor is at the
- * beginning of the tree. */
+ * beginning of the tree. It is faster if the cursor's position is already in the right leaf. */
 bool term_cursor_floor(struct term_cursor *cursor, struct term_key key);
+
+/* Begins to fetch the leaf of a key into the cache, and returns its position. */
+struct term_position term_tree_prefetch(const struct term_tree *tree, struct term_key key,
+                                        struct search_work *work);
 
 /* Goes to the first entry whose text is not below this one. */
 void term_cursor_seek(struct term_cursor *cursor, struct slice text);
@@ -77,9 +81,9 @@ void term_cursor_resume(struct term_cursor *cursor, struct term_position positio
 /* The cursor has to be at an entry. */
 void term_cursor_next(struct term_cursor *cursor);
 
-/* Adds a key that is not there yet. */
-void term_tree_insert(struct term_tree *tree, struct term_key key, struct slice value,
-                      struct search_work *work);
+/* Adds a key that is not there yet, and moves the cursor to it. */
+void term_tree_insert(struct term_tree *tree, struct term_cursor *cursor, struct term_key key,
+                      struct slice value);
 
 /* Changes the cursor's entry, which keeps its place in the order. The value is not in the tree. */
 void term_tree_replace(struct term_tree *tree, struct term_cursor *cursor, uint32_t number,

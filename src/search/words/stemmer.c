@@ -9,18 +9,32 @@
 
 enum { STEMMED_BYTES_MIN = 4 };
 
-void stemmer_stem(uint8_t language, struct slice word, struct buf *out)
+void stemmer_run(struct stemmer *stemmer, uint8_t language, struct slice word, struct buf *out)
 {
     if (word.size < STEMMED_BYTES_MIN || word.size > STEMMED_BYTES_MAX || !utf8_is_valid(word)) {
         buf_append_slice(out, word);
         return;
     }
-    /* A stemmer has state. Creating one costs about as much as stemming a word. */
-    struct sb_stemmer *stemmer = sb_stemmer_new(language_name(language), NULL);
-    ASSERT(stemmer != NULL);
-    const sb_symbol *bytes = sb_stemmer_stem(stemmer, word.bytes, (int)word.size);
+    if (stemmer->algorithm == NULL || stemmer->language != language) {
+        stemmer_deinit(stemmer);
+        *stemmer = (struct stemmer){sb_stemmer_new(language_name(language), NULL), language};
+        ASSERT(stemmer->algorithm != NULL);
+    }
+    const sb_symbol *bytes = sb_stemmer_stem(stemmer->algorithm, word.bytes, (int)word.size);
     ASSERT(bytes != NULL);
-    const struct slice stem = slice_of(bytes, (size_t)sb_stemmer_length(stemmer));
+    const struct slice stem = slice_of(bytes, (size_t)sb_stemmer_length(stemmer->algorithm));
     buf_append_slice(out, stem.size == 0 || stem.size > STEMMED_BYTES_MAX ? word : stem);
-    sb_stemmer_delete(stemmer);
+}
+
+void stemmer_deinit(struct stemmer *stemmer)
+{
+    sb_stemmer_delete(stemmer->algorithm);
+    stemmer->algorithm = NULL;
+}
+
+void stemmer_stem(uint8_t language, struct slice word, struct buf *out)
+{
+    struct stemmer stemmer = {0};
+    stemmer_run(&stemmer, language, word, out);
+    stemmer_deinit(&stemmer);
 }

@@ -10,4 +10,14 @@ enum { STEMMED_BYTES_MAX = 120 };
 /* Appends the stem of a folded word. That is the word itself where RediSearch would not stem it. */
 void stemmer_stem(uint8_t language, struct slice word, struct buf *out);
 
+/* Saves setting up an algorithm for each of many words. Zeroed memory is ready. */
+struct stemmer {
+    struct sb_stemmer *algorithm;
+    uint8_t language;
+};
+
+/* As stemmer_stem. */
+void stemmer_run(struct stemmer *stemmer, uint8_t language, struct slice word, struct buf *out);
+void stemmer_deinit(struct stemmer *stemmer);
+
 #endif

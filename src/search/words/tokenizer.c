@@ -3,6 +3,7 @@
 
 #include <utf8proc.h>
 
+#include "base/bytes.h"
 #include "base/min_max.h"
 #include "base/utf8.h"
 
@@ -171,9 +172,37 @@ static unsigned skip_word(struct tokenizer *tokenizer)
     return classes;
 }
 
+/* How many of 16 bytes are lower-case ASCII letters before any other byte. It has no branches,
+ * because the end of a word cannot be predicted. */
+static inline size_t count_small_letters(const uint8_t *bytes)
+{
+    const uint64_t ones = UINT64_MAX / 0xff;
+    size_t counts[2];
+    for (size_t i = 0; i < 2; i++) {
+        const uint64_t eight = bytes_read_u64(bytes + 8 * i);
+        const uint64_t low = eight & 0x7f * ones;
+        const uint64_t others =
+            (eight | ~(low + (0x80 - 'a') * ones) | (low + (0x7f - 'z') * ones)) & 0x80 * ones;
+        counts[i] = ((size_t)__builtin_ctzll(others >> 7 | (uint64_t)1 << 63) + 1) / 8;
+    }
+    return counts[0] + counts[0] / 8 * counts[1];
+}
+
 bool tokenizer_next(struct tokenizer *tokenizer, struct token *out)
 {
+    enum { WINDOW_BYTES = 17 };
     skip_separators(tokenizer);
+    if (tokenizer->text.size - tokenizer->offset >= WINDOW_BYTES) {
+        const uint8_t *bytes = tokenizer->text.bytes + tokenizer->offset;
+        const size_t size = count_small_letters(bytes);
+        if (word_is_separator(bytes[size])) {
+            *out =
+                (struct token){slice_of(bytes, size), tokenizer->offset, tokenizer->offset + size};
+            tokenizer->offset += size;
+            charge(tokenizer->work, 4);
+            return true;
+        }
+    }
     if (tokenizer->offset == tokenizer->text.size) {
         return false;
     }
