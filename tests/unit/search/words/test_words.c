@@ -1,0 +1,93 @@
+/* test_words.c -- languages, the tokenizer, stop words and the stemmer. */
+#include "lib/unit.h"
+#include "search/language.h"
+#include "search/words/stemmer.h"
+#include "search/words/tokenizer.h"
+
+static bool splits_into(const char *text, const char *expected)
+{
+    struct tokenizer tokenizer = {.text = slice_of_string(text)};
+    struct buf words = {0};
+    struct token token;
+    while (tokenizer_next(&tokenizer, &token)) {
+        buf_append_slice(&words, token.word);
+        buf_append_byte(&words, '|');
+    }
+    const bool is_equal = slice_equals(buf_slice(&words), slice_of_string(expected));
+    buf_deinit(&words);
+    tokenizer_deinit(&tokenizer);
+    return is_equal;
+}
+
+UNIT_TEST(words, splits_unescapes_and_folds)
+{
+    CU_ASSERT(splits_into("", ""));
+    CU_ASSERT(splits_into(" ,.\\", ""));
+    CU_ASSERT(splits_into("Hello, wide_World-42!\nnext\tline", "hello|wide_world|42|next|line|"));
+    CU_ASSERT(splits_into("a\\-b c\\ d e\\\\ f\\g\\", "a-b|c d|e\\|fg|"));
+    CU_ASSERT(splits_into("ÄPFEL Ⱥ ПРИВЕТ 日本語", "äpfel|ⱥ|привет|日本語|"));
+    CU_ASSERT(splits_into("A\xff\xc3 \xe2\x82", "a\xff\xc3|\xe2\x82|"));
+}
+
+UNIT_TEST(words, ends_a_word_at_each_separator_at_each_offset)
+{
+    for (unsigned byte = 1; byte < 256; byte++) {
+        const bool separates = byte < ' ' || byte == 0x7f ||
+                               strchr(" ,./(){}[]:;~!@#$%^&*-=+|'`\"<>?", (int)byte) != NULL;
+        for (size_t offset = 1; offset < 20; offset++) {
+            uint8_t text[24];
+            memset(text, offset % 2 == 0 ? 'a' : 'z', sizeof(text));
+            text[offset] = (uint8_t)byte;
+            struct tokenizer tokenizer = {.text = slice_of(text, sizeof(text))};
+            struct token token = {0};
+            CU_ASSERT(tokenizer_next(&tokenizer, &token));
+            CU_ASSERT(token.begin == 0 && token.end == (separates ? offset : sizeof(text)));
+            CU_ASSERT(byte < 'A' || byte > 'Z' || token.word.bytes[offset] == byte + 32);
+            tokenizer_deinit(&tokenizer);
+        }
+    }
+}
+
+UNIT_TEST(words, knows_stop_words)
+{
+    struct slice all = SLICE_LITERAL("a is the an and are as at be but by for if in into it no not "
+                                     "of on or such that their then there these they this to was "
+                                     "will with");
+    const struct slice own[] = {SLICE_LITERAL("FÜR")};
+    const struct schema usual = {0};
+    const struct schema custom = {.has_own_stop_words = true, .stop_words = {own, 1}};
+    for (struct slice word = slice_take_word(&all); word.size > 0; word = slice_take_word(&all)) {
+        CU_ASSERT(word_is_stop_word(&usual, word) && !word_is_stop_word(&custom, word));
+    }
+    CU_ASSERT(!word_is_stop_word(&usual, SLICE_LITERAL("")));
+    CU_ASSERT(!word_is_stop_word(&usual, SLICE_LITERAL("na")));
+    CU_ASSERT(word_is_stop_word(&custom, SLICE_LITERAL("für")));
+    CU_ASSERT(!word_is_stop_word(&custom, SLICE_LITERAL("fü")));
+    CU_ASSERT(!word_is_stop_word(&custom, SLICE_LITERAL("fürs")));
+}
+
+static bool stems_to(const char *language, const char *word, const char *expected)
+{
+    uint8_t number = 0;
+    struct buf stem = {0};
+    CU_ASSERT(language_find(slice_of_string(language), &number, &(struct search_error){0}));
+    stemmer_stem(number, slice_of_string(word), &stem);
+    const bool is_equal = slice_equals(buf_slice(&stem), slice_of_string(expected));
+    buf_deinit(&stem);
+    return is_equal;
+}
+
+UNIT_TEST(words, stems_in_every_language)
+{
+    CU_ASSERT(stems_to("English", "running", "run"));
+    CU_ASSERT(stems_to("english", "its", "its"));
+    CU_ASSERT(stems_to("english", "\xffrunning", "\xffrunning"));
+    CU_ASSERT(stems_to("GERMAN", "häuser", "haus"));
+    for (uint32_t i = 0; i <= LANGUAGES; i++) {
+        CU_ASSERT(language_name(i) == NULL ? i == 4 || i == LANGUAGES
+                                           : stems_to(language_name(i), "12345", "12345"));
+    }
+    struct search_error error = {0};
+    CU_ASSERT(!language_find(SLICE_LITERAL("Chinese"), &(uint8_t){0}, &error));
+    CU_ASSERT(strstr(error.text, "chinese is not supported") != NULL);
+}
