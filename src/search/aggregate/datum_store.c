@@ -3,7 +3,6 @@
 
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "search/search_memory.h"
 
 enum {
     CHUNK_BYTES_MIN = 1024,
@@ -82,17 +81,34 @@ void datum_store_deinit(struct datum_store *store, struct search_work *work)
     *store = (struct datum_store){0};
 }
 
+static void free_in_pieces(void *block, size_t size, struct search_work *work)
+{
+    discard(block, size > FREED_AT_ONCE_BYTES ? size : 0, work);
+    mem_free(block);
+}
+
 void *datum_block_grow(void *block, size_t size, size_t new_size, struct search_work *work)
 {
-    struct search_memory uncounted = {0};
-    return search_reserve(work, new_size - size) ? search_resize(&uncounted, block, size, new_size)
-                                                 : NULL;
+    /* glibc maps every block of 32 MB, and grows it without copying. */
+    enum { MAPPED_BYTES = 32 * 1024 * 1024, PIECE_BYTES = 64 * 1024 };
+    if (!search_reserve(work, new_size - size)) {
+        return NULL;
+    }
+    if (size <= PIECE_BYTES || size >= MAPPED_BYTES) {
+        return mem_realloc(block, new_size);
+    }
+    uint8_t *grown = mem_alloc(new_size);
+    for (size_t done = 0; done < size; done += PIECE_BYTES) {
+        memcpy(grown + done, (uint8_t *)block + done, min_u64(size - done, PIECE_BYTES));
+        search_charge(work, PIECE_BYTES / 4);
+    }
+    free_in_pieces(block, size, work);
+    return grown;
 }
 
 void datum_block_free(void *block, size_t size, struct search_work *work)
 {
-    discard(block, size > FREED_AT_ONCE_BYTES ? size : 0, work);
-    mem_free(block);
+    free_in_pieces(block, size, work);
     search_release(work, size);
 }
 

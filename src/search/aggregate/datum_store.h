@@ -23,7 +23,7 @@ void datum_store_clear(struct datum_store *store);
 /* Frees all values, and releases the reservation unless work is NULL. It may pause. */
 void datum_store_deinit(struct datum_store *store, struct search_work *work);
 
-/* Grows a block that may be NULL, and reserves the growth. A large block is not copied. NULL: the
+/* Grows a block that may be NULL, and reserves the growth. It may pause. NULL: the
  * work was stopped, and the block is unchanged. */
 void *datum_block_grow(void *block, size_t size, size_t new_size, struct search_work *work);
 
