@@ -13,8 +13,6 @@ enum {
     EXPRESSION_TEXT_BYTES_MAX = 64 * 1024,
     EXPRESSION_DEPTH_MAX = 128,
     EXPRESSION_PROPERTIES_MAX = 256,
-    /* Of all texts and arrays that the functions make in one evaluation. */
-    EXPRESSION_RESULT_BYTES_MAX = 16 * 1024 * 1024,
 };
 
 struct expression;

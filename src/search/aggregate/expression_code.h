@@ -3,7 +3,6 @@
 #ifndef QUORUM_SEARCH_AGGREGATE_EXPRESSION_CODE_H
 #define QUORUM_SEARCH_AGGREGATE_EXPRESSION_CODE_H
 
-#include "search/aggregate/expression.h"
 #include "search/aggregate/functions.h"
 
 enum operation {

@@ -1,10 +1,11 @@
 /* expression_parse.c -- compiles the text of an expression by precedence climbing. */
-#include "search/aggregate/expression_code.h"
+#include "search/aggregate/expression.h"
 
 #include <math.h>
 
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "search/aggregate/expression_code.h"
 
 enum precedence {
     PRECEDENCE_OR,

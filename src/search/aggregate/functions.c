@@ -6,17 +6,16 @@
 #include "base/elementary.h"
 #include "base/trigonometry.h"
 #include "search/aggregate/calendar.h"
-#include "search/aggregate/expression.h"
 
 enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
 
 static void *take(struct function_call *call, size_t size)
 {
     *call->bytes += size;
-    if (*call->bytes > EXPRESSION_RESULT_BYTES_MAX) {
+    if (*call->bytes > FUNCTION_RESULT_BYTES_MAX) {
         search_fail(call->error,
                     "ERR the results of an expression exceed %d bytes in %s(); use shorter values",
-                    EXPRESSION_RESULT_BYTES_MAX, call->function->name);
+                    FUNCTION_RESULT_BYTES_MAX, call->function->name);
         return NULL;
     }
     return datum_store_take(call->store, size, call->work);

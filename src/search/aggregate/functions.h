@@ -5,6 +5,9 @@
 #include "search/aggregate/datum.h"
 #include "search/search_error.h"
 
+/* Of all texts and arrays that the functions make in one evaluation of an expression. */
+enum { FUNCTION_RESULT_BYTES_MAX = 16 * 1024 * 1024 };
+
 struct function_call {
     const struct function *function;
     const struct datum *arguments;
