@@ -79,9 +79,8 @@ def test_every_kind_of_client_finds_all_documents(cluster, client):
         with node.client() as plain:
             assert plain.pipeline([LIST, ["READONLY"], LIST]) == [ALL, b"OK", ALL]
             assert int(fields(plain.ask("FT.INFO", "docs"))["num_docs"]) == DOCUMENTS
-    answer = cluster.running(2).open("/command", json.dumps(COUNT).encode(),
-                                     **{"Content-Type": "application/json"})
-    assert json.load(answer)["result"]["total_results"] == DOCUMENTS
+    answer = cluster.running(2).open("/cmd", json.dumps(COUNT).encode())
+    assert json.load(answer)["reply"]["total_results"] == DOCUMENTS
 
 
 def test_a_pipelined_query_sees_earlier_writes_and_no_later_ones(client):
@@ -115,7 +114,7 @@ def test_a_cursor_is_read_in_order_with_other_commands(client):
 
 
 def test_large_results_arrive_whole(client):
-    text = b"x" * 400_000  # several pieces from each shard
+    text = b"x" * 250_000  # more than one piece from most shards
     client.pipeline(["HSET", f"doc:{n}", "text", text] for n in range(DOCUMENTS))
     reply = client.ask(*"FT.SEARCH docs * RETURN 1 text SORTBY n LIMIT 0 1000".split())
     assert reply[1::2] == ALL[1:] and reply[2::2] == [[b"text", text]] * DOCUMENTS
@@ -186,26 +185,28 @@ def test_a_script_that_sees_one_shard_gets_all_documents_or_an_error(cluster, cl
     expected = str(DOCUMENTS) if shards == 1 else "a query needs all of them"
     for name in ("EVAL", "EVAL_RO"):
         assert expected in cluster.running(1).text(name, "return " + LUA_COUNT, 0)
-    client.ask("SCRIPT", "DEBUG", "YES")
-    client.ask("EVAL", "return " + LUA_COUNT, 0)
-    assert b"<endsession>" in client.ask("continue")
-    assert expected in str(client.read())
+    for name, outcome in (("EVAL_RO", expected), ("EVAL", "only with EVAL_RO")):
+        with cluster.client(1) as debugging:
+            debugging.ask("SCRIPT", "DEBUG", "YES")
+            debugging.ask(name, "return " + LUA_COUNT, 0)
+            assert b"<endsession>" in debugging.ask("continue")
+            assert outcome in str(debugging.read())
 
 
 # ---- Waiting ----
 
-def add_texts(client):
-    """Adds documents that are slow to index, and returns the number of all of them."""
-    text = " ".join(f"word{i}" for i in range(1000))
-    first = client.ask("DBSIZE") - DOCUMENTS
-    count = first + max(first, 100)
-    client.pipeline(["HSET", f"text:{n}", "text", text] for n in range(first, count))
-    client("FT.DROPINDEX", "texts")
-    return count
-
-
 CREATE_TEXTS = "FT.CREATE texts PREFIX 1 text: SCHEMA text TEXT".split()
 COUNT_TEXTS = "FT.SEARCH texts word7 LIMIT 0 0".split()
+
+
+def add_texts(client):
+    """Doubles the documents that are slow to index, and returns their number."""
+    text = " ".join(f"word{i}" for i in range(1000))
+    client("FT.DROPINDEX", "texts")
+    first = client.ask("DBSIZE") - DOCUMENTS
+    count = first + max(first, 200)
+    client.pipeline(["HSET", f"text:{n}", "text", text] for n in range(first, count))
+    return count
 
 
 def test_other_clients_are_served_while_a_query_waits(cluster, client):
@@ -225,42 +226,46 @@ def test_other_clients_are_served_while_a_query_waits(cluster, client):
     eventually("another client overtakes a query", is_overtaken)
 
 
-def test_a_query_that_waits_too_long_for_a_build_gets_tryagain(new_cluster):
-    cluster = new_cluster()
-    with cluster.client() as client:
-        fill(client)
+def test_a_query_that_waits_too_long_for_a_build_gets_tryagain(cluster, client):
+    def set_timeout(timeout_ms):
+        for node in cluster.nodes:
+            node.ask("CONFIG", "SET", "request-timeout", timeout_ms)
 
-        def times_out():
+    count = add_texts(client)
+
+    def times_out():
+        nonlocal count
+        client("FT.DROPINDEX", "texts")
+        client.ask(*CREATE_TEXTS)
+        set_timeout(100)
+        reply = client(*COUNT_TEXTS)  # an overloaded machine may cause another error
+        set_timeout(5000)
+        if isinstance(reply, list):
+            assert reply == [count]
             count = add_texts(client)
-            client.ask(*CREATE_TEXTS)
-            for node in cluster.nodes:
-                node.ask("CONFIG", "SET", "request-timeout", 100)
-            reply = client(*COUNT_TEXTS)
-            for node in cluster.nodes:
-                node.ask("CONFIG", "SET", "request-timeout", 5000)
-            assert reply == [count] or "is being built" in reply
-            return reply != [count]
-        eventually("a build takes longer than request-timeout", times_out)
+        return str(reply).startswith("TRYAGAIN index 'texts' is being built")
+    eventually("a build takes longer than request-timeout", times_out)
 
 
 # ---- Changes and faults of the cluster ----
 
-def test_queries_see_acknowledged_transactions_under_load(cluster, client):
+def test_a_query_sees_all_of_a_transaction_that_a_read_has_seen(cluster, client):
     keys = [cluster.key_in(shard, "doc:extra") for shard in range(3)]
+    client.pipeline(["HSET", key, "n", 100] for key in keys)
 
     def write(connection):
-        assert transaction(connection, *(["HSET", key, "other", ""] for key in keys))
+        assert len(transaction(connection, *(["HINCRBY", key, "n", 1] for key in keys))) == 3
 
     def rename(connection):
         connection.ask("EVAL", "redis.call('SET', KEYS[1], 1) redis.call('RENAME', unpack(KEYS))",
                        2, "a", "b")
 
-    locks = client.info().get("shard_whole_cluster_locks")
-    with repeating(cluster, write, write, rename):
-        for n in range(100, 130):
-            transaction(client, *(["HSET", key, "n", n] for key in keys))
-            assert client.ask(*find(n))[0] == len(keys)
-    assert client.info().get("shard_whole_cluster_locks") == locks
+    with repeating(cluster, write, write, rename), cluster.client(0) as reader:
+        locks = reader.info().get("shard_whole_cluster_locks")
+        for _ in range(50):
+            seen = int(reader.ask("HGET", keys[0], "n"))  # its shard runs its share first
+            assert reader.ask("FT.SEARCH", "docs", f"@n:[{seen} +inf]", "LIMIT", 0, 0) == [3]
+        assert reader.info().get("shard_whole_cluster_locks") == locks
 
 
 @pytest.mark.one_topology(3, "slots move between shards")

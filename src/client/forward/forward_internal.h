@@ -6,6 +6,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/forward/large_replies.h"
+#include "client/forward/search_round.h"
 #include "client/request/request.h"
 #include "client/stats/slow_log.h"
 #include "replica/call/calls.h"
@@ -121,26 +122,6 @@ struct step {
     size_t tape_size;
     uint64_t number; /* SCAN's cursor, the number in CLIENT SESSION, or EXEC's count of replies */
     bool opens_exec; /* in a pipeline: the tape has the shares whose replies are in an array */
-};
-
-/* Of one search round (run_search.h). */
-enum { SEARCHES_MAX = 64 };
-
-struct searched_shard {
-    struct open_call *call;
-    struct large_replies large;
-    struct slice parts; /* those that were not merged yet */
-};
-
-struct search_round {
-    struct bytes_reader questions; /* that have no reply yet */
-    struct search_job *job;        /* that merges the parts of the first one */
-    struct buf reply;
-    bool has_merged;
-    size_t item;       /* of the first question, if the questions are items */
-    uint64_t since_us; /* when that item's time began */
-    uint32_t shards_count;
-    struct searched_shard shards[LIMIT_SHARDS];
 };
 
 enum run_form {
@@ -539,9 +520,6 @@ void run_allow_time(struct run *run, uint32_t divisor);
 struct open_call *run_send(struct run *run, uint32_t shard, const struct call *call);
 /* False: some are missing. Those that are left may end in the middle of a reply. */
 bool run_take_replies(struct run *run, struct share *share, const struct call_answer *answer);
-
-/* Adds the slots that an answer covers. False: some of them were covered already. */
-bool run_add_slots(struct slot_set *covered, const struct call_answer *answer);
 
 void run_lock(struct run *run, struct share *share);
 /* Ends a lock of that origin if its call, which may be NULL, may have taken effect. */

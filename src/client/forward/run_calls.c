@@ -121,18 +121,6 @@ bool run_take_replies(struct run *run, struct share *share, const struct call_an
            (answer->whole_size == 0 || is_fetched);
 }
 
-bool run_add_slots(struct slot_set *covered, const struct call_answer *answer)
-{
-    struct slot_set slots;
-    struct bytes_reader reader = bytes_reader_of(answer->slots);
-    slot_set_decode(&reader, &slots);
-    if (reader.bad || slot_set_overlaps(covered, &slots)) {
-        return false;
-    }
-    slot_set_add(covered, &slots);
-    return true;
-}
-
 /* ---- Locks ---- */
 
 void run_unlock(struct replica *replica, const struct call_origin *origin,

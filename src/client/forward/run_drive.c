@@ -100,9 +100,13 @@ static bool cover_all_slots(const struct run *run)
 {
     struct slot_set all = {{0}};
     for (uint32_t i = 0; i < run->shares_count; i++) {
-        if (!run_add_slots(&all, run->shares[i]->answer)) {
+        struct slot_set slots;
+        struct bytes_reader reader = bytes_reader_of(run->shares[i]->answer->slots);
+        slot_set_decode(&reader, &slots);
+        if (reader.bad || slot_set_overlaps(&all, &slots)) {
             return false;
         }
+        slot_set_add(&all, &slots);
     }
     return slot_set_count(&all) == HASH_SLOTS;
 }

@@ -167,11 +167,9 @@ static void fetch_pieces(struct run *run)
     }
 }
 
-/* Refuses the run unless the answers have the parts of all slots. */
+/* Refuses the run unless every shard has sent its parts. */
 static void take_answers(struct run *run)
 {
-    struct slot_set covered = {{0}};
-    bool is_disjoint = true;
     for (uint32_t i = 0; i < run->search->shards_count; i++) {
         struct searched_shard *shard = &run->search->shards[i];
         const struct call_answer *answer = calls_answer(shard->call);
@@ -184,17 +182,26 @@ static void take_answers(struct run *run)
             run_refuse(run, is_lost ? CALL_LOST : answer->outcome, calls_shard(shard->call));
         }
         shard->parts = shard->large.is_whole ? buf_slice(&shard->large.bytes) : answer->replies;
-        is_disjoint &= run_add_slots(&covered, answer);
         run->token = max_u64(run->token, answer->token);
-    }
-    if (!is_disjoint || slot_set_count(&covered) != HASH_SLOTS) {
-        run_refuse(run, CALL_MOVED, SHARD_FIRST);
     }
 }
 
 /* ---- Merging ---- */
 
 enum merging { MERGING_IS_DONE, MERGING_WAITS, MERGING_LACKS_PART, MERGING_IS_REFUSED };
+
+static bool cover_each_slot_once(struct text_list parts)
+{
+    struct slot_set covered = {{0}};
+    for (uint32_t i = 0; i < parts.count; i++) {
+        struct slot_set slots;
+        if (!search_part_slots(parts.items[i], &slots) || slot_set_overlaps(&covered, &slots)) {
+            return false;
+        }
+        slot_set_add(&covered, &slots);
+    }
+    return slot_set_count(&covered) == HASH_SLOTS;
+}
 
 /* A shard's error becomes the reply. */
 static enum merging merge_parts(struct run *run, struct command_context *context)
@@ -215,6 +222,10 @@ static enum merging merge_parts(struct run *run, struct command_context *context
             return MERGING_IS_DONE;
         }
         parts[i] = reply_take(&parts[i]).text;
+    }
+    if (!cover_each_slot_once((struct text_list){parts, round->shards_count})) {
+        run_refuse(run, CALL_MOVED, SHARD_FIRST);
+        return MERGING_IS_REFUSED;
     }
     replica_prepare_read(run->replica, context);
     context->user = login_user(run->session);

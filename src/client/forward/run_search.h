@@ -1,7 +1,8 @@
 /* run_search.h -- private: queries, which ask every shard for its part and merge the parts here.
  *
  * A SEARCH ROUND sends one READ with a few queries to each shard (replica/call/call_query.h). It
- * takes no locks, and counts only if the answers cover every slot exactly once. It serves:
+ * takes no locks, and the parts of a query count only if they cover every slot exactly once. It
+ * serves:
  *
  *   - the oldest commands of the queue, if they are queries;
  *   - the searches of a transaction, and the first search of a script. Their replies go to

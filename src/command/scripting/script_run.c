@@ -59,6 +59,7 @@ struct running {
 #define SEARCH_AND_WRITE                                                                           \
     "ERR A script or transaction cannot both write and search, because each node has its own "     \
     "indexes: search first, and pass the keys to a separate script"
+#define SEARCH_IN_DEBUGGER "ERR Under the debugger, a script can search only with EVAL_RO"
 #define SEARCH_OF_ONE_SHARD                                                                        \
     "ERR This script sees only one shard, but a query needs all of them. Send the script to the "  \
     "plain port without the debugger, or send the query by itself"
@@ -168,7 +169,7 @@ static const char *find_refusal_of_search(struct running *running, const struct 
     }
     running->has_searched = true;
     if (find_refusal_of_fact(running, command) != NULL || context->search == NULL) {
-        return SEARCH_AND_WRITE;
+        return script_engine_has_debugger(context->scripts) ? SEARCH_IN_DEBUGGER : SEARCH_AND_WRITE;
     }
     return command_is_query(command) && !keyspace_serves_all(context->keyspace)
                ? SEARCH_OF_ONE_SHARD

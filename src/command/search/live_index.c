@@ -63,11 +63,9 @@ void live_index_note_key(struct live_index *index, struct slice key, const struc
         (index->build.is_running && !keyspace_scan_is_past(keyspace, index->build.cursor, key))) {
         return;
     }
-    /* No query sees a hidden key, and every instant ends when other slots are hidden. */
-    if (!keyspace_hides(keyspace, key)) {
-        key_versions_keep(&index->versions, key,
-                          item != NULL && is_document_type(index, item) ? item : NULL);
-    }
+    /* A key that is hidden now may have been visible at the instant of a part. */
+    key_versions_keep(&index->versions, key,
+                      item != NULL && is_document_type(index, item) ? item : NULL);
     if (!add_mark(index, key) || index->marks.count == 1) {
         return;
     }

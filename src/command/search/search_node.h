@@ -11,6 +11,7 @@
 #include "command/search/search_site.h"
 
 struct search_node;
+struct slot_set;
 
 /* The host is copied. */
 struct search_node *search_node_create(const struct search_host *host, uint64_t seed);
@@ -66,6 +67,9 @@ bool search_job_is_done(const struct search_job *job);
 
 /* Abandons a job at any time. Accepts NULL. */
 void search_job_end(struct search_job *job);
+
+/* The slots that its shard served at the instant of such a bulk string. False: it is malformed. */
+MUST_CHECK bool search_part_slots(struct slice part, struct slot_set *out);
 
 /* Replies to the command of the context, from the bulk strings of all shards. It copies them, and
  * treats context->job as the handlers do; a later call for the same job ignores them. Of the node's

@@ -2,6 +2,7 @@
 #ifndef QUORUM_COMMAND_SEARCH_SEARCH_NODE_INTERNAL_H
 #define QUORUM_COMMAND_SEARCH_SEARCH_NODE_INTERNAL_H
 
+#include "base/slot_set.h"
 #include "command/search/live_index.h"
 #include "command/search/search_node.h"
 #include "kv/keyspace/watcher.h"
@@ -43,6 +44,13 @@ enum job_state {
 /* Why a stage was stopped without an error. */
 enum job_interruption { JOB_UNINTERRUPTED, JOB_MUST_WAIT, JOB_MUST_RESTART };
 
+/* A part for another node names the slots of its instant, so that a move need not restart it. */
+struct part_slots {
+    struct slot_set served;
+    struct slot_set hidden;
+    bool has_hidden;
+};
+
 struct search_job {
     struct list link;
     struct search_node *node;
@@ -80,8 +88,9 @@ struct search_job {
     /* These outlive the instant, so that the part can be checked before it is used. */
     bool has_seen_index;
     uint64_t hidden_changes;
-    int64_t next_expiry_ms; /* of all documents at the instant */
-    int64_t horizon_ms;     /* what expires until then must not be returned (keyspace_probe.h) */
+    struct part_slots *slots; /* NULL: the job also makes the reply */
+    int64_t next_expiry_ms;   /* of all documents at the instant */
+    int64_t horizon_ms;       /* what expires until then must not be returned (keyspace_probe.h) */
 };
 
 /* ---- search_node.c ---- */
@@ -106,6 +115,10 @@ void search_job_run(struct search_job *job, uint64_t end_us);
 
 /* Lets a job read its index: at the instant of the sync that was reached, or else at present. */
 void search_job_admit(struct search_job *job);
+/* Sets job.slots, if it has them, to the present ones. */
+void search_job_note_slots(struct search_job *job);
+/* The slots whose keys must not match; NULL: none. */
+const struct slot_set *search_job_hidden_slots(const struct search_job *job);
 void search_job_stop_reading(struct search_job *job);
 
 /* Whether the part that it has or is collecting must not be used. */

@@ -67,6 +67,33 @@ static void count_bytes(struct search_job *job)
 
 /* ---- The index ---- */
 
+void search_job_note_slots(struct search_job *job)
+{
+    struct part_slots *slots = job->slots;
+    if (slots == NULL) {
+        return;
+    }
+    const struct slot_set *served = keyspace_served_slots(job->node->site.keyspace);
+    const struct slot_set *hidden = keyspace_hidden_slots(job->node->site.keyspace);
+    if (served == NULL) {
+        memset(&slots->served, 0xff, sizeof(slots->served));
+    } else {
+        slots->served = *served;
+    }
+    slots->has_hidden = hidden != NULL;
+    if (slots->has_hidden) {
+        slots->hidden = *hidden;
+    }
+}
+
+const struct slot_set *search_job_hidden_slots(const struct search_job *job)
+{
+    if (job->slots == NULL) {
+        return keyspace_hidden_slots(job->node->site.keyspace);
+    }
+    return job->slots->has_hidden ? &job->slots->hidden : NULL;
+}
+
 void search_job_admit(struct search_job *job)
 {
     struct live_index *index = job->index;
@@ -79,6 +106,7 @@ void search_job_admit(struct search_job *job)
     job->is_reader = true;
     job->has_seen_index = true;
     job->hidden_changes = job->node->hidden_changes;
+    search_job_note_slots(job);
     job->next_expiry_ms = search_index_next_expiry(index->contents, NULL);
 }
 
@@ -97,7 +125,8 @@ bool search_job_is_outdated(const struct search_job *job)
     }
     return (job->next_expiry_ms <= job->horizon_ms &&
             job->next_expiry_ms <= keyspace_due_ms(job->node->site.keyspace)) ||
-           (!job->is_finishing && job->hidden_changes != job->node->hidden_changes);
+           (!job->is_finishing && job->slots == NULL &&
+            job->hidden_changes != job->node->hidden_changes);
 }
 
 void search_job_explain_wait(struct search_job *job)
@@ -352,6 +381,10 @@ struct search_job *search_job_create(const struct command_context *context,
     if (index != NULL) {
         index->references++;
     }
+    if (context->wants_part) {
+        job->slots = mem_alloc(sizeof(*job->slots));
+        search_job_note_slots(job);
+    }
     keep_texts(job, context, parts);
     list_init(&job->instant.link);
     list_push_back(&node->jobs, &job->link);
@@ -378,6 +411,7 @@ void search_job_end(struct search_job *job)
     job->node->jobs_count--;
     list_remove(&job->link);
     schema_destroy(job->schema);
+    mem_free(job->slots);
     mem_free(job->texts);
     mem_free(job);
 }

@@ -91,7 +91,7 @@ bool search_run_find(struct search_run *run, const struct index_search *search, 
         return false;
     }
     struct index_search visible = *search;
-    visible.hidden = keyspace_hidden_slots(job->task.site->keyspace);
+    visible.hidden = search_job_hidden_slots(job);
     const uint64_t steps_before = run->work->steps;
     const bool is_found =
         search_index_find(job->index->contents, &visible, out, run->work, run->error);
@@ -123,6 +123,7 @@ bool search_run_describe(struct search_run *run, struct index_state *out)
         return false;
     }
     *out = live_index_state(job->index);
+    search_job_note_slots(job);
     search_job_stop_reading(job);
     return true;
 }

@@ -1,8 +1,8 @@
 /* t_ft_query.c -- FT.SEARCH, FT.AGGREGATE and FT.INFO: turns a command into a job, and a job that
  * is done into a reply. See search_node.h.
  *
- * A part that is sent to another shard's node is ENVELOPE_VERSION (u8), the encoded schema (slice),
- * and then the bytes that the command has collected.
+ * A part that is sent to another shard's node is ENVELOPE_VERSION (u8), the slots that it covers
+ * (slot_set_encode), the encoded schema (slice), and then the bytes that the command has collected.
  */
 #include "base/bytes.h"
 #include "base/mem.h"
@@ -46,6 +46,7 @@ static void reply_part(struct reply *reply, const struct search_job *job)
 {
     const size_t begin = reply_bulk_begin(reply);
     bytes_put_u8(reply->out, ENVELOPE_VERSION);
+    slot_set_encode(&job->slots->served, reply->out);
     bytes_put_slice(reply->out, buf_slice(&job->index->definition));
     buf_append_slice(reply->out, buf_slice(&job->part));
     reply_bulk_end(reply, begin);
@@ -196,6 +197,14 @@ void handle_ft_query(struct command_context *context)
 
 /* ---- All shards ---- */
 
+bool search_part_slots(struct slice part, struct slot_set *out)
+{
+    struct bytes_reader reader = bytes_reader_of(part);
+    const uint8_t version = bytes_get_u8(&reader);
+    slot_set_decode(&reader, out);
+    return !reader.bad && version == ENVELOPE_VERSION;
+}
+
 /* Replaces each envelope with its part. NULL: an error. */
 static struct schema *open_envelopes(struct slice *parts, uint32_t count,
                                      struct search_error *error)
@@ -204,6 +213,8 @@ static struct schema *open_envelopes(struct slice *parts, uint32_t count,
     for (uint32_t i = 0; i < count; i++) {
         struct bytes_reader reader = bytes_reader_of(parts[i]);
         const uint8_t version = bytes_get_u8(&reader);
+        struct slot_set slots;
+        slot_set_decode(&reader, &slots);
         const struct slice definition = bytes_get_slice(&reader);
         parts[i] = bytes_get_bytes(&reader, bytes_left(&reader));
         first = i == 0 ? definition : first;

@@ -28,6 +28,11 @@ const struct slot_set *keyspace_hidden_slots(const struct keyspace *keyspace)
     return keyspace->slots.has_hidden ? &keyspace->slots.hidden : NULL;
 }
 
+const struct slot_set *keyspace_served_slots(const struct keyspace *keyspace)
+{
+    return keyspace->slots.has_unserved ? &keyspace->slots.served : NULL;
+}
+
 struct container *keyspace_copy_stored(struct keyspace *keyspace, const struct container *from)
 {
     if (from->is_pack) {

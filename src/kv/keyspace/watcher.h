@@ -34,6 +34,8 @@ void keyspace_set_watcher(struct keyspace *keyspace, const struct watcher *watch
 
 /* NULL: no slot is hidden. */
 const struct slot_set *keyspace_hidden_slots(const struct keyspace *keyspace);
+/* NULL: all slots are served. */
+const struct slot_set *keyspace_served_slots(const struct keyspace *keyspace);
 
 /* Copies an item that has a container, with its due fields. The copy belongs to no database. It may
  * be read while the keyspace exists, and freed at any time. */

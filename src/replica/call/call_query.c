@@ -28,7 +28,6 @@ struct query_call {
     struct slice commands;  /* that have no reply yet */
     struct search_job *job; /* of the first of them */
     struct due_wait due;
-    struct slot_set slots; /* that the replies cover */
     struct buf replies;
     struct buf trace;
 };
@@ -168,7 +167,6 @@ static bool run_queries(struct replica *replica, struct query_call *query)
 
 bool call_query_run(struct replica *replica, struct query_call *query, struct call_answer *answer)
 {
-    const struct slot_set *owned = &replica->shards->state.owned;
     if (buf_size(&query->locks) > 0) {
         answer->outcome = CALL_LOCKED;
         return true;
@@ -177,20 +175,18 @@ bool call_query_run(struct replica *replica, struct query_call *query, struct ca
         answer->outcome = CALL_ABORTED;
         return true;
     }
-    if (!call_gate_admits(replica, query->call, answer)) {
+    /* Each part names its slots, so a move that begins later does not end the call. */
+    const bool has_begun = query->job != NULL || buf_size(&query->replies) > 0;
+    if (!has_begun && !call_gate_admits(replica, query->call, answer)) {
         return true;
     }
-    /* After a move, further parts would cover other slots than the earlier ones. */
-    if (buf_size(&query->replies) == 0 || memcmp(owned, &query->slots, sizeof(*owned)) == 0) {
-        query->slots = *owned;
-        if (!run_queries(replica, query)) {
-            return false;
-        }
+    if (!run_queries(replica, query)) {
+        return false;
     }
-    buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
-    slot_set_encode(&query->slots, &replica->calls->replies);
-    answer->slots = buf_slice(&replica->calls->replies);
-    answer->replies = buf_slice(&query->replies);
+    const struct buf unused = replica->calls->replies;
+    replica->calls->replies = query->replies;
+    query->replies = unused;
+    answer->replies = buf_slice(&replica->calls->replies);
     answer->trace = buf_slice(&query->trace);
     return true;
 }

@@ -20,7 +20,8 @@ void call_query_end(struct query_call *query);
 /* Whether it waits for a transaction, a job or an expiry. Ask again in every turn. */
 bool call_query_waits(struct replica *replica, struct query_call *query);
 
-/* Runs a call that does not wait. True: the answer is complete, and borrows from the query. */
+/* Runs a call that does not wait. True: the answer is complete. Its replies lie in calls.replies,
+ * and its trace in the query. */
 bool call_query_run(struct replica *replica, struct query_call *query, struct call_answer *answer);
 
 #endif

@@ -153,7 +153,8 @@ enum {
     CALL_CHECKS_INDEX = 1 << 24,
     CALL_HAS_PARTS = 1 << 25, /* READ: keys divides it into parts, which are refused separately */
     /* READ with CALL_CLAIMS_ALL: the commands are queries, and each replies with this shard's part.
-     * No lock refuses the call. It may leave out any query but the first. */
+     * The parts name their slots, and the answer does not. No lock refuses the call. It may leave
+     * out any query but the first. */
     CALL_SEARCHES = 1 << 26,
     /* With CALL_SEARCHES: it first waits for the end of the granted locks that may write. */
     CALL_FOLLOWS_LOCKS = 1 << 27,

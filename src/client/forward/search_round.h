@@ -1,0 +1,29 @@
+/* search_round.h -- private: the state of one search round (run_search.h). */
+#ifndef QUORUM_CLIENT_FORWARD_SEARCH_ROUND_H
+#define QUORUM_CLIENT_FORWARD_SEARCH_ROUND_H
+
+#include "client/forward/large_replies.h"
+
+struct search_job;
+
+/* The questions of one round. */
+enum { SEARCHES_MAX = 64 };
+
+struct searched_shard {
+    struct open_call *call;
+    struct large_replies large;
+    struct slice parts; /* those that were not merged yet */
+};
+
+struct search_round {
+    struct bytes_reader questions; /* that have no reply yet */
+    struct search_job *job;        /* that merges the parts of the first one */
+    struct buf reply;
+    bool has_merged;
+    size_t item;       /* of the first question, if the questions are items */
+    uint64_t since_us; /* when that item's time began */
+    uint32_t shards_count;
+    struct searched_shard shards[LIMIT_SHARDS];
+};
+
+#endif
