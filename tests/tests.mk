@@ -246,7 +246,7 @@ test-backlog: $(BUILD)/quorum            ## have gocraft/work drain a queue on t
 $(BUILD)/go-redis.test: redis-tests/go_redis/go.sum
 	cd $(<D) && CGO_ENABLED=0 go test -c -vet=off -o $(abspath $@) github.com/redis/go-redis/v9
 .PHONY: test-go-redis
-test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test    ## run go-redis's specs for JSON and sketches through a follower; needs Go: SHARDS=3
+test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test    ## run go-redis's specs for JSON, search and sketches through a follower; needs Go: SHARDS=3
 	redis-tests/go_redis/run.py $(BUILD) $(BUILD)/go-redis.test --target=$(call by_shards,shards,follower)
 .PHONY: store-programs test-store
 $(BUILD)/store-driver: $(BUILD)/tests/store/driver.o $(call archives,$(LAYERS_cli))
@@ -315,7 +315,8 @@ $(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/j
 	$(call link,-lstdc++ -lm)
 $(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,search base)
 	$(call link,-lsqlite3 -lstemmer -lutf8proc -lm)
-BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bare-http bare-majority delay-proxy)
+BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bench-text bench-vectors \
+             bare-http bare-majority delay-proxy)
 bench: $(BENCHED)    ## benchmark against Redis and etcd (an hour)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench

@@ -54,6 +54,7 @@ void metrics_write(struct executor *executor, struct buf *out)
     metrics_write_commands(&metrics);
     metrics_write_clients(&metrics);
     metrics_write_keys(&metrics);
+    metrics_write_search(&metrics);
     metrics_write_shards(&metrics);
     metric_text_deinit(&metrics.text);
 }

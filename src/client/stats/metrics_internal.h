@@ -30,6 +30,7 @@ void metrics_write_disk(struct metrics *metrics);     /* metrics_disk.c */
 void metrics_write_commands(struct metrics *metrics); /* metrics_commands.c */
 void metrics_write_clients(struct metrics *metrics);  /* metrics_clients.c */
 void metrics_write_keys(struct metrics *metrics);     /* metrics_keys.c */
+void metrics_write_search(struct metrics *metrics);   /* metrics_search.c */
 void metrics_write_shards(struct metrics *metrics);   /* metrics_shards.c */
 
 #endif
