@@ -84,9 +84,9 @@ async function ask(path, options = {}, milliseconds = ANSWER_MS) {
     throw refusalOf(status, text);
   }
   try {
-    // Numbers that JavaScript would round stay as they are written: "#" stands in no base64.
-    return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d{16,}/g, (token) =>
-      token[0] === '"' ? token : `"#${token}"`));
+    // Integers that JavaScript would round stay as they are written: "#" stands in no base64.
+    return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
+      /^-?\d{16,}$/.test(token) ? `"#${token}"` : token));
   } catch {
     throw refusalOf(status, text);
   }
