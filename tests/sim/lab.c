@@ -27,7 +27,7 @@ enum {
 
 void lab_fail(struct lab *lab, const char *format, ...)
 {
-    char text[512];
+    char text[8192];
     va_list arguments;
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof(text), format, arguments);

@@ -11,12 +11,13 @@ enum { HANG_UP_ONE_IN = 150, SWITCH_ONE_IN = 8, TEXT_BYTES = 1280, ROUND_MS_MAX 
 
 static void on_reply(struct sim_line *line, uint32_t tag, struct slice reply)
 {
-    struct sim_answer *answer = &((struct sim_asker *)line->context)->answers[tag];
+    struct sim_asker *asker = line->context;
+    struct sim_answer *answer = &asker->answers[tag];
     answer->outcome = SIM_DONE;
     answer->end = 2 * line->sim->replies;
     buf_append_slice(&answer->reply, reply);
     if (reply.bytes[0] == '-' && !sim_line_begins(reply, "-ERR no such key") &&
-        !sim_line_begins(reply, "-DONE ")) {
+        !sim_line_begins(reply, "-DONE ") && (asker->expects == NULL || !asker->expects(reply))) {
         answer->outcome = sim_line_take_error(line, reply) ? SIM_MAYBE : SIM_NOT_DONE;
     }
 }
@@ -39,6 +40,20 @@ void sim_asker_init(struct sim_asker *asker, struct sim *sim, const char *name,
     asker->pace_ms = 10 + sim_asker_below(asker, 200);
 }
 
+static uint32_t add_answer(struct sim_asker *asker)
+{
+    ASSERT(asker->answers_count < SIM_LINE_COMMANDS_MAX);
+    buf_clear(&asker->answers[asker->answers_count].reply);
+    return asker->answers_count++;
+}
+
+uint32_t sim_asker_send(struct sim_asker *asker, const struct slice *arguments, uint32_t count)
+{
+    const uint32_t index = add_answer(asker);
+    sim_line_send(&asker->line, index, arguments, count);
+    return index;
+}
+
 uint32_t sim_asker_say(struct sim_asker *asker, const char *format, ...)
 {
     char text[TEXT_BYTES];
@@ -46,9 +61,7 @@ uint32_t sim_asker_say(struct sim_asker *asker, const char *format, ...)
     va_start(list, format);
     (void)vsnprintf(text, sizeof(text), format, list);
     va_end(list);
-    ASSERT(asker->answers_count < SIM_LINE_COMMANDS_MAX);
-    uint32_t index = asker->answers_count++;
-    buf_clear(&asker->answers[index].reply);
+    const uint32_t index = add_answer(asker);
     sim_line_say(&asker->line, index, "%s", text);
     return index;
 }

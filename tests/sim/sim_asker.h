@@ -34,6 +34,7 @@ struct sim_asker {
     bool is_hot;     /* it is to write the first key in each round, without a pause */
     uint64_t writes; /* counted by the client: rounds in which a write has committed */
     uint64_t begin;  /* of the round. Time counts replies, so it orders all events. */
+    bool (*expects)(struct slice error); /* NULL, or whether an error counts as SIM_DONE */
     struct sim_answer answers[SIM_LINE_COMMANDS_MAX];
     uint32_t answers_count;
 };
@@ -49,7 +50,11 @@ static inline uint64_t sim_asker_below(const struct sim_asker *asker, uint64_t b
 /* Sends words that are separated by single spaces. Returns the index of their answer. */
 uint32_t sim_asker_say(struct sim_asker *asker, const char *format, ...) PRINTF_LIKE(2, 3);
 
-/* The same for EVAL or EVAL_RO. The script may contain spaces. The words begin with numkeys. */
+/* Sends a command whose arguments may hold any bytes. Returns the index of its answer. */
+uint32_t sim_asker_send(struct sim_asker *asker, const struct slice *arguments, uint32_t count);
+
+/* As sim_asker_say, for EVAL or EVAL_RO. The script may contain spaces. The words begin with
+ * numkeys. */
 uint32_t sim_asker_eval(struct sim_asker *asker, bool writes, const char *script,
                         struct slice words);
 

@@ -117,6 +117,7 @@ void sim_crowd_init(struct sim_crowd *crowd, struct sim_world *world)
     if (world->has_large_values || below(crowd, SKETCH_ONE_IN) == 0) {
         sim_sketcher_init(&crowd->sketcher, sim, world->has_large_values);
     }
+    sim_searcher_init(&crowd->searcher, sim, world->seed);
 }
 
 /* ---- Acting ---- */
@@ -150,6 +151,7 @@ void sim_crowd_act(struct sim_crowd *crowd)
         sim_retrier_act(&crowd->retrier);
     }
     sim_sketcher_act(&crowd->sketcher, has_new_work);
+    sim_searcher_act(&crowd->searcher, has_new_work);
     for (uint32_t i = 0; i < crowd->askers_count; i++) {
         sim_asker_act(crowd->askers[i], i < crowd->writers_count ? has_new_work : !sim->is_calm);
     }
@@ -158,7 +160,9 @@ void sim_crowd_act(struct sim_crowd *crowd)
 bool sim_crowd_is_waiting(const struct sim_crowd *crowd)
 {
     uint32_t count = crowd->typed.line.commands_count + sim_retrier_is_behind(&crowd->retrier) +
-                     crowd->retrier.line.commands_count + sim_asker_is_busy(&crowd->sketcher.asker);
+                     crowd->retrier.line.commands_count +
+                     sim_asker_is_busy(&crowd->sketcher.asker) +
+                     sim_asker_is_busy(&crowd->searcher.asker);
     for (uint32_t i = 0; i < SIM_RECORDERS_MAX; i++) {
         count += crowd->recorders[i].requests_count;
         count += i < SIM_CLIENTS_MAX ? crowd->sim->clients[i].operations_count : 0;
@@ -221,6 +225,7 @@ void sim_crowd_check_end(struct sim_crowd *crowd)
         sim_recorder_check_end(&crowd->recorders[0], sim_world_owner(world, tag));
     }
     sim_sketcher_check_end(&crowd->sketcher);
+    sim_searcher_check_end(&crowd->searcher);
     if (crowd->haulers[0].cargo != NULL) {
         sim_hauler_check_end(&crowd->haulers[0]);
         lab_run_for(&sim->lab, UNLOCK_MS); /* Its locks outlive its reply. */
@@ -261,6 +266,7 @@ void sim_crowd_close(struct sim_crowd *crowd, struct sim_totals *totals)
     }
     sim_typed_close(&crowd->typed);
     sim_sketcher_close(&crowd->sketcher);
+    sim_searcher_close(&crowd->searcher);
     lab_client_deinit(&crowd->retrier.line.client);
     for (uint32_t i = 0; i < crowd->askers_count; i++) {
         sim_asker_close(crowd->askers[i]);
@@ -278,6 +284,7 @@ void sim_crowd_close(struct sim_crowd *crowd, struct sim_totals *totals)
     count(crowd, crowd->world->counts);
     totals->typed += crowd->typed.done;
     totals->sketched += crowd->sketcher.newest;
+    totals->searched += crowd->searcher.queries;
 }
 
 uint64_t sim_crowd_end_history(struct sim_crowd *crowd, uint64_t trace, struct buf *out)

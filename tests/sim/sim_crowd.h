@@ -20,6 +20,7 @@
 #include "sim/sim_hauler.h"
 #include "sim/sim_painter.h"
 #include "sim/sim_retrier.h"
+#include "sim/sim_searcher.h"
 #include "sim/sim_shards_internal.h"
 #include "sim/sim_sketcher.h"
 #include "sim/sim_sweeper.h"
@@ -56,6 +57,7 @@ struct sim_crowd {
     struct sim_painter painters[SIM_PAINTERS];
     struct sim_tallier talliers[SIM_TALLIERS];
     struct sim_sketcher sketcher;
+    struct sim_searcher searcher;
     struct sim_sweep sweep;
     struct sim_sweeper sweepers[SIM_SWEEPERS_MAX];
     /* Of those that the run uses. The sweepers come last; all others are the writers. The sketcher

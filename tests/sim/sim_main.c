@@ -258,6 +258,7 @@ static void add(struct sim_totals *sum, const struct sim_totals *one)
     sum->typed += one->typed;
     sum->entered += one->entered;
     sum->sketched += one->sketched;
+    sum->searched += one->searched;
     sum->points += one->points;
     if (one->configurations_max > sum->configurations_max) {
         sum->configurations_max = one->configurations_max;
@@ -302,6 +303,16 @@ static uint32_t print_faults(const struct sim_totals *totals)
     return under;
 }
 
+/* Returns 1 if too few queries have succeeded for the searchers to prove anything. */
+static uint32_t print_searches(const struct sim_totals *totals)
+{
+    enum { CHECKED_RUNS_MIN = 100 };
+    const bool is_under = totals->runs >= CHECKED_RUNS_MIN && totals->searched < totals->runs;
+    printf("%" PRIu64 " search queries compared with a scan%s\n", totals->searched,
+           is_under ? " (too few)" : "");
+    return is_under;
+}
+
 static uint32_t print_summary(const struct plan *plan)
 {
     struct sim_totals totals = {0};
@@ -332,7 +343,8 @@ static uint32_t print_summary(const struct plan *plan)
     if (!has_shards) {
         printf("%" PRIu64 " points of archives restored\n", totals.points);
     }
-    uint32_t under = has_shards ? sim_shards_print(&totals) : print_faults(&totals);
+    uint32_t under = print_searches(&totals);
+    under += has_shards ? sim_shards_print(&totals) : print_faults(&totals);
     bool has_failed = has_any_failed(plan);
     printf("%" PRIu64 " passed, %d failed\n", totals.runs - (totals.runs > 0 && has_failed),
            (has_failed || under > 0) ? 1 : 0);

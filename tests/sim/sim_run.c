@@ -29,6 +29,7 @@
 #include "sim/sim_priorities.h"
 #include "sim/sim_recorder.h"
 #include "sim/sim_retrier.h"
+#include "sim/sim_searcher.h"
 #include "sim/sim_sketcher.h"
 #include "sim/sim_slow_disks.h"
 #include "sim/sim_typed.h"
@@ -71,6 +72,7 @@ struct run {
     struct sim_typed typed[SIM_TYPED_MAX];
     uint32_t typed_count;
     struct sim_sketcher sketcher;
+    struct sim_searcher searcher;
     struct sim_tally tally;
     struct sim_ledger ledgers[SIM_LEDGERS_MAX];
     uint32_t ledgers_count;
@@ -227,6 +229,7 @@ static void draw(struct run *run, uint64_t seed)
     draw_clients(run);
     draw_typed(run);
     draw_mixed(run, seed);
+    sim_searcher_init(&run->searcher, sim, seed);
     sim_retrier_init(&run->retrier, sim, seed);
     options.outdated = sim_upgrade_init(&run->upgrade, &run->chaos, seed, options.nodes_count);
     if (run->clocks != SIM_CLOCKS_DRAWN) {
@@ -300,6 +303,7 @@ static void act(struct run *run)
     }
     act_typed(run);
     sim_sketcher_act(&run->sketcher, !sim->is_calm);
+    sim_searcher_act(&run->searcher, !sim->is_calm);
     for (uint32_t i = 0; i < run->mixed_count; i++) {
         sim_mixed_act(&run->mixed[i]);
     }
@@ -429,6 +433,7 @@ static void check_clients(struct run *run)
         sim_line_check_end(&run->typed[i].line);
     }
     sim_sketcher_check_end(&run->sketcher);
+    sim_searcher_check_end(&run->searcher);
     for (uint32_t i = 0; i < run->ledgers_count && is_well(run); i++) {
         sim_ledger_check_end(&run->ledgers[i], node);
     }
@@ -495,6 +500,7 @@ static void finish(struct run *run, struct sim_totals *totals)
         sim_recorder_close(&run->recorders[i]);
     }
     sim_sketcher_close(&run->sketcher);
+    sim_searcher_close(&run->searcher);
     for (uint32_t i = 0; i < run->typed_count; i++) {
         sim_typed_close(&run->typed[i]);
     }
@@ -549,6 +555,7 @@ static void count(struct sim_totals *totals, const struct run *run)
         totals->entered += run->ledgers[i].done;
     }
     totals->sketched += run->sketcher.newest;
+    totals->searched += run->searcher.queries;
     sim_run_count(totals, &run->chaos);
 }
 

@@ -83,6 +83,7 @@ struct sim_totals {
     uint64_t judged;   /* operations, by the checker */
     uint64_t typed;    /* commands of all types answered */
     uint64_t sketched; /* increments in JSON and sketches */
+    uint64_t searched; /* queries that were compared with a scan */
     uint64_t entered;  /* transactions in ledgers, acknowledged */
     uint64_t points;   /* restored, without shards */
     uint64_t configurations_max;
