@@ -17,6 +17,9 @@ enum { MERGE_TURN_US = 2000 };
     "OOM the search results of this script or transaction are too large for the memory of this "   \
     "node. Nothing was changed: request fewer rows, or send the queries separately"
 
+#define ERROR_DEFINITION_IS_LATE                                                                   \
+    "TRYAGAIN the definition of the index has not reached all shards yet"
+
 /* ---- Planning ---- */
 
 struct search_memo *run_search_memo(const struct run *run)
@@ -203,6 +206,14 @@ static bool cover_each_slot_once(struct text_list parts)
     return slot_set_count(&covered) == HASH_SLOTS;
 }
 
+/* Shard 0 alone decides whether an index exists, and whether the cluster offers search. */
+static bool lacks_definition(struct slice part)
+{
+    return reply_is_error(part, "ERR unknown command") ||
+           reply_is_error(part, "Unknown index name") ||
+           (reply_is_error(part, "") && slice_ends_with(part, ": no such index\r\n"));
+}
+
 /* A shard's error becomes the reply. */
 static enum merging merge_parts(struct run *run, struct command_context *context)
 {
@@ -216,6 +227,11 @@ static enum merging merge_parts(struct run *run, struct command_context *context
         }
     }
     for (uint32_t i = 0; i < round->shards_count; i++) {
+        if (i > 0 && lacks_definition(parts[i])) {
+            reply_error(context->reply, ERROR_DEFINITION_IS_LATE);
+            return replica_now_ms(run->replica) < run_deadline_ms(run) ? MERGING_IS_REFUSED
+                                                                       : MERGING_IS_DONE;
+        }
         if (reply_is_error(parts[i], "")) {
             buf_append_slice(context->reply->out, parts[i]);
             buf_append_slice(&run->trace, calls_answer(round->shards[i].call)->trace);

@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "replica/apply/effort.h"
 #include "replica/call/decisions.h"
+#include "replica/shard/definitions.h"
 
 /* Of a share that cannot stop: a few milliseconds of work. */
 enum { WEIGHT_BYTES_MAX = 4 * 1024 * 1024 };
@@ -64,7 +65,10 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
     if (replica->shards->state.standing == SHARD_REMOVED && call_is_bounded(replica, call)) {
         return refuse(answer, CALL_LATER);
     }
-    if (call_gate_has_newer_definitions(replica, call)) {
+    /* A query goes to a new shard too, which may not know the users and indexes yet. */
+    if (call_gate_has_newer_definitions(replica, call) ||
+        (call->kind == CALL_READ && (call->flags & CALL_SEARCHES) != 0 &&
+         definitions_are_awaited(replica))) {
         return refuse(answer, CALL_LATER);
     }
     return !meets_lock(replica, call, answer) || refuse(answer, CALL_LOCKED);
