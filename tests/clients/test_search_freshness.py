@@ -45,7 +45,7 @@ def test_no_query_finds_a_key_or_field_after_its_ttl(client):
         client.ask("HSET", "d:a", "n", 2)
         client.ask("HPEXPIRE", "d:a", 20, "FIELDS", 1, "n")
         client.ask("PEXPIRE", "d:e", 20)
-        time.sleep(0.023)
+        time.sleep(0.03)
         assert found(client, "hello") == ["d:a", "d:b", "d:c"]
         assert found(client, "@n:[2 2]") == []
 

@@ -161,6 +161,18 @@ static struct search_job *find_job(struct command_context *context, struct searc
     return job;
 }
 
+/* Notifies the read's probe of the first document that expires, and returns whether the probe has
+ * noted it. No read waits for a key that was deleted, renewed or parked since, but further
+ * documents may be due after that one. So the next expiry of any key counts too. */
+static bool note_expiry(struct keyspace *keyspace, const struct search_job *job)
+{
+    if (!job->has_seen_index || !keyspace_probe_note(keyspace, job->next_expiry_ms)) {
+        return false;
+    }
+    (void)keyspace_probe_note(keyspace, keyspace_next_expiry(keyspace));
+    return true;
+}
+
 void handle_ft_query(struct command_context *context)
 {
     struct search_job *job = take_job(context);
@@ -182,8 +194,7 @@ void handle_ft_query(struct command_context *context)
         conclude(context, job);
         return;
     }
-    const bool may_be_dropped =
-        job->has_seen_index && keyspace_probe_note(context->keyspace, job->next_expiry_ms);
+    const bool may_be_dropped = note_expiry(context->keyspace, job);
     if (!job->is_finishing && !context->wants_part) {
         search_job_begin_finish(job, context->reply);
         /* The second stage may open a cursor, so it should not run for a reply that is dropped. A

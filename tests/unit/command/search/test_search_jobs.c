@@ -250,6 +250,23 @@ UNIT_TEST(search_jobs, a_query_does_not_return_a_key_that_was_due_when_it_arrive
     close_lab();
 }
 
+UNIT_TEST(search_jobs, a_query_waits_for_the_second_expiry_if_the_first_key_was_renewed)
+{
+    open_lab();
+    (void)command_lab_run("PEXPIREAT d:1 %d", START_MS + 1);
+    (void)command_lab_run("PEXPIREAT d:2 %d", START_MS + 2);
+    settle();
+    keyspace_begin_probe(lab.keyspace, START_MS + 5);
+    struct search_job *job = begin_paused(SUMS);
+    (void)command_lab_run("PERSIST d:1");
+    settle();
+    keyspace_begin_probe(lab.keyspace, START_MS + 5);
+    call(SUMS, &job);
+    CU_ASSERT_EQUAL(keyspace_end_probe(lab.keyspace), START_MS + 2);
+    search_job_end(job);
+    close_lab();
+}
+
 UNIT_TEST(search_jobs, a_query_starts_over_when_its_data_or_index_is_replaced)
 {
     open_lab();
