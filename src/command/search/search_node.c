@@ -234,6 +234,18 @@ static void work_on_indexes(struct search_node *node)
     destroy_freed(&node->retired);
 }
 
+/* An index that writes wait for, or NULL. They do not wait for one that a query is reading. */
+static struct live_index *find_behind(const struct search_node *node)
+{
+    for (uint32_t i = 0; i < node->indexes.count; i++) {
+        struct live_index *index = node->indexes.items[i];
+        if (index->debt > 0 && index->readers == 0) {
+            return index;
+        }
+    }
+    return NULL;
+}
+
 /* No cursor is due at time 0. */
 static uint64_t find_cursors_due_ms(const struct search_node *node)
 {
@@ -246,6 +258,10 @@ bool search_node_turn(struct search_node *node)
     review_catalog(node);
     search_jobs_review(node);
     work_on_indexes(node);
+    struct live_index *behind = find_behind(node);
+    if (behind != NULL) { /* a slice of its own, so that builds of other indexes delay no write */
+        search_jobs_work_on(node, behind, search_site_now_us(&node->site) + SEARCH_SLICE_US);
+    }
     search_jobs_run(node);
     if (find_cursors_due_ms(node) != UINT64_MAX) {
         (void)cursors_expire(node->cursors, search_site_now_ms(&node->site));
@@ -270,13 +286,7 @@ uint64_t search_node_due_ms(const struct search_node *node)
 
 bool search_node_is_behind(const struct search_node *node)
 {
-    for (uint32_t i = 0; i < node->indexes.count; i++) {
-        const struct live_index *index = node->indexes.items[i];
-        if (index->debt > 0 && index->readers == 0) {
-            return true;
-        }
-    }
-    return false;
+    return find_behind(node) != NULL;
 }
 
 /* ---- Figures ---- */
