@@ -9,7 +9,7 @@
 #include "base/min_max.h"
 #include "kv/container.h"
 #include "kv/keyspace/keyspace_peek.h"
-#include "kv/keyspace/watcher.h"
+#include "kv/keyspace/keyspace_watcher.h"
 
 enum {
     /* Of all indexes. Copies may take three quarters, and the names of other keys the rest. */

@@ -9,7 +9,7 @@
 #include "kv/keyspace/dict.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
-#include "kv/keyspace/watcher.h"
+#include "kv/keyspace/keyspace_watcher.h"
 
 enum {
     /* Writes are slowed while the marks stand for more work than this, or are more than this. */

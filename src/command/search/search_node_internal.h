@@ -5,7 +5,7 @@
 #include "base/slot_set.h"
 #include "command/search/live_index.h"
 #include "command/search/search_node.h"
-#include "kv/keyspace/watcher.h"
+#include "kv/keyspace/keyspace_watcher.h"
 
 /* How long FT.INFO, and a command that cannot wait for later turns, wait for a build. */
 enum { SEARCH_BRIEF_WAIT_MS = 100 };
@@ -82,7 +82,7 @@ struct search_job {
     uint64_t paid_steps;   /* to the caller's meter */
 
     bool describes;      /* it does not need a complete build */
-    uint64_t syncs_seen; /* it waits for a later sync */
+    uint64_t syncs_seen; /* that began before it did; only a later one has all its writes */
     bool is_reader;      /* the contents stay at its instant */
     struct instant instant;
     /* These outlive the instant, so that the part can be checked before it is used. */

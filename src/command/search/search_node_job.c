@@ -258,6 +258,7 @@ void search_job_restart(struct search_job *job)
         search_job_explain_wait(job);
     } else {
         job->state = JOB_READY;
+        job->syncs_seen = job->index->sync.count;
     }
 }
 
@@ -269,8 +270,8 @@ static void begin_wait(struct search_job *job)
         return;
     }
     job->state = JOB_WAITING;
-    job->syncs_seen = job->index->sync.count;
-    job->index->sync.is_wanted = true;
+    struct index_sync *sync = &job->index->sync;
+    sync->is_wanted |= sync->phase == SYNC_NONE || sync->count == job->syncs_seen;
 }
 
 void search_job_run(struct search_job *job, uint64_t end_us)
@@ -380,6 +381,7 @@ struct search_job *search_job_create(const struct command_context *context,
     set_budget(job, context);
     if (index != NULL) {
         index->references++;
+        job->syncs_seen = index->sync.count;
     }
     if (context->wants_part) {
         job->slots = mem_alloc(sizeof(*job->slots));

@@ -209,6 +209,30 @@ UNIT_TEST(search_jobs, a_query_starts_over_if_a_changed_key_was_too_large_to_cop
     (void)command_lab_run("HSET d:large n 5");
     (void)command_lab_run("HSET d:new n -5 m 0");
     EXPECT_TEXT(complete(SUMS, &job, NULL), SUMS_OF("2002"));
+    /* Now the indexer needs the former value. */
+    transfer();
+    (void)command_lab_run("HSET d:large n 6");
+    job = begin_paused(COUNT_ALL);
+    (void)command_lab_run("HSET d:large n 7");
+    EXPECT_TEXT(complete(COUNT_ALL, &job, NULL), "*1\r\n:2002\r\n");
+    close_lab();
+}
+
+UNIT_TEST(search_jobs, a_key_that_changes_again_while_a_query_waits_is_indexed_twice)
+{
+    static const char query[] = "FT.SEARCH i @n:[100,100] NOCONTENT";
+    open_lab();
+    (void)command_lab_run("HSET d:last n 0");
+    settle();
+    transfer();
+    (void)command_lab_run("HSET d:last n 100");
+    struct search_job *job = NULL;
+    lab.tick_us = 300;
+    call(query, &job);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(job);
+    (void)command_lab_run("HSET d:last n 200");
+    EXPECT_TEXT(complete(query, &job, NULL), "*2\r\n:1\r\n$6\r\nd:last\r\n");
+    EXPECT_TEXT(ask("FT.SEARCH i @n:[200,200] NOCONTENT", NULL), "*2\r\n:1\r\n$6\r\nd:last\r\n");
     close_lab();
 }
 

@@ -1,5 +1,5 @@
-/* watcher.c -- see watcher.h. */
-#include "kv/keyspace/watcher.h"
+/* keyspace_watcher.c -- see keyspace_watcher.h. */
+#include "kv/keyspace/keyspace_watcher.h"
 
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/types/container_types.h"

@@ -1,12 +1,12 @@
-/* watcher.h -- notifies a node's search indexes before a key of database 0 changes.
+/* keyspace_watcher.h -- notifies the search indexes before a key of database 0 changes.
  *
  * A recorder hears what was done, so that it can be repeated elsewhere. A watcher only hears which
  * key is about to change, but for every reason: also for an undo, and for hidden keys. It can still
  * read the former value then. It may be notified although nothing changes, and it must not change
  * the keyspace.
  */
-#ifndef QUORUM_KV_KEYSPACE_WATCHER_H
-#define QUORUM_KV_KEYSPACE_WATCHER_H
+#ifndef QUORUM_KV_KEYSPACE_KEYSPACE_WATCHER_H
+#define QUORUM_KV_KEYSPACE_KEYSPACE_WATCHER_H
 
 #include "kv/keyspace/keyspace.h"
 #include "kv/types/expiry_clock.h"
