@@ -5,6 +5,7 @@
 
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
+#include "command/search/ft_define.h"
 #include "storage/offline/offline_past.h"
 #include "wire/shard/call_entry.h"
 
@@ -36,7 +37,8 @@ static bool concerns(const struct ctl_writers *writers, const struct command_arg
             return true;
         }
     }
-    return false;
+    const struct command *named = command_lookup(command->slices[0]);
+    return named != NULL && ft_drop_deletes(named, command->slices, command->count);
 }
 
 static void put_place(const struct ctl_writers *writers, const struct place *place, struct buf *out)

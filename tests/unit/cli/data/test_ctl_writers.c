@@ -81,6 +81,15 @@ UNIT_TEST(ctl_writers, finds_commands_with_the_key)
     end();
 }
 
+UNIT_TEST(ctl_writers, finds_a_drop_of_an_index_that_deletes_documents)
+{
+    ADD(NULL, "FT.DROPINDEX", "i");
+    ADD(NULL, "FT.DROPINDEX", "i", "DD");
+    CU_ASSERT_STRING_EQUAL(find("cart", ORIGIN),
+                           HEAD " from a: db2 \"FT.DROPINDEX\" \"i\" \"DD\"\n");
+    end();
+}
+
 UNIT_TEST(ctl_writers, looks_into_transactions)
 {
     struct buf inner = {0};
