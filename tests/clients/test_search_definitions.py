@@ -5,7 +5,7 @@ import threading
 import pytest
 import redis
 
-from lib.cluster import Client, Cluster, Error, eventually, slot_of
+from lib.cluster import Client, Cluster, eventually, slot_of
 from lib.module_values import HOLD_LEVEL, found_keys
 
 CLUSTER = {"options": ["--notify-keyspace-events=Eg", "--request-timeout=30000"], "cluster_enabled": True}
@@ -126,7 +126,7 @@ def test_a_transaction_sees_its_own_changes(cluster, client, shards):
     assert transaction(client, *lent, create("k", "a:"), ["FT._LIST"]) == [b"OK"] * 3 + [[b"j", b"k"]]
     assert transaction(client, ["SUNION", first, "a:0"], ["FT._LIST"]) == [[], [b"j", b"k"]]
     forged = transaction(client, ["KEYS", "none"], ["FT.DROPINDEX", "j", "DD", "schema"])
-    assert "wrong number" in forged[1] if shards == 3 else isinstance(forged[1], Error)
+    assert "wrong number" in forged[1]
     if shards == 3:
         for last in (["FT.DROP", "j"], ["FLUSHALL"]):
             assert "outside MULTI" in transaction(client, *lent, create("l", "a:"), last)
@@ -199,7 +199,7 @@ def test_a_new_shard_gets_them_once_it_has_the_level(build):
         (second,) = cluster.add_shard(1, HOLD_LEVEL)
         client.ask("ACL", "SETUSER", "after")  # the older shard still takes copies
         assert "after" in str(second.ask("ACL", "USERS"))
-        assert isinstance(client("FT.DROPINDEX", "a", "DD"), Error)
+        assert "below feature level 5" in client.text("FT.DROPINDEX", "a", "DD")
         cluster.move("8000-16383", 1)
         keys = write_documents(client, "a:")
         second.ask("CONFIG", "SET", "max-feature-level", 0)

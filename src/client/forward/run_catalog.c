@@ -50,6 +50,15 @@ static bool find_index(const struct run *run, const struct command *command,
     return is_allowed;
 }
 
+/* A new shard reports its level a moment after it has joined. */
+static bool has_old_shard(const struct run *run)
+{
+    enum { NEW_SHARD_MS = 1000 };
+    const uint64_t since_ms = run->session->forwarding->tries.since_ms;
+    return !run->has_rounds &&
+           (!run->expects_rounds || replica_now_ms(run->replica) >= since_ms + NEW_SHARD_MS);
+}
+
 static void add_refusal(struct run *run, const struct command *command,
                         const struct command_arguments *arguments)
 {
@@ -68,7 +77,7 @@ void run_catalog_add_drop(struct run *run, const struct command *command,
 {
     struct share *first = run_share(run, SHARD_FIRST);
     struct catalog_entry entry;
-    if (is_too_long(arguments) || !run->expects_rounds) {
+    if (is_too_long(arguments) || has_old_shard(run)) {
         add_refusal(run, command, arguments);
         return;
     }
@@ -89,7 +98,7 @@ void run_catalog_add_drop(struct run *run, const struct command *command,
             run_add_piece(run, share, &(struct piece){arguments, words, FT_DROP_PIECE_ARGUMENTS});
         }
     }
-    if (!run->has_rounds) { /* the level of a new shard is not known yet */
+    if (!run->has_rounds) {
         run_refuse(run, CALL_UNSENT, SHARD_FIRST);
     }
 }
