@@ -301,6 +301,24 @@ def test_a_cluster_is_not_imported_into_itself(cluster, source):
         assert ask(run.node, "GET key") == b"v"
 
 
+def test_search_indexes_follow_the_source(cluster, source, build):
+    """The source is another Quorum, which sends what a Redis replica with RediSearch gets."""
+    with Cluster(build) as origin, Import(cluster, origin.nodes[0].port) as run:
+        ask(run.source, "FT.CREATE first SCHEMA a TAG", "FT.CREATE gone SCHEMA a TAG",
+            "FT.ALIASADD alias first", "HSET doc a x b y")
+        run.start("--verify", "all").await_load()
+        ask(run.source, "FT.ALTER first SCHEMA ADD b TAG", "FT.DROPINDEX gone",
+            "FT.CREATE later SCHEMA a TAG")
+        wait_until("the changes arrive", lambda: ask(run.node, "FT._LIST") == ask(run.source, "FT._LIST"))
+        assert ask(run.node, "FT.SEARCH alias @b:{y} NOCONTENT") == [1, b"doc"]
+
+
+def test_a_missing_search_index_fails_the_cut_over(cluster, source):
+    """The two numbers of TIME stand for the names of indexes."""
+    with source_server("--rename-command", "TIME", "FT._LIST") as port, Import(cluster, port) as run:
+        run.start("--cut-over", "--verify", "all").expect(1, "the search index is missing in the cluster")
+
+
 def test_lost_replies_lead_to_a_full_comparison(cluster, source):
     with Import(cluster, source) as run:
         run.start().await_load()
