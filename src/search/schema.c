@@ -4,7 +4,7 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "search/language.h"
-#include "search/schema_field.h"
+#include "search/schema_internal.h"
 
 /* No encoded definition has more arguments. */
 enum { WORDS_MAX = 64 + SCHEMA_PREFIXES_MAX + SCHEMA_STOP_WORDS_MAX + 32 * SCHEMA_FIELDS_MAX };

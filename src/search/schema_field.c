@@ -1,5 +1,5 @@
-/* schema_field.c -- see schema_field.h. */
-#include "search/schema_field.h"
+/* schema_field.c -- see schema_internal.h. */
+#include "search/schema_internal.h"
 
 #include <math.h>
 

@@ -311,6 +311,8 @@ def test_search_indexes_follow_the_source(cluster, source, build):
             "FT.CREATE later SCHEMA a TAG")
         wait_until("the changes arrive", lambda: ask(run.node, "FT._LIST") == ask(run.source, "FT._LIST"))
         assert ask(run.node, "FT.SEARCH alias @b:{y} NOCONTENT") == [1, b"doc"]
+        run.process.send_signal(signal.SIGINT)  # so that it releases its lock on the shards
+        run.expect(1)
 
 
 def test_a_missing_search_index_fails_the_cut_over(cluster, source):

@@ -5,7 +5,7 @@
 
 #include "base/number.h"
 #include "search/language.h"
-#include "search/query/clauses.h"
+#include "search/query/query_internal.h"
 
 /* Parentheses add no level to the tree, so the recursion has a limit of its own. */
 enum { RECURSION_MAX = 2 * QUERY_DEPTH_MAX };

@@ -10,10 +10,11 @@
 
 /* Parsing cannot pause, so these limits also bound its time. */
 enum {
-    QUERY_DEPTH_MAX = 128,     /* of the tree */
-    QUERY_NODES_MAX = 32768,   /* stop words count too */
-    QUERY_BYTES_MAX = 1 << 20, /* of the text, with each use of a parameter replaced */
-    QUERY_PARAMETERS_MAX = 8192,
+    QUERY_DEPTH_MAX = 128,   /* of the tree */
+    QUERY_NODES_MAX = 16384, /* stop words count too, and a fraction counts four times */
+    /* Of the text, with each use of a parameter replaced. A vector counts a sixteenth. */
+    QUERY_BYTES_MAX = 256 << 10,
+    QUERY_PARAMETERS_MAX = 4096,
     QUERY_DISTANCES_MAX = 64,
     QUERY_DIALECT_MAX = 4,
 };

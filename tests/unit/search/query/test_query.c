@@ -284,9 +284,9 @@ UNIT_TEST(query, a_query_is_bounded)
     EXPECT_TEXT(parse_repeated("(", 200, "x", " y|z)"), "...nested too deeply...");
     EXPECT_TEXT(parse_repeated("(", 100000, "x", ")"), "...nested too deeply...");
     EXPECT_TEXT(parse_repeated("x|", QUERY_NODES_MAX - 2, "y", ""), "or(x,x,...y)");
-    EXPECT_TEXT(parse_repeated("x|", QUERY_NODES_MAX - 1, "y", ""), "...more than 32768 terms...");
-    EXPECT_TEXT(parse_repeated("the ", QUERY_NODES_MAX, "y", ""), "...more than 32768 terms...");
-    EXPECT_TEXT(parse_repeated("", QUERY_BYTES_MAX / 8, "@t:{", " $w"), "...1048576 bytes...");
+    EXPECT_TEXT(parse_repeated("x|", QUERY_NODES_MAX - 1, "y", ""), "...more than 16384 terms...");
+    EXPECT_TEXT(parse_repeated("the ", QUERY_NODES_MAX, "y", ""), "...more than 16384 terms...");
+    EXPECT_TEXT(parse_repeated("", QUERY_BYTES_MAX / 8, "@t:{", " $w"), "...262144 bytes...");
 }
 
 UNIT_TEST(query, a_long_query_finds_the_stop_words_of_its_index)

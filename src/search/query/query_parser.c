@@ -1,5 +1,5 @@
-/* parser.c -- see parser.h. */
-#include "search/query/parser.h"
+/* query_parser.c -- see query_parser.h. */
+#include "search/query/query_parser.h"
 
 #include <stdalign.h>
 #include <stdlib.h>
@@ -204,7 +204,8 @@ struct clause *parser_join(struct parser *parser, enum query_kind kind, struct c
     return left;
 }
 
-struct slice parser_resolve(struct parser *parser, const struct lexeme *lexeme)
+/* The value's size, divided by the divisor, counts towards QUERY_BYTES_MAX. */
+static struct slice resolve(struct parser *parser, const struct lexeme *lexeme, size_t divisor)
 {
     if (!lexeme->is_parameter) {
         return lexeme->text;
@@ -222,7 +223,20 @@ struct slice parser_resolve(struct parser *parser, const struct lexeme *lexeme)
         return SLICE_LITERAL("");
     }
     const struct slice value = (*found)[1];
-    return count_bytes(parser, value.size) ? value : SLICE_LITERAL("");
+    return count_bytes(parser, value.size / divisor) ? value : SLICE_LITERAL("");
+}
+
+struct slice parser_resolve(struct parser *parser, const struct lexeme *lexeme)
+{
+    return resolve(parser, lexeme, 1);
+}
+
+bool parser_take_vector(struct parser *parser, struct slice *out)
+{
+    const struct lexeme lexeme = parser->lexer.current;
+    *out =
+        parser_expect(parser, LEXEME_PARAMETER) ? resolve(parser, &lexeme, 16) : SLICE_LITERAL("");
+    return !parser_has_failed(parser);
 }
 
 bool parser_is_at_value(const struct parser *parser)

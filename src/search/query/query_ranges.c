@@ -1,17 +1,25 @@
-/* range_clauses.c -- parses numeric ranges, comparisons and circles. */
-#include "search/query/clauses.h"
+/* query_ranges.c -- parses numeric ranges, comparisons and circles. */
+#include "search/query/query_internal.h"
 
 #include <math.h>
 
 #include "base/number.h"
 
+enum { FRACTION_NODES = 4 }; /* strtod takes about as long as this many nodes */
+
 /* With is_excluded, the text may begin with `(`. Numbers that are too large become infinite. */
-static bool read_number(struct slice text, double *out, bool *is_excluded)
+static bool read_number(struct parser *parser, struct slice text, double *out, bool *is_excluded)
 {
     if (is_excluded != NULL && text.size > 0 && text.bytes[0] == '(') {
         *is_excluded = true;
         text = slice_of(text.bytes + 1, text.size - 1);
     }
+    int64_t integer;
+    if (number_parse_int64(text, &integer)) {
+        *out = (double)integer;
+        return true;
+    }
+    parser->nodes_count += FRACTION_NODES;
     bool is_in_range;
     return text.size > 0 && memchr(text.bytes, 0, text.size) == NULL &&
            number_parse_double_loosely(text, out, &is_in_range);
@@ -32,7 +40,7 @@ bool parse_number(struct parser *parser, double *out, bool *is_excluded)
     }
     const struct lexeme lexeme = parser_take(parser);
     const struct slice text = parser_resolve(parser, &lexeme);
-    if (!read_number(text, out, is_excluded)) {
+    if (!read_number(parser, text, out, is_excluded)) {
         return lexeme.is_parameter
                    ? search_fail(parser->error, "Invalid numeric value (%.*s) for parameter `%.*s`",
                                  SEARCH_SHOWN(text), SEARCH_SHOWN(lexeme.text))
@@ -131,7 +139,8 @@ struct clause *parse_filter(struct parser *parser, struct text_list words)
     double numbers[3] = {0};
     bool is_excluded[2] = {false};
     for (int i = 0; i < (is_circle ? 3 : 2); i++) {
-        if (!read_number(words.items[i + 1], &numbers[i], is_circle ? NULL : &is_excluded[i])) {
+        if (!read_number(parser, words.items[i + 1], &numbers[i],
+                         is_circle ? NULL : &is_excluded[i])) {
             search_fail(parser->error, "Bad arguments for %s: `%.*s` is not a number", keyword,
                         SEARCH_SHOWN(words.items[i + 1]));
         }

@@ -1,10 +1,10 @@
-/* parser.h -- the state of query_parse, and what all parts of the grammar share.
+/* query_parser.h -- the state of query_parse, and what all parts of the grammar share.
  *
  * After an error, parser_is_at is false for every kind, so every loop of the grammar stops. A
  * function that returns a clause returns NULL after an error, and also for mere stop words.
  */
-#ifndef QUORUM_SEARCH_QUERY_PARSER_H
-#define QUORUM_SEARCH_QUERY_PARSER_H
+#ifndef QUORUM_SEARCH_QUERY_QUERY_PARSER_H
+#define QUORUM_SEARCH_QUERY_QUERY_PARSER_H
 
 #include "search/query/lexer.h"
 #include "search/query/query.h"
@@ -96,6 +96,9 @@ bool parser_is_at_value(const struct parser *parser);
 
 /* Takes and resolves such a lexeme. */
 bool parser_take_value(struct parser *parser, struct slice *out);
+
+/* Takes a parameter that holds a vector. */
+bool parser_take_vector(struct parser *parser, struct slice *out);
 
 /* The result is valid until the next call. */
 struct slice parser_unescape(struct parser *parser, struct slice text);

@@ -1,6 +1,6 @@
-/* schema_field.h -- the arguments of FT.CREATE that define one field. Private to schema.c. */
-#ifndef QUORUM_SEARCH_SCHEMA_FIELD_H
-#define QUORUM_SEARCH_SCHEMA_FIELD_H
+/* schema_internal.h -- the arguments of FT.CREATE that define one field. Private to schema.c. */
+#ifndef QUORUM_SEARCH_SCHEMA_INTERNAL_H
+#define QUORUM_SEARCH_SCHEMA_INTERNAL_H
 
 #include "search/schema.h"
 

@@ -1,5 +1,5 @@
-/* word_clauses.c -- parses words, phrases, patterns and tags. */
-#include "search/query/clauses.h"
+/* query_words.c -- parses words, phrases, patterns and tags. */
+#include "search/query/query_internal.h"
 
 #include <stdlib.h>
 

@@ -1,10 +1,10 @@
-/* clauses.h -- the parts of the grammar that contain no further expressions. */
-#ifndef QUORUM_SEARCH_QUERY_CLAUSES_H
-#define QUORUM_SEARCH_QUERY_CLAUSES_H
+/* query_internal.h -- the parts of the grammar that contain no further expressions. */
+#ifndef QUORUM_SEARCH_QUERY_QUERY_INTERNAL_H
+#define QUORUM_SEARCH_QUERY_QUERY_INTERNAL_H
 
-#include "search/query/parser.h"
+#include "search/query/query_parser.h"
 
-/* word_clauses.c */
+/* query_words.c */
 
 /* Parses a word, a phrase or a pattern. In dialect 1, it parses a run of plain words. */
 struct clause *parse_words(struct parser *parser);
@@ -12,7 +12,7 @@ struct clause *parse_words(struct parser *parser);
 /* Parses what follows `@name:{`. */
 struct clause *parse_tags(struct parser *parser, const struct lexeme *name);
 
-/* range_clauses.c */
+/* query_ranges.c */
 
 /* Parses a numeric range or a circle, after `@name:[`. */
 struct clause *parse_range(struct parser *parser, const struct lexeme *name);
@@ -26,7 +26,7 @@ struct clause *parse_filter(struct parser *parser, struct text_list words);
 /* Takes a number or a parameter, with its signs. With is_excluded, it may begin with `(`. */
 bool parse_number(struct parser *parser, double *out, bool *is_excluded);
 
-/* vector_clauses.c */
+/* query_vectors.c */
 
 /* Parses what follows `@name:[VECTOR_RANGE`. */
 struct clause *parse_vector_range(struct parser *parser, const struct lexeme *name);

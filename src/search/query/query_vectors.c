@@ -1,5 +1,5 @@
-/* vector_clauses.c -- parses KNN and VECTOR_RANGE, and names their distances. */
-#include "search/query/clauses.h"
+/* query_vectors.c -- parses KNN and VECTOR_RANGE, and names their distances. */
+#include "search/query/query_internal.h"
 
 #include <math.h>
 
@@ -15,9 +15,7 @@ static struct clause *parse_vector(struct parser *parser, enum query_kind kind,
 {
     const struct schema_field *field = parser_find_field(parser, name, FIELD_VECTOR);
     struct slice vector;
-    if (!parser_is_at(parser, LEXEME_PARAMETER) || !parser_take_value(parser, &vector) ||
-        field == NULL) {
-        (void)parser_fail(parser);
+    if (!parser_take_vector(parser, &vector) || field == NULL) {
         return NULL;
     }
     if (vector.size != vector_bytes(&field->vector)) {
