@@ -25,6 +25,7 @@ enum wait_kind {
     WAIT_STARTUP,       /* the node to learn its feature level and users: startup_wait.h */
     WAIT_MODULES,       /* a confirmation of json-and-search: module_check.h */
     WAIT_INDEX,         /* the node to apply the session's least_index: answer_index.h */
+    WAIT_BUILD,         /* EXEC, for the indexes that it searches: build_wait.h */
     WAIT_PASSWORD,      /* a login: auth/password_check.h */
     WAIT_REPLICAS,      /* WAIT, WAITAOF */
     WAIT_LOG_WRITE,     /* CONFIG SET of a cluster-wide option, ACL LOAD */

@@ -61,6 +61,9 @@ static void unwatch(struct session *session)
 
 void transaction_reset(struct session *session)
 {
+    if (session_waits_for(session, WAIT_BUILD)) {
+        session_wait_end(session);
+    }
     unwatch(session);
     buf_deinit(&session->transaction->commands);
     *session->transaction = (struct transaction){.is_open = false};

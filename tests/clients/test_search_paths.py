@@ -125,9 +125,10 @@ def test_a_user_needs_access_to_the_prefix(cluster, client):
     with cluster.client(2) as narrow:
         narrow.ask("AUTH", "narrow", "")
         assert narrow.text(*COUNT).startswith("NOPERM")
-        assert fields(narrow.ask("ACL", "LOG")[0])["username"] == "narrow"
         assert transaction(narrow, COUNT)[0].startswith("NOPERM")
         assert "NOPERM" in narrow.text("EVAL", "return " + LUA_COUNT, 0)
+        denials = [fields(entry)["context"] for entry in narrow.ask("ACL", "LOG")]
+        assert denials == ["lua", "multi", "toplevel"]
         client.ask("ACL", "SETUSER", "narrow", "~doc:*")
         assert narrow.ask(*COUNT) == [DOCUMENTS]
 
@@ -245,6 +246,8 @@ def test_a_query_that_waits_too_long_for_a_build_gets_tryagain(cluster, client):
             count = add_texts(client)
         return str(reply).startswith("TRYAGAIN index 'texts' is being built")
     eventually("a build takes longer than request-timeout", times_out)
+    client.pipeline([["FT.DROPINDEX", "texts"], CREATE_TEXTS])
+    assert transaction(client, COUNT_TEXTS) == [[count]]  # it waits for such a build too
 
 
 # ---- Changes and faults of the cluster ----

@@ -3,8 +3,10 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "client/auth/acl_log.h"
 #include "client/auth/identity.h"
 #include "client/scripting/resting.h"
+#include "client/scripting/trace.h"
 #include "command/command_search.h"
 #include "command/search/search_node.h"
 #include "replica/apply/run.h"
@@ -214,6 +216,27 @@ static bool lacks_definition(struct slice part)
            (reply_is_error(part, "") && slice_ends_with(part, ": no such index\r\n"));
 }
 
+/* Only the trace of an item reaches request_complete, so other denials are logged here. */
+static void note_denial(struct run *run, struct command_context *context, struct slice trace)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    struct buf records = {0};
+    struct command_events misses = {0};
+    if (answers_items(run)) {
+        buf_append_slice(&run->trace, trace);
+        return;
+    }
+    trace_keep(trace, &records, &misses);
+    if (trace_take(&records, context, &(struct trace){0}) &&
+        context->denial.reason != ACL_ALLOWED) {
+        acl_log_denial(run->session, &context->denial,
+                       forward_item_at(forwarding, 0)->has_searches ? ACL_LOG_MULTI
+                                                                    : ACL_LOG_SCRIPT);
+    }
+    command_events_deinit(&misses);
+    buf_deinit(&records);
+}
+
 /* A shard's error becomes the reply. */
 static enum merging merge_parts(struct run *run, struct command_context *context)
 {
@@ -234,7 +257,7 @@ static enum merging merge_parts(struct run *run, struct command_context *context
         }
         if (reply_is_error(parts[i], "")) {
             buf_append_slice(context->reply->out, parts[i]);
-            buf_append_slice(&run->trace, calls_answer(round->shards[i].call)->trace);
+            note_denial(run, context, calls_answer(round->shards[i].call)->trace);
             return MERGING_IS_DONE;
         }
         parts[i] = reply_take(&parts[i]).text;

@@ -7,6 +7,7 @@
 #include "client/executor_internal.h"
 #include "client/numbering.h"
 #include "client/request/answer_index.h"
+#include "client/request/build_wait.h"
 #include "client/request/checks.h"
 #include "client/request/readers.h"
 #include "client/request/refusal.h"
@@ -97,8 +98,11 @@ static bool admits_write(struct session *session, const struct admitted *write,
                                                .arguments = write->arguments,
                                                .arguments_count = write->arguments_count});
     }
-    if (session->queries.count > 0 || transaction_holds_write(session, command) ||
-        followers_hold_write(session) || is_too_heavy(session, write)) {
+    if (session->queries.count > 0 ||
+        (command->id == COMMAND_EXEC && session->transaction->has_searches &&
+         build_wait_holds(session)) ||
+        transaction_holds_write(session, command) || followers_hold_write(session) ||
+        is_too_heavy(session, write)) {
         return end(result, executor_stall(session));
     }
     return true;

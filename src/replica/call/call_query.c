@@ -172,7 +172,7 @@ bool call_query_run(struct replica *replica, struct query_call *query, struct ca
         return true;
     }
     if (due_reads_state(replica, &query->due) == DUE_OVERDUE) {
-        answer->outcome = CALL_ABORTED;
+        answer->outcome = CALL_LOST; /* another node may have a leader */
         return true;
     }
     /* Each part names its slots, so a move that begins later does not end the call. */
