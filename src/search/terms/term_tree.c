@@ -221,7 +221,8 @@ static struct term_position find_leaf(const struct term_tree *tree, const struct
         mem_prefetch(&leaves[leaf + count / 2 + count / 4]);
         leaf += ((uint32_t)leaf_is_above(&leaves[leaf + count / 2], probe) - 1) & count / 2;
     }
-    for (size_t line = 0; line < leaves[leaf].size; line += CACHE_LINE_BYTES) {
+    /* A fixed number of lines, so that the next search need not wait for the size. */
+    for (size_t line = 0; line < LEAF_BYTES * 3 / 4; line += CACHE_LINE_BYTES) {
         mem_prefetch(leaves[leaf].bytes + line);
     }
     return (struct term_position){.page = page, .leaf = (uint16_t)leaf};
