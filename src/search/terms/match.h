@@ -5,7 +5,7 @@
 #ifndef QUORUM_SEARCH_TERMS_MATCH_H
 #define QUORUM_SEARCH_TERMS_MATCH_H
 
-#include "search/terms/matcher.h"
+#include "search/terms/matcher_setup.h"
 #include "search/terms/term_store.h"
 
 #define POSITION_NONE UINT64_MAX

@@ -8,6 +8,7 @@
 
 #include "base/elementary.h"
 #include "base/min_max.h"
+#include "search/terms/matcher.h"
 
 /* RediSearch's constants have single precision, which shows in the last digits of a score. */
 static const double BM25_K1 = 1.2f;

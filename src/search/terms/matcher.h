@@ -12,36 +12,10 @@
 #ifndef QUORUM_SEARCH_TERMS_MATCHER_H
 #define QUORUM_SEARCH_TERMS_MATCHER_H
 
-#include "search/query/query.h"
-#include "search/terms/term_index.h"
-
-enum scorer {
-    SCORER_TFIDF,
-    SCORER_TFIDF_DOCNORM,
-    SCORER_BM25,
-    SCORER_BM25STD,
-    SCORER_DISMAX,
-    SCORER_DOCSCORE,
-    SCORER_HAMMING, /* always 0, because a query has no payload */
-};
+#include "search/terms/matcher_setup.h"
 
 /* Finds a scorer by its name. An empty name means TFIDF. */
 MUST_CHECK bool scorer_find(struct slice name, enum scorer *out, struct search_error *error);
-
-struct matcher_setup {
-    const struct term_index *terms;
-    const struct doc_set *live; /* only these match, and only these count in the statistics */
-    uint32_t live_count;
-    const struct query *query;
-    bool has_scores; /* matcher_score will be called */
-    enum scorer scorer;
-    /* Finds the matches of a QUERY_NUMERIC, GEO, MISSING or VECTOR_RANGE, and may add dead
-     * documents. The set is empty, and as large as live. False: the query was stopped. */
-    bool (*resolve)(void *context, const struct query_node *node, struct doc_set *out);
-    void *context;
-    struct search_work *work;
-    struct search_error *error;
-};
 
 struct matcher;
 

@@ -10,7 +10,8 @@
 #define QUORUM_SEARCH_TERMS_POSTING_BLOCK_H
 
 #include "base/min_max.h"
-#include "search/terms/postings.h"
+#include "search/terms/posting_parts.h"
+#include "search/terms/term_tree.h"
 
 enum {
     RECORDS_BYTES = 160,   /* a larger block is split */

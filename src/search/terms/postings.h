@@ -8,40 +8,8 @@
 #define QUORUM_SEARCH_TERMS_POSTINGS_H
 
 #include "search/doc_set.h"
+#include "search/terms/posting_parts.h"
 #include "search/terms/term_tree.h"
-#include "search/terms/varint.h"
-
-/* An occurrence is one varint. Its low bits are the field's text_id, and the others are the
- * distance from the previous position. */
-struct occurrence_format {
-    unsigned field_bits;
-    const uint32_t *frequencies; /* what one occurrence counts, for each text_id */
-};
-
-/* It begins before the first occurrence. */
-struct occurrence_reader {
-    const uint8_t *at;
-    const uint8_t *end;
-    uint64_t position;
-    uint32_t field;
-};
-
-static inline struct occurrence_reader occurrence_reader_of(struct slice occurrences)
-{
-    return (struct occurrence_reader){.at = occurrences.bytes,
-                                      .end = occurrences.bytes + occurrences.size};
-}
-
-static inline bool occurrence_next(struct occurrence_reader *reader, unsigned field_bits)
-{
-    if (reader->at == reader->end) {
-        return false;
-    }
-    const uint64_t code = varint_take(&reader->at);
-    reader->position += code >> field_bits;
-    reader->field = (uint32_t)code & ((1u << field_bits) - 1);
-    return true;
-}
 
 /* ---- Changes ---- */
 
@@ -52,14 +20,6 @@ struct postings {
     struct tail **slots;
     uint32_t slots_count;
     uint32_t tails_count;
-};
-
-enum { SHORT_TERM_BYTES_MAX = 23 };
-
-/* A term that is padded with zeros, and then its size. It is hashed and compared without loops. */
-union short_term {
-    uint8_t bytes[SHORT_TERM_BYTES_MAX + 1];
-    uint64_t words[3];
 };
 
 struct posting {
@@ -113,14 +73,6 @@ void postings_sweep_block(struct postings *postings, struct term_cursor *cursor,
 void postings_deinit(struct postings *postings, struct search_work *work);
 
 /* ---- Reading ---- */
-
-/* The records of one block. */
-struct record_reader {
-    const uint8_t *at;
-    const uint8_t *end;
-    uint32_t doc;
-    uint32_t size; /* of the current record's occurrences, which end at .at, or RECORD_LONG */
-};
 
 /* The records of one term, dead ones included. */
 struct posting_reader {

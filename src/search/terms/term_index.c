@@ -118,8 +118,8 @@ static struct posting_effect add_posting(struct addition *addition, struct posti
                                          const struct posting *posting)
 {
     const struct posting_effect effect = postings_add(postings, posting, addition->work);
-    addition->index->figures.terms += effect.is_new_term;
-    addition->index->figures.records += effect.is_new_record;
+    addition->index->terms_count += effect.is_new_term;
+    addition->index->records_count += effect.is_new_record;
     return effect;
 }
 
@@ -299,13 +299,13 @@ static void forget_tag(void *context, struct slice tag, struct search_work *work
     (void)tag;
     (void)work;
     struct term_index *index = context;
-    index->figures.terms--;
+    index->terms_count--;
 }
 
 static void forget_word(void *context, struct slice word, struct search_work *work)
 {
     struct term_index *index = context;
-    index->figures.terms--;
+    index->terms_count--;
     for (uint32_t rest = index->languages; rest != 0; rest &= rest - 1) {
         stems_remove(&index->stems, word, (uint8_t)__builtin_ctz(rest), work);
     }
@@ -353,19 +353,19 @@ uint64_t term_index_sweep(struct term_index *index, const struct doc_set *dead, 
                 blocks >= SWEPT_BLOCKS + (block.position.offset == 0 ? 0 : TERM_LEAF_ENTRIES_MAX);
             cursor = i << 48 | (uint64_t)block.position.page << 16 | block.position.leaf;
             if (is_due && cursor != 0) {
-                index->figures.records -= sweep.records;
+                index->records_count -= sweep.records;
                 return cursor;
             }
             postings_sweep_block(postings, &block, &sweep);
         }
         position = (struct term_position){0};
     }
-    index->figures.records -= sweep.records;
+    index->records_count -= sweep.records;
     release_documents(index, dead, work);
     return 0;
 }
 
 struct term_figures term_index_figures(const struct term_index *index)
 {
-    return index->figures;
+    return (struct term_figures){index->terms_count, index->records_count};
 }

@@ -2,9 +2,9 @@
 #ifndef QUORUM_SEARCH_TERMS_TERM_STORE_H
 #define QUORUM_SEARCH_TERMS_TERM_STORE_H
 
+#include "search/schema.h"
 #include "search/terms/postings.h"
 #include "search/terms/stems.h"
-#include "search/terms/term_index.h"
 
 enum { DOC_FREQUENCY_MAX = (1 << 24) - 1 };
 
@@ -32,7 +32,8 @@ struct term_index {
     uint32_t docs_count; /* without the removed ones */
     uint32_t held_count;
     uint64_t total_length; /* without the removed documents */
-    struct term_figures figures;
+    uint64_t terms_count;
+    uint64_t records_count;
 };
 
 static inline struct postings *term_index_words(const struct term_index *index)

@@ -107,6 +107,14 @@ UNIT_TEST(matcher, counts_characters_in_patterns)
     term_fixture_close(&fixture);
 }
 
+UNIT_TEST(matcher, keeps_the_values_of_a_field_apart)
+{
+    term_fixture_open(&fixture, "SCHEMA t TEXT");
+    ADD(0, "one\1two");
+    CU_ASSERT(finds("(one two)=>{$slop:98}", "") && finds("(one two)=>{$slop:99}", "0"));
+    term_fixture_close(&fixture);
+}
+
 UNIT_TEST(matcher, refuses_positions_without_offsets)
 {
     term_fixture_open(&fixture, "NOOFFSETS NOFREQS NOFIELDS SCHEMA a TEXT b TEXT");
@@ -144,7 +152,7 @@ UNIT_TEST(matcher, pauses_within_huge_words_and_documents)
     ADD(2, words, NULL);
     CU_ASSERT(finds("xx*", "01") && finds("*xz", "01") && finds("*xz*", "01") && finds("*zx*", ""));
     CU_ASSERT(finds("@g:{w'*x?'}", "1") && finds("%%xxx%%", "") && finds("\"go g\"", "2"));
-    CU_ASSERT_EQUAL(score("go", SCORER_DISMAX, 2), BYTES / 3);
+    CU_ASSERT_EQUAL(score("go", SCORER_DISMAX, 2), (BYTES - 1) / 3.0);
     CU_ASSERT(longest_stretch < BYTES / 20);
     term_fixture_close(&fixture);
     mem_free(word);
