@@ -6,7 +6,7 @@ import signal
 import pytest
 
 import mirrored
-from lib.cluster import Cluster, free_port, redis_server, wait_until
+from lib.cluster import PATIENCE_SECONDS, Cluster, free_port, redis_server, wait_until
 from rig import Import, ask, assert_equal_data, info, source_server
 
 RIGHTS = "~* +psync +replconf +ping +info +client +select +@read"  # as the manual lists them
@@ -312,7 +312,7 @@ def test_search_indexes_follow_the_source(cluster, source, build):
         wait_until("the changes arrive", lambda: ask(run.node, "FT._LIST") == ask(run.source, "FT._LIST"))
         assert ask(run.node, "FT.SEARCH alias @b:{y} NOCONTENT") == [1, b"doc"]
         run.process.send_signal(signal.SIGINT)  # so that it releases its lock on the shards
-        run.expect(1)
+        assert run.process.wait(PATIENCE_SECONDS) == 0 and "not taken: 0" in run.output()
 
 
 def test_a_missing_search_index_fails_the_cut_over(cluster, source):
