@@ -34,6 +34,8 @@ program() {
 expected() { # line as in the README
     case $1 in
     redis-cli*' SET '* | redis-cli*' MSET '* | redis-cli*' RENAME '*) echo '^OK$' ;;
+    redis-cli*' JSON.SET '* | redis-cli*' FT.CREATE '*) echo '^OK$' ;;
+    redis-cli*' FT.SEARCH '*) echo '^book:1$' ;;
     redis-cli*' EVAL '*) echo '^4$' ;;
     redis-cli*' KEYS '*) echo '^b$' ;;
     curl*'/get?key=c"') echo '^\{"ok":true,"value":"3"\}$' ;;
