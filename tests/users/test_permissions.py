@@ -184,7 +184,7 @@ DENIED = re.compile(r"NOPERM|The user executing the script can't")
 # Refusals that an entry point gives to every user, before it looks at the rules.
 UNAVAILABLE = re.compile(
     "not allowed from script|not allowed from read-only scripts|cannot both write and call"
-    "|a request has none of its own"
+    "|a request has none of its own|can search only with EVAL_RO"
 )
 
 
