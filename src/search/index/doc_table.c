@@ -19,20 +19,49 @@ void doc_set_free(struct doc_set *set, struct search_memory *memory)
     *set = (struct doc_set){0};
 }
 
-void doc_table_init(struct doc_table *table, uint64_t seed)
+void doc_table_init(struct doc_table *table, uint64_t seed, double usual_score)
 {
     *table =
         (struct doc_table){.seed = seed,
                            .records = record_array_of(&table->memory, sizeof(struct doc_record)),
                            .buckets = record_array_of(&table->memory, sizeof(uint32_t)),
-                           .heap = record_array_of(&table->memory, sizeof(struct doc_expiry))};
+                           .heap = record_array_of(&table->memory, sizeof(struct doc_expiry)),
+                           .heap_positions = record_array_of(&table->memory, sizeof(uint32_t)),
+                           .scores = record_array_of(&table->memory, sizeof(double)),
+                           .usual_score = usual_score};
+}
+
+static void free_key(struct doc_table *table, const struct doc_record *record)
+{
+    if (record->short_size == DOC_LONG_KEY) {
+        search_free(&table->memory, record->long_key.bytes, record->long_key.size);
+    }
+}
+
+/* Makes an array by number reach a document, by appending the usual value. */
+static void *reach(struct record_array *array, uint32_t doc, const void *usual,
+                   struct search_work *work)
+{
+    while (array->count <= doc) {
+        memcpy(record_array_push(array), usual, array->record_bytes);
+        search_charge(work, 2);
+    }
+    return record_array_at(array, doc);
+}
+
+void doc_table_set_score(struct doc_table *table, uint32_t doc, double score,
+                         struct search_work *work)
+{
+    if (score != doc_table_score(table, doc)) {
+        *(double *)reach(&table->scores, doc, &table->usual_score, work) = score;
+    }
 }
 
 void doc_table_deinit(struct doc_table *table, struct search_work *work)
 {
     struct search_memory *memory = &table->memory;
     for (uint32_t doc = 0; doc < table->records.count; doc++) {
-        search_free(memory, doc_table_at(table, doc)->key, doc_table_at(table, doc)->key_size);
+        free_key(table, doc_table_at(table, doc));
         search_charge(work, FREE_STEPS);
     }
     for (uint32_t i = 0; i < HASH_SLOTS / DOC_TABLE_PAGE_SLOTS; i++) {
@@ -44,6 +73,8 @@ void doc_table_deinit(struct doc_table *table, struct search_work *work)
     record_array_truncate(&table->records, 0, work);
     record_array_truncate(&table->buckets, 0, work);
     record_array_truncate(&table->heap, 0, work);
+    record_array_truncate(&table->heap_positions, 0, work);
+    record_array_truncate(&table->scores, 0, work);
     doc_set_free(&table->live, memory);
     doc_set_free(&table->unused, memory);
 }
@@ -62,9 +93,17 @@ static uint32_t *bucket_of(const struct doc_table *table, uint32_t hash)
     return record_array_at(&table->buckets, bucket < table->buckets.count ? bucket : bucket - half);
 }
 
+static uint32_t hash_of(const struct doc_table *table, uint32_t doc)
+{
+    const struct doc_record *record = doc_table_at(table, doc);
+    return record->short_size == DOC_LONG_KEY
+               ? record->long_key.hash
+               : (uint32_t)hash_bytes(table->seed, doc_table_key(table, doc));
+}
+
 static void link_doc(struct doc_table *table, uint32_t doc)
 {
-    uint32_t *bucket = bucket_of(table, doc_table_at(table, doc)->hash);
+    uint32_t *bucket = bucket_of(table, hash_of(table, doc));
     doc_table_at(table, doc)->next = *bucket;
     *bucket = doc;
 }
@@ -107,7 +146,7 @@ uint32_t doc_table_find(const struct doc_table *table, struct slice key)
     }
     const uint32_t hash = (uint32_t)hash_bytes(table->seed, key);
     uint32_t doc = *bucket_of(table, hash);
-    while (doc != DOC_NONE && (doc_table_at(table, doc)->hash != hash ||
+    while (doc != DOC_NONE && ((key.size > DOC_SHORT_KEY_BYTES && hash_of(table, doc) != hash) ||
                                !slice_equals(doc_table_key(table, doc), key))) {
         doc = doc_table_at(table, doc)->next;
     }
@@ -154,10 +193,15 @@ static struct doc_expiry *entry_at(const struct doc_table *table, uint32_t posit
     return record_array_at(&table->heap, position);
 }
 
+static uint32_t *heap_position_of(const struct doc_table *table, uint32_t doc)
+{
+    return record_array_at(&table->heap_positions, doc);
+}
+
 static void place(struct doc_table *table, uint32_t position, struct doc_expiry entry)
 {
     *entry_at(table, position) = entry;
-    doc_table_at(table, entry.doc)->heap_position = position;
+    *heap_position_of(table, entry.doc) = position;
 }
 
 /* Stores an entry in a vacant position of the heap, or above or below it as its time requires. */
@@ -180,23 +224,35 @@ static void sift(struct doc_table *table, uint32_t position, struct doc_expiry e
     place(table, position, entry);
 }
 
-void doc_table_set_expiry(struct doc_table *table, uint32_t doc, int64_t time_ms)
+static void clear_expiry(struct doc_table *table, uint32_t doc)
 {
-    uint32_t position = doc_table_at(table, doc)->heap_position;
-    if (time_ms != INT64_MAX) {
-        if (position == DOC_NONE) {
-            position = table->heap.count;
-            (void)record_array_push(&table->heap);
-        }
-        sift(table, position, (struct doc_expiry){time_ms, doc});
-    } else if (position != DOC_NONE) {
-        const struct doc_expiry last = *entry_at(table, table->heap.count - 1);
-        doc_table_at(table, doc)->heap_position = DOC_NONE;
-        record_array_truncate(&table->heap, table->heap.count - 1, &(struct search_work){0});
-        if (position < table->heap.count) {
-            sift(table, position, last);
-        }
+    const uint32_t position =
+        doc < table->heap_positions.count ? *heap_position_of(table, doc) : DOC_NONE;
+    if (position == DOC_NONE) {
+        return;
     }
+    const struct doc_expiry last = *entry_at(table, table->heap.count - 1);
+    *heap_position_of(table, doc) = DOC_NONE;
+    record_array_truncate(&table->heap, table->heap.count - 1, &(struct search_work){0});
+    if (position < table->heap.count) {
+        sift(table, position, last);
+    }
+}
+
+void doc_table_set_expiry(struct doc_table *table, uint32_t doc, int64_t time_ms,
+                          struct search_work *work)
+{
+    if (time_ms == INT64_MAX) {
+        clear_expiry(table, doc);
+        return;
+    }
+    uint32_t position =
+        *(uint32_t *)reach(&table->heap_positions, doc, &(uint32_t){DOC_NONE}, work);
+    if (position == DOC_NONE) {
+        position = table->heap.count;
+        (void)record_array_push(&table->heap);
+    }
+    sift(table, position, (struct doc_expiry){time_ms, doc});
 }
 
 /* ---- Numbers ---- */
@@ -218,14 +274,16 @@ uint32_t doc_table_add(struct doc_table *table, struct slice key, enum doc_state
 {
     const uint32_t doc = take_number(table);
     struct doc_record *record = doc_table_at(table, doc);
-    *record = (struct doc_record){.key = search_alloc(&table->memory, key.size),
-                                  .key_size = (uint32_t)key.size,
-                                  .hash = (uint32_t)hash_bytes(table->seed, key),
-                                  .heap_position = DOC_NONE,
-                                  .slot = (uint16_t)hash_slot(key),
-                                  .state = (uint8_t)state};
-    if (key.size > 0) {
-        memcpy(record->key, key.bytes, key.size);
+    *record = (struct doc_record){.slot = hash_slot(key) & (HASH_SLOTS - 1), .state = state & 3};
+    if (key.size > DOC_SHORT_KEY_BYTES) {
+        record->short_size = DOC_LONG_KEY;
+        record->long_key.bytes =
+            memcpy(search_alloc(&table->memory, key.size), key.bytes, key.size);
+        record->long_key.size = (uint32_t)key.size;
+        record->long_key.hash = (uint32_t)hash_bytes(table->seed, key);
+    } else if (key.size > 0) {
+        record->short_size = (uint8_t)key.size;
+        memcpy(record->short_key, key.bytes, key.size);
     }
     count_record(table, record, 1);
     if (state == DOC_LIVE) {
@@ -241,17 +299,17 @@ uint32_t doc_table_add(struct doc_table *table, struct slice key, enum doc_state
 void doc_table_remove(struct doc_table *table, uint32_t doc)
 {
     struct doc_record *record = doc_table_at(table, doc);
-    uint32_t *link = bucket_of(table, record->hash);
+    uint32_t *link = bucket_of(table, hash_of(table, doc));
     while (*link != doc) {
         link = &doc_table_at(table, *link)->next;
     }
     *link = record->next;
-    doc_table_set_expiry(table, doc, INT64_MAX);
+    clear_expiry(table, doc);
     count_record(table, record, -1);
     if (record->state == DOC_LIVE) {
         doc_set_remove(&table->live, doc);
     }
-    search_free(&table->memory, record->key, record->key_size);
+    free_key(table, record);
     *record = (struct doc_record){0};
 }
 
@@ -280,6 +338,9 @@ void doc_table_trim(struct doc_table *table, struct search_work *work)
         search_charge(work, 1);
     }
     record_array_truncate(&table->records, numbers, work);
+    record_array_truncate(&table->heap_positions, min_u32(table->heap_positions.count, numbers),
+                          work);
+    record_array_truncate(&table->scores, min_u32(table->scores.count, numbers), work);
     while (table->buckets.count > numbers) {
         remove_bucket(table, work);
     }

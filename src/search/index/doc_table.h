@@ -12,17 +12,24 @@
 /* An excluded key is kept only for its expiry time. */
 enum doc_state { DOC_LIVE, DOC_FAILED, DOC_EXCLUDED };
 
+enum { DOC_SHORT_KEY_BYTES = 16, DOC_LONG_KEY = UINT8_MAX };
+
+/* It has 32 bytes, which is much of a text index's size. What few documents need is kept apart. */
 struct doc_record {
-    uint8_t *key;
+    union {
+        uint8_t short_key[DOC_SHORT_KEY_BYTES];
+        struct {
+            uint8_t *bytes;
+            uint32_t size;
+            uint32_t hash;
+        } long_key;
+    };
     uint64_t fingerprint; /* of the indexed values */
-    double score;
-    uint32_t key_size;
-    uint32_t hash;
-    uint32_t next;          /* in the chain of its bucket */
-    uint32_t heap_position; /* DOC_NONE: it does not expire */
-    uint32_t weight;        /* what it adds to the work of a sweep */
-    uint16_t slot;
-    uint8_t state;
+    uint32_t next;        /* in the chain of its bucket */
+    unsigned slot : 14;
+    unsigned state : 2;
+    uint8_t short_size; /* or DOC_LONG_KEY */
+    uint8_t weight;     /* encoded; what it adds to the work of a sweep */
 };
 
 struct doc_counts {
@@ -48,11 +55,15 @@ struct doc_table {
     /* Linear hashing: the table grows and shrinks by one bucket at a time. */
     struct record_array buckets;
     struct record_array heap; /* of struct doc_expiry, with the earliest first */
+    /* By number. Each ends where all further documents have the usual value. */
+    struct record_array heap_positions; /* usually DOC_NONE */
+    struct record_array scores;
+    double usual_score;
     struct doc_counts *slot_pages[HASH_SLOTS / DOC_TABLE_PAGE_SLOTS]; /* allocated when needed */
 };
 
 /* The table must not move afterwards. */
-void doc_table_init(struct doc_table *table, uint64_t seed);
+void doc_table_init(struct doc_table *table, uint64_t seed, double usual_score);
 void doc_table_deinit(struct doc_table *table, struct search_work *work);
 
 static inline struct doc_record *doc_table_at(const struct doc_table *table, uint32_t doc)
@@ -63,8 +74,19 @@ static inline struct doc_record *doc_table_at(const struct doc_table *table, uin
 static inline struct slice doc_table_key(const struct doc_table *table, uint32_t doc)
 {
     const struct doc_record *record = doc_table_at(table, doc);
-    return slice_of(record->key, record->key_size);
+    return record->short_size == DOC_LONG_KEY
+               ? slice_of(record->long_key.bytes, record->long_key.size)
+               : slice_of(record->short_key, record->short_size);
 }
+
+static inline double doc_table_score(const struct doc_table *table, uint32_t doc)
+{
+    return doc < table->scores.count ? *(const double *)record_array_at(&table->scores, doc)
+                                     : table->usual_score;
+}
+
+void doc_table_set_score(struct doc_table *table, uint32_t doc, double score,
+                         struct search_work *work);
 
 /* DOC_NONE: the key is not there. */
 uint32_t doc_table_find(const struct doc_table *table, struct slice key);
@@ -80,7 +102,8 @@ void doc_table_release(struct doc_table *table, uint32_t doc);
 void doc_table_trim(struct doc_table *table, struct search_work *work);
 
 /* INT64_MAX: never. */
-void doc_table_set_expiry(struct doc_table *table, uint32_t doc, int64_t time_ms);
+void doc_table_set_expiry(struct doc_table *table, uint32_t doc, int64_t time_ms,
+                          struct search_work *work);
 
 /* Counts the keys outside of these slots, which may be NULL. */
 struct doc_counts doc_table_count(const struct doc_table *table, const struct slot_set *hidden);

@@ -296,8 +296,7 @@ static bool collect_matches(struct finder *finder)
         finder->hits->total++;
         if (!is_full(finder) &&
             !offer(finder, doc,
-                   finder->has_scores ? matcher_score(matcher, doc_table_at(table, doc)->score)
-                                      : 0)) {
+                   finder->has_scores ? matcher_score(matcher, doc_table_score(table, doc)) : 0)) {
             break;
         }
     }

@@ -24,7 +24,7 @@ struct search_index *search_index_create(const struct schema *schema, uint64_t s
 {
     struct search_index *index = mem_alloc_zeroed(1, sizeof(*index));
     index->schema = schema;
-    doc_table_init(&index->table, seed);
+    doc_table_init(&index->table, seed, schema->score);
     index->terms = term_index_create(schema, &index->term_memory);
     index->fields = mem_alloc_zeroed(schema->fields_count, sizeof(*index->fields));
     for (uint32_t i = 0; i < schema->fields_count; i++) {
@@ -179,6 +179,22 @@ static struct summary summarize(const struct search_index *index, const struct d
     return summary;
 }
 
+/* A weight is stored in a byte, as 3 leading bits and a shift. That rounds it down by at most a
+ * quarter. */
+static uint8_t encode_weight(uint64_t weight)
+{
+    uint32_t shift = 0;
+    while (weight >> shift >= 8) {
+        shift++;
+    }
+    return (uint8_t)(shift * 8 + (weight >> shift));
+}
+
+static uint32_t decode_weight(uint8_t code)
+{
+    return (code % 8u) << (code / 8);
+}
+
 /* Removes a key from the table. Returns its number if it was a live document, or else DOC_NONE. */
 static uint32_t remove_key(struct search_index *index, uint32_t doc)
 {
@@ -186,7 +202,7 @@ static uint32_t remove_key(struct search_index *index, uint32_t doc)
         return DOC_NONE;
     }
     const bool is_live = doc_set_has(&index->table.live, doc);
-    const uint32_t weight = doc_table_at(&index->table, doc)->weight;
+    const uint32_t weight = decode_weight(doc_table_at(&index->table, doc)->weight);
     doc_table_remove(&index->table, doc);
     if (!is_live) {
         doc_table_release(&index->table, doc);
@@ -248,7 +264,7 @@ static void put_without_values(struct search_index *index, const struct document
     const uint32_t old_doc = remove_key(index, doc_table_find(&index->table, document->key));
     const uint32_t doc = doc_table_add(&index->table, document->key,
                                        document->is_excluded ? DOC_EXCLUDED : DOC_FAILED);
-    doc_table_set_expiry(&index->table, doc, document->expiry_ms);
+    doc_table_set_expiry(&index->table, doc, document->expiry_ms, work);
     if (!document->is_excluded) {
         buf_clear(&index->failed_key);
         buf_append(&index->failed_key, document->key.bytes,
@@ -272,18 +288,19 @@ void search_index_put(struct search_index *index, const struct document *documen
     uint32_t doc = doc_table_find(table, document->key);
     if (!doc_set_has(&table->live, doc) ||
         doc_table_at(table, doc)->fingerprint != summary.fingerprint) {
-        const uint32_t weight = (uint32_t)min_u64(summary.weight, UINT32_MAX);
+        const uint8_t code = encode_weight(min_u64(summary.weight, UINT32_MAX));
+        const uint32_t weight = decode_weight(code);
         const uint32_t old_doc = remove_key(index, doc);
         doc = doc_table_add(table, document->key, DOC_LIVE);
         doc_table_at(table, doc)->fingerprint = summary.fingerprint;
-        doc_table_at(table, doc)->weight = weight;
+        doc_table_at(table, doc)->weight = code;
         index->live_weight += weight;
         replace_values(index, old_doc, doc, document, work);
         term_index_add(index->terms, doc, document, work);
         keep_up_with_sweeps(index, weight, work);
     }
-    doc_table_at(table, doc)->score = document->score;
-    doc_table_set_expiry(table, doc, document->expiry_ms);
+    doc_table_set_score(table, doc, document->score, work);
+    doc_table_set_expiry(table, doc, document->expiry_ms, work);
 }
 
 void search_index_remove(struct search_index *index, struct slice key, struct search_work *work)
