@@ -226,7 +226,7 @@ static void note_gap(struct search_work *own)
 
 UNIT_TEST(search_index, grows_in_small_steps_and_gives_its_memory_back)
 {
-    enum { KEYS = 20000 };
+    enum { KEYS = 40000 };
     uint64_t longest = 0;
     open_index();
     work = (struct search_work){.look = note_gap, .context = &longest};
@@ -239,7 +239,7 @@ UNIT_TEST(search_index, grows_in_small_steps_and_gives_its_memory_back)
     }
     while (search_index_maintain(contents, &work)) {
     }
-    CU_ASSERT(longest < KEYS);
+    CU_ASSERT(longest < KEYS / 2);
     CU_ASSERT_EQUAL(figures().max_doc, 1);
     /* Each table keeps one spare block. */
     CU_ASSERT(figures().column_bytes < full.column_bytes / 2);
