@@ -305,10 +305,10 @@ static bool precedes(const struct scanned *a, const struct scanned *b, struct or
         if ((x == NULL) != (y == NULL)) {
             return y == NULL;
         }
+        int (*compare)(const char *, const char *) = ordering.folds ? strcasecmp : strcmp;
         difference = x == NULL           ? 0
                      : name == LAB_PRICE ? strtod(x, NULL) - strtod(y, NULL)
-                     : ordering.folds    ? strcasecmp(x, y)
-                                         : strcmp(x, y);
+                                         : (double)compare(x, y);
     }
     return difference == 0 ? strcmp(a->key, b->key) < 0
                            : (difference > 0) == ordering.is_descending;
@@ -367,8 +367,8 @@ static bool has_content(const struct lab_schema *schema, const struct scanned *d
 }
 
 /* Returns what is wrong with a reply, or NULL. */
-static const char *compare(const struct lab_search *search, const struct lab_query *query,
-                           const struct scanned **found, uint32_t count, struct slice reply)
+static const char *find_problem(const struct lab_search *search, const struct lab_query *query,
+                                const struct scanned **found, uint32_t count, struct slice reply)
 {
     const struct reply_element head = reply_take(&reply);
     if (head.kind != REPLY_KIND_ARRAY || head.count == 0 || reply_take(&reply).integer != count) {
@@ -406,7 +406,7 @@ bool lab_search_check(struct lab_search *search, const struct lab_query *query, 
     struct scanned documents[LAB_SEARCH_KEYS_MAX];
     const struct scanned *found[LAB_SEARCH_KEYS_MAX];
     const uint32_t count = find_all(search, query, documents, found);
-    const char *problem = compare(search, query, found, count, reply);
+    const char *problem = find_problem(search, query, found, count, reply);
     search->figures.queries++;
     search->figures.matches += count;
     if (problem != NULL) {

@@ -31,7 +31,8 @@ struct finder {
     /* Until the end, the hits borrow their texts from the index. */
     struct hits *hits;
     uint32_t capacity;
-    bool has_cutoff; /* the first hits, as many as the limit, are sorted */
+    bool has_cutoff;
+    struct hit cutoff; /* a hit that comes after this one is beyond the limit */
 };
 
 /* Allocates an empty set for all live documents. */
@@ -243,8 +244,10 @@ static bool make_room(struct finder *finder)
     const uint64_t limit = min_u64(search->limit, INT32_MAX);
     const uint64_t capacity_max = limit + max_u64(limit, SPARE_HITS_MIN);
     if (finder->capacity == capacity_max) {
-        finder->has_cutoff = true;
-        return hits_sort(hits, search->order, search->is_descending, limit, finder->work);
+        finder->has_cutoff =
+            hits_sort(hits, search->order, search->is_descending, limit, finder->work);
+        finder->cutoff = hits->items[limit - 1];
+        return finder->has_cutoff;
     }
     const uint64_t capacity =
         min_u64(finder->capacity + finder->capacity / 2 + 2 * SPARE_HITS_MIN, capacity_max);
@@ -270,12 +273,13 @@ static bool offer(struct finder *finder, uint32_t doc, double score)
 {
     const struct index_search *search = finder->search;
     struct hits *hits = finder->hits;
-    const struct hit *cutoff = finder->has_cutoff ? &hits->items[search->limit - 1] : NULL;
-    if (cutoff != NULL && search->order == HIT_ORDER_SCORE && score < cutoff->score) {
+    const struct hit *cutoff = &finder->cutoff;
+    if (finder->has_cutoff && search->order == HIT_ORDER_SCORE && score < cutoff->score) {
         return true;
     }
     const struct hit hit = hit_of(finder, doc, score);
-    if (cutoff == NULL || hit_compare(&hit, cutoff, search->order, search->is_descending) < 0) {
+    if (!finder->has_cutoff ||
+        hit_compare(&hit, cutoff, search->order, search->is_descending) < 0) {
         if (hits->count == finder->capacity && !make_room(finder)) {
             return false;
         }
