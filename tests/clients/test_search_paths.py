@@ -91,6 +91,18 @@ def test_a_pipelined_query_sees_earlier_writes_and_no_later_ones(client):
     assert client.pipeline(commands) == expected
 
 
+@pytest.mark.parametrize("wait, wake", [("BLPOP queue 0", "LPUSH queue 1"),
+                                        ("XREAD BLOCK 0 STREAMS queue $", "XADD queue * a 1")])
+def test_a_query_keeps_its_turn_among_blocking_commands(cluster, client, wait, wake):
+    commands = [COUNT, wait.split(), COUNT, ["DEL", "doc:1"], COUNT]
+    client.socket.sendall(b"".join(encode(*words) for words in commands))
+    assert client.read() == [DOCUMENTS]
+    with cluster.client(1) as other:
+        eventually("the client blocks", lambda: other.info("clients")["blocked_clients"] == "1")
+        other.pipeline([["DEL", "doc:0"], wake.split()])
+    assert [client.read() for _ in range(4)][1:] == [[DOCUMENTS - 1], 1, [DOCUMENTS - 2]]
+
+
 def test_many_pipelined_queries_are_each_counted_once(client):
     client.ask(*COUNT)
     before = calls(client, "ft.search")
@@ -171,13 +183,16 @@ def test_a_script_that_only_reads_may_search(client):
     scripts = [["EVAL", body, 0], ["EVAL_RO", body, 1, "doc:1"], ["FCALL", "sum", 1, "doc:2"],
                ["FCALL_RO", "sum", 0]]
     assert client.pipeline(scripts * 3) == [[10, DOCUMENTS]] * 12
+    after_writes = [["MSET", "a", 1, "b", 2], ["RENAME", "a", "b"], scripts[0]] * 4
+    assert client.pipeline(after_writes) == [b"OK", b"OK", [10, DOCUMENTS]] * 4
 
 
 def test_a_script_that_writes_may_not_search(client):
     delete = "redis.call('DEL', 'doc:1')"
     assert BOTH in client.text("EVAL", f"{delete} return {LUA_COUNT}", 0)
     assert BOTH in client.text("EVAL", f"local count = {LUA_COUNT} {delete}", 0)
-    written, searched = transaction(client, ["SET", "other", ""], ["EVAL", "return " + LUA_COUNT, 0])
+    script = ["EVAL", "return " + LUA_COUNT, 0]
+    written, searched = transaction(client, ["SET", "other", ""], script)
     assert written == b"OK" and BOTH in searched
     assert client.ask(*LIST) == ALL
 
@@ -277,7 +292,8 @@ def test_each_document_is_found_once_while_slots_move(cluster, client):
         assert connection.pipeline([LIST, LIST]) == [ALL, ALL]
 
     def search_in_script(connection):
-        assert connection.ask("EVAL_RO", f"return {{{LUA_COUNT}, {LUA_COUNT}}}", 0) == [DOCUMENTS] * 2
+        twice = f"return {{{LUA_COUNT}, {LUA_COUNT}}}"
+        assert connection.ask("EVAL_RO", twice, 0) == [DOCUMENTS] * 2
 
     with repeating(cluster, search, search, search_in_script):
         for shard in (1, 2, 0):

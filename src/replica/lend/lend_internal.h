@@ -130,7 +130,7 @@ struct lend_scratch {
     uint64_t guess_steps_end;
     uint64_t guessed_replies;
     bool is_stopped;
-    bool has_written;
+    bool has_written;                /* the present request, which then may not search */
     const struct command *last_read; /* in a script, before any guess; NULL: there was none */
     struct buf last_reply;
     struct scan_window window;

@@ -293,6 +293,7 @@ void lend_renew_budget(struct lend_scratch *scratch)
     meter_init(&scratch->meter, scratch->keyspace, spent.host, scratch);
     scratch->meter.string_bytes_max = spent.string_bytes_max;
     scratch->meter.data_bytes_begin = spent.data_bytes_begin;
+    scratch->has_written = false;
 }
 
 void lend_end_pass(struct lend_scratch *scratch)
