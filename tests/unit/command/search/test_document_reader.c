@@ -118,7 +118,7 @@ UNIT_TEST(document_reader, reads_and_validates_the_fields_of_a_hash)
     EXPECT_TEXT(read_key("SCHEMA far GEO"), "GEO field 'far' has invalid geo coordinates...");
     EXPECT_TEXT(read_key("SCHEMA t " VECTOR),
                 "VECTOR field 't' has a blob of 4 bytes, but needs 8");
-    EXPECT_TEXT(read_key("SCHEMA nan " VECTOR), "VECTOR field 'nan' has an element that is NaN");
+    EXPECT_TEXT(read_key("SCHEMA nan " VECTOR), "[nan 12.0784]"); /* Redis indexes it too */
     EXPECT_TEXT(read_key("LANGUAGE_FIELD l SCORE_FIELD s SCHEMA n TAG"), "[12] 0.5 german");
     EXPECT_TEXT(read_key("LANGUAGE_FIELD t SCORE_FIELD t SCHEMA n TAG"), "[12] 1 english");
     EXPECT_TEXT(read_key("PREFIX 1 x SCHEMA n TAG"), "not covered");
