@@ -68,7 +68,10 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
     if (has_met_second_shard(client, text)) {
         return true;
     }
-    if (client->is_plain && strstr(text, "-WRONGSHARD ") == text && is_removed(sim, client->node)) {
+    /* The second error is that for a change of definitions, such as FT.CREATE. */
+    const bool is_of_removal = strstr(text, "-WRONGSHARD ") == text ||
+                               strstr(text, "-ERR this shard was removed. Send") == text;
+    if (client->is_plain && is_of_removal && is_removed(sim, client->node)) {
         *moved_to = &sim->lab.nodes[0];
         return true;
     }
