@@ -18,6 +18,16 @@ static inline double double_of_bits(uint64_t bits)
     return value;
 }
 
+static inline double bytes_read_double(const uint8_t *at)
+{
+    return double_of_bits(bytes_read_u64(at));
+}
+
+static inline void bytes_set_double(uint8_t *at, double value)
+{
+    bytes_set_u64(at, double_to_bits(value));
+}
+
 static inline void bytes_put_double(struct buf *buf, double value)
 {
     bytes_put_u64(buf, double_to_bits(value));

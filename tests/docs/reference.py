@@ -91,6 +91,8 @@ def observe(build):
         with Cluster(build, 1, 3, [f"--tls-cert-file={pem}", f"--tls-key-file={pem}.key",
                      f"--tls-ca-cert-file={pem}", "--tls-replication=required"], first_leads=True) as cluster:
             cluster.nodes[0].text("NOSUCH")  # gives quorum_errors_total a sample
+            cluster.nodes[0].ask(*"FT.CREATE index SCHEMA text TEXT".split())
+            cluster.nodes[0].ask("FT.INFO", "index")  # the metrics of indexes now have samples
             scraped = cluster.nodes[0].open("/metrics").read().decode()
             return "".join(node.text("INFO", "all") for node in cluster.nodes[:2]), scraped
 

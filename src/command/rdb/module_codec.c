@@ -1,6 +1,7 @@
 /* module_codec.c -- see module_codec.h. */
 #include "command/rdb/module_codec.h"
 
+#include "base/double_bytes.h"
 #include "base/rdb.h"
 
 bool module_require(struct module_reader *reader, bool condition, const char *problem)
@@ -33,9 +34,7 @@ uint64_t module_get_integer(struct module_reader *reader)
 double module_get_double(struct module_reader *reader)
 {
     const uint64_t bits = get_opcode(reader, RDB_MODULE_DOUBLE) ? bytes_get_u64(reader->bytes) : 0;
-    double value;
-    memcpy(&value, &bits, sizeof(value));
-    return is_whole(reader) ? value : 0;
+    return is_whole(reader) ? double_of_bits(bits) : 0;
 }
 
 struct slice module_get_string(struct module_reader *reader)
@@ -54,10 +53,8 @@ void module_put_integer(struct buf *out, uint64_t value)
 
 void module_put_double(struct buf *out, double value)
 {
-    uint64_t bits;
-    memcpy(&bits, &value, sizeof(bits));
     rdb_put_length(out, RDB_MODULE_DOUBLE);
-    bytes_put_u64(out, bits);
+    bytes_put_double(out, value);
 }
 
 void module_put_string_head(struct buf *out, uint64_t size)

@@ -12,7 +12,7 @@
 #include "command/search/document_path.h"
 #include "kv/types/hash_table.h"
 #include "search/language.h"
-#include "search/vector/vector_element.h"
+#include "search/vector_element.h"
 
 enum {
     /* Of all indexed values of one key. Paths can name the same value any number of times. */

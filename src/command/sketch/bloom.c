@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "base/double_bytes.h"
 #include "base/elementary.h"
 #include "base/mem.h"
 #include "base/min_max.h"
@@ -27,28 +28,13 @@ enum {
 
 /* ---- Descriptors ---- */
 
-static double read_double(const uint8_t *at)
-{
-    const uint64_t bits = bytes_read_u64(at);
-    double value;
-    memcpy(&value, &bits, sizeof(value));
-    return value;
-}
-
-static void set_double(uint8_t *at, double value)
-{
-    uint64_t bits;
-    memcpy(&bits, &value, sizeof(bits));
-    bytes_set_u64(at, bits);
-}
-
 static struct bloom_layer decode_layer(const uint8_t *at)
 {
     return (struct bloom_layer){.bytes = bytes_read_u64(at),
                                 .bits = bytes_read_u64(at + 8),
                                 .items = bytes_read_u64(at + ITEMS_AT),
-                                .error = read_double(at + 24),
-                                .bits_per_item = read_double(at + 32),
+                                .error = bytes_read_double(at + 24),
+                                .bits_per_item = bytes_read_double(at + 32),
                                 .probes = bytes_read_u32(at + 40),
                                 .capacity = bytes_read_u64(at + 44),
                                 .exponent = at[52]};
@@ -59,8 +45,8 @@ static void encode_layer(const struct bloom_layer *layer, uint8_t *at)
     bytes_set_u64(at, layer->bytes);
     bytes_set_u64(at + 8, layer->bits);
     bytes_set_u64(at + ITEMS_AT, layer->items);
-    set_double(at + 24, layer->error);
-    set_double(at + 32, layer->bits_per_item);
+    bytes_set_double(at + 24, layer->error);
+    bytes_set_double(at + 32, layer->bits_per_item);
     bytes_set_u32(at + 40, (uint32_t)layer->probes);
     bytes_set_u64(at + 44, layer->capacity);
     at[52] = (uint8_t)layer->exponent;

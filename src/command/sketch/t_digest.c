@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/double_bytes.h"
 #include "base/elementary.h"
 #include "base/mem.h"
 #include "base/min_max.h"
@@ -11,21 +12,6 @@
 enum { HEADER_BYTES = 56, CENTROID_BYTES = 16, APPEND_STEPS = 6, LOGARITHM_STEPS = 200 };
 
 /* ---- Storage ---- */
-
-static double get_double(struct bytes_reader *reader)
-{
-    const uint64_t bits = bytes_get_u64(reader);
-    double value;
-    memcpy(&value, &bits, sizeof(value));
-    return value;
-}
-
-static void put_double(struct buf *out, double value)
-{
-    uint64_t bits;
-    memcpy(&bits, &value, sizeof(bits));
-    bytes_put_u64(out, bits);
-}
 
 uint64_t t_digest_bytes(uint32_t count)
 {
@@ -42,10 +28,10 @@ bool t_digest_open(struct t_digest *digest, const struct command_context *contex
     digest->merged = bytes_get_u32(&header);
     digest->count = digest->unread = bytes_get_u32(&header);
     digest->compressions = bytes_get_u64(&header);
-    digest->merged_weight = get_double(&header);
-    digest->weight = get_double(&header);
-    digest->min = get_double(&header);
-    digest->max = get_double(&header);
+    digest->merged_weight = bytes_get_double(&header);
+    digest->weight = bytes_get_double(&header);
+    digest->min = bytes_get_double(&header);
+    digest->max = bytes_get_double(&header);
     return compression >= 1 && compression <= T_DIGEST_COMPRESSION_MAX &&
            digest->merged <= digest->count &&
            digest->count <= t_digest_capacity(digest->compression) &&
@@ -67,17 +53,17 @@ void t_digest_store(const struct t_digest *digest, struct container *container)
     bytes_put_u32(&bytes, digest->merged);
     bytes_put_u32(&bytes, digest->count);
     bytes_put_u64(&bytes, digest->compressions);
-    put_double(&bytes, digest->merged_weight);
-    put_double(&bytes, digest->weight);
-    put_double(&bytes, digest->min);
-    put_double(&bytes, digest->max);
+    bytes_put_double(&bytes, digest->merged_weight);
+    bytes_put_double(&bytes, digest->weight);
+    bytes_put_double(&bytes, digest->min);
+    bytes_put_double(&bytes, digest->max);
     block_array_resize(container, t_digest_bytes(digest->count));
     block_array_write(container, 0, buf_slice(&bytes));
     for (uint32_t first = digest->unread, i = first; first < digest->count; first = i) {
         buf_clear(&bytes);
         for (; i < digest->count && buf_size(&bytes) < BLOCK_ARRAY_BLOCK_BYTES; i++) {
-            put_double(&bytes, digest->centroids[i - digest->unread].mean);
-            put_double(&bytes, digest->centroids[i - digest->unread].weight);
+            bytes_put_double(&bytes, digest->centroids[i - digest->unread].mean);
+            bytes_put_double(&bytes, digest->centroids[i - digest->unread].weight);
         }
         block_array_write(container, t_digest_bytes(first), buf_slice(&bytes));
     }
@@ -123,8 +109,8 @@ static bool read_centroids(struct t_digest *digest)
             uint8_t bytes[CENTROID_BYTES];
             block_array_read(digest->container, t_digest_bytes(i), bytes, sizeof(bytes));
             struct bytes_reader reader = bytes_reader_of(slice_of(bytes, sizeof(bytes)));
-            centroids[i].mean = get_double(&reader);
-            centroids[i].weight = get_double(&reader);
+            centroids[i].mean = bytes_get_double(&reader);
+            centroids[i].weight = bytes_get_double(&reader);
         }
         digest->is_damaged = !t_digest_can_take(weight, centroids[i]);
         weight += centroids[i].weight;

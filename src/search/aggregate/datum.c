@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "base/double_bytes.h"
 #include "base/hash.h"
 #include "base/min_max.h"
 
@@ -43,14 +44,10 @@ struct slice datum_format_number(double number, char out[NUMBER_DOUBLE_BYTES])
 /* There is one zero and one NaN. */
 static uint64_t bits_of(double number)
 {
-    uint64_t bits = 0;
     if (isnan(number)) {
         return UINT64_C(0x7ff8) << 48;
     }
-    if (number != 0) {
-        memcpy(&bits, &number, sizeof(bits));
-    }
-    return bits;
+    return number == 0 ? 0 : double_to_bits(number);
 }
 
 static uint64_t ordered_bits(double number)

@@ -7,7 +7,7 @@
 
 #include "base/slot_set.h"
 #include "search/doc_set.h"
-#include "search/vector/record_array.h"
+#include "search/record_array.h"
 
 /* An excluded key is kept only for its expiry time. */
 enum doc_state { DOC_LIVE, DOC_FAILED, DOC_EXCLUDED };

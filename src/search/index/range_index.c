@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/double_bytes.h"
+
 enum { LEAF_PAIRS = 256, ADD_STEPS = 60, ACCEPT_STEPS = 20, FREE_STEPS = 20 };
 
 struct range_pairs {
@@ -29,8 +31,7 @@ void range_index_deinit(struct range_index *index, struct search_work *work)
 uint64_t range_key_of_number(double number)
 {
     const uint64_t sign = (uint64_t)1 << 63;
-    uint64_t bits;
-    memcpy(&bits, &number, sizeof(bits));
+    const uint64_t bits = double_to_bits(number);
     /* Both zeros have the same key. */
     return bits > sign ? ~bits + 1 : bits | sign;
 }

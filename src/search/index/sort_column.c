@@ -1,6 +1,7 @@
 /* sort_column.c -- see sort_column.h. */
 #include "search/index/sort_column.h"
 
+#include "base/double_bytes.h"
 #include "base/min_max.h"
 #include "search/words/tokenizer.h"
 
@@ -86,9 +87,7 @@ void sort_column_set(struct sort_column *column, uint32_t doc, const struct fiel
         cell->text = copy_text(column, values->items[0].text, work);
         return;
     }
-    uint64_t bits;
-    memcpy(&bits, &values->items[0].number, sizeof(bits));
-    cell->inverted_number = ~bits;
+    cell->inverted_number = ~double_to_bits(values->items[0].number);
 }
 
 void sort_column_clear(struct sort_column *column, uint32_t doc)

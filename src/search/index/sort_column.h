@@ -4,7 +4,7 @@
 
 #include "search/document.h"
 #include "search/index/hits.h"
-#include "search/vector/record_array.h"
+#include "search/record_array.h"
 
 /* Only a NUMERIC field and a SORTABLE TEXT or TAG field keep values. */
 struct sort_column {

@@ -4,7 +4,7 @@
 #include <math.h>
 
 #include "base/number.h"
-#include "search/vector/vector_element.h"
+#include "search/vector_element.h"
 
 #define BAD_QUERY "Error parsing vector similarity query: "
 #define BAD_PARAMETERS "Error parsing vector similarity parameters: "

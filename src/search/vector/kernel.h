@@ -6,7 +6,7 @@
 #ifndef QUORUM_SEARCH_VECTOR_KERNEL_H
 #define QUORUM_SEARCH_VECTOR_KERNEL_H
 
-#include "search/vector/vector_element.h"
+#include "search/vector_element.h"
 
 /* Sums over two unaligned vectors of size bytes. A sum of squares that exceeds the bound may stop
  * early, and then returns some number above the bound. A sum of products ignores the bound. */

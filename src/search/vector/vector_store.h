@@ -6,8 +6,8 @@
 #ifndef QUORUM_SEARCH_VECTOR_VECTOR_STORE_H
 #define QUORUM_SEARCH_VECTOR_VECTOR_STORE_H
 
+#include "search/record_array.h"
 #include "search/vector/node_set.h"
-#include "search/vector/record_array.h"
 #include "search/vector/vector_space.h"
 
 #define OWNER_NONE UINT32_MAX

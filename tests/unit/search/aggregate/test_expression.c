@@ -64,16 +64,44 @@ static void expect(const char *text, const char *expected)
 UNIT_TEST(expression, operators)
 {
     static const char *const cases[][2] = {
-        {"1+2*3", "7"}, {"(1+2)*3", "9"}, {"2*3^2", "18"}, {"2^3^2", "512"}, {"10-2-3", "5"},
-        {"@n-1", "6"}, {"-@n * -2", "14"}, {"@n % 4", "3"}, {"1/3", "0.333333333333"},
-        {"1/0", "inf"}, {"-inf", "-inf"}, {"0/0", "nan"}, {"1 % 0", "nan"}, {" 1.5e3 ", "1500"},
-        {"2^62", "4611686018427387904"}, {"2^63", "9.22337203685e+18"}, {"@digits + 1", "13"},
-        {"@a\\-b", "1"}, {"'it\\'s \\d'", "'it's \\d'"}, {"NULL", "null"},
-        {"@n == 7 && @s != ''", "1"}, {"@digits == 12", "1"}, {"@digits > 9", "1"},
-        {"@digits > '9'", "0"}, {"@s == 1", "0"}, {"@s != 1", "1"}, {"0/0 == 0/0", "0"},
-        {"7 <= @n && 7 >= @n", "1"}, {"NULL < -1", "1"}, {"NULL == NULL", "1"}, {"!''", "1"},
-        {"!@n == 8", "1"}, {"!0 && 0", "0"}, {"1 || 0 && 0", "1"}, {"0 || 'a'", "1"},
-        {"1 || @none", "1"}, {"exists(@none) && @none > 1", "0"}, {"exists(@s)", "1"},
+        {"1+2*3", "7"},
+        {"(1+2)*3", "9"},
+        {"2*3^2", "18"},
+        {"2^3^2", "512"},
+        {"10-2-3", "5"},
+        {"@n-1", "6"},
+        {"-@n * -2", "14"},
+        {"@n % 4", "3"},
+        {"1/3", "0.333333333333"},
+        {"1/0", "inf"},
+        {"-inf", "-inf"},
+        {"0/0", "nan"},
+        {"1 % 0", "nan"},
+        {" 1.5e3 ", "1500"},
+        {"2^62", "4611686018427387904"},
+        {"2^63", "9.22337203685e+18"},
+        {"@digits + 1", "13"},
+        {"@a\\-b", "1"},
+        {"'it\\'s \\d'", "'it's \\d'"},
+        {"NULL", "null"},
+        {"@n == 7 && @s != ''", "1"},
+        {"@digits == 12", "1"},
+        {"@digits > 9", "1"},
+        {"@digits > '9'", "0"},
+        {"@s == 1", "0"},
+        {"@s != 1", "1"},
+        {"0/0 == 0/0", "0"},
+        {"7 <= @n && 7 >= @n", "1"},
+        {"NULL < -1", "1"},
+        {"NULL == NULL", "1"},
+        {"!''", "1"},
+        {"!@n == 8", "1"},
+        {"!0 && 0", "0"},
+        {"1 || 0 && 0", "1"},
+        {"0 || 'a'", "1"},
+        {"1 || @none", "1"},
+        {"exists(@none) && @none > 1", "0"},
+        {"exists(@s)", "1"},
     };
     EXPECT_ALL(cases)
 }
@@ -81,27 +109,50 @@ UNIT_TEST(expression, operators)
 UNIT_TEST(expression, functions)
 {
     static const char *const cases[][2] = {
-        {"log(exp(2))", "2"}, {"log2(2^29)", "29"}, {"log2(10)", "3.32192809489"},
-        {"sqrt(16)", "4"}, {"ABS(-2)", "2"}, {"ceil(1.1) + floor(-1.1)", "0"}, {"abs(@s)", "nan"},
-        {"upper(@s)", "'HELLO, WöRLD'"}, {"lower('@AZ[')", "'@az['"}, {"lower(1)", "null"},
-        {"strlen(@s)", "13"}, {"startswith(@s, 'Hell')", "1"}, {"startswith('a', 'ab')", "0"},
-        {"contains('aaaa', 'aa')", "3"}, {"contains('ab', '')", "3"},
-        {"substr(@s, 1, 3)", "'ell'"}, {"substr('abcde', -3, -1)", "'cd'"},
-        {"substr('abc', 9, 1e99)", "''"}, {"substr('abc', -1e99, 0/0)", "''"},
+        {"log(exp(2))", "2"},
+        {"log2(2^29)", "29"},
+        {"log2(10)", "3.32192809489"},
+        {"sqrt(16)", "4"},
+        {"ABS(-2)", "2"},
+        {"ceil(1.1) + floor(-1.1)", "0"},
+        {"abs(@s)", "nan"},
+        {"upper(@s)", "'HELLO, WöRLD'"},
+        {"lower('@AZ[')", "'@az['"},
+        {"lower(1)", "null"},
+        {"strlen(@s)", "13"},
+        {"startswith(@s, 'Hell')", "1"},
+        {"startswith('a', 'ab')", "0"},
+        {"contains('aaaa', 'aa')", "3"},
+        {"contains('ab', '')", "3"},
+        {"substr(@s, 1, 3)", "'ell'"},
+        {"substr('abcde', -3, -1)", "'cd'"},
+        {"substr('abc', 9, 1e99)", "''"},
+        {"substr('abc', -1e99, 0/0)", "''"},
         {"format('%s%% of %s, %s', 1.5, 'a', NULL)", "'1.5% of a, (null)'"},
-        {"split(' a b ,,c, ')", "['a b','c']"}, {"split('-a-;b:c', ';:', '-')", "['a','b','c']"},
-        {"split('')", "[]"}, {"to_number('1e2')", "100"}, {"to_str(@n)", "'7'"},
+        {"split(' a b ,,c, ')", "['a b','c']"},
+        {"split('-a-;b:c', ';:', '-')", "['a','b','c']"},
+        {"split('')", "[]"},
+        {"to_number('1e2')", "100"},
+        {"to_str(@n)", "'7'"},
         /* GEODIST's example, which gives 166274.1516 after it has rounded both points. */
         {"geodistance('13.361389,38.115556', '15.087269 37.502669')", "166274.26"},
         {"geodistance(13.361389, 38.115556, '15.087269, 37.502669')", "166274.26"},
         {"geodistance('13.361389,38.115556', 15.087269, 37.502669)", "166274.26"},
-        {"geodistance(0, 0, 180, 0)", "20020734"}, {"geodistance(1, 2)", "nan"},
-        {"timefmt(1517417144)", "'2018-01-31T16:45:44Z'"}, {"timefmt(1e300)", "null"},
-        {"timefmt(0, '%-d %q %')", "'1 %q %'"}, {"minute(1517417144)", "1517417100"},
-        {"hour(1517417144)", "1517414400"}, {"day(1517417144)", "1517356800"},
-        {"month(1517417144)", "1514764800"}, {"dayofweek(1517417144)", "3"},
-        {"dayofmonth(1517417144)", "31"}, {"dayofyear(1517417144)", "30"},
-        {"monthofyear(1517417144)", "0"}, {"year(1517417144)", "2018"}, {"year(-1)", "null"},
+        {"geodistance(0, 0, 180, 0)", "20020734"},
+        {"geodistance(1, 2)", "nan"},
+        {"timefmt(1517417144)", "'2018-01-31T16:45:44Z'"},
+        {"timefmt(1e300)", "null"},
+        {"timefmt(0, '%-d %q %')", "'1 %q %'"},
+        {"minute(1517417144)", "1517417100"},
+        {"hour(1517417144)", "1517414400"},
+        {"day(1517417144)", "1517356800"},
+        {"month(1517417144)", "1514764800"},
+        {"dayofweek(1517417144)", "3"},
+        {"dayofmonth(1517417144)", "31"},
+        {"dayofyear(1517417144)", "30"},
+        {"monthofyear(1517417144)", "0"},
+        {"year(1517417144)", "2018"},
+        {"year(-1)", "null"},
         {"parsetime('2018-01-31T17:45:44+01:00', '%FT%T%z')", "1517417144"},
         {"parsetime('2018-13-01', '%F')", "null"},
     };
@@ -111,21 +162,31 @@ UNIT_TEST(expression, functions)
 UNIT_TEST(expression, errors)
 {
     static const char *const cases[][2] = {
-        {"", "Syntax error at offset 0"}, {"@n++", "Syntax error at offset 4"},
-        {"1 2", "Syntax error at offset 2 near '2'"}, {"(1", "Syntax error at offset 2"},
-        {"'a", "Syntax error at offset 2"}, {"@n = 1", "Syntax error at offset 3"},
-        {"bad filter", "Syntax error at offset 0"}, {"abs(1,)", "Syntax error at offset 6"},
-        {"nope(1)", "Unknown function name 'nope'"}, {"abs()", "Invalid arguments for"},
+        {"", "Syntax error at offset 0"},
+        {"@n++", "Syntax error at offset 4"},
+        {"1 2", "Syntax error at offset 2 near '2'"},
+        {"(1", "Syntax error at offset 2"},
+        {"'a", "Syntax error at offset 2"},
+        {"@n = 1", "Syntax error at offset 3"},
+        {"bad filter", "Syntax error at offset 0"},
+        {"abs(1,)", "Syntax error at offset 6"},
+        {"nope(1)", "Unknown function name 'nope'"},
+        {"abs()", "Invalid arguments for"},
         {"matched_terms()", "ERR matched_terms() is not supported"},
-        {"@none + 1", "Could not find the value"}, {"@s * 2", "Could not convert value"},
-        {"@s < 2", "Error converting string"}, {"strlen(1)", "Invalid type for argument 0"},
-        {"to_number(@s)", "to_number: cannot convert"}, {"format('%')", "Bad format string"},
-        {"format('%s')", "Not enough arguments"}, {"format('%d', 1)", "Unknown format specifier"},
+        {"@none + 1", "Could not find the value"},
+        {"@s * 2", "Could not convert value"},
+        {"@s < 2", "Error converting string"},
+        {"strlen(1)", "Invalid type for argument 0"},
+        {"to_number(@s)", "to_number: cannot convert"},
+        {"format('%')", "Bad format string"},
+        {"format('%s')", "Not enough arguments"},
+        {"format('%d', 1)", "Unknown format specifier"},
     };
     EXPECT_ALL(cases)
 }
 
-static void expect_repeated(const char *piece, uint32_t count, const char *end, const char *expected)
+static void expect_repeated(const char *piece, uint32_t count, const char *end,
+                            const char *expected)
 {
     struct buf text = {0};
     for (uint32_t i = 0; i < count; i++) {
@@ -152,8 +213,9 @@ UNIT_TEST(expression, limits)
 UNIT_TEST(expression, random_texts_give_a_value_or_an_error)
 {
     static const char *const pieces[] = {
-        "@n", "@s", "@none", "1", "-2.5e", "'%s'", "'%c %'", "\\", "\"", "(", ")", ")", ",", "+",
-        "^", "!", "<", "&&", "||", "split(", "format(", "substr(", "timefmt(", "exists(", "\xff"};
+        "@n", "@s",     "@none",   "1",       "-2.5e",    "'%s'",    "'%c %'", "\\", "\"",
+        "(",  ")",      ")",       ",",       "+",        "^",       "!",      "<",  "&&",
+        "||", "split(", "format(", "substr(", "timefmt(", "exists(", "\xff"};
     struct prng prng;
     prng_init(&prng, 1);
     struct buf text = {0};

@@ -37,7 +37,8 @@ static struct text_list split(const char *text, struct slice words[WORDS_MAX])
 }
 
 /* In document i, n is i, x is a fraction, and every fourth one has no color. */
-static struct datum value_of(struct scenario *scenario, const struct plan_source *source, uint32_t i)
+static struct datum value_of(struct scenario *scenario, const struct plan_source *source,
+                             uint32_t i)
 {
     static const char *const colors[] = {"red", "green", "blue"};
     static const char *const tags[] = {"a,b", "b", "", "c,a", "b,c"};
@@ -125,12 +126,11 @@ static bool run(struct scenario *scenario)
     const struct query query = {.nearest = scenario->nearest == 0 ? NULL : &nearest,
                                 .distance_names = {&distance, scenario->nearest != 0}};
     struct aggregate_request request;
-    const bool is_good =
-        aggregate_request_parse(split(scenario->steps, words), &request, &scenario->work,
-                                &scenario->error) &&
-        plan_build(&scenario->plan, (struct plan_input){&request, schema, &query}, &scenario->work,
-                   &scenario->error) &&
-        run_plan(scenario);
+    const bool is_good = aggregate_request_parse(split(scenario->steps, words), &request,
+                                                 &scenario->work, &scenario->error) &&
+                         plan_build(&scenario->plan, (struct plan_input){&request, schema, &query},
+                                    &scenario->work, &scenario->error) &&
+                         run_plan(scenario);
     if (!is_good) {
         buf_clear(&scenario->out);
     }
@@ -299,13 +299,14 @@ UNIT_TEST(pipeline, stops_at_any_step_and_at_any_allocation)
         CU_ASSERT(run(&whole));
         for (uint64_t at = 0; at < STOPS; at++) {
             struct scenario late = base;
-            late.work = (struct search_work){.look = stop, .look_at = whole.work.steps * at / STOPS};
+            late.work =
+                (struct search_work){.look = stop, .look_at = whole.work.steps * at / STOPS};
             CU_ASSERT(!run(&late) && late.error.text[0] == '\0');
             struct scenario small = base;
             small.work.bytes_max = 1 + at * at * 10;
-            CU_ASSERT(run(&small) ? at > 20 && slice_equals(buf_slice(&small.out),
-                                                            buf_slice(&whole.out))
-                                  : small.work.lacks_memory && small.error.text[0] == '\0');
+            CU_ASSERT(run(&small)
+                          ? at > 20 && slice_equals(buf_slice(&small.out), buf_slice(&whole.out))
+                          : small.work.lacks_memory && small.error.text[0] == '\0');
             buf_deinit(&late.out);
             buf_deinit(&small.out);
         }

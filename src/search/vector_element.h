@@ -1,6 +1,6 @@
 /* vector_element.h -- converts between numbers and the elements of vectors. */
-#ifndef QUORUM_SEARCH_VECTOR_VECTOR_ELEMENT_H
-#define QUORUM_SEARCH_VECTOR_VECTOR_ELEMENT_H
+#ifndef QUORUM_SEARCH_VECTOR_ELEMENT_H
+#define QUORUM_SEARCH_VECTOR_ELEMENT_H
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* record_array.c -- see record_array.h. */
-#include "search/vector/record_array.h"
+#include "search/record_array.h"
 
 #include <string.h>
 

@@ -1,8 +1,9 @@
 /* vector_element.c -- see vector_element.h. */
-#include "search/vector/vector_element.h"
+#include "search/vector_element.h"
 
 #include <math.h>
 
+#include "base/double_bytes.h"
 #include "base/min_max.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "elements are used as they are sent");
@@ -10,8 +11,7 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "elements are used as 
 /* Rounds to a 16-bit format, with ties to even. Rounding to a float first would round twice. */
 static uint16_t round_to_16_bits(double number, int fraction_bits)
 {
-    uint64_t bits;
-    memcpy(&bits, &number, sizeof(bits));
+    const uint64_t bits = double_to_bits(number);
     const uint64_t sign = bits >> 63 << 15;
     const uint64_t infinity = (uint64_t)0x7fff >> fraction_bits << fraction_bits;
     if (isnan(number)) {

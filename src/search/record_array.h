@@ -4,8 +4,8 @@
  * block starts small, so a push can move records. Unlike base/paged_array.h, it counts its
  * memory, and limits a block in bytes, because one vector can have 256 KB.
  */
-#ifndef QUORUM_SEARCH_VECTOR_RECORD_ARRAY_H
-#define QUORUM_SEARCH_VECTOR_RECORD_ARRAY_H
+#ifndef QUORUM_SEARCH_RECORD_ARRAY_H
+#define QUORUM_SEARCH_RECORD_ARRAY_H
 
 #include "search/search_memory.h"
 #include "search/search_work.h"
