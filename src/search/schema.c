@@ -241,7 +241,9 @@ static bool take_flag_or_text(struct search_arguments *arguments, struct schema 
         *options[i].flag = true;
         return true;
     }
-    return search_fail(arguments->error, "Unknown argument `%.*s`",
+    return search_fail(arguments->error,
+                       "Unknown argument `%.*s`; put SCHEMA before the fields, and check the "
+                       "counts of the options before it",
                        SEARCH_SHOWN(arguments->rest.items[0]));
 }
 

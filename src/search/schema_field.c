@@ -269,18 +269,23 @@ static bool take_options(struct search_arguments *arguments, bool is_json,
                        SEARCH_SHOWN(field->name));
 }
 
+#define TYPE_REMEDY                                                                                \
+    "; use TEXT, TAG, NUMERIC, GEO or VECTOR. If it is meant as an option, check its spelling, "   \
+    "and the count after FLAT or HNSW"
+
 static bool take_type(struct search_arguments *arguments, struct schema_field *field)
 {
     struct slice word;
     if (!arguments_remain(arguments) || !arguments_take_text(arguments, &word)) {
-        return search_fail(arguments->error, "Field `%.*s` does not have a type",
+        return search_fail(arguments->error, "Field `%.*s` does not have a type" TYPE_REMEDY,
                            SEARCH_SHOWN(field->name));
     }
     const int type = find_name(type_names, word);
     if (type < 0) {
         return check_supported(word, arguments->error) &&
-               search_fail(arguments->error, "Invalid field type for field `%.*s`",
-                           SEARCH_SHOWN(field->name));
+               search_fail(arguments->error,
+                           "Invalid field type for field `%.*s`: `%.*s`" TYPE_REMEDY,
+                           SEARCH_SHOWN(field->name), SEARCH_SHOWN(word));
     }
     field->type = (enum field_type)type;
     arguments->keyword = type_names[type];

@@ -75,11 +75,18 @@ bool arguments_take_double(struct search_arguments *arguments, double *out)
 bool arguments_take_list(struct search_arguments *arguments, struct text_list *out)
 {
     int64_t count;
+    if (arguments_remain(arguments) && !number_parse_int64(arguments->rest.items[0], &count)) {
+        return fail_type(arguments, arguments->rest.items[0],
+                         "an integer; write the number of its arguments first");
+    }
     if (!arguments_take_integer(arguments, 0, INT32_MAX, &count)) {
         return false;
     }
     if (count > arguments->rest.count) {
-        return fail_missing(arguments);
+        return search_fail(arguments->error,
+                           "Bad arguments for %s: Expected an argument, but none provided; the "
+                           "count is %" PRId64 ", but only %u arguments follow",
+                           arguments->keyword, count, arguments->rest.count);
     }
     *out = take(arguments, (uint32_t)count);
     return true;

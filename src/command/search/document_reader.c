@@ -229,7 +229,9 @@ static bool read_hash_field(struct document_reader *reader, const struct contain
         reader->steps += PARSE_STEPS;
         return number_parse_double(text, &value.number)
                    ? add_value(reader, value)
-                   : search_fail(&reader->failure, "Invalid numeric value: '%.*s' in field '%.*s'",
+                   : search_fail(&reader->failure,
+                                 "Invalid numeric value: '%.*s' in field '%.*s'; write it like "
+                                 "-1234.5, without spaces or commas, or leave the field out",
                                  SEARCH_SHOWN(text), SEARCH_SHOWN(field->name));
     }
     return field->type == FIELD_GEO      ? add_point(reader, text)

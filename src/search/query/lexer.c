@@ -242,7 +242,7 @@ void lexer_advance(struct lexer *lexer)
 {
     for (size_t at = spaces_end(lexer, lexer->offset); at < lexer->text.size;
          at = spaces_end(lexer, at + 1)) {
-        struct lexeme lexeme = {.offset = at};
+        struct lexeme lexeme = {.offset = at, .follows_field = lexer->current.kind == LEXEME_FIELD};
         lexer->offset = lexeme_end(lexer, at, &lexeme);
         if (lexer->offset > at) {
             lexer->current = lexeme;

@@ -32,6 +32,7 @@ struct lexeme {
     bool is_parameter; /* the text is a parameter's name */
     bool has_star_before;
     bool has_star_after;
+    bool follows_field;
 };
 
 /* Set the first two members, and call lexer_advance. A copy can be used to look ahead. */

@@ -128,13 +128,26 @@ bool parser_expect(struct parser *parser, int kind)
     return parser_accept(parser, kind) || parser_fail(parser);
 }
 
+static const char *suggest_remedy(const struct parser *parser, const struct lexeme *lexeme)
+{
+    if (parser->lexer.is_first_dialect &&
+        (lexeme->is_parameter || lexeme->kind == LEXEME_KNN_ARROW)) {
+        return "; parameters and vector queries need DIALECT 2";
+    }
+    if (parser->is_in_tags) {
+        return "; in a tag, put a backslash before punctuation, or put the tag in double quotes";
+    }
+    if (lexeme->follows_field && lexeme->kind >= LEXEME_WORD && lexeme->kind <= LEXEME_PARAMETER) {
+        return "; write a field as @name:value, and text that contains @ in double quotes. "
+               "Comparisons need DIALECT 2";
+    }
+    return "";
+}
+
 bool parser_fail_at(struct parser *parser, const char *problem, const struct lexeme *lexeme)
 {
-    const bool needs_dialect = parser->lexer.is_first_dialect &&
-                               (lexeme->is_parameter || lexeme->kind == LEXEME_KNN_ARROW);
     return search_fail(parser->error, "%s at offset %zu near %.*s%s", problem, lexeme->offset,
-                       SEARCH_SHOWN(lexeme->text),
-                       needs_dialect ? "; parameters and vector queries need DIALECT 2" : "");
+                       SEARCH_SHOWN(lexeme->text), suggest_remedy(parser, lexeme));
 }
 
 bool parser_fail(struct parser *parser)
@@ -219,7 +232,8 @@ static struct slice resolve(struct parser *parser, const struct lexeme *lexeme, 
         bsearch(&name, parser->by_name, parser->options->parameters.count / 2,
                 sizeof(const struct slice *), compare_names);
     if (found == NULL) {
-        search_fail(parser->error, "No such parameter `%.*s`", SEARCH_SHOWN(*name));
+        search_fail(parser->error, "No such parameter `%.*s`; pass it in PARAMS, without the $",
+                    SEARCH_SHOWN(*name));
         return SLICE_LITERAL("");
     }
     const struct slice value = (*found)[1];

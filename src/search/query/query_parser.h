@@ -30,6 +30,7 @@ struct parser {
     struct lexer lexer;
     text_mask fields;    /* those in which words are searched here */
     bool is_in_modifier; /* within @field: */
+    bool is_in_tags;
     uint32_t depth;
     uint32_t nodes_count;
     size_t bytes;                 /* towards QUERY_BYTES_MAX */

@@ -77,12 +77,46 @@ static struct clause *create_word(struct parser *parser, enum query_kind kind, s
     return clause;
 }
 
+static enum query_kind choose_kind(bool has_star_before, bool has_star_after)
+{
+    return has_star_before ? (has_star_after ? QUERY_INFIX : QUERY_SUFFIX)
+                           : (has_star_after ? QUERY_PREFIX : QUERY_WORD);
+}
+
+static bool has_pieces(struct slice word)
+{
+    struct slice rest = word;
+    return word_take_piece(&rest).size < word.size;
+}
+
+/* The lexer keeps punctuation beyond ASCII within a word, but documents are split there. */
+static struct clause *join_pieces(struct parser *parser, const struct lexeme *lexeme,
+                                  struct slice word)
+{
+    struct clause *all = NULL;
+    for (struct slice rest = word; rest.size > 0 && !parser_has_failed(parser);) {
+        const struct slice piece = word_take_piece(&rest);
+        const enum query_kind kind =
+            choose_kind(lexeme->has_star_before && piece.bytes == word.bytes,
+                        lexeme->has_star_after && rest.size == 0);
+        if (piece.size == 0 || (kind == QUERY_WORD && is_stop_word(parser, piece))) {
+            (void)parser_count_node(parser);
+        } else {
+            all = parser_join(parser, QUERY_AND, all, create_word(parser, kind, piece));
+        }
+    }
+    return all;
+}
+
 /* Takes a word, a number or a parameter. */
 static struct clause *parse_word(struct parser *parser)
 {
     const struct lexeme lexeme = parser_take(parser);
     const struct slice word =
         fold(parser, parser_unescape(parser, parser_resolve(parser, &lexeme)));
+    if (has_pieces(word)) {
+        return join_pieces(parser, &lexeme, word);
+    }
     if (lexeme.kind == LEXEME_WORD && is_stop_word(parser, word)) {
         (void)parser_count_node(parser);
         return NULL;
@@ -138,19 +172,21 @@ static struct clause *parse_phrase(struct parser *parser)
 }
 
 /* Takes a LEXEME_AFFIX or a LEXEME_WILDCARD. */
-static struct clause *parse_pattern(struct parser *parser, bool keeps_case)
+static struct clause *parse_pattern(struct parser *parser, bool is_tag, bool keeps_case)
 {
     const struct lexeme lexeme = parser_take(parser);
-    const enum query_kind kind = lexeme.kind == LEXEME_WILDCARD ? QUERY_WILDCARD
-                                 : !lexeme.has_star_before      ? QUERY_PREFIX
-                                 : !lexeme.has_star_after       ? QUERY_SUFFIX
-                                                                : QUERY_INFIX;
+    const enum query_kind kind = lexeme.kind == LEXEME_WILDCARD
+                                     ? QUERY_WILDCARD
+                                     : choose_kind(lexeme.has_star_before, lexeme.has_star_after);
     buf_clear(&parser->unescaped);
     lexer_unescape(parser_resolve(parser, &lexeme), kind == QUERY_WILDCARD ? "*?\\" : "",
                    &parser->unescaped);
     const struct slice text = buf_slice(&parser->unescaped);
     if (text.size == 0) {
         return parser_create(parser, QUERY_NOTHING);
+    }
+    if (!is_tag && kind != QUERY_WILDCARD && has_pieces(text)) {
+        return join_pieces(parser, &lexeme, fold(parser, text));
     }
     return create_word(parser, kind, keeps_case ? text : fold(parser, text));
 }
@@ -185,7 +221,7 @@ struct clause *parse_words(struct parser *parser)
         return parse_phrase(parser);
     case LEXEME_AFFIX:
     case LEXEME_WILDCARD:
-        return parse_pattern(parser, false);
+        return parse_pattern(parser, false, false);
     case '%':
         return parse_fuzzy(parser);
     default:
@@ -199,7 +235,7 @@ static struct clause *parse_tag(struct parser *parser, const struct schema_field
 {
     const bool keeps_case = field != NULL && field->is_case_sensitive;
     if (parser_is_at(parser, LEXEME_AFFIX) || parser_is_at(parser, LEXEME_WILDCARD)) {
-        return parse_pattern(parser, keeps_case);
+        return parse_pattern(parser, true, keeps_case);
     }
     buf_clear(&parser->unescaped);
     struct slice word;
@@ -221,6 +257,7 @@ struct clause *parse_tags(struct parser *parser, const struct lexeme *name)
 {
     const struct schema_field *field = parser_find_field(parser, name, FIELD_TAG);
     struct clause *tags = parser_create_for_field(parser, QUERY_TAG, field);
+    parser->is_in_tags = true;
     do {
         struct clause *tag = parse_tag(parser, field);
         if (tags->node.kind == QUERY_TAG && tag->node.kind != QUERY_NOTHING) {
@@ -232,5 +269,7 @@ struct clause *parse_tags(struct parser *parser, const struct lexeme *name)
     if (tags->last_child == NULL) {
         tags->node.kind = QUERY_NOTHING;
     }
-    return parser_expect(parser, '}') ? tags : NULL;
+    const bool is_closed = parser_expect(parser, '}');
+    parser->is_in_tags = false;
+    return is_closed ? tags : NULL;
 }

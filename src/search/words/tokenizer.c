@@ -24,23 +24,86 @@ enum byte_class { PLAIN = 0, SEPARATOR = 1, FOLDED = 2, ESCAPE = 4 };
 static const uint8_t CLASSES[256] = {CLASSES_64(0), CLASSES_64(64), CLASSES_64(128),
                                      CLASSES_64(192)};
 
-bool word_is_separator(uint8_t byte)
+static bool is_ascii_separator(uint8_t byte)
 {
     return CLASSES[byte] == SEPARATOR;
 }
 
+/* The size of the separator beyond ASCII that begins at an offset, or 0. */
+static size_t wide_separator_size(struct slice text, size_t offset)
+{
+    enum { ZERO_WIDTH_SPACE = 0x200b, BYTE_ORDER_MARK = 0xfeff };
+    if (text.bytes[offset] < 0xc2) {
+        return 0;
+    }
+    struct slice rest = slice_of(text.bytes + offset, text.size - offset);
+    const uint32_t code = utf8_take(&rest);
+    const utf8proc_category_t category = utf8proc_category((utf8proc_int32_t)code);
+    const bool separates = (category >= UTF8PROC_CATEGORY_PD && category <= UTF8PROC_CATEGORY_PO) ||
+                           (category >= UTF8PROC_CATEGORY_ZS && category <= UTF8PROC_CATEGORY_CC) ||
+                           code == ZERO_WIDTH_SPACE || code == BYTE_ORDER_MARK;
+    return separates ? text.size - offset - rest.size : 0;
+}
+
+static inline size_t separator_size(struct slice text, size_t offset)
+{
+    const uint8_t byte = text.bytes[offset];
+    return byte < 0x80 ? is_ascii_separator(byte) : wide_separator_size(text, offset);
+}
+
+struct slice word_take_piece(struct slice *text)
+{
+    const struct slice whole = *text;
+    for (size_t end = 0; end < whole.size; end++) {
+        const size_t size = wide_separator_size(whole, end);
+        if (size > 0) {
+            *text = slice_of(whole.bytes + end + size, whole.size - end - size);
+            return slice_of(whole.bytes, end);
+        }
+    }
+    text->size = 0;
+    return whole;
+}
+
 /* ---- Case ---- */
+
+/* Whether a text may begin with a combining accent, a Hangul vowel or final, or a kana voicing
+ * mark. */
+static inline bool may_combine(const uint8_t *bytes, size_t size)
+{
+    return size >= 2 && bytes[0] >= 0xcc &&
+           (bytes[0] <= 0xcd || (bytes[0] == 0xe1 && bytes[1] >= 0x85 && bytes[1] <= 0x87) ||
+            (bytes[0] == 0xe3 && bytes[1] == 0x82));
+}
+
+/* Takes the marks that form one character with the code off the text, and returns that character.
+ */
+static uint32_t compose(uint32_t code, struct slice *text)
+{
+    while (may_combine(text->bytes, text->size)) {
+        struct slice rest = *text;
+        utf8proc_int32_t pair[] = {(utf8proc_int32_t)code, (utf8proc_int32_t)utf8_take(&rest)};
+        if (utf8proc_normalize_utf32(pair, 2, UTF8PROC_COMPOSE | UTF8PROC_STABLE) != 1) {
+            break;
+        }
+        code = (uint32_t)pair[0];
+        *text = rest;
+    }
+    return code;
+}
 
 /* Writes the character at *offset in lower case, and returns its new size. */
 static inline size_t fold_character(struct slice text, size_t *offset, uint8_t out[4])
 {
+    enum { FINAL_SIGMA = 0x3c2, SIGMA = 0x3c3 };
     const uint8_t byte = text.bytes[*offset];
-    if (byte >= 0x80) {
+    if (byte >= 0x80 || may_combine(text.bytes + *offset + 1, text.size - *offset - 1)) {
         struct slice rest = slice_of(text.bytes + *offset, text.size - *offset);
-        const uint32_t code = utf8_take(&rest);
+        const uint32_t code = compose(utf8_take(&rest), &rest);
         if (text.size - rest.size > *offset + 1) {
             *offset = text.size - rest.size;
-            return utf8_encode((uint32_t)utf8proc_tolower((utf8proc_int32_t)code), out);
+            const uint32_t lower = (uint32_t)utf8proc_tolower((utf8proc_int32_t)code);
+            return utf8_encode(lower == FINAL_SIGMA ? SIGMA : lower, out);
         }
     }
     *offset += 1;
@@ -143,8 +206,9 @@ static void skip_separators(struct tokenizer *tokenizer)
 {
     const struct slice text = tokenizer->text;
     size_t offset = tokenizer->offset;
-    while (offset < text.size && word_is_separator(text.bytes[offset])) {
-        if (++offset % STRETCH_BYTES == 0) {
+    for (size_t size; offset < text.size && (size = separator_size(text, offset)) > 0;) {
+        offset += size;
+        if (offset % STRETCH_BYTES < size) {
             charge(tokenizer->work, STRETCH_BYTES);
         }
     }
@@ -157,10 +221,10 @@ static unsigned skip_word(struct tokenizer *tokenizer)
     const struct slice text = tokenizer->text;
     size_t offset = tokenizer->offset;
     unsigned classes = PLAIN;
-    while (offset < text.size && !word_is_separator(text.bytes[offset])) {
+    while (offset < text.size && separator_size(text, offset) == 0) {
         const size_t begin = offset;
         const size_t end = min_u64(text.size, offset + STRETCH_BYTES);
-        for (; offset < end && !word_is_separator(text.bytes[offset]); offset++) {
+        for (; offset < end && separator_size(text, offset) == 0; offset++) {
             classes |= CLASSES[text.bytes[offset]];
             if (text.bytes[offset] == '\\') {
                 offset++;
@@ -195,7 +259,7 @@ bool tokenizer_next(struct tokenizer *tokenizer, struct token *out)
     if (tokenizer->text.size - tokenizer->offset >= WINDOW_BYTES) {
         const uint8_t *bytes = tokenizer->text.bytes + tokenizer->offset;
         const size_t size = count_small_letters(bytes);
-        if (word_is_separator(bytes[size])) {
+        if (is_ascii_separator(bytes[size])) {
             *out =
                 (struct token){slice_of(bytes, size), tokenizer->offset, tokenizer->offset + size};
             tokenizer->offset += size;

@@ -1,6 +1,7 @@
 /* tokenizer.h -- splits text into words and folds their case, as RediSearch does.
  *
- * Unlike in RediSearch, control characters such as line breaks separate words.
+ * Unlike in RediSearch, control characters such as line breaks separate words, and so do the spaces
+ * and punctuation beyond ASCII. Folding also joins letters with their combining accents.
  * Any bytes are accepted. Bytes that are not UTF-8 stay as they are.
  */
 #ifndef QUORUM_SEARCH_WORDS_TOKENIZER_H
@@ -9,8 +10,8 @@
 #include "search/schema.h"
 #include "search/search_work.h"
 
-/* Whether this byte separates words unless a backslash precedes it. */
-bool word_is_separator(uint8_t byte);
+/* Takes the text up to the next separator beyond ASCII off a text, and that separator too. */
+struct slice word_take_piece(struct slice *text);
 
 /* Appends the text in lower case. */
 void word_fold(struct slice text, struct buf *out);

@@ -112,7 +112,8 @@ UNIT_TEST(document_reader, reads_and_validates_the_fields_of_a_hash)
                     "AAAA l German s 0.5");
     EXPECT_TEXT(read_key("SCHEMA t TEXT n NUMERIC e TAG x TAG g GEO v " VECTOR),
                 "[Word][12][]missing[][-1.5 2][12.0784 12.0784]");
-    EXPECT_TEXT(read_key("SCHEMA t NUMERIC"), "Invalid numeric value: 'Word' in field 't'");
+    EXPECT_TEXT(read_key("SCHEMA t NUMERIC"),
+                "Invalid numeric value: 'Word' in field 't'; write...");
     EXPECT_TEXT(read_key("SCHEMA n GEO"), "GEO field 'n' has an invalid geo string...");
     EXPECT_TEXT(read_key("SCHEMA e GEO"), "GEO field 'e' has an invalid geo string...");
     EXPECT_TEXT(read_key("SCHEMA far GEO"), "GEO field 'far' has invalid geo coordinates...");

@@ -202,6 +202,23 @@ UNIT_TEST(query, attributes_and_vectors)
     });
 }
 
+UNIT_TEST(query, words_are_split_as_in_documents_but_tags_are_not)
+{
+    check((const struct row[]){
+        {"\ufeff“Red”", "red", NULL},
+        {"@a:l’eau", "and(1:l,1:eau)", NULL},
+        {"-x\u00a0y", "not(and(x,y))", NULL},
+        {"the—x", "x", NULL},
+        {"x — y", "and(x,y)", NULL},
+        {"l’hom*", "and(l,prefix=hom)", NULL},
+        {"*ab–cd*", "and(suffix=ab,prefix=cd)", NULL},
+        {"@t:{l’eau}", "tag(l’eau)", NULL},
+        {"@t:{l’e*}", "tag(prefix=l’e)", NULL},
+        {0},
+    });
+    EXPECT_TEXT(parse("$w", "DIALECT 2 PARAMS 2 w l’eau"), "and(l,eau)");
+}
+
 UNIT_TEST(query, errors_name_their_position_or_cause)
 {
     check((const struct row[]){
@@ -211,12 +228,16 @@ UNIT_TEST(query, errors_name_their_position_or_cause)
         {"x|", "Syntax error at offset 1 near |", NULL},
         {"* x", "Syntax error at offset 2 near x", NULL},
         {"@a:*", "Syntax error at offset 3 near *", NULL},
-        {"@t:{a-b}", "Syntax error at offset 5 near -", NULL},
-        {"@t:{}", "Syntax error at offset 4 near }", NULL},
+        {"@t:{a-b}", "Syntax error at offset 5 near -; in a tag, put a backslash...", NULL},
+        {"@t:{bob@example.com}", "Syntax error at offset 7 near example; in a tag...", NULL},
+        {"bob@example.com", "Syntax error at offset 12 near com; write a field as...", "..."},
+        {"@n>=1", "Syntax error at offset 4 near 1; ...DIALECT 2", "[1 inf]"},
+        {"@t:{}", "Syntax error at offset 4 near }...", NULL},
         {"@n:[1 x]", "Syntax error at offset 6 near x", NULL},
         {"@n:[(1]", "Syntax error at offset 6 near ]", NULL},
         {"%%x%", "Syntax error...", NULL},
-        {"$no", "Syntax error at offset 0 near no; ...DIALECT 2", "No such parameter `no`"},
+        {"$no", "Syntax error at offset 0 near no; ...DIALECT 2",
+         "No such parameter `no`; pass it in PARAMS..."},
         {"@n:[$w 1]", NULL, "Invalid numeric value (Foo-Bar) for parameter `w`"},
         {"@g:[1 91 1 m]", "Invalid GeoFilter lat/lon...", NULL},
         {"@g:[1 1 0 m]", "Invalid GeoFilter radius...", NULL},

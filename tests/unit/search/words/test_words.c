@@ -29,6 +29,22 @@ UNIT_TEST(words, splits_unescapes_and_folds)
     CU_ASSERT(splits_into("A\xff\xc3 \xe2\x82", "a\xff\xc3|\xe2\x82|"));
 }
 
+UNIT_TEST(words, splits_at_the_spaces_and_punctuation_of_any_script)
+{
+    CU_ASSERT(splits_into("\ufeffred\u00a0shoes\u200bnow\u2028", "red|shoes|now|"));
+    CU_ASSERT(splits_into("“It’s” a—dash… «mot» ¿qué?", "it|s|a|dash|mot|qué|"));
+    CU_ASSERT(splits_into("東京、大阪。\u3000京都", "東京|大阪|京都|"));
+    CU_ASSERT(splits_into("a\\—b 5€ 😀 x‿y", "a—b|5€|😀|x‿y|"));
+}
+
+UNIT_TEST(words, folds_equivalent_spellings_alike)
+{
+    CU_ASSERT(
+        splits_into("CAFE\u0301 Vie\u0323\u0302t q\u0301 \u0301", "café|việt|q\u0301|\u0301|"));
+    CU_ASSERT(splits_into("\u1112\u1161\u11ab \u304b\u3099 I\u0307", "한|が|i|"));
+    CU_ASSERT(splits_into("ΟΔΟΣ οδος e\xcc", "οδοσ|οδοσ|e\xcc|"));
+}
+
 UNIT_TEST(words, ends_a_word_at_each_separator_at_each_offset)
 {
     for (unsigned byte = 1; byte < 256; byte++) {
@@ -82,6 +98,7 @@ UNIT_TEST(words, stems_in_every_language)
     CU_ASSERT(stems_to("English", "running", "run"));
     CU_ASSERT(stems_to("english", "its", "its"));
     CU_ASSERT(stems_to("english", "\xffrunning", "\xffrunning"));
+    CU_ASSERT(stems_to("greek", "ανθρωποσ", "ανθρωπ"));
     CU_ASSERT(stems_to("GERMAN", "häuser", "haus"));
     for (uint32_t i = 0; i <= LANGUAGES; i++) {
         CU_ASSERT(language_name(i) == NULL ? i == 4 || i == LANGUAGES
