@@ -254,10 +254,26 @@ static void put_all_fields(struct collection *collection, const struct value *do
     }
 }
 
-static void put_fields(struct collection *collection, const struct hit *hit,
-                       const struct value *document)
+/* RETURN can name a large value many times, so a row may pause, and counts while it grows. */
+static bool pause_in_row(struct collection *collection, struct slice key, struct value *document)
+{
+    struct search_work *work = collection->run->work;
+    if (work->steps < work->look_at) {
+        return true;
+    }
+    const size_t size = buf_size(&collection->body);
+    const bool is_valid = search_reserve(work, size) && search_spend(work, 0) &&
+                          search_run_load(collection->run, key, document);
+    search_release(work, size);
+    return is_valid;
+}
+
+static bool put_fields(struct collection *collection, const struct hit *hit, struct value *document)
 {
     for (uint32_t i = 0; i < collection->columns_count; i++) {
+        if (!pause_in_row(collection, hit->key, document)) {
+            return false;
+        }
         const struct column *column = &collection->columns[i];
         char text[NUMBER_DOUBLE_BYTES];
         if (column->distance == NO_DISTANCE) {
@@ -273,6 +289,7 @@ static void put_fields(struct collection *collection, const struct hit *hit,
     if (collection->options.returned.count == 0) {
         put_all_fields(collection, document);
     }
+    return true;
 }
 
 static bool put_row(struct collection *collection, const struct hit *hit, struct buf *part)
@@ -299,8 +316,8 @@ static bool put_row(struct collection *collection, const struct hit *hit, struct
     if (has_payload) {
         bytes_put_slice(body, buf_slice(&collection->value));
     }
-    if (options->has_content) {
-        put_fields(collection, hit, &document);
+    if (options->has_content && !put_fields(collection, hit, &document)) {
+        return false;
     }
     const size_t size = hit->key.size + buf_size(body);
     if (!search_reserve(collection->run->work, size) ||

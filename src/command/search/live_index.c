@@ -15,6 +15,9 @@ enum {
     /* Writes are slowed while the marks stand for more work than this, or are more than this. */
     BACKLOG_STEPS = 20 * 1000 * 1000,
     BACKLOG_MARKS = 16 * 1024,
+    /* While all indexes together have more marks than this, each may have only a few. */
+    NODE_BACKLOG_MARKS = 64 * 1024,
+    CROWDED_BACKLOG_MARKS = 64,
     /* Marks pile up while a query reads, or when one entry changes very many keys. */
     CONGESTED_BYTES = 32 * 1024 * 1024,
     MARK_BYTES_MAX = 128 * 1024 * 1024,
@@ -48,12 +51,17 @@ bool live_index_may_hold(const struct live_index *index, const struct item *item
 /* Returns false if the key was marked already. */
 static bool add_mark(struct live_index *index, struct slice key)
 {
-    return key_queue_find(&index->marks, key) == NULL && key_queue_push(&index->marks, key) != NULL;
+    const bool is_added =
+        key_queue_find(&index->marks, key) == NULL && key_queue_push(&index->marks, key) != NULL;
+    index->site->marks_count += is_added;
+    return is_added;
 }
 
 static uint64_t backlog_max(const struct live_index *index)
 {
-    return min_u64(BACKLOG_STEPS / index->mark_steps + 1, BACKLOG_MARKS);
+    const bool is_crowded = index->site->marks_count > NODE_BACKLOG_MARKS;
+    return min_u64(BACKLOG_STEPS / index->mark_steps + 1,
+                   is_crowded ? CROWDED_BACKLOG_MARKS : BACKLOG_MARKS);
 }
 
 void live_index_note_key(struct live_index *index, struct slice key, const struct item *item)
@@ -146,6 +154,7 @@ static void index_first_mark(struct live_index *index, const struct item *item, 
         key_queue_push(&index->marks, queued_key_name(mark))->is_flagged = mark->is_flagged;
     } else {
         index->removals -= mark->is_flagged;
+        index->site->marks_count--;
     }
     index->debt = index->marks.count > backlog_max(index) ? minus_u64(index->debt, 1) : 0;
     index->build.marks_done++;
@@ -255,6 +264,7 @@ static void free_contents(struct live_index *index)
 {
     while (index->marks.count > 0) {
         mem_free(key_queue_pop(&index->marks));
+        index->site->marks_count--;
         search_charge(&index->task.work, MARK_STEPS_MIN / 4);
     }
     key_queue_deinit(&index->marks);

@@ -61,7 +61,8 @@ struct search_job {
     const struct command_context *caller;
     enum job_state state;
     enum job_interruption interruption;
-    bool is_finishing; /* the second stage; the first one collects the part */
+    bool is_finishing;        /* the second stage; the first one collects the part */
+    uint32_t failed_attempts; /* to end without a pause, while too many other jobs were paused */
     struct search_task task;
     struct search_error error;
 

@@ -258,7 +258,7 @@ void search_job_restart(struct search_job *job)
         search_job_explain_wait(job);
     } else {
         job->state = JOB_READY;
-        job->syncs_seen = job->index->sync.count;
+        job->syncs_seen = job->index == NULL ? 0 : job->index->sync.count;
     }
 }
 

@@ -2,8 +2,14 @@
 #include "base/min_max.h"
 #include "command/search/search_node_internal.h"
 
-/* Further queries wait until one of the paused ones has ended. */
-enum { PAUSED_JOBS_MAX = 64 };
+enum {
+    /* Further queries wait until one of the paused ones has ended, unless they need no pause. */
+    PAUSED_JOBS_MAX = 64,
+    /* A query may try that this often, if a failure discards no more than this much earlier work.
+     */
+    ATTEMPTS_MAX = 3,
+    ATTEMPT_STEPS_MAX = 100 * 1000,
+};
 
 /* The job after a link of the node's list, or NULL. */
 static struct search_job *job_after(const struct search_node *node, const struct list *link)
@@ -36,6 +42,12 @@ static void start(struct search_job *job, uint64_t end_us)
 {
     if (job->caller != NULL || job->node->paused_count < PAUSED_JOBS_MAX) {
         search_job_run(job, end_us);
+    } else if (job->failed_attempts < ATTEMPTS_MAX && job->task.work.steps < ATTEMPT_STEPS_MAX) {
+        search_job_run(job, end_us);
+        if (job->state == JOB_RUNNING) {
+            job->failed_attempts++;
+            search_job_restart(job);
+        }
     } else if (job->is_reader) {
         search_job_restart(job);
     }

@@ -28,6 +28,7 @@ struct search_site {
     struct keyspace *keyspace; /* NULL: the node has no data */
     uint64_t seed;
     uint64_t version_bytes; /* of all struct key_versions */
+    uint64_t marks_count;   /* of all indexes */
     struct fiber *idle_fibers[SEARCH_IDLE_FIBERS_MAX];
     uint32_t idle_count;
 };

@@ -392,7 +392,8 @@ void apply_entry(struct replica *replica, const struct raft_entry *borrowed)
 static bool has_applied_enough(const struct replica *replica, size_t bytes, uint64_t arguments)
 {
     return bytes >= LIMIT_TURN_APPLY_BYTES ||
-           replica->arguments_applied - arguments >= LIMIT_TURN_APPLY_ARGUMENTS;
+           replica->arguments_applied - arguments >= LIMIT_TURN_APPLY_ARGUMENTS ||
+           search_node_is_behind(replica->search);
 }
 
 /* False: what comes next is of a later version.

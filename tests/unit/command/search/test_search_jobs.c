@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/level.h"
+#include "base/mem.h"
 #include "base/slot_set.h"
 #include "command/meter.h"
 #include "command/search/search_node.h"
@@ -464,5 +465,65 @@ UNIT_TEST(search_jobs, only_parts_of_equal_definitions_are_merged)
     EXPECT_TEXT(merge(buf_slice(&before), slice_of(before.bytes, 3)), "-ERR ...malformed...");
     buf_deinit(&before);
     buf_deinit(&after);
+    close_lab();
+}
+
+UNIT_TEST(search_jobs, a_short_query_does_not_wait_for_a_crowd_of_long_ones)
+{
+    enum { CROWD = 80 };
+    struct search_job *jobs[CROWD];
+    open_lab();
+    settle();
+    for (int i = 0; i < CROWD; i++) {
+        jobs[i] = begin_paused(SUMS);
+    }
+    struct search_job *job = NULL;
+    call("FT.SEARCH i @n:[7,7]", &job);
+    EXPECT_TEXT(unit_text_take(&lab.out), "*1\r\n:0\r\n");
+    search_job_end(job);
+    for (int i = 0; i < CROWD; i++) {
+        search_job_end(jobs[i]);
+    }
+    close_lab();
+}
+
+UNIT_TEST(search_jobs, a_wide_row_pauses_and_counts_its_memory_as_it_grows)
+{
+    static const char query[] = "FT.SEARCH i @n:[1,1] RETURN 12 t AS a t AS b t AS c t AS d";
+    enum { VALUE_BYTES = 4 * 1024 * 1024 };
+    open_lab();
+    struct slice words[] = {SLICE_LITERAL("HSET"), SLICE_LITERAL("d:1"), SLICE_LITERAL("t"), {0}};
+    uint8_t *value = mem_alloc_zeroed(VALUE_BYTES, 1);
+    words[3] = slice_of(value, VALUE_BYTES);
+    struct reply reply;
+    struct command_context context = prepare("HSET d:1 t x", NULL, &reply);
+    context.arguments = words;
+    context.command->handler(&context);
+    mem_free(value);
+    (void)command_lab_run("HSET d:1 n 1");
+    settle();
+    const uint64_t bytes = search_node_bytes(lab.node);
+    struct search_job *job = begin_paused(query);
+    CU_ASSERT(search_node_bytes(lab.node) - bytes < 3 * VALUE_BYTES);
+    (void)command_lab_run("DEL d:1");
+    EXPECT_TEXT(complete(query, &job, NULL), "*3\r\n:1\r\n$3\r\nd:1\r\n*8\r\n...");
+    close_lab();
+}
+
+UNIT_TEST(search_jobs, the_backlogs_of_many_indexes_hold_writes_back_together)
+{
+    open_lab();
+    for (int i = 0; i < 100; i++) {
+        (void)command_lab_run("FT.CREATE e%d PREFIX 1 e: SCHEMA n NUMERIC", i);
+    }
+    lab.tick_us = 1;
+    settle();
+    for (int i = 0; i < 700; i++) {
+        CU_ASSERT(i > 100 || !search_node_is_behind(lab.node));
+        (void)command_lab_run("SET e:%d 0", i);
+    }
+    CU_ASSERT(search_node_is_behind(lab.node));
+    settle();
+    CU_ASSERT_FALSE(search_node_is_behind(lab.node));
     close_lab();
 }
