@@ -147,9 +147,10 @@ void search_job_explain_wait(struct search_job *job)
                           SEARCH_SHOWN(name), percent);
     } else {
         (void)search_fail(&job->error,
-                          "TRYAGAIN writes and other queries have kept this query of index '%.*s' "
+                          "TRYAGAIN writes, large documents or other queries have kept this query "
+                          "of index '%.*s' "
                           "from completing within request-timeout; %" PRIu64
-                          " keys wait to be indexed",
+                          " further keys wait to be indexed",
                           SEARCH_SHOWN(name), state.marked_keys);
     }
 }
