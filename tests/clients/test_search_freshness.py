@@ -148,3 +148,22 @@ def test_indexes_count_towards_maxmemory(new_cluster):
             assert client.ask("DBSIZE") > 1000
         eventually("eviction has caught up", lambda: used() <= limit)
         assert 1000 < count(client) == client.ask("DBSIZE") < 3000
+
+
+def test_indexes_take_no_memory_while_search_is_off(new_cluster):
+    cluster = new_cluster()
+    def used():
+        memories = [node.info("memory") for node in cluster.nodes]
+        return sum(int(m["used_memory"]) - int(m["mem_not_counted_for_evict"]) for m in memories)
+    with cluster.client() as client:
+        fill(client, range(3000))
+        plain = used()
+        define(client)
+        assert count(client) == 3000
+        half = (plain + used()) // 2
+        assert half > plain + 100_000
+        client.ask("CONFIG", "SET", "json-and-search", "no")
+        eventually("the contents are freed", lambda: used() < half)
+        client.pipeline([("DEL", "d:1"), ("HSET", "d:new", "n", 2)])
+        client.ask("CONFIG", "SET", "json-and-search", "yes")
+        assert found(client, "@n:[1 2]") == ["d:2", "d:new"] and count(client) == 3000

@@ -8,6 +8,7 @@
 #include "base/min_max.h"
 #include "command/search/cursors.h"
 #include "command/search/search_node_internal.h"
+#include "kv/keyspace/keyspace_limits.h"
 
 /* ---- The watcher ---- */
 
@@ -106,15 +107,25 @@ static void review_entry(void *context, const struct catalog_entry *entry)
     append(&review->indexes, index);
 }
 
+static bool needs_review(const struct search_node *node)
+{
+    const struct keyspace *keyspace = node->site.keyspace;
+    return node->must_review ||
+           (keyspace != NULL && node->is_off != (keyspace_json_choice(keyspace) == JSON_CHOICE_NO));
+}
+
 /* An index that was dropped and defined again in the same way has missed no change, and stays. */
 static void review_catalog(struct search_node *node)
 {
-    if (!node->must_review) {
+    if (!needs_review(node)) {
         return;
     }
     node->must_review = false;
+    node->is_off = keyspace_json_choice(node->site.keyspace) == JSON_CHOICE_NO;
     struct review review = {.node = node};
-    catalog_visit(node->site.keyspace, review_entry, &review);
+    if (!node->is_off) {
+        catalog_visit(node->site.keyspace, review_entry, &review);
+    }
     if (review.indexes.count > 1) {
         qsort(review.indexes.items, review.indexes.count, sizeof(struct live_index *),
               compare_indexes);
@@ -276,7 +287,7 @@ bool search_node_has_work(const struct search_node *node)
             return true;
         }
     }
-    return node->must_review || search_jobs_have_work(node);
+    return needs_review(node) || search_jobs_have_work(node);
 }
 
 uint64_t search_node_due_ms(const struct search_node *node)

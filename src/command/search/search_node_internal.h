@@ -20,6 +20,7 @@ struct search_node {
     struct search_site site;
     struct watcher watcher;
     bool must_review;          /* the indexes may differ from the catalog, or be stale */
+    bool is_off;               /* json-and-search is no, so no index has contents */
     struct index_list indexes; /* in the order of their names */
     struct index_list retired;
     uint32_t next_index;     /* the first one to work in the next turn */

@@ -125,7 +125,9 @@ static struct live_index *find_index(struct command_context *context)
     if (index == NULL && catalog_find(context->keyspace, name, &entry)) {
         index = search_node_find(context->search, entry.name);
     }
-    if (index == NULL && context->command->id == COMMAND_FT_INFO) {
+    if (context->search->is_off) { /* the client's shard has another value of the option */
+        reply_error(context->reply, "TRYAGAIN json-and-search is changing, and is no on a shard");
+    } else if (index == NULL && context->command->id == COMMAND_FT_INFO) {
         reply_error(context->reply, "Unknown index name");
     } else if (index == NULL) {
         reply_error_format(context->reply, "%.*s: no such index", SEARCH_SHOWN(name));
