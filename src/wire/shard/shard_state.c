@@ -84,7 +84,8 @@ static const struct {
                                      "leader, and that the shards reach each other's Raft ports"},
     [MOVE_NO_MEMORY] = {"no-memory", "the target has too little memory for these keys; move fewer "
                                      "slots, add a shard, or give its nodes more memory"},
-    [MOVE_FLUSHED] = {"flushed", "a database was flushed or swapped during the move; try again"},
+    [MOVE_FLUSHED] = {"flushed",
+                      "a flush, SWAPDB or FT.DROPINDEX DD ran during the move; try again"},
     [MOVE_EXPIRY_PAUSED] = {"expiry-paused", "expiry is paused on one of the shards, as during a "
                                              "live import; try again afterwards"},
     [MOVE_OUTPACED] = {"outpaced", "clients wrote to the slots faster than the target could "
