@@ -246,23 +246,33 @@ static bool take_option_of_type(struct search_arguments *arguments, struct schem
                                             : take_flag(arguments, "NOSTEM", &field->has_no_stems);
 }
 
-/* As in RediSearch, SORTABLE and NOINDEX come last. A word like `weight` after them is a path. */
+static bool is_before_type(const struct search_arguments *arguments)
+{
+    const struct text_list rest = arguments->rest;
+    return rest.count >= 2 &&
+           (slice_is_word(rest.items[1], "as") || find_name(type_names, rest.items[1]) >= 0);
+}
+
+/* RediSearch 2.10 wants SORTABLE and NOINDEX last, so `weight NUMERIC` after them is a field. Other
+ * options may follow them too, because Redis OM sends SORTABLE CASESENSITIVE. */
 static bool take_options(struct search_arguments *arguments, bool is_json,
                          struct schema_field *field)
 {
     while (take_option_of_type(arguments, field)) {
     }
-    if (arguments->error->text[0] != '\0') {
-        return false;
-    }
-    while (field->type != FIELD_VECTOR) {
+    while (field->type != FIELD_VECTOR && arguments->error->text[0] == '\0') {
         if (take_flag(arguments, "SORTABLE", &field->is_sortable)) {
-            field->is_unnormalized = take_option(arguments, "UNF") || is_json ||
-                                     field->type == FIELD_NUMERIC || field->is_case_sensitive;
-        } else if (!take_flag(arguments, "NOINDEX", &field->is_unindexed)) {
+            field->is_unnormalized = take_option(arguments, "UNF");
+        } else if (!take_flag(arguments, "NOINDEX", &field->is_unindexed) &&
+                   (is_before_type(arguments) || !take_option_of_type(arguments, field))) {
             break;
         }
     }
+    if (arguments->error->text[0] != '\0') {
+        return false;
+    }
+    field->is_unnormalized |=
+        field->is_sortable && (is_json || field->type == FIELD_NUMERIC || field->is_case_sensitive);
     return !field->is_unindexed || !field->indexes_missing ||
            search_fail(arguments->error,
                        "Field `%.*s` cannot be defined with both `NOINDEX` and `INDEXMISSING`",

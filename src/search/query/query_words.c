@@ -108,10 +108,22 @@ static struct clause *join_pieces(struct parser *parser, const struct lexeme *le
     return all;
 }
 
+/* The punctuation around a number, as in "since 2020." or "C++11", is not part of a text's word. */
+static struct slice trim_number(struct slice number)
+{
+    while (number.bytes[0] == '+' || number.bytes[0] == '.') {
+        number = slice_of(number.bytes + 1, number.size - 1);
+    }
+    return slice_of(number.bytes, number.size - (number.bytes[number.size - 1] == '.'));
+}
+
 /* Takes a word, a number or a parameter. */
 static struct clause *parse_word(struct parser *parser)
 {
-    const struct lexeme lexeme = parser_take(parser);
+    struct lexeme lexeme = parser_take(parser);
+    if (lexeme.kind == LEXEME_NUMBER) {
+        lexeme.text = trim_number(lexeme.text);
+    }
     const struct slice word =
         fold(parser, parser_unescape(parser, parser_resolve(parser, &lexeme)));
     if (has_pieces(word)) {
