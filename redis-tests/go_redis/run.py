@@ -29,7 +29,6 @@ LEFT_OUT = {  # the features that Quorum refuses by name, and the specs that use
     "FT.DICTADD": ["should FTDict opreations", "should manage dictionary using DictBuilder"],
     "FT.SYNUPDATE": ["should FTSynUpdate", "should FTSynDump", "should update synonyms using SynUpdateBuilder",
                      "should handle FTSynDump with RESP3"],
-    "FT.TAGVALS": ["should tag values using TagValsBuilder"],
     "PHONETIC": ["should FTSearch phonetic matcher"],
     "EXPANDER": ["should test SearchBuilder with advanced options"],
     "GEOSHAPE": ["should FTCreate GeoShape", "should test geoshapes query intersects and disjoint",

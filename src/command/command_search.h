@@ -4,7 +4,7 @@
 
 #include "command/command.h"
 
-/* FT.SEARCH, FT.AGGREGATE and FT.INFO. They need all shards, and may leave a job. */
+/* FT.SEARCH, FT.AGGREGATE, FT.INFO and FT.TAGVALS. They need all shards, and may leave a job. */
 static inline bool command_is_query(const struct command *command)
 {
     return command->merge == MERGE_SEARCH;

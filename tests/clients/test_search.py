@@ -1,9 +1,10 @@
-"""test_search.py -- the options and replies of FT.SEARCH and FT.INFO, and the metrics of indexes."""
+"""test_search.py -- the options and replies of FT.SEARCH, FT.TAGVALS and FT.INFO, and the metrics of indexes."""
 
 import struct
 
 import pytest
 
+from lib.cluster import wait_until
 from lib.resp import Error, fields
 
 CLUSTER = {"options": ["--request-timeout=30000"]}
@@ -120,6 +121,39 @@ def test_highlights_and_summaries(client, query, options, expected):
 def test_a_wrong_option_is_named(client, options, error):
     reply = client("FT.SEARCH", "docs", "*", *options.split())
     assert isinstance(reply, Error) and error in reply
+
+
+def test_tag_values_are_those_of_the_current_documents(cluster, client):
+    client.ask(*"FT.CREATE tags PREFIX 1 t: SCHEMA t TAG INDEXEMPTY exact TAG CASESENSITIVE n NUMERIC".split())
+    assert client.ask("FT.TAGVALS", "tags", "t") == []
+    client.pipeline(("HSET", f"t:{i}", "t", f"All, Of {i % 30:02}", "exact", "aA"[i % 2]) for i in range(900))
+    client.pipeline([("HSET", "t:empty", "t", ""), ("HSET", "t:expired", "t", "old"), ("HSET", "t:0", "t", "new")])
+    assert b"old" in client.ask("FT.TAGVALS", "tags", "t")
+    client.pipeline([*(("DEL", f"t:{i}") for i in range(1, 899) if i % 30 >= 28), ("PEXPIRE", "t:expired", 1)])
+    wait_until("the key expires", lambda: not client.ask("EXISTS", "t:expired"))
+    assert decoded(client.ask("FT.TAGVALS", "tags", "t")) == ["", "all", "new", *(f"of {i:02}" for i in range(28)),
+                                                              "of 29"]
+    with cluster.client(protocol=3) as other:
+        assert other.typed("FT.TAGVALS", "tags", "exact") == (b"~", [(b"$", b"A"), (b"$", b"a")])
+    assert client("FT.TAGVALS", "tags", "n").startswith("Not a tag field")
+    assert client("FT.TAGVALS", "tags", "nothing").startswith("No such field")
+
+
+def test_options_may_follow_sortable(client):
+    client.ask(*"FT.CREATE order PREFIX 1 o: SCHEMA a TAG SORTABLE CASESENSITIVE SEPARATOR | "
+                "b NUMERIC SORTABLE INDEXMISSING c TEXT SORTABLE weight NUMERIC".split())
+    assert [" ".join(field[3:]) for field in decoded(fields(client.ask("FT.INFO", "order"))["attributes"])] == [
+        "a type TAG SEPARATOR | CASESENSITIVE SORTABLE UNF", "b type NUMERIC SORTABLE UNF INDEXMISSING",
+        "c type TEXT WEIGHT 1 SORTABLE", "weight type NUMERIC"]
+    assert "Tag separator" in client(*"FT.CREATE wrong SCHEMA a TAG SORTABLE SEPARATOR ab".split())
+
+
+@pytest.mark.parametrize("dialect", [1, 2])
+def test_punctuation_around_a_number_is_ignored(client, dialect):
+    text, index = "C++11 has v1.5 since 2020.", f"numbers{dialect}"
+    client.ask("FT.CREATE", index, *"PREFIX 1 p: SCHEMA t TEXT".split())
+    client.ask("HSET", "p:1", "t", text)
+    assert search(client, text, f"NOCONTENT DIALECT {dialect}", index=index) == [1, "p:1"]
 
 
 def test_info_sums_the_shards_and_shows_a_failure(client):

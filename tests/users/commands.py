@@ -225,7 +225,7 @@ pubsub|channels,help,numpat,numsub,shardchannels,shardnumsub
 quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load
 slowlog|help,len,reset
 ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor|del,help,read
-ft.drop ft.dropindex ft.info ft.search
+ft.drop ft.dropindex ft.info ft.search ft.tagvals
 json.debug|help object|help xgroup|help xinfo|help
 asking auth bgrewriteaof bgsave dbsize discard echo exec hello info lastsave lolwut multi pfselftest
 ping punsubscribe quit readonly readwrite replconf reset role save select sunsubscribe time

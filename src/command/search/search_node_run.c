@@ -115,6 +115,20 @@ bool search_run_load(struct search_run *run, struct slice key, struct value *out
     return true;
 }
 
+bool search_run_list_tags(struct search_run *run, uint32_t field, struct buf *out)
+{
+    struct search_job *job = run->job;
+    if (!begin_reading(job)) {
+        return false;
+    }
+    const uint64_t steps_before = run->work->steps;
+    const bool is_listed = search_index_list_tags(job->index->contents, field,
+                                                  search_job_hidden_slots(job), out, run->work);
+    live_index_note_steps(job->index, run->work->steps - steps_before);
+    search_job_stop_reading(job);
+    return is_listed;
+}
+
 bool search_run_describe(struct search_run *run, struct index_state *out)
 {
     struct search_job *job = run->job;

@@ -1,4 +1,4 @@
-/* search_run.h -- how FT.SEARCH, FT.AGGREGATE and FT.INFO run: each shard collects a part, and the
+/* search_run.h -- how the commands that read an index run: each shard collects a part, and the
  * client's node makes the reply from all parts. Without shards there is one part.
  *
  * A part shows one instant of its shard. It is collected on a stack of its own, and pauses while
@@ -35,6 +35,9 @@ MUST_CHECK bool search_run_find(struct search_run *run, const struct index_searc
  * that may pause. False: an error, or the work was stopped. */
 MUST_CHECK bool search_run_load(struct search_run *run, struct slice key, struct value *out);
 
+/* In place of search_run_find: calls search_index_list_tags. False: the work was stopped. */
+MUST_CHECK bool search_run_list_tags(struct search_run *run, uint32_t field, struct buf *out);
+
 struct index_state {
     struct index_figures figures;
     bool is_building;
@@ -67,7 +70,7 @@ struct search_form {
     bool (*finish)(const struct search_parts *parts);
 };
 
-extern const struct search_form ft_search_form, ft_aggregate_form, ft_info_form;
+extern const struct search_form ft_search_form, ft_aggregate_form, ft_info_form, ft_tagvals_form;
 
 /* The cursors of the node, and its monotonic time, for FT.CURSOR. NULL: context->search is. */
 struct cursors *search_run_cursors(const struct command_context *context, uint64_t *now_ms);

@@ -1,5 +1,5 @@
-/* t_ft_query.c -- FT.SEARCH, FT.AGGREGATE and FT.INFO: turns a command into a job, and a job that
- * is done into a reply. See search_node.h.
+/* t_ft_query.c -- FT.SEARCH, FT.AGGREGATE, FT.INFO and FT.TAGVALS: turns a command into a job, and
+ * a job that is done into a reply. See search_node.h.
  *
  * A part that is sent to another shard's node is ENVELOPE_VERSION (u8), the slots that it covers
  * (slot_set_encode), the encoded schema (slice), and then the bytes that the command has collected.
@@ -19,9 +19,10 @@ enum { ENVELOPE_VERSION = 1 };
 static const struct search_form *form_of(const struct command_context *context)
 {
     const enum command_id id = context->command->id;
-    return id == COMMAND_FT_SEARCH ? &ft_search_form
-           : id == COMMAND_FT_INFO ? &ft_info_form
-                                   : &ft_aggregate_form;
+    return id == COMMAND_FT_SEARCH    ? &ft_search_form
+           : id == COMMAND_FT_INFO    ? &ft_info_form
+           : id == COMMAND_FT_TAGVALS ? &ft_tagvals_form
+                                      : &ft_aggregate_form;
 }
 
 /* ---- Replies ---- */

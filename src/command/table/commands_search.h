@@ -96,4 +96,11 @@ COMMAND(FT_SEARCH, "ft.search", READ, handle_ft_query, -3, 0, 0, 0, RD,
         .categories = "search",
         .syntax = "index query [option...]",
         .summary = "Returns the documents that match a query.")
+COMMAND(FT_TAGVALS, "ft.tagvals", READ, handle_ft_query, 3, 0, 0, 0, RD,
+        .level = LEVEL_MODULE_TYPES, .across = ACROSS_ALL_SHARDS, .merge = MERGE_SEARCH,
+        .may_take_long = true,
+        .since = "1.0.0", .group = "search", .complexity = "O(N), N being the tags in documents.",
+        .categories = "search",
+        .syntax = "index field",
+        .summary = "Returns the distinct values of a TAG field.")
 /* clang-format on */

@@ -54,6 +54,12 @@ MUST_CHECK bool search_index_find(const struct search_index *index,
                                   const struct index_search *search, struct hits *out,
                                   struct search_work *work, struct search_error *error);
 
+/* Appends the tags of a TAG field as slices (bytes.h), in the order of their bytes. Keys of hidden
+ * slots, which may be NULL, do not count. False: the query was stopped. */
+MUST_CHECK bool search_index_list_tags(const struct search_index *index, uint32_t field,
+                                       const struct slot_set *hidden, struct buf *out,
+                                       struct search_work *work);
+
 struct index_figures {
     uint64_t documents;
     uint64_t failures;

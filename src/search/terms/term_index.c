@@ -369,3 +369,25 @@ struct term_figures term_index_figures(const struct term_index *index)
 {
     return (struct term_figures){index->terms_count, index->records_count};
 }
+
+void term_index_visit_tags(const struct term_index *index, uint32_t field,
+                           const struct tag_visitor *visitor, struct search_work *work)
+{
+    struct term_cursor cursor = term_cursor_of(&index->postings[field].tree, work);
+    term_cursor_seek(&cursor, SLICE_LITERAL(""));
+    while (term_cursor_has_entry(&cursor) && !work->is_stopped) {
+        const struct slice tag = cursor.key.text;
+        struct posting_reader reader;
+        posting_reader_open(&reader, &cursor);
+        uint32_t doc = reader.records.doc;
+        while (doc != DOC_NONE && !visitor->counts(visitor->context, doc)) {
+            doc = posting_reader_seek(&reader, doc + 1);
+        }
+        if (doc != DOC_NONE) {
+            visitor->visit(visitor->context, tag);
+        }
+        do {
+            term_cursor_next(&cursor);
+        } while (term_cursor_has_text(&cursor, tag));
+    }
+}

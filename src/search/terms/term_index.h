@@ -25,6 +25,17 @@ void term_index_remove(struct term_index *index, uint32_t doc);
 uint64_t term_index_sweep(struct term_index *index, const struct doc_set *dead, uint64_t cursor,
                           struct search_work *work);
 
+/* Both functions have to report their steps, and may stop the work. */
+struct tag_visitor {
+    bool (*counts)(void *context, uint32_t doc);
+    void (*visit)(void *context, struct slice tag);
+    void *context;
+};
+
+/* Visits each tag of a TAG field that a counting document has, in the order of their bytes. */
+void term_index_visit_tags(const struct term_index *index, uint32_t field,
+                           const struct tag_visitor *visitor, struct search_work *work);
+
 struct term_figures {
     uint64_t terms;
     uint64_t records; /* pairs of a term and a document, dead ones included */
