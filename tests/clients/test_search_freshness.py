@@ -167,3 +167,24 @@ def test_indexes_take_no_memory_while_search_is_off(new_cluster):
         client.pipeline([("DEL", "d:1"), ("HSET", "d:new", "n", 2)])
         client.ask("CONFIG", "SET", "json-and-search", "yes")
         assert found(client, "@n:[1 2]") == ["d:2", "d:new"] and count(client) == 3000
+
+
+@pytest.mark.one_topology(3, "it moves slots")
+def test_the_plan_of_a_drain_counts_the_memory_of_indexes(new_cluster):
+    cluster = new_cluster()
+    def used():
+        return cluster.running().shards()["shards"][0]["memory"]
+    with cluster.client() as client:
+        fill(client, range(12000))
+        keys = sum(row[1][3] for row in client.ask("CLUSTER", "SLOT-STATS", "ORDERBY", "MEMORY-BYTES"))
+        define(client)
+        assert count(client) == 12000
+        eventually("the index is much larger than its keys", lambda: used() > 2 * keys)
+        memory = client.info("memory")
+        # The room suffices for the keys of one more shard, but not for their index.
+        limit = int(memory["used_memory"]) - int(memory["mem_not_counted_for_evict"]) + used()
+        client.ask("CONFIG", "SET", "maxmemory", limit, "maxmemory-policy", "allkeys-lru")
+        eventually("the limit is known", lambda: cluster.running().shards()["shards"][0]["memory-limit"] < 1 << 26)
+        drain = cluster.control("shard", "drain", 1, "--to", 0)
+        assert drain.returncode == 1 and "nothing was moved" in drain.stderr, drain.stdout
+        assert count(client) == 12000

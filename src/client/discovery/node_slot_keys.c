@@ -13,11 +13,14 @@
 #include "client/discovery/slot_stats.h"
 #include "client/node_commands.h"
 #include "client/request/refusal.h"
+#include "command/search/search_node.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/shard/shards.h"
 
 /* For all who ask, together: about a millisecond. */
 enum { BUCKETS_A_TURN = 4096 };
+/* Comparing a key with so many indexes takes about as long as visiting it. */
+enum { INDEX_CHECKS_A_KEY = 16 };
 
 static void take_key(const struct item *item, void *context)
 {
@@ -149,12 +152,15 @@ enum execute_result node_slot_keys(struct session *session, const struct slice *
                : EXECUTE_STALLED;
 }
 
+/* A key takes its share of the search indexes along when it moves. */
 static void weigh_key(const struct item *item, void *context)
 {
     struct session *session = context;
     struct slot_walk *walk = &session->wait.slot_walk;
+    struct replica *replica = session->executor->replica;
     walk->bytes[hash_slot(keyspace_item_key(item))] +=
-        keyspace_key_memory(replica_keyspace(session->executor->replica), walk->database, item);
+        keyspace_key_memory(replica_keyspace(replica), walk->database, item) +
+        (walk->database == 0 ? search_node_key_bytes(replica_search(replica), item) : 0);
 }
 
 /* Adds up the memory of some more keys. Returns whether all databases are done. */
@@ -162,7 +168,9 @@ static bool weigh_keys(struct session *session)
 {
     struct slot_walk *walk = &session->wait.slot_walk;
     struct keyspace *keyspace = replica_keyspace(session->executor->replica);
-    const struct slots_scan scan = {NULL, buckets_a_turn(session), weigh_key, session};
+    const uint32_t indexes = search_node_indexes_count(replica_search(session->executor->replica));
+    const uint32_t buckets = 1 + buckets_a_turn(session) / (1 + indexes / INDEX_CHECKS_A_KEY);
+    const struct slots_scan scan = {NULL, buckets, weigh_key, session};
     if (walk->bytes == NULL) {
         walk->bytes = mem_alloc_zeroed(HASH_SLOTS, sizeof(*walk->bytes));
     }

@@ -340,6 +340,11 @@ uint64_t search_node_key_bytes(const struct search_node *node, const struct item
     return bytes;
 }
 
+uint32_t search_node_indexes_count(const struct search_node *node)
+{
+    return node->indexes.count;
+}
+
 void search_node_visit(const struct search_node *node, index_state_visitor *visit, void *context)
 {
     for (uint32_t i = 0; i < node->indexes.count; i++) {

@@ -42,6 +42,9 @@ uint64_t search_node_lasting_bytes(const struct search_node *node);
 /* What removing a key of database 0 takes off search_node_lasting_bytes. */
 uint64_t search_node_key_bytes(const struct search_node *node, const struct item *item);
 
+/* How many indexes search_node_key_bytes visits. */
+uint32_t search_node_indexes_count(const struct search_node *node);
+
 /* Of indexes that were dropped or replaced, and that search_node_turn has yet to free. */
 uint64_t search_node_freeing_bytes(const struct search_node *node);
 
