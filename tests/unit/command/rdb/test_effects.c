@@ -13,6 +13,7 @@
 #include "command/rdb/dump.h"
 #include "command/rdb/effects.h"
 #include "command/scripting/script_clock.h"
+#include "command/search/catalog.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_journal.h"
 #include "kv/keyspace/value_digest.h"
@@ -73,12 +74,33 @@ static void repeat(struct mirror *mirror, const struct resp_command *given, cons
                                           .clock = &(struct script_clock){0},
                                           .bulk_bytes_max = LIMIT_BULK_BYTES};
         command->handler(&context);
+        if (command->id == COMMAND_FLUSHDB) {
+            catalog_flush(mirror->copy); /* as RediSearch does for any database */
+        }
     }
     struct slice answer = buf_slice(&bytes);
     if (answer.size > 0 && answer.bytes[0] == '-') {
         fail(mirror, line, "an effect was refused", answer);
     }
     buf_deinit(&bytes);
+}
+
+/* Quorum lacks RediSearch's removals that accept a missing name, so the public commands stand in.
+ */
+static bool repeat_removal(struct mirror *mirror, const struct resp_command *given,
+                           const char *line)
+{
+    const bool is_alias = slice_is_word(given->arguments[0], "ft._aliasdelifx");
+    if (!is_alias && !slice_is_word(given->arguments[0], "ft._dropindexifx")) {
+        return false;
+    }
+    struct slice words[] = {slice_of_string(is_alias ? "FT.ALIASDEL" : "FT.DROPINDEX"),
+                            given->arguments[1]};
+    struct catalog_entry entry;
+    if (catalog_find(mirror->copy, words[1], &entry)) {
+        repeat(mirror, &(struct resp_command){.arguments = words, .arguments_count = 2}, line);
+    }
+    return true;
 }
 
 static void repeat_all(struct mirror *mirror, const char *line)
@@ -93,7 +115,9 @@ static void repeat_all(struct mirror *mirror, const char *line)
             fail(mirror, line, "no command", told);
             break;
         }
-        repeat(mirror, &command, line);
+        if (!repeat_removal(mirror, &command, line)) {
+            repeat(mirror, &command, line);
+        }
         mirror->effects_seen++;
         told = slice_of(told.bytes + command.consumed, told.size - command.consumed);
     }
