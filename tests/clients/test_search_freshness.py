@@ -188,3 +188,16 @@ def test_the_plan_of_a_drain_counts_the_memory_of_indexes(new_cluster):
         drain = cluster.control("shard", "drain", 1, "--to", 0)
         assert drain.returncode == 1 and "nothing was moved" in drain.stderr, drain.stdout
         assert count(client) == 12000
+
+
+@pytest.mark.one_topology(1, "each node judges its own readiness")
+def test_a_restarted_node_is_ready_once_its_indexes_are_built(new_cluster):
+    node = new_cluster().running()
+    text = " ".join(f"word{i}" for i in range(1000))
+    with node.client() as client:
+        client.pipeline(["HSET", f"d:{i}", "t", text] for i in range(1000))
+        define(client)
+        assert client.info("raft")["raft_is_ready"] == "yes"
+    node.restart()
+    eventually("the node is ready", lambda: node.info("raft")["raft_is_ready"] == "yes")
+    assert 'quorum_index_build_ratio{index="i"} 1' in node.open("/metrics").read().decode()

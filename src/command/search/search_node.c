@@ -173,6 +173,7 @@ void search_node_attach(struct search_node *node, struct keyspace *keyspace)
     /* The first turn or query reads the catalog, so a replay before that marks nothing. */
     node->site.keyspace = keyspace;
     node->must_review = keyspace != NULL;
+    node->is_newly_attached = keyspace != NULL;
 }
 
 static void destroy_freed(struct index_list *retired)
@@ -293,6 +294,25 @@ bool search_node_has_work(const struct search_node *node)
 uint64_t search_node_due_ms(const struct search_node *node)
 {
     return min_u64(search_jobs_due_ms(node), find_cursors_due_ms(node));
+}
+
+bool search_node_is_rebuilding(const struct search_node *node)
+{
+    if (!node->is_newly_attached) {
+        return false;
+    }
+    for (uint32_t i = 0; i < node->indexes.count; i++) {
+        const struct live_index *index = node->indexes.items[i];
+        if (index->build.is_running && !index->build.lacks_memory) {
+            return true;
+        }
+    }
+    return needs_review(node) && catalog_count_indexes(node->site.keyspace) > 0;
+}
+
+void search_node_note_caught_up(struct search_node *node)
+{
+    node->is_newly_attached = search_node_is_rebuilding(node);
 }
 
 bool search_node_is_behind(const struct search_node *node)

@@ -29,6 +29,12 @@ bool search_node_has_work(const struct search_node *node);
 /* When search_node_turn is due although no work is left, or UINT64_MAX. */
 uint64_t search_node_due_ms(const struct search_node *node);
 
+/* Whether queries wait for builds that follow search_node_attach. Builds that lack memory do not
+ * count, because waiting does not end them. */
+bool search_node_is_rebuilding(const struct search_node *node);
+/* The keyspace has caught up with the log. Once no build runs, later ones are not rebuilds. */
+void search_node_note_caught_up(struct search_node *node);
+
 /* Whether so many keys are marked that further writes should wait. */
 bool search_node_is_behind(const struct search_node *node);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "command/acl/acl_users.h"
+#include "command/search/search_node.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/read/currency.h"
 #include "replica/replica_internal.h"
@@ -124,6 +125,14 @@ static void judge_clients(const struct health_facts *facts, char *reason)
     }
 }
 
+/* A build for FT.CREATE or FT.ALTER does not count, because it runs on all nodes at once. */
+static void judge_indexes(const struct health_facts *facts, char *reason)
+{
+    if (facts->rebuilds_indexes) {
+        FAIL(reason, "the node is rebuilding its search indexes after a start or a snapshot");
+    }
+}
+
 void health_judge_ready(const struct health_facts *facts, struct health *out)
 {
     out->findings_count = 0;
@@ -133,6 +142,7 @@ void health_judge_ready(const struct health_facts *facts, struct health *out)
     judge_disk(facts, add(out, "disk"));
     judge_stall(facts, add(out, "stall"));
     judge_clients(facts, add(out, "clients"));
+    judge_indexes(facts, add(out, "indexes"));
 }
 
 /* ---- Reading it ---- */
@@ -207,6 +217,7 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     out->disk_waited_ms = notes->disk_waited_ms;
     out->is_stopping = notes->is_stopping;
     out->awaits_users = replica->users->are_awaited;
+    out->rebuilds_indexes = search_node_is_rebuilding(replica->search);
 }
 
 void replica_describe_health(const struct replica *replica, char out[HEALTH_TEXT_BYTES])
@@ -233,6 +244,7 @@ bool replica_is_ready_itself(const struct replica *replica)
     facts.is_unconfirmed = false;
     facts.is_shard_joining = false;
     facts.is_shard_removed = false;
+    facts.rebuilds_indexes = false; /* it serves all other commands, and may lead */
     health_judge_ready(&facts, &health);
     return health_is_good(&health);
 }

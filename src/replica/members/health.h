@@ -24,7 +24,7 @@ enum {
     HEALTH_DISK_DEAD_MS = 60000,
     /* A leader that has left a request unanswered for so long does not get them. */
     HEALTH_LEADER_SILENT_MS = 3000,
-    HEALTH_CHECKS_MAX = 6,
+    HEALTH_CHECKS_MAX = 7,
     HEALTH_REASON_BYTES = 160,
     HEALTH_TEXT_BYTES = HEALTH_CHECKS_MAX * (HEALTH_REASON_BYTES + 16), /* of all of them */
 };
@@ -51,6 +51,7 @@ struct health_facts {
     uint64_t disk_waited_ms;   /* how long the oldest of what is not on disk yet has waited */
     bool is_stopping;          /* takes no new clients */
     bool awaits_users;         /* those of its configuration are not in force yet */
+    bool rebuilds_indexes;     /* search_node_is_rebuilding */
 };
 
 /* Of one check; no names, addresses or keys are in a reason: strangers may read it. */

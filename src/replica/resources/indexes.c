@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "command/search/search_node.h"
 #include "replica/apply/metering.h"
+#include "replica/read/currency.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/memory_guard.h"
 
@@ -48,7 +49,14 @@ void indexes_create(struct replica *replica, uint64_t seed)
 
 bool indexes_turn(struct replica *replica)
 {
-    return !replica_is_paused(replica) && search_node_turn(replica->search);
+    if (replica_is_paused(replica)) {
+        return false;
+    }
+    const bool has_more = search_node_turn(replica->search);
+    if (!replica_is_loading(replica)) {
+        search_node_note_caught_up(replica->search);
+    }
+    return has_more;
 }
 
 bool indexes_have_work(const struct replica *replica)

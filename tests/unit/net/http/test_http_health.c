@@ -9,7 +9,8 @@
 #include "unit/net/http/test_http_lab.h"
 
 #define ALL_OK                                                                                     \
-    "[+]leader ok\n[+]member ok\n[+]applied ok\n[+]disk ok\n[+]stall ok\n[+]clients ok\nok"
+    "[+]leader ok\n[+]member ok\n[+]applied ok\n[+]disk ok\n[+]stall ok\n[+]clients ok\n"          \
+    "[+]indexes ok\nok"
 #define DISK_LOW "[-]disk failed: disk space is low: writes that need space are refused"
 
 static bool answers(struct http_lab *node, const char *head, int status, const char *body)
@@ -44,7 +45,7 @@ UNIT_TEST(http_health, what_fails_is_named_and_may_be_excluded)
     CU_ASSERT_TRUE(answers(&node, GET("/readyz"), 503, DISK_LOW));
     CU_ASSERT_TRUE(answers(&node, GET("/readyz?verbose"), 503,
                            "[+]leader ok\n[+]member ok\n[+]applied ok\n" DISK_LOW
-                           "\n[+]stall ok\n[+]clients ok"));
+                           "\n[+]stall ok\n[+]clients ok\n[+]indexes ok"));
     CU_ASSERT_TRUE(answers(&node, GET("/readyz?exclude=disk"), 200, "ok"));
     CU_ASSERT_TRUE(answers(&node, GET("/readyz?exclude=leader&exclude=disk"), 200, "ok"));
     CU_ASSERT_TRUE(answers(&node, GET("/readyz?exclude=leader"), 503, DISK_LOW));
