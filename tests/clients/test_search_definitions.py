@@ -1,6 +1,5 @@
 """test_search_definitions.py -- all shards have the same search indexes, and drop them together."""
 
-import threading
 
 import pytest
 import redis
@@ -177,18 +176,22 @@ def test_skipinitialscan_survives_changes_and_a_restart(new_cluster):
 @pytest.mark.one_topology(3, "slots move")
 def test_dd_misses_no_key_while_slots_move(cluster, client):
     tag = "{" + cluster.key_in(1) + "}"
-    moves = threading.Thread(target=lambda: [cluster.move(slot_of(tag), shard) for shard in (2, 0, 1)])
-    moves.start()
-    try:
-        while moves.is_alive():
-            write_documents(client, tag, 300)
-            client.ask(*create("a", tag))
-            client.ask("FT.DROPINDEX", "a", "DD")
-            assert client.ask("KEYS", "*") == []
-    finally:
-        moves.join()
-    cluster.settle()
-    assert cluster.running(1).ask("CLUSTER", "COUNTKEYSINSLOT", slot_of(tag)) == 0 == client.ask("DBSIZE")
+    owner = 1
+    for _ in range(4):
+        write_documents(client, tag, 300)
+        client.ask(*create("a", tag))
+        move = cluster.running().ask("QUORUM", "MOVE-SLOTS", slot_of(tag), (owner + 1) % 3)
+        client.ask("FT.DROPINDEX", "a", "DD")
+        assert client.ask("KEYS", "*") == []
+        outcome = cluster.await_move(move)
+        assert outcome in ("done", "flushed", "leader-changed", "timed-out")
+        owner = (owner + (outcome == "done")) % 3
+        cluster.settle()
+        assert client.ask("DBSIZE") == 0
+    cluster.move(slot_of(tag), (owner + 1) % 3)  # a key that a target had kept would appear now
+    assert client.ask("KEYS", "*") == []
+    if (owner + 1) % 3 != 1:
+        cluster.move(slot_of(tag), 1)
 
 
 @pytest.mark.one_topology(0, "the test adds a shard")
