@@ -216,7 +216,7 @@ def test_a_long_script_that_holds_up_the_points_is_logged(new_cluster, archive):
     node, keys = cluster.running(2), [cluster.key_in(shard) for shard in range(3)]
     with node.client() as client:
         client.send("EVAL", "while true do end", 1, keys[2])
-        wait_until("the script runs", lambda: node.text("GET", keys[2]).startswith("BUSY"))
+        wait_until("the script runs", lambda: node.text("PING").startswith("BUSY"))
         cluster.running(0).ask("SET", keys[0], 1)
         archiver.wait_for_log("because shard 2 holds it up")
         node.ask("SCRIPT", "KILL")
