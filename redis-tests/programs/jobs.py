@@ -16,7 +16,8 @@ GIVING_S = float(os.environ["GIVING_S"])
 
 
 def tell(number: int, begin: float) -> None:
-    print(number, begin, flush=True)
+    """Writes the line in one call, because several threads may report at once."""
+    os.write(sys.stdout.fileno(), f"{number} {begin}\n".encode())
 
 
 def give(give_now: Callable[[int], object], give_later: Callable[[int, int], object]) -> None:
