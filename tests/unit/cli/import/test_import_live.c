@@ -248,7 +248,7 @@ static const struct row failures[] = {
      ENDS(CTL_NO, "..." WRITTEN("its pause ended early") UNPAUSED FAILED)},
     {CUT,
      {ON(CLUSTER, "3> DBSIZE", ":1"), ON(CLUSTER, "3> SCAN...", "[0 [x]]")},
-     ENDS(CTL_NO, "...1 differ.\n" UNPAUSED FAILED, "...WITHCODE;INFO;CLIENT UNPAUSE;")},
+     ENDS(CTL_NO, "...1 differ.\n" UNPAUSED FAILED, "...WITHCODE;FT._LIST;INFO;CLIENT UNPAUSE;")},
     {CUT,
      {ON(CLUSTER, "QUORUM...", ":0")},
      ENDS(CTL_NO, "...may have expired in the cluster...--force\n" UNPAUSED FAILED)},

@@ -17,7 +17,7 @@
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
 
-static const struct value {
+static const struct sample {
     uint8_t type;
     struct slice bytes;
 } values[] = {
