@@ -306,9 +306,7 @@ $(BUILD)/tests/bench/vectors/reference.o: $(addprefix tests/bench/vectors/refere
 	@deps/install.sh bench
 	@mkdir -p $(@D)
 	@$(CXX) -O3 -march=native -DNDEBUG -c $< -o $@
-$(BUILD)/bench-vectors: $(addprefix $(BUILD)/tests/bench/vectors/,main.o reference.o) \
-                        $(call objects,$(call sources,src/search/vector) src/search/search_memory.c) \
-                        $(call archives,base)
+$(BUILD)/bench-vectors: $(addprefix $(BUILD)/tests/bench/vectors/,main.o reference.o) $(call archives,search base)
 	$(call link,-lstdc++ -lm)
 $(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/json_samples.c) \
                      $(BUILD)/tests/bench/json/rapidjson.o $(call archives,kv base)
