@@ -83,9 +83,9 @@ enum command_moment {
 struct command_context {
     struct keyspace *keyspace;
     const struct command *command;
-    uint32_t database; /* SELECTed, below LIMIT_DATABASES */
     const struct slice *arguments;
     uint32_t arguments_count;
+    uint32_t database; /* SELECTed, below LIMIT_DATABASES */
     struct reply *reply;
     struct command_events *events; /* command_events.h; NULL: nobody listens */
     enum command_miss miss;        /* set by the handler; the reply is what a transaction gets */
@@ -94,6 +94,8 @@ struct command_context {
     bool needs_node;     /* set by an applied script that asked for such a fact and wrote nothing */
     bool is_rerun;       /* the client's node runs that script again, as a read */
     bool needs_renewal;  /* set by a read whose script is close to eviction (script_store.h) */
+    bool may_differ;     /* set by a script: its reply may be another one on other nodes */
+    bool repeats_error;  /* set by a handler: its error was given to a script, and counted then */
     struct meter *meter; /* meter.h; NULL: no budgets apply, as to entries of older levels */
     bool is_full;        /* of a script: it may not run commands with COMMAND_FLAG_DENYOOM */
     bool lacks_replicas; /* nor may it write */
@@ -118,8 +120,6 @@ struct command_context {
     struct acl_users *users;       /* of the cluster, which ACL changes */
     const struct acl_user *user;   /* whose rights bound the command; NULL: nobody's */
     struct acl_denial denial;      /* set where he may not run it, and it was not run */
-    bool may_differ;    /* set by a script: its reply may be another one on other nodes */
-    bool repeats_error; /* set by a handler: its error was given to a script, and counted then */
     /* Hears of the commands that a script calls, whose replies begin their buffers; NULL: nobody
      * does.  */
     void (*note_inner)(const struct command_context *inner, enum command_moment moment);
@@ -136,6 +136,9 @@ struct command_context {
     uint32_t bulk_bytes_max; /* proto-max-bulk-len: no string may become longer (command_size.h).
                                 Applying uses LIMIT_BULK_BYTES, the same on every node. */
 };
+
+/* Every command zeroes several contexts, and the compiler calls memset for a larger one. */
+_Static_assert(sizeof(struct command_context) <= 256, "fill the padding before the context grows");
 
 /* Runs one command and appends exactly one reply. Argument count was checked already. */
 typedef void command_handler(struct command_context *context);
