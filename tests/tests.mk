@@ -334,7 +334,7 @@ bench-scaling: $(addprefix $(BUILD)/,quorum delay-proxy)    ## measure round tri
 	@deps/install.sh build test
 	@cd build && ../tests/bench/scaling.py $(abspath $(BUILD))
 .PHONY: bench-search
-bench-search: $(addprefix $(BUILD)/,quorum bench-text bench-vectors)    ## measure text and vector indexes (10 minutes)
+bench-search: $(addprefix $(BUILD)/,quorum bench-text bench-vectors)    ## measure text and vector indexes (3 minutes)
 	@deps/install.sh build test bench
 	@cd build && ../tests/bench/search.py $(abspath $(BUILD))
 .PHONY: bench-modules

@@ -6,6 +6,7 @@
 The parts 'text' and 'vectors' run bench-text and bench-vectors in one process. The others use a node.
 """
 import argparse
+import contextlib
 import gzip
 import os
 import statistics
@@ -17,6 +18,7 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, Sequence
 
 import loads
+import servers
 from lib.cluster import Cluster, Node, wait_until
 from lib.resp import fields
 from report import layout
@@ -45,13 +47,18 @@ def images() -> Iterator[Sequence[Any]]:
         yield "HSET", f"image:{at}", "pixels", struct.pack(f"<{PIXELS}f", *pixels[at:at + PIXELS])
 
 
-def fill(node: Node, commands: Iterator[Sequence[Any]]) -> None:
-    """Saves a snapshot afterwards, so that none runs during the measurement."""
+@contextlib.contextmanager
+def filled_node(options: argparse.Namespace, directory: str, commands: Iterator[Sequence[Any]]) -> Iterator[Node]:
+    """Runs one node with the data. It saves a snapshot first, so that none runs during the measurement."""
     listed = list(commands)
-    with node.client() as client:
-        for first in range(0, len(listed), PIPELINE):
-            client.pipeline(listed[first:first + PIPELINE])
-        client.ask("SAVE")
+    with (tempfile.TemporaryDirectory(dir=directory) as place,
+          Cluster(options.build, options=servers.CALM, directory=place) as cluster):
+        node = cluster.leader()
+        with node.client() as client:
+            for first in range(0, len(listed), PIPELINE):
+                client.pipeline(listed[first:first + PIPELINE])
+            client.ask("SAVE")
+        yield node
 
 
 def build(node: Node, definition: str) -> float:
@@ -80,9 +87,7 @@ def library(options: argparse.Namespace, program: str) -> Iterator[Line]:
 
 def builds(options: argparse.Namespace, directory: str) -> Iterator[Line]:
     for name, commands, definition in (("WordNet", synsets, TEXT), ("Fashion-MNIST", images, VECTORS)):
-        with tempfile.TemporaryDirectory(dir=directory) as place, Cluster(options.build, directory=place) as cluster:
-            node = cluster.leader()
-            fill(node, commands())
+        with filled_node(options, directory, commands()) as node:
             node.ask("CONFIG", "RESETSTAT")
             yield f"build of {name} in a node", f"{build(node, definition):.1f} s", ""
             yield "longest event-loop iteration meanwhile", iterations(node), "at most 5 ms"
@@ -90,9 +95,7 @@ def builds(options: argparse.Namespace, directory: str) -> Iterator[Line]:
 
 def queries(options: argparse.Namespace, directory: str) -> Iterator[Line]:
     """One client repeats a long aggregation, while another reads a key."""
-    with tempfile.TemporaryDirectory(dir=directory) as place, Cluster(options.build, directory=place) as cluster:
-        node = cluster.leader()
-        fill(node, synsets())
+    with filled_node(options, directory, synsets()) as node:
         build(node, TEXT)
         node.ask("CONFIG", "RESETSTAT")
         aggregations: list[float] = []
