@@ -65,7 +65,7 @@ SIM_MODE := $(if $(filter release,$(MODE)),sim,$(MODE))
 $(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c) $(CHECKER) \
                       src/cli/data/shard_owners.c) \
                     $(call archives,$(LAYERS_client))
-	$(call link,-lcrypto -lm)
+	$(call link,-lstemmer -lutf8proc -lcrypto -lm)
 sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3]
 	@$(MAKE) --no-print-directory MODE=$(SIM_MODE) BUILD=$(dir $(BUILD))$(SIM_MODE) \
 	    $(dir $(BUILD))$(SIM_MODE)/simulator
@@ -246,7 +246,7 @@ test-backlog: $(BUILD)/quorum            ## have gocraft/work drain a queue on t
 $(BUILD)/go-redis.test: redis-tests/go_redis/go.sum
 	cd $(<D) && CGO_ENABLED=0 go test -c -vet=off -o $(abspath $@) github.com/redis/go-redis/v9
 .PHONY: test-go-redis
-test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test    ## run go-redis's specs for JSON and sketches through a follower; needs Go: SHARDS=3
+test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test    ## run go-redis's specs for JSON, search and sketches through a follower; needs Go: SHARDS=3
 	redis-tests/go_redis/run.py $(BUILD) $(BUILD)/go-redis.test --target=$(call by_shards,shards,follower)
 .PHONY: store-programs test-store
 $(BUILD)/store-driver: $(BUILD)/tests/store/driver.o $(call archives,$(LAYERS_cli))
@@ -302,10 +302,19 @@ $(BUILD)/tests/bench/json/rapidjson.o: tests/bench/json/rapidjson.cc
 	@deps/install.sh bench
 	@mkdir -p $(@D)
 	@$(CXX) -O2 -DNDEBUG -c $< -o $@
+$(BUILD)/tests/bench/vectors/reference.o: $(addprefix tests/bench/vectors/reference,.cc .h)
+	@deps/install.sh bench
+	@mkdir -p $(@D)
+	@$(CXX) -O3 -march=native -DNDEBUG -c $< -o $@
+$(BUILD)/bench-vectors: $(addprefix $(BUILD)/tests/bench/vectors/,main.o reference.o) $(call archives,search base)
+	$(call link,-lstdc++ -lm)
 $(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/json_samples.c) \
                      $(BUILD)/tests/bench/json/rapidjson.o $(call archives,kv base)
 	$(call link,-lstdc++ -lm)
-BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bare-http bare-majority delay-proxy)
+$(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,search base)
+	$(call link,-lsqlite3 -lstemmer -lutf8proc -lm)
+BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bench-text bench-vectors \
+             bare-http bare-majority delay-proxy)
 bench: $(BENCHED)    ## benchmark against Redis and etcd (an hour)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench
@@ -324,6 +333,10 @@ bench-spanning: $(BUILD)/quorum $(BUILD)/delay-proxy    ## measure scripts and l
 bench-scaling: $(addprefix $(BUILD)/,quorum delay-proxy)    ## measure round trips and capacity with more shards (4 minutes)
 	@deps/install.sh build test
 	@cd build && ../tests/bench/scaling.py $(abspath $(BUILD))
+.PHONY: bench-search
+bench-search: $(addprefix $(BUILD)/,quorum bench-text bench-vectors)    ## measure text and vector indexes (3 minutes)
+	@deps/install.sh build test bench
+	@cd build && ../tests/bench/search.py $(abspath $(BUILD))
 .PHONY: bench-modules
 bench-modules: $(addprefix $(BUILD)/,quorum bench-json)    ## measure JSON documents and Bloom filters (2 minutes)
 	@deps/install.sh build test

@@ -53,6 +53,8 @@ struct command_events;
 struct meter;
 struct script_clock;
 struct script_engine;
+struct search_job;
+struct search_node;
 
 /* What a user lacks who may not run a command (acl_user.h), in the order in which one is said
  * rather than another. */
@@ -81,9 +83,9 @@ enum command_moment {
 struct command_context {
     struct keyspace *keyspace;
     const struct command *command;
-    uint32_t database; /* SELECTed, below LIMIT_DATABASES */
     const struct slice *arguments;
     uint32_t arguments_count;
+    uint32_t database; /* SELECTed, below LIMIT_DATABASES */
     struct reply *reply;
     struct command_events *events; /* command_events.h; NULL: nobody listens */
     enum command_miss miss;        /* set by the handler; the reply is what a transaction gets */
@@ -92,6 +94,8 @@ struct command_context {
     bool needs_node;     /* set by an applied script that asked for such a fact and wrote nothing */
     bool is_rerun;       /* the client's node runs that script again, as a read */
     bool needs_renewal;  /* set by a read whose script is close to eviction (script_store.h) */
+    bool may_differ;     /* set by a script: its reply may be another one on other nodes */
+    bool repeats_error;  /* set by a handler: its error was given to a script, and counted then */
     struct meter *meter; /* meter.h; NULL: no budgets apply, as to entries of older levels */
     bool is_full;        /* of a script: it may not run commands with COMMAND_FLAG_DENYOOM */
     bool lacks_replicas; /* nor may it write */
@@ -102,6 +106,7 @@ struct command_context {
     bool has_escaped;    /* set by a script or SORT that needed one, and has changed nothing */
     bool was_undone;     /* set by a script whose writes were taken back */
     bool locks_all_shards; /* it is part of a transaction that has locked all keys of a cluster */
+    bool wants_part;       /* its origin merges what the shards have found: search/search_node.h */
     int64_t now_ms;        /* the log's clock: times to live count from it; equals keyspace_clock */
     int64_t estimate_ms; /* where that clock probably is by now (>= now_ms): only for when a key was
                             last used; equals now_ms when applying */
@@ -110,11 +115,11 @@ struct command_context {
     struct prng *prng;   /* when applying: seeded from the entry, so the same on every node */
     struct script_engine *scripts; /* in which EVAL runs */
     struct script_clock *clock;    /* for TIME in scripts (script_clock.h) */
+    struct search_node *search;    /* the indexes of this node; NULL when applying */
+    struct search_job **job;       /* where a query stays until a later run; NULL: it cannot wait */
     struct acl_users *users;       /* of the cluster, which ACL changes */
     const struct acl_user *user;   /* whose rights bound the command; NULL: nobody's */
     struct acl_denial denial;      /* set where he may not run it, and it was not run */
-    bool may_differ;    /* set by a script: its reply may be another one on other nodes */
-    bool repeats_error; /* set by a handler: its error was given to a script, and counted then */
     /* Hears of the commands that a script calls, whose replies begin their buffers; NULL: nobody
      * does.  */
     void (*note_inner)(const struct command_context *inner, enum command_moment moment);
@@ -131,6 +136,9 @@ struct command_context {
     uint32_t bulk_bytes_max; /* proto-max-bulk-len: no string may become longer (command_size.h).
                                 Applying uses LIMIT_BULK_BYTES, the same on every node. */
 };
+
+/* Every command zeroes several contexts, and the compiler calls memset for a larger one. */
+_Static_assert(sizeof(struct command_context) <= 256, "fill the padding before the context grows");
 
 /* Runs one command and appends exactly one reply. Argument count was checked already. */
 typedef void command_handler(struct command_context *context);

@@ -6,6 +6,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/forward/large_replies.h"
+#include "client/forward/search_round.h"
 #include "client/request/request.h"
 #include "client/stats/slow_log.h"
 #include "replica/call/calls.h"
@@ -28,6 +29,7 @@ struct forward_item {
     bool is_unconfirmed; /* as its client's login was, which ends with the connection */
     bool was_shown;      /* at the first try of a command that blocks */
     bool has_escaped;    /* from its shard, so this node runs it on lent values */
+    bool has_searches;   /* among the commands of its transaction */
 
     enum request_state state;
     size_t reply_at; /* in forwarding.replies */
@@ -140,6 +142,8 @@ enum run_phase {
     PHASE_RECORD, /* a numbered write that changes nothing gets its number all the same */
     PHASE_KEEP,
     PHASE_SPREAD, /* run_define.c */
+    PHASE_SEARCH, /* run_search.h */
+    PHASE_MERGE,
     PHASE_JOINT,
     PHASE_OVER,
 };
@@ -159,6 +163,7 @@ struct run {
     bool is_read;                 /* the commands of its shares only read */
     bool is_exec;                 /* the steps are the commands of a transaction */
     bool is_lent;
+    bool is_search;    /* it is only a search round, and its shares have no calls */
     bool may_stop;     /* its shares, because no other share has to run later commands */
     bool may_share;    /* another try of its commands could take shared locks */
     bool has_spanning; /* some of its items need lent values even when they run alone */
@@ -184,6 +189,8 @@ struct run {
     bool has_number; /* the home checks it; else the commands have theirs */
     bool has_node_parts;
     bool changes_definitions;
+    bool uses_catalog;     /* a transaction lists or changes search indexes */
+    bool drops_documents;  /* it was planned by the definition of an index, which must not change */
     bool has_reply;        /* reply is known before the shares run */
     uint32_t shares_count; /* the first is the home */
 
@@ -210,6 +217,7 @@ struct run {
     uint64_t first_index;  /* of shard 0's last answer */
     struct definition_request *change;
     struct lend_scratch *scratch;
+    struct search_round *search;
     bool has_escaped;    /* as an answer has said */
     bool is_cut;         /* a reply is too large for the client, or nobody needs it */
     bool is_over_budget; /* as an answer has said */
@@ -232,6 +240,8 @@ struct run {
 struct run *run_create(struct session *session);
 /* Closes its calls. */
 void run_destroy(struct run *run);
+/* Closes the calls of its search round, and abandons its job. */
+void run_end_search(struct run *run);
 void run_free_spares(struct forwarder *forwarder);
 
 /* When the oldest command times out. */
@@ -351,6 +361,9 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
                    const struct command_arguments *arguments);
 /* Adds one without watches, scripts and definitions to a pipeline. */
 void run_exec_add(struct run *run, const struct command_arguments *arguments);
+/* Looks up the searches of the oldest command, a transaction, in forwarding.searches. Returns
+ * whether some of them are wanted. */
+bool run_exec_wants_searches(struct run *run);
 
 /* ---- run_pipeline.c ---- */
 
@@ -399,6 +412,7 @@ enum lent_progress {
      * transaction to run, the replies of the other steps are set instead. */
     LENT_IS_READY,
     LENT_NEEDS_ROUND,
+    LENT_NEEDS_SEARCH,
     LENT_BEGINS_AGAIN,
 };
 /* Runs passes, after the first answers of the shares or after a round. This may pause. */
@@ -459,10 +473,11 @@ void run_define_note(struct run *run, const struct command *part,
                      const struct command_arguments *arguments);
 void run_define_end(struct run *run);
 const struct acl_user *run_define_user(const struct run *run);
-/* The keyspace that has its script or function. */
+/* The keyspace that has its script, function or index. */
 struct keyspace *run_define_library(const struct run *run, const struct command *part,
                                     const struct command_arguments *arguments);
-/* Whether it changes definitions, or reads those that the transaction has changed. */
+/* Whether it changes definitions, lists the indexes, or reads definitions that the transaction has
+ * changed. */
 bool run_define_needs_first(const struct run *run, const struct command *part);
 /* Whether it would run with outdated code or permissions outside shard 0. */
 bool run_define_affects(const struct run *run, const struct command *part,
@@ -475,6 +490,23 @@ bool run_define_refuses(struct run *run, const struct command *part,
 bool run_define_by_message(struct run *run);
 /* For a run that is over. True: the reply waits for other shards, so call this again later. */
 bool run_define_waits(struct run *run);
+
+/* ---- run_catalog.c ---- */
+
+/* Whether a command drops an index, and has to be planned by one of the next two functions. */
+bool run_catalog_is_drop(const struct command *command, const struct command_arguments *arguments);
+/* Plans it as a run by itself. */
+void run_catalog_plan_drop(struct run *run, const struct command *command,
+                           const struct command_arguments *arguments);
+/* Adds its step to a transaction. */
+void run_catalog_add_drop(struct run *run, const struct command *command,
+                          const struct command_arguments *arguments);
+
+/* Notes what the next command of a transaction needs because of search indexes. */
+void run_catalog_survey(struct run *run, const struct command *part,
+                        const struct command_arguments *arguments);
+/* Completes the plan of a run that may flush or drop indexes. It may end the oldest item. */
+void run_catalog_review(struct run *run);
 
 /* ---- run_calls.c ---- */
 
@@ -506,6 +538,8 @@ uint64_t run_queue_deadline_ms(const struct replica *replica, uint64_t deadline_
 void run_start(struct run *run);
 /* One of its calls has been answered. */
 void run_note_answer(struct run *run);
+/* Continues a run in PHASE_MERGE. */
+void run_continue_search(struct run *run);
 /* Ends a write as UNKNOWN if one of its calls has timed out, without looking at the state. */
 void run_give_up(struct run *run);
 
@@ -514,6 +548,8 @@ void run_give_up(struct run *run);
 /* Asks for the next pieces of large replies. No shard waits for another, because it would drop its
  * replies meanwhile. False: the run awaits no call at all. */
 bool run_fetch(struct run *run);
+/* As large_replies_take, and counts the bytes as memory of the client. */
+bool run_take_piece(struct run *run, struct large_replies *large, const struct call_answer *answer);
 /* The items have their replies. Frees the other copies, here and on the shards. */
 void run_release_replies(struct run *run);
 

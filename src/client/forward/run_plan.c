@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/auth/login.h"
+#include "client/forward/run_search.h"
 #include "client/scripting/remote_scripts.h"
 #include "command/acl/acl_user.h"
 #include "replica/shard/shard_identity.h"
@@ -64,6 +65,8 @@ static void plan_alone(struct run *run)
         forward_item_fail(forwarding, 0, REQUEST_REFUSED, refusal);
     } else if (command->id == COMMAND_WATCH) {
         plan_watch(run, arguments);
+    } else if (run_catalog_is_drop(command, arguments)) {
+        run_catalog_plan_drop(run, command, arguments);
     } else {
         plan_command(run, command, arguments);
     }
@@ -125,8 +128,9 @@ void run_plan(struct run *run)
         return;
     }
     note_levels(run);
-    if (!run_pipeline_plan(run)) {
+    if (!run_search_plan(run) && !run_pipeline_plan(run)) {
         plan_alone(run);
+        run_catalog_review(run);
     }
     if (size_of_shares(run) > CALL_BYTES_MAX) {
         forward_item_fail(run->session->forwarding, 0, REQUEST_REFUSED, ERROR_TOO_LARGE);

@@ -7,12 +7,14 @@
 #include "client/executor_internal.h"
 #include "client/numbering.h"
 #include "client/request/answer_index.h"
+#include "client/request/build_wait.h"
 #include "client/request/checks.h"
 #include "client/request/readers.h"
 #include "client/request/refusal.h"
 #include "client/request/reply_weight.h"
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
+#include "command/command_search.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
@@ -96,7 +98,10 @@ static bool admits_write(struct session *session, const struct admitted *write,
                                                .arguments = write->arguments,
                                                .arguments_count = write->arguments_count});
     }
-    if (transaction_holds_write(session, command) || followers_hold_write(session) ||
+    if (session->queries.count > 0 ||
+        (command->id == COMMAND_EXEC && session->transaction->has_searches &&
+         build_wait_holds(session)) ||
+        transaction_holds_write(session, command) || followers_hold_write(session) ||
         is_too_heavy(session, write)) {
         return end(result, executor_stall(session));
     }
@@ -158,7 +163,8 @@ static void queue_read(struct session *session, const struct admitted *read,
     if (request.notes_keys) {
         transaction_note_watch(session, read->arguments, read->arguments_count);
     }
-    if (reads_locally(session) && !is_session) {
+    session->queries.count += command_is_query(command);
+    if ((reads_locally(session) && !is_session) || command_uses_cursor(command)) {
         request.kind = REQUEST_READ_LOCAL;
     } else if (session->writes_count > 0 && !replica_has_sent(replica, session->write_batch)) {
         request.kind = REQUEST_READ_ATTACHED;
@@ -176,7 +182,7 @@ void direct_execute(struct session *session, const struct admitted *admitted,
                     const struct waiter *waiter)
 {
     if (!is_read(session, admitted->command) ||
-        (admitted->may_block &&
+        (admitted->may_block && session->queries.count == 0 &&
          followers_want_read(session, admitted->arguments, admitted->arguments_count) &&
          direct_has_room(session->executor->replica) && !is_too_heavy(session, admitted))) {
         send_to_log(session, admitted, waiter);

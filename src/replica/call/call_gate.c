@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "replica/apply/effort.h"
 #include "replica/call/decisions.h"
+#include "replica/shard/definitions.h"
 
 /* Of a share that cannot stop: a few milliseconds of work. */
 enum { WEIGHT_BYTES_MAX = 4 * 1024 * 1024 };
@@ -40,13 +41,19 @@ bool call_gate_admits_slots(struct replica *replica, const struct call *call,
 static bool meets_lock(const struct replica *replica, const struct call *call,
                        struct call_answer *answer)
 {
-    if (call->kind == CALL_LOCK && (call->flags & CALL_QUEUES) != 0) {
+    if ((call->kind == CALL_LOCK && (call->flags & CALL_QUEUES) != 0) ||
+        (call->kind == CALL_READ && (call->flags & CALL_SEARCHES) != 0)) {
         return false;
     }
     if (call->kind == CALL_READ && (call->flags & CALL_CLAIMS_ALL) != 0) {
         return locks_cover_all(replica); /* DBSIZE and its relatives are not atomic */
     }
     return locks_conflict(replica, call, answer);
+}
+
+bool call_gate_has_newer_definitions(const struct replica *replica, const struct call *call)
+{
+    return call->definitions != 0 && replica->shards->state.definitions >= call->definitions;
 }
 
 bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer)
@@ -58,7 +65,10 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
     if (replica->shards->state.standing == SHARD_REMOVED && call_is_bounded(replica, call)) {
         return refuse(answer, CALL_LATER);
     }
-    if (call->definitions != 0 && replica->shards->state.definitions >= call->definitions) {
+    /* A query goes to a new shard too, which may not know the users and indexes yet. */
+    if (call_gate_has_newer_definitions(replica, call) ||
+        (call->kind == CALL_READ && (call->flags & CALL_SEARCHES) != 0 &&
+         definitions_are_awaited(replica))) {
         return refuse(answer, CALL_LATER);
     }
     return !meets_lock(replica, call, answer) || refuse(answer, CALL_LOCKED);

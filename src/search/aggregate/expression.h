@@ -1,0 +1,35 @@
+/* expression.h -- the expressions of APPLY and FILTER, and the values that they work on.
+ *
+ * The FILTER of an index decides what FT.DROPINDEX DD deletes. So a result has to be the same on
+ * every machine: nothing here may use libm's inexact functions, the locale or the time zone.
+ */
+#ifndef QUORUM_SEARCH_AGGREGATE_EXPRESSION_H
+#define QUORUM_SEARCH_AGGREGATE_EXPRESSION_H
+
+#include "search/aggregate/datum.h"
+#include "search/search_arguments.h"
+
+enum {
+    EXPRESSION_TEXT_BYTES_MAX = 64 * 1024,
+    EXPRESSION_DEPTH_MAX = 128,
+    EXPRESSION_PROPERTIES_MAX = 256,
+};
+
+struct expression;
+
+/* Copies what it needs of the text. A syntax error names the offset. NULL: an error. */
+struct expression *expression_parse(struct slice text, struct search_error *error);
+/* Accepts NULL. */
+void expression_destroy(struct expression *expression);
+
+/* The properties that it names, each once and without the @. */
+struct text_list expression_properties(const struct expression *expression);
+
+/* Evaluates it with a value for each property. The result may borrow from those, and from the
+ * expression until its next evaluation. A missing value is an error, except in exists(). The steps
+ * depend only on the values. False: an error, or the work was stopped. */
+MUST_CHECK bool expression_evaluate(struct expression *expression, const struct datum *properties,
+                                    struct datum *out, struct search_work *work,
+                                    struct search_error *error);
+
+#endif
