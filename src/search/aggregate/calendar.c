@@ -1,6 +1,7 @@
 /* calendar.c -- see calendar.h. */
 #include "search/aggregate/calendar.h"
 
+#include "base/ascii.h"
 #include "base/min_max.h"
 #include "base/number.h"
 
@@ -213,11 +214,6 @@ struct reader {
     struct slice text;
 };
 
-static bool is_space(int byte)
-{
-    return byte == ' ' || (byte >= '\t' && byte <= '\r');
-}
-
 /* -1 at the end. */
 static int peek(const struct reader *reader)
 {
@@ -231,7 +227,7 @@ static void skip(struct reader *reader, size_t size)
 
 static void skip_spaces(struct reader *reader)
 {
-    while (is_space(peek(reader))) {
+    while (ascii_is_space(peek(reader))) {
         skip(reader, 1);
     }
 }
@@ -302,7 +298,7 @@ static bool take_format(struct reader *reader, struct slice format)
         uint8_t byte;
         uint8_t flag;
         const struct conversion *conversion = take_conversion(&format, &byte, &flag);
-        if (conversion == NULL && is_space(byte)) {
+        if (conversion == NULL && ascii_is_space(byte)) {
             skip_spaces(reader);
         } else if (conversion == NULL) {
             is_good = peek(reader) == byte && take_word(reader, &byte, 1);
@@ -310,7 +306,7 @@ static bool take_format(struct reader *reader, struct slice format)
             is_good = take_offset(reader);
         } else if (byte == 'Z') {
             skip_spaces(reader);
-            while (peek(reader) >= 0 && !is_space(peek(reader))) {
+            while (peek(reader) >= 0 && !ascii_is_space(peek(reader))) {
                 skip(reader, 1);
             }
         } else if (conversion->format != NULL) {

@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "search/aggregate/expression_code.h"
@@ -52,25 +53,16 @@ struct parser {
 
 static bool parse_binary(struct parser *parser, enum precedence lowest);
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static bool is_word(char c)
 {
-    return is_digit(c) || c == '_' || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+    return ascii_is_digit(c) || c == '_' || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
            (uint8_t)c >= 0x80;
-}
-
-static bool is_space(char c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
 }
 
 static bool is_escape(const char *at)
 {
-    return at[0] == '\\' && (is_space(at[1]) || at[1] == '_' || (at[1] > ' ' && !is_word(at[1])));
+    return at[0] == '\\' &&
+           (ascii_is_space(at[1]) || at[1] == '_' || (at[1] > ' ' && !is_word(at[1])));
 }
 
 static bool fail_at(const struct parser *parser, const char *at, const char *expected)
@@ -84,7 +76,7 @@ static bool fail_at(const struct parser *parser, const char *at, const char *exp
 
 static void skip_spaces(struct parser *parser)
 {
-    while (is_space(*parser->at)) {
+    while (ascii_is_space(*parser->at)) {
         parser->at++;
     }
 }
@@ -117,12 +109,12 @@ static bool emit_constant(struct parser *parser, struct datum constant)
 static bool parse_number(struct parser *parser)
 {
     const char *start = parser->at++;
-    while (is_digit(*parser->at) || *parser->at == '.') {
+    while (ascii_is_digit(*parser->at) || *parser->at == '.') {
         parser->at++;
     }
     if (*parser->at == 'e' || *parser->at == 'E') {
         parser->at += parser->at[1] == '-' || parser->at[1] == '+' ? 2 : 1;
-        while (is_digit(*parser->at)) {
+        while (ascii_is_digit(*parser->at)) {
             parser->at++;
         }
     }
@@ -221,7 +213,7 @@ static bool parse_operand(struct parser *parser)
     skip_spaces(parser);
     const char first = *parser->at;
     const bool has_sign = first == '-' || first == '+';
-    if (is_digit(parser->at[has_sign]) || parser->at[has_sign] == '.') {
+    if (ascii_is_digit(parser->at[has_sign]) || parser->at[has_sign] == '.') {
         return parse_number(parser);
     }
     if (has_sign) {

@@ -5,30 +5,22 @@
  */
 #include "search/query/lexer.h"
 
+#include "base/ascii.h"
+
 /* 0 after the end. */
 static uint8_t byte_at(const struct lexer *lexer, size_t at)
 {
     return at < lexer->text.size ? lexer->text.bytes[at] : 0;
 }
 
-static bool is_digit(uint8_t byte)
-{
-    return byte >= '0' && byte <= '9';
-}
-
-static bool is_space(uint8_t byte)
-{
-    return byte == ' ' || (byte >= '\t' && byte <= '\r');
-}
-
 static bool is_letter(uint8_t byte)
 {
-    return byte >= 0x80 || is_digit(byte) || ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
+    return byte >= 0x80 || ascii_is_digit(byte) || ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
 }
 
 static bool can_be_escaped(uint8_t byte)
 {
-    return is_space(byte) || (byte > ' ' && byte < 0x7f && !is_letter(byte));
+    return ascii_is_space(byte) || (byte > ' ' && byte < 0x7f && !is_letter(byte));
 }
 
 static bool is_one_of(uint8_t byte, const char *characters)
@@ -68,7 +60,7 @@ static size_t word_end(const struct lexer *lexer, size_t at)
 
 static size_t digits_end(const struct lexer *lexer, size_t at)
 {
-    while (is_digit(byte_at(lexer, at))) {
+    while (ascii_is_digit(byte_at(lexer, at))) {
         at++;
     }
     return at;
@@ -76,7 +68,7 @@ static size_t digits_end(const struct lexer *lexer, size_t at)
 
 static size_t spaces_end(const struct lexer *lexer, size_t at)
 {
-    while (is_space(byte_at(lexer, at))) {
+    while (ascii_is_space(byte_at(lexer, at))) {
         at++;
     }
     return at;
@@ -104,7 +96,7 @@ static size_t number_end(const struct lexer *lexer, size_t at)
     size_t end = digits_end(lexer, begin);
     if (byte_at(lexer, end) == '.') {
         const bool has_whole = end > begin;
-        const bool has_fraction = is_digit(byte_at(lexer, end + 1));
+        const bool has_fraction = ascii_is_digit(byte_at(lexer, end + 1));
         if (is_strict ? has_whole && has_fraction : has_whole || has_fraction) {
             end = digits_end(lexer, end + 1);
         }
@@ -114,7 +106,7 @@ static size_t number_end(const struct lexer *lexer, size_t at)
     }
     if ((byte_at(lexer, end) | 0x20) == 'e') {
         const size_t exponent = end + 1 + is_one_of(byte_at(lexer, end + 1), signs);
-        end = is_digit(byte_at(lexer, exponent)) ? digits_end(lexer, exponent) : end;
+        end = ascii_is_digit(byte_at(lexer, exponent)) ? digits_end(lexer, exponent) : end;
     }
     return end;
 }

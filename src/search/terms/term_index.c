@@ -1,6 +1,7 @@
 /* term_index.c -- see term_index.h. */
 #include "search/terms/term_index.h"
 
+#include "base/ascii.h"
 #include "base/min_max.h"
 #include "search/language.h"
 #include "search/terms/stems.h"
@@ -211,11 +212,6 @@ static void add_tag(struct addition *addition, const struct schema_field *field,
     (void)add_posting(addition, &index->postings[field - index->schema->fields], &posting);
 }
 
-static bool is_space(uint8_t byte)
-{
-    return byte == ' ' || (byte >= '\t' && byte <= '\r');
-}
-
 static void add_tags(struct addition *addition, const struct schema_field *field, struct slice text)
 {
     if (field->separator == 0 || text.size == 0) {
@@ -228,7 +224,7 @@ static void add_tags(struct addition *addition, const struct schema_field *field
         if (i == text.size || text.bytes[i] == field->separator) {
             add_tag(addition, field, slice_of(text.bytes + begin, end - begin));
             begin = end = i;
-        } else if (!is_space(text.bytes[i])) {
+        } else if (!ascii_is_space(text.bytes[i])) {
             begin = begin == end ? i : begin;
             end = i + 1;
         }
