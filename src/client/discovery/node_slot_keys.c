@@ -19,7 +19,7 @@
 
 /* For all who ask, together: about a millisecond. */
 enum { BUCKETS_A_TURN = 4096 };
-/* Comparing a key with so many indexes takes about as long as visiting it. */
+/* Checking a key against this number of indexes takes about as long as visiting the key. */
 enum { INDEX_CHECKS_A_KEY = 16 };
 
 static void take_key(const struct item *item, void *context)

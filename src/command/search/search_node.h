@@ -35,7 +35,7 @@ bool search_node_is_rebuilding(const struct search_node *node);
 /* The keyspace has caught up with the log. Once no build runs, later ones are not rebuilds. */
 void search_node_note_caught_up(struct search_node *node);
 
-/* Whether so many keys are marked that further writes should wait. */
+/* Whether further writes should wait, because too many changed keys are not indexed yet. */
 bool search_node_is_behind(const struct search_node *node);
 
 /* Of indexes, marks, queries and cursors. This takes no longer than a visit of each index. */

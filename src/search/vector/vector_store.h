@@ -87,8 +87,8 @@ uint32_t vector_store_drop(struct vector_store *store, uint32_t owner);
 /* Lets a node without owners be used again. Its vector is readable until then. */
 void vector_store_release(struct vector_store *store, uint32_t node, struct search_work *work);
 
-/* The highest node with an owner if so many lower ones are unused that it should be moved, or else
- * NODE_NONE. */
+/* Returns the highest node that has an owner, if enough lower nodes are unused to justify moving
+ * it. Otherwise it returns NODE_NONE. */
 uint32_t vector_store_find_straggler(struct vector_store *store, struct search_work *work);
 
 /* Gives the vector and the owners of a straggler to the lowest unused node, and returns that. */
