@@ -80,7 +80,8 @@ static void end_moves(void)
             continue;
         }
         bool is_done = fates[i][0] == '\0' || strcmp(fates[i], "lost") == 0;
-        (void)snprintf(move->outcome, sizeof(move->outcome), "%s", is_done ? "done" : fates[i]);
+        (void)snprintf(move->outcome, sizeof(move->outcome), "%.*s", (int)sizeof(move->outcome) - 1,
+                       is_done ? "done" : fates[i]);
         if (is_done) {
             change_map(move);
         }

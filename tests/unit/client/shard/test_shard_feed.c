@@ -106,7 +106,7 @@ static void begin(const char *words)
 
 static void set(uint32_t site, const char *key)
 {
-    char words[64];
+    char words[sizeof("SET  v") + sizeof(position)];
     (void)snprintf(words, sizeof(words), "SET %s v", key);
     shard_lab_expect(site, words, "+OK");
 }
