@@ -2,8 +2,8 @@
 #include "client/executor_internal.h"
 
 #include "base/assert.h"
-#include "base/level.h"
 #include "base/mem.h"
+#include "client/auth/logged_rules.h"
 #include "client/blocking/blocked.h"
 #include "client/blocking/followers.h"
 #include "client/discovery/sentinel.h"
@@ -21,82 +21,9 @@
 #include "client/shard/script_sharing.h"
 #include "client/stats/client_stats.h"
 #include "client/transaction.h"
-#include "command/acl/acl_users.h"
 #include "command/command_wait.h"
 #include "command/meter.h"
 #include "replica/resources/disk_stall.h"
-#include "replica/settings/command_level.h"
-#include "wire/entry_payload.h"
-
-/* The user after ACL SETUSER with these words, or NULL if that fails. The caller destroys it. */
-static struct acl_user *try_setuser(const struct acl_user *user, const struct slice *words,
-                                    uint32_t count, uint32_t level)
-{
-    const uint32_t first =
-        count > 3 && slice_equals(words[3], SLICE_LITERAL(ACL_GIVES_CHANNELS)) ? 4 : 3;
-    struct acl_user *next = acl_user_copy(user);
-    struct buf error = {0};
-    next->names_level = level;
-    const bool is_valid = acl_user_apply(next, words + first, count - first, &error);
-    buf_deinit(&error);
-    if (!is_valid) {
-        acl_user_destroy(next);
-    }
-    return is_valid ? next : NULL;
-}
-
-/* The command rules that a user has after the commands of the open transaction. The caller destroys
- * the result. */
-static struct acl_user *predict_user(const struct session *session, struct slice name,
-                                     uint32_t level)
-{
-    const struct acl_user *known = acl_users_find(replica_users(session->executor->replica), name);
-    struct acl_user *user = known == NULL ? acl_user_create(name) : acl_user_copy(known);
-    struct bytes_reader reader = bytes_reader_of(buf_slice(&session->transaction->commands));
-    struct command_arguments queued = {0};
-    user->dialect = acl_dialect_of(level);
-    while (bytes_left(&reader) > 0 && batch_get_command(&reader, &queued) == RESULT_OK) {
-        const struct slice *words = queued.slices;
-        if (queued.count > 3 && slice_is_word(words[0], "acl") &&
-            slice_is_word(words[1], "setuser") && slice_equals(words[2], name)) {
-            struct acl_user *next = try_setuser(user, words, queued.count, level);
-            if (next != NULL) {
-                acl_user_destroy(user);
-                user = next;
-            }
-        }
-    }
-    command_arguments_deinit(&queued);
-    return user;
-}
-
-/* The arguments as the log gets them. */
-static const struct slice *rewrite_users(struct session *session, const struct command *command,
-                                         const struct slice *arguments, uint32_t *arguments_count)
-{
-    if (command->id != COMMAND_ACL_SETUSER && command->id != COMMAND_QUORUM_USERS) {
-        return arguments;
-    }
-    struct executor *executor = session->executor;
-    const struct replica *replica = executor->replica;
-    struct acl_anchors *anchors = &executor->acl_anchors;
-    const uint32_t level = command_level_of_definitions(replica);
-    if (command->id == COMMAND_QUORUM_USERS) {
-        return acl_anchors_add_to_lines(anchors, level, arguments, *arguments_count);
-    }
-    bool gives_channels = replica_options(replica)->acl_channels == ACL_CHANNELS_ALL;
-    arguments = acl_words_make(&executor->acl_words, arguments, arguments_count, gives_channels);
-    if (level < LEVEL_LASTING_DENIALS) {
-        struct acl_user *user = predict_user(session, arguments[2], level);
-        struct acl_user *next = try_setuser(user, arguments, *arguments_count, level);
-        if (next != NULL) { /* an error quotes the rules, which must be as they were typed */
-            arguments = acl_anchors_add_to_rules(anchors, level, user, arguments, arguments_count);
-            acl_user_destroy(next);
-        }
-        acl_user_destroy(user);
-    }
-    return arguments;
-}
 
 /* An HTTP request never blocks: it is answered as in a transaction. */
 static bool may_block(const struct session *session, const struct command *command,
@@ -198,7 +125,9 @@ static enum execute_result take(struct offer *offer)
         return executor_stall(session);
     }
     const struct slice *arguments =
-        rewrite_users(session, command, offer->arguments, &arguments_count);
+        command->id == COMMAND_ACL_SETUSER || command->id == COMMAND_QUORUM_USERS
+            ? logged_rules_make(session, command, offer->arguments, &arguments_count)
+            : offer->arguments;
     if (transaction_takes(session, command)) {
         return transaction_queue(session, command, arguments, arguments_count)
                    ? EXECUTE_TAKEN

@@ -26,7 +26,8 @@ struct walk {
     struct selector_rules first;
     struct selector_rules inner; /* those in parentheses */
     bool is_inside;
-    char anchor[ANCHOR_BYTES]; /* the words to insert before the latest word, or "" */
+    struct acl_commands restated; /* the rules that restate() is appending */
+    char anchor[ANCHOR_BYTES];    /* the words to insert before the latest word, or "" */
     bool has_anchors;
 };
 
@@ -61,17 +62,23 @@ static const char *find_category(struct slice name)
     return NULL;
 }
 
-/* A command of the category that every version knows. No rule may name it yet, because the anchor
- * would replace that rule. */
-static const struct command *choose(const struct acl_commands *stored, const char *category)
+static bool names(const struct acl_commands *commands, struct slice name)
+{
+    return acl_commands_have_rule(commands, name, true) ||
+           acl_commands_have_rule(commands, name, false);
+}
+
+/* A command of the category that every version knows. No other rule may name it, because the later
+ * of the two would replace the earlier. */
+static const struct command *choose(const struct walk *walk, const struct acl_commands *stored,
+                                    const char *category)
 {
     for (enum command_id id = COMMAND_ID_COUNT; id > 0; id--) {
         const struct command *command = command_by_id(id - 1);
         const struct slice name = slice_of_string(command->name);
         if (command->container == NULL && command_subcommands_count(command) == 0 &&
             command_is_in_category(command, category) && !acl_names_have(name) &&
-            !acl_commands_have_rule(stored, name, true) &&
-            !acl_commands_have_rule(stored, name, false)) {
+            !names(stored, name) && !names(&walk->restated, name)) {
             return command;
         }
     }
@@ -88,7 +95,7 @@ static void take_rule(struct walk *walk, struct selector_rules *rules, struct sl
     bool is_lost = category != NULL && !acl_commands_have_rule(&rules->stored, name, is_allowed) &&
                    ((!is_allowed && rules->may_grant_future) ||
                     !acl_commands_mean(&rules->stored, &rules->meant));
-    const struct command *command = is_lost ? choose(&rules->stored, category) : NULL;
+    const struct command *command = is_lost ? choose(walk, &rules->stored, category) : NULL;
     if (command != NULL) {
         apply(walk, rules, slice_of_string(command->name), !is_allowed);
         apply(walk, rules, name, is_allowed);
@@ -99,20 +106,10 @@ static void take_rule(struct walk *walk, struct selector_rules *rules, struct sl
     }
 }
 
-/* Sets walk->anchor. The first word of a selector needs none, because no rule precedes it. */
-static void take_word(struct walk *walk, struct slice word)
+/* Sets walk->anchor. */
+static void take_bare_word(struct walk *walk, struct selector_rules *rules, struct slice word)
 {
     walk->anchor[0] = '\0';
-    if (!walk->is_inside && word.size > 0 && word.bytes[0] == '(') {
-        walk->is_inside = true;
-        clear(&walk->inner);
-        word = slice_of(word.bytes + 1, word.size - 1);
-    }
-    struct selector_rules *rules = walk->is_inside ? &walk->inner : &walk->first;
-    if (walk->is_inside && word.size > 0 && word.bytes[word.size - 1] == ')') {
-        walk->is_inside = false;
-        word.size--;
-    }
     bool is_all = slice_is_word(word, "allcommands") || slice_is_word(word, "+@all");
     if (is_all || slice_is_word(word, "nocommands") || slice_is_word(word, "-@all") ||
         slice_is_word(word, "reset")) {
@@ -123,32 +120,60 @@ static void take_word(struct walk *walk, struct slice word)
     }
 }
 
-/* "-get" after "+get +@json -@read" replaces the rule for whose sake "-@read" is stored, and the
- * user's next change would drop that. No anchor fits there, so this appends rules that deny the
- * commands by name, each after a space. */
-static void deny_by_name(struct walk *walk, const struct selector_rules *rules, struct buf *out)
+/* The first word of a selector needs no anchor, because no rule precedes it. */
+static void take_word(struct walk *walk, struct slice word)
 {
-    if (!walk->dialect.lacks_modules) {
+    if (!walk->is_inside && word.size > 0 && word.bytes[0] == '(') {
+        walk->is_inside = true;
+        clear(&walk->inner);
+        word = slice_of(word.bytes + 1, word.size - 1);
+    }
+    struct selector_rules *rules = walk->is_inside ? &walk->inner : &walk->first;
+    if (walk->is_inside && word.size > 0 && word.bytes[word.size - 1] == ')') {
+        walk->is_inside = false;
+        word.size--;
+    }
+    take_bare_word(walk, rules, word);
+}
+
+/* Whether the user's next change, which drops the rules without effect, would lose one that matters
+ * at a later level. */
+static bool is_fragile(const struct walk *walk, const struct selector_rules *rules)
+{
+    struct acl_commands next;
+    struct buf text = {0};
+    acl_commands_copy(&next, &rules->stored, walk->dialect);
+    acl_commands_describe(&rules->stored, &text);
+    bool loses = !acl_commands_mean(&next, &rules->meant);
+    for (struct slice rest = buf_slice(&text), rule; (rule = slice_take_word(&rest)).size > 0;) {
+        const struct slice name = slice_of(rule.bytes + 1, rule.size - 1);
+        loses |= rules->may_grant_future && rule.bytes[0] == '-' && find_category(name) != NULL &&
+                 !acl_commands_have_rule(&next, name, false);
+    }
+    buf_deinit(&text);
+    acl_commands_deinit(&next);
+    return loses;
+}
+
+/* "-get" after "+get +@json -@read" replaces the rule for whose sake "-@read" is stored. No anchor
+ * fits there, so this appends all rules again, each after a space. They begin with "-@all" or
+ * "+@all", and none of them replaces another. */
+static void restate(struct walk *walk, struct selector_rules *rules, struct buf *out)
+{
+    if (!is_fragile(walk, rules)) {
         return;
     }
-    struct acl_commands next;
-    struct acl_commands upgraded;
-    acl_commands_copy(&next, &rules->stored, walk->dialect);
-    acl_commands_copy(&upgraded, &next, (struct acl_dialect){0});
-    for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
-        const struct command *command = command_by_id(id);
-        if (command->container != NULL) { /* the level cannot name a module's subcommand */
-            command = command_lookup(slice_of_string(command->container));
-        }
-        if (acl_commands_allow(&upgraded, id, NULL) &&
-            !acl_commands_allow(&rules->meant, id, NULL) &&
-            acl_names_level(slice_of_string(command->name)) <= walk->level) {
-            buf_append_format(out, " -%s", command->name);
-            walk->has_anchors = true;
-        }
+    struct buf text = {0};
+    acl_commands_copy(&walk->restated, &rules->meant, (struct acl_dialect){0});
+    acl_commands_describe(&walk->restated, &text);
+    for (struct slice rest = buf_slice(&text), rule; (rule = slice_take_word(&rest)).size > 0;) {
+        take_bare_word(walk, rules, rule);
+        buf_append_format(out, "%s%s %.*s", walk->anchor[0] == '\0' ? "" : " ", walk->anchor,
+                          (int)rule.size, (const char *)rule.bytes);
     }
-    acl_commands_deinit(&upgraded);
-    acl_commands_deinit(&next);
+    walk->has_anchors = true;
+    acl_commands_deinit(&walk->restated);
+    buf_deinit(&text);
 }
 
 static void put_words(struct buf *texts, struct slice words)
@@ -173,7 +198,7 @@ static void take_text(struct walk *walk, struct slice text, struct buf *out)
         if (is_in_selector && !walk->is_inside) {
             const uint8_t *parenthesis = word.bytes + word.size - 1;
             buf_append(out, copied, (size_t)(parenthesis - copied));
-            deny_by_name(walk, &walk->inner, out);
+            restate(walk, &walk->inner, out);
             copied = parenthesis;
         }
     }
@@ -237,7 +262,7 @@ const struct slice *acl_anchors_add_to_rules(struct acl_anchors *anchors, uint32
     }
     if (!walk.is_inside) {
         buf_clear(&text);
-        deny_by_name(&walk, &walk.first, &text);
+        restate(&walk, &walk.first, &text);
         put_words(&anchors->texts, buf_slice(&text));
     }
     buf_deinit(&text);

@@ -225,6 +225,24 @@ static void key_of(struct slice name, struct buf *key)
     buf_append_slice(key, name);
 }
 
+struct acl_user *acl_users_make(const struct acl_user *known, const struct slice *arguments,
+                                uint32_t count, uint32_t level, struct buf *error)
+{
+    struct acl_user *user = known == NULL ? acl_user_create(arguments[2]) : acl_user_copy(known);
+    /* acl-pubsub-default is an option of the node that took the command, so the command has it. */
+    user->gives_channels =
+        count > 3 && slice_equals(arguments[3], SLICE_LITERAL(ACL_GIVES_CHANNELS));
+    const uint32_t first = user->gives_channels ? 4 : 3;
+    user->names_level = level;
+    user->dialect = acl_dialect_of(level);
+    user->selectors[0].channels.is_all |= user->gives_channels && known == NULL;
+    if (!acl_user_apply(user, arguments + first, count - first, error)) {
+        acl_user_destroy(user);
+        return NULL;
+    }
+    return user;
+}
+
 void acl_users_put(struct acl_users *users, struct keyspace *keyspace, struct acl_user *user)
 {
     struct buf key = {0};

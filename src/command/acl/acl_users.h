@@ -58,6 +58,11 @@ bool acl_users_are_open(const struct acl_users *users);
 /* Whether a password is right for a user, who may not be there. */
 bool acl_users_accept(const struct acl_users *users, struct slice name, struct slice password);
 
+/* The user that ACL SETUSER with these arguments makes at a feature level. known: NULL for a new
+ * user. The caller owns the result. NULL after having appended to error what is wrong. */
+struct acl_user *acl_users_make(const struct acl_user *known, const struct slice *arguments,
+                                uint32_t count, uint32_t level, struct buf *error);
+
 /* Takes a user over, in the place of the one of his name, and keeps him in the keyspace. */
 void acl_users_put(struct acl_users *users, struct keyspace *keyspace, struct acl_user *user);
 /* Removes the named users, except "default", and returns how many there were. */

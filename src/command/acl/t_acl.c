@@ -19,34 +19,21 @@ static bool is_name(struct slice name)
     return name.size > 0 && acl_is_one_word(name);
 }
 
-/* The option acl-pubsub-default is that of the node which took the command, and comes with it. */
-static bool gives_channels(const struct command_context *context)
-{
-    return context->arguments_count > 3 &&
-           slice_equals(context->arguments[3], SLICE_LITERAL(ACL_GIVES_CHANNELS));
-}
-
 void handle_acl_setuser(struct command_context *context)
 {
     struct slice name = context->arguments[2];
-    uint32_t first = gives_channels(context) ? 4 : 3;
     if (!is_name(name)) {
         reply_error(context->reply, "ERR Usernames can't contain spaces or null characters");
         return;
     }
-    const struct acl_user *known = acl_users_find(context->users, name);
-    struct acl_user *user = known == NULL ? acl_user_create(name) : acl_user_copy(known);
     struct buf error = {0};
-    user->names_level = keyspace_level(context->keyspace);
-    user->dialect = acl_dialect_of(user->names_level);
-    user->gives_channels = first > 3;
-    user->selectors[0].channels.is_all |= user->gives_channels && known == NULL;
-    if (acl_user_apply(user, context->arguments + first, context->arguments_count - first,
-                       &error)) {
+    struct acl_user *user =
+        acl_users_make(acl_users_find(context->users, name), context->arguments,
+                       context->arguments_count, keyspace_level(context->keyspace), &error);
+    if (user != NULL) {
         acl_users_put(context->users, context->keyspace, user);
         reply_ok(context->reply);
     } else {
-        acl_user_destroy(user);
         reply_reason(context->reply, &error);
     }
     buf_deinit(&error);

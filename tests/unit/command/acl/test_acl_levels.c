@@ -7,7 +7,6 @@
 #include "command/acl/acl_names.h"
 #include "command/acl/acl_users.h"
 #include "command/command_docs.h"
-#include "command/command_modules.h"
 #include "command/command_support.h"
 #include "lib/unit.h"
 #include "lib/unit_text.h"
@@ -34,21 +33,16 @@ static void reload(struct acl_user **user, struct acl_dialect dialect)
     buf_deinit(&text);
 }
 
-static void expect_rights_of(const struct acl_user *user, struct slice rules, uint32_t level)
+static void expect_rights_of(const struct acl_user *user, struct slice rules)
 {
     struct acl_user *meant = read_user(rules, acl_dialect_of(LEVEL_LATEST));
     bool is_same = user->selectors_count == meant->selectors_count;
     for (uint32_t i = 0; i < user->selectors_count * COMMAND_ID_COUNT && is_same; i++) {
         const uint32_t at = i / COMMAND_ID_COUNT;
         const enum command_id id = i % COMMAND_ID_COUNT;
-        const struct command *command = command_by_id(id);
         const struct slice *first = &SLICE_LITERAL("0");
-        bool is_allowed = acl_commands_allow(&user->selectors[at].commands, id, first);
-        /* Level 4 can deny a module's subcommand only together with the others of its container. */
-        bool may_be_lost = level == LEVEL_ACL_NAMES && command_module(command) != NULL &&
-                           (command->container != NULL || command_subcommands_count(command) > 0);
-        is_same = is_allowed == acl_commands_allow(&meant->selectors[at].commands, id, first) ||
-                  (may_be_lost && !is_allowed);
+        is_same = acl_commands_allow(&user->selectors[at].commands, id, first) ==
+                  acl_commands_allow(&meant->selectors[at].commands, id, first);
     }
     if (!is_same) {
         (void)fprintf(stderr, "other rights for %.*s\n", (int)rules.size, rules.bytes);
@@ -120,26 +114,54 @@ static void check_random_user(uint32_t level, struct acl_dialect dialect, uint64
     set_user(&users, level, buf_slice(&selector));
     buf_append_slice(&all, buf_slice(&selector));
     reload(&users.rows[1], acl_dialect_of(LEVEL_LATEST));
-    expect_rights_of(users.rows[1], buf_slice(&all), level);
+    expect_rights_of(users.rows[1], buf_slice(&all));
     acl_users_deinit(&users);
     buf_deinit(&selector);
     buf_deinit(&all);
 }
 
+/* Sets the rules one by one at a level, and returns the user that the latest level loads. */
+static struct acl_user *upgrade_user(uint32_t level, const char *rules)
+{
+    struct acl_users users;
+    struct buf text = {0};
+    acl_users_init(&users);
+    CU_ASSERT(acl_users_read_all(&users, SLICE_LITERAL("user u"), &text));
+    users.rows[1]->dialect = acl_dialect_of(level);
+    for (struct slice rest = slice_of_string(rules); rest.size > 0;) {
+        set_user(&users, level, slice_take_word(&rest));
+    }
+    struct acl_user *user = acl_user_copy(users.rows[1]);
+    reload(&user, acl_dialect_of(LEVEL_LATEST));
+    acl_users_deinit(&users);
+    return user;
+}
+
 UNIT_TEST(acl_levels, a_denial_outlasts_the_rule_that_made_level_4_store_it)
 {
     static const char rules[] = "+get +@json -@read -get on";
-    struct acl_users users;
-    struct buf error = {0};
-    acl_users_init(&users);
-    CU_ASSERT(acl_users_read_all(&users, SLICE_LITERAL("user u"), &error));
-    users.rows[1]->dialect = acl_dialect_of(LEVEL_ACL_NAMES);
-    for (struct slice rest = slice_of_string(rules); rest.size > 0;) {
-        set_user(&users, LEVEL_ACL_NAMES, slice_take_word(&rest));
+    struct acl_user *user = upgrade_user(LEVEL_ACL_NAMES, rules);
+    expect_rights_of(user, slice_of_string(rules));
+    acl_user_destroy(user);
+}
+
+UNIT_TEST(acl_levels, a_denial_of_future_commands_outlasts_the_rule_that_made_a_level_store_it)
+{
+    static const char *const cases[] = {
+        "+set +@timeseries -@write -set on",
+        "+@timeseries -@write -zunionstore on",
+        "+set +@timeseries -@write -set -zunionstore +del on",
+    };
+    for (uint32_t level = LEVEL_ACL_NAMES; level < LEVEL_LASTING_DENIALS; level++) {
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+            struct buf text = {0};
+            struct acl_user *user = upgrade_user(level, cases[i]);
+            acl_commands_describe(&user->selectors[0].commands, &text);
+            CU_ASSERT(unit_text_matches(unit_text_take(&text), "...+@timeseries ...-@write..."));
+            expect_rights_of(user, slice_of_string(cases[i]));
+            acl_user_destroy(user);
+        }
     }
-    reload(&users.rows[1], acl_dialect_of(LEVEL_LATEST));
-    expect_rights_of(users.rows[1], slice_of_string(rules), LEVEL_ACL_NAMES);
-    acl_users_deinit(&users);
 }
 
 UNIT_TEST(acl_levels, rules_of_every_level_keep_their_meaning_at_the_latest)
