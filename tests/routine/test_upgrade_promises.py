@@ -208,7 +208,7 @@ def test_rules_about_future_commands_reach_every_shard_and_the_file(new_cluster,
 def test_doctor_names_the_users_that_0_3_0_stored_without_their_denial(build, shards):
     users = {"reader": "+@json -@write +set", "searcher": "+get (+@search +@string -@dangerous)",
              "future": "+@timeseries -@write", "writer": "+@json +@write", "plain": "+@read -@write",
-             "named": "+json.set", "kept": "+set +@json -@write", "admin": "+@all"}
+             "named": "+@read +json.set -@write", "kept": "+set +@json -@write", "admin": "+@all"}
     with Cluster(release("0.3.0"), shards) as cluster:
         first = cluster.nodes[0]
         for name, rules in users.items():
@@ -220,7 +220,8 @@ def test_doctor_names_the_users_that_0_3_0_stored_without_their_denial(build, sh
             output = cluster.control("doctor").stdout
             return [name for name in users for _ in range(output.count(f"the user '{name}'"))]
 
-        assert named() == ["reader", "searcher", "future"]
-        first.ask("ACL", "SETUSER", "reader", "-@write")
+        assert named() == ["reader", "searcher", "future", "named"]
+        for name in ("reader", "named"):
+            first.ask("ACL", "SETUSER", name, "-@write")
         first.ask("ACL", "SETUSER", "future", "+ping", "-@write", "+@timeseries")
         assert named() == ["searcher"]

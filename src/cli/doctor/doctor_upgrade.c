@@ -52,15 +52,13 @@ static void judge_eviction(const struct ctl_survey *survey, struct ctl_findings 
     }
 }
 
-/* Whether the rules allow a command of the category: one of the modules through a category, or any
- * other in any way. */
+/* Whether the rules allow a command of the category, among the modules' or among the others. */
 static bool allows_any(const struct acl_commands *commands, const char *category, bool of_modules)
 {
     for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
         const struct command *command = command_by_id(id);
         if (acl_commands_allow(commands, id, NULL) && command_is_in_category(command, category) &&
-            (command_module(command) != NULL) == of_modules &&
-            !(of_modules && acl_commands_allow_by_name(commands, id))) {
+            (command_module(command) != NULL) == of_modules) {
             return true;
         }
     }
@@ -111,6 +109,21 @@ static bool any_may_have_lost(const struct acl_user *user, const char *name, uin
     return false;
 }
 
+/* A rule that names a command is seldom followed by a denial of that command. */
+static bool has_only_named_gains(const struct acl_user *user, const char *category)
+{
+    for (uint32_t i = 0; i < user->selectors_count * COMMAND_ID_COUNT; i++) {
+        const struct acl_commands *commands = &user->selectors[i / COMMAND_ID_COUNT].commands;
+        const struct command *command = command_by_id(i % COMMAND_ID_COUNT);
+        if (command_module(command) != NULL && command_is_in_category(command, category) &&
+            acl_commands_allow(commands, command->id, NULL) &&
+            !acl_commands_allow_by_name(commands, command->id)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void judge_user(const struct acl_user *user, uint32_t level, struct ctl_findings *out)
 {
     const char *lost = NULL;
@@ -120,7 +133,7 @@ static void judge_user(const struct acl_user *user, uint32_t level, struct ctl_f
                                                               : NULL;
     }
     if (lost != NULL) {
-        ctl_findings_add(out, CTL_WARNING,
+        ctl_findings_add(out, has_only_named_gains(user, lost + 1) ? CTL_HINT : CTL_WARNING,
                          "the user '%.*s' may have lost the rule -%s, which feature levels below 5 "
                          "did not store: it can run such commands of JSON, search or the sketches",
                          (int)user->name.size, (const char *)user->name.bytes, lost);
