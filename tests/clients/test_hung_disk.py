@@ -20,9 +20,9 @@ def prepare(build, shards: int, nodes: int) -> Cluster:
     return cluster
 
 
-def hang(node):
+def hang(node, files: str = ""):
     """Returns the file whose removal ends the fault."""
-    (fault := node.cluster.directory / f"faults-{node.pid}").write_text("HANG")
+    (fault := node.cluster.directory / f"faults-{node.pid}").write_text(f"HANG {files}".strip())
     return fault
 
 
@@ -58,6 +58,26 @@ def test_a_former_leader_with_a_hung_disk_refuses_and_recovers(build, shards):
                 sick.open(path, body, **{"Content-Type": "application/json"})
             assert refusal.value.code == 503 and text in refusal.value.read().decode()
         assert json.load(sick.open("/health"))["disk"] == "stalled"
+        fault.unlink()
+        assert eventually("the node serves again", lambda: sick.ask("GET", key)) == b"1"
+
+
+@pytest.mark.parametrize("shards", [1, 3])
+def test_a_leader_whose_snapshot_hangs_hands_over_before_its_memory_is_full(build, shards):
+    cluster = prepare(build, shards, 3)
+    for node in cluster.shards[0]:
+        node.wrapper = ["prlimit", "--data=300000000"]
+    with cluster:
+        sick, key = cluster.leader(), cluster.key_in(0)
+        fault = hang(sick, "state")
+        with next(node for node in cluster.shards[0] if node is not sick).client() as client:
+            for _ in range(500):
+                client("SET", key, "x" * 1_000_000)
+                if "a write to a snapshot has been waiting" in sick.log():
+                    break
+            assert "transferring leadership" in sick.log()
+            eventually("another node takes writes", lambda: client.ask("SET", key, 1))
+        assert cluster.leader() is not sick
         fault.unlink()
         assert eventually("the node serves again", lambda: sick.ask("GET", key)) == b"1"
 

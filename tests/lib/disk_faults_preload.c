@@ -3,7 +3,8 @@
  * What the disk is like is read from the file that DISK_FAULTS and the process's number name, at
  * every fsync and fdatasync, so a test can change it while the process runs. A number: each takes
  * so many milliseconds more. "EIO": the next one of a database fails with that, once, and nothing
- * is flushed. "HANG": none returns until the file is removed.
+ * is flushed. "HANG": none returns until the file is removed. "HANG state": the same, but only
+ * for files with that text in their name.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,12 +16,12 @@
 #include <time.h>
 #include <unistd.h>
 
-/* What a node may not go on without; a snapshot on its way, say, can be fetched again. */
-static bool is_of_database(int descriptor)
+static bool has_in_name(int descriptor, const char *text)
 {
     char link[64], path[1024] = "";
     (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", descriptor);
-    return readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, ".db") != NULL;
+    const char *name = readlink(link, path, sizeof(path) - 1) > 0 ? strrchr(path, '/') : NULL;
+    return name != NULL && strstr(name, text) != NULL;
 }
 
 /* Takes its time; false when it is to fail. Of several threads only one takes the file away. */
@@ -36,9 +37,12 @@ static bool is_fine(int flushed)
     ssize_t size = read(descriptor, text, sizeof(text) - 1);
     (void)close(descriptor);
     if (strcmp(text, "EIO") == 0) {
-        return !is_of_database(flushed) || unlink(path) != 0;
+        /* A node cannot go on without a database, but it can fetch a snapshot again. */
+        return !has_in_name(flushed, ".db") || unlink(path) != 0;
     }
-    while (strcmp(text, "HANG") == 0 && access(path, F_OK) == 0) {
+    const bool hangs = strcmp(text, "HANG") == 0 ||
+                       (strncmp(text, "HANG ", 5) == 0 && has_in_name(flushed, text + 5));
+    while (hangs && access(path, F_OK) == 0) {
         (void)usleep(10000);
     }
     long ms = size > 0 ? strtol(text, NULL, 10) : 0;
