@@ -296,7 +296,8 @@ def test_a_rolled_back_cluster_is_not_mixed_in(new_cluster, in_directory):
         write(cluster, shards=[0])
     archiver = archive.follow(cluster)
     assert archiver.wait() == 1 and "was rolled back, or is a copy" in archiver.log()
-    assert archive.names() == names
+    assert sorted({*archive.names()} - {*archive.names("/forks/")}) == names
+    assert re.search("two copies of the cluster.*no shared entry is known", archive.verify())
 
 
 @SAME_ON_SHARDS

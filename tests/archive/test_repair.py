@@ -9,7 +9,7 @@ import pytest
 
 from archives import Archive, data_of, ranges, time_text, write
 from lib import s3
-from lib.cluster import Cluster, wait_until
+from lib.cluster import Cluster, eventually, wait_until
 
 ALARM = "THE ARCHIVE IS DAMAGED"
 ON_SHARDS = pytest.mark.one_topology(3, "the check does not depend on the shards")
@@ -218,6 +218,73 @@ def test_the_archiver_of_a_cloned_machine_is_noticed(new_cluster, build, in_dire
     common = re.search(r"two copies of the cluster.*--until (\S+)", output)[1]
     output = archive.run("export", archive.directory / "common.rdb", "--from", archive.location, "--until", common)
     assert "warning" not in output and shared in (archive.directory / "common.rdb").read_bytes()
+
+
+@pytest.mark.one_topology(1, "the copy of a shard serves nothing")
+@pytest.mark.parametrize("writes", [0, 60], ids=["idle", "written"])
+def test_an_archiver_that_returns_after_a_clone_leaves_a_warning(new_cluster, build, in_directory, writes):
+    archive, cluster = in_directory, new_cluster()
+    archiver, node = archive.follow(cluster), cluster.running()
+    shared = archive.catch_up(cluster)
+    wait_until_idle(cluster)
+    archiver.stop()
+    with Cluster(build, 0) as copy:
+        [clone] = copy.prepare()
+        node.pause()
+        shutil.copytree(node.data, clone.data)
+        node.resume()
+        copy.start([clone])
+        other = archive.follow(copy)
+        cloned = [archive.catch_up(copy) for _ in range(3)][-1]
+        other.stop()
+    for _ in range(writes):
+        write(cluster)
+    archive.follow(cluster)
+    wait_until("the archive has the note", lambda: archive.names("/forks/"))
+    warning = rf"two copies of the cluster.*127.0.0.1:{node.port}.*--until (\S+)"
+    assert re.search(warning, archive.verify())
+    with archive.restored() as (restored, output):
+        assert cloned in data_of(restored).values()
+    output = archive.run("export", file := archive.directory / "common.rdb", "--from", archive.location,
+                         "--until", re.search(warning, output)[1])
+    assert "warning" not in output and file.read_bytes().count(shared) == 3
+
+
+@pytest.mark.one_topology(3, "the note of one shard counts for all")
+def test_replacing_a_shard_warns_of_two_histories(build, in_directory):
+    archive = in_directory
+    with Cluster(build, 2) as cluster:
+        archiver = archive.follow(cluster)
+        shared = archive.catch_up(cluster)
+        archiver.stop()
+        for node in cluster.nodes:
+            node.stop()
+            shutil.copytree(node.data, archive.directory / str(node.port))
+        cluster.start(cluster.nodes)  # These disks play the clone.
+        archiver = archive.follow(cluster)
+        archive.catch_up(cluster)
+        archiver.stop()
+        for node in cluster.nodes:
+            node.stop()
+            shutil.rmtree(node.data)
+            shutil.move(archive.directory / str(node.port), node.data)
+        cluster.start(cluster.nodes)
+        archiver = archive.follow(cluster)
+        wait_until("the archive has a note", lambda: archive.names("/forks/"))
+        archiver.kill()
+        [survivor], [lost] = cluster.shards[::-1 if "shard-01" in archive.names("/forks/")[0] else 1]
+        number = cluster.shards.index([lost])
+        for name in archive.names(f"shard-{number:02}"):  # An archiver may exit after its first note.
+            if "/forks/" in name:
+                archive.write(name, None)
+        lost.kill()
+        [new] = cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False)
+        new.start()
+        eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
+        output = archive.run("shard", "replace", number, "--with", f"127.0.0.1:{new.port}",
+                             "--from", archive.location, "-p", survivor.port, "--dry-run")
+    common = re.search(r"two copies of the cluster.*--until (\S+)", output)[1]
+    assert archive.export("--until", common).count(shared) == 3
 
 
 @pytest.mark.one_topology(1, "the copy of a shard serves nothing")

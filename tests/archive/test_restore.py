@@ -382,11 +382,13 @@ def test_times_after_a_start_with_a_wrong_clock_are_restored(build, shards, in_d
 
 
 @pytest.mark.one_topology(3, "the shards have different clocks")
-def test_a_time_that_one_shard_showed_twice_is_a_choice(build, in_directory, tmp_path):
-    archive, cluster = in_directory, Cluster(build, 2)
+@pytest.mark.parametrize("has_old_nodes, has_old_archiver", [(False, False), (False, True), (True, True)],
+                         ids=["current", "archiver-0.4.0", "0.4.0"])
+def test_a_time_that_one_shard_showed_twice_is_a_choice(build, in_directory, tmp_path, has_old_nodes, has_old_archiver):
+    archive, cluster = in_directory, Cluster(release_0_4() if has_old_nodes else build, 2)
     clock = Clock(build, tmp_path).drive(cluster.shards[1])
     with cluster:
-        archive.follow(cluster)
+        archive.follow(cluster, build=release_0_4() if has_old_archiver else build)
         archive.catch_up(cluster)
         first = time.time()
         while time.time() < first + 3:
@@ -401,6 +403,51 @@ def test_a_time_that_one_shard_showed_twice_is_a_choice(build, in_directory, tmp
     offers = choices_of(archive.refusal("--until", at, status=4))
     assert [value in archive.export("--until", point) for point in offers] == [False, True]
     assert last[0] in archive.export("--until", last[1])
+
+
+@pytest.mark.one_topology(3, "the shards have different clocks")
+@WRITERS
+@pytest.mark.parametrize("seconds", [-3, 1])
+def test_the_logged_time_of_a_write_to_a_lagging_shard_is_a_choice(build, in_directory, tmp_path, is_old, seconds):
+    archive, writer = in_directory, release_0_4() if is_old else build
+    cluster, lagging = Cluster(writer, 2), int(seconds < 0)
+    Clock(build, tmp_path, seconds).drive(cluster.shards[1])
+    with cluster:
+        archive.follow(cluster, build=writer)
+        archive.catch_up(cluster)
+        first = time.time()
+        while time.time() < first + abs(seconds):
+            archive.catch_up(cluster)
+        value = write(cluster, shards=[lagging])
+        archive.catch_up(cluster)
+        key = cluster.key_in(lagging, "key")
+    at = time_text(find_write(archive.run("log", archive.location, "--key", key), value))
+    offers = choices_of(output := archive.refusal("--until", at, status=4))
+    assert "clocks of the shards" in output
+    assert [value in archive.export("--until", point) for point in offers] == [False, True]
+
+
+@pytest.mark.one_topology(3, "one shard is restored to the exact time")
+@WRITERS
+def test_late_marks_are_no_clock_error_and_omitted_writes_are_reported(build, in_directory, is_old):
+    archive, writer = in_directory, release_0_4() if is_old else build
+    with Cluster(writer, 2) as cluster:
+        archive.follow(cluster, build=writer)
+        archive.catch_up(cluster)
+        values = []
+        for _ in range(2):
+            cluster.shards[1][0].pause()
+            for _ in range(3):
+                values.append((write(cluster, name := f"key-{len(values)}", shards=[0]), cluster.key_in(0, name)))
+                time.sleep(0.4)
+            cluster.shards[1][0].resume()
+            time.sleep(0.1)
+        archive.catch_up(cluster)
+    for value, key in values:
+        file, log = archive.directory / f"{key}.rdb", archive.run("log", archive.location, "--key", key)
+        output = archive.run("export", file, "--from", archive.location, "--until", time_text(find_write(log, value)))
+        assert value in file.read_bytes() or value in archive.export(
+            "--until", re.search(r"lacks the last writes.*--until (\S+)", output)[1])
 
 
 @SAME_ON_SHARDS
@@ -512,3 +559,21 @@ def test_backups_are_ordered_by_the_log(new_cluster, build, in_s3, tmp_path, is_
     assert b"newest" in in_s3.export() and len(in_s3.names("/backups/")) >= 2
     assert "the archive ends" in in_s3.refusal("--until", time_text(time.time() + 3600), status=4)
     assert "has older data" in in_s3.run("backup", "--to", tmp_path / "series", "-p", stale.port, status=1)
+
+
+@SAME_ON_SHARDS
+def test_backups_that_are_dated_ahead_do_not_hold_up_later_times(build, in_s3, tmp_path):
+    cluster, states = Cluster(build, 1), []
+    clock = Clock(build, tmp_path).drive(cluster.nodes)
+    with cluster:
+        for seconds in (0, 3600, 3600, 0, 0):
+            clock.set(seconds)
+            wait_until("the node follows its clock", lambda: write(cluster) and abs(
+                int(cluster.running().info("raft")["raft_clock_error_ms"])) < 500)
+            value = write(cluster)
+            in_s3.run("backup", "--to", in_s3.location, "-p", cluster.running().port)
+            states.append((value, clock.now()))
+    for value, at in (states[0], *states[3:]):
+        assert value in in_s3.export("--until", at)
+    output = in_s3.run("export", tmp_path / "rdb", "--from", in_s3.location, "--until", states[3][1])
+    assert states[0][0] in in_s3.export("--until", re.search(r"older data is dated.*--until (\S+)", output)[1])

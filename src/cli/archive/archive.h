@@ -10,7 +10,7 @@
  *             log/.../...            segments of the Raft log (archive_log.h)
  *             snapshots/...          the manifests of snapshots (archive_snapshot.h)
  *             files/...              their state files
- *             forks/...              notes of an archiver whose cluster has another log
+ *             forks/...              notes with the address of a node that has another log
  *
  * archive_tree.h defines the names within these folders. Objects never change. A manifest is
  * written after everything that it names, and deleted before it. Other names are ignored.

@@ -262,6 +262,7 @@ static bool prefer_backup(struct archive_choice *out, struct archive_moment *mom
     const bool may_be_older = !moment->is_covered && moment->ambiguity == NULL;
     if (count == 1 && (may_be_older || times_ms[positions[0]] == until_ms)) {
         out->backup = backups.items[positions[0]];
+        backup_time_warn(times_ms, positions[0], until_ms);
     } else if (count > 1 && may_be_older) {
         moment->ambiguity = LOG_TIME_AMBIGUOUS;
         buf_clear(&moment->choices);
@@ -295,6 +296,13 @@ static bool choose_time(struct choosing *choosing, struct archive_moment *moment
     if (out->backup.object.key != 0) {
         return true;
     }
+    if (moment->is_covered && moment->complete.point.number != 0) {
+        (void)fprintf(stderr,
+                      "quorumctl: the newest point up to %s lacks the last writes before that "
+                      "time. The first point that has them may have later writes too: --until %s\n",
+                      TIME(moment->until_ms),
+                      archive_point_name(&moment->complete, moment->newest).text);
+    }
     return moment->is_covered ? moment->index == 0 || refine(choosing, moment->index)
                               : refuse_time(moment) || explain_leader_clock(moment);
 }
@@ -321,13 +329,6 @@ static bool find_point(struct choosing *choosing, int64_t key_ms)
     return before->number == 0 || timed_point_read(choosing->archive, &choosing->out->chosen);
 }
 
-static const struct archive_part *part_of_group(const struct archive_point *point,
-                                                const struct archive_group *group)
-{
-    const struct archive_part *part = archive_point_part(point, group->number);
-    return part != NULL && shard_id_equals(&part->group.id, &group->id) ? part : NULL;
-}
-
 /* Searches for the newest point in which the group is not beyond the index. The points that lack
  * the group precede it if their number is below mark, and otherwise follow it. */
 static bool search_index(struct choosing *choosing, uint64_t mark)
@@ -340,7 +341,7 @@ static bool search_index(struct choosing *choosing, uint64_t mark)
         if (!archive_points_find(choosing->archive, middle_ms, &point, NULL)) {
             return false;
         }
-        const struct archive_part *part = part_of_group(&point, &choosing->group);
+        const struct archive_part *part = archive_point_group_part(&point, &choosing->group);
         if (part != NULL ? part->cut > choosing->moment.index : point.number >= mark) {
             high_ms = point.time_ms - 1;
         } else {
@@ -398,8 +399,9 @@ static bool choose_index(struct choosing *choosing)
     if (!find_group(choosing, &mark) || !search_index(choosing, mark)) {
         return false;
     }
-    const struct archive_part *newest = part_of_group(&choosing->newest, &choosing->group);
-    const struct archive_part *part = part_of_group(point, &choosing->group);
+    const struct archive_part *newest =
+        archive_point_group_part(&choosing->newest, &choosing->group);
+    const struct archive_part *part = archive_point_group_part(point, &choosing->group);
     if (part == NULL && !choosing->names_shard && choosing->after.count > 1) {
         return refuse_bare_index(archive);
     }

@@ -191,22 +191,50 @@ static void warn_of_older(const struct archive_part *part, const struct archive_
                   snapshot->key, part->group.number);
 }
 
-void archive_fork_warn(struct archive *archive, const struct archive_group *group, uint64_t index)
+static void warn_of_fork(const struct archive_tree *tree, const struct archive_group *group,
+                         const struct archive_object *fork)
 {
-    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_FORKS, group);
-    struct archive_cursor cursor;
-    struct archive_object fork;
-    archive_cursor_begin(&cursor, &tree, 0);
-    if (archive_cursor_next(&cursor, &fork) && fork.key <= index) {
-        archive_progress_hide();
-        (void)fflush(stdout);
-        (void)fprintf(stderr,
-                      "quorumctl: warning: two copies of the cluster have used this archive. From "
-                      "entry %" PRIu64
-                      " of shard %u on, it has the data of the one that wrote first, "
-                      "which may be a clone. For the data that both had, use --until %s\n",
-                      fork.key, group->number, archive_entry_name(group, fork.key - 1, NULL).text);
+    struct buf bytes = {0};
+    struct bytes_reader node;
+    const bool is_read = archive_tree_load(tree, fork, 'n', &bytes, &node);
+    archive_progress_hide();
+    (void)fflush(stdout);
+    (void)fprintf(stderr,
+                  "quorumctl: warning: two copies of the cluster have used this archive. From "
+                  "entry %" PRIu64 " of shard %u on, it has the data of the copy that wrote first, "
+                  "which may be a clone, and not that of the copy with the node %.*s. If you "
+                  "want the archived copy, delete the folder %s to end this warning. For the data "
+                  "that both had, %s%s\n",
+                  fork->key, group->number, is_read ? (int)bytes_left(&node) : 1,
+                  is_read ? (const char *)node.at : "?", tree->folder,
+                  fork->detail == 0 ? "use --until "
+                                    : "no shared entry is known; see quorumctl log",
+                  fork->detail == 0 ? archive_entry_name(group, fork->key - 1, NULL).text : "");
+    buf_deinit(&bytes);
+}
+
+void archive_fork_warn(struct archive *archive, const struct archive_point *point)
+{
+    struct archive_groups groups;
+    bool is_listed = archive_list_groups(archive, &groups);
+    for (uint32_t i = 0; is_listed && i < groups.count; i++) {
+        const struct archive_group *group = &groups.items[i];
+        const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_FORKS, group);
+        const struct archive_part *part = archive_point_group_part(point, group);
+        struct archive_cursor cursor;
+        struct archive_object fork;
+        archive_cursor_begin(&cursor, &tree, 0);
+        if (archive_cursor_next(&cursor, &fork) &&
+            (part == NULL || fork.key <= part->cut || fork.detail != 0)) {
+            warn_of_fork(&tree, group, &fork);
+        }
+        is_listed = !cursor.has_failed;
     }
+    if (!is_listed) {
+        (void)fprintf(stderr, "quorumctl: warning: cannot check for a copy of the cluster: %s\n",
+                      archive->error);
+    }
+    mem_free(groups.items);
 }
 
 static enum ctl_exit fetch_part(struct archive *archive, const struct archive_part *part,
@@ -215,7 +243,6 @@ static enum ctl_exit fetch_part(struct archive *archive, const struct archive_pa
     struct feeding feeding = {.archive = archive, .part = part};
     struct archive_object oldest;
     struct archive_object snapshot;
-    archive_fork_warn(archive, &part->group, part->cut);
     if (!archive_set_find_oldest(archive, &oldest) ||
         !archive_snapshot_find(archive, &part->group, part->cut, oldest.key, &snapshot) ||
         (snapshot.key == 0 && !archive_snapshot_lacks(archive, &part->group, part->snapshot))) {
@@ -327,6 +354,8 @@ enum ctl_exit archive_fetch_backup(struct archive_choice *choice, char path[PATH
 {
     const struct archive_object *backup = &choice->backup.object;
     (void)unlink(ctl_scratch_path("backup", path));
+    archive_fork_warn(&choice->archive, backup->key == 0 ? &choice->chosen.point
+                                                         : &(struct archive_point){.count = 0});
     if (backup->key == 0) {
         return fetch_point(choice, path);
     }
@@ -344,6 +373,7 @@ enum ctl_exit archive_fetch_part(struct archive *archive, const struct archive_p
     enum ctl_exit answer = CTL_FAILED;
     if (ctl_scratch_create(dirname(copy), NULL)) {
         char state[PATH_MAX];
+        archive_fork_warn(archive, &(struct archive_point){.count = 1, .parts = {*part}});
         answer = fetch_part(archive, part, ctl_scratch_path("state", state));
         answer = answer == CTL_OK ? exit_of(state_file_put_in_place(state, path)) : answer;
         ctl_scratch_remove();

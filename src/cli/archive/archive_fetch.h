@@ -23,8 +23,9 @@ MUST_CHECK bool archive_download(const struct archive_tree *tree,
                                  const struct archive_object *objects, uint32_t count,
                                  const char *path);
 
-/* Warns on standard error if an archiver has disputed the group's log up to that entry. The archive
- * cannot tell whether the original or the copy wrote first, so this is no reason to refuse. */
-void archive_fork_warn(struct archive *archive, const struct archive_group *group, uint64_t index);
+/* Warns on standard error of each log that an archiver has disputed, unless the point ends before
+ * the disputed entries. The archive cannot tell whether the original or the copy wrote first, so
+ * this is no reason to refuse. */
+void archive_fork_warn(struct archive *archive, const struct archive_point *point);
 
 #endif

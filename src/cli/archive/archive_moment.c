@@ -10,8 +10,12 @@
 
 #include "base/mem.h"
 #include "cli/archive/archive_log.h"
+#include "cli/archive/archive_progress.h"
 
 #define SKEWED "is ambiguous, because the clocks of the shards differed"
+
+/* A busy shard's mark is late too, so a lag has to show at this many further points. */
+enum { LAG_POINTS = 3 };
 
 /* The time falls between two points, this long after the first. */
 struct hit {
@@ -235,6 +239,171 @@ static bool step_back(struct archive_moment *moment)
     return true;
 }
 
+/* ---- Writes up to the time that its point lacks ---- */
+
+/* The last such write of each shard, by the times that quorumctl log prints. */
+struct omissions {
+    uint64_t shards;   /* a bit for each shard that has one */
+    bool follows_step; /* one is dated by a clock that was set back after the point */
+    struct shard_id groups[LIMIT_SHARDS];
+    struct log_hit hits[LIMIT_SHARDS];
+};
+
+/* Version 0.4.0 wrote no notes, so up to the point of the first note, only the log shows that one
+ * shard's clock was set back. Finds that point's number, or 0 if it is not after the time. */
+static bool find_unnoted_end(const struct archive_moment *moment, uint64_t *out)
+{
+    const struct archive_tree tree = archive_tree_of(moment->archive, ARCHIVE_SKEWS, NULL);
+    struct archive_cursor cursor;
+    struct archive_object note;
+    struct archive_point point;
+    *out = UINT64_MAX;
+    archive_cursor_begin(&cursor, &tree, 0);
+    if (!archive_cursor_next(&cursor, &note)) {
+        return !cursor.has_failed;
+    }
+    if ((int64_t)note.key <= moment->before.point.time_ms) {
+        *out = 0;
+        return true;
+    }
+    if (!archive_points_find(moment->archive, (int64_t)note.key, &point, NULL)) {
+        return archive_is_damaged(moment->archive);
+    }
+    *out = point.number;
+    return true;
+}
+
+/* Reads the group's log after the index, until it has passed both the time and that mark. Damage
+ * after the point must not prevent its restore, so it is skipped. */
+static bool find_omission(const struct archive_moment *moment, const struct archive_group *group,
+                          uint64_t index, uint64_t mark, struct omissions *out)
+{
+    struct archive *archive = moment->archive;
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, group);
+    struct archive_cursor cursor;
+    struct archive_object object;
+    struct archive_segment segment = {.keeps_large = false};
+    struct archive_entry entry;
+    struct log_time time = {.is_known = false};
+    struct log_search entries = {.until_ms = moment->until_ms};
+    struct log_hit first = {.index = 0};
+    bool is_read = true;
+    archive_cursor_begin(&cursor, &tree, index + 1);
+    while (is_read && (time.mark <= mark || log_time_now(&time) <= moment->until_ms) &&
+           archive_cursor_next(&cursor, &object)) {
+        const bool is_loaded = archive_segment_load(archive, group, &object, &segment);
+        is_read = is_loaded || archive_is_damaged(archive);
+        archive_progress_add(object.size);
+        while (is_loaded && archive_segment_next(&segment, &entry)) {
+            if (entry.entry.index > index) {
+                index = entry.entry.index;
+                (void)log_time_follow(&time, &entry.entry);
+                log_search_take(&entries, &time, &entry.entry);
+                first = first.index == 0 ? entries.last : first;
+            }
+        }
+    }
+    buf_deinit(&segment.bytes);
+    log_search_end(&entries);
+    const struct log_hit *hit = &entries.hits[entries.count - (entries.count > 0)];
+    if (hit->changed > first.index &&
+        (group->number != SHARD_FIRST || hit->changed > moment->index)) {
+        out->shards |= UINT64_C(1) << group->number;
+        out->follows_step |= log_time_step(first.offset_ms, hit->offset_ms) < 0;
+        out->groups[group->number] = group->id;
+        out->hits[group->number] = *hit;
+    }
+    return is_read && !cursor.has_failed;
+}
+
+static bool find_omissions(const struct archive_moment *moment, struct omissions *out)
+{
+    const struct archive_point *point = &moment->before.point;
+    uint64_t mark;
+    bool is_read = find_unnoted_end(moment, &mark);
+    archive_progress_begin(0, "checking the clocks in the later log (--until %s skips this)",
+                           archive_point_name(&moment->before, moment->newest).text);
+    for (uint32_t i = 0; is_read && i < point->count; i++) {
+        is_read = find_omission(moment, &point->parts[i].group, point->parts[i].cut, mark, out);
+    }
+    for (uint32_t i = 0; is_read && mark != 0 && i < moment->newest->count; i++) {
+        const struct archive_group *group = &moment->newest->parts[i].group;
+        is_read = archive_point_group_part(point, group) != NULL ||
+                  find_omission(moment, group, 0, mark, out);
+    }
+    archive_progress_hide();
+    return is_read;
+}
+
+static bool has_all(const struct archive_point *point, const struct omissions *omissions)
+{
+    bool has_all = true;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        const struct archive_part *part =
+            archive_point_group_part(point, &(struct archive_group){i, omissions->groups[i]});
+        const struct log_hit *hit = &omissions->hits[i];
+        has_all &= part != NULL ? part->cut >= hit->changed : point->number > hit->mark;
+    }
+    return has_all;
+}
+
+/* A bit for each shard whose mark shows that its clock is not behind the point's time. */
+static uint64_t punctual_shards(const struct timed_point *timed)
+{
+    uint64_t shards = 0;
+    for (uint32_t i = 0; i < timed->point.count; i++) {
+        if (!timed->has_marks ||
+            timed->point.clock_ms - log_time_now(&timed->marks[i]) <= LOG_TIME_STEP_MS) {
+            shards |= UINT64_C(1) << timed->point.parts[i].group.number;
+        }
+    }
+    return shards;
+}
+
+/* Finds the first point with the omitted writes, and whether a wrong clock has kept them out of the
+ * chosen one. Without a step in between, one punctual mark clears a shard's clock. */
+static bool find_complete(struct search *search, const struct omissions *omissions)
+{
+    struct archive_moment *moment = search->moment;
+    struct timed_point last = moment->before;
+    struct archive_points points;
+    uint64_t lagging = omissions->shards & ~punctual_shards(&last);
+    bool is_read = true;
+    archive_points_begin(&points, moment->archive, last.point.time_ms + 1);
+    for (int count = 0; is_read && count <= LAG_POINTS && (count == 0 || lagging != 0);) {
+        if (!archive_points_next(&points)) {
+            is_read = !points.has_failed || archive_is_damaged(moment->archive);
+            if (!points.has_failed || points.cursor.has_failed) {
+                break;
+            }
+        } else if (has_all(&points.current, omissions)) {
+            struct timed_point next = {.point = points.current};
+            is_read = timed_point_read(moment->archive, &next);
+            const uint64_t late = omissions->shards & ~punctual_shards(&next);
+            moment->complete = count++ == 0 ? next : moment->complete;
+            if (timed_point_step(&last, &next) != 0) {
+                lagging |= count == 1 ? late : 0;
+                break;
+            }
+            lagging &= late;
+            last = next;
+        }
+    }
+    archive_points_close(&points);
+    search->is_skewed =
+        moment->complete.point.number != 0 && (lagging != 0 || omissions->follows_step);
+    return is_read;
+}
+
+static bool check_omissions(struct search *search)
+{
+    const struct archive_moment *moment = search->moment;
+    struct omissions omissions = {.shards = 0};
+    return (moment->before.point.count == 1 && moment->newest->count <= 1) ||
+           (find_omissions(moment, &omissions) &&
+            (omissions.shards == 0 || find_complete(search, &omissions)));
+}
+
 /* ---- The choices ---- */
 
 static void add_choice(struct search *search, struct archive_text name, int64_t time_ms)
@@ -284,6 +453,13 @@ static bool find(struct archive_moment *moment, bool offers_readings)
     bool is_read = archive_timeline_walk(&walk);
     for (uint32_t i = 0; i < search->count && is_read; i++) {
         is_read = resolve(search, &search->hits[i]);
+    }
+    if (is_read && offers_readings && moment->is_covered && search->choices_count == 1 &&
+        !search->is_skewed) {
+        is_read = check_omissions(search);
+        if (search->is_skewed) {
+            add_point(search, &moment->complete);
+        }
     }
     const bool is_skipped = search->choices_count == 0 && search->skip.before.point.number != 0;
     if (is_read && is_skipped && offers_readings) {

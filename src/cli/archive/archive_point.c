@@ -15,6 +15,13 @@ const struct archive_part *archive_point_part(const struct archive_point *point,
     return NULL;
 }
 
+const struct archive_part *archive_point_group_part(const struct archive_point *point,
+                                                    const struct archive_group *group)
+{
+    const struct archive_part *part = archive_point_part(point, group->number);
+    return part != NULL && shard_id_equals(&part->group.id, &group->id) ? part : NULL;
+}
+
 const char *archive_point_gap_cause(const struct archive_point *point)
 {
     return point->is_lost ? "a part of a log was lost before it was archived, or damaged later"

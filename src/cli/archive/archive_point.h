@@ -42,6 +42,9 @@ struct archive_point {
 
 /* NULL: the point does not have that shard. */
 const struct archive_part *archive_point_part(const struct archive_point *point, uint32_t number);
+/* NULL: the point does not have that Raft group. */
+const struct archive_part *archive_point_group_part(const struct archive_point *point,
+                                                    const struct archive_group *group);
 /* Why the gap before the point has no points. */
 const char *archive_point_gap_cause(const struct archive_point *point);
 

@@ -255,11 +255,13 @@ bool archive_tree_find_last(const struct archive_tree *tree, uint64_t key_max,
 
 /* ---- Contents ---- */
 
-bool archive_tree_put_note(const struct archive_tree *tree, uint64_t key, uint64_t detail)
+bool archive_tree_put_note(const struct archive_tree *tree, uint64_t key, uint64_t detail,
+                           const char *text)
 {
     struct archive_object object = {.key = key, .detail = detail};
     struct buf bytes = {0};
     archive_put_header(tree->archive, 'n', &bytes);
+    buf_append_slice(&bytes, slice_of_string(text));
     const bool is_put = archive_tree_put(tree, &object, buf_slice(&bytes));
     buf_deinit(&bytes);
     return is_put;

@@ -12,9 +12,9 @@
  *     points     the last point's key     the first point's key
  *     sets       the set                  its point's key
  *     backups    the time                 the index (archive_backups.h)
- *     forks      the first disputed index 0
+ *     forks      the first disputed index 0, or 1 if earlier entries may differ too
  *     skews      a point's key            the earliest time that a shard may have shown since the
- *                                         point before it
+ *                                         point before it; the point of each set has a note too
  *
  * Log and points grow by an object a second, so they lie in two levels of folders. Each folder is
  * named by the lowest key of its range. Finding any key then takes three short listings.
@@ -94,9 +94,9 @@ MUST_CHECK bool archive_tree_find_last(const struct archive_tree *tree, uint64_t
 /* Sets the object's hash and size. */
 MUST_CHECK bool archive_tree_put(const struct archive_tree *tree, struct archive_object *object,
                                  struct slice bytes);
-/* Stores an object that says everything with its name. */
+/* Stores an object of the kind 'n', in which the text follows the header. */
 MUST_CHECK bool archive_tree_put_note(const struct archive_tree *tree, uint64_t key,
-                                      uint64_t detail);
+                                      uint64_t detail, const char *text);
 /* Stores nothing unless the bytes have the object's hash. If they do not, or if the source fails,
  * the outcome is STORE_STOPPED. */
 MUST_CHECK bool archive_tree_put_stream(const struct archive_tree *tree,

@@ -494,7 +494,6 @@ static void check_cluster(struct verifying *verifying)
                               archive_list_groups(archive, &groups));
     for (uint32_t i = 0; i < groups.count && !verifying->has_failed; i++) {
         struct checked_group *checked = find_group(verifying, &groups.items[i]);
-        archive_fork_warn(archive, &groups.items[i], UINT64_MAX);
         check_snapshots(verifying, checked);
         check_log(verifying, checked);
     }
@@ -504,6 +503,7 @@ static void check_cluster(struct verifying *verifying)
     }
     check_backups(verifying);
     end_groups(verifying);
+    archive_fork_warn(archive, &(struct archive_point){.count = 0});
     mem_free(groups.items);
 }
 

@@ -276,6 +276,10 @@ static enum follower_match try_source(struct follower *follower, struct archiver
     } else {
         note_problem(follower, link, link->error);
     }
+    if ((match == MATCH_DIFFERENT || (match == MATCH_BEHIND && link->leads)) &&
+        !follower->has_proved_fork) {
+        follower_note_fork(follower, link);
+    }
     if (match == MATCH_DIFFERENT && !follower->has_matched) {
         char error[sizeof(follower->problem) + 64];
         (void)snprintf(error, sizeof(error), "cannot archive shard %u from %.200s:%d: %s",

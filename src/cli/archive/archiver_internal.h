@@ -67,8 +67,9 @@ struct follower {
     struct archive *handle;       /* NULL: it holds none now */
     uint64_t nodes_hash;
     int timeout_ms;
-    bool has_matched; /* some node's log has continued the track */
-    bool was_refused; /* the leader has refused a report, and accepted none since */
+    bool has_matched;     /* some node's log has continued the track */
+    bool has_proved_fork; /* a node's log does not continue the track, and the archive has a note */
+    bool was_refused;     /* the leader has refused a report, and accepted none since */
     double reported_ms;
     double checked_ms; /* of its last upload, or its last look at the archive's end */
     double unlisted_ms;
@@ -217,6 +218,8 @@ enum follower_match {
 
 /* Whether the node's log continues the track. */
 enum follower_match follower_compare(struct follower *follower, struct archiver_link *link);
+/* If the node has another history than the archive, leaves a note on where they part. */
+void follower_note_fork(struct follower *follower, struct archiver_link *link);
 
 enum follower_shipment {
     SHIPPED_ALL,

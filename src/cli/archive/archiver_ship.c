@@ -2,6 +2,7 @@
 #include "cli/archive/archiver_internal.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/hash.h"
 #include "base/min_max.h"
@@ -145,6 +146,73 @@ enum follower_match follower_compare(struct follower *follower, struct archiver_
     return match;
 }
 
+/* ---- Two histories ---- */
+
+/* is_exact: the entry before that one is known to be the same in both. */
+static bool put_fork(struct follower *follower, const struct archiver_link *link, uint64_t from,
+                     bool is_exact)
+{
+    const struct archive_tree forks =
+        archive_tree_of(follower->handle, ARCHIVE_FORKS, &follower->track->group);
+    char node[256];
+    (void)snprintf(node, sizeof(node), "%.200s:%d", link->target.host, link->target.port);
+    return archive_tree_put_note(&forks, from, !is_exact, node);
+}
+
+/* Compares one committed entry. MATCH_LACKING: the node or the archive does not have it. */
+static enum follower_match compare_entry(struct reading *reading, uint64_t index)
+{
+    struct follower *follower = reading->follower;
+    struct archive_log log;
+    uint64_t checksum = 0;
+    if (!fetch(reading, index, 0)) {
+        return link_error_is(reading->link, "NOLOG") ? MATCH_LACKING : MATCH_FAILED;
+    }
+    if (reading->piece.commit < index) {
+        return MATCH_BEHIND;
+    }
+    if (!digest_entry(reading, NULL, &checksum)) {
+        return MATCH_FAILED;
+    }
+    archive_log_begin(&log, follower->handle, &follower->track->group, index - 1);
+    enum follower_match match = MATCH_FAILED;
+    if (archive_log_next(&log) == ARCHIVE_LOG_ENTRY) {
+        /* A large entry is cut short, but it is the last of its segment. */
+        const uint64_t archived = index == log.segment.span.last
+                                      ? log.segment.span.last_checksum
+                                      : log_checksum_of(&log.current.entry);
+        match = archived == checksum ? MATCH_SAME : MATCH_DIFFERENT;
+    } else if (archive_is_damaged(follower->handle)) {
+        match = MATCH_LACKING;
+    }
+    archive_log_close(&log);
+    return match;
+}
+
+/* Only a committed entry that differs proves a fork, because a node may merely be behind. */
+void follower_note_fork(struct follower *follower, struct archiver_link *link)
+{
+    struct reading reading = {.follower = follower, .link = link};
+    uint64_t low = 0;
+    uint64_t high = follower->track->durable;
+    enum follower_match match = compare_entry(&reading, high);
+    if (match == MATCH_BEHIND && reading.piece.commit > 0) {
+        high = reading.piece.commit;
+        match = compare_entry(&reading, high);
+    }
+    const bool is_forked = match == MATCH_DIFFERENT;
+    bool is_exact = false;
+    while (is_forked && match != MATCH_FAILED && low + 1 < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        match = compare_entry(&reading, middle);
+        *(match == MATCH_DIFFERENT ? &high : &low) = middle;
+        is_exact = match == MATCH_DIFFERENT ? is_exact : match == MATCH_SAME;
+    }
+    follower->has_proved_fork = is_forked && put_fork(follower, link, high, is_exact);
+    log_piece_release(&reading.piece);
+    follower_release_handle(follower);
+}
+
 /* ---- Segments of other archivers ---- */
 
 /* Sets forked to the segment's first entry if the cluster does not have its last one. */
@@ -196,7 +264,7 @@ static void note_comparison(struct follower *follower, uint64_t from, uint64_t f
                       "then " ARCHIVE_MOVE_ADVICE,
                       follower->number, follower->handle->location, from);
     if (follower->fork_complaint.logged_ms != 0 && !follower->has_noted_fork) {
-        follower->has_noted_fork = archive_tree_put_note(&forks, from, 0);
+        follower->has_noted_fork = put_fork(follower, follower->source, from, true);
     }
 }
 
@@ -271,6 +339,7 @@ static void put_head(struct shipment *shipment)
 /* A rolled-back cluster repeats the numbers of marks, which shows even across a gap. */
 static bool add_piece(struct shipment *shipment)
 {
+    struct follower *follower = shipment->reading.follower;
     const struct log_piece *piece = &shipment->reading.piece;
     struct bytes_reader reader = bytes_reader_of(piece->entries);
     struct entry_run_head head;
@@ -280,8 +349,10 @@ static bool add_piece(struct shipment *shipment)
         struct shard_mark mark;
         struct command_position command;
         archive_entry_set(&entry, &head, payload);
-        if (shard_mark_read(&entry.entry, &mark) &&
-            mark.number <= shipment->reading.follower->mark_floor) {
+        if (shard_mark_read(&entry.entry, &mark) && mark.number <= follower->mark_floor) {
+            follower->has_proved_fork =
+                follower->has_proved_fork ||
+                put_fork(follower, shipment->reading.link, head.index, false);
             return link_fail(shipment->reading.link, FOLLOWER_DIFFERS);
         }
         shipment->has_skip |= head.type == RAFT_ENTRY_COMMAND && entry_skip_find(payload, &command);

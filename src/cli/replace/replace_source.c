@@ -117,6 +117,8 @@ static enum ctl_exit find_by_time(const struct backup_series *series, int64_t un
     } else if (count > 1) {
         (void)shard_complain("%s " LOG_TIME_AMBIGUOUS ". Choose one of these backups:",
                              archive_time_text(until_ms).text);
+    } else {
+        backup_time_warn(times_ms, positions[0], until_ms);
     }
     for (uint32_t i = 0; i < count; i++) {
         backup_series_path(series, &series->names[positions[i]], path);

@@ -1,6 +1,10 @@
 /* backup_time.c -- see backup_time.h. */
 #include "cli/replay/backup_time.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cli/ctl_text.h"
 #include "cli/replay/log_time.h"
 #include "cli/replay/saved_settings.h"
 #include "storage/offline/backup_set.h"
@@ -45,10 +49,15 @@ enum result backup_time_read(const char *path, struct backup_time *out)
 }
 
 /* Whether the first of these backups may still have been the newest at that later time. If the next
- * one has a wrong time, only those after it can tell. */
+ * ones are dated after it, their clock was wrong if they all fit before the first that is not. */
 static bool lasts_until(const int64_t *times_ms, uint32_t count, int64_t until_ms)
 {
-    if (count == 1 || (times_ms[1] > until_ms && times_ms[1] - until_ms < WRONG_CLOCK_MS)) {
+    uint32_t end = 1;
+    while (end < count && times_ms[end] > until_ms) {
+        end++;
+    }
+    if (end == count || (end > 1 && times_ms[1] - until_ms < WRONG_CLOCK_MS &&
+                         times_ms[end - 1] - times_ms[1] > times_ms[end] - times_ms[0])) {
         return true;
     }
     for (uint32_t i = 1; i < count; i++) {
@@ -75,4 +84,24 @@ uint32_t backup_time_choose(const int64_t *times_ms, uint32_t count, int64_t unt
         }
     }
     return found;
+}
+
+void backup_time_warn(const int64_t *times_ms, uint32_t chosen, int64_t until_ms)
+{
+    uint32_t at = 0;
+    while (at < chosen && times_ms[at] <= until_ms) {
+        at++;
+    }
+    if (at > 0 && at < chosen && times_ms[chosen] != until_ms) {
+        struct buf text = {0};
+        buf_append_format(&text, "a backup with older data is dated ");
+        ctl_text_time(&text, times_ms[at]);
+        buf_append_format(&text,
+                          ", so a clock was wrong. The backup before that one is --until @%" PRId64
+                          ".%03d",
+                          times_ms[at - 1] / 1000, (int)(times_ms[at - 1] % 1000));
+        (void)fprintf(stderr, "quorumctl: warning: %.*s\n", (int)buf_size(&text),
+                      (const char *)buf_slice(&text).bytes);
+        buf_deinit(&text);
+    }
 }

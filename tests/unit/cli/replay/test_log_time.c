@@ -89,6 +89,17 @@ UNIT_TEST(log_time, one_backup_with_a_wrong_time_does_not_affect_later_times)
     CU_ASSERT(backup_time_choose(behind, 3, 35000, at) == 1 && at[0] == 2);
 }
 
+UNIT_TEST(log_time, backups_that_are_hours_ahead_do_not_affect_later_times)
+{
+    static const int64_t ahead[] = {10000, 3620000, 3630000, 40000, 50000};
+    /* The second and the third cannot both have been taken between the first and the last. */
+    static const int64_t set_back[] = {10000, 20000, 30000, 15000};
+    uint32_t at[5];
+    CU_ASSERT(backup_time_choose(ahead, 5, 45000, at) == 1 && at[0] == 3);
+    CU_ASSERT(backup_time_choose(ahead, 5, 55000, at) == 1 && at[0] == 4);
+    CU_ASSERT(backup_time_choose(set_back, 4, 17000, at) == 2 && at[0] == 0 && at[1] == 3);
+}
+
 UNIT_TEST(log_time, backups_around_a_step_back_are_a_choice)
 {
     static const int64_t times[] = {10, 20, 30, 15, 40};
