@@ -3,6 +3,7 @@
 
 #include "base/level.h"
 #include "base/redis_version.h"
+#include "command/meter.h"
 #include "replica/resources/memory_guard.h"
 #include "wire/entry_payload.h"
 
@@ -32,7 +33,7 @@ uint32_t executor_conditions(const struct executor *executor, const struct comma
     /* Below that level every command runs as in Redis 7.0, and older nodes reject the bit. */
     bool is_redis_7_0 = replica_options(replica)->redis_version < REDIS_VERSION_7_2 &&
                         keyspace_level(replica_keyspace(replica)) >= LEVEL_REDIS_7_4;
-    return (command_runs_script(command) ? replica_conditions(replica) : 0) |
+    return (command_needs_conditions(command) ? replica_conditions(replica) : 0) |
            (is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0);
 }
 

@@ -97,7 +97,7 @@ struct command_context {
     bool may_differ;     /* set by a script: its reply may be another one on other nodes */
     bool repeats_error;  /* set by a handler: its error was given to a script, and counted then */
     struct meter *meter; /* meter.h; NULL: no budgets apply, as to entries of older levels */
-    bool is_full;        /* of a script: it may not run commands with COMMAND_FLAG_DENYOOM */
+    bool is_full;        /* it may not add data: see command_needs_conditions in meter.h */
     bool lacks_replicas; /* nor may it write */
     bool is_disk_low;    /* nor what needs room on disks */
     bool is_redis_7_0;   /* redis-version is below 7.2 on the node that took the command */

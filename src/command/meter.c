@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "command/command_price.h"
 #include "command/value_types.h"
+#include "kv/json/json_parse.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_limits.h"
@@ -185,6 +186,23 @@ bool command_may_allocate(const struct command_context *context, uint64_t bytes)
            bytes <= meter->host->find_room(meter->host_context) || refuse(meter, METER_NO_MEMORY);
 }
 
+bool command_needs_memory(const struct keyspace *keyspace, const struct command *command,
+                          const struct slice *arguments)
+{
+    const bool deletes = command->id == COMMAND_TDIGEST_RESET ||
+                         (command->id == COMMAND_JSON_MERGE && json_has_only_nulls(arguments[3]));
+    return (command->flags & COMMAND_FLAG_DENYOOM) != 0 &&
+           !(deletes && keyspace_level(keyspace) >= LEVEL_SURE_DELETIONS);
+}
+
+const char *command_find_shortage(const struct command_context *context)
+{
+    if (context->is_disk_low) {
+        return "DISKFULL a disk has too little room for this write: free room there";
+    }
+    return context->is_full ? "OOM command not allowed when used memory > 'maxmemory'." : NULL;
+}
+
 bool command_may_lengthen(const struct command_context *context, uint64_t size)
 {
     struct meter *meter = context->meter;
@@ -268,12 +286,12 @@ static void reply_refusal(const struct command_context *context, enum meter_refu
 }
 
 /* Some commands may store their arguments although Redis allows them when memory is used up. */
-static bool stores_arguments(const struct command *command)
+static bool stores_arguments(const struct command_context *context)
 {
-    enum command_id id = command->id;
-    return (command->flags & COMMAND_FLAG_DENYOOM) != 0 || id == COMMAND_RENAME ||
-           id == COMMAND_RENAMENX || id == COMMAND_XREADGROUP || id == COMMAND_XCLAIM ||
-           id == COMMAND_XAUTOCLAIM;
+    enum command_id id = context->command->id;
+    return command_needs_memory(context->keyspace, context->command, context->arguments) ||
+           id == COMMAND_RENAME || id == COMMAND_RENAMENX || id == COMMAND_XREADGROUP ||
+           id == COMMAND_XCLAIM || id == COMMAND_XAUTOCLAIM;
 }
 
 /* Lowers a price for a script's command that sets a string of medium size. Such a string is copied
@@ -295,7 +313,7 @@ static uint64_t discount_cached(const struct command_context *context, uint64_t 
 static bool pay_for_arguments(const struct command_context *context)
 {
     uint64_t bytes = count_argument_bytes(context);
-    if (stores_arguments(context->command)) {
+    if (stores_arguments(context)) {
         for (uint32_t i = 0; i < context->arguments_count; i++) {
             if (!command_may_lengthen(context, context->arguments[i].size)) {
                 return false;

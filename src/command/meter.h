@@ -122,6 +122,20 @@ MUST_CHECK bool command_may_grow(const struct command_context *context, uint64_t
 /* Whether the handler may allocate this many bytes that it frees before it returns. */
 MUST_CHECK bool command_may_allocate(const struct command_context *context, uint64_t bytes);
 
+/* Whether the command has COMMAND_FLAG_DENYOOM, and is no deletion with these arguments. */
+bool command_needs_memory(const struct keyspace *keyspace, const struct command *command,
+                          const struct slice *arguments);
+
+/* Whether the command is admitted to a full node, but may add data there. Its entry then records
+ * the shortages of the node that proposes it. */
+static inline bool command_needs_conditions(const struct command *command)
+{
+    return command->id == COMMAND_JSON_MERGE || command_runs_script(command);
+}
+
+/* NULL, or the error for adding data under those shortages. */
+const char *command_find_shortage(const struct command_context *context);
+
 /* Whether a string may become this long. */
 MUST_CHECK bool command_may_lengthen(const struct command_context *context, uint64_t size);
 

@@ -1,5 +1,8 @@
 """test_full_memory.py -- deletions of every type work while memory is full."""
 
+import itertools
+import json
+
 import pytest
 
 from lib.cluster import eventually
@@ -9,6 +12,12 @@ from lib.resp import Error
 VALUES = {
     "cuckoo": (["CF.INSERT K CAPACITY 100 ITEMS " + " ".join(map(str, range(400)))],
                [*(f"CF.DEL K {i}" for i in range(60)), "CF.COMPACT K", "UNLINK K"]),
+    "json": (['JSON.SET K $ {"a":1,"b":{"c":2,"d":3},"e":[1,2,3,4],"f":5,"g":{"h":{"i":1}},"n":1.5}'],
+             ['JSON.MERGE K $ {"a":null,"b":{"c":null},"none":null}', 'JSON.MERGE K $..*..h {"i":null}',
+              "JSON.MERGE K $.b " + json.dumps(dict.fromkeys(["d", *range(100_000)]), separators=",:"),
+              "JSON.ARRPOP K $.e", "JSON.ARRTRIM K $.e 1 1", "JSON.CLEAR K $.n", "JSON.FORGET K $.f",
+              "JSON.DEL K"]),
+    "digest": (["TDIGEST.CREATE K", "TDIGEST.ADD K 1 2 3"], ["TDIGEST.RESET K"]),
     "string": (["SET K v"], ["GETDEL K"]),
     "condition": (["SET K v"], ["DELIFEQ K v"]),
     "expiry": (["SET K v"], ["EXPIRE K -1"]),
@@ -25,11 +34,20 @@ VALUES = {
                ["XACK K g 1", "XDEL K 1", "XDELEX K IDS 1 2", "XACKDEL K g IDS 1 3", "XTRIM K MAXLEN 1",
                 "XGROUP DELCONSUMER K g c", "XGROUP DESTROY K g"]),
 }
+# Patches of nulls, and others, that would add to {"a":1} or create a key.
+ADDITIONS = ['K $ {"a":null,"b":{"c":null,"longer":{}}}', 'K $.b {"c":null}', 'M $ {"a":null}',
+             'K $ {"b":"null"}', 'K $ {"b":[null]}']
 CALL = "redis.call('exists', KEYS[1]) return redis.call(unpack(ARGV))"
 
 
 def words(line, key, missing):
     return [{"K": key, "M": missing}.get(word, word) for word in line.split()]
+
+
+def transact(client, *commands):
+    """The reply to the last command, or the error that refused it or the transaction."""
+    *_, queued, replies = client.pipeline([["MULTI"], *commands, ["EXEC"]])
+    return queued if isinstance(queued, Error) else replies if isinstance(replies, Error) else replies[-1]
 
 
 def fill(client, tag):
@@ -51,9 +69,12 @@ def test_deletions_work_alone_in_transactions_and_in_scripts(new_cluster, shards
     client = cluster.client()
     missing = cluster.key_in(2, "missing")
     ways = {"alone": lambda command: client(*command),
-            "multi": lambda command: client.pipeline([["MULTI"], ["DEL", missing], command, ["EXEC"]])[-1][1],
+            "pipeline": lambda command: client.pipeline([["DEL", missing], command, ["DEL", missing]])[1],
+            "multi": lambda command: transact(client, ["DEL", missing], command),
             "script": lambda command: client("EVAL", CALL, 1, missing, *command)}
     tag = cluster.key_in(1)
+    document = cluster.key_in(1, "document")
+    client.ask("JSON.SET", document, "$", '{"a":1}')
     keys = {(way, name): f"{{{tag}}}{way}-{name}" for way in ways for name in VALUES}
     for (_, name), key in keys.items():
         for line in VALUES[name][0]:
@@ -65,6 +86,14 @@ def test_deletions_work_alone_in_transactions_and_in_scripts(new_cluster, shards
     for (way, name), key in keys.items():
         for line in VALUES[name][1]:
             reply = ways[way](words(line, key, missing))
-            assert reply and not isinstance(reply, Error), (way, line, reply)
+            if way == "multi" and shards == 1:  # As in Redis, a full server queues no command.
+                assert reply.startswith("OOM"), (line, reply)
+            else:
+                assert reply and not isinstance(reply, Error), (way, line, reply)
+    for way, line in itertools.product(ways, ADDITIONS):
+        assert "OOM" in str(ways[way](["JSON.MERGE", *words(line, document, missing)])), (way, line)
+    allowed = "#!lua flags=allow-oom\nreturn redis.call('json.merge', KEYS[1], '$', ARGV[1])"
+    assert client.text("EVAL", allowed, 1, tag, '{"a":null}') == "OK"
+    assert client("JSON.MGET", document, missing, ".") == [b'{"a":1}', None]
     assert client.text("SET", cluster.key_in(1), 1).startswith("OOM")
     assert client.text("FLUSHALL") == "OK"

@@ -1,5 +1,6 @@
 /* run_pipeline.c -- the plan of a run whose commands succeed or fail separately. */
 #include "client/forward/run_cut.h"
+#include "command/meter.h"
 
 typedef void command_planner(struct run *run, struct share *share, const struct command *command,
                              const struct command_arguments *arguments);
@@ -35,6 +36,7 @@ static void add_whole(struct run *run, const struct cut_item *item, uint32_t cla
                    item->claims_end - claims_at);
     }
     share->flags |= item->has_script ? CALL_HAS_SCRIPT | CALL_MAY_ESCAPE : 0;
+    share->flags |= command_needs_conditions(queued->command) ? CALL_HAS_SCRIPT : 0;
     share->command_flags |= queued->waiter.flags;
     run->changes_definitions |= run_is_definition(queued->command);
     buf_append_slice(&share->commands, forward_item_command(forwarding, item->at));

@@ -2,6 +2,7 @@
 #include "client/forward/forward_internal.h"
 
 #include "command/command_slots.h"
+#include "command/meter.h"
 
 bool run_concerns_all_shards(const struct command *command,
                              const struct command_arguments *arguments)
@@ -46,7 +47,7 @@ void run_claim_keys(struct run *run, struct share *share, const struct command *
                          &(struct call_key){.database = arguments->database, .name = key});
         }
     }
-    share->flags |= command_runs_script(command) ? CALL_HAS_SCRIPT : 0;
+    share->flags |= command_needs_conditions(command) ? CALL_HAS_SCRIPT : 0;
     share->flags |= is_wide && (run->is_pipeline || run->expects_rounds) ? CALL_MAY_ESCAPE : 0;
 }
 

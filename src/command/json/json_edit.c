@@ -12,6 +12,10 @@ enum { ELEMENT_STEPS = 4, DRAFT_STEPS = 15, INDEX_STEPS = 800, LEAF_SCANS = 4 };
 
 bool json_edit_may_grow(const struct command_context *context, uint64_t size, uint64_t bytes)
 {
+    const char *shortage = command_find_shortage(context);
+    if (shortage != NULL && json_is_sure_deletion(context)) {
+        return json_refuse(context, shortage);
+    }
     return size + bytes > JSON_DOCUMENT_BYTES_MAX
                ? json_refuse(context, "ERR the document would exceed 256 MB: split it into several "
                                       "keys")
@@ -48,7 +52,8 @@ static bool check(struct json_target *target, const struct json_edit *edit, uint
     const uint64_t credit = min_u64(target->credit, minus_u64(added, replaced));
     target->credit -= credit;
     replaced += credit;
-    return added <= replaced || target->is_sure ||
+    return added <= replaced ||
+           (target->is_sure && target->context->command->id != COMMAND_JSON_MERGE) ||
            json_edit_may_grow(target->context, container_text_bytes(target->cursor.document),
                               added - replaced);
 }

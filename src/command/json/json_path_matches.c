@@ -37,12 +37,13 @@ static bool set_has(const struct number_set *set, uint64_t number)
     return false;
 }
 
-/* False: the meter has stopped the command. */
+/* False: the meter has stopped the command. It is asked whenever the set has doubled. */
 static bool set_add(struct number_set *set, uint64_t number, const struct command_context *context)
 {
     row_index_add(&set->index, hash_mix(number, 0));
     buf_append(&set->numbers, &number, sizeof(number));
-    return json_may_allocate(context, (uint64_t)set->index.count * MEMBER_BYTES);
+    const uint64_t count = set->index.count;
+    return (count & (count - 1)) != 0 || json_may_allocate(context, 2 * count * MEMBER_BYTES);
 }
 
 static void set_deinit(struct number_set *set)

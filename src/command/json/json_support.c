@@ -130,6 +130,9 @@ void json_refuse_kind(const struct command_context *context, enum json_kind expe
 bool json_is_sure_deletion(const struct command_context *context)
 {
     const enum command_id id = context->command->id;
+    if (id == COMMAND_JSON_MERGE) {
+        return !command_needs_memory(context->keyspace, context->command, context->arguments);
+    }
     return (id == COMMAND_JSON_DEL || id == COMMAND_JSON_FORGET || id == COMMAND_JSON_CLEAR ||
             id == COMMAND_JSON_ARRPOP || id == COMMAND_JSON_ARRTRIM) &&
            keyspace_level(context->keyspace) >= LEVEL_SURE_DELETIONS;

@@ -72,7 +72,9 @@ void json_refuse_path(const struct command_context *context, struct slice path, 
 void json_refuse_kind(const struct command_context *context, enum json_kind expected,
                       struct slice found);
 
-/* Whether the command only deletes, and the level promises that it needs no free memory. */
+/* Whether the command only deletes, and the level promises that it needs no free memory. A patch
+ * of nulls counts, although it adds the objects that are missing: json_edit_may_grow checks those.
+ */
 bool json_is_sure_deletion(const struct command_context *context);
 
 /* As command_may_allocate, but a sure deletion is never refused. */

@@ -1,6 +1,7 @@
 /* script_demands.c -- see script_demands.h. */
 #include "command/scripting/script_demands.h"
 
+#include "command/meter.h"
 #include "command/scripting/function_store.h"
 #include "command/scripting/script_run.h"
 #include "command/scripting/script_store.h"
@@ -32,7 +33,9 @@ uint32_t script_demands_flags(struct keyspace *keyspace, const struct command *c
 {
     uint32_t asked;
     if (!command_runs_script(command) || !read_flags(keyspace, command, arguments[1], &asked)) {
-        return command->flags;
+        return command_needs_memory(keyspace, command, arguments)
+                   ? command->flags
+                   : command->flags & ~COMMAND_FLAG_DENYOOM;
     }
     uint32_t flags = command->flags & ~COMMAND_FLAG_MAY_REPLICATE;
     if ((asked & SCRIPT_FLAG_NO_WRITES) != 0) {

@@ -6,7 +6,7 @@
 
 /* The flags of a command that a client has sent. Those of a script with a first line, and of a
  * function, are by what it says: it writes, unless it says no-writes, and needs memory, unless it
- * says allow-oom. A script without a first line may write. */
+ * says allow-oom. A script without a first line may write. A deletion needs no memory. */
 uint32_t script_demands_flags(struct keyspace *keyspace, const struct command *command,
                               const struct slice *arguments);
 

@@ -51,7 +51,6 @@ struct running {
     struct undo_section undo;
 };
 
-#define FULL "OOM command not allowed when used memory > 'maxmemory'."
 #define NOT_ALLOWED "ERR This Redis command is not allowed from script"
 #define FACT_AND_WRITE                                                                             \
     "ERR A script cannot both write and call INFO, MEMORY, PUBSUB or another command whose reply " \
@@ -210,14 +209,9 @@ static const char *find_refusal(struct running *running, const struct command *c
     if (script_engine_has_written(running->context->scripts)) {
         return NULL; /* it would be done by halves */
     }
-    if (is_write && running->context->lacks_replicas) {
-        return "NOREPLICAS Not enough good replicas to write.";
-    }
-    if (running->context->is_disk_low && (command->flags & COMMAND_FLAG_DENYOOM) != 0) {
-        return "DISKFULL a disk has too little room for this write: free room there";
-    }
-    bool is_full = running->context->is_full && (running->flags & SCRIPT_FLAG_ALLOW_OOM) == 0;
-    return is_full && (command->flags & COMMAND_FLAG_DENYOOM) != 0 ? FULL : NULL;
+    return is_write && running->context->lacks_replicas
+               ? "NOREPLICAS Not enough good replicas to write."
+               : NULL;
 }
 
 /* Whoever runs the script's commands in its own way also undoes them. */
@@ -383,6 +377,9 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     inner.reply = reply;
     inner.miss = COMMAND_MISS_NONE;
     inner.is_in_script = true;
+    const bool may_stop = !script_engine_has_written(inner.scripts);
+    inner.is_full &= may_stop && (running->flags & SCRIPT_FLAG_ALLOW_OOM) == 0;
+    inner.is_disk_low &= may_stop;
     if (inner.meter != NULL) {
         inner.meter = &running->meter;
         uint64_t longest = inner.meter->string_bytes_max;
@@ -391,6 +388,9 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
                                : CALL_REPLY_BYTES_MAX;
     }
     const char *refusal = find_refusal(running, inner.command, arguments, arguments_count);
+    if (refusal == NULL && command_needs_memory(inner.keyspace, inner.command, arguments)) {
+        refusal = command_find_shortage(&inner);
+    }
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
     refusal = refusal == NULL ? find_missing_key(&inner) : refusal;
     if (refusal != NULL) {

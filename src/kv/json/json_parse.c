@@ -548,3 +548,23 @@ bool json_parse(struct slice text, struct buf *out, struct json_parsed *result)
     buf_deinit(&unique);
     return true;
 }
+
+bool json_has_only_nulls(struct slice text)
+{
+    bool is_value = true; /* a value begins at the next token */
+    bool is_name = false;
+    for (size_t i = 0; i < text.size; i++) {
+        const uint8_t byte = text.bytes[i];
+        if (is_name) {
+            i += byte == '\\';
+            is_name = byte != '"';
+        } else if (byte > ' ') {
+            if (is_value && byte != '{' && byte != 'n') {
+                return false;
+            }
+            is_value = byte == ':';
+            is_name = byte == '"';
+        }
+    }
+    return true;
+}

@@ -25,4 +25,7 @@ extern const char json_too_deep[];
  * and typically uses less than the text. */
 MUST_CHECK bool json_parse(struct slice text, struct buf *out, struct json_parsed *result);
 
+/* Whether a valid text has nothing but objects and null. */
+bool json_has_only_nulls(struct slice text);
+
 #endif
