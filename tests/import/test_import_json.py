@@ -49,7 +49,15 @@ CASES = [
     ({"a": {"n": 1}}, 'JSON.MSET $.a {"n":2} OTHER $ 1 KEY $.a.n 3', [{"a": {"n": 3}}] * 5),
     ({}, "JSON.MSET $.a {} OTHER $ 1 KEY $.a.n 2", [UNREPEATABLE] * 5),
     ([1], "JSON.SET $[0] 2x", ["trailing characters"] * 5),
-    ([[1], 2], "JSON.CLEAR $[?(false)]", [[[], 0]] * 5),
+    ([[1], 2], "JSON.CLEAR $[?(false)]", [[[], 0]] * 4 + [DOUBT]),
+    # The versions have different matches here, but the same result.
+    ({"a": {"a": 1}, "b": 2}, "JSON.DEL $..a", [{"b": 2}] * 5),
+    ({"a": {"a": 1}}, "JSON.SET $..a 2", [{"a": 2}] * 5),
+    ({"a": 0, "ab": 1}, "JSON.SET $.* 1", [{"a": 1, "ab": 1}] * 5),
+    ({"a": [[1]], "b": 1}, "JSON.ARRAPPEND $.*[?(@!=0)] 2", [{"a": [[1, 2]], "b": 1}] * 5),
+    ([[[1]]], "JSON.ARRINSERT $..* 1 7", [[[[1, 7], 7]]] * 5),
+    ([[[1, 2], 3, 4]], "JSON.ARRPOP $..* -2", [[[[2], 4]]] * 5),
+    ([[0, [1]]], "JSON.ARRINSERT $..* 1 7", [UNREPEATABLE] * 3 + [[[0, 7, [1, 7]]], DOUBT]),
 ]
 EMPTYING = ("JSON.SET d $ [1]", "JSON.DEL d $[0]")
 
@@ -87,6 +95,21 @@ def test_paths_that_the_source_may_have_read_differently_are_refused(rig, versio
     texts = ["3", "é", "a\\b", "€", "Жук"]
     # A document, a path, and the first version that is known to give the result that follows.
     for document, path, since, result in (
+            (["مرحبا", "שלום ✓", "3"], r'$[?(@=~"^\\d+$")]', "7.4.2", ["مرحبا", "שלום ✓"]),
+            (["٣™", "Bob"], '$[?(@=~"(?i)^b")]', "7.4.2", ["٣™"]),
+            (["\u212a", "k"], '$[?(@=~"(?i)k")]', "never", None),
+            ([{"a": "x"}, {"a": "y"}], r'$[?(@.a=="x" || @.a=="\u00e9")]', "6.2.6", [{"a": "y"}]),
+            ([{"a": "x"}, 0], r'$[?(@.a=="x" || @.a=="\"")]', "6.2.6", [0]),
+            ([{"a": "x"}, {"a": "\\n"}], r'$[?(@.a=="x" || @.a=="\n")]', "never", None),
+            ([{"a\\": 1}, 0], r'$[?(@["a\\"]==1)]', "7.4.2", [0]),
+            ([{"a": 1}, {"a": 2}, 0], "$[?(@.a==1)]", "6.2.6", [{"a": 2}, 0]),
+            ([{"a": 1, "b": 0}, {"a": 2}], "$[?(@.a>0 && @.b)]", "6.2.6", [{"a": 2}]),
+            ([1, 2, 3], "$[0,2]", "6.2.6", [2]),
+            ([{"a": 1}, {"a": 1}, 0], "$[?(@.a>0 && @.a<2)]", "7.4.2", [0]),
+            ([{"a": 1}, {"a": 2}, {}], "$[?(@.a!=1)]", "7.4.2", [{"a": 1}]),
+            ([{"a": 1}, [{"a": 1}]], "$[?(@.a==1)]", "7.4.2", [[{"a": 1}]]),
+            ([{"a": 1}, [{"a": 1}]], "$.*[?(@.a==1)]", "7.4.2", [{"a": 1}, []]),
+            ([{"a": 1}, 0], "$[?(@.a>0 && @.a<2 && @.a)]", "7.4.2", [0]),
             (["3", "٣"], r'$[?(@=~"\\d")]', "never", None),
             (["ς"], '$[?(@=~"(?i)σ")]', "never", None),
             (["s"], '$[?(@=~"(?i)ſ")]', "never", None),
@@ -105,6 +128,29 @@ def test_paths_that_the_source_may_have_read_differently_are_refused(rig, versio
             rig.load(preamble(version) + commands)
             assert json.loads(rig("JSON.GET", "d")) == result, path
         rig.empty()
+
+
+def test_clear_changes_the_scalars_that_its_version_changed(rig):
+    mixed = [[1], 2, "a", True, None]
+    # A document, a path, the results of 2.0.6, 2.0.7 and 2.0.9, and whether all that record it agree.
+    for document, path, results, is_certain in (
+            (mixed, "$.*", [[[], 2, "a", True, None], [[], 0, "", False, None], [[], 0, "a", True, None]], False),
+            ([[1], 2], "$.*", [[[], 2], [[], 0], [[], 0]], False),
+            ("a", "", ["a", "", "a"], False),
+            (mixed, "$[1]", [mixed] + [[[1], 0, "a", True, None]] * 2, True),
+            ([[1], 0, "", False], "$.*", [[[], 0, "", False]] * 3, True),
+            (mixed, "", [[]] * 3, True)):
+        commands = aof(["JSON.SET", "d", "$", json.dumps(document)], f"JSON.CLEAR d {path}".strip())
+        rig.write("plain", commands)
+        for version, result in zip(("2.0.6", "2.0.7", "2.0.9"), results):
+            rig.run(f"import plain --force --json-version {version}")
+            assert rig("JSON.GET", "d") == json.dumps(result, separators=",:").encode(), (version, path)
+        for head, is_taken in ((preamble("6.2.6"), is_certain), (b"", is_certain), (preamble("7.2.4"), True)):
+            rig.empty()
+            rig.load(head + commands, *(() if is_taken else (1, DOUBT)))
+            assert json.loads(rig("JSON.GET", "d")) == (results[-1] if is_taken else document), path
+    rig.empty()
+    rig.load(preamble("8.1.0", b"valkey-ver") + aof('JSON.SET d $ [true]', "JSON.CLEAR d $[0]"), 1, DOUBT)
 
 
 def test_the_version_comes_from_the_base_or_the_option(rig):
@@ -129,6 +175,8 @@ def test_a_cluster_at_level_5_refuses_what_it_cannot_replay(new_cluster, tmp_pat
     old.empty()
     old.load(preamble("7.4.2") + aof(EMPTYING[0], "JSON.DEL d $[?(@==1)]"))
     assert old("JSON.GET", "d") == b"[]"
+    old.write("clear", aof(EMPTYING[0], "JSON.CLEAR d $.*"))
+    old.run("import clear --force --json-version 2.0.6", 1, "upgrade all nodes")
 
 
 class Source(socketserver.StreamRequestHandler):

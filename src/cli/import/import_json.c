@@ -15,6 +15,7 @@
 #define VERSION(major, minor, patch) ((uint32_t)(major) << 16 | (minor) << 8 | (patch))
 
 enum { FILTERS = QUIRK_OLD_FILTERS, PREFIXES = QUIRK_SKIPS_PREFIXED, ROOT = QUIRK_TAKES_ROOT };
+enum { EARLY = QUIRK_EARLY_FILTERS, CLEARING = QUIRK_KEEPS_NUMBERS | QUIRK_CLEARS_SCALARS };
 
 /* A row holds from its version until that of the next one. */
 struct era {
@@ -25,11 +26,15 @@ struct era {
 
 /* Sources: the release notes of RedisJSON and Redis, and RedisJSON's pull requests 1336 (ROOT),
  * 1377 (PREFIXES) and 1542 (FILTERS). A version between a release with a bug and the first one that
- * is known to lack it has a doubt. */
+ * is known to lack it has a doubt. RedisJSON 2.4 replaced the library that evaluates paths, in late
+ * 2022, and ignored a third condition until 2.4.3. */
 /* clang-format off */
 static const struct era module_eras[] = {
-    {0, 0, FILTERS | PREFIXES},
-    {VERSION(2, 4, 0), FILTERS | PREFIXES, 0},
+    {0, QUIRK_KEEPS_NUMBERS, EARLY | FILTERS | PREFIXES},
+    {VERSION(2, 0, 7), QUIRK_CLEARS_SCALARS, EARLY | FILTERS | PREFIXES},
+    {VERSION(2, 0, 9), 0, EARLY | FILTERS | PREFIXES},
+    {VERSION(2, 4, 0), FILTERS | PREFIXES, EARLY},
+    {VERSION(2, 4, 3), FILTERS | PREFIXES, 0},
     {VERSION(2, 4, 13), FILTERS, PREFIXES},
     {VERSION(2, 4, 17), FILTERS, 0},
     {VERSION(2, 4, 18), 0, FILTERS},
@@ -62,10 +67,13 @@ static const struct era module_eras[] = {
 /* Redis 8 includes RedisJSON. An earlier Redis that was released before the filters were corrected
  * is taken to have a module from before that too. */
 static const struct era redis_eras[] = {
-    {0, 0, ROOT | FILTERS | PREFIXES},
-    {VERSION(1, 0, 0), FILTERS, PREFIXES},
+    {0, 0, CLEARING | ROOT | FILTERS | PREFIXES},
+    {VERSION(1, 0, 0), FILTERS, CLEARING | EARLY | PREFIXES},
+    {VERSION(6, 2, 8), FILTERS, PREFIXES},
     {VERSION(6, 2, 22), 0, FILTERS | PREFIXES},
     {VERSION(6, 3, 0), FILTERS, PREFIXES},
+    {VERSION(6, 9, 0), FILTERS, CLEARING | EARLY | PREFIXES},
+    {VERSION(7, 0, 6), FILTERS, PREFIXES},
     {VERSION(7, 2, 14), 0, FILTERS | PREFIXES},
     {VERSION(7, 3, 0), FILTERS, PREFIXES},
     {VERSION(7, 4, 9), 0, FILTERS | PREFIXES},
@@ -90,15 +98,17 @@ static const struct era redis_eras[] = {
 static struct era find_era(const struct import_json *json)
 {
     if (json->origin == IMPORT_JSON_VALKEY) {
-        return (struct era){.doubts = QUIRKS_OF_LEVEL_5};
+        return (struct era){.doubts = QUIRKS_OF_LEVEL_5 | QUIRK_CLEARS_SCALARS};
     }
     const struct era *row = json->origin == IMPORT_JSON_MODULE ? module_eras : redis_eras;
     while (row[1].version <= json->version) {
         row++;
     }
     struct era era = *row;
-    era.quirks |= QUIRK_OLD_COMPARISONS | QUIRK_REPEATS | QUIRK_REDISJSON |
-                  QUIRK_NO_REPEATED_ELEMENTS | QUIRK_NO_UNSIGNED | QUIRK_NO_INTEGERS;
+    era.quirks |= QUIRK_OLD_COMPARISONS | QUIRK_REDISJSON | QUIRK_NO_REPEATED_ELEMENTS |
+                  QUIRK_NO_UNSIGNED | QUIRK_NO_INTEGERS;
+    era.doubts |= QUIRK_RAW_LITERALS;
+    *((era.doubts & EARLY) != 0 ? &era.doubts : &era.quirks) |= QUIRK_REPEATS;
     /* The order of changes to nested arrays was corrected together with the filters. */
     era.quirks |= (era.quirks & FILTERS) != 0 ? QUIRK_NO_NESTED_ARRAYS : 0;
     era.doubts |= (era.doubts & FILTERS) != 0 ? QUIRK_NO_NESTED_ARRAYS : 0;
@@ -150,8 +160,6 @@ enum {
     ARITHMETIC = QUIRK_REPEATS | QUIRK_NO_UNSIGNED,
     DELETION = PREFIXES | ROOT | QUIRK_NO_REPEATED_ELEMENTS,
     SHIFT = QUIRK_REPEATS | QUIRK_NO_NESTED_ARRAYS,
-    /* Bytes that a path may grow by. */
-    SUFFIX_BYTES_MAX = sizeof(JSON_PATH_REPLAY "1023,1023"),
 };
 
 static const struct writer {
@@ -164,7 +172,7 @@ static const struct writer {
     {"json.merge", 4, 0},
     {"json.del", 3, DELETION},
     {"json.forget", 3, DELETION},
-    {"json.clear", 3, 0},
+    {"json.clear", 3, CLEARING},
     {"json.numincrby", 4, ARITHMETIC},
     {"json.nummultby", 4, ARITHMETIC},
     {"json.numpowby", 4, ARITHMETIC},
@@ -198,11 +206,11 @@ static void extend(struct buf *storage, struct slice *word, const char *suffix)
 /* The quirks that can change what a path matches. */
 static uint32_t find_concerns(const struct json_path *path, uint32_t of_command)
 {
-    uint32_t concerns = of_command & (QUIRK_NO_UNSIGNED | QUIRK_NO_INTEGERS);
+    uint32_t concerns = of_command & (QUIRK_NO_UNSIGNED | QUIRK_NO_INTEGERS | CLEARING);
     concerns |= !path->is_static ? of_command : path->count == 2 ? of_command & ROOT : 0;
     for (uint32_t i = 1; i < path->count; i++) {
         if (path->nodes[i].kind == PATH_FILTER) {
-            concerns |= FILTERS | QUIRK_OLD_COMPARISONS | QUIRK_REDISJSON;
+            concerns |= EARLY | FILTERS | QUIRK_OLD_COMPARISONS | QUIRK_REDISJSON;
         } else if (path->nodes[i].kind == PATH_INDEX && path->nodes[i].index < 0) {
             concerns |= QUIRK_REDISJSON;
         }
@@ -215,7 +223,7 @@ static void judge_without_replay(struct adaptation *adaptation, uint32_t concern
 {
     const struct era *era = &adaptation->era;
     if ((concerns & ROOT & (era->quirks | era->doubts)) != 0 ||
-        (concerns & FILTERS & ~era->quirks) != 0) {
+        (concerns & ((FILTERS & ~era->quirks) | (CLEARING & era->quirks))) != 0) {
         adaptation->remarks.obstacle = "the source may have run this JSON command differently, and "
                                        "the cluster cannot replay it: upgrade all nodes to 0.5.0";
     }
@@ -223,28 +231,64 @@ static void judge_without_replay(struct adaptation *adaptation, uint32_t concern
                                "source; compare the documents, or import an RDB file";
 }
 
-/* NULL, or why the source may have read the path in a way that the cluster cannot replay. Escapes
- * of quotes and backslashes were corrected by RedisJSON's pull request 1476. RedisJSON 2.4 replaced
- * the library that evaluates paths, in late 2022. */
-static const char *find_misreading(const struct import_json *json, const struct json_path *path,
-                                   uint32_t concerns)
+/* Whether QUIRK_EARLY_FILTERS describes all that RedisJSON before 2.4.3 did with a condition. It
+ * does for a test of one member, by itself or against a literal, and for two such tests. */
+static bool is_simple(const struct path_node *nodes, uint32_t condition, bool may_join)
 {
-    const uint32_t version = json->version;
-    if (json->origin == IMPORT_JSON_VALKEY) {
-        return NULL;
+    const struct path_node *node = &nodes[condition];
+    const struct path_node *left = &nodes[node->child];
+    const struct path_node *right = &nodes[left->sibling];
+    if (node->kind == PATH_OR || node->kind == PATH_AND) {
+        return may_join && right->sibling == 0 && is_simple(nodes, node->child, false) &&
+               is_simple(nodes, left->sibling, false);
     }
-    if (path->has_json_escapes ||
-        (path->has_quote_escapes && (version < VERSION(8, 8, 0) || version >= VERSION(99, 0, 0)))) {
+    const struct path_node *member = &nodes[left->next];
+    const bool is_member = left->kind == PATH_CURRENT && member->kind == PATH_NAME &&
+                           member->next == 0 && member->sibling == 0;
+    if (node->kind != PATH_COMPARE || right->kind != PATH_LITERAL) {
+        return is_member && node->kind == PATH_EXISTS;
+    }
+    /* All numbers were compared as doubles, and the order of other values changed. */
+    const struct path_scalar *literal = &right->literal;
+    const int64_t exact = (int64_t)1 << 53;
+    return is_member && (literal->kind == JSON_KIND_INTEGER
+                             ? literal->integer > -exact && literal->integer < exact
+                             : literal->kind == JSON_KIND_DOUBLE || node->outcomes == PATH_EQUAL ||
+                                   (node->outcomes & PATH_UNORDERED) != 0);
+}
+
+/* The escapes that the source may have read in another way. Those of quotes and backslashes were
+ * corrected by RedisJSON's pull request 1476. */
+static uint32_t find_misread_escapes(const struct import_json *json)
+{
+    const bool is_corrected =
+        json->version >= VERSION(8, 8, 0) && json->version < VERSION(99, 0, 0);
+    return json->origin == IMPORT_JSON_VALKEY ? 0
+           : is_corrected                     ? PATH_ESCAPE_JSON
+                                              : PATH_ESCAPE_JSON | PATH_ESCAPE_QUOTE;
+}
+
+/* NULL, or why the source may have read the path in a way that the cluster cannot replay. */
+static const char *find_misreading(const struct adaptation *adaptation,
+                                   const struct json_path *path)
+{
+    const uint32_t misread = find_misread_escapes(adaptation->json);
+    if ((path->other_escapes & misread) != 0 ||
+        (misread != 0 && path->literal_escapes == (PATH_ESCAPE_JSON | PATH_ESCAPE_QUOTE))) {
         return "RedisJSON may have read the escapes in this path differently: " JSON_REPLAY_REMEDY;
     }
-    const bool is_early = json->origin == IMPORT_JSON_MODULE
-                              ? version < VERSION(2, 4, 0)
-                              : (version > 0 && version < VERSION(6, 2, 8)) ||
-                                    (version >= VERSION(6, 9, 0) && version < VERSION(7, 0, 6));
-    return is_early && ((concerns & FILTERS) != 0 || path->may_repeat)
-               ? "RedisJSON before 2.4 has other filters and unions: name a later version with "
-                 "--json-version, or " JSON_REPLAY_REMEDY
-               : NULL;
+    bool has_backslash = false; /* which the earlier library did not unescape */
+    for (size_t i = 1; i < path->text.size; i++) {
+        has_backslash |= path->text.bytes[i - 1] == '\\' && path->text.bytes[i] == '\\';
+    }
+    for (uint32_t i = 1; i < path->count && (adaptation->era.doubts & EARLY) != 0; i++) {
+        if (path->nodes[i].kind == PATH_FILTER &&
+            (has_backslash || !is_simple(path->nodes, path->nodes[i].child, true))) {
+            return "RedisJSON before 2.4.3 has other filters: name a later version with "
+                   "--json-version, or " JSON_REPLAY_REMEDY;
+        }
+    }
+    return NULL;
 }
 
 static void adapt_path(struct adaptation *adaptation, struct slice *text)
@@ -252,8 +296,11 @@ static void adapt_path(struct adaptation *adaptation, struct slice *text)
     const struct import_json *json = adaptation->json;
     struct json_path path;
     const bool is_valid = json_path_compile(&path, *text, LEVEL_MODULE_TYPES);
-    const uint32_t concerns = is_valid ? find_concerns(&path, adaptation->concerns) : 0;
-    const char *misreading = is_valid ? find_misreading(json, &path, concerns) : NULL;
+    const bool may_be_raw = (path.literal_escapes & find_misread_escapes(json)) != 0;
+    const uint32_t concerns = is_valid ? find_concerns(&path, adaptation->concerns) |
+                                             (may_be_raw ? QUIRK_RAW_LITERALS : 0)
+                                       : 0;
+    const char *misreading = is_valid ? find_misreading(adaptation, &path) : NULL;
     json_path_deinit(&path);
     if (misreading != NULL) {
         adaptation->remarks.obstacle = misreading;
@@ -274,7 +321,7 @@ static void adapt_path(struct adaptation *adaptation, struct slice *text)
             "JSON filters are replayed as RedisJSON ran them before 2.8.18, to suit the source's "
             "version of Redis; if its module was later, import again with --json-version";
     }
-    char suffix[SUFFIX_BYTES_MAX];
+    char suffix[JSON_PATH_REPLAY_BYTES];
     (void)snprintf(suffix, sizeof(suffix), JSON_PATH_REPLAY "%u,%u", quirks & QUIRKS_ALL,
                    doubts & QUIRKS_ALL);
     extend(adaptation->storage, text, suffix);
@@ -324,7 +371,7 @@ struct import_json_remarks import_json_adapt(const struct import_json *json, str
     const uint32_t step = adaptation.is_mset ? 3 : count;
     size_t bytes = NUMBER_INT64_BYTES + sizeof(".0");
     for (uint32_t i = first; i < count; i += step) {
-        bytes += words[i].size + SUFFIX_BYTES_MAX;
+        bytes += words[i].size + JSON_PATH_REPLAY_BYTES;
     }
     (void)buf_reserve(storage, bytes);
     if (writer->quirks == ARITHMETIC) {

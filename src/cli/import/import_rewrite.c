@@ -244,8 +244,11 @@ static bool rewrite_filter(struct import_rewrite *rewrite, const struct resp_com
 static void rewrite_json(struct import_rewrite *rewrite, const struct resp_command *original)
 {
     copy(rewrite, original, 0, UINT32_MAX);
+    if (original->arguments_count == 2) {
+        add(rewrite, SLICE_LITERAL(".")); /* the default path, which may need quirks */
+    }
     const struct import_json_remarks remarks = import_json_adapt(
-        &rewrite->json, rewrite->words, original->arguments_count, &rewrite->payload);
+        &rewrite->json, rewrite->words, rewrite->command.arguments_count, &rewrite->payload);
     rewrite->note = remarks.note;
     rewrite->obstacle = remarks.obstacle;
 }
@@ -318,8 +321,10 @@ const struct resp_command *import_rewrite(struct import_rewrite *rewrite,
     rewrite->note = rewrite->obstacle = NULL;
     rewrite->command = (struct resp_command){.consumed = original->consumed};
     buf_deinit(&rewrite->payload);
-    if (!rewrite_search(rewrite, original) &&
-        (original->arguments_count < 3 || !rewrite_command(rewrite, original))) {
+    if (original->arguments_count == 2 && slice_is_word(original->arguments[0], "json.clear")) {
+        rewrite_json(rewrite, original);
+    } else if (!rewrite_search(rewrite, original) &&
+               (original->arguments_count < 3 || !rewrite_command(rewrite, original))) {
         return original;
     }
     return rewrite->command.arguments_count == 0 ? NULL : &rewrite->command;

@@ -41,14 +41,14 @@ enum { PATH_LESS = 1, PATH_EQUAL = 2, PATH_GREATER = 4, PATH_UNORDERED = 8 };
 
 /* Departures from those rules. Paths have the first three below LEVEL_EXACT_JSON. From that level
  * on, an import appends JSON_PATH_REPLAY and "QUIRKS,DOUBTS" to a path, to have it run as its
- * source ran it. The doubts are quirks that the source may have had: the search fails if its
- * matches depend on them. Log entries contain these numbers. */
+ * source ran it. The doubts are quirks that the source may have had: the command fails if its
+ * result depends on them. Log entries contain these numbers. */
 enum path_quirk {
     /* A filter also tests a scalar itself, and takes several matches of an operand for none. */
     QUIRK_OLD_FILTERS = 1,
     /* Numbers are compared as doubles unless both are int64. false is less than true. Two missing
-     * operands differ, and <= and >= never hold for arrays and objects. Any literal by itself is
-     * true. */
+     * operands differ, and <= and >= never hold for arrays and objects. Even the literal false by
+     * itself is true. */
     QUIRK_OLD_COMPARISONS = 2,
     /* A write changes a value as often as it matches. */
     QUIRK_REPEATS = 4,
@@ -63,15 +63,25 @@ enum path_quirk {
     QUIRK_TAKES_ROOT = 32,
     /* These make the search fail at a match for which the source's result is not reproduced. */
     QUIRK_NO_REPEATED_ELEMENTS = 64,
-    QUIRK_NO_NESTED_ARRAYS = 128, /* an array that matches after an array around it */
+    QUIRK_NO_NESTED_ARRAYS = 128, /* an array that a change of an array around it has moved */
     QUIRK_NO_UNSIGNED = 256,
     QUIRK_NO_INTEGERS = 512,
+    /* A filter tests an object itself, and also the elements of nested arrays. != needs values of
+     * one type. && and || select only the first of equal values. */
+    QUIRK_EARLY_FILTERS = 1024,
+    /* In a literal, only \\ is an escape. */
+    QUIRK_RAW_LITERALS = 2048,
+    /* JSON.CLEAR leaves numbers alone. */
+    QUIRK_KEEPS_NUMBERS = 4096,
+    /* JSON.CLEAR also empties strings, and makes booleans false. */
+    QUIRK_CLEARS_SCALARS = 8192,
 
-    QUIRKS_ALL = 1023,
+    QUIRKS_ALL = 16383,
     QUIRKS_OF_LEVEL_5 = QUIRK_OLD_FILTERS | QUIRK_OLD_COMPARISONS | QUIRK_REPEATS,
 };
 
 #define JSON_PATH_REPLAY ";replay="
+#define JSON_PATH_REPLAY_BYTES sizeof(JSON_PATH_REPLAY "16383,16383")
 
 /* A value as filters compare it. */
 struct path_scalar {
@@ -104,15 +114,21 @@ struct path_node {
 
 enum { JSON_PATH_INLINE_NODES = 8 };
 
+/* Escapes that RedisJSON reads in other ways. */
+enum path_escape {
+    PATH_ESCAPE_JSON = 1,  /* other than of the quote around the string, or of a backslash */
+    PATH_ESCAPE_QUOTE = 2, /* of that quote, or of a backslash in a name outside filters */
+};
+
 /* It borrows its text, and must not be copied. A short path without escapes allocates nothing. */
 struct json_path {
     struct slice text;
     bool is_legacy;
     bool is_static; /* it has only single names and indexes, so at most one match */
     bool may_repeat;
-    bool is_replayed;       /* it ends in JSON_PATH_REPLAY */
-    bool has_json_escapes;  /* in a name or literal, other than of its quote or a backslash */
-    bool has_quote_escapes; /* of the quote around any string, or of a backslash in a name */
+    bool is_replayed;        /* it ends in JSON_PATH_REPLAY */
+    uint8_t literal_escapes; /* enum path_escape */
+    uint8_t other_escapes;   /* in names and patterns */
     uint16_t quirks;
     uint16_t doubts;
     uint64_t steps; /* that compiling took beyond reading the text: at most a few million */
@@ -170,6 +186,16 @@ struct json_search {
 /* Visits the matches, and pays the meter as it goes. Returns NULL, or an error message if the path
  * is too expensive for this document. The caller also has to check command_is_stopped. */
 MUST_CHECK const char *json_path_search(const struct json_search *search, struct json_node root);
+
+/* Returns NULL if the path has the same matches with every subset of its doubts, or else an error.
+ * The search needs no visitor. */
+MUST_CHECK const char *json_path_compare_matches(const struct json_search *search,
+                                                 struct json_node root);
+
+/* Whether the command leaves the same document at its first key with every subset of the doubts of
+ * its only path. It runs the command and takes it back, so the document's nodes become invalid. */
+MUST_CHECK bool json_path_compare_results(const struct command_context *context,
+                                          const struct json_path *path);
 
 /* As json_path_search, but it visits every repeat, and applies only these quirks of selectors and
  * filters. */

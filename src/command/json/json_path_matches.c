@@ -1,11 +1,17 @@
 /* json_path_matches.c -- decides which of a path's matches a command gets: each one once for a
  * write, and those that the source has changed for a command that an import replays. */
+#include <stdio.h>
+
 #include "base/hash.h"
+#include "base/mem.h"
 #include "base/number.h"
 #include "base/row_index.h"
+#include "command/command_undo.h"
 #include "command/json/json_path.h"
 #include "command/json/json_support.h"
 #include "command/meter.h"
+#include "kv/json/json_digest.h"
+#include "wire/reply_reader.h"
 
 enum { MATCH_STEPS = 20, MEMBER_BYTES = 64 };
 
@@ -130,6 +136,22 @@ static bool is_array(const struct json_trail *trail)
     return trail != NULL && json_kind_of(trail->child.value) == JSON_KIND_ARRAY;
 }
 
+/* Whether JSON.ARRINSERT, ARRPOP or ARRTRIM of an array may move this element of it. */
+static bool may_move(const struct json_search *search, const struct json_trail *element)
+{
+    const struct command_context *context = search->context;
+    const uint32_t argument =
+        context->command->id == COMMAND_JSON_ARRPOP ? context->arguments_count - 1 : 3;
+    int64_t index;
+    if (context->command->id == COMMAND_JSON_ARRTRIM || argument >= context->arguments_count ||
+        !number_parse_int64(context->arguments[argument], &index) ||
+        (index < 0 && search->path->may_repeat)) {
+        return true;
+    }
+    return element->child.position >=
+           (index < 0 ? json_count(element->parent->child.value) + index : index);
+}
+
 /* NULL: the source's result for this match can be reproduced. */
 static const char *find_obstacle(const struct sieve *sieve, const struct json_trail *match,
                                  bool is_repeat)
@@ -147,8 +169,9 @@ static const char *find_obstacle(const struct sieve *sieve, const struct json_tr
     }
     if (kind == JSON_KIND_ARRAY && (quirks & QUIRK_NO_NESTED_ARRAYS) != 0) {
         command_charge(sieve->search->context, match->child.value.depth * (uint64_t)MATCH_STEPS);
-        for (const struct json_trail *outer = match->parent; outer != NULL; outer = outer->parent) {
-            if (is_array(outer) && set_has(&sieve->values, identity_of(outer))) {
+        for (const struct json_trail *step = match; step->parent != NULL; step = step->parent) {
+            if (is_array(step->parent) && set_has(&sieve->values, identity_of(step->parent)) &&
+                may_move(sieve->search, step)) {
                 return ERROR_NESTED;
             }
         }
@@ -161,7 +184,9 @@ static bool sift_match(void *argument, const struct json_trail *match)
     struct sieve *sieve = argument;
     const struct json_search *search = sieve->search;
     uint64_t hash;
-    if ((sieve->quirks & QUIRK_SKIPS_PREFIXED) != 0 && has_prefix(sieve, match, &hash)) {
+    if ((search->context->command->id == COMMAND_JSON_CLEAR &&
+         !json_is(match->child.value, json_cleared_kinds(sieve->quirks))) ||
+        ((sieve->quirks & QUIRK_SKIPS_PREFIXED) != 0 && has_prefix(sieve, match, &hash))) {
         return true;
     }
     const bool is_repeat = set_has(&sieve->values, identity_of(match));
@@ -197,14 +222,19 @@ static const char *sift(const struct json_search *search, struct json_node root,
 
 /* ---- Doubts ---- */
 
-/* Fails unless the path has the same matches with every subset of its doubts. */
-static const char *check_doubts(const struct json_search *search, struct json_node root)
+/* Returns 0 after the last one. */
+static uint32_t next_subset(uint32_t subset, uint32_t set)
+{
+    return (subset - set) & set;
+}
+
+const char *json_path_compare_matches(const struct json_search *search, struct json_node root)
 {
     const struct json_path *path = search->path;
-    const char *error = NULL;
+    /* This quirk needs another compilation. */
+    const char *error = (path->doubts & QUIRK_RAW_LITERALS) != 0 ? ERROR_DOUBT : NULL;
     uint64_t first = 0;
-    uint32_t subset = 0;
-    do {
+    for (uint32_t subset = 0, is_last = path->doubts == 0; error == NULL && !is_last;) {
         struct json_match_sum sum = {search->context, 0};
         const struct json_search trial = {path, search->finds_parent, search->context,
                                           json_match_sum_add, &sum};
@@ -213,10 +243,61 @@ static const char *check_doubts(const struct json_search *search, struct json_no
             return NULL;
         }
         first = subset == 0 ? sum.hash : first;
-        error = subset != 0 && (error != NULL || sum.hash != first) ? ERROR_DOUBT : error;
-        subset = (subset - path->doubts) & path->doubts;
-    } while (error == NULL && subset != 0);
+        /* A version that keeps numbers has not recorded a JSON.CLEAR of nothing else. */
+        const bool is_excluded = (subset & QUIRK_KEEPS_NUMBERS) != 0 && sum.hash == 0;
+        error = subset != 0 && (error != NULL || (sum.hash != first && !is_excluded)) ? ERROR_DOUBT
+                                                                                      : error;
+        subset = next_subset(subset, path->doubts);
+        is_last = subset == 0;
+    }
     return error;
+}
+
+/* Runs the command with these quirks, hashes its document, and takes it back. False: it failed. */
+static bool try_quirks(const struct command_context *context, const struct json_path *path,
+                       uint32_t quirks, uint64_t *out)
+{
+    char suffix[JSON_PATH_REPLAY_BYTES];
+    (void)snprintf(suffix, sizeof(suffix), JSON_PATH_REPLAY "%u,0", quirks & QUIRKS_ALL);
+    struct buf text = {0};
+    buf_append_slice(&text, path->text);
+    buf_append_slice(&text, slice_of_string(suffix));
+    struct slice *words = mem_alloc(context->arguments_count * sizeof(*words));
+    memcpy(words, context->arguments, context->arguments_count * sizeof(*words));
+    const bool has_format =
+        context->command->id == COMMAND_JSON_ARRPOP && slice_is_word(words[2], "format");
+    words[has_format ? 4 : 2] = buf_slice(&text);
+
+    struct buf replies = {0};
+    struct command_context trial = *context;
+    trial.arguments = words;
+    trial.reply = &(struct reply){.out = &replies, .protocol = REPLY_RESP2};
+    struct undo_section undo;
+    const struct container *document = NULL;
+    command_undo_begin(&undo, context->keyspace, context->events);
+    trial.command->handler(&trial);
+    const bool is_done =
+        !command_is_stopped(context) && !reply_is_error(buf_slice(&replies), "") &&
+        json_find_document(&trial, 1, &document) &&
+        (document == NULL || (command_spend(context, container_text_bytes(document)) &&
+                              command_may_allocate(context, 2 * container_text_bytes(document))));
+    *out = is_done && document != NULL ? json_digest(document) : 0;
+    command_undo_revert(&undo);
+    buf_deinit(&replies);
+    buf_deinit(&text);
+    mem_free(words);
+    return is_done;
+}
+
+bool json_path_compare_results(const struct command_context *context, const struct json_path *path)
+{
+    uint64_t first;
+    uint64_t other;
+    bool is_same = try_quirks(context, path, path->quirks, &first);
+    for (uint32_t subset = 0; is_same && (subset = next_subset(subset, path->doubts)) != 0;) {
+        is_same = try_quirks(context, path, path->quirks | subset, &other) && other == first;
+    }
+    return is_same;
 }
 
 /* These commands change only the outermost matches, each once, and need no memory for a set. */
@@ -234,9 +315,5 @@ const char *json_path_search(const struct json_search *search, struct json_node 
         command != NULL && command->class == COMMAND_CLASS_WRITE &&
         (path->is_replayed ||
          (path->may_repeat && (path->quirks & QUIRK_REPEATS) == 0 && !is_deletion(command)));
-    if (!needs_sieve) {
-        return json_path_walk(search, root, path->quirks);
-    }
-    const char *error = path->doubts != 0 ? check_doubts(search, root) : NULL;
-    return error != NULL ? error : sift(search, root, path->quirks);
+    return (needs_sieve ? sift : json_path_walk)(search, root, path->quirks);
 }

@@ -133,8 +133,10 @@ static size_t take_escape(struct parser *parser, bool is_pattern, uint8_t *out)
     return high > 0xffff || high >> 10 == 0xdc00 >> 10 ? 0 : utf8_encode(high, out);
 }
 
-static bool parse_string(struct parser *parser, bool is_pattern, struct slice *out)
+static bool parse_string(struct parser *parser, enum path_kind kind, struct slice *out)
 {
+    const bool is_pattern = kind == PATH_PATTERN;
+    const bool is_raw = kind == PATH_LITERAL && (parser->path->quirks & QUIRK_RAW_LITERALS) != 0;
     const uint8_t quote = *parser->at++;
     const uint8_t *close = parser->at;
     bool has_escapes = false;
@@ -155,13 +157,16 @@ static bool parse_string(struct parser *parser, bool is_pattern, struct slice *o
         path->unescaped = path->unescaped != NULL ? path->unescaped : mem_alloc(path->text.size);
         uint8_t *copy = path->unescaped + (parser->at - path->text.bytes);
         for (*out = slice_of(copy, 0); parser->at < close;) {
-            if (*parser->at != '\\') {
+            if (*parser->at != '\\' || (is_raw && parser->at[1] != '\\')) {
                 copy[out->size++] = *parser->at++;
                 continue;
             }
             const uint8_t escaped = parser->at[1];
-            path->has_quote_escapes |= escaped == quote;
-            path->has_json_escapes |= escaped != quote && escaped != '\\' && !is_pattern;
+            uint8_t *escapes = kind == PATH_LITERAL ? &path->literal_escapes : &path->other_escapes;
+            *escapes |= escaped == quote || (escaped == '\\' && parser->nesting == 0)
+                            ? PATH_ESCAPE_QUOTE
+                        : escaped != '\\' && !is_pattern ? PATH_ESCAPE_JSON
+                                                         : 0;
             const size_t size = take_escape(parser, is_pattern, copy + out->size);
             if (size == 0) {
                 return fail(parser, "expected an escape of JSON: write \\\\ for a backslash");
@@ -218,7 +223,7 @@ static uint32_t parse_pattern(struct parser *parser)
     const uint8_t *begin = parser->at;
     struct slice text;
     const uint32_t node = add(parser, (struct path_node){PATH_PATTERN, .pattern = NULL});
-    if (node == 0 || !parse_string(parser, true, &text)) {
+    if (node == 0 || !parse_string(parser, PATH_PATTERN, &text)) {
         return 0;
     }
     struct regex_outcome outcome;
@@ -246,7 +251,7 @@ static uint32_t parse_operand(struct parser *parser, bool is_pattern)
             return parse_pattern(parser);
         }
         value.kind = JSON_KIND_STRING;
-        if (!parse_string(parser, false, &value.text)) {
+        if (!parse_string(parser, PATH_LITERAL, &value.text)) {
             return 0;
         }
     } else if (take(parser, "true") || take(parser, "false")) {
@@ -329,11 +334,7 @@ static uint32_t parse_selector(struct parser *parser)
     const int first = peek(parser);
     struct path_node node = {.kind = PATH_NAME};
     if (first == '"' || first == '\'') {
-        if (!parse_string(parser, false, &node.name)) {
-            return 0;
-        }
-        parser->path->has_quote_escapes |= memchr(node.name.bytes, '\\', node.name.size) != NULL;
-        return add(parser, node);
+        return parse_string(parser, PATH_NAME, &node.name) ? add(parser, node) : 0;
     }
     if (take(parser, "*")) {
         return add(parser, (struct path_node){.kind = PATH_ALL});

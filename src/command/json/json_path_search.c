@@ -33,6 +33,7 @@ struct evaluation {
     struct buf pattern;
     struct regex *regex;
     struct root_operand *root_operands; /* NULL, or one for each node of the path */
+    struct buf selected;                /* struct json_node, for QUIRK_EARLY_FILTERS */
 };
 
 /* The walk along the whole path, or along an operand. */
@@ -382,7 +383,12 @@ static bool compare(struct evaluation *evaluation, const struct path_node *node,
         comparison.operands[i] = find_operand(evaluation, comparison.sides[i], current);
     }
     try_pairs(&comparison);
-    return comparison.is_true != is_negated;
+    const struct operand *a = &comparison.operands[0];
+    const struct operand *b = &comparison.operands[1];
+    return comparison.is_true != is_negated &&
+           (!has_quirk(evaluation, QUIRK_EARLY_FILTERS) ||
+            (a->count > 0 && (a->scalar.kind == b->scalar.kind ||
+                              (is_number(&a->scalar) && is_number(&b->scalar)))));
 }
 
 /* The result means nothing once the evaluation has failed. The next payment notices that. */
@@ -405,14 +411,32 @@ static bool holds(struct evaluation *evaluation, uint32_t condition, struct json
         const struct operand found =
             find_operand(evaluation, &evaluation->nodes[node->child], current);
         if (found.is_literal && !has_quirk(evaluation, QUIRK_OLD_COMPARISONS)) {
-            return (found.scalar.kind == JSON_KIND_BOOLEAN && found.scalar.integer != 0) ||
-                   fail(evaluation,
-                        "ERR a value by itself is no condition: compare it, as in @.a == 1");
+            return found.scalar.kind != JSON_KIND_BOOLEAN || found.scalar.integer != 0;
         }
         return has_quirk(evaluation, QUIRK_OLD_FILTERS) ? found.count == 1 : found.count > 0;
     }
     return node->kind == PATH_NOT ? !holds(evaluation, node->child, current)
                                   : compare(evaluation, node, current);
+}
+
+/* Whether a filter selects a value. */
+static bool passes(struct evaluation *evaluation, const struct path_node *filter,
+                   struct json_node value)
+{
+    const bool is_true = holds(evaluation, filter->child, value);
+    if (!is_true || !has_quirk(evaluation, QUIRK_EARLY_FILTERS) ||
+        evaluation->nodes[filter->child].kind > PATH_AND) {
+        return is_true;
+    }
+    struct json_node earlier;
+    for (size_t at = 0; at < buf_size(&evaluation->selected); at += sizeof(earlier)) {
+        memcpy(&earlier, buf_slice(&evaluation->selected).bytes + at, sizeof(earlier));
+        if (are_equal(evaluation, earlier, value) || evaluation->has_failed) {
+            return false;
+        }
+    }
+    buf_append(&evaluation->selected, &value, sizeof(value));
+    return true;
 }
 
 /* ---- Selectors ---- */
@@ -438,9 +462,14 @@ static bool select_children(const struct walk *walk, const struct path_node *sel
 {
     struct json_iterator children = json_iterate(trail->child.value, 0);
     struct json_trail step = {.parent = trail};
+    const bool is_filter = selector->kind == PATH_FILTER;
+    const bool flattens = is_filter && has_quirk(walk->evaluation, QUIRK_EARLY_FILTERS);
     while (json_next(&children, &step.child)) {
-        const bool is_selected = selector->kind != PATH_FILTER ||
-                                 holds(walk->evaluation, selector->child, step.child.value);
+        if (flattens && json_kind_of(step.child.value) == JSON_KIND_ARRAY &&
+            !select_children(walk, selector, next, &step)) {
+            return false;
+        }
+        const bool is_selected = !is_filter || passes(walk->evaluation, selector, step.child.value);
         if (is_selected ? !follow(walk, next, &step) : !pay(walk->evaluation, VISIT_STEPS)) {
             return false;
         }
@@ -471,9 +500,11 @@ static bool apply_selector(const struct walk *walk, const struct path_node *sele
 {
     const struct json_node value = trail->child.value;
     const enum json_kind kind = json_kind_of(value);
-    if (kind < JSON_KIND_ARRAY) {
-        return selector->kind == PATH_FILTER && has_quirk(walk->evaluation, QUIRK_OLD_FILTERS) &&
-                       holds(walk->evaluation, selector->child, value)
+    const bool is_filter = selector->kind == PATH_FILTER;
+    if (kind < JSON_KIND_ARRAY || (is_filter && kind == JSON_KIND_OBJECT &&
+                                   has_quirk(walk->evaluation, QUIRK_EARLY_FILTERS))) {
+        return is_filter && has_quirk(walk->evaluation, QUIRK_OLD_FILTERS) &&
+                       passes(walk->evaluation, selector, value)
                    ? follow(walk, next, trail)
                    : pay(walk->evaluation, 1);
     }
@@ -546,6 +577,7 @@ const char *json_path_walk(const struct json_search *search, struct json_node ro
         buf_deinit(&evaluation.texts[1]);
         buf_deinit(&evaluation.pattern);
         regex_free(evaluation.regex);
+        buf_deinit(&evaluation.selected);
         mem_free(evaluation.root_operands);
     }
     return evaluation.error;

@@ -22,6 +22,13 @@ static inline bool json_is(struct json_node node, uint32_t kinds)
     return (kinds >> json_kind_of(node) & 1) != 0;
 }
 
+/* The kinds that JSON.CLEAR changes with these quirks of its path. */
+static inline uint32_t json_cleared_kinds(uint32_t quirks)
+{
+    return JSON_ARRAYS | JSON_OBJECTS | ((quirks & QUIRK_KEEPS_NUMBERS) != 0 ? 0 : JSON_NUMBERS) |
+           ((quirks & QUIRK_CLEARS_SCALARS) != 0 ? JSON_STRINGS | JSON_BOOLEANS : 0);
+}
+
 /* As JSON.TYPE names it. */
 const char *json_type_name(enum json_kind kind);
 

@@ -120,6 +120,18 @@ static bool collect(void *argument, const struct json_trail *trail)
            may_keep_matches(write);
 }
 
+/* Fails if the result depends on the doubts of a replayed path. Results are compared only if the
+ * matches differ, because that costs as much as the whole document. */
+static bool check_doubts(struct json_write *write, const struct json_search *search)
+{
+    json_target_reset(&write->target);
+    const char *error = json_path_compare_matches(search, write->target.node);
+    return error == NULL ||
+           (search->context->command->id != COMMAND_JSON_MSET &&
+            json_path_compare_results(search->context, search->path)) ||
+           json_refuse(search->context, error);
+}
+
 bool json_write_search(struct json_write *write, const struct json_path *path, bool finds_parent)
 {
     const struct json_search search = {path, finds_parent, write->target.context, collect, write};
@@ -129,6 +141,9 @@ bool json_write_search(struct json_write *write, const struct json_path *path, b
         write->routes = (struct json_routes){0};
         buf_clear(&write->names);
         buf_clear(&write->old_matches);
+    }
+    if (path->doubts != 0 && !check_doubts(write, &search)) {
+        return false;
     }
     json_target_reset(&write->target);
     return json_run_search(&search, write->target.node) &&

@@ -142,7 +142,7 @@ static void add_characters(struct compiler *compiler, uint32_t first, uint32_t l
     struct regex *regex = compiler->regex;
     add_range(regex, first, last);
     if ((compiler->flags & FLAG_CASE) != 0) {
-        regex->uses_tables = true;
+        regex->ignores_case = true;
         regex->has_rare_cases |= !regex_is_common((struct regex_range){first, last});
     }
 }
@@ -283,7 +283,7 @@ static bool take_posix_class(struct compiler *compiler)
     memcpy(name + 1, letters, size);
     const struct regex_class class = regex_find_class(slice_of(name, 1 + size));
     if (class.ranges != NULL) {
-        compiler->regex->uses_tables |= (compiler->flags & FLAG_CASE) != 0;
+        compiler->regex->ignores_case |= (compiler->flags & FLAG_CASE) != 0;
         add_class(compiler->regex, class, is_negated);
         skip(compiler, begin + size + 1);
     }

@@ -46,7 +46,8 @@ struct regex {
     struct regex_range *ranges;
     uint32_t ranges_count;
     uint32_t ranges_capacity;
-    bool uses_tables;    /* for \d, \w, word boundaries or (?i) */
+    bool uses_tables;    /* for \d, \w or word boundaries */
+    bool ignores_case;   /* somewhere */
     bool has_rare_cases; /* it ignores the case of characters that the tables may get wrong */
     /* Scratch memory for matching. */
     uint64_t round;    /* counts the positions of all texts */
@@ -67,6 +68,9 @@ bool regex_is_word(uint32_t character);
 
 /* Whether our tables agree with Unicode's about every character of a range. */
 bool regex_is_common(struct regex_range range);
+
+/* Whether a character is not common, but is another case of one that is. */
+bool regex_is_rare_case(uint32_t character);
 
 /* The same letter in the other case, or else the character itself. */
 uint32_t regex_other_case(uint32_t character);

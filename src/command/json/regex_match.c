@@ -88,9 +88,10 @@ static bool run_position(struct regex *regex, struct position *position)
 
 bool regex_is_exact(const struct regex *regex, struct slice text)
 {
-    while (regex->uses_tables && text.size > 0) {
+    while ((regex->uses_tables || regex->ignores_case) && text.size > 0) {
         const uint32_t character = utf8_take(&text);
-        if (!regex_is_common((struct regex_range){character, character})) {
+        if (regex->uses_tables ? !regex_is_common((struct regex_range){character, character})
+                               : regex_is_rare_case(character)) {
             return false;
         }
     }

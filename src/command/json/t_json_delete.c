@@ -167,13 +167,18 @@ static bool delete_all(struct json_write *write)
 /* ---- The commands ---- */
 
 /* Replies with the number of changed matches. */
-static void run(struct command_context *context, uint32_t kinds,
-                bool (*change_all)(struct json_write *write), const char *event)
+static void run(struct command_context *context, bool (*change_all)(struct json_write *write),
+                const char *event)
 {
+    struct json_path path;
+    if (!json_read_path(context, json_path_argument(context, 2), &path)) {
+        return;
+    }
     struct json_write write;
-    json_write_begin(&write, context, 1, kinds);
-    const bool is_done =
-        json_write_find(&write, json_path_argument(context, 2)) && change_all(&write);
+    json_write_begin(&write, context, 1,
+                     change_all == delete_all ? JSON_ANY : json_cleared_kinds(path.quirks));
+    const bool is_done = json_write_search(&write, &path, false) && change_all(&write);
+    json_path_deinit(&path);
     if (json_write_end(&write, is_done, event)) {
         reply_integer(context->reply, write.changes);
     }
@@ -188,7 +193,7 @@ void handle_json_del(struct command_context *context)
     if (document == NULL) {
         reply_integer(context->reply, 0);
     } else {
-        run(context, JSON_ANY, delete_all, "json.del");
+        run(context, delete_all, "json.del");
     }
 }
 
@@ -197,12 +202,20 @@ static bool clear_match(struct json_write *write, void *argument)
     (void)argument;
     const struct json_node node = write->target.node;
     struct json_edit edit = {.kind = JSON_EDIT_KEEP};
-    if (json_is(node, JSON_NUMBERS) ? json_get_double(node) == 0 : json_count(node) == 0) {
+    if (json_is(node, JSON_NUMBERS)    ? json_get_double(node) == 0
+        : json_is(node, JSON_BOOLEANS) ? !json_get_boolean(node)
+                                       : json_count(node) == 0) {
         return true;
     }
-    if (json_is(node, JSON_NUMBERS)) {
+    if (!json_is(node, JSON_ARRAYS | JSON_OBJECTS)) {
         buf_clear(&write->scratch);
-        json_pack_integer(&write->scratch, 0);
+        if (json_is(node, JSON_NUMBERS)) {
+            json_pack_integer(&write->scratch, 0);
+        } else if (json_is(node, JSON_BOOLEANS)) {
+            json_pack_boolean(&write->scratch, false);
+        } else {
+            json_pack_string(&write->scratch, SLICE_LITERAL(""));
+        }
         edit = (struct json_edit){JSON_EDIT_REPLACE, .values = buf_slice(&write->scratch)};
     }
     write->changes++;
@@ -219,6 +232,6 @@ void handle_json_clear(struct command_context *context)
     const struct container *document;
     if (json_find_document(context, 1, &document) &&
         (document != NULL || json_refuse(context, JSON_ERROR_NO_KEY))) {
-        run(context, JSON_NUMBERS | JSON_ARRAYS | JSON_OBJECTS, clear_all, "json.clear");
+        run(context, clear_all, "json.clear");
     }
 }
