@@ -9,6 +9,7 @@
 #include "kv/json/json_change.h"
 
 #include "base/min_max.h"
+#include "base/pause.h"
 #include "kv/json/json_index.h"
 #include "kv/json/json_pack.h"
 #include "kv/json/json_store.h"
@@ -283,6 +284,7 @@ static uint64_t index_bytes(struct slice run, bool is_object)
 {
     uint64_t bytes = 0;
     for (uint32_t size; (size = json_value_size(run)) > 0; run = json_after(run, size)) {
+        pause_after(PAUSE_NUMBER_BYTES);
         bytes += is_object ? JSON_INDEX_ITEM_BYTES / 2 : 0;
         if (size > JSON_INLINE_BYTES_MAX && run.bytes[0] >= JSON_TAG_ARRAY) {
             bytes += index_bytes(json_content(slice_of(run.bytes, size)),

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/min_max.h"
+#include "base/pause.h"
 
 enum {
     HASH_BITS = 21,
@@ -182,6 +183,7 @@ static bool sort_keys(struct key **sorted_keys, uint32_t count, struct names *na
         struct key *sorted = mem_alloc((count + 1) * sizeof(*keys));
         for (uint32_t i = 0; i < count; i++) {
             sorted[starts[(keys[i].hash >> shift) % DIGITS]++] = keys[i];
+            pause_after(PAUSE_NUMBER_BYTES);
         }
         mem_free(keys);
         keys = *sorted_keys = sorted;
@@ -195,6 +197,7 @@ static bool sort_keys(struct key **sorted_keys, uint32_t count, struct names *na
                 return false;
             }
             qsort_r(keys + first, end - first, sizeof(*keys), compare_names, names);
+            pause_after((uint64_t)(end - first) * PAUSE_ELEMENT_BYTES);
         }
     }
     return true;
@@ -214,12 +217,14 @@ bool json_index_sort(struct json_walk walk, struct slice members, const struct j
         keys[count] =
             (struct key){hash_name(walk, name_of(json_after(members, offset))), count, offset};
         count++;
+        pause_after(PAUSE_ELEMENT_BYTES);
         is_paid = json_pay(payer, 2 * ITEM_STEPS);
     }
     is_paid = is_paid && sort_keys(&keys, count, &names);
     for (uint32_t i = 0; is_paid && i < count; i++) {
         uint8_t item[JSON_INDEX_ITEM_BYTES];
         buf_append_slice(out, json_index_item(item, keys[i].hash, keys[i].position));
+        pause_after(PAUSE_NUMBER_BYTES);
     }
     mem_free(keys);
     return is_paid;

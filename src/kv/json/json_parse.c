@@ -83,13 +83,13 @@ ALWAYS_INLINE uint8_t next_token(const struct parser *parser, struct cursor *cur
 /* ---- Strings ---- */
 
 /* Copies bytes up to the first quote, backslash or control character, or with only_ascii, up to the
- * first byte above 0x7f too. */
+ * first byte above 0x7f too. It stops after PAUSE_EVERY_BYTES. */
 ALWAYS_INLINE struct cursor copy_plain(const struct parser *parser, struct cursor cursor,
                                        bool only_ascii)
 {
+    const uint8_t *end = cursor.at + min_u64((size_t)(parser->end - cursor.at), PAUSE_EVERY_BYTES);
 #ifdef __SSE2__
-    for (; parser->end - cursor.at >= PIECE_BYTES;
-         cursor.at += PIECE_BYTES, cursor.out += PIECE_BYTES) {
+    for (; end - cursor.at >= PIECE_BYTES; cursor.at += PIECE_BYTES, cursor.out += PIECE_BYTES) {
         const __m128i piece = _mm_loadu_si128((const void *)cursor.at);
         _mm_storeu_si128((void *)cursor.out, piece);
         const __m128i low = only_ascii
@@ -104,13 +104,12 @@ ALWAYS_INLINE struct cursor copy_plain(const struct parser *parser, struct curso
         }
     }
 #else
-    const size_t size =
-        utf8_plain_json_bytes(slice_of(cursor.at, (size_t)(parser->end - cursor.at)));
+    const size_t size = utf8_plain_json_bytes(slice_of(cursor.at, (size_t)(end - cursor.at)));
     memcpy(cursor.out, cursor.at, size);
     cursor = (struct cursor){cursor.at + size, cursor.out + size};
 #endif
-    for (uint8_t byte; (byte = peek(parser, cursor.at)) >= ' ' && byte != '"' && byte != '\\' &&
-                       (byte < 0x80 || !only_ascii);
+    for (uint8_t byte; cursor.at < end && (byte = *cursor.at) >= ' ' && byte != '"' &&
+                       byte != '\\' && (byte < 0x80 || !only_ascii);
          cursor.at++) {
         *cursor.out++ = byte;
     }
@@ -164,12 +163,35 @@ static const uint8_t *read_escape(struct parser *parser, const uint8_t *at, uint
     return at == NULL || (second >= 0xdc00 && second <= 0xdfff) ? at : fail(parser, at, lone).at;
 }
 
+/* As utf8_is_valid, with pauses. */
+static bool is_utf8(struct slice text)
+{
+    for (size_t size; text.size > PAUSE_EVERY_BYTES; text = json_after(text, size)) {
+        for (size = PAUSE_EVERY_BYTES;
+             size > PAUSE_EVERY_BYTES - 3 && text.bytes[size] >> 6 == 2;) {
+            size--;
+        }
+        if (!utf8_is_valid(slice_of(text.bytes, size))) {
+            return false;
+        }
+        pause_after(size);
+    }
+    return utf8_is_valid(text);
+}
+
 /* Continues a string that is long, or has escapes or more than ASCII. */
 static struct cursor finish_string(struct parser *parser, struct cursor cursor, uint8_t *tag)
 {
     const uint8_t *unchecked = cursor.out;
     bool is_plain = true;
-    while (cursor = copy_plain(parser, cursor, false), peek(parser, cursor.at) == '\\') {
+    for (uint8_t byte; (byte = peek(parser, cursor.at)) >= ' ' && byte != '"';) {
+        if (byte != '\\') {
+            const uint8_t *begin = cursor.at;
+            cursor = copy_plain(parser, cursor, false);
+            pause_after((size_t)(cursor.at - begin));
+            continue;
+        }
+        pause_after(PAUSE_NUMBER_BYTES);
         uint32_t code = 0;
         if ((cursor.at = read_escape(parser, cursor.at + 1, &code)) == NULL) {
             return cursor;
@@ -183,7 +205,7 @@ static struct cursor finish_string(struct parser *parser, struct cursor cursor, 
                       end_in_string);
     }
     cursor.at++;
-    if (!utf8_is_valid(slice_of(unchecked, (size_t)(cursor.out - unchecked)))) {
+    if (!is_utf8(slice_of(unchecked, (size_t)(cursor.out - unchecked)))) {
         return fail(parser, cursor.at, "invalid unicode code point");
     }
     const size_t size = (size_t)(cursor.out - tag - 1);
@@ -191,7 +213,7 @@ static struct cursor finish_string(struct parser *parser, struct cursor cursor, 
         *tag = (uint8_t)size;
         return cursor;
     }
-    memmove(tag + JSON_LONG_HEAD_BYTES, tag + 1, size);
+    pause_move(tag + JSON_LONG_HEAD_BYTES, slice_of(tag + 1, size));
     *tag = is_plain ? JSON_TAG_PLAIN : JSON_TAG_ESCAPED;
     bytes_set_u32(tag + 1, (uint32_t)size);
     return (struct cursor){cursor.at, tag + JSON_LONG_HEAD_BYTES + size};

@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/pause.h"
 #include "base/row_index.h"
 #include "kv/json/json_layout.h"
 #include "kv/json/json_pack.h"
@@ -20,6 +21,7 @@ bool json_names_may_repeat(struct slice members, uint32_t count)
             probes_left = table[slot] == mark ? 0 : probes_left - 1;
         }
         table[slot] = mark;
+        pause_after(PAUSE_ELEMENT_BYTES);
         members = json_after(members, json_member_size(members));
     }
     mem_free(table);
@@ -60,6 +62,7 @@ static void put_members(struct slice run, uint64_t seed, struct buf *out)
             member = &members[index.count];
             row_index_add(&index, hash);
         }
+        pause_after(PAUSE_ELEMENT_BYTES);
         *member = (struct member){run.bytes, name_size, size - name_size};
     }
     for (uint32_t i = 0; i < index.count; i++) {
@@ -74,7 +77,8 @@ static void put_members(struct slice run, uint64_t seed, struct buf *out)
 static void put_value(struct slice value, uint64_t seed, struct buf *out)
 {
     if (value.bytes[0] < JSON_TAG_ARRAY) {
-        buf_append_slice(out, value);
+        pause_after(PAUSE_NUMBER_BYTES);
+        pause_append(out, value);
         return;
     }
     const bool is_object = json_tag_is_object(value.bytes[0]);
@@ -93,5 +97,5 @@ static void put_value(struct slice value, uint64_t seed, struct buf *out)
 /* The seed depends on all names, so a client cannot choose names that collide. */
 void json_remove_repeats(struct slice value, struct buf *out)
 {
-    put_value(value, hash_bytes(0, value), out);
+    put_value(value, pause_hash(0, value), out);
 }

@@ -1,6 +1,7 @@
 /* json_store.c -- see json_store.h. */
 #include "kv/json/json_store.h"
 
+#include "base/pause.h"
 #include "kv/json/json_index.h"
 #include "kv/json/json_pack.h"
 
@@ -69,16 +70,17 @@ static void put_run(struct container *document, struct slice run, struct buf *ou
 {
     size_t small = 0; /* bytes at the front that are copied as they are */
     for (uint32_t size; (size = json_value_size(json_after(run, small))) > 0;) {
+        pause_after(PAUSE_NUMBER_BYTES);
         if (size <= JSON_INLINE_BYTES_MAX) {
             small += size;
             continue;
         }
-        buf_append(out, run.bytes, small);
+        pause_append(out, slice_of(run.bytes, small));
         put_large(document, slice_of(run.bytes + small, size), out);
         run = json_after(run, small + size);
         small = 0;
     }
-    buf_append(out, run.bytes, small);
+    pause_append(out, slice_of(run.bytes, small));
 }
 
 struct slice json_store(struct container *document, struct slice values, struct buf *scratch)

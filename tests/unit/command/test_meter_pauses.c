@@ -5,6 +5,10 @@
 #include "base/level.h"
 #include "base/limits.h"
 #include "command/meter.h"
+#include "kv/json/json_change.h"
+#include "kv/json/json_index.h"
+#include "kv/json/json_parse.h"
+#include "kv/json/json_repeats.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/recorder.h"
 #include "lib/unit_text.h"
@@ -148,6 +152,66 @@ UNIT_TEST(meter_pauses, a_t_digest_is_merged_and_reset)
     command_lab_close();
     keyspace_destroy(other);
     buf_deinit(&payload);
+}
+
+static void count_pause(void *unused)
+{
+    (void)unused;
+    pauses++;
+}
+
+/* Whether there were enough pauses since the last call. */
+static bool has_paused(void)
+{
+    const uint32_t count = pauses;
+    pauses = 0;
+    return count >= PAUSES_MIN;
+}
+
+UNIT_TEST(meter_pauses, each_pass_over_a_long_string_or_a_wide_object)
+{
+    enum { COUNT = 100000 };
+    struct pause_scope scope = {.pause = count_pause};
+    struct json_parsed parsed;
+    struct buf text = {0};
+    struct buf packed = {0};
+    struct buf out = {0};
+    (void)pause_enter(&scope);
+    pauses = 0;
+    /* Characters of three bytes lie across the ends of pieces. */
+    for (int is_ascii = 0; is_ascii < 2; is_ascii++) {
+        buf_append_byte(&text, '"');
+        for (int i = 0; i < 5 * COUNT; i++) {
+            buf_append_slice(&text, slice_of_string(is_ascii ? "abc" : "\xe2\x82\xac"));
+        }
+        buf_append_byte(&text, '"');
+        CU_ASSERT(json_parse(buf_slice(&text), &packed, &parsed) && has_paused());
+        CU_ASSERT(slice_equals(json_content(buf_slice(&packed)),
+                               slice_of(buf_slice(&text).bytes + 1, buf_size(&text) - 2)));
+        buf_truncate(&text, buf_size(&text) - 1);
+        buf_append_slice(&text, SLICE_LITERAL("\x82\""));
+        CU_ASSERT_FALSE(json_parse(buf_slice(&text), &packed, &parsed));
+        buf_clear(&text);
+        buf_clear(&packed);
+        pauses = 0;
+    }
+    for (int i = 0; i < COUNT; i++) {
+        char member[32];
+        (void)snprintf(member, sizeof(member), "%c\"%d\":0", i == 0 ? '{' : ',', i);
+        buf_append_slice(&text, slice_of_string(member));
+    }
+    buf_append_byte(&text, '}');
+    CU_ASSERT(json_parse(buf_slice(&text), &packed, &parsed) && has_paused());
+    const struct slice members = json_content(buf_slice(&packed));
+    CU_ASSERT(!json_names_may_repeat(members, COUNT) && has_paused());
+    CU_ASSERT(json_growth(buf_slice(&packed)) > 0 && has_paused());
+    CU_ASSERT(json_index_sort((struct json_walk){0}, members, NULL, &out) && has_paused());
+    json_remove_repeats(buf_slice(&packed), &out);
+    CU_ASSERT(has_paused());
+    (void)pause_enter(NULL);
+    buf_deinit(&text);
+    buf_deinit(&packed);
+    buf_deinit(&out);
 }
 
 static void count_element(void *count, const struct element_change *change)
