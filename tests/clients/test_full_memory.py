@@ -97,3 +97,12 @@ def test_deletions_work_alone_in_transactions_and_in_scripts(new_cluster, shards
     assert client("JSON.MGET", document, missing, ".") == [b'{"a":1}', None]
     assert client.text("SET", cluster.key_in(1), 1).startswith("OOM")
     assert client.text("FLUSHALL") == "OK"
+
+
+def test_level_5_keeps_refusing_a_deleting_patch_in_a_script(new_cluster):
+    cluster = new_cluster(options=["--max-feature-level=5"])
+    client, key = cluster.client(), cluster.key_in(1)
+    client.ask("JSON.SET", key, "$", '{"a":1}')
+    client.ask("CONFIG", "SET", "maxmemory", 1)
+    eventually("it is full", lambda: client.text("JSON.SET", key, "$.a", 1).startswith("OOM"))
+    assert "OOM" in client.text("EVAL", CALL, 1, key, "JSON.MERGE", key, "$", '{"a":null}')
