@@ -193,9 +193,9 @@ static const char *gather(struct session *session, const struct command *command
     struct transaction *transaction = session->transaction;
     struct replica *replica = session->executor->replica;
     uint32_t flags = transaction_flags(session, command, arguments);
-    /* Gathering takes memory, whatever the command is. Other shards judge their own at EXEC. */
-    if (!forward_is_on(session) &&
-        (disk_full_refuses(replica, flags, refusal) || eviction_is_full(replica, refusal))) {
+    /* Other shards judge their own memory and disks at EXEC. */
+    if (!forward_is_on(session) && (disk_full_refuses(replica, flags, refusal) ||
+                                    eviction_refuses(replica, command, flags, refusal))) {
         return refusal;
     }
     uint32_t database = transaction_database(session);

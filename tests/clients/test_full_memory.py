@@ -86,10 +86,7 @@ def test_deletions_work_alone_in_transactions_and_in_scripts(new_cluster, shards
     for (way, name), key in keys.items():
         for line in VALUES[name][1]:
             reply = ways[way](words(line, key, missing))
-            if way == "multi" and shards == 1:  # As in Redis, a full server queues no command.
-                assert reply.startswith("OOM"), (line, reply)
-            else:
-                assert reply and not isinstance(reply, Error), (way, line, reply)
+            assert reply and not isinstance(reply, Error), (way, line, reply)
     for way, line in itertools.product(ways, ADDITIONS):
         assert "OOM" in str(ways[way](["JSON.MERGE", *words(line, document, missing)])), (way, line)
     allowed = "#!lua flags=allow-oom\nreturn redis.call('json.merge', KEYS[1], '$', ARGV[1])"
