@@ -16,6 +16,7 @@ from lib.resp import encode
 from test_import_files import Rig
 
 DOUBT, UNREPEATABLE = "--json-version", "import an RDB file"
+CREATION = "json-auto-create-deep-paths: import an RDB file"
 TAGGED = [{"tags": [1]}, {"tags": [1, 2]}, {"tags": []}]
 LARGE = 2**63 + 4096
 SOURCES = ["7.4.2", "8.0.2", "8.2.2", "8.8.0", None]
@@ -44,7 +45,7 @@ CASES = [
     ([2**63 - 1], "JSON.NUMINCRBY $[0] 1", ["numeric overflow"] * 5),
     ([2], "JSON.NUMPOWBY $[0] -1", [UNREPEATABLE] * 5),
     ([2, 2.0], "JSON.NUMPOWBY $[0] 2; JSON.NUMPOWBY $[1] -1", [[4, 0.5]] * 5),
-    ({}, "JSON.MSET $.no.n 1 OTHER $ 1 KEY $.n 2", [{"n": 2}] * 5),
+    ({}, "JSON.MSET $.no.n 1 OTHER $ 1 KEY $.n 2", [{"n": 2}] * 4 + [CREATION]),
     ({"a": [1]}, "JSON.MSET $.a [] OTHER $ 1 KEY $.a[0] 2", [{"a": []}] * 5),
     ({"a": {"n": 1}}, 'JSON.MSET $.a {"n":2} OTHER $ 1 KEY $.a.n 3', [{"a": {"n": 3}}] * 5),
     ({}, "JSON.MSET $.a {} OTHER $ 1 KEY $.a.n 2", [UNREPEATABLE] * 5),
@@ -65,6 +66,23 @@ EMPTYING = ("JSON.SET d $ [1]", "JSON.DEL d $[0]")
 @pytest.fixture
 def rig(cluster, tmp_path):
     return Rig(cluster, tmp_path)
+
+
+@pytest.fixture
+def old(new_cluster, tmp_path):
+    return Rig(new_cluster(options=["--max-feature-level=5"]), tmp_path)
+
+
+def check(rig, version, document, line, wanted, note=""):
+    """Imports one command for a document. wanted is the result, or a part of the error."""
+    first = [] if document is None else [["JSON.SET", "d", "$", json.dumps(document)]]
+    data = preamble(version) + aof(*first, line.replace(" ", " d ", 1))
+    rig.empty()
+    if isinstance(wanted, str):
+        rig.load(data, 1, wanted)
+    else:
+        rig.load(data, 0, note)
+        assert json.loads(rig("JSON.GET", "d") or "null") == wanted, (version, line)
 
 
 def preamble(version: str | None, name: bytes = b"redis-ver") -> bytes:
@@ -169,10 +187,75 @@ def test_the_version_comes_from_the_base_or_the_option(rig):
     rig.load(preamble("7.4.2") + aof(EMPTYING[0], "JSON.DEL d $[?(@==1)]"), 0, "before 2.8.18")
 
 
-def test_a_cluster_at_level_5_refuses_what_it_cannot_replay(new_cluster, tmp_path):
-    old = Rig(new_cluster(options=["--max-feature-level=5"]), tmp_path)
-    old.load(preamble("8.2.2") + aof(*EMPTYING), 1, "upgrade all nodes")
-    old.empty()
+@pytest.mark.parametrize("level", [5, 6])
+def test_a_command_fails_if_the_source_may_have_created_its_path(new_cluster, tmp_path, level):
+    rig = Rig(new_cluster(options=[f"--max-feature-level={level}"]), tmp_path)
+    some = {"p": {"n": 1}, "q": {}}
+    for version in ("8.12.0", None):
+        for document, line, wanted in (
+                ({"a": {}}, "JSON.SET $.a.b.c 5", CREATION),
+                ({}, 'JSON.MERGE a["b.c"] 5', CREATION),
+                ({}, "JSON.MSET $.x 1 d .a.b 5", CREATION),
+                (None, "JSON.SET $.a 5", CREATION),
+                ({}, "JSON.NUMINCRBY $.a 5", CREATION),
+                ([{}], 'JSON.STRAPPEND $[0].a "x"', CREATION),
+                ({}, "JSON.ARRAPPEND $.a.b 5", CREATION),
+                ({}, "JSON.ARRINSERT $.a 0 5", CREATION),
+                (some, "JSON.SET $.*.n 5", CREATION),
+                (some, "JSON.SET $.*.n 5 NX", CREATION),
+                ({"p": {"n": 1}}, "JSON.NUMINCRBY $..n 5", CREATION),
+                ({"n": {}}, "JSON.MERGE $..n {}", CREATION),
+                ({"a": {}}, "JSON.SET $.a.b 5", {"a": {"b": 5}}),
+                ({"a": 3}, "JSON.MSET $.a.b.c 5 d $.x 1", {"a": 3, "x": 1}),
+                (some, "JSON.SET $.*.n 5 XX", {"p": {"n": 5}, "q": {}}),
+                (some, "JSON.NUMMULTBY $.*.n 5", {"p": {"n": 5}, "q": {}}),
+                ([{"n": [1]}, {}], "JSON.ARRINSERT $.*.n 1 5", [{"n": [1, 5]}, {}]),
+                ([{"n": 1}, 2, {}], "JSON.NUMINCRBY $[:2].n 5", [{"n": 6}, 2, {}]),
+                ([{"n": 1}, {}], "JSON.SET $[?(@.n==1)].n 5", [{"n": 5}, {}]),
+                ({"n": 1, "p": {"n": 2}}, "JSON.NUMINCRBY ..n 1", {"n": 2, "p": {"n": 3}})):
+            check(rig, version, document, line, wanted)
+    check(rig, "8.12.0", {"a": {"b": {"c": 1}}}, "JSON.MSET $.a {} d $.a.b.c 5", CREATION)
+    check(rig, "255.255.255", some, "JSON.SET $.*.n 5", CREATION)
+    check(rig, "8.10.0", some, "JSON.SET $.*.n 5", {"p": {"n": 5}, "q": {}})
+    if level == 6:  # Nothing is created within a value that is replaced.
+        check(rig, "8.12.0", {"n": {"x": {}}}, "JSON.SET $..n 5", {"n": 5})
+        check(rig, "8.12.0", {"n": {"x": {}}}, "JSON.MERGE $..n 5", {"n": 5})
+
+
+def test_an_unknown_version_may_have_had_the_early_filters(rig):
+    check(rig, None, [{"a": 1}, {"a": 2}, {}], "JSON.DEL $[?(@.a!=1)]", DOUBT)
+    check(rig, None, [{"a": 1}, [{"a": 1}]], "JSON.DEL $[?(@.a==1)]", DOUBT)
+    check(rig, None, [{"a": 1}, {"a": 2}], "JSON.DEL $[?(@.a!=1)]", [{"a": 1}])
+    # The early filters select nothing here, so such a source would not have recorded the command.
+    check(rig, None, {"x": {"a": 1}, "y": 2}, "JSON.DEL $[?(@.a==1)]", {"y": 2})
+    check(rig, None, [1, 2], "JSON.DEL $[?(@>1)]", [1], "2.4.3 or later; name its version with --json-version")
+
+
+def test_a_cluster_at_level_5_takes_what_has_a_certain_result(old):
+    rows, upgrade = [{"a": 1}, {"a": 2}], "upgrade all nodes"
+    # A document, a command, and the results for Redis 8.8 and for an unknown version.
+    for document, line, *results in (
+            ({"a": 1, "b": 2}, "JSON.DEL $.a", {"b": 2}, {"b": 2}),
+            ({"a": 1}, "JSON.FORGET a", None, upgrade),
+            ([1, 2], "JSON.DEL $[0,1]", None, upgrade),
+            ([], "JSON.DEL $[0]", [], []),
+            ([1, 2, 3], "JSON.DEL $[?(@>1)]", [1], [1]),
+            ([0] * 12, "JSON.DEL $[1:]", [0], upgrade),
+            ({"a": 0, "ab": 0, "c": 1}, "JSON.SET $[?(@==0)] 2", {"a": 2, "ab": 2, "c": 1}, upgrade),
+            ([rows, 3], "JSON.DEL $.*[?(@.a==1||@.b)]", [rows[1:], 3], [rows[1:], 3]),
+            ([rows, 3], "JSON.NUMINCRBY $.*[?(@.a!=1)].a 1", *[[[{"a": 1}, {"a": 3}], 3]] * 2),
+            ([1, [5]], "JSON.DEL $..[?(@>4)]", [1, []], upgrade),
+            ([rows, 3], "JSON.DEL $.*[?(@.a!=1)]", upgrade, upgrade),
+            ([[1], 3], "JSON.NUMINCRBY $.*[0,?(@>1)] 1", upgrade, upgrade),
+            ([1, [5]], "JSON.NUMINCRBY $..[?(@>4)] 1", upgrade, upgrade),
+            (TAGGED, "JSON.DEL $[?(@.tags[*]==1)]", upgrade, upgrade),
+            ([1, 2, 3], "JSON.DEL $[0,0]", upgrade, upgrade),
+            ([1, 2], "JSON.DEL $[-3]", upgrade, upgrade)):
+        for version, wanted in zip(("8.8.0", None), results):
+            check(old, version, document, line, wanted)
+
+
+def test_a_cluster_at_level_5_refuses_what_it_cannot_replay(old):
     old.load(preamble("7.4.2") + aof(EMPTYING[0], "JSON.DEL d $[?(@==1)]"))
     assert old("JSON.GET", "d") == b"[]"
     old.write("clear", aof(EMPTYING[0], "JSON.CLEAR d $.*"))
@@ -189,22 +272,26 @@ class Source(socketserver.StreamRequestHandler):
             words = [self.rfile.read(int(self.rfile.readline()[1:]) + 2)[:-2] for _ in range(int(line[1:]))]
             if words[0] == b"PSYNC":
                 self.wfile.write(b"+FULLRESYNC %s 0\r\n$%d\r\n%s%s" % (b"1" * 40, len(dump), dump, self.server.commands))
+            elif words[0] == b"CONFIG" and words[2].startswith(b"json"):
+                self.wfile.write(encode(words[2], "no"))
             elif words[:2] != [b"REPLCONF", b"ACK"]:
                 self.wfile.write(encode(info)[4:] if words[0] == b"INFO" else b"+OK\r\n")
 
 
 @pytest.mark.parametrize("version, wanted", [(20808, [b"[]", b"[[7]]"]), (20819, [b"[]", b"[[6]]"]),
-                                             (80201, [None, b"[[7]]"])])
+                                             (80201, [None, b"[[7]]"]), (81200, [None, b"[[6]]"])])
 def test_a_running_source_reports_its_module(rig, version, wanted):
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Source) as server:
         server.version, server.daemon_threads = version, True
-        server.commands = aof(*EMPTYING, "JSON.SET n $ [[5]]", "JSON.NUMINCRBY n $..[?(@>4)] 1")
+        server.commands = aof(*EMPTYING, "JSON.SET n $ [[5]]", "JSON.NUMINCRBY n $..[?(@>4)] 1",
+                              'JSON.SET m $ [{"a":1},{}]', "JSON.SET m $.*.a 2")
+        wanted = [*wanted, b'[{"a":2},{}]']
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         process = subprocess.Popen(
             [rig.cluster.build / "quorumctl", "import", f"redis://127.0.0.1:{server.server_address[1]}",
              "-p", str(rig.cluster.nodes[-1].port)], stdin=subprocess.DEVNULL, env=environment())
         try:
-            wait_until("the changes arrive", lambda: rig("JSON.MGET", "d", "n", ".") == wanted)
+            wait_until("the changes arrive", lambda: rig("JSON.MGET", "d", "n", "m", ".") == wanted)
         finally:
             process.terminate()
             process.wait()

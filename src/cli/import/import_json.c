@@ -7,6 +7,8 @@
 
 #include "base/level.h"
 #include "base/number.h"
+#include "cli/ctl_reply.h"
+#include "cli/import/import_json_guard.h"
 #include "cli/import/import_rdb.h"
 #include "command/json/json_path.h"
 
@@ -16,6 +18,7 @@
 
 enum { FILTERS = QUIRK_OLD_FILTERS, PREFIXES = QUIRK_SKIPS_PREFIXED, ROOT = QUIRK_TAKES_ROOT };
 enum { EARLY = QUIRK_EARLY_FILTERS, CLEARING = QUIRK_KEEPS_NUMBERS | QUIRK_CLEARS_SCALARS };
+enum { CREATION = QUIRK_NO_MISSING_NAMES };
 
 /* A row holds from its version until that of the next one. */
 struct era {
@@ -94,6 +97,18 @@ static const struct era redis_eras[] = {
 };
 /* clang-format on */
 
+static bool is_unknown(const struct import_json *json)
+{
+    return json->origin == IMPORT_JSON_REDIS && json->version == 0;
+}
+
+/* Redis 8.12 added json-auto-create-deep-paths. Its release candidates have the version 8.11. */
+static bool may_create_paths(const struct import_json *json)
+{
+    return (json->origin == IMPORT_JSON_REDIS || json->origin == IMPORT_JSON_MODULE) &&
+           (is_unknown(json) || json->version >= VERSION(8, 11, 0)) && !json->keeps_paths;
+}
+
 /* All quirks of the source, whatever the command. */
 static struct era find_era(const struct import_json *json)
 {
@@ -117,7 +132,7 @@ static struct era find_era(const struct import_json *json)
 
 struct import_json import_json_of(struct slice dump, uint32_t module_version, uint64_t level)
 {
-    struct import_json json = {IMPORT_JSON_MODULE, module_version, level, .is_asked = true};
+    struct import_json json = {IMPORT_JSON_MODULE, module_version, level, .is_named = true};
     if (module_version == 0) {
         struct import_rdb rdb;
         struct import_rdb_item item;
@@ -135,13 +150,16 @@ struct import_json import_json_of(struct slice dump, uint32_t module_version, ui
 bool import_json_prepare(struct import_json *json, struct import_control *control)
 {
     static const char module[] = "module:name=ReJSON,ver=";
+    static const char option[] = "json-auto-create-deep-paths";
     if (json->is_asked) {
         return true;
     }
     struct import_pipeline query = {.count = 0};
     (void)import_pipeline_begin(&query, "INFO", 0);
-    json->is_asked = import_control_query(control, &query);
-    const char *info = json->is_asked && query.replies[0]->str != NULL ? query.replies[0]->str : "";
+    json->is_asked = json->is_named || import_control_query(control, &query);
+    const char *info = json->is_asked && !json->is_named && query.replies[0]->str != NULL
+                           ? query.replies[0]->str
+                           : "";
     const char *line = strstr(info, module);
     if (strstr(info, "\nraft_") != NULL) {
         json->origin = IMPORT_JSON_QUORUM;
@@ -151,6 +169,15 @@ bool import_json_prepare(struct import_json *json, struct import_control *contro
         json->version = (uint32_t)VERSION(number / 10000 % 100, number / 100 % 100, number % 100);
     }
     import_pipeline_clear(&query);
+    if (json->is_asked && may_create_paths(json)) {
+        (void)import_pipeline_begin(&query, "CONFIG", 2);
+        import_pipeline_add_text(&query, "GET");
+        import_pipeline_add_text(&query, option);
+        json->is_asked = import_control_query(control, &query);
+        const redisReply *value = json->is_asked ? ctl_reply_field(query.replies[0], option) : NULL;
+        json->keeps_paths = value != NULL && slice_is_word(import_reply_text(value), "no");
+        import_pipeline_clear(&query);
+    }
     return json->is_asked;
 }
 
@@ -190,7 +217,10 @@ struct adaptation {
     struct era era;
     uint32_t concerns; /* the quirks that can matter for it */
     bool is_mset;
+    bool assigns;    /* it adds the last name of a static path */
+    bool may_create; /* json-auto-create-deep-paths may have applied to it */
     struct buf *storage;
+    struct buf *guards;
     struct import_json_remarks remarks;
 };
 
@@ -218,17 +248,34 @@ static uint32_t find_concerns(const struct json_path *path, uint32_t of_command)
     return concerns;
 }
 
-/* A cluster at an earlier level always runs commands much as RedisJSON 2.8.8 does. */
-static void judge_without_replay(struct adaptation *adaptation, uint32_t concerns)
+#define NOTE_LEVEL_5                                                                               \
+    "a cluster before 0.5.0 may run JSON commands differently from the source; compare the "       \
+    "documents, or import an RDB file"
+#define NOTE_UNKNOWN                                                                               \
+    "some JSON filters are replayed on the assumption that the source had RedisJSON 2.4.3 or "     \
+    "later; name its version with --json-version"
+
+/* A cluster at an earlier level always runs commands much as RedisJSON 2.8.8 does. Returns the
+ * quirks that a guard has to look for. */
+static uint32_t judge_without_replay(struct adaptation *adaptation, const struct json_path *path,
+                                     uint32_t concerns)
 {
     const struct era *era = &adaptation->era;
-    if ((concerns & ROOT & (era->quirks | era->doubts)) != 0 ||
-        (concerns & ((FILTERS & ~era->quirks) | (CLEARING & era->quirks))) != 0) {
-        adaptation->remarks.obstacle = "the source may have run this JSON command differently, and "
-                                       "the cluster cannot replay it: upgrade all nodes to 0.5.0";
+    const uint32_t possible = concerns & (era->quirks | era->doubts);
+    const bool has_new_filters = (concerns & FILTERS & ~era->quirks) != 0;
+    const bool is_newer = has_new_filters || (possible & ROOT) != 0;
+    const bool ignores_repeats =
+        (adaptation->concerns & (PREFIXES | CLEARING)) != 0 && (possible & FILTERS) == 0;
+    if ((concerns & CLEARING & era->quirks) != 0 ||
+        (has_new_filters && import_json_filters_differ(path, ignores_repeats)) ||
+        (is_newer && ((possible & QUIRK_RAW_LITERALS) != 0 ||
+                      import_json_indexes_differ(path, (possible & ROOT) != 0)))) {
+        adaptation->remarks.obstacle = IMPORT_JSON_UPGRADE;
     }
-    adaptation->remarks.note = "a cluster before 0.5.0 may run JSON commands differently from the "
-                               "source; compare the documents, or import an RDB file";
+    adaptation->remarks.note = is_unknown(adaptation->json) && (concerns & EARLY) != 0
+                                   ? NOTE_LEVEL_5 "; " NOTE_UNKNOWN
+                                   : NOTE_LEVEL_5;
+    return is_newer ? possible & (ROOT | PREFIXES) : 0;
 }
 
 /* Whether QUIRK_EARLY_FILTERS describes all that RedisJSON before 2.4.3 did with a condition. It
@@ -268,6 +315,19 @@ static uint32_t find_misread_escapes(const struct import_json *json)
                                               : PATH_ESCAPE_JSON | PATH_ESCAPE_QUOTE;
 }
 
+static bool has_simple_filters(const struct json_path *path)
+{
+    /* The earlier library did not unescape a backslash. */
+    const bool has_backslash = memmem(path->text.bytes, path->text.size, "\\\\", 2) != NULL;
+    for (uint32_t i = 1; i < path->count; i++) {
+        if (path->nodes[i].kind == PATH_FILTER &&
+            (has_backslash || !is_simple(path->nodes, path->nodes[i].child, true))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* NULL, or why the source may have read the path in a way that the cluster cannot replay. */
 static const char *find_misreading(const struct adaptation *adaptation,
                                    const struct json_path *path)
@@ -277,43 +337,47 @@ static const char *find_misreading(const struct adaptation *adaptation,
         (misread != 0 && path->literal_escapes == (PATH_ESCAPE_JSON | PATH_ESCAPE_QUOTE))) {
         return "RedisJSON may have read the escapes in this path differently: " JSON_REPLAY_REMEDY;
     }
-    bool has_backslash = false; /* which the earlier library did not unescape */
-    for (size_t i = 1; i < path->text.size; i++) {
-        has_backslash |= path->text.bytes[i - 1] == '\\' && path->text.bytes[i] == '\\';
-    }
-    for (uint32_t i = 1; i < path->count && (adaptation->era.doubts & EARLY) != 0; i++) {
-        if (path->nodes[i].kind == PATH_FILTER &&
-            (has_backslash || !is_simple(path->nodes, path->nodes[i].child, true))) {
-            return "RedisJSON before 2.4.3 has other filters: name a later version with "
-                   "--json-version, or " JSON_REPLAY_REMEDY;
-        }
-    }
-    return NULL;
+    return (adaptation->era.doubts & EARLY) != 0 && !has_simple_filters(path)
+               ? "RedisJSON before 2.4.3 has other filters: name a later version with "
+                 "--json-version, or " JSON_REPLAY_REMEDY
+               : NULL;
 }
 
-static void adapt_path(struct adaptation *adaptation, struct slice *text)
+static void adapt_path(struct adaptation *adaptation, const struct json_path *path,
+                       struct slice *text)
 {
     const struct import_json *json = adaptation->json;
-    struct json_path path;
-    const bool is_valid = json_path_compile(&path, *text, LEVEL_MODULE_TYPES);
-    const bool may_be_raw = (path.literal_escapes & find_misread_escapes(json)) != 0;
-    const uint32_t concerns = is_valid ? find_concerns(&path, adaptation->concerns) |
-                                             (may_be_raw ? QUIRK_RAW_LITERALS : 0)
-                                       : 0;
-    const char *misreading = is_valid ? find_misreading(adaptation, &path) : NULL;
-    json_path_deinit(&path);
+    const char *misreading = find_misreading(adaptation, path);
     if (misreading != NULL) {
         adaptation->remarks.obstacle = misreading;
         return;
     }
-    const uint32_t quirks = adaptation->era.quirks & concerns;
-    const uint32_t doubts = adaptation->era.doubts & concerns;
-    if ((quirks | doubts) == 0 && (!is_valid || !adaptation->is_mset || json_path_is_root(*text))) {
+    const bool may_be_raw = (path->literal_escapes & find_misread_escapes(json)) != 0;
+    const uint32_t concerns =
+        find_concerns(path, adaptation->concerns) | (may_be_raw ? QUIRK_RAW_LITERALS : 0);
+    const bool adds_last = adaptation->assigns && path->is_static;
+    const uint32_t creation =
+        adaptation->may_create && json_path_count_last_names(path) > adds_last ? CREATION : 0;
+    uint32_t quirks = adaptation->era.quirks & concerns;
+    uint32_t doubts = adaptation->era.doubts & concerns;
+    const bool differs = (quirks | doubts) != 0 || (adaptation->is_mset && path->count > 1);
+    if (json->level < LEVEL_EXACT_JSON) {
+        const struct import_json_guard guard = {
+            text[-1], *text,
+            creation | (differs ? judge_without_replay(adaptation, path, concerns) : 0),
+            (quirks & ROOT) != 0, adds_last};
+        buf_append(adaptation->guards, &guard, guard.quirks != 0 ? sizeof(guard) : 0);
         return;
     }
-    if (json->level < LEVEL_EXACT_JSON) {
-        judge_without_replay(adaptation, concerns);
+    if (!differs && creation == 0) {
         return;
+    }
+    quirks |= creation;
+    if (is_unknown(json) && (concerns & EARLY) != 0 && has_simple_filters(path)) {
+        doubts |= EARLY | (quirks & QUIRK_REPEATS);
+        quirks &= ~doubts;
+    } else if (is_unknown(json) && (concerns & EARLY) != 0) {
+        adaptation->remarks.note = NOTE_UNKNOWN;
     }
     if ((quirks & FILTERS) != 0 && json->origin == IMPORT_JSON_REDIS &&
         json->version < VERSION(7, 9, 0)) {
@@ -352,8 +416,26 @@ static bool keeps_indexes(const struct slice *words, uint32_t count, uint32_t pa
                : slice_is_word(words[0], "json.arrtrim") && slice_is_word(words[3], "0");
 }
 
+/* Whether json-auto-create-deep-paths applies to a command with these arguments. */
+static bool creates_paths(const struct slice *words, uint32_t count)
+{
+    if (slice_is_word(words[0], "json.set")) {
+        while (count > 4 && !slice_is_word(words[count - 1], "xx")) {
+            count--;
+        }
+        return count == 4;
+    }
+    int64_t index;
+    return slice_is_word(words[0], "json.mset") || slice_is_word(words[0], "json.merge") ||
+           slice_is_word(words[0], "json.numincrby") || slice_is_word(words[0], "json.strappend") ||
+           slice_is_word(words[0], "json.arrappend") ||
+           (slice_is_word(words[0], "json.arrinsert") &&
+            (!number_parse_int64(words[3], &index) || index == 0));
+}
+
 struct import_json_remarks import_json_adapt(const struct import_json *json, struct slice *words,
-                                             uint32_t count, struct buf *storage)
+                                             uint32_t count, struct buf *storage,
+                                             struct buf *guards)
 {
     const struct writer *writer = writers;
     const struct writer *end = writers + sizeof(writers) / sizeof(writers[0]);
@@ -363,8 +445,15 @@ struct import_json_remarks import_json_adapt(const struct import_json *json, str
     if (writer == end || count < writer->count_min || json->origin == IMPORT_JSON_QUORUM) {
         return (struct import_json_remarks){NULL, NULL};
     }
-    struct adaptation adaptation = {json, find_era(json), writer->quirks,
-                                    slice_is_word(words[0], "json.mset"), .storage = storage};
+    struct adaptation adaptation = {
+        json,
+        find_era(json),
+        writer->quirks,
+        slice_is_word(words[0], "json.mset"),
+        .assigns = writer->quirks == PREFIXES || slice_is_word(words[0], "json.merge"),
+        .may_create = may_create_paths(json) && creates_paths(words, count),
+        .storage = storage,
+        .guards = guards};
     const bool has_format =
         count > 3 && slice_is_word(words[0], "json.arrpop") && slice_is_word(words[2], "format");
     const uint32_t first = has_format ? 4 : 2;
@@ -385,7 +474,11 @@ struct import_json_remarks import_json_adapt(const struct import_json *json, str
         adaptation.era.quirks &= ~(uint32_t)PREFIXES;
     }
     for (uint32_t i = first; i < count; i += step) {
-        adapt_path(&adaptation, &words[i]);
+        struct json_path path;
+        if (json_path_compile(&path, words[i], LEVEL_MODULE_TYPES)) {
+            adapt_path(&adaptation, &path, &words[i]);
+        }
+        json_path_deinit(&path);
     }
     return adaptation.remarks;
 }

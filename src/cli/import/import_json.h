@@ -24,13 +24,15 @@ struct import_json {
     uint32_t version; /* as in base/redis_version.h; 0: unknown */
     uint64_t level;   /* of the cluster */
     bool is_asked;    /* the running source */
+    bool is_named;    /* the version, by the user */
+    bool keeps_paths; /* the source reports json-auto-create-deep-paths as no */
 };
 
 /* For the commands that follow an RDB file, which may be empty. module_version is 0 unless the user
  * has named it. */
 struct import_json import_json_of(struct slice dump, uint32_t module_version, uint64_t level);
 
-/* Asks a running source for its module, unless that is known. False: the connection has failed, and
+/* Asks a running source once for its module and its options. False: the connection has failed, and
  * that was printed. */
 bool import_json_prepare(struct import_json *json, struct import_control *control);
 
@@ -40,8 +42,10 @@ struct import_json_remarks {
     const char *obstacle; /* why the command must not be sent */
 };
 
-/* Replaces some of the words of a JSON command. New words lie in storage, which must be empty. */
+/* Replaces some of the words of a JSON command. New words lie in storage, which must be empty.
+ * Below feature level 6, it appends a struct import_json_guard to guards for some paths. */
 struct import_json_remarks import_json_adapt(const struct import_json *json, struct slice *words,
-                                             uint32_t count, struct buf *storage);
+                                             uint32_t count, struct buf *storage,
+                                             struct buf *guards);
 
 #endif

@@ -14,6 +14,7 @@
 #include "base/number.h"
 #include "cli/import/import_search.h"
 #include "cli/import/import_shards.h"
+#include "command/json/json_path.h"
 #include "wire/reply_reader.h"
 #include "wire/resp_parser.h"
 
@@ -288,10 +289,16 @@ static void note_refusal(struct import_target *target, uint32_t number, const ch
         struct slice verb = command.arguments[0];
         bool is_group = slice_is_word(verb, "xgroup") && command.arguments_count > 2;
         is_code = slice_is_word(verb, "function") || slice_is_word(verb, "script");
-        name = command.arguments[is_group ? 2 : command.arguments_count > 1];
+        const bool has_key = slice_is_word(verb, "eval") && command.arguments_count > 3 &&
+                             slice_is_word(command.arguments[2], "1");
+        name = command.arguments[has_key ? 3 : is_group ? 2 : command.arguments_count > 1];
+        /* The source has recorded the command, so it did not give these errors itself. */
+        const bool may_be_created = strstr(error, "must be created at the root") != NULL ||
+                                    strstr(error, "wrong static path") != NULL;
         if (!slice_is_word(verb, "restore")) {
-            (void)snprintf(reason, sizeof(reason), "%.*s: %s",
-                           (int)(verb.size > 32 ? 32 : verb.size), (const char *)verb.bytes, error);
+            (void)snprintf(reason, sizeof(reason), "%.*s: %s%s",
+                           (int)(verb.size > 32 ? 32 : verb.size), (const char *)verb.bytes, error,
+                           may_be_created ? "; " JSON_REPLAY_CREATION : "");
         }
     }
     uint64_t database = target->commands[number].database;

@@ -75,13 +75,15 @@ enum path_quirk {
     QUIRK_KEEPS_NUMBERS = 4096,
     /* JSON.CLEAR also empties strings, and makes booleans false. */
     QUIRK_CLEARS_SCALARS = 8192,
+    /* The search fails if json-auto-create-deep-paths would have added a member to an object. */
+    QUIRK_NO_MISSING_NAMES = 16384,
 
-    QUIRKS_ALL = 16383,
+    QUIRKS_ALL = 32767,
     QUIRKS_OF_LEVEL_5 = QUIRK_OLD_FILTERS | QUIRK_OLD_COMPARISONS | QUIRK_REPEATS,
 };
 
 #define JSON_PATH_REPLAY ";replay="
-#define JSON_PATH_REPLAY_BYTES sizeof(JSON_PATH_REPLAY "16383,16383")
+#define JSON_PATH_REPLAY_BYTES sizeof(JSON_PATH_REPLAY "32767,32767")
 
 /* A value as filters compare it. */
 struct path_scalar {
@@ -165,6 +167,16 @@ static inline const struct path_node *json_path_last(const struct json_path *pat
     return &path->nodes[path->count - 1];
 }
 
+/* The number of single names at the end of a path. They are its last nodes. */
+static inline uint32_t json_path_count_last_names(const struct json_path *path)
+{
+    uint32_t count = 0;
+    for (uint32_t i = path->nodes[0].next; i != 0; i = path->nodes[i].next) {
+        count = path->nodes[i].kind == PATH_NAME && path->nodes[i].sibling == 0 ? count + 1 : 0;
+    }
+    return count;
+}
+
 /* A match, and the way to it. */
 struct json_trail {
     const struct json_trail *parent; /* NULL at the root, whose child has only a value */
@@ -177,7 +189,7 @@ typedef bool json_visitor(void *argument, const struct json_trail *match);
 
 struct json_search {
     const struct json_path *path;
-    bool finds_parent;                     /* of a static path: its last selector is left out */
+    uint32_t left_out;                     /* single names or indexes at the end of the path */
     const struct command_context *context; /* only its meter and command, which may be NULL */
     json_visitor *visit;
     void *argument;
@@ -213,5 +225,7 @@ bool json_match_sum_add(void *argument, const struct json_trail *match);
 
 /* Ends the errors of replayed commands. */
 #define JSON_REPLAY_REMEDY "import an RDB file that was saved after this command"
+#define JSON_REPLAY_CREATION                                                                       \
+    "the source may have created this path with json-auto-create-deep-paths: " JSON_REPLAY_REMEDY
 
 #endif

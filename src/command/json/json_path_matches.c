@@ -203,8 +203,7 @@ static bool sift_match(void *argument, const struct json_trail *match)
 static const char *sift(const struct json_search *search, struct json_node root, uint32_t quirks)
 {
     struct sieve sieve = {.search = search, .quirks = quirks};
-    struct json_search all = {search->path, search->finds_parent, search->context, note_route,
-                              &sieve};
+    struct json_search all = {search->path, search->left_out, search->context, note_route, &sieve};
     const char *error =
         (quirks & QUIRK_SKIPS_PREFIXED) != 0 ? json_path_walk(&all, root, quirks) : NULL;
     all.visit = sift_match;
@@ -218,6 +217,64 @@ static const char *sift(const struct json_search *search, struct json_node root,
     set_deinit(&sieve.routes);
     buf_deinit(&sieve.route);
     return error;
+}
+
+/* ---- Paths that the source may have created ---- */
+
+struct creation {
+    const struct json_search *search;
+    uint32_t names;             /* at the end of the path */
+    bool adds_last;             /* the command adds the last name even without the option */
+    struct number_set replaced; /* nothing is created within these values */
+    bool is_found;
+};
+
+static bool note_replaced(void *argument, const struct json_trail *match)
+{
+    struct creation *creation = argument;
+    return set_has(&creation->replaced, identity_of(match)) ||
+           set_add(&creation->replaced, identity_of(match), creation->search->context);
+}
+
+/* Follows the last names from a match of the rest of the path. */
+static bool follow_names(void *argument, const struct json_trail *match)
+{
+    struct creation *creation = argument;
+    const struct json_path *path = creation->search->path;
+    struct json_trail at = *match;
+    bool is_open = true;
+    for (const struct json_trail *step = match; step != NULL && is_open; step = step->parent) {
+        is_open = !set_has(&creation->replaced, identity_of(step));
+    }
+    uint64_t steps = MATCH_STEPS * (uint64_t)at.child.value.depth;
+    for (uint32_t i = path->count - creation->names;
+         is_open && i + creation->adds_last < path->count && json_is(at.child.value, JSON_OBJECTS);
+         i++) {
+        steps += json_lookup_steps(at.child.value) + path->nodes[i].name.size / METER_BYTES_A_STEP;
+        creation->is_found = !json_find(at.child.value, path->nodes[i].name, &at.child);
+        is_open = !creation->is_found && !set_has(&creation->replaced, identity_of(&at));
+    }
+    return command_spend(creation->search->context, steps) && !creation->is_found;
+}
+
+static const char *find_creation(const struct json_search *search, struct json_node root)
+{
+    const struct command_context *context = search->context;
+    const struct json_path *path = search->path;
+    const bool sets =
+        context->command->id == COMMAND_JSON_SET || context->command->id == COMMAND_JSON_MSET;
+    const bool merges = context->command->id == COMMAND_JSON_MERGE;
+    const bool replaces = sets || (merges && context->arguments[3].bytes[0] > ' ' &&
+                                   context->arguments[3].bytes[0] != '{');
+    struct creation creation = {search, json_path_count_last_names(path),
+                                .adds_last = (sets || merges) && path->is_static};
+    struct json_search walk = {path, 0, context, note_replaced, &creation};
+    const char *error =
+        replaces && !path->is_static ? json_path_walk(&walk, root, path->quirks) : NULL;
+    walk = (struct json_search){path, creation.names, context, follow_names, &creation};
+    error = error != NULL ? error : json_path_walk(&walk, root, path->quirks);
+    set_deinit(&creation.replaced);
+    return creation.is_found ? "ERR " JSON_REPLAY_CREATION : error;
 }
 
 /* ---- Doubts ---- */
@@ -236,15 +293,16 @@ const char *json_path_compare_matches(const struct json_search *search, struct j
     uint64_t first = 0;
     for (uint32_t subset = 0, is_last = path->doubts == 0; error == NULL && !is_last;) {
         struct json_match_sum sum = {search->context, 0};
-        const struct json_search trial = {path, search->finds_parent, search->context,
+        const struct json_search trial = {path, search->left_out, search->context,
                                           json_match_sum_add, &sum};
         error = sift(&trial, root, path->quirks | subset);
         if (command_is_stopped(search->context)) {
             return NULL;
         }
         first = subset == 0 ? sum.hash : first;
-        /* A version that keeps numbers has not recorded a JSON.CLEAR of nothing else. */
-        const bool is_excluded = (subset & QUIRK_KEEPS_NUMBERS) != 0 && sum.hash == 0;
+        /* An early version has not recorded a command for which it found nothing to change. */
+        const bool is_excluded =
+            (subset & (QUIRK_KEEPS_NUMBERS | QUIRK_EARLY_FILTERS)) != 0 && sum.hash == 0;
         error = subset != 0 && (error != NULL || (sum.hash != first && !is_excluded)) ? ERROR_DOUBT
                                                                                       : error;
         subset = next_subset(subset, path->doubts);
@@ -258,7 +316,8 @@ static bool try_quirks(const struct command_context *context, const struct json_
                        uint32_t quirks, uint64_t *out)
 {
     char suffix[JSON_PATH_REPLAY_BYTES];
-    (void)snprintf(suffix, sizeof(suffix), JSON_PATH_REPLAY "%u,0", quirks & QUIRKS_ALL);
+    (void)snprintf(suffix, sizeof(suffix), JSON_PATH_REPLAY "%u,0",
+                   quirks & (QUIRKS_ALL - QUIRK_NO_MISSING_NAMES));
     struct buf text = {0};
     buf_append_slice(&text, path->text);
     buf_append_slice(&text, slice_of_string(suffix));
@@ -315,5 +374,9 @@ const char *json_path_search(const struct json_search *search, struct json_node 
         command != NULL && command->class == COMMAND_CLASS_WRITE &&
         (path->is_replayed ||
          (path->may_repeat && (path->quirks & QUIRK_REPEATS) == 0 && !is_deletion(command)));
-    return (needs_sieve ? sift : json_path_walk)(search, root, path->quirks);
+    const char *error = needs_sieve && (path->quirks & QUIRK_NO_MISSING_NAMES) != 0
+                            ? find_creation(search, root)
+                            : NULL;
+    return error != NULL ? error
+                         : (needs_sieve ? sift : json_path_walk)(search, root, path->quirks);
 }

@@ -569,7 +569,8 @@ const char *json_path_walk(const struct json_search *search, struct json_node ro
         .root = root,
         .quirks = quirks,
         .steps_left = FREE_STEPS + json_size(root) * (BYTE_STEPS + NODE_BYTE_STEPS * path->count)};
-    const struct walk walk = {&evaluation, search->finds_parent ? path->count - 1 : 0,
+    const struct walk walk = {&evaluation,
+                              search->left_out > 0 ? path->count - search->left_out : 0,
                               search->visit, search->argument};
     (void)follow(&walk, path->nodes[0].next, &start);
     if (!path->is_static) {

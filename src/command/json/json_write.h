@@ -45,7 +45,7 @@ struct json_write {
 void json_write_begin(struct json_write *write, struct command_context *context, uint32_t key,
                       uint32_t kinds);
 
-/* Replaces the matches. The key must hold a document. See json_search for finds_parent. */
+/* Replaces the matches. The key must hold a document. finds_parent omits the last selector. */
 MUST_CHECK bool json_write_search(struct json_write *write, const struct json_path *path,
                                   bool finds_parent);
 
