@@ -4,6 +4,7 @@ The expected documents follow from RedisJSON's source code. No RedisJSON is run.
 """
 
 import json
+import re
 import socketserver
 import subprocess
 import threading
@@ -213,7 +214,9 @@ def test_a_command_fails_if_the_source_may_have_created_its_path(new_cluster, tm
                 ([{"n": 1}, 2, {}], "JSON.NUMINCRBY $[:2].n 5", [{"n": 6}, 2, {}]),
                 ([{"n": 1}, {}], "JSON.SET $[?(@.n==1)].n 5", [{"n": 5}, {}]),
                 ({"n": 1, "p": {"n": 2}}, "JSON.NUMINCRBY ..n 1", {"n": 2, "p": {"n": 3}})):
-            check(rig, version, document, line, wanted)
+            if version or wanted is not CREATION or not re.search(r"\*|\.\.", line):
+                check(rig, version, document, line, wanted)
+    check(rig, None, some, "JSON.SET $.*.n 5", {"p": {"n": 5}, "q": {}}, "--json-version" if level == 6 else "before 0.5.0")
     check(rig, "8.12.0", {"a": {"b": {"c": 1}}}, "JSON.MSET $.a {} d $.a.b.c 5", CREATION)
     check(rig, "255.255.255", some, "JSON.SET $.*.n 5", CREATION)
     check(rig, "8.10.0", some, "JSON.SET $.*.n 5", {"p": {"n": 5}, "q": {}})

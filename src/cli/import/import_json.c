@@ -254,6 +254,9 @@ static uint32_t find_concerns(const struct json_path *path, uint32_t of_command)
 #define NOTE_UNKNOWN                                                                               \
     "some JSON filters are replayed on the assumption that the source had RedisJSON 2.4.3 or "     \
     "later; name its version with --json-version"
+#define NOTE_CREATION                                                                              \
+    "JSON paths with several matches are replayed on the assumption that the source did not have " \
+    "json-auto-create-deep-paths on; name its version with --json-version"
 
 /* A cluster at an earlier level always runs commands much as RedisJSON 2.8.8 does. Returns the
  * quirks that a guard has to look for. */
@@ -356,8 +359,13 @@ static void adapt_path(struct adaptation *adaptation, const struct json_path *pa
     const uint32_t concerns =
         find_concerns(path, adaptation->concerns) | (may_be_raw ? QUIRK_RAW_LITERALS : 0);
     const bool adds_last = adaptation->assigns && path->is_static;
-    const uint32_t creation =
+    uint32_t creation =
         adaptation->may_create && json_path_count_last_names(path) > adds_last ? CREATION : 0;
+    /* Any version records a command that skips some objects, so that is no sign of the option. */
+    if (creation != 0 && is_unknown(json) && !path->is_static) {
+        creation = 0;
+        adaptation->remarks.note = NOTE_CREATION;
+    }
     uint32_t quirks = adaptation->era.quirks & concerns;
     uint32_t doubts = adaptation->era.doubts & concerns;
     const bool differs = (quirks | doubts) != 0 || (adaptation->is_mset && path->count > 1);
