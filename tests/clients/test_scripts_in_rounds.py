@@ -100,6 +100,46 @@ def test_script_kill_ends_a_script_between_its_rounds(new_cluster, killers_shard
     assert client("DBSIZE") == length
 
 
+ENDLESS = "redis.call('INCR', KEYS[1]) redis.call('INCR', KEYS[2]) redis.log(3, 'looping') while true do end"
+
+
+@pytest.mark.one_topology(3, "one shard has no locks")
+def test_a_long_script_of_a_followers_client_keeps_its_locks(new_cluster):
+    cluster = new_cluster((2, 1, 1), ["--command-max-steps=100000000000"], first_leads=True)
+    follower, keys = cluster.shards[0][1], [cluster.key_in(0), cluster.key_in(1)]
+    client, killer, watcher = follower.client(), follower.client(), cluster.client()
+    client.send("EVAL", ENDLESS, 2, *keys)
+    # A leader ends a transaction when it has not heard from the client's node for a second.
+    eventually("the lock is old, or was ended", lambda: (
+        (info := watcher.info())["shard_recovered_transactions"] != "0"
+        or int(info["shard_oldest_lock_ms"]) > 2500))
+    assert killer("SCRIPT", "KILL") == b"OK"
+    assert watcher.info()["shard_recovered_transactions"] == "0"
+    assert "killed" in client.read()
+    assert client("MGET", *keys) == [None, None]
+
+
+@pytest.mark.one_topology(3, "one shard has no locks")
+@pytest.mark.parametrize("in_multi", [False, True])
+def test_a_killed_script_does_not_run_again_when_its_locks_were_lost(new_cluster, in_multi):
+    cluster = new_cluster(1, ["--command-max-steps=100000000000", "--request-timeout=30000"])
+    node, keys = cluster.running(2), [cluster.key_in(0), cluster.key_in(1)]
+    client, killer = node.client(), node.client()
+    script = ["EVAL", ENDLESS, 2, *keys]
+    commands = [["MULTI"], script, ["INCR", keys[1]], ["EXEC"]] if in_multi else [script]
+    for words in commands:
+        client.send(*words)
+    node.wait_for_log("script: looping", 2)  # the first run only looks for keys
+    node.pause()
+    for shard in (0, 1):
+        eventually("the lock is ended", lambda at=cluster.running(shard):
+                   at.info()["shard_recovered_transactions"] != "0")
+    node.resume()
+    assert killer("SCRIPT", "KILL") == b"OK"
+    assert "killed" in str([client.read() for _ in commands][-1])
+    assert client("MGET", *keys) == [None, b"1" if in_multi else None]
+
+
 @pytest.mark.parametrize("ending", ["discard", "conflict", "exec"])
 def test_script_load_in_a_transaction_loads_only_if_it_runs(cluster, client, ending):
     text = f"return '{ending}'"

@@ -38,6 +38,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "command/command.h"
+#include "replica/lend/lend.h"
 #include "replica/lend/search_memo.h"
 #include "wire/entry_payload.h"
 
@@ -73,7 +74,8 @@ struct forward_tries {
     bool may_replace;
     bool has_guessed_shard; /* it may not need one of the shards that its reach has */
     bool needs_certain_shards;
-    bool is_killed;
+    bool is_killed; /* between two rounds */
+    struct lend_kills kills;
     uint32_t restarts;
     bool has_memo;     /* forwarding.searches belongs to this command */
     bool has_searched; /* a search round has answered one of its searches */

@@ -210,8 +210,9 @@ static struct search_memo *find_searches(const struct run *run)
 /* A pass without any values finds the keys that a script builds from its arguments. */
 static void look_ahead(struct run *run)
 {
-    run->scratch = lend_begin(
-        run->replica, &(struct lend_setup){.has_rounds = true, .searches = find_searches(run)});
+    const struct lend_setup setup = {
+        .has_rounds = true, .searches = find_searches(run), .kills = &tries_of(run)->kills};
+    run->scratch = lend_begin(run->replica, &setup);
     run_pass(run);
     (void)run_lend_note_keys(run);
     if (lend_next(run->scratch) == LEND_WIDER && !run->is_pipeline) {
@@ -358,7 +359,8 @@ static bool begin_scratch(struct run *run)
     const struct lend_setup setup = {
         .has_rounds = run->has_rounds,
         .width = {.has_all = run->claims_all, .may_replace = tries_of(run)->may_replace},
-        .searches = find_searches(run)};
+        .searches = find_searches(run),
+        .kills = &tries_of(run)->kills};
     bool is_sound = true;
     run->scratch = lend_begin(run->replica, &setup);
     for (uint32_t i = 0; i < run->shares_count && is_sound; i++) {

@@ -165,7 +165,13 @@ void call_send_heartbeat(struct replica *replica, struct call_link *link)
     link->must_send = true;
     link->reviewed_ms = replica->now_ms;
     link->tick_ms = replica->now_ms + TICK_MS;
-    (void)begin_message(replica, link);
+    const struct buf *message = begin_message(replica, link);
+    /* A follower calls itself, but it is the leader that ends the locks of a silent origin. */
+    if (call_link_is_own(replica, link) && replica->status.role != RAFT_LEADER &&
+        buf_size(&link->windows[0].calls) > 0) {
+        shard_send_begin(replica, SHARD_MESSAGE_CALLS, link->shard, buf_slice(message));
+        shard_send_to_leader(replica, link->shard, 0);
+    }
     send_message(replica, link);
 }
 

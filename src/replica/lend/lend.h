@@ -41,11 +41,19 @@ struct lend_width {
     uint32_t slot;    /* in lend_wanted_width without has_all: that slot */
 };
 
+/* The scripts of a command that SCRIPT KILL has ended. They do not run in its later tries. */
+enum { LEND_KILLS_MAX = 4 };
+struct lend_kills {
+    uint32_t count;
+    uint64_t scripts[LEND_KILLS_MAX]; /* hashes of their positions and names */
+};
+
 struct lend_setup {
     /* All shards are at LEVEL_UNDO. Otherwise a command that would need a round is refused. */
     bool has_rounds;
     struct lend_width width;
     struct search_memo *searches; /* search_memo.h; NULL: no search has a reply */
+    struct lend_kills *kills;     /* NULL: there is no later try */
 };
 
 /* Begins with no keys. A pass before any lend_take is short, and shows which keys are wanted. */

@@ -140,6 +140,16 @@ static void run_script(struct lend_scratch *scratch, struct command_context *run
     run->clock = NULL;
 }
 
+static bool has_kill(const struct lend_kills *kills, uint64_t script)
+{
+    for (uint32_t i = 0; kills != NULL && i < kills->count; i++) {
+        if (kills->scripts[i] == script) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The scratch can undo a script's writes, but the lenders have its actions. So the pass is
  * repeated, and the script then only gets its error again. */
 static void run_undoable_script(struct lend_scratch *scratch, struct command_context *run)
@@ -147,6 +157,8 @@ static void run_undoable_script(struct lend_scratch *scratch, struct command_con
     const uint64_t id = hash_mix(scratch->seed, scratch->parts);
     const size_t reply_start = buf_size(run->reply->out);
     const uint64_t steps = scratch->meter.steps;
+    const uint64_t script = hash_bytes(scratch->parts, run->arguments[1]);
+    struct lend_kills *kills = scratch->setup.kills;
     struct lend_answer failure;
     struct prng prng;
     if (lend_recall(scratch, id, &failure)) {
@@ -154,11 +166,19 @@ static void run_undoable_script(struct lend_scratch *scratch, struct command_con
         command_charge(run, failure.steps);
         return;
     }
+    if (has_kill(kills, script)) {
+        reply_error(run->reply, "ERR Script killed by user with SCRIPT KILL...");
+        return;
+    }
     prng_init(&prng, id);
     run->prng = &prng;
     run_script(scratch, run);
     run->prng = NULL;
     const bool was_killed = script_was_killed(run->scripts);
+    /* A script that the pass has stopped counts as killed too. */
+    if (was_killed && !scratch->is_stopped && kills != NULL && kills->count < LEND_KILLS_MAX) {
+        kills->scripts[kills->count++] = script;
+    }
     if (scratch->is_stopped || !(run->was_undone || was_killed)) {
         return;
     }
