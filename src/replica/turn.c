@@ -343,6 +343,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
         has_more = snapshot_save_turn(replica, !shard_cut_delays_snapshot(replica)) || has_more;
     }
     throttle_turn(replica);
+    script_permit_turn(replica);
     (void)calls_turn(replica); /* the rest of this turn does what that leaves */
     propose_entries(replica);
     disk_stall_turn(replica);

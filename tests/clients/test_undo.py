@@ -201,6 +201,21 @@ def test_script_kill_spares_the_next_script_of_a_transaction(new_cluster):
         assert "Script killed by user" in str(error) and second == 1
 
 
+def test_script_kill_is_repeated_until_a_leader_has_it(new_cluster):
+    cluster = new_cluster(nodes=(2, 1, 1), first_leads=True, options=[
+        "--request-timeout=30000", "--busy-reply-threshold=100", "--command-max-steps=100000000000"])
+    (leader, learner), name = cluster.shards[0], cluster.key_in(0)
+    leader.ask("QUORUM", "DEMOTE", learner.name)
+    client, killer = leader.client(), learner.client()
+    client.send("EVAL", "redis.call('incr', KEYS[1]) while true do end", 1, name)
+    eventually("the script runs", lambda: killer.text("PING").startswith("BUSY"))
+    leader.kill()
+    killer.send("SCRIPT", "KILL")
+    leader.start()
+    assert killer.read() == b"OK"
+    assert eventually("it answers", lambda: killer.ask("MGET", name)) == [None]
+
+
 @pytest.mark.parametrize("is_across", [False, True], ids=["one-tag", "any-shard"])
 def test_script_kill_undoes_a_script_on_every_node_and_in_a_replay(new_cluster, is_across):
     cluster = new_cluster(nodes=(1, 1, 2) if is_across else (2, 1, 1),

@@ -129,3 +129,20 @@ void script_permit_kill(struct replica *replica, uint64_t index, uint64_t script
     permit->is_kill_wanted |=
         index == permit->index && (script == 0 || script == permit->steps_before + 1);
 }
+
+void script_permit_turn(struct replica *replica)
+{
+    struct script_permit *permit = replica->permit;
+    if (!permit->is_kill_wanted || replica->status.role == RAFT_LEADER) {
+        return;
+    }
+    permit->is_kill_wanted = false;
+    if (permit->is_counting && replica->status.leader != RAFT_ID_NONE) {
+        struct peer_message message = {
+            .type = PEER_MESSAGE_SCRIPT_KILL, .from = replica->self, .to = replica->status.leader};
+        const bool is_named = keyspace_level(replica->keyspace) >= LEVEL_KILL_AFTER_WRITES;
+        message.script_kill =
+            (struct peer_script_kill){permit->index, is_named ? permit->steps_before + 1 : 0};
+        outbox_add_message(&replica->outbox, &message);
+    }
+}

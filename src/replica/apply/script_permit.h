@@ -30,10 +30,10 @@ struct script_permit {
     bool is_decided;       /* one of them speaks of what comes after this part */
     bool ends;             /* and says: the end */
     bool is_orphaned;      /* the log of its cluster ends among those entries */
+    bool is_kill_wanted;   /* for the script that runs */
     /* A leader's. */
     struct entry_script proposed; /* the newest it appended */
     uint64_t proposed_term;
-    bool is_kill_wanted; /* for the script that runs */
 };
 
 /* An entry begins, or (index 0) has ended. */
@@ -56,5 +56,9 @@ void script_permit_proposed(struct replica *replica, const struct entry_script *
 /* Somebody wants a script to end: a leader sees to it if that script is running. The sender repeats
  * the request. See struct peer_script_kill for the arguments. */
 void script_permit_kill(struct replica *replica, uint64_t index, uint64_t script);
+
+/* A follower sends a wanted kill to its leader. Clients also run between turns, when a message
+ * cannot be sent. */
+void script_permit_turn(struct replica *replica);
 
 #endif

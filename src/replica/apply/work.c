@@ -188,17 +188,7 @@ enum script_kill replica_kill_script(struct replica *replica)
     if (!replica_may_kill_script(replica)) {
         return SCRIPT_KILL_TOO_LATE;
     }
-    uint64_t index = replica->permit->index;
-    if (replica->status.role == RAFT_LEADER) {
-        script_permit_kill(replica, index, 0);
-    } else if (replica->status.leader != RAFT_ID_NONE) {
-        struct peer_message message = {
-            .type = PEER_MESSAGE_SCRIPT_KILL, .from = replica->self, .to = replica->status.leader};
-        const bool is_named = keyspace_level(replica->keyspace) >= LEVEL_KILL_AFTER_WRITES;
-        message.script_kill =
-            (struct peer_script_kill){index, is_named ? replica->permit->steps_before + 1 : 0};
-        outbox_add_message(&replica->outbox, &message);
-    }
+    replica->permit->is_kill_wanted = true;
     return SCRIPT_KILL_ASKED;
 }
 

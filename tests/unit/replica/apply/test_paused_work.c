@@ -304,6 +304,7 @@ UNIT_TEST(replica_paused_work, a_kill_goes_to_the_leader_and_waits_for_the_end_o
     lone->work->looks_max = 1;
     uint64_t index = begin_script(ENDLESS);
     CU_ASSERT_EQUAL(replica_kill_script(lone), SCRIPT_KILL_ASKED);
+    script_permit_turn(lone);
     CU_ASSERT_EQUAL(lone_take_sent(PEER_MESSAGE_SCRIPT_KILL), 1);
     CU_ASSERT_EQUAL(due_permit(), -1);
     lone->status.role = RAFT_LEADER;
