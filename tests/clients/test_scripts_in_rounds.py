@@ -5,6 +5,7 @@ import hashlib
 import pytest
 
 from lib.cluster import Error, eventually
+from lib.resp import encode
 
 # Walks the keys that match ARGV[1] from the cursor ARGV[2], and stops after ARGV[3] calls.
 WALK = """local cursor, seen = ARGV[2], {}
@@ -138,6 +139,45 @@ def test_a_killed_script_does_not_run_again_when_its_locks_were_lost(new_cluster
     assert killer("SCRIPT", "KILL") == b"OK"
     assert "killed" in str([client.read() for _ in commands][-1])
     assert client("MGET", *keys) == [None, b"1" if in_multi else None]
+
+
+# Loops if it has an argument. It logs only after the short run that looks for keys.
+MAY_LOOP = """local count = redis.call('INCR', KEYS[1]) redis.call('INCR', KEYS[2])
+if ARGV[1] then for _ = 1, 1e6 do end redis.log(3, 'looping') while true do end end
+return count"""
+PATIENT = ["--command-max-steps=100000000000", "--request-timeout=30000"]
+
+
+def send(client, commands):
+    client.socket.sendall(b"".join(encode(*words) for words in commands))
+
+
+@pytest.mark.one_topology(3, "one shard has no locks")
+@pytest.mark.parametrize("in_multi", [False, True])
+@pytest.mark.parametrize("is_early", [False, True], ids=["after-the-kill", "before-the-kill"])
+def test_a_resent_script_does_not_run_again(new_cluster, in_multi, is_early):
+    cluster = new_cluster(1, [*PATIENT, "--busy-reply-threshold=60000"])
+    node, other, keys = cluster.running(2), cluster.running(0), [cluster.key_in(1), cluster.key_in(0)]
+    first, second, killer = node.client(), other.client(), node.client()
+    script = ["EVAL", MAY_LOOP, 2, *keys, "loop"]
+    commands = [["MULTI"], script, ["INCR", keys[1]], ["EXEC"]] if in_multi else [script]
+    for client in (first, second):
+        client.ask("CLIENT", "SESSION", "worker", 1)
+    send(first, commands)
+    node.wait_for_log("script: looping")
+    if is_early:
+        send(second, commands)
+        eventually("it waits for the locks", lambda: other.info()["shard_queued_locks"] != "0")
+    assert killer("SCRIPT", "KILL") == b"OK"
+    replies = [first.read() for _ in commands]
+    assert "killed" in str(replies[-1])
+    if not is_early:
+        send(second, commands)
+    assert [second.read() for _ in commands] == replies
+    assert "looping" not in other.log()
+    assert second("EVAL", MAY_LOOP, 2, *keys) == 1
+    assert second("MGET", *keys) == [b"1", b"2" if in_multi else b"1"]
+    assert cluster.running(1).info()["shard_recovered_transactions"] == "0"
 
 
 @pytest.mark.parametrize("ending", ["discard", "conflict", "exec"])

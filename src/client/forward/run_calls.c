@@ -129,7 +129,7 @@ void run_unlock(struct replica *replica, const struct call_origin *origin,
     const struct call_answer *answer = lock == NULL ? NULL : calls_answer(lock);
     enum call_outcome outcome = answer == NULL ? CALL_UNSENT : answer->outcome;
     if (outcome == CALL_DONE || outcome == CALL_CHANGED || outcome == CALL_TOO_LARGE ||
-        outcome == CALL_UNKNOWN) {
+        outcome == CALL_REPEATED || outcome == CALL_UNKNOWN) {
         calls_send_unheard(
             replica, calls_shard(lock),
             &(struct call){.kind = CALL_UNLOCK, .subject = *origin, .lock = calls_number(lock)},
@@ -149,6 +149,9 @@ void run_lock(struct run *run, struct share *share)
     struct call call = run_first_call(run, share, CALL_LOCK);
     call.flags |= run->queues && run->phase == PHASE_LOCK ? CALL_QUEUES : 0;
     call.flags |= run->is_read ? CALL_ONLY_READS : 0;
+    if (run->is_lent && share == run->shares[0]) { /* a resent script must not run again */
+        run_add_number(run, &call);
+    }
     call.reply = buf_slice(&share->names);
     call.shard = run->shares[0]->shard;
     call.decision = calls_number(run->decision);

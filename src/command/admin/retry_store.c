@@ -84,14 +84,22 @@ static void put_answer(const struct retry_answer *answer, struct buf *out)
     bytes_put_slice(out, answer->reply);
 }
 
-enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_id *id,
-                                  uint64_t number, uint64_t request, struct retry_answer *out)
+static const struct item *find_record(struct keyspace *keyspace, const struct retry_id *id,
+                                      bool is_applied)
 {
     struct buf key = {0};
     key_of(id, &key);
-    struct answers answers =
-        read_answers(keyspace_lookup_write(keyspace, KEYSPACE_RETRIES, buf_slice(&key)));
+    const struct item *record =
+        is_applied ? keyspace_lookup_write(keyspace, KEYSPACE_RETRIES, buf_slice(&key))
+                   : keyspace_peek(keyspace, KEYSPACE_RETRIES, buf_slice(&key));
     buf_deinit(&key);
+    return record;
+}
+
+static enum retry_state find_answer(const struct item *record, uint64_t number, uint64_t request,
+                                    struct retry_answer *out)
+{
+    struct answers answers = read_answers(record);
     if (answers.last == 0) {
         return RETRY_HAS_NO_RECORD;
     }
@@ -113,6 +121,18 @@ enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_
         return RETRY_IS_BEHIND;
     }
     return is_used ? RETRY_IS_DONE : RETRY_IS_NEW;
+}
+
+enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_id *id,
+                                  uint64_t number, uint64_t request, struct retry_answer *out)
+{
+    return find_answer(find_record(keyspace, id, true), number, request, out);
+}
+
+enum retry_state retry_store_peek(struct keyspace *keyspace, const struct retry_id *id,
+                                  uint64_t number, uint64_t request, struct retry_answer *out)
+{
+    return find_answer(find_record(keyspace, id, false), number, request, out);
 }
 
 /* ---- Dropped records ---- */
@@ -172,11 +192,8 @@ void retry_store_merge_drops(struct keyspace *keyspace, int64_t until_ms)
 
 bool retry_store_may_lack(struct keyspace *keyspace, const struct retry_id *id, uint64_t number)
 {
-    struct buf key = {0};
-    key_of(id, &key);
-    const struct item *item = keyspace_peek(keyspace, KEYSPACE_RETRIES, buf_slice(&key));
+    const struct item *item = find_record(keyspace, id, false);
     uint64_t last = read_answers(item).last;
-    buf_deinit(&key);
     if (last == 0) { /* The earlier writes of a session may all have gone to other shards. */
         return keyspace_level(keyspace) < LEVEL_DROPPED_REPLIES ||
                retry_store_dropped_until(keyspace) != 0;

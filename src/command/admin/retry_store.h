@@ -65,6 +65,9 @@ enum retry_state {
  * is preferred. The reply is borrowed until the keyspace changes. */
 enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_id *id,
                                   uint64_t number, uint64_t request, struct retry_answer *out);
+/* Like retry_store_find, but it does not delete an expired record, so a read may call it. */
+enum retry_state retry_store_peek(struct keyspace *keyspace, const struct retry_id *id,
+                                  uint64_t number, uint64_t request, struct retry_answer *out);
 
 /* For a write that retry_store_find does not know: whether it may have been in a dropped record. */
 bool retry_store_may_lack(struct keyspace *keyspace, const struct retry_id *id, uint64_t number);

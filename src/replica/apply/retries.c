@@ -222,8 +222,8 @@ static void run_new(struct replica *replica, struct applied_command *command, st
     }
 }
 
-bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *write,
-                    struct applied_command *command)
+static bool repeat(struct keyspace *keyspace, const struct numbered_write *write,
+                   struct applied_command *command, bool is_applied)
 {
     struct command_number number;
     if (!command_number_read(write->number, &number)) {
@@ -233,7 +233,8 @@ bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *writ
     const struct retry_id id = {.user = write->user, .id = number.id};
     struct retry_answer answer;
     const enum retry_state state =
-        retry_store_find(keyspace, &id, number.number, write->request, &answer);
+        is_applied ? retry_store_find(keyspace, &id, number.number, write->request, &answer)
+                   : retry_store_peek(keyspace, &id, number.number, write->request, &answer);
     /* Without calls, a shard that has all slots has seen every write of the session. */
     const bool was_dropped =
         state == RETRY_HAS_NO_RECORD && !command->is_call && keyspace_serves_all(keyspace);
@@ -264,6 +265,18 @@ bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *writ
         break;
     }
     return false;
+}
+
+bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *write,
+                    struct applied_command *command)
+{
+    return repeat(keyspace, write, command, true);
+}
+
+bool retries_peek(struct keyspace *keyspace, const struct numbered_write *write,
+                  struct applied_command *command)
+{
+    return repeat(keyspace, write, command, false);
 }
 
 void retries_run(struct replica *replica, struct applied_command *command, struct prng *prng)

@@ -54,6 +54,9 @@ uint64_t retries_hash(const struct command_arguments *arguments, struct command_
 /* Whether the write must not run now. Its reply is then appended to that of the command. */
 bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *write,
                     struct applied_command *command);
+/* Like retries_repeat, but it changes nothing, so it may be called outside of a log entry. */
+bool retries_peek(struct keyspace *keyspace, const struct numbered_write *write,
+                  struct applied_command *command);
 
 /* Notes that it has run, with that fencing token. An empty reply is not known yet. */
 void retries_keep(struct keyspace *keyspace, const struct numbered_write *write, uint64_t token,

@@ -12,6 +12,7 @@
 #include "kv/keyspace/keyspace_history.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/apply/prefetch.h"
+#include "replica/apply/retries.h"
 #include "replica/apply/run.h"
 #include "replica/apply/watches.h"
 #include "replica/apply/work.h"
@@ -348,6 +349,29 @@ static void look_at_parts(struct replica *replica, const struct call *call,
     answer->trace = buf_slice(&calls->trace);
 }
 
+/* Spares the origin the passes of a write that its RUN would not commit. It checks when the lock is
+ * granted, because the lock may have queued behind the first attempt of the same write. */
+static bool is_repeated(struct replica *replica, const struct call *lock,
+                        struct call_answer *answer)
+{
+    struct buf *out = &replica->calls->replies;
+    struct reply reply = {.out = out,
+                          .protocol = (lock->flags & CALL_RESP3) != 0 ? REPLY_RESP3 : REPLY_RESP2};
+    if (lock->retry.size == 0) {
+        return false;
+    }
+    struct applied_command command = {.run.reply = &reply, .is_call = true};
+    const struct numbered_write write = {lock->retry, lock->user, lock->request};
+    buf_clear_and_shrink(out, CALL_KEEP_BYTES);
+    if (!retries_peek(replica->keyspace, &write, &command)) {
+        return false;
+    }
+    answer->outcome = CALL_REPEATED;
+    answer->token = command.done_index;
+    answer->replies = buf_slice(out);
+    return true;
+}
+
 /* lock is NULL for a CALL_READ. False: that has to wait for a key to expire, or for a job. */
 static bool answer_read(struct replica *replica, struct waiting_read *read, const struct lock *lock)
 {
@@ -362,7 +386,7 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                                     .since_ms = replica->now_ms,
                                                     .flags = read->call.flags};
     if (lock != NULL) {
-        if (!lock_is_shared(lock)) {
+        if (!lock_is_shared(lock) && !is_repeated(replica, &read->call, &answer)) {
             locks_enter(replica, lock);
             look(replica, &read->call, &answer);
             locks_leave(replica);

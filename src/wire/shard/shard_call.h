@@ -191,7 +191,7 @@ struct call {
     struct slice effects;  /* replica/lend/lend.h; applied before the commands */
     /* RUN: for each other shard of the transaction, a varint shard and a slice with its FINISH. */
     struct slice participants;
-    /* RUN and KEEP of a numbered write whose commands do not have the number themselves. */
+    /* Of a numbered write whose commands lack the number: RUN, KEEP, and a home LOCK that lends. */
     struct slice retry; /* as command_number_put writes it */
     struct slice user;
     /* To be stored; without bytes: it is not known yet. LOCK: a slice for each of a few keys, so
@@ -219,8 +219,8 @@ MUST_CHECK bool call_part_next(struct bytes_reader *parts, struct call_part *out
 /* ---- Answers ---- */
 
 /* Append only. Every outcome from CALL_MOVED to CALL_REFUSED proves that the call has run no
- * command, and never will. A LOCK that is answered CALL_CHANGED or CALL_TOO_LARGE holds its lock.
- */
+ * command, and never will. A LOCK that is answered CALL_REPEATED, CALL_CHANGED or CALL_TOO_LARGE
+ * holds its lock. Nodes before 0.5.0 ignore the number in a LOCK, and check it only in the RUN. */
 enum call_outcome {
     CALL_DONE,      /* of a RESOLVE: the transaction has committed */
     CALL_REPEATED,  /* the numbered write was not run now; replies has its answer */
