@@ -180,6 +180,43 @@ def test_a_resent_script_does_not_run_again(new_cluster, in_multi, is_early):
     assert cluster.running(1).info()["shard_recovered_transactions"] == "0"
 
 
+@pytest.mark.one_topology(3, "one shard does not split pipelines")
+@pytest.mark.parametrize("form", ["across", "one-shard", "multi"])
+def test_a_kill_stays_with_its_script_when_a_pipeline_is_split(new_cluster, form):
+    cluster = new_cluster(1, PATIENT)
+    node, keys = cluster.running(), [cluster.key_in(0), cluster.key_in(1)]
+    client, killer = node.client(), node.client()
+    short = ["EVAL", MAY_LOOP, 2, *keys]
+    endless = ["EVAL", MAY_LOOP, 2, keys[0], keys[form != "one-shard"], "loop"]
+    middle = [["MULTI"], short, endless, short, ["EXEC"]] if form == "multi" else [short, endless, short]
+    # DBSIZE needs wider locks than a pipeline takes.
+    commands = [short, *middle, ["EVAL", "return redis.call('DBSIZE')", 2, *keys], short]
+    send(client, commands)
+    node.wait_for_log("script: looping")
+    assert killer("SCRIPT", "KILL") == b"OK"
+    replies = [client.read() for _ in commands]
+    if form == "multi":
+        replies[1:6] = replies[5]
+    assert "killed" in replies.pop(2)
+    assert replies == [1, 2, 3, 2, 4]
+    assert node.log().count("script: looping") == 1
+
+
+@pytest.mark.one_topology(3, "one shard has no rounds")
+def test_a_kill_between_rounds_ends_only_the_waiting_script_of_a_pipeline(new_cluster):
+    cluster = new_cluster(1, PATIENT)
+    node, length, keys = cluster.running(), 20000, [cluster.key_in(0, "a"), cluster.key_in(1, "a")]
+    client, killer = node.client(), node.client()
+    client.ask("MSET", *(word for i in range(length) for word in (f"k{i}", f"k{i + 1}")))
+    walk = "local key = ARGV[1] while key do key = redis.call('GET', key) end return redis.call('INCR', KEYS[1])"
+    send(client, [["EVAL", walk, 2, *keys, f"k{start}"] for start in (length - 20, 0, length - 40)])
+    eventually("the short walks are over", lambda: rounds_of(node) > 200)
+    eventually("it is killed", lambda: killer.ask("SCRIPT", "KILL"))
+    assert client.read() == 1
+    assert "killed" in client.read()
+    assert client.read() == 2
+
+
 @pytest.mark.parametrize("ending", ["discard", "conflict", "exec"])
 def test_script_load_in_a_transaction_loads_only_if_it_runs(cluster, client, ending):
     text = f"return '{ending}'"

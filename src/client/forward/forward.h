@@ -20,7 +20,7 @@
  *     run_step.c         the rounds in which those get further keys, trials and pieces
  *     run_search.h       queries, which need a part from every shard
  *     run_escape.c       scripts that have to leave their shard
- *     run_kill.c         SCRIPT KILL between two rounds
+ *     run_kill.c         SCRIPT KILL for scripts that run here
  *     run_define.c       changes that all shards must have before they are answered
  *     run_drive.c        the phases of a run
  *     forward_joint.c    those of runs with shared locks, which it merges into one transaction
@@ -38,7 +38,6 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "command/command.h"
-#include "replica/lend/lend.h"
 #include "replica/lend/search_memo.h"
 #include "wire/entry_payload.h"
 
@@ -74,8 +73,6 @@ struct forward_tries {
     bool may_replace;
     bool has_guessed_shard; /* it may not need one of the shards that its reach has */
     bool needs_certain_shards;
-    bool is_killed; /* between two rounds */
-    struct lend_kills kills;
     uint32_t restarts;
     bool has_memo;     /* forwarding.searches belongs to this command */
     bool has_searched; /* a search round has answered one of its searches */
@@ -106,6 +103,7 @@ struct forwarding {
     struct forward_tries tries;
     struct buf reach; /* struct call_key, valid with tries.has_reach */
     struct buf slots; /* the claims of the slots that it needs whole, likewise */
+    struct buf kills; /* the killed scripts of the items: run_kill.c */
     struct search_memo searches;
     uint64_t progress_ms; /* when a command last succeeded */
     uint64_t written_ms;  /* when a write was last answered */

@@ -39,6 +39,7 @@ static void end_queue(struct session *session)
     buf_deinit(&forwarding->traces);
     buf_deinit(&forwarding->reach);
     buf_deinit(&forwarding->slots);
+    buf_deinit(&forwarding->kills);
     buf_deinit(&forwarding->pushes);
     search_memo_clear(&forwarding->searches);
     list_remove(&forwarding->link);

@@ -22,10 +22,18 @@ static struct forward_tries *tries_of(const struct run *run)
 
 /* ---- A pass ---- */
 
-static void run_one(struct run *run, const struct command *command,
+/* Where a command is in the queue. */
+struct position {
+    size_t item;
+    uint32_t part; /* of a transaction */
+};
+
+static void run_one(struct run *run, struct position at, const struct command *command,
                     const struct command_arguments *arguments, struct reply *reply)
 {
     struct executor *executor = run->session->executor;
+    struct forwarding *forwarding = run->session->forwarding;
+    const bool was_lacking = lend_next(run->scratch) != LEND_PASS;
     struct command_context context = run_context(command, arguments, NULL, reply);
     size_t reply_start = 0;
     context.user = run_define_user(run);
@@ -36,7 +44,12 @@ static void run_one(struct run *run, const struct command *command,
     }
     resting_begin(executor, NULL, false, NULL);
     executor->resting->run = &context;
-    lend_run(run->scratch, &context);
+    if (lend_run(run->scratch, &context, run_kill_is_noted(forwarding, at.item, at.part))) {
+        run_kill_note(forwarding, at.item, at.part);
+    } else if (!was_lacking && lend_next(run->scratch) != LEND_PASS) {
+        run->waiting_item = at.item;
+        run->waits_in_script = command_runs_script(command);
+    }
     (void)resting_end(executor, &reply_start);
     trace_end(executor, &context);
     if (context.needs_renewal) {
@@ -65,7 +78,7 @@ static void run_parts(struct run *run, struct slice commands, struct reply *repl
         if (is_left_to_shard(step)) {
             reply_null(reply);
         } else {
-            run_one(run, part, &executor->forwarder->parts, reply);
+            run_one(run, (struct position){0, i}, part, &executor->forwarder->parts, reply);
         }
         run_define_note(run, part, &executor->forwarder->parts);
     }
@@ -89,7 +102,7 @@ static void run_items(struct run *run, struct reply *reply)
             forward_decode(executor, forward_item_command(forwarding, at));
         lend_renew_budget(run->scratch);
         if (command->id != COMMAND_EXEC) {
-            run_one(run, command, arguments, reply);
+            run_one(run, (struct position){at, 0}, command, arguments, reply);
             continue;
         }
         struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
@@ -98,8 +111,8 @@ static void run_items(struct run *run, struct reply *reply)
             count++;
         }
         reply_array(reply, count);
-        while ((command = forward_next_part(executor, &parts)) != NULL) {
-            run_one(run, command, &executor->forwarder->parts, reply);
+        for (uint32_t i = 0; (command = forward_next_part(executor, &parts)) != NULL; i++) {
+            run_one(run, (struct position){at, i}, command, &executor->forwarder->parts, reply);
         }
     }
 }
@@ -114,13 +127,15 @@ static void run_pass(struct run *run)
         forward_decode(run->session->executor, forward_item_command(forwarding, 0));
     struct reply reply = run_begin_reply(run);
     buf_clear(&run->trace);
+    run->waits_in_script = false;
     lend_begin_pass(run->scratch);
     if (run->is_pipeline) {
         run_items(run, &reply);
     } else if (run->is_exec) {
         run_parts(run, arguments->slices[2], &reply);
     } else {
-        run_one(run, forward_item_at(forwarding, 0)->command, arguments, &reply);
+        run_one(run, (struct position){0, 0}, forward_item_at(forwarding, 0)->command, arguments,
+                &reply);
     }
     lend_end_pass(run->scratch);
     tries_of(run)->excused_ms += replica_now_ms(run->replica) - begin_ms;
@@ -210,9 +225,8 @@ static struct search_memo *find_searches(const struct run *run)
 /* A pass without any values finds the keys that a script builds from its arguments. */
 static void look_ahead(struct run *run)
 {
-    const struct lend_setup setup = {
-        .has_rounds = true, .searches = find_searches(run), .kills = &tries_of(run)->kills};
-    run->scratch = lend_begin(run->replica, &setup);
+    run->scratch = lend_begin(
+        run->replica, &(struct lend_setup){.has_rounds = true, .searches = find_searches(run)});
     run_pass(run);
     (void)run_lend_note_keys(run);
     if (lend_next(run->scratch) == LEND_WIDER && !run->is_pipeline) {
@@ -359,8 +373,7 @@ static bool begin_scratch(struct run *run)
     const struct lend_setup setup = {
         .has_rounds = run->has_rounds,
         .width = {.has_all = run->claims_all, .may_replace = tries_of(run)->may_replace},
-        .searches = find_searches(run),
-        .kills = &tries_of(run)->kills};
+        .searches = find_searches(run)};
     bool is_sound = true;
     run->scratch = lend_begin(run->replica, &setup);
     for (uint32_t i = 0; i < run->shares_count && is_sound; i++) {
@@ -463,7 +476,7 @@ enum lent_progress run_lend(struct run *run)
         return fail(run,
                     "ERR A shard has sent malformed values. Nothing was changed: report this bug");
     }
-    if (tries_of(run)->is_killed) {
+    if (forward_item_at(run->session->forwarding, run->waiting_item)->is_killed) {
         return fail(run, "ERR Script killed by user with SCRIPT KILL... Nothing was changed");
     }
     if (run->is_pipeline && !run->is_read && lend_is_restricted(run->scratch)) {

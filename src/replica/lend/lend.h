@@ -41,19 +41,11 @@ struct lend_width {
     uint32_t slot;    /* in lend_wanted_width without has_all: that slot */
 };
 
-/* The scripts of a command that SCRIPT KILL has ended. They do not run in its later tries. */
-enum { LEND_KILLS_MAX = 4 };
-struct lend_kills {
-    uint32_t count;
-    uint64_t scripts[LEND_KILLS_MAX]; /* hashes of their positions and names */
-};
-
 struct lend_setup {
     /* All shards are at LEVEL_UNDO. Otherwise a command that would need a round is refused. */
     bool has_rounds;
     struct lend_width width;
     struct search_memo *searches; /* search_memo.h; NULL: no search has a reply */
-    struct lend_kills *kills;     /* NULL: there is no later try */
 };
 
 /* Begins with no keys. A pass before any lend_take is short, and shows which keys are wanted. */
@@ -93,8 +85,10 @@ void lend_begin_pass(struct lend_scratch *scratch);
 /* Runs one data command, which may be a script, and appends exactly one reply. Each pass must run
  * the same ones. The caller sets command, database, arguments, reply and user, and may set what
  * script_calls_listen does, and a keyspace that has the code in place of the node's. It gets miss,
- * denial, repeats_error and needs_renewal back. This may pause (replica/apply/work.h). */
-void lend_run(struct lend_scratch *scratch, struct command_context *context);
+ * denial, repeats_error and needs_renewal back. This may pause (replica/apply/work.h).
+ * With is_killed, a script only gets the error of SCRIPT KILL. Returns whether SCRIPT KILL has
+ * ended the script during this call. */
+bool lend_run(struct lend_scratch *scratch, struct command_context *context, bool is_killed);
 
 /* The next commands are another request, with a budget of their own. */
 void lend_renew_budget(struct lend_scratch *scratch);

@@ -140,47 +140,33 @@ static void run_script(struct lend_scratch *scratch, struct command_context *run
     run->clock = NULL;
 }
 
-static bool has_kill(const struct lend_kills *kills, uint64_t script)
-{
-    for (uint32_t i = 0; kills != NULL && i < kills->count; i++) {
-        if (kills->scripts[i] == script) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The scratch can undo a script's writes, but the lenders have its actions. So the pass is
- * repeated, and the script then only gets its error again. */
-static void run_undoable_script(struct lend_scratch *scratch, struct command_context *run)
+ * repeated, and the script then only gets its error again. is_killed and the result are those of
+ * lend_run. */
+static bool run_undoable_script(struct lend_scratch *scratch, struct command_context *run,
+                                bool is_killed)
 {
     const uint64_t id = hash_mix(scratch->seed, scratch->parts);
     const size_t reply_start = buf_size(run->reply->out);
     const uint64_t steps = scratch->meter.steps;
-    const uint64_t script = hash_bytes(scratch->parts, run->arguments[1]);
-    struct lend_kills *kills = scratch->setup.kills;
     struct lend_answer failure;
     struct prng prng;
     if (lend_recall(scratch, id, &failure)) {
         buf_append_slice(run->reply->out, failure.bytes);
         command_charge(run, failure.steps);
-        return;
+        return false;
     }
-    if (has_kill(kills, script)) {
+    if (is_killed) {
         reply_error(run->reply, "ERR Script killed by user with SCRIPT KILL...");
-        return;
+        return false;
     }
     prng_init(&prng, id);
     run->prng = &prng;
     run_script(scratch, run);
     run->prng = NULL;
     const bool was_killed = script_was_killed(run->scripts);
-    /* A script that the pass has stopped counts as killed too. */
-    if (was_killed && !scratch->is_stopped && kills != NULL && kills->count < LEND_KILLS_MAX) {
-        kills->scripts[kills->count++] = script;
-    }
     if (scratch->is_stopped || !(run->was_undone || was_killed)) {
-        return;
+        return false; /* for the engine, a script that the pass has stopped was killed too */
     }
     if (!scratch->is_guessing || was_killed) {
         const struct slice out = buf_slice(run->reply->out);
@@ -190,6 +176,7 @@ static void run_undoable_script(struct lend_scratch *scratch, struct command_con
         lend_remember(scratch, id, &failure);
     }
     scratch->is_stopped = true;
+    return was_killed;
 }
 
 /* ---- Commands ---- */
@@ -207,8 +194,8 @@ static void reply_receivers(const struct replica *replica, const struct command_
     reply_integer(run->reply, (int64_t)count);
 }
 
-static void run_handler(struct lend_scratch *scratch, struct command_context *run,
-                        struct keyspace *library)
+static bool run_handler(struct lend_scratch *scratch, struct command_context *run,
+                        struct keyspace *library, bool is_killed)
 {
     const size_t reply_start = buf_size(run->reply->out);
     const bool is_script = command_runs_script(run->command);
@@ -228,19 +215,20 @@ static void run_handler(struct lend_scratch *scratch, struct command_context *ru
     run->events = &scratch->events;
     run->meter = &scratch->meter;
     if (is_script) {
-        run_undoable_script(scratch, run);
-    } else {
-        lend_route(scratch, run);
+        return run_undoable_script(scratch, run, is_killed);
     }
+    lend_route(scratch, run);
     if (run->command->id == COMMAND_PUBLISH || run->command->id == COMMAND_SPUBLISH) {
         buf_truncate(run->reply->out, reply_start);
         reply_receivers(scratch->replica, run);
     }
+    return false;
 }
 
-void lend_run(struct lend_scratch *scratch, struct command_context *context)
+bool lend_run(struct lend_scratch *scratch, struct command_context *context, bool is_killed)
 {
     struct command_context run = *context;
+    bool was_killed = false;
     run.keyspace = scratch->keyspace;
     scratch->parts++;
     if (scratch->is_stopped) {
@@ -251,11 +239,12 @@ void lend_run(struct lend_scratch *scratch, struct command_context *context)
                                    run.arguments, run.arguments_count, &context->denial)) {
         acl_refuse(context->reply, &context->denial);
     } else {
-        run_handler(scratch, &run, context->keyspace);
+        was_killed = run_handler(scratch, &run, context->keyspace, is_killed);
         context->needs_renewal = run.needs_renewal;
         context->miss = run.miss;
         context->repeats_error = run.repeats_error;
     }
+    return was_killed;
 }
 
 /* ---- Passes ---- */
