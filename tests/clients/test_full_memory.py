@@ -103,3 +103,16 @@ def test_level_5_keeps_refusing_a_deleting_patch_in_a_script(new_cluster):
     client.ask("CONFIG", "SET", "maxmemory", 1)
     eventually("it is full", lambda: client.text("JSON.SET", key, "$.a", 1).startswith("OOM"))
     assert "OOM" in client.text("EVAL", CALL, 1, key, "JSON.MERGE", key, "$", '{"a":null}')
+
+
+def test_a_script_that_has_written_may_exceed_maxmemory_by_64_mb(new_cluster):
+    client = new_cluster().client(0)
+    client.ask("SET", "{b}", "x" * 10_000_000)
+    client.ask("CONFIG", "SET", "maxmemory", "2mb")
+    eventually("memory is full", lambda: client.text("SET", "{b}small", 1).startswith("OOM"))
+    copy = "return redis.call('COPY', KEYS[1], KEYS[2])"
+    assert "OOM" in client("EVAL", copy, 2, "{b}", "{b}copy")
+    replies = [client("EVAL", "redis.call('DEL', KEYS[2]) " + copy, 2, "{b}", f"{{b}}{i}") for i in range(7)]
+    assert replies[:5] == [1] * 5 and all("OOM" in str(reply) for reply in replies[5:]), replies
+    assert client("EVAL", "redis.call('DEL', KEYS[1]) return redis.call('SET', KEYS[1], ARGV[1])",
+                  1, "{b}small", "x" * 100_000) == b"OK"
