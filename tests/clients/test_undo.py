@@ -236,3 +236,20 @@ def test_script_kill_undoes_a_script_on_every_node_and_in_a_replay(new_cluster, 
     for node in cluster.nodes:
         node.wait_ready()
         assert eventually("it answers", lambda at=node: at.ask("MGET", *names)) == [b"2", b"3"]
+
+
+@pytest.mark.one_topology(1, "each shard has its own log")
+def test_quorumctl_log_shows_that_a_killed_script_was_undone(new_cluster):
+    cluster = new_cluster(1, ["--request-timeout=30000", "--busy-reply-threshold=100"])
+    node, client = cluster.running(), cluster.client()
+    client.ask("SET", "earlier", 1)
+    client.send("EVAL", "redis.call('incr', KEYS[1]) while true do end", 1, "count")
+    eventually("the script is killed", lambda: node.text("SCRIPT", "KILL") == "OK")
+    assert "killed" in client.read()
+    node.stop()
+    lines = cluster.control("log", node.data, "--key", "count").stdout.splitlines()
+    script, remark = next(line for line in lines if '"EVAL"' in line), lines[-1]
+    index = script.split()[0]
+    assert f"a script that still runs in entry {index}, and undoes" in remark
+    assert f"the script in entry {index} ends and is undone" in cluster.control("log", node.data).stdout
+    assert "script" not in cluster.control("log", node.data, "--key", "earlier").stdout

@@ -165,6 +165,21 @@ static enum result read_batch(const struct ctl_writers *writers, struct place *p
     return result;
 }
 
+/* The entry does not name the script or its keys. */
+static enum result read_script(const struct ctl_writers *writers, uint64_t index,
+                               struct bytes_reader *bytes, struct buf *out)
+{
+    struct entry_script script;
+    const enum result result = entry_payload_get_script(bytes, &script);
+    if (result == RESULT_OK && script.ends && script.index <= writers->shown_index) {
+        buf_append_format(
+            out,
+            "# entry %llu stops a script that still runs in entry %llu, and undoes its writes\n",
+            (u64)index, (u64)script.index);
+    }
+    return result;
+}
+
 enum result ctl_writers_read(struct ctl_writers *writers, const struct raft_entry *entry,
                              struct buf *out)
 {
@@ -178,10 +193,15 @@ enum result ctl_writers_read(struct ctl_writers *writers, const struct raft_entr
     struct bytes_reader bytes = bytes_reader_of(payload);
     struct entry_header header = {0};
     enum result result = entry_payload_get_header(&bytes, &header);
+    if (result == RESULT_OK && header.kind == ENTRY_SCRIPT) {
+        return read_script(writers, entry->index, &bytes, out);
+    }
+    const size_t size = buf_size(out);
     struct place place = {.index = entry->index, .stamp_ms = header.stamp_ms, .what = ""};
     for (uint32_t i = 0; i < header.batches_count && result == RESULT_OK; i++) {
         result = read_batch(writers, &place, &bytes, out);
     }
+    writers->shown_index = buf_size(out) > size ? entry->index : writers->shown_index;
     return result;
 }
 

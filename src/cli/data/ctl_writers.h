@@ -16,10 +16,12 @@ struct ctl_writers {
     size_t shown_max;  /* as in struct ctl_entry_reader */
     int64_t offset_ms; /* of the next entry (log_time.h) */
     struct raft_configuration configuration;
+    uint64_t shown_index; /* of the last entry that had a line; 0: none */
 };
 
 /* Appends a line for each command of an entry that has the key among its arguments, or changes all
- * keys at once; those in transactions likewise. RESULT_CORRUPT, RESULT_VERSION: it cannot be read.
+ * keys at once; those in transactions likewise. An entry that may stop one of these scripts gets a
+ * remark, which begins with #. RESULT_CORRUPT, RESULT_VERSION: it cannot be read.
  */
 MUST_CHECK enum result ctl_writers_read(struct ctl_writers *writers, const struct raft_entry *entry,
                                         struct buf *out);

@@ -33,12 +33,12 @@ static enum result print_entry(struct printing *printing, const struct raft_entr
     }
     buf_clear(&printing->lines);
     const enum result result = ctl_writers_read(&printing->writers, entry, &printing->lines);
-    if (buf_size(&printing->lines) > 0) {
+    if (printing->writers.shown_index == entry->index) {
         buf_append_format(
             &printing->out, "# the data before the next entry: --until %s\n",
             archive_entry_name(printing->group, entry->index - 1, printing->newest).text);
-        buf_append_slice(&printing->out, buf_slice(&printing->lines));
     }
+    buf_append_slice(&printing->out, buf_slice(&printing->lines));
     return result;
 }
 
