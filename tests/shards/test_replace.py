@@ -400,3 +400,26 @@ def test_a_new_shard_0_knows_which_shards_were_drained(build):
 def test_a_mistaken_command_line_is_explained(build, words, mistake):
     done = quorumctl(build, "shard", *words.split())
     assert done.returncode == 2 and mistake in done.stderr, done.stderr
+
+
+def test_the_documented_rights_suffice_and_shard_0_needs_them_in_its_aclfile(build, tmp_path):
+    rights = ["on", ">secret", "+info", "+quorum|shards", "+quorum|replace-shard"]
+    users = tmp_path / "users.acl"
+    users.write_text("user default off\nuser admin on >password ~* &* +@all\n")
+    with Cluster(build, 2, options=[*OPTIONS, f"--aclfile={users}"], login=("admin", "password")) as cluster:
+        survivor, key = cluster.running(1), cluster.key_in(0)
+        survivor.ask("ACL", "SETUSER", "operator", *rights)
+
+        def replace_first(node):
+            return cluster.control("shard", "replace", 0, "--with", f"127.0.0.1:{node.port}", "--empty", "--yes",
+                                   "-p", survivor.port, "--user", "operator", REDISCLI_AUTH="secret")
+
+        cluster.shards[0][0].kill()
+        (node,) = start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False))
+        assert "NOAUTH" in replace_first(node).stderr
+        node.kill()
+        users.write_text(f"{users.read_text()}user operator {' '.join(rights)}\n")
+        (node,) = start_waiting(cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False))
+        done = replace_first(node)
+        assert done.returncode == 0, done.stdout + done.stderr
+        assert node.ask("SET", key, 1) == b"OK"
