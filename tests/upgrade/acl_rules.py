@@ -65,10 +65,9 @@ def draw_commands(chance: random.Random) -> list[list[str]]:
 
 
 def has_anchor(reply: bytes) -> bool:
-    """Whether the proposing node has added an anchor, or a last denial (src/command/acl/acl_anchors.c)."""
+    """Whether the proposing node has added an anchor (src/command/acl/acl_anchors.c)."""
     drawn = {"@all", *SETS, *(rule[1:].lower() for rule in FIRSTS)}
-    return (not set(re.findall(r" [+-]([@a-z][^ )\r]*)", reply.decode())) <= drawn
-            or re.search(rb" -[a-z]+\.[a-z]+\r\n\$4\r\nkeys", reply) is not None)
+    return not set(re.findall(r" [+-]([@a-z][^ )\r]*)", reply.decode())) <= drawn
 
 
 def main(released: int, present: int, seed: int, users: int = 600, compares_texts: bool = True) -> int:

@@ -85,13 +85,18 @@ static const struct command *choose(const struct walk *walk, const struct acl_co
     return NULL;
 }
 
+/* Whether a rule's name, such as "@timeseries", stands for commands that this version lacks. */
+static bool is_future(struct slice name)
+{
+    return find_category(name) == NULL && acl_names_have(name) && command_lookup_full(name) == NULL;
+}
+
 static void take_rule(struct walk *walk, struct selector_rules *rules, struct slice name,
                       bool is_allowed)
 {
     const char *category = find_category(name);
     apply(walk, rules, name, is_allowed);
-    rules->may_grant_future |=
-        is_allowed && category == NULL && acl_names_have(name) && command_lookup_full(name) == NULL;
+    rules->may_grant_future |= is_allowed && is_future(name);
     bool is_lost = category != NULL && !acl_commands_have_rule(&rules->stored, name, is_allowed) &&
                    ((!is_allowed && rules->may_grant_future) ||
                     !acl_commands_mean(&rules->stored, &rules->meant));
@@ -144,10 +149,12 @@ static bool is_fragile(const struct walk *walk, const struct selector_rules *rul
     struct buf text = {0};
     acl_commands_copy(&next, &rules->stored, walk->dialect);
     acl_commands_describe(&rules->stored, &text);
+    bool follows_future = false;
     bool loses = !acl_commands_mean(&next, &rules->meant);
     for (struct slice rest = buf_slice(&text), rule; (rule = slice_take_word(&rest)).size > 0;) {
         const struct slice name = slice_of(rule.bytes + 1, rule.size - 1);
-        loses |= rules->may_grant_future && rule.bytes[0] == '-' && find_category(name) != NULL &&
+        follows_future |= rule.bytes[0] == '+' && is_future(name);
+        loses |= follows_future && rule.bytes[0] == '-' && find_category(name) != NULL &&
                  !acl_commands_have_rule(&next, name, false);
     }
     buf_deinit(&text);
