@@ -122,7 +122,8 @@ $(BUILD)/commit: FORCE
 	@commit=$$(src/base/version.sh) && { echo "$$commit" | cmp -s - $@ || echo "$$commit" > $@; }
 $(BUILD)/src/base/version.o: $(BUILD)/commit
 $(BUILD)/src/base/version.o: CPPFLAGS += -DQUORUM_COMMIT=\"$$(cat $(BUILD)/commit)\"
-print-version:                           ## print the package version, which grows with every commit
+# The package version, which grows with every commit.
+print-version:
 	@src/base/version.sh package
 
 # Not in an image that only builds (conf/Dockerfile).
@@ -148,12 +149,5 @@ clean:                                   ## remove everything that was built
 help:                                    ## print this list
 	@sed -n 's/^unit-%:/unit-DIR:/; s/^\([a-zA-Z0-9-]*\):.*## /  make \1\t/p' \
 	    Makefile conf/install.mk tests/tests.mk | expand -t 26
-	@printf '  make %s-shards\tthe same as make %s SHARDS=3\n' \
-	    $(foreach target,$(SHARDABLE),$(target) $(target)) | expand -t 32
-	@printf '%s\t%s\n' '' '' 'To run just one (more in docs/contributing.md):' '' \
-	    '  unit test' 'make unit-raft TESTS=raft_paper_terms.leader_reverts_on_a_higher_term' \
-	    '  integration test' 'make test-integration TEST="O1 C7"' \
-	    '  simulator seed' 'make sim SEED=7' \
-	    '  stage of make test' 'tests/run_all.sh "unit kv"' | expand -t 26 | sed 's/ *$$//'
 
 -include $(shell test -d $(BUILD) && find $(BUILD) -name '*.d')

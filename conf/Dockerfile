@@ -11,7 +11,7 @@ COPY deps deps
 RUN deps/install.sh build
 COPY Makefile ./
 COPY src src
-# Variables for make. The tests use them to compile without optimization.
+# Variables for make, such as FLAGS_release=-O0.
 ARG MAKEFLAGS
 RUN make -j"$(nproc)"
 # Record the commit from the parts of .git that .dockerignore includes, if .git exists. Makefile is

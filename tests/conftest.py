@@ -4,7 +4,7 @@
 
 A test takes 'cluster', which its module shares, or 'new_cluster' if it needs one of its own.
 A module sets the arguments of its clusters as in CLUSTER = {"nodes": 3, "options": [...]}.
-pytest.ini lists the markers.
+pytest.ini lists the markers. runner/ adds the tests that are programs.
 """
 
 from collections.abc import Callable, Iterator
@@ -15,6 +15,8 @@ from typing import Any
 import pytest
 
 from lib.cluster import Cluster
+
+pytest_plugins = ["runner.selection", "runner.schedule", "runner.report"]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -63,7 +65,7 @@ def pytest_collection_modifyitems(items: list[pytest.Function]) -> None:
     for item in items:
         shards = item.callspec.params.get("shards") if hasattr(item, "callspec") else None
         only = item.get_closest_marker("one_topology")
-        if only is None and shards is None and "build" in item.fixturenames:
+        if only is None and shards is None and "build" in getattr(item, "fixturenames", ()):
             raise pytest.UsageError(f"{item.nodeid} must use 'shards' or be marked one_topology")
         if (known := item.get_closest_marker("fails_on_shards")) and shards != 1:
             item.add_marker(pytest.mark.xfail(reason=known.args[0], strict=True))
@@ -75,14 +77,5 @@ def pytest_collection_modifyitems(items: list[pytest.Function]) -> None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Function) -> Iterator[None]:
     report = (yield).get_result()
-    if report.failed and isinstance(cluster := item.funcargs.get("cluster"), Cluster):
+    if report.failed and isinstance(cluster := getattr(item, "funcargs", {}).get("cluster"), Cluster):
         report.sections.append(("The nodes' logs", cluster.last_log_lines()))
-
-
-def pytest_unconfigure(config: pytest.Config) -> None:
-    """Prints the line that run_all.sh counts. An expected failure counts as skipped."""
-    stats = config.pluginmanager.get_plugin("terminalreporter").stats
-    passed, failed, errors, skipped, expected = (
-        len(stats.get(name, ())) for name in ("passed", "failed", "error", "skipped", "xfailed"))
-    print(f"{passed} passed, {failed + errors} failed"
-          + (f", {skipped + expected} skipped" if skipped + expected else ""))

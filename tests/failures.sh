@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# failures.sh -- prints the failed checks in the log of a stage, with the lines that follow each.
+# failures.sh -- prints the failed checks in the log of a test, with the lines that follow each.
 #
 #     tests/failures.sh LOG LINES        prints at most so many lines
 #

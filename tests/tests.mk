@@ -1,18 +1,67 @@
 # tests.mk -- everything about tests, searches, benchmarks and checks; the root Makefile includes it.
 
-.PHONY: check test unit integration-programs test-integration test-redis test-redis-suite test-programs \
-        test-finding test-links test-moving side-by-side test-package test-console test-compose test-cgroup \
-        upgrade-programs test-upgrade test-contract test-hardened \
-        contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
-        fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
-        bench-release mutants-sample lint format quarantine-programs test-quarantine test-careless
+.PHONY: check test test-long test-list tested-programs threaded-units unit integration-programs \
+        test-integration test-redis test-redis-suite test-programs side-by-side test-console test-compose \
+        test-cgroup test-upgrade contract-list test-arm64 sim sim-storage mutants chaos fuzz fuzz-targets \
+        fuzz-replay coverage bench bench-all bench-quick bench-growth bench-snapshots tidy check-format \
+        bench-release mutants-sample lint format
+
+# ---- The tiers: tests/runner lists and runs their tests ----
+
+# A commit that is made during the run must not have the tests link everything again.
+RUNNER  = COMMIT=$$(src/base/version.sh) pytest-3 tests -q --build=$(BUILD)
+WORKERS = $(if $(T),0,auto)
+# $(call run_tier,TIER). T reaches the shell as a variable, because names have quotes and spaces.
+run_tier = $(RUNNER) --tier=$(1) --only="$$T" -n $(WORKERS)
+export T
+# A whole run builds these first, on all cores. The runner builds the rest while the tests wait.
+prebuild = $(if $(T),,MAKEFLAGS= $(MAKE) -s -j$$(nproc) MODE=$(MODE) $(1) >/dev/null && )
 
 check:                                   ## run the most useful tests, in about two minutes once built
 	@deps/install.sh build check
-	@MAKEFLAGS= tests/run_all.sh --check
-test:                                    ## run every test that CI runs
+	@$(call prebuild,integration-programs) $(call run_tier,check) $(if $(T),,--prebuilt)
+test:                                    ## run what CI runs; T=name runs one test of any kind
+test-long:                               ## run all other tests, for hours; T=name runs a part
+test test-long:
 	@deps/install.sh build test
-	@MAKEFLAGS= tests/run_all.sh
+	@for scope in $(if $(T),,format lint lint-c suite); do deps/install.sh $$scope || true; done
+	@$(call prebuild,tested-programs last-release) \
+	    $(call run_tier,$(if $(filter test,$@),test,long)) $(if $(T),,--prebuilt)
+test-list:                               ## print the names of all tests
+	@deps/install.sh build test
+	@for tier in test long; do echo "== $$tier"; $(RUNNER) --tier=$$tier --collect-only || exit; done
+last-release:
+	@tests/lib/released.sh b946359b || [ $$? -eq 3 ]
+
+# Names of earlier versions for parts of the tiers.
+PART_archive           := archive/
+PART_backup-shards     := shards/test_backup.py|shards/test_survivors.py
+PART_careless          := careless/
+PART_contract          := contract
+PART_finding           := finding
+PART_hardened          := tls/hardened
+PART_helm              := containers/helm
+PART_import-live       := import_live/test_import_live.py
+PART_import-shards     := shards/test_shard_import.py
+PART_kubernetes        := kubernetes
+PART_links             := upgrade/tls-
+PART_manual            := tools/test_manual.py
+PART_metrics           := upgrade/metrics
+PART_moving            := export/
+PART_package           := package
+PART_proxies           := proxies
+PART_quarantine        := quarantine/test_
+PART_quorumctl         := tools/test_quorumctl.py
+PART_reference         := docs/commands-and-options
+PART_shard-definitions := clients/test_shared_definitions.py
+PART_shard-events      := clients/test_events.py
+PART_shards-control    := shards/test_control.py
+PART_store             := store/test_
+PART_whole-cluster     := clients/test_whole_cluster.py
+PARTS := $(patsubst PART_%,test-%,$(filter PART_%,$(.VARIABLES)))
+.PHONY: $(PARTS) last-release
+$(PARTS): test-%:
+	@$(MAKE) --no-print-directory test T='$(PART_$*)'
 
 # SHARDS=3 runs these targets on three shards, and so does TARGET-shards.
 SHARDABLE := sim chaos side-by-side test-redis test-redis-suite test-programs test-upgrade test-console \
@@ -45,10 +94,13 @@ $(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter %/test_listed.o,$@),,-O0 -fno-l
 # These layers start no threads, and the suites for ThreadSanitizer spend little time in them.
 $(foreach layer,script command replica client net,$(BUILD)/src/$(layer)/%.o): \
     CFLAGS += $(if $(filter tsan,$(MODE)),-O0)
-unit: $(UNIT_DIRS:%=unit-%)              ## run all unit tests
+# Run all unit tests
+unit: $(UNIT_DIRS:%=unit-%)
 unit-%: $(BUILD)/unit-%                  ## run the unit tests of src/DIR; TESTS="SUITE SUITE.NAME" selects some
 	$< $(TESTS)
 .PRECIOUS: $(BUILD)/unit-%
+threaded-units:
+	@$(MAKE) --no-print-directory $$(printf '$(BUILD)/unit-%s ' $$(tests/threaded.py))
 
 COVERED := raft wire kv replica client
 coverage:                                ## report the line coverage of the pure layers by unit tests
@@ -81,7 +133,8 @@ SIM_WRAPPED := open close read write pread pwrite fsync ftruncate posix_fallocat
 $(BUILD)/sim-storage: $(call objects,$(wildcard tests/sim/simvfs*.c tests/sim/storage_*.c)) \
                       $(call archives,$(LAYERS_storage))
 	$(call link,$(SIM_WRAPPED:%=-Wl$(comma)--wrap=%) $(LDLIBS))
-sim-storage: $(BUILD)/sim-storage        ## simulate storage on a faulty disk: SEED=1 SEEDS=1000 EXHAUSTIVE=0
+# Simulate storage on a faulty disk: SEED=1 SEEDS=1000 EXHAUSTIVE=0
+sim-storage: $(BUILD)/sim-storage
 	$(BUILD)/sim-storage --seed $(or $(SEED),1) --seeds $(or $(SEEDS),1000) \
 	    --exhaustive $(or $(EXHAUSTIVE),0) $(SIM_FLAGS)
 
@@ -105,7 +158,8 @@ $(BUILD)/fuzz-%: $$(call objects,tests/fuzz/fuzz_$$*.c $$(WITH_fuzz_$$*) tests/f
                    $(FUZZ_DRIVER)) $(call archives,$(LAYERS_server))
 	$(call link,$(if $(FUZZ_DRIVER),,-fsanitize=fuzzer) $(LDLIBS))
 fuzz-targets: $(FUZZ_TARGETS:%=$(BUILD)/fuzz-%)
-fuzz-replay: fuzz-targets                ## run every fuzz target on its corpus
+# Run every fuzz target on its corpus
+fuzz-replay: fuzz-targets
 	@tests/fuzz/replay_all.sh $(BUILD) $(FUZZ_TARGETS)
 fuzz:                                    ## fuzz one target with clang-14: TARGET=resp SECONDS=60
 	@deps/install.sh build fuzz
@@ -128,152 +182,105 @@ $(BUILD)/integration: $(call objects,$(wildcard tests/integration/*.c) $(HARNESS
                       | $(PRELOADED)
 	$(call link,-lhiredis -lsqlite3 -lpthread)
 integration-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/integration
-test-integration: integration-programs   ## kill, pause, restart and add real nodes; TEST="start of a name" PART=1/2 SHARDS=3
+tested-programs: integration-programs $(PRELOADED) \
+                 $(addprefix $(BUILD)/,chaos rolling quorum-fatal store-driver make-manual)
+# Kill, pause, restart and add real nodes; TEST="start of a name" SHARDS=3
+test-integration: integration-programs
 	$(BUILD)/integration $(BUILD)/quorum $(if $(TEST),"$(TEST)")
 # The server with commands that kill it.
 FATAL_WRAPPED := handle_append replica_note_disk replica_note_disk_hangs
 $(BUILD)/quorum-fatal: $(BUILD)/src/server/main.o $(BUILD)/tests/quarantine/fatal_commands.o \
                        $(call archives,$(LAYERS_server))
 	$(call link,$(FATAL_WRAPPED:%=-Wl$(comma)--wrap=%) $(LDLIBS))
-quarantine-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/quorum-fatal
-test-quarantine: quarantine-programs     ## test recovery from commands that crash nodes, and QUORUM SKIP
-	pytest-3 --build=$(BUILD) tests/quarantine
-test-careless: $(BUILD)/quorum $(BUILD)/quorumctl ## send careless requests to nodes with different options: SEED=1 ROUNDS=2
-	SEED=$(SEED) ROUNDS=$(ROUNDS) pytest-3 --build=$(BUILD) tests/careless
-.PHONY: test-manual test-quorumctl
-test-manual: $(BUILD)/make-manual        ## test the generator of the manual pages
-	pytest-3 --build=$(BUILD) tests/tools/test_manual.py
 # The pages of docs/reference that make-manual generates from the tables in the code.
 REFERENCE := $(patsubst src/manual/%.in,$(BUILD)/reference/%,$(wildcard src/manual/*.md.in))
 $(BUILD)/reference/%: src/manual/%.in conf/quorum.conf $(BUILD)/make-manual
 	@mkdir -p $(@D)
 	@$(BUILD)/make-manual conf/quorum.conf < $< > $@.new && mv -f $@.new $@
-.PHONY: reference test-reference
+.PHONY: reference reference-pages
+reference-pages: $(REFERENCE)
 reference: $(REFERENCE) $(BUILD)/quorum $(BUILD)/quorumctl ## regenerate the pages in docs/reference
 	cp $(REFERENCE) docs/reference/
 	tests/docs/reference.py $(BUILD) --write
-test-reference: $(REFERENCE)             ## fail if the command or option reference is stale
-	@tests/docs/stale.sh $(REFERENCE)
-test-quorumctl: $(BUILD)/quorumctl       ## test quorumctl with terminals, signals and other programs
-	pytest-3 --build=$(BUILD) tests/tools/test_quorumctl.py
-test-redis: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare replies with a real redis-server, and test client libraries: SHARDS=3
+# Compare replies with a real redis-server, and test client libraries: SHARDS=3
+test-redis: $(BUILD)/quorum $(BUILD)/quorumctl
 	redis-tests/run.sh $(BUILD)
 side-by-side: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare random commands with redis-server: COMMANDS=100000 SEED=1 SHARDS=3
 	@deps/install.sh build test
 	COUNT=$$(($(or $(COMMANDS),100000) / $(call by_shards,2,4))) SEED=$(or $(SEED),1) \
 	    redis-tests/run.sh $(BUILD) side-by-side
-test-programs: $(BUILD)/quorum           ## run locks and job queues while the leader is killed: SHARDS=3 PROGRAM=rq
+# Run locks and job queues while the leader is killed: SHARDS=3 PROGRAM=rq
+test-programs: $(BUILD)/quorum
 	@deps/install.sh test
 	redis-tests/programs/programs.py $(BUILD) $(call by_shards,--shards) $(PROGRAM)
-test-finding: $(BUILD)/quorum            ## run Sentinel and Cluster clients while the leader is killed: KILLS=2
-	@deps/install.sh build test
-	redis-tests/finding/finding.py $(BUILD)
-test-redis-suite: $(BUILD)/quorum        ## run Redis's own test suite: TARGETS=one,leader,follower UNITS= INSIDE=1 OWN=1 SHARDS=3
+# Run Redis's own test suite: TARGETS=one,leader,follower UNITS= INSIDE=1 OWN=1 SHARDS=3
+test-redis-suite: $(BUILD)/quorum
 	@deps/install.sh suite
 	redis-tests/suite/fetch.sh build/redis-suite
 	PATH="$$(redis-tests/reference.sh build/redis-reference)" \
 	    redis-tests/suite/suite.py $(BUILD) build/redis-suite $(if $(TARGETS),--targets $(TARGETS)) \
 	    $(if $(UNITS),--units $(UNITS)) $(if $(INSIDE),--debug) $(if $(OWN),--own) $(call by_shards,--shards)
 .PHONY: test-redis-cluster test-cluster-clients
-test-redis-cluster: $(BUILD)/quorum      ## run Redis's own cluster tests against shards: UNITS="00 25"
+# Run Redis's own cluster tests against shards: UNITS="00 25"
+test-redis-cluster: $(BUILD)/quorum
 	@deps/install.sh build test suite
 	redis-tests/suite/fetch.sh build/redis-suite
 	redis-tests/suite/cluster.py $(BUILD) build/redis-suite $(UNITS)
-test-cluster-clients: $(BUILD)/quorum    ## run cluster clients against three shards; LONG=1 adds constant moves and kills
+# Run cluster clients against three shards; LONG=1 adds constant moves and kills
+test-cluster-clients: $(BUILD)/quorum
 	@deps/install.sh build test
 	redis-tests/shards/clients.py $(BUILD) $(if $(LONG),--long)
 $(BUILD)/rolling: $(call objects,tests/upgrade/rolling.c $(filter-out %/main.c tests/chaos/faults% \
                     tests/chaos/wires.c,$(wildcard tests/chaos/*.c)) $(CHECKER) $(HARNESS) \
                     tests/integration/writers.c) $(call archives,base) | $(PRELOADED)
 	$(call link,-lhiredis -lsqlite3 -ljansson -lpthread -lm)
-upgrade-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/chaos $(BUILD)/rolling
-test-upgrade: upgrade-programs           ## test upgrades from each release: UPGRADES=1 RELEASES=commit SHARDS=3
+# Test upgrades from each release: UPGRADES=1 RELEASES=commit SHARDS=3
+test-upgrade: $(addprefix $(BUILD)/,quorum quorumctl chaos rolling)
 	$(call by_shards,tests/shards/upgrade.py $(BUILD) && tests/shards/upgrade_sharded.py, \
 	    UPGRADES=$(UPGRADES) tests/upgrade/run.sh) $(BUILD)
-metrics-programs: $(BUILD)/quorum $(PRELOADED)
-test-metrics: metrics-programs           ## test the metrics, alerts and dashboard with a real Prometheus
-	tests/metrics/run.sh $(BUILD) build/prometheus
-test-contract: $(BUILD)/quorum $(BUILD)/quorumctl    ## check that everything the releases offered to programs still works
-	tests/contract/contract.py check $(BUILD)
-test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the web console in a browser; PICTURES=all saves every screenshot; SHARDS=3
+# Test the web console in a browser; PICTURES=all saves every screenshot; SHARDS=3
+test-console: $(BUILD)/quorum $(BUILD)/quorumctl
 	PICTURES=$(PICTURES) tests/console/$(call by_shards,shards,console).py $(BUILD) build/console
-.PHONY: test-shards-control
-test-shards-control: $(BUILD)/quorum $(BUILD)/quorumctl    ## test quorumctl rebalance and shard with real nodes
-	pytest-3 --build=$(BUILD) tests/shards/test_control.py
-.PHONY: test-proxies
-test-proxies: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the HTTP API and the console behind nginx
-	tests/console/proxies.py $(BUILD) build/nginx
-test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## test exports, Redis replicas, and a migration from Redis and back: KEYS=12000
-	tests/export/run.sh $(BUILD)
-	pytest-3 --build=$(BUILD) tests/export/test_export.py
 .PHONY: test-estimates
-test-estimates: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare MEMORY USAGE and the import's estimate with used_memory: SIZES="1 20 5000"
+# Compare MEMORY USAGE and the import's estimate with used_memory: SIZES="1 20 5000"
+test-estimates: $(BUILD)/quorum $(BUILD)/quorumctl
 	pytest-3 --build=$(BUILD) -s tests/estimates
-.PHONY: test-import-live import-search
-test-import-live: $(BUILD)/quorum $(BUILD)/quorumctl    ## test imports from a running Redis: cut-over, Sentinel, redirects
-	pytest-3 --build=$(BUILD) tests/import_live/test_import_live.py
-import-search: $(BUILD)/quorum $(BUILD)/quorumctl    ## run live imports under random commands and faults: SEED=1 RUNS=50
+.PHONY: import-search
+# Run live imports under random commands and faults: SEED=1 RUNS=50
+import-search: $(BUILD)/quorum $(BUILD)/quorumctl
 	SEED=$(SEED) RUNS=$(or $(RUNS),50) pytest-3 --build=$(BUILD) -s tests/import_live/test_import_search.py
-test-links: $(BUILD)/quorum              ## turn on TLS and the cluster secret in a running cluster, node by node
-	tests/tls/links.sh $(BUILD)
-	tests/tls/secret.sh $(BUILD)
-test-hardened: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the documented procedures with TLS only and no default user
-	tests/tls/hardened.sh $(BUILD)
-test-kubernetes: $(BUILD)/quorum $(BUILD)/quorumctl    ## check the Kubernetes manifests, and run their pods as containers
-	tests/kubernetes/run.sh $(BUILD)
-.PHONY: test-helm
-test-helm: $(BUILD)/quorum               ## check the Helm chart, and run its pods as containers; builds Helm unless HELM=path
-	@deps/install.sh build test
-	tests/kubernetes/helm.sh $(BUILD)
-.PHONY: test-import-shards
-test-import-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## test imports into shards, and from a whole Redis Cluster
-	pytest-3 --build=$(BUILD) tests/shards/test_shard_import.py
-.PHONY: test-shard-definitions
-test-shard-definitions: $(BUILD)/quorum  ## check that shards share users, functions, scripts and options
-	pytest-3 --build=$(BUILD) tests/clients/test_shared_definitions.py
-.PHONY: test-whole-cluster
-test-whole-cluster: $(BUILD)/quorum      ## test the plain port, INFO keyspace and the change feed of shards
-	pytest-3 --build=$(BUILD) tests/clients/test_whole_cluster.py
-.PHONY: test-clients test-shard-events
-test-clients: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test what clients see, on one shard and on three: TEST=name
+.PHONY: test-clients
+# Test what clients see, on one shard and on three: TEST=name
+test-clients: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl
 	pytest-3 --build=$(BUILD) tests/clients -k "$(TEST)"
-test-shard-events: $(BUILD)/quorum       ## check blocking commands, notifications and tracking across shards
-	pytest-3 --build=$(BUILD) tests/clients/test_events.py
 .PHONY: test-backlog
-test-backlog: $(BUILD)/quorum            ## have gocraft/work drain a queue on three shards while leaders are killed; needs Go: BACKLOG=100000
+# Have gocraft/work drain a queue on three shards while leaders are killed; needs Go: BACKLOG=100000
+test-backlog: $(BUILD)/quorum
 	cd redis-tests/gocraft && test -z "$$(gofmt -l .)" && go vet . && go build -o $(abspath $(BUILD))/gocraft .
 	redis-tests/gocraft/backlog.py $(BUILD) $(BUILD)/gocraft $(BACKLOG)
 $(BUILD)/go-redis.test: redis-tests/go_redis/go.sum
 	cd $(<D) && CGO_ENABLED=0 go test -c -vet=off -o $(abspath $@) github.com/redis/go-redis/v9
 .PHONY: test-go-redis
-test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test    ## run go-redis's specs for JSON, search and sketches through a follower; needs Go: SHARDS=3
+# Run go-redis's specs for JSON, search and sketches through a follower; needs Go: SHARDS=3
+test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test
 	redis-tests/go_redis/run.py $(BUILD) $(BUILD)/go-redis.test --target=$(call by_shards,shards,follower)
-.PHONY: store-programs test-store
 $(BUILD)/store-driver: $(BUILD)/tests/store/driver.o $(call archives,$(LAYERS_cli))
 	$(call link,$(LDLIBS) $(LDLIBS_cli))
-store-programs: $(BUILD)/store-driver
-test-store: store-programs               ## test the object store in a directory and on a local S3 server; needs Go
-	pytest-3 --build=$(BUILD) tests/store
-.PHONY: archive-programs test-archive
-archive-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(PRELOADED)
-test-archive: archive-programs           ## test the continuous archive and restores from it; needs Go
-	pytest-3 --build=$(BUILD) tests/archive
-.PHONY: test-backup-shards
-test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
-	pytest-3 --build=$(BUILD) tests/shards/test_backup.py tests/shards/test_survivors.py
-contract-list:                           ## regenerate the list of what a release offered: RELEASE=b946359b
+# Regenerate the list of what a release offered: RELEASE=b946359b
+contract-list:
 	sources=$$(tests/lib/released.sh $(or $(RELEASE),b946359b)) && \
 	    version=$$(sed -n 's/^#define QUORUM_VERSION "\(.*\)"$$/\1/p' "$$sources/src/base/version.h") && \
 	    tests/contract/contract.py list "$$sources/build/release" "$$sources" >build/released.txt && \
 	    mv build/released.txt "tests/contract/released-$$version.txt"
-test-package:                            ## install the Debian package in a fresh Debian (5 minutes)
-	tests/package/run.sh
-test-arm64: $(BUILD)/quorum              ## run an arm64 node under qemu with amd64 nodes: COMMANDS=20000 SEED=1
+# Run an arm64 node under qemu with amd64 nodes: COMMANDS=20000 SEED=1
+test-arm64: $(BUILD)/quorum
 	@deps/install.sh build test arm64
 	COUNT=$$(($(or $(COMMANDS),20000) / 4)) SEED=$(or $(SEED),1) tests/arm64/run.sh $(BUILD) build/arm64
-test-compose: $(if $(filter 3,$(SHARDS)),$(BUILD)/quorumctl)    ## test the compose files, if a container engine is available: SHARDS=3
+# Test the compose files, if a container engine is available: SHARDS=3
+test-compose: $(if $(filter 3,$(SHARDS)),$(BUILD)/quorumctl)
 	tests/compose/$(call by_shards,shards.sh $(BUILD),run.sh)
-test-cgroup: $(BUILD)/quorum $(BUILD)/quorumctl    ## run nodes in Docker at 70 % of a memory limit: LIMIT=512 (MB)
+# Run nodes in Docker at 70 % of a memory limit: LIMIT=512 (MB)
+test-cgroup: $(BUILD)/quorum $(BUILD)/quorumctl
 	@deps/install.sh build test
 	tests/bench/peaks.py $(BUILD)/quorum --limit $(or $(LIMIT),512)
 
@@ -315,50 +322,63 @@ $(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,sea
 	$(call link,-lsqlite3 -lstemmer -lutf8proc -lm)
 BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bench-text bench-vectors \
              bare-http bare-majority delay-proxy)
-bench: $(BENCHED)    ## benchmark against Redis and etcd (an hour)
+bench: bench-$(or $(PHASE),all)          ## benchmark against Redis and etcd (an hour); PHASE=quick runs a part
+bench-all: $(BENCHED)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench
-bench-quick: $(BENCHED)    ## run only the main benchmarks (about 3 minutes)
+# Run only the main benchmarks (about 3 minutes)
+bench-quick: $(BENCHED)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench --quick
 .PHONY: bench-forwarding
-bench-forwarding: $(BUILD)/quorum $(BUILD)/bench    ## measure the plain port and transactions across shards (3 minutes)
+# Measure the plain port and transactions across shards (3 minutes)
+bench-forwarding: $(BUILD)/quorum $(BUILD)/bench
 	@deps/install.sh build test
 	@tests/bench/run.py $(BUILD) build/bench --only forwarding
 .PHONY: bench-spanning
-bench-spanning: $(BUILD)/quorum $(BUILD)/delay-proxy    ## measure scripts and large values across shards (3 minutes)
+# Measure scripts and large values across shards (3 minutes)
+bench-spanning: $(BUILD)/quorum $(BUILD)/delay-proxy
 	@deps/install.sh build test
 	@cd build && ../tests/bench/spanning.py $(abspath $(BUILD))
 .PHONY: bench-scaling
-bench-scaling: $(addprefix $(BUILD)/,quorum delay-proxy)    ## measure round trips and capacity with more shards (4 minutes)
+# Measure round trips and capacity with more shards (4 minutes)
+bench-scaling: $(addprefix $(BUILD)/,quorum delay-proxy)
 	@deps/install.sh build test
 	@cd build && ../tests/bench/scaling.py $(abspath $(BUILD))
 .PHONY: bench-search
-bench-search: $(addprefix $(BUILD)/,quorum bench-text bench-vectors)    ## measure text and vector indexes (3 minutes)
+# Measure text and vector indexes (3 minutes)
+bench-search: $(addprefix $(BUILD)/,quorum bench-text bench-vectors)
 	@deps/install.sh build test bench
 	@cd build && ../tests/bench/search.py $(abspath $(BUILD))
 .PHONY: bench-modules
-bench-modules: $(addprefix $(BUILD)/,quorum bench-json)    ## measure JSON documents and Bloom filters (2 minutes)
+# Measure JSON documents and Bloom filters (2 minutes)
+bench-modules: $(addprefix $(BUILD)/,quorum bench-json)
 	@deps/install.sh build test
 	@cd build && ../tests/bench/modules.py $(abspath $(BUILD))
 .PHONY: bench-steps
-bench-steps: $(BUILD)/quorum    ## compare the prices of metered operations with CPU time, beside Redis
+# Compare the prices of metered operations with CPU time, beside Redis
+bench-steps: $(BUILD)/quorum
 	@deps/install.sh build test
 	@cd build && ../tests/bench/steps.py $(abspath $(BUILD)/quorum)
-bench-growth: $(BUILD)/quorum $(BUILD)/bench    ## measure a command's cost as nodes, keys and values grow
+# Measure a command's cost as nodes, keys and values grow
+bench-growth: $(BUILD)/quorum $(BUILD)/bench
 	@deps/install.sh build test
 	@tests/bench/growth.py $(BUILD) build/bench
-bench-release: $(BUILD)/quorum    ## check that the memory of removed data returns to the system
+# Check that the memory of removed data returns to the system
+bench-release: $(BUILD)/quorum
 	@deps/install.sh build test
 	@cd build && ../tests/bench/release.py $(abspath $(BUILD)/quorum)
-bench-snapshots: $(BUILD)/quorum $(BUILD)/bench    ## measure the cost of snapshots and membership changes
+# Measure the cost of snapshots and membership changes
+bench-snapshots: $(BUILD)/quorum $(BUILD)/bench
 	$(BUILD)/bench snapshots $(BUILD)/quorum
 
 # ---- The sources themselves ----
 
-tidy: $(call archives,$(PURE))           ## check the rules for layers, purity and sizes
+# Check the rules for layers, purity and sizes
+tidy: $(call archives,$(PURE))
 	tests/tidy/tidy.sh $(BUILD)
-check-format:                            ## fail if clang-format would change a file
+# Fail if clang-format would change a file
+check-format:
 	@tests/tidy/format.sh
 lint:                                    ## run clang-tidy, shellcheck, pyflakes, gofmt and tsc on files changed since the release
 	@tests/tidy/lint.py

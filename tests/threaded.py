@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
-"""threaded.py -- lists the unit test suites that can start a thread, for ThreadSanitizer.
+"""threaded.py -- finds the unit test suites that can start a thread, for ThreadSanitizer.
 
-    tests/threaded.py        from the root; prints a line "DIRECTORY SUITE..." for each directory
+    tests/threaded.py          from the root; prints the directories that have such suites
+    tests/threaded.py BUILD    runs these suites
 
 A suite is listed if a chain of names leads from one of its tests to pthread_create. Every mention of
 a function, table or macro counts as a call, so callbacks are followed too. The list can therefore
 hold a suite that starts no thread. The sources must be formatted: definitions begin in column 1.
 """
 
+import os
 import re
+import subprocess
 import sys
 from collections import defaultdict
 from pathlib import Path
@@ -58,14 +61,19 @@ def threaded_suites(*graphs):
 
 def main():
     product = users_in("src")
-    lines = []
-    for directory in sorted(Path("tests/unit").iterdir()):
-        suites = threaded_suites(product, users_in(directory))
-        if suites:
-            lines.append(" ".join([directory.name, *suites]))
-    if not lines:
+    found = {directory.name: suites for directory in sorted(Path("tests/unit").iterdir())
+             if (suites := threaded_suites(product, users_in(directory)))}
+    if not found:
         sys.exit("threaded.py: found no suite that starts a thread; run it from the root")
-    print("\n".join(lines))
+    if len(sys.argv) == 1:
+        print(*found)
+        return
+    # By default, each child process that a test lets die would first sleep for a second.
+    os.environ["TSAN_OPTIONS"] = "atexit_sleep_ms=20 " + os.environ.get("TSAN_OPTIONS", "")
+    failed = [name for name, suites in found.items()
+              if subprocess.run([f"{sys.argv[1]}/unit-{name}", *suites], check=False).returncode != 0]
+    print(f"{len(found) - len(failed)} passed, {len(failed)} failed")
+    sys.exit(bool(failed))
 
 
 if __name__ == "__main__":

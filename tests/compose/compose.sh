@@ -9,13 +9,13 @@
 # shellcheck source=tests/lib/archived.sh
 . tests/lib/archived.sh
 
-docker info >/dev/null 2>&1 || skip 'no Docker engine runs here'
+docker info >/dev/null 2>&1 || skip 'no Docker engine runs here; deps/install.sh tool installs one'
 if docker compose version >/dev/null 2>&1; then
     compose=(docker compose)
 elif command -v docker-compose >/dev/null 2>&1; then
     compose=(docker-compose)
 else
-    skip 'neither docker compose nor docker-compose is here'
+    skip 'neither docker compose nor docker-compose is here; deps/install.sh tool installs it'
 fi
 
 # Prints a Compose file that gives these services no resolver. Docker would otherwise pass the name

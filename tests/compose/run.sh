@@ -2,7 +2,7 @@
 # run.sh -- docker-compose.yml for real: builds the image, brings three nodes up, writes and reads on
 # every port, kills the leader's container, reads on, and restores from the archive. Needs a running
 # Docker engine and, the first time, the package mirror of this machine; without an engine it counts as
-# skipped.
+# skipped. PROGRAMS=build/release copies these programs into the image, instead of compiling them there.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/compose/compose.sh
@@ -33,9 +33,12 @@ down() { "${compose[@]}" down --volumes --timeout 10 >/dev/null 2>&1; }
 trap 'down; rm -f "$override"' EXIT
 trap 'exit 130' INT TERM
 
-echo "== building the image on $BASE"
-build_image "$IMAGE" "${compose[@]}" build "${image_flags[@]}" node-1 ||
-    give_up 'the image does not build'
+if can_copy_programs; then
+    IMAGE='' quorum_image && IMAGE=$image
+else
+    echo "== building the image on $BASE"
+    build_image "$IMAGE" "${compose[@]}" build node-1
+fi || give_up 'the image does not build'
 echo '== three nodes and the archiver'
 "${compose[@]}" up -d --no-build || give_up 'docker-compose up failed'
 

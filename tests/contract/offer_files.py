@@ -51,14 +51,19 @@ def list_compose(offers: Offers, tree: Path) -> None:
         offers.words(f"compose {name} environment", settings)
 
 
+def list_targets(offers: Offers, tree: Path) -> None:
+    """Those of 'make help', and those that a release listed there and that still do something."""
+    output = subprocess.run(["make", "--no-print-directory", "--print-data-base", "-C", tree, "help"],
+                            capture_output=True, text=True, check=True).stdout
+    rules = re.findall(r"(?m)^([a-z-]+)\d*:(?: +\S|\n(?:#.*\n)*\t)", output)
+    kept = {name for path in Path(__file__).parent.glob("released-*.txt")
+            for line in re.findall(r"(?m)^make targets: (.*)", path.read_text())
+            for name in line.split() if name in rules}
+    offers.words("make targets", sorted({*re.findall(r"(?m)^  make ([a-z-]+)", output), *kept}))
+
+
 def list_all(offers: Offers, tree: Path) -> None:
-    listed = subprocess.run(
-        ["make", "--no-print-directory", "-C", tree, "help"],
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    offers.words("make targets", sorted(re.findall(r"(?m)^  make ([a-z-]+)", listed.stdout)))
+    list_targets(offers, tree)
     list_image(offers, tree)
     list_entrypoint(offers, tree)
     list_compose(offers, tree)

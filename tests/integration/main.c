@@ -3,11 +3,10 @@
  *     integration QUORUM [NAME]...      QUORUM: the program to test; names may be beginnings
  *
  * KILLS=200 in the environment makes each kill -9 test so many cycles long, CHAOS_SECONDS=600 the
- * one with everything at once so long, and CONSUMERS=100 has so many follow the changes. PART=alone
- * runs the tests that need a machine without other load, PART=1/2 the first of every two other
- * tests, and PART=2/2 the rest. SHARDS=1 or SHARDS=3 selects one topology. All that runs hangs on
- * this process by PR_SET_PDEATHSIG and ends with it. Several copies can run side by side. Ends in a
- * line "N passed, N failed", with ", N skipped" when the machine lacks what a test needs.
+ * one with everything at once so long, and CONSUMERS=100 has so many follow the changes. SHARDS=1
+ * or SHARDS=3 selects one topology. All that runs hangs on this process by PR_SET_PDEATHSIG and
+ * ends with it. Several copies can run side by side. Ends in a line "N passed, N failed", with ", N
+ * skipped" when the machine lacks what a test needs.
  */
 #include <errno.h>
 #include <ftw.h>
@@ -25,7 +24,7 @@
 #include "lib/files.h"
 
 /* See suite.h. */
-enum { OWN = 0, SHARED = 1, SHARDS = 2 };
+enum { OWN = 0, SHARED = 1, SHARDS = 2, ALONE = 4 };
 
 struct test {
     const char *name;
@@ -34,7 +33,8 @@ struct test {
     uint32_t flags;
 };
 
-/* Names say what must hold; codes are those of tests/faults.md. */
+/* Names say what must hold; codes are those of tests/faults.md. tests/runner/programs.py reads this
+ * table. */
 static const struct test tests[] = {
     {"every node answers and agrees", test_every_node_answers_and_agrees, 60, SHARED | SHARDS},
     {"http: the documented examples on every node", test_http_examples, 60, SHARED | SHARDS},
@@ -173,7 +173,7 @@ static const struct test tests[] = {
     {"S11 S12 a full disk on each node", test_full_disk, 120, OWN},
     {"S12 started on a full disk", test_start_on_full_disk, 60, OWN},
     {"O1 O5 N1 X4 everything at once", test_chaos, 90, OWN},
-    {"large values cost no leader", test_large_values, 240, OWN},
+    {"large values cost no leader", test_large_values, 240, OWN | ALONE},
     {"long scripts cost no leader", test_long_scripts, 90, OWN},
     {"a debugged script changes nothing", test_debugged_scripts, 60, SHARED | SHARDS},
     {"O2 SIGTERM ends a debugged script", test_stop_with_debugged_script, 60, OWN},
@@ -359,30 +359,6 @@ static bool is_selected(const struct test *test, int names_count, char **names)
     return names_count == 0;
 }
 
-/* A leader that other load stops for seconds is rightly replaced, and this test then fails. */
-static bool must_run_alone(const struct test *test)
-{
-    return test->run == test_large_values;
-}
-
-/* Whether a test is in the part that PART asks for, if it does. */
-static bool is_in_part(size_t number)
-{
-    const char *text = getenv("PART");
-    unsigned part = 1, parts = 1;
-    if (text == NULL) {
-        return true;
-    }
-    if (strcmp(text, "alone") == 0) {
-        return must_run_alone(&tests[number]);
-    }
-    if (sscanf(text, "%u/%u", &part, &parts) != 2 || part < 1 || part > parts) {
-        fprintf(stderr, "integration: PART=%s is neither 'alone' nor a part such as 1/2\n", text);
-        exit(2);
-    }
-    return number % parts == part - 1 && !must_run_alone(&tests[number]);
-}
-
 static void run_topology(struct run *run, struct cluster_topology topology, int names_count,
                          char **names)
 {
@@ -392,7 +368,7 @@ static void run_topology(struct run *run, struct cluster_topology topology, int 
     }
     run->topology = topology;
     for (size_t i = 0; i < sizeof(tests) / sizeof(tests[0]) && was_interrupted == 0; i++) {
-        if ((topology.shards_count == 1 || (tests[i].flags & SHARDS) != 0) && is_in_part(i) &&
+        if ((topology.shards_count == 1 || (tests[i].flags & SHARDS) != 0) &&
             is_selected(&tests[i], names_count, names)) {
             run_test(run, &tests[i]);
         }

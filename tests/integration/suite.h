@@ -8,6 +8,8 @@
  * three. It has slots 5461 to 10921, and forwards other keys to two shards of one node. The tests
  * without the flag concern one Raft group: its members, elections, clocks, memory and files. So do
  * the change feed tests, which need the order and positions of one log.
+ *
+ * A test with the flag ALONE fails if other load stops its leader for seconds.
  */
 #ifndef QUORUM_TESTS_INTEGRATION_SUITE_H
 #define QUORUM_TESTS_INTEGRATION_SUITE_H

@@ -16,7 +16,7 @@ next_address=10
 
 # Sets image, or ends the test.
 prepare_image() {
-    docker info >/dev/null 2>&1 || skip 'no Docker engine runs here'
+    docker info >/dev/null 2>&1 || skip 'no Docker engine runs here; deps/install.sh tool installs one'
     command -v dnsmasq >/dev/null || deps/install.sh tool || give_up 'no dnsmasq'
     quorum_image || give_up 'the image does not build'
 }

@@ -41,7 +41,10 @@ debian_base_image() {
     [ -n "${BASE:-}" ] && return
     docker image inspect "$base_image" >/dev/null 2>&1 && return
     base_image=quorum-test-base
-    docker image inspect "$base_image" >/dev/null 2>&1 || make_debian_image
+    mkdir -p build && (
+        flock 9 # two tests may want it at once
+        docker image inspect "$base_image" >/dev/null 2>&1 || make_debian_image
+    ) 9>build/image.lock
 }
 
 # Runs what builds the image of this name, one build at a time. The image that had the name before
@@ -59,21 +62,46 @@ replace_image() { # name, command...
 
 # Runs what builds conf/Dockerfile on $base_image with $COMMIT as the image of this name. The stage
 # that compiles stays, for the next build finds its layers there; it gets a name, too, or each change
-# of the sources would leave another one behind. The command passes image_flags on.
-image_flags=(--build-arg "MAKEFLAGS=${IMAGE_MAKEFLAGS:-}")
+# of the sources would leave another one behind.
 build_image() { # name, command...
     replace_image "$@" &&
-        replace_image "$1-build" docker build -q -f conf/Dockerfile --target build "${image_flags[@]}" \
+        replace_image "$1-build" docker build -q -f conf/Dockerfile --target build \
             --build-arg "BASE=$base_image" --build-arg "COMMIT=$COMMIT" -t "$1-build" . >/dev/null
 }
 
-# Sets image: $IMAGE if it is set, or else quorum-test, which is built from conf/Dockerfile.
+# Whether PROGRAMS names a directory with built programs, and the base image can run them.
+can_copy_programs() {
+    [ -n "${PROGRAMS:-}" ] &&
+        [ "$(docker run --rm --network none "$base_image" grep VERSION_CODENAME /etc/os-release)" = \
+            "$(grep VERSION_CODENAME /etc/os-release)" ]
+}
+
+# Builds only the last stage of conf/Dockerfile, with the programs of $PROGRAMS. That saves minutes.
+copy_into_image() { # name
+    local context status=0
+    context=$(mktemp -d) && mkdir "$context/bin" && cp -r conf "$context" &&
+        cp "$PROGRAMS"/{quorum,quorumctl} "$context/bin" || return 1
+    ldd "$context"/bin/* | awk '$2 == "=>" { sub(".*/", "*/", $3); print $3 }' | sort -u |
+        xargs dpkg -S | cut -d: -f1 | sort -u | grep -v -e -cross >"$context/bin/packages"
+    sed '/ AS build$/,/^FROM/{/^FROM [^ ]*$/!d}; s|--from=build /src/||; s| /src/bin/| bin/|' \
+        conf/Dockerfile >"$context/Dockerfile"
+    replace_image "$1" docker build -q --build-arg "BASE=$base_image" -t "$1" "$context" || status=1
+    rm -rf "$context"
+    return $status
+}
+
+# Sets image: $IMAGE if it is set, or else one that is built from conf/Dockerfile.
 quorum_image() {
     image=${IMAGE:-quorum-test}
     [ -z "${IMAGE:-}" ] || return 0
     debian_base_image || return 1
     echo "== building the image on $base_image"
+    if can_copy_programs; then
+        image=quorum-test-copied
+        copy_into_image "$image"
+        return
+    fi
     COMMIT=$(src/base/version.sh)
     build_image "$image" docker build -q -f conf/Dockerfile --build-arg "BASE=$base_image" \
-        --build-arg "COMMIT=$COMMIT" "${image_flags[@]}" -t "$image" .
+        --build-arg "COMMIT=$COMMIT" -t "$image" .
 }

@@ -19,13 +19,13 @@
 #endif
 
 /* Called before main by UNIT_TEST; both names are literals. */
-void unit_register(const char *suite, const char *name, void (*function)(void));
+void unit_register(const char *file, const char *suite, const char *name, void (*function)(void));
 
 #define UNIT_TEST(suite, name)                                                                     \
     static void suite##_##name(void);                                                              \
     __attribute__((constructor)) static void register_##suite##_##name(void)                       \
     {                                                                                              \
-        unit_register(#suite, #name, suite##_##name);                                              \
+        unit_register(__FILE__, #suite, #name, suite##_##name);                                    \
     }                                                                                              \
     static void suite##_##name(void)
 

@@ -1,9 +1,9 @@
 /* unit_main.c -- runs the registered unit tests with CUnit in basic mode.
  *
- * Arguments select tests by "suite" or "suite.name"; none runs all; one that selects nothing is
- * an error. Ends with one plain line, "N passed, N failed", counting tests, with ", N skipped" when
- * the machine lacks what a test needs; exits 1 when one failed or none ran. A test that hangs
- * ends the program, which then names it.
+ * Arguments select tests by "suite", "suite.name" or their directory, as "tests/unit/kv/json".
+ * None runs all; one that selects nothing is an error. Ends with one plain line, "N passed, N
+ * failed", counting tests, with ", N skipped" when the machine lacks what a test needs; exits 1
+ * when one failed or none ran. A test that hangs ends the program, which then names it.
  */
 #include <CUnit/Basic.h>
 #include <signal.h>
@@ -11,15 +11,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/logger.h"
+#include "base/slice.h"
 #include "lib/unit.h"
 #include "lib/unit_log.h"
 
 enum { UNIT_TESTS_MAX = 4096, TEST_SECONDS_MAX = 300 };
 
 static struct {
+    const char *file;
     const char *suite;
     const char *name;
     void (*function)(void);
@@ -27,11 +30,12 @@ static struct {
 static int tests_count;
 static unsigned skipped;
 
-void unit_register(const char *suite, const char *name, void (*function)(void))
+void unit_register(const char *file, const char *suite, const char *name, void (*function)(void))
 {
     if (tests_count == UNIT_TESTS_MAX) {
         abort();
     }
+    tests[tests_count].file = file;
     tests[tests_count].suite = suite;
     tests[tests_count].name = name;
     tests[tests_count].function = function;
@@ -70,15 +74,23 @@ static void run_with_alarm(void)
     (void)snprintf(hang_message, sizeof(hang_message), "unit: %s.%s did not end within %d s\n",
                    suite, name, TEST_SECONDS_MAX);
     (void)alarm(TEST_SECONDS_MAX);
+    const clock_t began = clock();
     tests[test].function();
+    const double seconds = (double)(clock() - began) / CLOCKS_PER_SEC;
+    if (seconds >= 1 && getenv("UNIT_VERBOSE") == NULL) {
+        printf("slow   %s.%s: %.1f CPU seconds\n", suite, name, seconds);
+    }
 }
 
 static bool is_selected(int test, int count, char **selections)
 {
     char full[256];
     (void)snprintf(full, sizeof(full), "%s.%s", tests[test].suite, tests[test].name);
+    const char *file = tests[test].file;
+    const struct slice directory = slice_of(file, (size_t)(strrchr(file, '/') - file));
     for (int i = 0; i < count; i++) {
-        if (strcmp(selections[i], tests[test].suite) == 0 || strcmp(selections[i], full) == 0) {
+        if (strcmp(selections[i], tests[test].suite) == 0 || strcmp(selections[i], full) == 0 ||
+            slice_equals(slice_of_string(selections[i]), directory)) {
             return true;
         }
     }

@@ -7,6 +7,7 @@ A Prometheus watches real clusters. Each alert has to fire for the one that has 
 for, and none for the healthy one, whose figures have to fill every panel of the dashboard.
 """
 
+import os
 import re
 import subprocess
 import sys
@@ -75,12 +76,13 @@ def choose_kinds(checks: Checks) -> list[type[Watched]]:
     skipped: dict[type[Watched], str] = {}
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
         skipped[FullDisk] = "the full disk, because mounting a small one needs root"
-    if released_build(RELEASE) is None:
+    left_out = [HalfUpgraded] if os.environ.get("OLDER_RELEASES") == "no" else []
+    if not left_out and released_build(RELEASE) is None:
         skipped[HalfUpgraded] = "the half-upgraded cluster, because this clone lacks the history"
     for reason in skipped.values():
         print(f"  skipped: {reason}")
     checks.skipped += len(skipped)
-    return [kind for kind in KINDS if kind not in skipped]
+    return [kind for kind in KINDS if kind not in (*skipped, *left_out)]
 
 
 def check_files(checks: Checks, promtool: Path) -> None:

@@ -17,7 +17,7 @@ cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/lib/archived.sh
 . tests/lib/archived.sh
 
-docker info >/dev/null 2>&1 || skip 'no Docker engine runs here'
+docker info >/dev/null 2>&1 || skip 'no Docker engine runs here; deps/install.sh tool installs one'
 
 # ---- Two versions, and a machine ----
 

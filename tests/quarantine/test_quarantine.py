@@ -243,6 +243,7 @@ def test_stops_and_kills_in_a_harmless_command(build: Path) -> None:
         cluster.await_everywhere(f"STRLEN {gate}", ":4\r\n")
 
 
+@pytest.mark.long
 def test_a_log_of_release_0_2_0_with_an_endless_script(build: Path) -> None:
     if not (released := os.environ.get("RELEASED_PROGRAMS") or released_build("85071259")):
         pytest.skip("this clone lacks the history")

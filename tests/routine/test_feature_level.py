@@ -20,6 +20,7 @@ def switch(node: Node, build: Path, *options: str) -> None:
     node.restart(*options)
 
 
+@pytest.mark.long
 def test_a_finished_upgrade_is_rolled_back_to_0_3_0(build, shards):
     if (old := released_build("01113e35")) is None:
         pytest.skip("this clone has no history")

@@ -75,7 +75,7 @@ def test_a_new_cluster_takes_the_option_from_its_configuration(new_cluster):
     await_eviction(cluster.nodes, True)
 
 
-@pytest.mark.parametrize("version", RELEASES)
+@pytest.mark.parametrize("version", [pytest.param("0.3.0", marks=pytest.mark.long), "0.4.0"])
 def test_an_upgrade_and_a_restore_keep_the_eviction_of_the_release(build, shards, version):
     evicts = version == "0.4.0"
     with Cluster(release(version), shards, 1, [POLICY]) as cluster:
@@ -122,6 +122,7 @@ def test_an_upgrade_obeys_a_no_in_one_configuration_and_ignores_a_cache_with_max
         await_eviction(cluster.nodes, False)
 
 
+@pytest.mark.long
 def test_a_cap_of_5_does_not_make_a_cluster_of_0_3_0_evict(build, shards):
     with Cluster(release("0.3.0"), shards, 1, [POLICY]) as cluster:
         upgrade(cluster, build, cluster.nodes, "--max-feature-level=5")
@@ -205,6 +206,7 @@ def test_rules_about_future_commands_reach_every_shard_and_the_file(new_cluster,
     assert "may have lost" not in cluster.control("doctor").stdout
 
 
+@pytest.mark.long
 def test_doctor_names_the_users_that_0_3_0_stored_without_their_denial(build, shards):
     users = {"reader": "+@json -@write +set", "searcher": "+get (+@search +@string -@dangerous)",
              "future": "+@timeseries -@write", "writer": "+@json +@write", "plain": "+@read -@write",

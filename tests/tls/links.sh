@@ -61,7 +61,7 @@ for node in n1 n2; do ask $node CONFIG SET tls-peer-names 'else some*' >/dev/nul
 check 'unless its name is allowed' wait_until 30 serves n3
 
 echo '== the released version'
-if [ -z "$released" ]; then skip 'the history lacks the released version'; fi
+require_first_release
 for node in n1 n2 n3; do stop_node $node; done
 rm -r n1 n2 n3
 forget_logs

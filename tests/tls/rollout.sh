@@ -1,13 +1,20 @@
 # rollout.sh -- three nodes whose links are switched over while clients write. To be sourced after
 # nodes.sh. Goes to the temporary directory.
 # shellcheck shell=bash disable=SC2034,SC2154 # variables that it shares with other scripts
-released=$(tests/lib/released.sh)
-case $? in
-0 | 3) ;; # 3: the history lacks it, and what needs it is skipped
-*) give_up 'the released version cannot be built' ;;
-esac
+root=$PWD
 here=$PWD/tests/tls
 cd "$directory" || exit 1
+
+# Sets released to the sources of 0.1.0, or ends the test. OLDER_RELEASES=no leaves that part out.
+require_first_release() {
+    [ "${OLDER_RELEASES:-}" != no ] || { nodes_end; exit; }
+    released=$("$root/tests/lib/released.sh")
+    case $? in
+    0) ;;
+    3) skip 'this clone has no history; run git fetch --unshallow' ;;
+    *) give_up 'the released version cannot be built' ;;
+    esac
+}
 
 make_cluster n1 n2 n3
 restart_third() { # program, flags

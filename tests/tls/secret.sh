@@ -65,7 +65,7 @@ check 'who plays it again is not' wait_until 30 grep '^the record was refused$' 
 check 'no log tells a secret' eval '! grep -E "$old|$new" n?.log'
 
 echo '== the released version'
-if [ -z "$released" ]; then skip 'the history lacks the released version'; fi
+require_first_release
 for node in n1 n2 n3; do stop_node $node; done
 stop_node record
 rm -r n1 n2 n3

@@ -1,0 +1,216 @@
+"""programs.py -- the tests that are not pytest functions: C programs, scripts and searches.
+
+Each is one shell command, run from the root of the repository. It passes if it exits with 0, unless
+a line "N passed, N failed" in its output reports a failure or no check at all. $BUILD is its build
+directory. $FIRST_SEED derives from the commit, unless SEED is set.
+"""
+
+import os
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from enum import Enum, IntEnum
+from functools import cache
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+OLDER_RELEASES = {"0.1.0": "8cfcecd", "0.2.0": "85071259", "0.3.0": "01113e35"}
+LAST_RELEASE = "b946359b"
+# The unit tests of these directories start no thread and wait for no clock.
+PURE = ("base", "raft", "kv", "wire", "script", "search", "command", "replica", "client", "linear")
+
+
+class Tier(IntEnum):
+    """'make test' also runs the tier CHECK. 'make test-long' runs only LONG."""
+    CHECK = 1
+    TEST = 2
+    LONG = 3
+
+
+class Lane(Enum):
+    PROCESSES = "has deadlines, and mostly waits"
+    ALONE = "has deadlines that other tests' nodes would make it miss"
+    COMPUTE = "has no deadline, so it gets the CPU time that the others leave"
+
+
+@dataclass(frozen=True)
+class Program:
+    name: str
+    command: str
+    tier: Tier = Tier.TEST
+    lane: Lane = Lane.PROCESSES
+    needs: str = "tested-programs"  # make targets; $BUILD is replaced
+    mode: str = ""  # by default, that of make
+    minutes: int = 15
+
+
+def _computed(name: str, command: str, tier: Tier = Tier.TEST, needs: str = "", mode: str = "",
+              minutes: int = 60) -> Program:
+    return Program(name, command, tier, Lane.COMPUTE, needs, mode, minutes)
+
+
+def _scripts() -> Iterator[Program]:
+    """The slowest come first, so that no worker ends long after the others."""
+    for name, command in {
+        "compose": "PROGRAMS=$BUILD tests/compose/run.sh",
+        "upgrade/0.4.0": f"RELEASES={LAST_RELEASE} tests/upgrade/run.sh $BUILD",
+        "metrics": "OLDER_RELEASES=no tests/metrics/run.sh $BUILD build/prometheus",
+        "docs/examples": "tests/docs/examples.py $BUILD",
+        "redis/1-shard": "COUNT=14000 redis-tests/run.sh $BUILD",
+        "redis/3-shards": "COUNT=5000 SEED=5 SHARDS=3 redis-tests/run.sh $BUILD",
+        "programs/1-shard": "redis-tests/programs/programs.py $BUILD",
+        "programs/3-shards": "redis-tests/programs/programs.py $BUILD --shards any",
+        "console/1-shard": "tests/console/console.py $BUILD build/console",
+        "console/3-shards": "tests/console/shards.py $BUILD build/console",
+        "proxies": "tests/console/proxies.py $BUILD build/nginx",
+        "contract": "tests/contract/contract.py check $BUILD",
+        # An even seed selects five nodes. The upgrade tests have campaigns with three.
+        "chaos/1-shard": "SECONDS=15 SEED=$((FIRST_SEED * 2)) $BUILD/chaos $BUILD/quorum",
+        "chaos/3-shards": "SECONDS=12 SEED=$FIRST_SEED $BUILD/chaos $BUILD/quorum --shards",
+        "finding": "redis-tests/finding/finding.py $BUILD",
+        "redis-suite/sample": "redis-tests/suite/quick.sh $BUILD build/redis-suite",
+        "cluster-clients": "redis-tests/shards/clients.py $BUILD",
+        "kubernetes": "PROGRAMS=$BUILD tests/kubernetes/run.sh $BUILD",
+        "export/migration": "tests/export/run.sh $BUILD",
+        "docs/info-and-metrics": "tests/docs/reference.py $BUILD",
+        "reload": "tests/reload/run.sh $BUILD",
+        "tls/clients": "tests/tls/run.sh $BUILD",
+        "tls/hardened": "tests/tls/hardened.sh $BUILD",
+        "tls/beside-plain": "tests/tls/beside.sh $BUILD",
+        "tls/check-config": "tests/tls/check_config.sh $BUILD",
+        "tls/links": "OLDER_RELEASES=no tests/tls/links.sh $BUILD",
+        "tls/secret": "OLDER_RELEASES=no tests/tls/secret.sh $BUILD",
+        "install": "tests/package/install.sh $BUILD",
+        "demo": "make --no-print-directory demo",
+        "version": "tests/version/run.sh",
+        "shell-helpers": "tests/tools/test_helpers.sh",
+    }.items():
+        yield Program(name, command)
+
+
+def _integration() -> Iterator[Program]:
+    quick = ("every node answers", "http: the documented", "MULTI, EXEC", "O1 C7", "O6 backup and restore",
+             "M9 --join")
+    rows = re.findall(r'\{"(.+)",\s+test_\w+,\s+\d+,\s+([A-Z |]+)\}',
+                      (ROOT / "tests/integration/main.c").read_text())
+    for name, flags in rows:
+        for shards in (1, 3) if "SHARDS" in flags else (1,):
+            yield Program(f"integration/{name}" + " [3-shards]" * (shards == 3),
+                          f'SHARDS={shards} $BUILD/integration $BUILD/quorum "{name}"',
+                          Tier.CHECK if name.startswith(quick) else Tier.TEST,
+                          Lane.ALONE if "ALONE" in flags else Lane.PROCESSES, "integration-programs")
+
+
+def _unit(name: str, directory: str, selected: str, tier: Tier, mode: str = "") -> Program:
+    layer = directory.partition("/")[0]
+    return Program(name, f"$BUILD/unit-{layer} {selected}", tier,
+                   Lane.COMPUTE if layer in PURE else Lane.PROCESSES, f"$BUILD/unit-{layer}", mode, 60)
+
+
+def _unit_files() -> Iterator[tuple[str, Path]]:
+    """Yields each file of unit tests, after its directory below tests/unit."""
+    for path in sorted((ROOT / "tests/unit").rglob("test_*.c")):
+        yield str(path.parent.relative_to(ROOT / "tests/unit")), path
+
+
+def unit_test(name: str) -> Program | None:
+    """The program that runs only "SUITE" or "SUITE.TEST", if there is such a suite."""
+    definition = re.compile(rf"TEST\(\s*{re.escape(name.partition('.')[0])},")
+    return next((_unit(name, directory, name, Tier.CHECK) for directory, path in _unit_files()
+                 if definition.search(path.read_text())), None)
+
+
+def _units(prefix: str, tier: Tier, mode: str = "") -> Iterator[Program]:
+    for directory in dict(_unit_files()):
+        yield _unit(f"{prefix}/{directory}", directory, f"tests/unit/{directory}", tier, mode)
+
+
+def _simulation(name: str, seeds: int, tier: Tier, mode: str = "sim", settings: str = "") -> Program:
+    """The searches of one commit take different seeds, except that a longer one repeats a shorter."""
+    first = "$FIRST_SEED" if mode == "sim" else "$((FIRST_SEED + 100000))"
+    return _computed(f"sim/{name}", f"SEED={first} SEEDS={seeds} JOBS=$(nproc) {settings} $BUILD/simulator",
+                     tier, "$BUILD/simulator", mode)
+
+
+def _searches() -> Iterator[Program]:
+    shards = "WITH_SHARDS=1"
+    yield _simulation("quick", 300, Tier.CHECK)
+    yield _simulation("1-shard", 1500, Tier.TEST)
+    yield _simulation("shards", 400, Tier.TEST, settings=shards)
+    yield _simulation("leases", 100, Tier.TEST, settings="CLOCKS=wild")
+    yield _simulation("asan", 30, Tier.TEST, "asan")
+    yield _simulation("asan-shards", 10, Tier.TEST, "asan", shards)
+    yield _simulation("long", 4000, Tier.LONG)
+    yield _simulation("long-shards", 1000, Tier.LONG, settings=shards)
+    yield _simulation("long-asan", 300, Tier.LONG, "asan")
+    for kind, seed in re.findall(r"^(sim\S*) (\d+)", (ROOT / "tests/sim/regressions.txt").read_text(),
+                                 re.MULTILINE):
+        yield _computed(f"sim/regression/{kind}-{seed}",
+                        f"SEED={seed} SEEDS=1 {shards * (kind == 'sim-shards')} $BUILD/simulator",
+                        needs="$BUILD/simulator", mode="sim")
+    storage = "$BUILD/sim-storage"
+    yield Program("sim/storage-quick", f"{storage} --seed 1 --seeds 20 --exhaustive 0", Tier.CHECK, needs=storage)
+    yield Program("sim/storage", f"{storage} --seed 1 --seeds 250 --exhaustive 71 --floors", needs=storage)
+    yield _computed("fuzz-corpora", "make --no-print-directory MODE=asan fuzz-replay", needs="fuzz-targets",
+                    mode="asan")
+
+
+def _sources() -> Iterator[Program]:
+    yield _computed("tidy/rules", "tests/tidy/tidy.sh $BUILD", Tier.CHECK, "$BUILD/quorum")
+    yield _computed("tidy/subdirectories", "tests/tidy/subdirectories.py")
+    yield _computed("tidy/format", "tests/tidy/format.sh")
+    yield _computed("lint/recent", "tests/tidy/lint.py --recent")
+    yield _computed("docs/links", "tests/docs/links.py")
+    yield _computed("docs/commands-and-options", "tests/docs/stale.sh $BUILD/reference/*.md", Tier.CHECK,
+                    "reference-pages")
+    yield _computed("mutants/apply", "tests/mutants/run.py --check")
+
+
+def _long() -> Iterator[Program]:
+    make = "make --no-print-directory"
+    for name, command in {
+        "redis-suite/1-shard": f"{make} test-redis-suite",
+        "redis-suite/3-shards": f"{make} test-redis-suite SHARDS=3",
+        "redis-suite/cluster": f"{make} test-redis-cluster",
+        **{f"upgrade/{version}": f"RELEASES={commit} tests/upgrade/run.sh $BUILD"
+           for version, commit in OLDER_RELEASES.items()},
+        "upgrade/0.2.0-to-shards": "tests/shards/upgrade.py $BUILD",
+        "upgrade/0.3.0-of-shards": "tests/shards/upgrade_sharded.py $BUILD",
+        "upgrade/metrics": "tests/metrics/run.sh $BUILD build/prometheus",
+        "upgrade/tls-links": "tests/tls/links.sh $BUILD",
+        "upgrade/tls-secret": "tests/tls/secret.sh $BUILD",
+        "containers/dockerfile": "tests/compose/run.sh",
+        "containers/compose-shards": "PROGRAMS=$BUILD tests/compose/shards.sh $BUILD",
+        "containers/helm": "PROGRAMS=$BUILD tests/kubernetes/helm.sh $BUILD",
+        "containers/cgroup": f"PROGRAMS=$BUILD {make} test-cgroup",
+        "package": "tests/package/run.sh",
+        "arm64": f"{make} test-arm64",
+        "libraries/go-redis": f"{make} test-go-redis",
+        "libraries/go-redis-shards": f"{make} test-go-redis SHARDS=3",
+        "libraries/gocraft": f"{make} test-backlog",
+        "libraries/queues-shards": "redis-tests/programs/programs.py $BUILD --shards",
+        "libraries/cluster-clients": "redis-tests/shards/clients.py $BUILD --long",
+    }.items():
+        yield Program(name, command, Tier.LONG, minutes=90)
+    yield _computed("lint/all", "tests/tidy/lint.py", Tier.LONG)
+    # A mutant counts as noticed if it makes a test much slower, so these need a steady machine.
+    for name, command in {"known": "run.py", "sample": "sample.py --seed $FIRST_SEED"}.items():
+        yield Program(f"mutants/{name}", f"tests/mutants/{command}", Tier.LONG, Lane.ALONE, "", minutes=360)
+
+
+@cache
+def programs() -> dict[str, Program]:
+    """Within a lane, the programs begin in this order."""
+    found = [*_scripts(), *_long(), *_integration(), *_units("unit-asan", Tier.TEST, "asan"), *_searches(),
+             *_units("unit", Tier.CHECK), *_sources(),
+             Program("unit-tsan", "tests/threaded.py $BUILD", needs="threaded-units", mode="tsan")]
+    return {program.name: program for program in found}
+
+
+def is_among_first(name: str) -> bool:
+    """Whether a program is slow enough to begin before the pytest functions."""
+    return any(program.name == name for program in (*_scripts(), *_long()))
+
+
+def cores() -> int:
+    return min(len(os.sched_getaffinity(0)), 8)
