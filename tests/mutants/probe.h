@@ -9,35 +9,37 @@
 #ifndef QUORUM_TESTS_MUTANTS_PROBE_H
 #define QUORUM_TESTS_MUTANTS_PROBE_H
 
-#include <fcntl.h>
+/* Names here must not collide with those of src. That rules out fcntl.h, which declares splice. */
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-enum { PROBES_MAX = 1 << 17 };
+enum { MUTANT_PROBES_MAX = 1 << 17 };
 enum { PROBE_UNREACHED, PROBE_REACHED, PROBE_ACTIVE };
 
 /* Weak, so that all files of a program share them. */
-__attribute__((weak)) unsigned char probes_unrecorded[PROBES_MAX];
-__attribute__((weak)) unsigned char *probes = probes_unrecorded;
+__attribute__((weak)) unsigned char mutant_probes_unrecorded[MUTANT_PROBES_MAX];
+__attribute__((weak)) unsigned char *mutant_probes = mutant_probes_unrecorded;
 
 /* Makes system calls directly, because the storage simulator replaces open and close. */
-__attribute__((constructor)) static void probes_open(void)
+__attribute__((constructor)) static void mutant_probes_open(void)
 {
     const char *path = getenv("MUTANT_PROBES");
-    if (probes != probes_unrecorded || path == NULL) {
+    if (mutant_probes != mutant_probes_unrecorded || path == NULL) {
         return;
     }
-    int file = (int)syscall(SYS_openat, AT_FDCWD, path, O_RDWR);
-    void *mapped = mmap(NULL, PROBES_MAX, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    enum { READ_AND_WRITE = 2 };
+    int file = (int)syscall(SYS_openat, -1, path, READ_AND_WRITE); /* the path is absolute */
+    void *mapped = mmap(NULL, MUTANT_PROBES_MAX, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     (void)syscall(SYS_close, file);
-    probes = mapped == MAP_FAILED ? probes : mapped;
+    mutant_probes = mapped == MAP_FAILED ? mutant_probes : mapped;
 }
 
 /* Records that a mutant would change a decision now, and returns whether it is switched on. */
 #define PROBE_FIRES(id)                                                                            \
-    (probes[id] == PROBE_UNREACHED ? (probes[id] = PROBE_REACHED, 0) : probes[id] == PROBE_ACTIVE)
+    (mutant_probes[id] == PROBE_UNREACHED ? (mutant_probes[id] = PROBE_REACHED, 0)                 \
+                                          : mutant_probes[id] == PROBE_ACTIVE)
 
 /* A flipped comparison differs whenever it is evaluated. */
 #define PROBE_FLIP(id, comparison) ((comparison) ? !PROBE_FIRES(id) : PROBE_FIRES(id))
