@@ -141,9 +141,10 @@ sim-storage: $(BUILD)/sim-storage
 mutants: build/deps.stamp                ## check that the tests notice each known bug; ONLY=name selects one
 	@deps/install.sh build test
 	@MAKEFLAGS= tests/mutants/run.py $(if $(ONLY),--only $(ONLY))
-mutants-sample: build/deps.stamp         ## check that the tests notice random code changes: SEED=n COUNT=30
+mutants-sample: build/deps.stamp         ## check that the tests notice random code changes: SEED=n COUNT=30 FOLDERS=kv/json
 	@deps/install.sh build test
-	@MAKEFLAGS= tests/mutants/sample.py $(if $(SEED),--seed $(SEED)) $(if $(COUNT),--count $(COUNT))
+	@MAKEFLAGS= tests/mutants/sample.py $(if $(SEED),--seed $(SEED)) $(if $(COUNT),--count $(COUNT)) \
+	    $(if $(FOLDERS),--folders $(FOLDERS))
 
 # ---- Fuzz targets: replayed with any compiler, searching with clang's libFuzzer (MODE=fuzz) ----
 

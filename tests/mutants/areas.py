@@ -3,11 +3,16 @@
 Each test is built in the mode in which make test runs it. Every unit suite may be tried. The
 simulators and the tests with real processes take longer, so each is tried only for the files of its
 area. A test that is missing here can lower the rate of noticed mutants, but cannot raise it.
+
+A pattern that ends in a slash is a folder of src, as "cli/store/". Any other names a layer and a file
+in any of its subdirectories, as "cli/ctl_log*".
 """
 
 import fnmatch
 import glob
 import os
+import re
+from pathlib import Path
 
 import killers
 
@@ -20,6 +25,13 @@ WATCH = ("cli/top_* cli/doctor_* cli/ctl_top* cli/ctl_doctor* cli/ctl_findings* 
 SNAPSHOTS = ("storage/state_* storage/snapshot_* storage/received* server/server_state* "
              "replica/snapshot_*")
 FOUNDING = "server/server_founding* server/server_join* net/peer_join* replica/membership*"
+JSON = "command/json/ kv/json/"
+SKETCHES = "command/sketch/"
+SEARCH = "search/ command/search/"
+LENDING = "replica/lend/"
+ARCHIVE = "cli/archive/ */*_archive* replica/archive_*"
+STORE = "cli/store/"
+REPLACE = "replica/replace/ cli/replace/ replica/replace_* client/node_replace*"
 
 # Parts of the names of integration tests, and patterns for the files of src that these cover.
 INTEGRATION = {
@@ -49,7 +61,32 @@ INTEGRATION = {
 }
 
 # Other commands, in which BUILD stands for the directory of the programs, and PYTEST for pytest.
+# They are tried in this order.
 COMMANDS = {
+    "PYTEST tests/clients/test_json_paths.py": JSON,
+    "PYTEST tests/clients/test_json_bulk.py": JSON,
+    "PYTEST tests/clients/test_module_types.py": f"{JSON} {SKETCHES}",
+    "PYTEST tests/clients/test_full_memory.py": SKETCHES,
+    "PYTEST tests/clients/test_search.py": SEARCH,
+    "PYTEST tests/clients/test_search_aggregate.py": SEARCH,
+    "PYTEST tests/clients/test_search_definitions.py": SEARCH,
+    "PYTEST tests/clients/test_search_freshness.py": SEARCH,
+    "PYTEST tests/clients/test_search_paths.py": f"{SEARCH} {LENDING}",
+    "PYTEST tests/clients/test_scripts_in_rounds.py": LENDING,
+    "PYTEST tests/clients/test_scripts_on_any_key.py": LENDING,
+    "PYTEST tests/clients/test_undo.py": LENDING,
+    "PYTEST tests/store/test_encryption.py": STORE,
+    "PYTEST tests/store/test_store.py": STORE,
+    "PYTEST tests/store/test_s3.py": STORE,
+    "PYTEST tests/archive/test_restore.py": f"{ARCHIVE} {STORE} cli/replay/",
+    "PYTEST tests/archive/test_archiver.py": f"{ARCHIVE} {STORE}",
+    "PYTEST tests/archive/test_repair.py": f"{ARCHIVE} cli/replace/",
+    "PYTEST tests/archive/test_bank.py": f"{ARCHIVE} cli/replay/",
+    "PYTEST tests/archive/test_stream.py": "*/*_archive* replica/archive_*",
+    "PYTEST tests/shards/test_replace.py": f"{REPLACE} cli/archive/",
+    "PYTEST tests/import/test_import_json.py": f"{JSON} cli/import_*",
+    "PYTEST tests/import/test_import_indexes.py": f"{SEARCH} cli/import_*",
+    "PYTEST tests/export/test_export.py": f"{JSON} {SKETCHES} */*export*",
     "BUILD/sim-storage --seed 1 --seeds 40 --exhaustive 0": "storage/*",
     "tests/reload/run.sh BUILD": "server/config_* server/server_config* server/pid_file*",
     "PYTEST tests/clients/test_audit.py": "*/*audit*",
@@ -57,7 +94,8 @@ COMMANDS = {
     "tests/tls/links.sh BUILD": "net/peer_tls* net/peer_refusal* server/server_tls*",
     "tests/tls/secret.sh BUILD": "*/*_secret.c net/peer_proving* wire/peer_proof*",
     "tests/export/run.sh BUILD": "*/*export* */rdb* command/effects* cli/import_*",
-    "PYTEST tests/import/test_import_files.py": "cli/import_* cli/ctl_import* command/rdb* command/dump*",
+    "PYTEST tests/import/test_import_files.py": "cli/import_* cli/ctl_import* command/rdb* command/dump* "
+                                                f"{JSON} {SKETCHES}",
     "PYTEST tests/import_live/test_import_live.py": "cli/import_* cli/ctl_import*",
     "PYTEST tests/import_live/test_import_search.py": "cli/import_*",
     "PYTEST tests/users/test_permissions.py": "*/*user* */*acl*",
@@ -67,9 +105,9 @@ COMMANDS = {
     "PYTEST tests/tools/test_manual.py": "manual/*",
     "tests/tls/check_config.sh BUILD": "server/*check* server/config* server/main.c tls/*",
     "tests/tls/beside.sh BUILD": "server/server_listen* server/server_host* net/http_* "
-                                 "client/sentinel* client/roster*",
+                                 "client/sentinel* replica/roster*",
     "tests/tls/hardened.sh BUILD": "cli/* server/* tls/*",
-    "PYTEST tests/careless/test_careless.py": "*/*memory* */*meter* */*budget*",
+    "PYTEST tests/careless/test_careless.py": f"*/*memory* */*meter* */*budget* {JSON} {SKETCHES}",
     "PYTEST tests/files/test_files.py": "server/descriptors* net/descriptor_* storage/file_*",
     "PYTEST tests/quarantine/test_quarantine.py": "*/*quarantine* */*skip* server/applying_file*",
     "tests/contract/contract.py check BUILD": "client/info* client/metrics* net/http_status* "
@@ -77,11 +115,21 @@ COMMANDS = {
     "tests/package/install.sh BUILD": "manual/*",
     "redis-tests/finding/finding.py BUILD": "client/sentinel* client/node_cluster*",
     "env COUNT=4000 redis-tests/run.sh BUILD": "command/t_* command/acl_* script/debugger* "
-                                               "client/node_* client/tracking* server/server_users*",
+                                               "client/node_* client/tracking* server/server_users* "
+                                               f"{JSON} {SKETCHES}",
 }
-SIMULATED = "raft/* replica/* client/* kv/* wire/*"
+SIMULATED = f"raft/* replica/* client/* kv/* wire/* {JSON} {SKETCHES} {SEARCH}"
+SHARDED = f"replica/* client/* wire/shard/ command/across/ command/transfer/ {JSON} {SEARCH}"
 SIMULATOR_SEEDS = 100
-PROGRAMS = ["quorum", "quorumctl", "quorum-fatal", "make-manual", "integration"]
+PROGRAMS = ["quorum", "quorumctl", "quorum-fatal", "make-manual", "integration", "store-driver"]
+BUILD = "build/release"
+
+
+def matches(pattern: str, file: str) -> bool:
+    """Whether a pattern covers a file, which is named from the root."""
+    parts = file.split("/")
+    return (file.startswith(f"src/{pattern}") if pattern.endswith("/")
+            else fnmatch.fnmatch(f"{parts[1]}/{parts[-1]}", pattern))
 
 
 class Check:
@@ -95,9 +143,7 @@ class Check:
         self.sources = sources  # the files of the test itself
 
     def covers(self, file):
-        """A pattern names a layer and a file, whichever subdirectory that is in."""
-        parts = file.split("/")
-        return any(fnmatch.fnmatch(f"{parts[1]}/{parts[-1]}", pattern) for pattern in self.patterns)
+        return any(matches(pattern, file) for pattern in self.patterns)
 
 
 def unit_checks(root):
@@ -114,19 +160,37 @@ def unit_checks(root):
 
 def area_checks(root):
     """The simulators and the tests with real processes."""
-    build = "build/release"
     simulator = "build/sim/simulator"
     yield Check("simulator", killers.Simulator("sim", simulator, count=SIMULATOR_SEEDS),
                 [simulator], SIMULATED)
-    programs = [f"{build}/{name}" for name in PROGRAMS]
+    yield Check("sharded simulator",
+                killers.Simulator("shards", simulator, count=SIMULATOR_SEEDS, has_shards=True),
+                [simulator], SHARDED)
+    programs = [f"{BUILD}/{name}" for name in PROGRAMS]
     sources = sorted(glob.glob(os.path.join(root, "tests", "integration", "*")))
     for part, patterns in INTEGRATION.items():
         name = f"integration '{part}'"
-        stage = killers.Program(name, [f"{build}/integration", f"{build}/quorum", part])
+        stage = killers.Program(name, [f"{BUILD}/integration", f"{BUILD}/quorum", part])
         yield Check(name, stage, programs, patterns, sources)
     for command, patterns in COMMANDS.items():
-        words = command.replace("PYTEST", "pytest-3 -x --build=BUILD").replace("BUILD", build).split()
+        words = command.replace("PYTEST", f"{killers.PYTEST} --build=BUILD").replace("BUILD", BUILD).split()
         name = next(word for word in words if "/" in word and word[0] != "-")
-        is_built = name.startswith(build)
+        is_built = name.startswith(BUILD)
         yield Check(name, killers.Program(name, words), [name] if is_built else programs, patterns,
                     [] if is_built else [os.path.join(root, name)])
+
+
+def complaints(root):
+    """The patterns that match no file, and the tests that do not exist."""
+    files = [str(path.relative_to(root)) for path in Path(root, "src").rglob("*.c")]
+    checks = list(area_checks(root))
+    for pattern in sorted({pattern for check in checks for pattern in check.patterns}):
+        if not any(matches(pattern, file) for file in files):
+            yield f"the pattern {pattern} matches no file of src"
+    for source in sorted({source for check in checks for source in check.sources}):
+        if not os.path.exists(source):
+            yield f"there is no test {os.path.relpath(source, root)}"
+    names = re.findall(r'\{"(.+)",\s+test_', Path(root, "tests/integration/main.c").read_text())
+    for part in INTEGRATION:
+        if not any(part in name for name in names):
+            yield f"no integration test has '{part}' in its name"

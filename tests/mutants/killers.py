@@ -1,8 +1,15 @@
-"""killers.py -- who can notice a mutant: the unit tests of each directory, and the simulators.
+"""killers.py -- the tests that can notice a mutant: unit tests, simulators and pytest functions.
 
 A stage is one program run in one way. The unit tests of a directory are run in one go, without
 their simulations; a simulation is run seed by seed, so that the first seed that fails is the number
 of seeds that a mutant needs. To add a simulator, add a row to stages().
+
+A killer is a name in stages(), or a path that selects fewer tests:
+
+    tests/unit/command/json                          the unit tests of a directory, not of those below
+    tests/unit/command/test_plays.c                  the unit suites of a file
+    tests/store/test_s3.py                           a pytest file
+    tests/store/test_s3.py::test_conditional_puts    a pytest function, with all its parameters
 """
 
 import glob
@@ -17,6 +24,10 @@ SLOWER = 6  # a mutant may take this many times as long as the code before it co
 SECONDS_MIN = 20
 SECONDS_MAX = 600.0  # as long as nobody has measured it
 SLOW_SUITES = ["replica_give_up"]  # with values of hundreds of megabytes: asked last
+PYTEST = "pytest-3 -x -q -rf"
+# The programs that the pytest files of a directory start.
+PYTEST_PROGRAMS = {"store": ["store-driver"]}
+NODE_PROGRAMS = ["quorum", "quorumctl", "wall_clock_preload.so"]
 
 
 class Finding:
@@ -73,6 +84,7 @@ class Stage:
         self.kind = kind
         self.name = f"{killer}-{kind}"
         self.program = program
+        self.targets = [program]  # for make
         self.seconds_max = SECONDS_MAX
         self.silence_max = float("inf")  # of one unit test
         self.wrapper = []  # a command that runs the program
@@ -192,31 +204,53 @@ class Simulator(Stage):
 class Program(Stage):
     """A test program or script that reports through its exit status."""
 
-    def __init__(self, killer, command):
-        super().__init__(killer, "program", command[0])
+    def __init__(self, killer, command, targets=()):
+        super().__init__(killer, "tests", command[0])
         self.command = command
+        self.targets = list(targets)
 
     def run(self, directory, hint=None):
-        process = self.start(directory, self.command, {})
+        process = self.start(directory, self.command, {"COLUMNS": "240"})  # of pytest's summary
         try:
             for line in _lines_of(process, time.monotonic() + self.seconds_max):
                 if line is None:
-                    return Finding(f"{self.killer} (endless)", None)
+                    return Finding(f"{self.killer} (endless)", ".")
                 if line.lstrip().startswith("FAILED"):
-                    return Finding(f"{self.killer}: {line.strip()}", None)
-            return Finding(self.killer, None) if _await(process) != 0 else None
+                    return Finding(line.strip() if self.killer in line
+                                   else f"{self.killer}: {line.strip()}", ".")
+            return Finding(self.killer, ".") if _await(process) != 0 else None
         finally:
             if process.returncode is None:
                 _end(process)
 
 
-def stages(root, mode):
-    """All stages, the cheap ones first."""
+def _stage_of_path(root, mode, killer):
+    """The stage of a killer that is a path, or None if the path selects no test."""
+    if unit := re.fullmatch(r"tests/unit/(\w+)(/.*)?", killer):
+        path = os.path.join(root, killer)
+        suites = [suite for suite, files in suites_of(root, unit[1]).items()
+                  if any(path in (file, os.path.dirname(file)) for file in files)]
+        program = f"build/{mode}/unit-{unit[1]}"
+        return UnitTests(killer, program, root, [], suites) if suites else None
+    named = re.fullmatch(r"(tests/(\w+)/test_\w+\.py)(?:::(test_\w+))?", killer)
+    if not named or not os.path.isfile(os.path.join(root, named[1])):
+        return None
+    with open(os.path.join(root, named[1]), encoding="utf-8") as file:
+        if named[3] and f"\ndef {named[3]}(" not in file.read():
+            return None
+    return Program(killer, [*PYTEST.split(), f"--build=build/{mode}", killer],
+                   [f"build/{mode}/{name}" for name in PYTEST_PROGRAMS.get(named[2], NODE_PROGRAMS)])
+
+
+def stages(root, mode, needed):
+    """The stages of those killers that exist, the cheap ones first."""
 
     def unit(name):
         return f"build/{mode}/unit-{name}"
 
-    return [
+    paths = sorted(needed, key=lambda killer: (".py" in killer, killer))
+    found = [
+        *(_stage_of_path(root, mode, killer) for killer in paths),
         UnitTests("base", unit("base"), root, []),
         UnitTests("wire", unit("wire"), root, []),
         UnitTests("raft", unit("raft"), root, ["raft_simulation"]),
@@ -236,3 +270,4 @@ def stages(root, mode):
         UnitTests("replica", unit("replica"), root, SLOW_SUITES),
         UnitTests("replica", unit("replica"), root, [], SLOW_SUITES),
     ]
+    return [stage for stage in found if stage is not None and stage.killer in needed]

@@ -5,7 +5,7 @@ mutant is
 
     mutant  skip-the-noop                  its name
     fault   C1 C2                          codes of tests/faults.md; - when it is none of them
-    kill    raft replica                   who is able to notice it (killers.py), any order
+    kill    raft replica                   the tests that can notice it (killers.py), any order
     says    one line: the bug in words
     edit    src/raft/election.c
     -    old line, without the sign in front

@@ -8,12 +8,14 @@ processes, network, /tmp and /dev/shm (unshare and ip must work).
 import collections
 import copy
 import hashlib
+import importlib
 import os
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
+import unittest
 from pathlib import Path
 
 import killers
@@ -88,6 +90,14 @@ class ProbedTree:
             output = run.build(self.directory, mode, wanted, quiet_warnings=True)
             if output is not None:
                 sys.exit(output + "the tests do not build with probes")
+
+    def build_s3_server(self, build):
+        """The tests would build it themselves, but Go cannot download its modules in a namespace."""
+        sys.path.append(os.path.join(run.ROOT, "tests"))
+        try:
+            importlib.import_module("lib.s3").build_server(Path(self.directory, build), False)
+        except unittest.SkipTest as reason:
+            print(f"tests with an S3 server are left out: {reason}", flush=True)
 
     def run(self, stage, mutant=None, hint=None):
         """Runs a stage with one mutant or none. Several threads may call this at once."""

@@ -9,7 +9,7 @@ not apply any more is a fault of its table. Before anything else all tests must 
 mutant; how long they take then decides when a run counts as endless.
 
     tests/mutants/run.py [--only NAME[,NAME]...] [--by tests|seeds|all] [--workers N] [--mode MODE]
-    tests/mutants/run.py --check        only that every mutant still applies, in a second: one check
+    tests/mutants/run.py --check        only that the tables and areas.py match the tree: one check
     tests/mutants/run.py --sample N [--seed TEXT]     N of them, others for every commit
 
 --by seeds shows which mutants the simulators find by themselves. Prints a row a mutant as it is
@@ -29,8 +29,9 @@ import tempfile
 import threading
 import time
 
-sys.dont_write_bytecode = True  # before the next two: the sources stay as they are
+sys.dont_write_bytecode = True  # before the next three: the sources stay as they are
 
+import areas
 import killers
 import mutants
 
@@ -95,6 +96,7 @@ class Tree:
                 text = file.read()
             with open(self.object_of(name), "rb") as file:
                 kept.append((name, text, os.stat(self.path(name)), file.read()))
+            os.remove(self.object_of(name))  # undo() may have written it in this tick of the clock
             with open(self.path(name), "w", encoding="utf-8") as file:
                 file.write(mutant.apply_to(name, text))
         return kept
@@ -157,7 +159,7 @@ def try_mutant(tree, mutant, stages, memory, is_sample):
     tries = [(stage, memory.hint(mutant, stage)) for stage in stages
              if memory.hint(mutant, stage)] + [(stage, None) for stage in stages]
     for stage, hint in tries:
-        output = build(tree.directory, tree.mode, [stage.program], quiet_warnings=True)
+        output = build(tree.directory, tree.mode, stage.targets, quiet_warnings=True)
         if output is not None:
             return Verdict(mutant, "DOES NOT BUILD", details=output)
         finding = stage.run(tree.directory, hint)
@@ -226,9 +228,8 @@ def check_original(tree, stages):
 
 def run(chosen, how, workers, mode, is_sample):
     needed = {name for mutant in chosen for name in mutant.killers}
-    stages = [stage for stage in killers.stages(ROOT, mode)
-              if stage.killer in needed and how in ("all", stage.kind)]
-    programs = sorted({stage.program for stage in stages})
+    stages = [stage for stage in killers.stages(ROOT, mode, needed) if how in ("all", stage.kind)]
+    programs = sorted({target for stage in stages for target in stage.targets})
     output = build(ROOT, mode, programs, quiet_warnings=False)
     if output is not None:
         print(output + "without any mutant, the tests do not build")
@@ -268,7 +269,8 @@ def run(chosen, how, workers, mode, is_sample):
 
 def unknown_killers(table, mode):
     """A mutant that only they could notice would survive."""
-    known = {stage.killer for stage in killers.stages(ROOT, mode)}
+    needed = {name for mutant in table for name in mutant.killers}
+    known = {stage.killer for stage in killers.stages(ROOT, mode, needed)}
     return [mutants.Fault(mutant.name, f"there is no killer {name}")
             for mutant in table for name in mutant.killers if name not in known]
 
@@ -303,7 +305,10 @@ def main():
     for fault in faults:
         print(fault)
     if options.check:
-        is_sound = table and not faults
+        outdated = list(areas.complaints(ROOT))
+        for text in outdated:
+            print(f"areas.py: {text}")
+        is_sound = table and not faults and not outdated
         print(f"{len(table)} mutants, of which {len({f.mutant for f in faults})} do not apply")
         print("1 passed, 0 failed" if is_sound else "0 passed, 1 failed")
         return 0 if is_sound else 1

@@ -2,6 +2,7 @@
 """sample.py -- measures how many small mechanical changes of new code the tests notice.
 
     tests/mutants/sample.py --seed N [--count N]      a random sample of the mutants of mechanical.py
+    tests/mutants/sample.py --folders FOLDER...       draws only from these folders of src, as cli/store
     tests/mutants/sample.py --only PATTERN...         those whose names match, as src/kv/keyspace/dict.c:12:*
     tests/mutants/sample.py --survey [--only ...]     which mutants no test can notice
 
@@ -47,6 +48,7 @@ class Bench:
         self.units = list(areas.unit_checks(self.tree.directory))
         self.others = list(areas.area_checks(self.tree.directory))
         self.tree.build({target for check in self.units + self.others for target in check.targets})
+        self.tree.build_s3_server(areas.BUILD)
         self.locks = {check.name: threading.Lock() for check in self.units + self.others}
         self.saving = threading.Lock()
         self.reaches = {}
@@ -138,6 +140,15 @@ def survey(bench, chosen):
     print(f"{len(missed)} of {len(chosen)} mutants change no decision in {len(measured)} tests")
 
 
+def within(population, folders):
+    """The mutants of these folders of src. Only they get probes, which shortens the build."""
+    prefixes = tuple(f"src/{folder.removeprefix('src/').strip('/')}/" for folder in folders)
+    for prefix in prefixes:
+        if not any(mutant.file.startswith(prefix) for mutant in population):
+            sys.exit(f"{prefix} has no mutants; name folders of src, such as cli/store")
+    return [mutant for mutant in population if mutant.file.startswith(prefixes)]
+
+
 def choose(population, options):
     if options.only:
         return [mutant for mutant in population
@@ -156,12 +167,15 @@ def main():
     parser.add_argument("--count", type=int, default=30, help="size of the sample")
     parser.add_argument("--percent", type=int, default=85, help="of mutants that must be noticed")
     parser.add_argument("--only", nargs="+", metavar="PATTERN", help="names of mutants")
+    parser.add_argument("--folders", nargs="+", metavar="FOLDER", help="of src; by default all")
     parser.add_argument("--survey", action="store_true", help="list mutants that no test reaches")
     parser.add_argument("--since", default=FIRST_RELEASE, help="only lines newer than this commit")
     options = parser.parse_args()
     population = mechanical.find(run.ROOT, options.since)
+    if options.folders:
+        population = within(population, options.folders)
     chosen = choose(population, options)
-    if not chosen or len(population) > probed.PROBES_MAX:
+    if not chosen or population[-1].number >= probed.PROBES_MAX:
         sys.exit(f"{len(chosen)} of {len(population)} mutants: nothing to try, or too many to probe")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # waits for the tests that are running
     bench = Bench(population)
