@@ -228,6 +228,18 @@ def test_backups_without_follow(new_cluster, in_s3):
     assert not list(in_s3.directory.glob("quorumctl-*"))
 
 
+@SAME_ON_SHARDS
+def test_older_backups_stay_if_the_newest_cannot_be_read_back(new_cluster, in_s3):
+    cluster = new_cluster()
+    backup = ("backup", "--to", in_s3.location, "--keep", 1, "-p", cluster.running().port)
+    in_s3.run(*backup)
+    [older] = in_s3.names("/backups/")
+    write(cluster)
+    in_s3.s3.inject(s3.rewrite(b"SQLite", b"sqlite"), "GET [^?]*/backups/", s3.ALWAYS)
+    assert "old objects are kept for now" in in_s3.run(*backup, status=1)
+    assert older in in_s3.names("/backups/")
+
+
 def test_encryption_tls_only_and_no_default_user(new_cluster, archive: Archive, tmp_path):
     subprocess.run(["bash", "-c", '. "$0" && make_authority ca && make_certificate node ca 90',
                     Path(__file__).parents[1] / "tls/certificates.sh"], cwd=tmp_path, check=True)

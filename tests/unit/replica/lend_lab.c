@@ -227,7 +227,7 @@ static void take(struct lend_scratch *scratch, uint32_t shard, struct slice keys
                                            lend_lab.lacks_rounds ? LEND_ALL_OR_NONE : LEND_SMALL,
                                        .script_us = lone->script_clock.applied_us,
                                        .access_ms = KEYSPACE_UNTOUCHED,
-                                       .conditions = lend_lab.is_full ? BATCH_IS_FULL : 0,
+                                       .conditions = lend_lab.is_full[shard] ? BATCH_IS_FULL : 0,
                                        .room_bytes = UINT64_MAX};
     const int64_t offset_ms = clock_of(shard) - (int64_t)lone->now_ms;
     CU_ASSERT(lend_values(&source, buf_slice(&list), &values));

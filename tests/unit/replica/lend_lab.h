@@ -19,7 +19,7 @@ struct lend_lab {
     struct keyspace *keyspaces[LEND_SHARDS + 1];
     struct buf events[LEND_SHARDS + 1]; /* of the last commands, as "db name key;" */
     const struct acl_user *user;
-    bool is_full;
+    bool is_full[LEND_SHARDS];
     bool lacks_rounds; /* as below LEVEL_UNDO */
     int64_t slow_ms;   /* how long the answers of the second shard take */
     /* Of the last lend_lab_run. */

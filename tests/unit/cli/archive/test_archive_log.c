@@ -5,6 +5,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/mem.h"
+#include "cli/archive/archive_point.h"
+#include "cli/archive/archive_retention.h"
+#include "cli/archive/archive_snapshot.h"
 #include "cli/store/store_cipher.h"
 #include "lib/unit.h"
 #include "storage/log/log_checksum.h"
@@ -155,6 +159,45 @@ UNIT_TEST(archive_log, a_listing_shows_missing_and_truncated_segments)
     CU_ASSERT(is_listed(19990, 20040));
     CU_ASSERT_FALSE(is_listed(19989, 20040));
     CU_ASSERT(archive_is_damaged(&archive) && strstr(archive.error, name) != NULL);
+    end();
+}
+
+/* Adds a set whose point needs the two entries after its snapshot. */
+static void put_set(uint64_t set, uint64_t index)
+{
+    const struct archive_tree files = archive_tree_of(&archive, ARCHIVE_FILES, &group);
+    const struct raft_entry mark = {.index = index + 1, .term = 1, .type = RAFT_ENTRY_NOOP};
+    const struct archive_point point = {
+        .number = set,
+        .time_ms = (int64_t)set,
+        .set = set,
+        .count = 1,
+        .parts = {{group, index, index, index + 2, log_checksum_of(&mark)}}};
+    struct archive_object file = {.key = set, .detail = 1};
+    struct archive_snapshot snapshot = {.index = index, .set = set};
+    CU_ASSERT(archive_tree_put(&files, &file, SLICE_LITERAL("x")));
+    archive_snapshot_add_file(&snapshot, 1, file.hash);
+    CU_ASSERT(archive_snapshot_put(&archive, &group, &snapshot));
+    CU_ASSERT(archive_points_put(&archive, &point, 1) && archive_set_put(&archive, &point));
+    mem_free(snapshot.files);
+}
+
+UNIT_TEST(archive_log, an_older_set_stays_while_the_kept_one_lacks_its_log)
+{
+    const struct archive_keep one = {1, 1};
+    struct archive_object oldest;
+    int64_t kept_from_ms;
+    begin();
+    put_segment(0, 1, 10, 1);
+    put_set(1, 2);
+    put_set(2, 12);
+    CU_ASSERT_FALSE(archive_keep_sets(&archive, one, &kept_from_ms));
+    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "missing the segment with entry 13"));
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 1);
+    put_segment(0, 11, 20, 1);
+    CU_ASSERT(archive_keep_sets(&archive, one, &kept_from_ms));
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
+    expect_stop(12, 20, ARCHIVE_LOG_END);
     end();
 }
 

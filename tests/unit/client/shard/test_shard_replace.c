@@ -13,7 +13,7 @@
 #include "replica/call/calls.h"
 #include "replica/replica_internal.h"
 #include "replica/shard/shard_identity.h"
-
+#include "replica/shard/shards_internal.h"
 #include "sim/lab_replace.h"
 #include "unit/replica/shard_lab.h"
 #include "wire/shard/shard_mark.h"
@@ -218,6 +218,17 @@ UNIT_TEST(shard_replace, a_slot_that_came_after_the_saved_state_is_reported_empt
     finish();
 }
 
+UNIT_TEST(shard_replace, a_slot_that_a_survivor_owns_too_is_refused)
+{
+    open_shards();
+    /* As after a recovery from quorum loss that has lost the steps of a move. */
+    slot_set_add(&shard_lab_leader(2)->replica->shards->state.owned, &shard_lab_state(1)->owned);
+    lose();
+    expect_run(false, "shard 2 owns slots that the catalog lists for shard 1");
+    CU_ASSERT_EQUAL(shards_replacement(shard_lab_leader(0)->replica, 1).generation, 0);
+    finish();
+}
+
 /* ---- Transactions ---- */
 
 /* Sends a command, whose calls of this kind do not arrive. */
@@ -367,6 +378,22 @@ UNIT_TEST(shard_replace, other_data_replaces_all_that_an_earlier_run_has_loaded)
     replace.saved = NULL;
     expect_run(true, "");
     expect("GET a", "$-1");
+    finish();
+}
+
+UNIT_TEST(shard_replace, other_data_of_the_same_size_is_loaded_too)
+{
+    struct lab_saved later = {.image.rows_count = 0};
+    open_shards();
+    save();
+    expect("SET a 2", "+OK");
+    CU_ASSERT_FATAL(lab_saved_take(replace.lost, NULL, &later));
+    lose();
+    die_at(REPLACE_OPENS);
+    replace.saved = &later;
+    expect_run(true, "");
+    expect("GET a", TWO);
+    lab_image_deinit(&later.image);
     finish();
 }
 

@@ -180,7 +180,8 @@ UNIT_TEST(filters, a_failed_eviction_changes_nothing_and_none_loses_an_item)
         faults += is_added[i] && cuckoo_find(&cuckoo, container, item_of(i)) == 0;
     }
     CU_ASSERT_EQUAL(faults, 0);
-    CU_ASSERT(cuckoo.items > 6144 * 9 / 10 && cuckoo.items <= 6144);
+    /* Of 6144 slots. Nodes of all versions must accept the same items. */
+    CU_ASSERT_EQUAL(cuckoo.items, 5908);
     (void)keyspace_change_end(&change);
     command_lab_close();
 }

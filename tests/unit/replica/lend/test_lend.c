@@ -177,8 +177,11 @@ UNIT_TEST(replica_lend, gives_scripts_the_time_and_the_conditions)
     lend_lab_prepare("SET an 1");
     EXPECT(lend_lab_run("an bn", "EVAL return\tredis.call('OBJECT','IDLETIME','an') 2 an bn"),
            ":0\r\n");
-    lend_lab.is_full = true;
-    CU_ASSERT(unit_begins(lend_lab_run("an bn", "EVAL " ADD_TO_BOTH " 2 an bn 5"), "-OOM "));
+    for (uint32_t shard = 0; shard < 2; shard++) {
+        lend_lab.is_full[shard] = true;
+        CU_ASSERT(unit_begins(lend_lab_run("an bn", "EVAL " ADD_TO_BOTH " 2 an bn 5"), "-OOM "));
+        lend_lab.is_full[shard] = false;
+    }
     lend_lab.user = acl_users_nobody();
     CU_ASSERT(unit_begins(lend_lab_run("an bn", "RENAME an bn"), "-NOPERM "));
     CU_ASSERT(!lend_lab.has_effects[0] && !lend_lab.has_effects[1] && lend_lab.refusal == NULL);
@@ -271,6 +274,7 @@ UNIT_TEST(replica_lend, lends_one_megabyte_at_most_to_older_nodes)
     lend_lab_open();
     (void)lend_lab_ask(LEND_WHOLE, "SETRANGE a1 600000 x ; COPY a1 a2 ; SETRANGE a3 9000000 x");
     CU_ASSERT(lends("a1 a1! a1", &values) && buf_size(&values) > 600000);
+    CU_ASSERT(lends("a1 a1!", &values) && buf_size(&values) > 600000);
     CU_ASSERT(!lends("a1 a2", &values) && buf_size(&values) == 0);
     CU_ASSERT(!lends("a3", &values) && buf_size(&values) == 0);
     CU_ASSERT(lends("a1! a2! a3!", &values) && buf_size(&values) < 100);
@@ -339,6 +343,9 @@ UNIT_TEST(replica_lend, keeps_lifetimes_if_clocks_differ)
         EXPECT(lend_lab_ask(2, "PTTL c1 ; HPTTL c1 FIELDS 1 f"), ":900\r\n*1\r\n:70\r\n");
         EXPECT(lend_lab_ask(1, "PTTL b1 ; HPTTL b1 FIELDS 1 f ; PTTL b2"),
                ":900\r\n*1\r\n:70\r\n:30\r\n");
+        (void)lend_lab_ask(2, "SETRANGE clarge 300000 x ; PEXPIRE clarge 800");
+        (void)lend_lab_run("clarge blarge!", "RENAME clarge blarge");
+        EXPECT(lend_lab_ask(1, "PTTL blarge"), ":800\r\n");
         lend_lab_close();
     }
 }

@@ -188,6 +188,7 @@ UNIT_TEST(pipeline, groups_and_reduces)
            "REDUCE QUANTILE 2 n 1 REDUCE COUNT_DISTINCT 1 color REDUCE COUNT_DISTINCTISH 1 tags "
            "REDUCE TOLIST 1 color",
            "2.44948974278 3 0 7 3 5 ['blue','green','red']; total 1");
+    expect("* APPLY (@n>5)*@n AS m GROUPBY 0 REDUCE QUANTILE 2 m 0.5", "0; total 1");
     expect("* APPLY @n+1e12 AS m GROUPBY 0 REDUCE STDDEV 1 m", "2.44948974278; total 1");
     expect("* APPLY (@n==0)*1e30+(@n==7)*-1e30+(@n%7>0) AS m GROUPBY 0 REDUCE SUM 1 m",
            "6; total 1");

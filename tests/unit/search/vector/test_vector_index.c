@@ -192,6 +192,24 @@ UNIT_TEST(vector_index, overflows_give_infinities_and_nan_comes_last)
     model_destroy(model);
 }
 
+UNIT_TEST(vector_index, a_search_of_the_graph_finds_unlinked_vectors_and_filters_duplicates)
+{
+    struct vector_model *model = create_filled(VECTOR_L2, 3000, 1);
+    uint64_t words[MODEL_DOCS / 64];
+    struct doc_set allowed = {words, MODEL_DOCS / 64};
+    struct model_query query = {model_random_vector(model), .count = 1, .ef = 10};
+    model_put(model, 3000, &query.vector, 1);
+    model_put(model, 3001, &query.vector, 1);
+    CU_ASSERT_EQUAL(vector_index_figures(model->index).unlinked, 1);
+    CU_ASSERT(avoids_scan(model, query) && model_check(model, &query) == 1);
+
+    memset(words, 0xff, sizeof(words));
+    doc_set_remove(&allowed, 3001);
+    query.allowed = &allowed;
+    CU_ASSERT(avoids_scan(model, query) && model_check(model, &query) == 1);
+    model_destroy(model);
+}
+
 UNIT_TEST(vector_index, filters_and_ranges)
 {
     struct vector_model *model = create_filled(VECTOR_L2, 3000, 1);
