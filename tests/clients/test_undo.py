@@ -1,6 +1,7 @@
 """test_undo.py -- nobody sees the writes of a script that Quorum ends and undoes."""
 
 import re
+
 import pytest
 
 from lib.cluster import Client, eventually, redis_server
