@@ -35,6 +35,11 @@ static bool is_waiting(const struct replica *replica, const struct due_wait *wai
     return keyspace_next_expiry(replica->keyspace) <= wait->clock_ms;
 }
 
+static bool is_overdue(const struct replica *replica, uint64_t since_ms)
+{
+    return replica->now_ms >= since_ms + replica->options.request_timeout_ms;
+}
+
 void due_reads_begin(struct replica *replica, struct due_wait *wait, uint64_t arrived_ms,
                      bool is_local)
 {
@@ -53,11 +58,19 @@ bool due_reads_end(struct replica *replica, struct due_wait *wait)
     }
     keyspace_uncount_probe(replica->keyspace);
     if (!has_waited) {
-        /* The wait for its round counts. Only a slow client or a script holds a read for longer. */
-        bool was_held = replica->now_ms >= wait->arrived_ms + replica->options.request_timeout_ms;
+        /* The wait for its round counts, and so does that of an earlier read. Only a slow client or
+         * a script holds a read for longer. */
+        bool was_held =
+            is_overdue(replica, wait->arrived_ms) && wait->overdue_ms != replica->now_ms;
         wait->since_ms = was_held ? replica->now_ms : wait->arrived_ms;
     }
     return true;
+}
+
+void due_reads_pass_on(const struct replica *replica, struct due_wait *wait)
+{
+    bool was_overdue = wait->since_ms != 0 && is_overdue(replica, wait->since_ms);
+    *wait = (struct due_wait){.overdue_ms = was_overdue ? replica->now_ms : wait->overdue_ms};
 }
 
 enum due_state due_reads_state(struct replica *replica, const struct due_wait *wait)
@@ -66,8 +79,7 @@ enum due_state due_reads_state(struct replica *replica, const struct due_wait *w
         return DUE_READY;
     }
     if (!wait->is_local &&
-        (replica->now_ms >= wait->since_ms + replica->options.request_timeout_ms ||
-         disk_stall_effect(replica) != STALL_NONE)) {
+        (is_overdue(replica, wait->since_ms) || disk_stall_effect(replica) != STALL_NONE)) {
         return DUE_OVERDUE;
     }
     replica->due_reads->awaited_until_ms = replica->now_ms + POLL_MS;

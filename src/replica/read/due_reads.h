@@ -27,6 +27,7 @@ struct due_wait {
     int64_t clock_ms; /* that the log has to reach */
     uint64_t since_ms;
     uint64_t arrived_ms;
+    uint64_t overdue_ms; /* when an earlier read of its client last ended a full wait */
     bool is_local;
 };
 
@@ -35,6 +36,8 @@ struct due_wait {
 void due_reads_begin(struct replica *replica, struct due_wait *wait, uint64_t arrived_ms,
                      bool is_local);
 bool due_reads_end(struct replica *replica, struct due_wait *wait);
+/* A read has been answered, and the next one of its client takes over the wait. */
+void due_reads_pass_on(const struct replica *replica, struct due_wait *wait);
 
 enum due_state {
     DUE_READY,   /* run the read */

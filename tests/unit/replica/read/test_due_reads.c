@@ -144,6 +144,26 @@ UNIT_TEST(due_reads, without_a_commit_a_read_fails_and_a_local_read_is_stale)
     close_three();
 }
 
+UNIT_TEST(due_reads, the_reads_of_a_pipeline_time_out_together)
+{
+    struct lab_node *leader = open_slow(5);
+    struct lab_client *client = &clients[leader->number];
+    run_to_expiry(leader, -5);
+    for (uint32_t i = 1; i < 3; i++) {
+        lab.nodes[(leader->number + i) % 3].disk.stalls_until_ms = lab.now_ms + 60000;
+    }
+    lab_run_for(&lab, 10);
+    const uint32_t replies_count = client->replies_count;
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_client_say(client, "GET k");
+    }
+    const uint64_t timeout_ms = leader->replica->options.request_timeout_ms;
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, timeout_ms - 10), "");
+    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 20), "-CLUSTERDOWN", 12);
+    CU_ASSERT_EQUAL(client->replies_count, replies_count + 3);
+    close_three();
+}
+
 UNIT_TEST(due_reads, the_wait_for_the_round_counts_toward_the_timeout)
 {
     struct lab_node *leader = open_slow(5);
