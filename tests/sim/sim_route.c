@@ -5,7 +5,6 @@
 
 #include "client/forward/forward.h"
 #include "client/session_internal.h"
-#include "replica/call/calls.h"
 #include "replica/shard/shards.h"
 #include "sim/lab_shards.h"
 
@@ -35,13 +34,11 @@ static bool is_removed(struct sim *sim, const struct lab_node *node)
             !shard_id_equals(&newest->shards[state->number].id, &own->shards[state->number].id));
 }
 
-/* A node gives up its calls to a shard that is removed. It gives up all calls
- * when it learns, after the loss of its disk, that an earlier run had a higher incarnation. */
-static bool is_given_up(const struct sim *sim, const struct lab_node *node, const char *error)
+/* A node gives up its calls to a shard that is removed. */
+static bool is_given_up(const struct sim *sim, const char *error)
 {
     enum { REMOVAL_MS = 50 };
-    bool has_cause = (sim->removal_ms != 0 && sim->lab.now_ms < sim->removal_ms + REMOVAL_MS) ||
-                     calls_origin(node->replica).incarnation > node->disk.incarnation;
+    bool has_cause = sim->removal_ms != 0 && sim->lab.now_ms < sim->removal_ms + REMOVAL_MS;
     return has_cause && strstr(error, "-UNKNOWN The outcome of this write is not known") == error;
 }
 
@@ -80,7 +77,7 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         bool is_of_fault = strstr(text, "-CLUSTERDOWN ") == text ||
                            strstr(text, "-UNKNOWN ") == text || (is_busy && client->is_plain);
         if ((sim->is_faultless || sim->is_recovered) && is_of_fault &&
-            !is_removed(sim, client->node) && !is_given_up(sim, client->node, text)) {
+            !is_removed(sim, client->node) && !is_given_up(sim, text)) {
             lab_fail(&sim->lab, "without any fault, a client of shard %u (%s) gets %s",
                      shards_state(client->node->replica)->number,
                      shards_standing_name(client->node->replica), text);

@@ -381,6 +381,10 @@ static void start_run(struct session *session)
         go_on(session, 0);
         return;
     }
+    if (calls_is_renewing(executor->replica)) {
+        go_on(session, 1);
+        return;
+    }
     if (gives_way(session)) {
         return;
     }

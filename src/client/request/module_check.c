@@ -87,6 +87,11 @@ static void release_call(struct session_wait *wait)
  * with an arity error. After the latter, this node waits for its copy of the option. */
 static enum confirmation ask_first_shard(struct replica *replica, struct session_wait *wait)
 {
+    if (calls_is_renewing(replica)) { /* the call has been given up, or would be */
+        release_call(wait);
+        wait->modules.call = NULL;
+        return CONFIRMATION_WAITS;
+    }
     if (wait->modules.call == NULL) {
         struct buf command = {0};
         batch_put_command(&command, 0, &SLICE_LITERAL("JSON.GET"), 1);

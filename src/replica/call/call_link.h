@@ -69,6 +69,10 @@ struct call_link {
     uint64_t wanted_ms;         /* it stays active until then */
     struct clock_offset offset; /* as the answers to locks have shown it */
     uint64_t offset_ms;         /* when the last of them came; 0: there was none */
+    /* Held calls stay unsent until the shard has answered a read without reporting a higher
+     * incarnation. Otherwise they could not be sent again under a new one. */
+    bool knows_incarnation;
+    bool is_probing; /* an empty read is open for that purpose */
     /* The choice of a node. */
     bool is_down;
     uint64_t up_ms;                    /* of the last turn that it began without being down */

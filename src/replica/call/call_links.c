@@ -50,6 +50,7 @@ static void retarget(struct call_link *link, uint32_t target)
     link->node = (struct called_node){.flow = FLOW_UNKNOWN};
     link->is_down = false;
     link->offset_ms = 0;
+    link->knows_incarnation = false;
 }
 
 /* ---- Calls ---- */
@@ -236,6 +237,7 @@ static void note_answered(struct replica *replica, struct open_call *open)
         min_u64(open->excused_ms + open->to->lag_ms, replica->now_ms - open->queued_ms);
     call_send_end(open);
     if (open->is_unheard) {
+        open->to->is_probing &= !open->is_read;
         calls_close(open);
     } else if (open->owner != NULL) {
         list_push_back(&replica->calls->answered, &open->link);
@@ -308,6 +310,10 @@ static void take_turn(struct replica *replica, struct call_link *link)
         retarget(link, target);
         return;
     }
+    if (!link->knows_incarnation && !link->is_probing && !list_is_empty(&link->held)) {
+        link->is_probing = true;
+        calls_send_unheard(replica, link->shard, &(struct call){.kind = CALL_READ}, false);
+    }
     link->up_ms = link->is_down ? link->up_ms : replica->now_ms;
     call_send_choose_node(replica, link);
     if (replica->now_ms >= link->tick_ms || link->has_loss) {
@@ -318,8 +324,31 @@ static void take_turn(struct replica *replica, struct call_link *link)
     replica->calls->due_ms = min_u64(replica->calls->due_ms, link->tick_ms);
 }
 
+/* Calls to other shards may have taken effect already, so they get time to end. */
+static void renew_incarnation(struct replica *replica)
+{
+    struct calls *calls = replica->calls;
+    for (uint32_t shard = 0; shard < calls->links_end; shard++) {
+        if (calls->links[shard] != NULL && !is_idle(calls->links[shard]) &&
+            replica->now_ms < calls->renew_ms) {
+            return;
+        }
+    }
+    calls->incarnation =
+        calls->earlier_incarnation + 1 + prng_below(&replica->prng, INCARNATION_SPREAD);
+    calls->earlier_incarnation = 0;
+    for (uint32_t shard = 0; shard < calls->links_end; shard++) {
+        if (calls->links[shard] != NULL) {
+            visit_awaited(replica, calls->links[shard], give_up);
+        }
+    }
+}
+
 void call_links_turn(struct replica *replica)
 {
+    if (calls_is_renewing(replica)) {
+        renew_incarnation(replica);
+    }
     for (uint32_t shard = 0; shard < replica->calls->links_end; shard++) {
         struct call_link *link = replica->calls->links[shard];
         if (link == NULL) {
@@ -454,6 +483,9 @@ static void take_answer(struct replica *replica, struct call_link *link, struct 
         }
         return;
     }
+    if (answer.is_read && !link->knows_incarnation) {
+        link->knows_incarnation = replica->has_new_requests = true;
+    }
     if (answer.outcome == CALL_MOVED) {
         call_map_correct(replica, &answer);
     }
@@ -467,16 +499,15 @@ static void take_answer(struct replica *replica, struct call_link *link, struct 
     note_answered(replica, open);
 }
 
-/* This node has started with a clock that was behind, after it had lost its disk. */
-static void begin_incarnation(struct replica *replica, uint64_t known)
+/* This node has lost its disk or got an older one, and its clock has not made up for that. */
+static void note_outdated(struct replica *replica, struct call_link *link, uint64_t incarnation)
 {
     struct calls *calls = replica->calls;
-    calls->incarnation = known + 1 + prng_below(&replica->prng, INCARNATION_SPREAD);
-    for (uint32_t shard = 0; shard < calls->links_end; shard++) {
-        if (calls->links[shard] != NULL) {
-            visit_awaited(replica, calls->links[shard], give_up);
-        }
-    }
+    calls->renew_ms = calls_is_renewing(replica) ? calls->renew_ms : replica->now_ms + PATIENCE_MS;
+    calls->earlier_incarnation = max_u64(calls->earlier_incarnation, incarnation);
+    link->knows_incarnation = false;
+    visit_awaited(replica, link, give_up);
+    replica->has_new_requests = true;
 }
 
 void call_links_receive(struct replica *replica, const struct shard_message *message)
@@ -491,7 +522,7 @@ void call_links_receive(struct replica *replica, const struct shard_message *mes
         return;
     }
     if (header.mark > origin.incarnation) {
-        begin_incarnation(replica, header.mark);
+        note_outdated(replica, link, header.mark);
         return;
     }
     call_send_note_answers(replica, link, message, bytes_left(&reader) > 0);

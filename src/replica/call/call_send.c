@@ -178,7 +178,8 @@ void call_send_heartbeat(struct replica *replica, struct call_link *link)
 /* The last call may exceed the window, so a call of any size gets through. */
 static bool has_room(const struct call_link *link)
 {
-    return !list_is_empty(&link->held) && link->unanswered_bytes < CALL_WINDOW_BYTES;
+    return !list_is_empty(&link->held) && link->knows_incarnation &&
+           link->unanswered_bytes < CALL_WINDOW_BYTES;
 }
 
 static bool has_calls(const struct call_link *link)

@@ -75,6 +75,11 @@ struct call_origin calls_origin(const struct replica *replica)
     return (struct call_origin){calls->own.node, calls->incarnation};
 }
 
+bool calls_is_renewing(const struct replica *replica)
+{
+    return replica->calls->earlier_incarnation != 0;
+}
+
 uint64_t calls_applied_node(const struct replica *replica)
 {
     const struct call_name *name = &replica->calls->running.name;

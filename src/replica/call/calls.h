@@ -56,6 +56,9 @@ uint64_t calls_known_index(const struct replica *replica, uint32_t shard);
 /* This node as the subject of a call. */
 struct call_origin calls_origin(const struct replica *replica);
 
+/* Whether that name changes as soon as all calls are closed. No new work should begin then. */
+bool calls_is_renewing(const struct replica *replica);
+
 /* ---- One call ---- */
 
 /* Takes the next number for a call that is logged, or for a CALL_READ. The call stays open, and its

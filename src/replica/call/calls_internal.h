@@ -43,6 +43,8 @@ struct calls {
     /* As an origin. */
     struct own_name own;
     uint64_t incarnation;
+    uint64_t earlier_incarnation; /* a higher one that a shard has reported; 0: there is none */
+    uint64_t renew_ms;            /* by then the incarnation changes, even with open calls */
     struct call_link *links[LIMIT_SHARDS];
     uint32_t links_end;   /* above the highest shard with a link */
     struct list answered; /* open calls that calls_take_answered has yet to return */

@@ -42,6 +42,18 @@ void forward_lab_heal(void)
     faults.deaf_site = NO_SITE;
 }
 
+/* A node's first call to a shard waits for a read, which tests should neither count nor lose. */
+static void send_first_reads(struct lab *lab)
+{
+    for (uint32_t i = 0; i < lab->nodes_count * shard_lab.count; i++) {
+        struct lab_node *node = &lab->nodes[i / shard_lab.count];
+        lab_begin_turn(node);
+        calls_send_unheard(node->replica, i % shard_lab.count, &(struct call){.kind = CALL_READ},
+                           false);
+    }
+    shard_lab_run(20);
+}
+
 void forward_lab_open(uint32_t nodes_count)
 {
     const struct lab_options options = {.nodes_count = nodes_count, .seed = 1};
@@ -57,6 +69,9 @@ void forward_lab_open(uint32_t nodes_count)
     (void)shard_lab_settle();
     CU_ASSERT_EQUAL(shard_lab_move("5461-10922", 1), MOVE_DONE);
     CU_ASSERT_EQUAL(shard_lab_move("10923-16383", 2), MOVE_DONE);
+    for (uint32_t site = 0; site < 3; site++) {
+        send_first_reads(shard_lab.labs[site]);
+    }
     forward_lab_heal();
     shard_lab.filter = is_delivered;
 }

@@ -163,6 +163,7 @@ UNIT_TEST(forwarded_events, keys_that_were_read_are_invalidated_once)
 UNIT_TEST(forwarded_events, an_invalidation_follows_the_reply_that_it_has_overtaken)
 {
     listeners_open(1);
+    listeners_ask(0, "GET a", "$-1|"); /* the first call to a shard needs an answer to be sent */
     track(0, "CLIENT TRACKING ON");
     track(1, "CLIENT TRACKING ON BCAST PREFIX a");
     /* The answers of reads are not kept, so only one that is delayed can be stale. */

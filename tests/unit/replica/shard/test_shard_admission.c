@@ -106,6 +106,7 @@ UNIT_TEST(shard_admission, a_wiped_shard_registers_only_after_its_removal)
 UNIT_TEST(shard_admission, a_shard_without_the_password_neither_joins_nor_changes_users)
 {
     shard_lab_open(2, 1);
+    shard_lab_expect(1, "ACL SETUSER first on", "+OK"); /* a first call takes longer */
     SET_OPTION(shard_lab_leader(0)->replica, password, SLICE_LITERAL("secret"));
     /* Shard 1 has not heard of the password yet, and a node of version 0.3.0 never would. */
     shard_lab_expect(1, "ACL SETUSER other on", "-ERR shard 0 has requirepass");
