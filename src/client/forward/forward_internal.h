@@ -155,6 +155,7 @@ struct run {
     struct session *session;
     struct replica *replica;
     uint64_t deadline_ms;
+    uint64_t grace_ms; /* run_begin_try */
     uint64_t map_changes;
     uint64_t definitions; /* their version when it was planned */
 
@@ -250,6 +251,11 @@ void run_free_spares(struct forwarder *forwarder);
 
 /* When the oldest command times out. */
 uint64_t run_deadline_ms(const struct run *run);
+/* When it must have its reply: twice request-timeout after its first try. */
+uint64_t run_limit_ms(const struct run *run);
+/* Extends the deadline of a try that begins now, and returns its grace: the time that the phases
+ * after the first may add in all. That is request-timeout, or what is left before the limit. */
+uint64_t run_begin_try(const struct replica *replica, uint64_t limit_ms, uint64_t *deadline_ms);
 /* This much time, such as that on a busy link, does not count against request-timeout. */
 void run_excuse(struct run *run, uint64_t excused_ms);
 
@@ -526,7 +532,7 @@ struct call run_call(const struct run *run, const struct share *share, enum call
 struct call run_first_call(const struct run *run, const struct share *share, enum call_kind kind);
 /* Adds the number of a write that the home checks. */
 void run_add_number(const struct run *run, struct call *call);
-/* The next phase gets at least this part of request-timeout, however long the commands took. */
+/* The next phase gets at least this part of the grace, however long the commands took. */
 void run_allow_time(struct run *run, uint32_t divisor);
 struct open_call *run_send(struct run *run, uint32_t shard, const struct call *call);
 /* False: some are missing. Those that are left may end in the middle of a reply. */

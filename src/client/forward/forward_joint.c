@@ -17,9 +17,10 @@ static bool has_shard(const struct joint_member *member, uint32_t shard)
     return (member->shards >> shard & 1) != 0;
 }
 
-static void allow_time(struct joint *joint, uint32_t divisor)
+/* The decision and the replies share the grace. */
+static void allow_time(struct joint *joint)
 {
-    const uint64_t least_ms = replica_options(replica_of(joint))->request_timeout_ms / divisor;
+    const uint64_t least_ms = joint->grace_ms / 2;
     joint->deadline_ms = max_u64(joint->deadline_ms, replica_now_ms(replica_of(joint)) + least_ms);
 }
 
@@ -201,6 +202,7 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
     for (uint64_t left = shards; left != 0; left &= left - 1) {
         joint->shares[joint->shares_count++].shard = (uint32_t)__builtin_ctzll(left);
     }
+    uint64_t limit_ms = UINT64_MAX;
     for (uint32_t i = 0; i < count; i++) {
         struct run *run = members[i].run;
         run->joint = joint;
@@ -210,8 +212,9 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
             run_excuse(run, minus_u64(forwarder->decided_ms, forwarding->tries.since_ms));
         }
         joint->deadline_ms = max_u64(joint->deadline_ms, run->deadline_ms);
+        limit_ms = min_u64(limit_ms, run_limit_ms(run));
     }
-    allow_time(joint, 4);
+    joint->grace_ms = run_begin_try(executor->replica, limit_ms, &joint->deadline_ms);
     list_push_back(&forwarder->joints, &joint->link);
     if (joint->phase == PHASE_LOCK) {
         forwarder->figures.merged_joints += count > 1;
@@ -247,7 +250,7 @@ static void decide(struct joint *joint)
     call.participants = buf_slice(&participants);
     joint->phase = PHASE_DECIDE;
     joint->locked_ms = replica_now_ms(replica_of(joint));
-    allow_time(joint, 2);
+    allow_time(joint);
     send(joint, joint->decision, &call, joint->deadline_ms);
     buf_deinit(&participants);
 }
@@ -298,7 +301,7 @@ static void after_decision(struct joint *joint)
     }
     joint->executor->forwarder->decided_ms = replica_now_ms(replica);
     joint->phase = PHASE_FINISH;
-    allow_time(joint, 2);
+    allow_time(joint);
     for (struct joint_share *share = joint->shares; share < joint->shares + joint->shares_count;
          share++) {
         if (share->shard != joint->home) {

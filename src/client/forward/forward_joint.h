@@ -43,6 +43,7 @@ struct joint {
     uint64_t begun_ms;
     uint64_t locked_ms;
     uint64_t deadline_ms;
+    uint64_t grace_ms; /* run_begin_try */
     struct open_call *decision;
     struct joint_member *members;
     uint32_t members_count;

@@ -392,8 +392,8 @@ static void start_run(struct session *session)
         forwarding->tries.since_ms = now_ms;
     }
     struct run *run = run_create(session);
-    uint64_t timeout_ms = replica_options(executor->replica)->request_timeout_ms;
-    run->deadline_ms = max_u64(run_deadline_ms(run), now_ms + timeout_ms / 4);
+    run->deadline_ms = run_deadline_ms(run);
+    run->grace_ms = run_begin_try(run->replica, run_limit_ms(run), &run->deadline_ms);
     forwarding->run = run;
     run_plan(run);
     if (run->form != RUN_DIRECT && forwarding->tries.since_us == 0) {

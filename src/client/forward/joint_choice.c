@@ -55,6 +55,15 @@ static uint32_t home_of(const struct run *run, uint32_t chosen)
 
 /* ---- The members ---- */
 
+/* A joint has the latest deadline of its members, but the earliest limit. */
+static bool are_near(const struct run *a, const struct run *b)
+{
+    const uint64_t a_ms = run_limit_ms(a);
+    const uint64_t b_ms = run_limit_ms(b);
+    return max_u64(a_ms, b_ms) - min_u64(a_ms, b_ms) <=
+           replica_options(a->replica)->request_timeout_ms / 4;
+}
+
 bool joint_takes(const struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
@@ -92,7 +101,8 @@ struct merging {
 
 static bool are_alike(const struct run *a, const struct run *b)
 {
-    return a->home == b->home && a->queues == b->queues && a->is_read == b->is_read;
+    return a->home == b->home && a->queues == b->queues && a->is_read == b->is_read &&
+           are_near(a, b);
 }
 
 /* False: there is no such run, or the joint would not be full although it has to be. */
@@ -167,8 +177,12 @@ static void merge_reads(struct executor *executor)
     uint32_t count = 0;
     uint32_t capacity = 0;
     size_t bytes = 0;
-    for (struct list *link; bytes < RUN_BYTES_MAX / 4 && (link = list_pop_front(reads)) != NULL;) {
-        struct run *run = LIST_MEMBER(link, struct run, link);
+    while (bytes < RUN_BYTES_MAX / 4 && !list_is_empty(reads)) {
+        struct run *run = LIST_MEMBER(reads->next, struct run, link);
+        if (count > 0 && !are_near(run, members[0].run)) {
+            break;
+        }
+        list_remove(&run->link);
         if (count == 0 && list_is_empty(reads)) {
             run_start(run);
             return;

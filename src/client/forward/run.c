@@ -122,6 +122,25 @@ uint64_t run_deadline_ms(const struct run *run)
            replica_options(run->replica)->request_timeout_ms;
 }
 
+uint64_t run_limit_ms(const struct run *run)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    return max_u64(forward_waiting_since_ms(forwarding), forwarding->tries.since_ms) +
+           forwarding->tries.excused_ms +
+           2 * (uint64_t)replica_options(run->replica)->request_timeout_ms;
+}
+
+uint64_t run_begin_try(const struct replica *replica, uint64_t limit_ms, uint64_t *deadline_ms)
+{
+    const uint64_t timeout_ms = replica_options(replica)->request_timeout_ms;
+    const uint64_t now_ms = replica_now_ms(replica);
+    /* Only time that does not count, such as that of a long script, leads past the limit. */
+    const uint64_t left_ms =
+        now_ms >= limit_ms ? 2 * timeout_ms : max_u64(limit_ms - now_ms, timeout_ms / 8);
+    *deadline_ms = max_u64(*deadline_ms, now_ms + min_u64(timeout_ms / 4, left_ms / 5));
+    return min_u64(timeout_ms, minus_u64(now_ms + left_ms, *deadline_ms));
+}
+
 void run_excuse(struct run *run, uint64_t excused_ms)
 {
     struct forward_tries *tries = &run->session->forwarding->tries;

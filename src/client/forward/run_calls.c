@@ -57,7 +57,7 @@ struct call run_first_call(const struct run *run, const struct share *share, enu
 
 void run_allow_time(struct run *run, uint32_t divisor)
 {
-    uint64_t least_ms = replica_options(run->replica)->request_timeout_ms / divisor;
+    uint64_t least_ms = run->grace_ms / divisor;
     run->deadline_ms = max_u64(run->deadline_ms, replica_now_ms(run->replica) + least_ms);
 }
 

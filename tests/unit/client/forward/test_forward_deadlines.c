@@ -1,0 +1,87 @@
+/* test_forward_deadlines.c -- a forwarded command ends within twice request-timeout.
+ *
+ * The clients use shard 1, and write to the shards 0 and 2. Times are in per cent of the timeout.
+ */
+#include <stdio.h>
+
+#include "lib/unit.h"
+#include "replica/replica_internal.h"
+#include "unit/client/forward/forward_lab.h"
+
+enum { CLIENTS = 12, LIMIT = 202 }; /* calls are given up at the next tick */
+
+static struct lab_client clients[CLIENTS];
+static uint64_t begin_ms;
+
+static void open_lab(void)
+{
+    forward_lab_open(1);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        lab_client_open(&clients[i], shard_lab_leader(1), NULL);
+    }
+    shard_lab_expect(1, "MSET a 0 b 0", "+OK");
+    begin_ms = shard_lab.labs[0]->now_ms;
+}
+
+static void close_lab(void)
+{
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        lab_client_deinit(&clients[i]);
+    }
+    forward_lab_close();
+}
+
+static void run_until(uint64_t per_cent)
+{
+    const uint64_t timeout_ms = shard_lab_leader(1)->replica->options.request_timeout_ms;
+    shard_lab_run(begin_ms + timeout_ms * per_cent / 100 - shard_lab.labs[0]->now_ms);
+}
+
+static void lose_until(enum call_kind kind, uint64_t per_cent)
+{
+    forward_lab_lose_calls(1, 1u << kind);
+    run_until(per_cent);
+}
+
+static void send_writes(uint32_t from, uint32_t to)
+{
+    for (uint32_t i = from; i < to; i++) {
+        char words[64];
+        (void)snprintf(words, sizeof(words), "MSET {a}%u 1 {b}%u 1", i, i);
+        lab_client_say(&clients[i], words);
+        shard_lab_run(5); /* so that their tries need more joints than may be undecided */
+    }
+}
+
+/* The first try gets no locks, and each phase of the last one is slow. */
+UNIT_TEST(forward_deadlines, a_last_try_gets_only_the_time_that_is_left)
+{
+    open_lab();
+    forward_lab_lose_calls(1, 1u << CALL_LOCK);
+    send_writes(0, 1);
+    run_until(116);
+    lose_until(CALL_RUN, 154);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[0], 0), "");
+    lose_until(CALL_FINISH, LIMIT);
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(&clients[0], 0), "has been committed"));
+    close_lab();
+}
+
+UNIT_TEST(forward_deadlines, a_write_does_not_take_over_the_deadline_of_later_ones)
+{
+    open_lab();
+    lab_shards_cut(shard_lab.labs[1], shard_lab.labs[2], true);
+    send_writes(0, CLIENTS / 2);
+    run_until(64);
+    send_writes(CLIENTS / 2, CLIENTS);
+    lab_shards_cut(shard_lab.labs[1], shard_lab.labs[2], false);
+    lose_until(CALL_RUN, 158);
+    for (uint32_t i = CLIENTS / 2; i < CLIENTS; i++) { /* these keep their full time */
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[i], 0), "");
+    }
+    lose_until(CALL_FINISH, LIMIT);
+    for (uint32_t i = 0; i < CLIENTS / 2; i++) {
+        CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&clients[i], 0), "-UNKNOWN", 8);
+    }
+    close_lab();
+}
