@@ -452,11 +452,14 @@ struct lab_node *lab_run_to_leader(struct lab *lab, uint64_t max_ms)
 }
 
 /* With leases clocks are wrong by all that is allowed, or right: what is between proves less. */
-static uint64_t draw_clock(struct lab *lab)
+static uint64_t draw_clock(struct lab *lab, uint32_t number)
 {
     uint64_t differ = lab->options.clocks_differ;
     if (differ == 0) {
         return 1000;
+    }
+    if (lab->options.has_worst_clocks) {
+        return number == 0 ? 1000 - differ : 1000 + differ;
     }
     return lab->options.uses_leases ? 1000 - differ + differ * prng_below(&lab->prng, 3)
                                     : 1000 - differ + prng_below(&lab->prng, 2 * differ + 1);
@@ -483,7 +486,7 @@ void lab_open(struct lab *lab, const struct lab_options *options)
         node->lab = lab;
         node->number = i;
         node->directory = options->site * LAB_NODES_MAX + i + 1;
-        node->clock_per_mille = draw_clock(lab);
+        node->clock_per_mille = draw_clock(lab, i);
         node->monotonic_base_ms = 1000 + prng_below(&lab->prng, 1000000);
         node->disk.delay_ms_max = 2;
         node->state.delay_ms_max = 2;

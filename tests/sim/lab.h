@@ -87,6 +87,7 @@ struct lab_options {
     uint32_t request_timeout_ms; /* 0: the replica's own */
     struct slice password;
     uint32_t clocks_differ; /* monotonic clocks are wrong by up to so many thousandths */
+    bool has_worst_clocks;  /* by that much: the first is slow, and all others are fast */
     bool uses_leases;       /* reads lease, on all nodes */
     struct raft_timers timers;
     uint32_t outdated;             /* a bit for each node that begins with LEVEL_FIRST */

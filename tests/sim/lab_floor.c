@@ -5,8 +5,9 @@
  */
 #include "sim/lab_floor.h"
 
+#include <inttypes.h>
 #include <math.h>
-#include <stdbool.h>
+#include <stdio.h>
 
 #define FALSE_ALARM 1e-5
 
@@ -33,4 +34,20 @@ uint64_t lab_floor_count_min(const struct lab_floor *floor, uint64_t runs)
         }
     }
     return low;
+}
+
+bool lab_floor_print(const struct lab_floor *floor, const char *words, uint64_t count,
+                     uint64_t squares, uint64_t runs)
+{
+    const uint64_t count_min = lab_floor_count_min(floor, runs);
+    printf("  %12" PRIu64 " %s", count, words);
+    if (runs >= LAB_FLOOR_RUNS && count > 0) {
+        printf(" (mean %.0f, burst %.1f)", (double)count * LAB_FLOOR_RUNS / (double)runs,
+               (double)squares / (double)count);
+    }
+    if (count < count_min) {
+        printf(" (at least %" PRIu64 " are wanted)", count_min);
+    }
+    printf("\n");
+    return count < count_min;
 }

@@ -7,6 +7,7 @@
 #ifndef QUORUM_TESTS_SIM_LAB_FLOOR_H
 #define QUORUM_TESTS_SIM_LAB_FLOOR_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum { LAB_FLOOR_RUNS = 1000 };
@@ -20,5 +21,11 @@ struct lab_floor {
 /* The lowest count that passes in this many runs. A kind that has its mean and burst falls below it
  * with a probability of at most 1 in 100,000. */
 uint64_t lab_floor_count_min(const struct lab_floor *floor, uint64_t runs);
+
+/* Prints a line of a search's summary, and returns whether the count is too low. squares is the sum
+ * of the squares of each run's count. With LAB_FLOOR_RUNS runs or more, the line has the measured
+ * mean and burst. */
+bool lab_floor_print(const struct lab_floor *floor, const char *words, uint64_t count,
+                     uint64_t squares, uint64_t runs);
 
 #endif

@@ -47,8 +47,10 @@ void sim_chaos_init(struct sim_chaos *chaos, struct sim *sim)
     /* What is cut must have an end. */
     chaos->weights[SIM_HEAL] += 2;
     /* Mostly there is no disk that may be lost. */
-    chaos->weights[SIM_LOSE_DISK] *= 3;
-    chaos->weights[SIM_ROT_DISK] *= 3;
+    chaos->weights[SIM_LOSE_DISK] *= 5;
+    chaos->weights[SIM_ROT_DISK] *= 5;
+    /* It needs a leader. */
+    chaos->weights[SIM_HEAVY] *= 2;
     /* With everybody down at once all the time nothing is ever done. */
     chaos->weights[SIM_CRASH_ALL] = (chaos->weights[SIM_CRASH_ALL] + 2) / 4;
     for (int i = 0; i < SIM_FAULTS; i++) {

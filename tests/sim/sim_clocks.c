@@ -29,6 +29,8 @@ void sim_cuts_options(enum sim_clocks clocks, struct lab_options *options,
     options->outdated = 0;
     options->uses_leases = true;
     options->clocks_differ = clocks == SIM_CLOCKS_WILD ? WRONG_BY_HALF : LAB_CLOCKS_ALLOWED;
+    /* Drawn clocks let only one wild run in ten have a stale read. */
+    options->has_worst_clocks = options->seed % 2 == 0;
     options->timers = (struct raft_timers){.heartbeat_ms = CUTS_HEARTBEAT_MS};
     record->keys_count = 1;
     record->pace_ms = CUTS_PACE_MS;

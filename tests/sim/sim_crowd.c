@@ -284,7 +284,7 @@ void sim_crowd_close(struct sim_crowd *crowd, struct sim_totals *totals)
     count(crowd, crowd->world->counts);
     totals->typed += crowd->typed.done;
     totals->sketched += crowd->sketcher.newest;
-    totals->searched += crowd->searcher.queries;
+    totals->shards[SIM_QUERIES] += crowd->searcher.queries;
 }
 
 uint64_t sim_crowd_end_history(struct sim_crowd *crowd, uint64_t trace, struct buf *out)

@@ -146,13 +146,61 @@ static uint64_t run_seed(uint64_t seed, struct sim_totals *totals, struct buf *h
     return trace ^ sim_replace_run(seed, totals);
 }
 
+static void add(struct sim_totals *sum, const struct sim_totals *one)
+{
+    sum->runs += one->runs;
+    sum->failed += one->failed;
+    sum->calm_runs += one->calm_runs;
+    sum->simulated_ms += one->simulated_ms;
+    sum->replies += one->replies;
+    sum->unknowns += one->unknowns;
+    sum->refusals += one->refusals;
+    sum->entries += one->entries;
+    sum->packets += one->packets;
+    sum->turns += one->turns;
+    sum->snapshots += one->snapshots;
+    sum->installs += one->installs;
+    sum->log_reads += one->log_reads;
+    sum->replays += one->replays;
+    sum->changes += one->changes;
+    sum->judged += one->judged;
+    sum->typed += one->typed;
+    sum->entered += one->entered;
+    sum->sketched += one->sketched;
+    sum->points += one->points;
+    if (one->configurations_max > sum->configurations_max) {
+        sum->configurations_max = one->configurations_max;
+    }
+    for (int i = 0; i < SIM_SHARD_COUNTS; i++) {
+        sum->shards[i] += one->shards[i];
+        sum->shard_squares[i] += one->shard_squares[i];
+    }
+    for (int i = 0; i < LAB_FAULTS; i++) {
+        sum->faults.counts[i] += one->faults.counts[i];
+        sum->squares.counts[i] += one->squares.counts[i];
+    }
+}
+
+static void add_run(struct sim_totals *sum, struct sim_totals *run)
+{
+    for (int i = 0; i < SIM_SHARD_COUNTS; i++) {
+        run->shard_squares[i] = run->shards[i] * run->shards[i];
+    }
+    for (int i = 0; i < LAB_FAULTS; i++) {
+        run->squares.counts[i] = run->faults.counts[i] * run->faults.counts[i];
+    }
+    add(sum, run);
+}
+
 static bool run_one(struct job *job, uint64_t seed, bool is_twice, struct buf *history)
 {
     job->seed = seed;
     (void)snprintf(job->replay, sizeof(job->replay), "\nreplay: make %s SEED=%" PRIu64 "\n",
                    target_name(), seed);
     watch_run();
-    uint64_t trace = run_seed(seed, &job->totals, history);
+    struct sim_totals run = {0};
+    uint64_t trace = run_seed(seed, &run, history);
+    add_run(&job->totals, &run);
     if (is_twice && job->totals.failed == 0) {
         struct sim_totals again = {0};
         if (run_seed(seed, &again, NULL) != trace) {
@@ -237,41 +285,6 @@ static void run_jobs(const struct plan *plan)
 
 /* ---- The summary ---- */
 
-static void add(struct sim_totals *sum, const struct sim_totals *one)
-{
-    sum->runs += one->runs;
-    sum->failed += one->failed;
-    sum->calm_runs += one->calm_runs;
-    sum->simulated_ms += one->simulated_ms;
-    sum->replies += one->replies;
-    sum->unknowns += one->unknowns;
-    sum->refusals += one->refusals;
-    sum->entries += one->entries;
-    sum->packets += one->packets;
-    sum->turns += one->turns;
-    sum->snapshots += one->snapshots;
-    sum->installs += one->installs;
-    sum->log_reads += one->log_reads;
-    sum->replays += one->replays;
-    sum->changes += one->changes;
-    sum->judged += one->judged;
-    sum->typed += one->typed;
-    sum->entered += one->entered;
-    sum->sketched += one->sketched;
-    sum->searched += one->searched;
-    sum->points += one->points;
-    if (one->configurations_max > sum->configurations_max) {
-        sum->configurations_max = one->configurations_max;
-    }
-    for (int i = 0; i < SIM_SHARD_COUNTS; i++) {
-        sum->shards[i] += one->shards[i];
-    }
-    for (int i = 0; i < LAB_FAULTS; i++) {
-        sum->faults.counts[i] += one->faults.counts[i];
-        sum->squares.counts[i] += one->squares.counts[i];
-    }
-}
-
 /* Prints the number of each kind of fault; returns how many are under their floor. */
 static uint32_t print_faults(const struct sim_totals *totals)
 {
@@ -284,33 +297,12 @@ static uint32_t print_faults(const struct sim_totals *totals)
     uint32_t under = 0;
     uint64_t sum = 0;
     for (int i = 0; i < LAB_FAULTS; i++) {
-        uint64_t count = totals->faults.counts[i];
-        uint64_t count_min = lab_floor_count_min(&kinds[i].floor, totals->runs);
-        printf("  %12" PRIu64 " %s", count, kinds[i].words);
-        if (totals->runs >= LAB_FLOOR_RUNS && count > 0) {
-            printf(" (mean %.0f, burst %.1f)",
-                   (double)count * LAB_FLOOR_RUNS / (double)totals->runs,
-                   (double)totals->squares.counts[i] / (double)count);
-        }
-        if (count < count_min) {
-            printf(" (at least %" PRIu64 " are wanted)", count_min);
-            under++;
-        }
-        printf("\n");
-        sum += count;
+        under += lab_floor_print(&kinds[i].floor, kinds[i].words, totals->faults.counts[i],
+                                 totals->squares.counts[i], totals->runs);
+        sum += i == LAB_QUERY_COMPARED ? 0 : totals->faults.counts[i];
     }
     printf("  %12" PRIu64 " faults in all\n", sum);
     return under;
-}
-
-/* Returns 1 if too few queries have succeeded for the searchers to prove anything. */
-static uint32_t print_searches(const struct sim_totals *totals)
-{
-    enum { CHECKED_RUNS_MIN = 100 };
-    const bool is_under = totals->runs >= CHECKED_RUNS_MIN && totals->searched < totals->runs;
-    printf("%" PRIu64 " search queries compared with a scan%s\n", totals->searched,
-           is_under ? " (too few)" : "");
-    return is_under;
 }
 
 static uint32_t print_summary(const struct plan *plan)
@@ -343,8 +335,7 @@ static uint32_t print_summary(const struct plan *plan)
     if (!has_shards) {
         printf("%" PRIu64 " points of archives restored\n", totals.points);
     }
-    uint32_t under = print_searches(&totals);
-    under += has_shards ? sim_shards_print(&totals) : print_faults(&totals);
+    uint32_t under = has_shards ? sim_shards_print(&totals) : print_faults(&totals);
     bool has_failed = has_any_failed(plan);
     printf("%" PRIu64 " passed, %d failed\n", totals.runs - (totals.runs > 0 && has_failed),
            (has_failed || under > 0) ? 1 : 0);

@@ -158,7 +158,7 @@ static void draw_clients(struct run *run)
     record->joint_per_mille = below(run, 2) * below(run, 400);
     record->container_per_mille = below(run, 2) * below(run, 900);
     record->transaction_per_mille = below(run, 2) * below(run, 400);
-    record->retry_per_mille = below(run, 2) * below(run, 1000);
+    record->retry_per_mille = below(run, 3) == 0 ? 0 : 250 + below(run, 750);
     record->hangup_per_mille = below(run, 2) * below(run, 30);
     for (uint32_t i = 0; i < record->recorders_count; i++) {
         run->recorders[i].record = record;
@@ -538,7 +538,6 @@ void sim_run_count(struct sim_totals *totals, const struct sim_chaos *chaos)
     }
     for (int i = 0; i < LAB_FAULTS; i++) {
         totals->faults.counts[i] += lab->faults.counts[i];
-        totals->squares.counts[i] += lab->faults.counts[i] * lab->faults.counts[i];
     }
 }
 
@@ -555,7 +554,7 @@ static void count(struct sim_totals *totals, const struct run *run)
         totals->entered += run->ledgers[i].done;
     }
     totals->sketched += run->sketcher.newest;
-    totals->searched += run->searcher.queries;
+    totals->faults.counts[LAB_QUERY_COMPARED] += run->searcher.queries;
     sim_run_count(totals, &run->chaos);
 }
 

@@ -33,6 +33,7 @@ enum sim_shard_count {
     SIM_CHASES,
     SIM_HAULS,
     SIM_SKETCHED,
+    SIM_QUERIES,
     SIM_HIDING_RUNS,
     SIM_MIXED_PIPELINES,
     SIM_BLANK_READS,
@@ -83,13 +84,14 @@ struct sim_totals {
     uint64_t judged;   /* operations, by the checker */
     uint64_t typed;    /* commands of all types answered */
     uint64_t sketched; /* increments in JSON and sketches */
-    uint64_t searched; /* queries that were compared with a scan */
     uint64_t entered;  /* transactions in ledgers, acknowledged */
     uint64_t points;   /* restored, without shards */
     uint64_t configurations_max;
     uint64_t shards[SIM_SHARD_COUNTS];
     struct lab_faults faults;
-    struct lab_faults squares; /* of each run's counts, summed: for lab_floor.h */
+    /* The squares of each run's counts, summed: for lab_floor.h. */
+    uint64_t shard_squares[SIM_SHARD_COUNTS];
+    struct lab_faults squares;
 };
 
 /* Runs one seed and adds to totals; returns a hash of everything that happened. A failure is told

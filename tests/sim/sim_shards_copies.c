@@ -62,7 +62,9 @@ void sim_copy_act(struct sim_world *world)
     struct lab *lab = world->labs.guest;
     if (lab == NULL) {
         uint32_t site = (uint32_t)sim_world_below(world, world->labs.count);
-        if (sim_world_below(world, COPY_ONE_IN) == 0 &&
+        /* After a disk went back, a committed entry may be on a minority of the disks. Only the
+         * running leader knows that, so the copy would lose it (sim_damage.h). */
+        if (sim_world_below(world, COPY_ONE_IN) == 0 && world->sites[site].chaos.put_back == NULL &&
             is_current_shard(lab_leader(world->labs.labs[site]))) {
             start_copy(world, site);
         }
