@@ -32,9 +32,9 @@ void executor_run_as(struct executor *executor, struct command_context *context,
 bool executor_run_node(struct session *session, const struct command *command,
                        const struct slice *arguments, uint32_t arguments_count);
 
-/* Hands a write that has passed all checks to its transport. */
+/* Hands a write that has passed all checks to the transport for which it was checked. */
 void executor_send_write(struct session *session, const struct command *command,
-                         const struct slice *arguments, uint32_t arguments_count);
+                         const struct slice *arguments, uint32_t arguments_count, bool uses_calls);
 
 enum drain_mode {
     DRAIN_READY,        /* reads whose round completed, and local ones */

@@ -378,7 +378,7 @@ bool transaction_holds_write(const struct session *session, const struct command
            keyspace_level(replica_keyspace(session->executor->replica)) < LEVEL_WATCH_ABSENT;
 }
 
-void transaction_send(struct session *session, const struct command *exec)
+void transaction_send(struct session *session, const struct command *exec, bool uses_calls)
 {
     struct transaction *transaction = session->transaction;
     bool is_forwarded = forward_is_on(session);
@@ -398,7 +398,7 @@ void transaction_send(struct session *session, const struct command *exec)
                                  session->lacks_database || pipeline_awaits_database(session))) {
         session->selecting_write = session->writes_taken + 1;
     }
-    executor_send_write(session, exec, arguments, EXEC_ARGUMENTS);
+    executor_send_write(session, exec, arguments, EXEC_ARGUMENTS, uses_calls);
     transaction_reset(session);
 }
 

@@ -107,8 +107,8 @@ bool transaction_begin_exec(struct session *session, const struct slice *argumen
 /* Whether a write, which may be EXEC, has to stall for the sake of watched keys. */
 bool transaction_holds_write(const struct session *session, const struct command *command);
 
-/* Hands the transaction to the batch of this turn, and ends it. */
-void transaction_send(struct session *session, const struct command *exec);
+/* Hands the transaction to the batch of this turn, or to the queue of calls, and ends it. */
+void transaction_send(struct session *session, const struct command *exec, bool uses_calls);
 
 /* WATCH is about to go into the session's queue. */
 void transaction_note_watch(struct session *session, const struct slice *arguments,

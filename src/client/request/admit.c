@@ -147,18 +147,18 @@ static enum execute_result take(struct offer *offer)
         return offer->result;
     }
     if (command->id == COMMAND_EXEC) {
-        transaction_send(session, command);
+        transaction_send(session, command, transport == TRANSPORT_CALLS);
         return EXECUTE_TAKEN;
     }
     return execute(session, &admitted, transport);
 }
 
 void executor_send_write(struct session *session, const struct command *command,
-                         const struct slice *arguments, uint32_t arguments_count)
+                         const struct slice *arguments, uint32_t arguments_count, bool uses_calls)
 {
     const struct admitted admitted = {command, transaction_flags(session, command, arguments),
                                       arguments, arguments_count, false};
-    (void)execute(session, &admitted, plan(session, &admitted));
+    (void)execute(session, &admitted, uses_calls ? TRANSPORT_CALLS : TRANSPORT_DIRECT);
 }
 
 /* As in Redis, CLIENT CACHING lasts through a transaction and through other CLIENT commands. */
