@@ -124,13 +124,27 @@ void sim_archive_act(struct sim_archive *archive)
     }
 }
 
+/* The mark that all shards must get. Below LEVEL_ARCHIVE, shard 0 logs none, and forgets them in a
+ * restart. So the marks of shards that were removed before its upgrade may be lost with them. */
+static uint64_t find_last_mark(const struct sim_archive *archive)
+{
+    uint64_t last = archive->labs[0]->options.outdated == 0 ? archive->births_count : 0;
+    for (uint32_t site = 0; site < archive->labs_count; site++) {
+        const struct lab_node *leader = lab_leader(archive->labs[site]);
+        if (leader != NULL && leader->replica->shards->state.standing != SHARD_REMOVED) {
+            last = max_u64(last, leader->replica->highest_mark);
+        }
+    }
+    return last;
+}
+
 static bool has_spread(const struct sim_archive *archive)
 {
     bool has_all = true;
     for (uint32_t site = 0; site < archive->labs_count; site++) {
         const struct lab_node *leader = lab_leader(archive->labs[site]);
         has_all &= leader == NULL || leader->replica->shards->state.standing != SHARD_MEMBER ||
-                   leader->replica->shards->marks.applied == archive->births_count;
+                   leader->replica->shards->marks.applied == find_last_mark(archive);
     }
     return has_all;
 }
@@ -141,10 +155,11 @@ void sim_archive_await(struct sim_archive *archive)
     const uint64_t begin_ms = lab->now_ms;
     uint64_t active_ms = begin_ms;
     while (archive->is_used && lab->failures == 0 && lab->now_ms < active_ms + QUIET_MS) {
-        const uint32_t count = archive->births_count;
+        const uint64_t last = find_last_mark(archive);
         lab_run_for(lab, STEP_MS);
         sim_archive_act(archive);
-        active_ms = archive->births_count > count || !has_spread(archive) ? lab->now_ms : active_ms;
+        active_ms =
+            find_last_mark(archive) > last || !has_spread(archive) ? lab->now_ms : active_ms;
         if (active_ms > begin_ms + QUIET_AFTER_MS_MAX) {
             lab_fail(lab, "marks go on although nothing changes, or one does not reach a shard");
         }
