@@ -7,6 +7,7 @@
 #include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
+#include "command/command_modules.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/call_rows.h"
@@ -169,6 +170,11 @@ bool sim_world_is_upgraded(struct sim_world *world)
         /* A shard that has yet to join may still have the old level in its log. */
         is_upgraded = world->sites[i].is_stopped ||
                       (leader != NULL && keyspace_level(leader->replica->keyspace) == LEVEL_LATEST);
+        /* The upgrade of shard 0 sets json-and-search, and the other shards then copy it. */
+        if (is_upgraded && is_listed && !world->sites[i].is_stopped) {
+            is_upgraded = modules_are_all_on(leader->replica->keyspace) ==
+                          modules_are_all_on(lab_leader(world->labs.labs[0])->replica->keyspace);
+        }
         for (uint32_t n = 0; n < lab->nodes_count && !world->sites[i].is_stopped; n++) {
             const struct replica *replica = lab->nodes[n].replica;
             is_upgraded &=
