@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "replica/service.h"
 
 enum {
     ONE_RUN_OF = 25,
@@ -46,6 +47,19 @@ void sim_distances_begin(struct sim_distances *distances, struct lab *lab)
     distances->since_ms = lab->now_ms;
 }
 
+/* A distant node that has yet to hear of the leader may have won a pre-vote already. */
+static bool is_election_over(const struct lab *lab, uint64_t term)
+{
+    bool is_over = true;
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        if (lab->nodes[i].replica != NULL) {
+            const struct raft_status *status = replica_raft_status(lab->nodes[i].replica);
+            is_over &= status->term == term && status->leader != RAFT_ID_NONE;
+        }
+    }
+    return is_over;
+}
+
 bool sim_distances_act(struct sim_distances *distances, struct lab *lab)
 {
     struct lab_node *leader = lab_leader(lab);
@@ -54,7 +68,7 @@ bool sim_distances_act(struct sim_distances *distances, struct lab *lab)
         replica_get_status(leader->replica, &status);
     }
     if (distances->term == 0) {
-        if (status.raft.own_term_committed) {
+        if (status.raft.own_term_committed && is_election_over(lab, status.raft.term)) {
             distances->term = status.raft.term;
             distances->since_ms = lab->now_ms;
         } else if (lab->now_ms > distances->since_ms + ELECTION_MS_MAX) {
