@@ -46,11 +46,13 @@ void sim_chaos_init(struct sim_chaos *chaos, struct sim *sim)
     }
     /* What is cut must have an end. */
     chaos->weights[SIM_HEAL] += 2;
-    /* Mostly there is no disk that may be lost. */
+    /* Mostly there is no disk that may be lost, and no state that may be damaged. */
     chaos->weights[SIM_LOSE_DISK] *= 5;
-    chaos->weights[SIM_ROT_DISK] *= 5;
+    chaos->weights[SIM_ROT_DISK] *= 4;
+    chaos->weights[SIM_PUT_BACK] *= 2;
+    chaos->weights[SIM_ALTER] += chaos->weights[SIM_ALTER] / 2;
     /* It needs a leader. */
-    chaos->weights[SIM_HEAVY] *= 2;
+    chaos->weights[SIM_HEAVY] += (chaos->weights[SIM_HEAVY] + 1) / 2;
     /* With everybody down at once all the time nothing is ever done. */
     chaos->weights[SIM_CRASH_ALL] = (chaos->weights[SIM_CRASH_ALL] + 2) / 4;
     for (int i = 0; i < SIM_FAULTS; i++) {
