@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from lib.cluster import slot_of
+from lib.cluster import slot_of, wait_until
 from lib.resp import fields
 
 CLUSTER = {"nodes": [2, 1, 1]}
@@ -37,6 +37,17 @@ def reset(cluster):
         node.ask("CONFIG", "RESETSTAT")
 
 
+def expect_sample(cluster, node, send, wanted):
+    """A call with a slow command is examined too, so a busy machine may need several rounds."""
+    def is_exact():
+        reset(cluster)
+        send()
+        (found,) = map(counts, listed(node).values())
+        assert found[0] == wanted[0] and found[1] >= wanted[1] and found[2] >= wanted[2]
+        return found == wanted
+    wait_until(f"a round has the counts {wanted}", is_exact)
+
+
 @pytest.fixture
 def node(cluster):
     reset(cluster)
@@ -62,14 +73,14 @@ def test_later_calls_are_sampled(cluster, node, owners):
     keys = [cluster.key_in(shard, prefix) for shard, prefix in zip(owners, "ab")]
     client = node.client()
     client.ask("SCRIPT", "LOAD", QUEUE)
-    for _ in range(130):
-        client.ask("EVALSHA", digest(QUEUE), 2, *keys)
+
+    def send(*more):
+        for words in [("EVALSHA", digest(QUEUE))] * 130 + list(more):
+            client.ask(*words, 2, *keys)
+    expect_sample(cluster, node, send, (130, 18, 18))  # the first 16, and calls 62 and 123
     row = listed(node)[digest(QUEUE)]
-    assert counts(row) == (130, 18, 18)  # the first 16, and calls 62 and 123
     assert row["kind"] == "script" and row["text"] == " ".join(QUEUE.split())[:80]
-    client.ask("EVAL", QUEUE, 2, *keys)
-    client.ask("EVALSHA", digest(QUEUE).upper(), 2, *keys)
-    assert [counts(row) for row in listed(node).values()] == [(132, 20, 20)]
+    expect_sample(cluster, node, lambda: send(("EVAL", QUEUE), ("EVALSHA", digest(QUEUE).upper())), (132, 20, 20))
     node.ask("CONFIG", "RESETSTAT")
     assert listed(node) == {}
 
@@ -78,9 +89,8 @@ def test_later_calls_are_sampled(cluster, node, owners):
 def test_a_script_that_begins_to_span_slots_is_noticed(cluster, node, owner):
     first, second = cluster.key_in(owner, "a"), cluster.key_in(owner, "b")
     client = node.client()
-    for key in [first] * 30 + [second] * 40:
-        client.ask("EVAL", READ_ARGUMENTS, 1, first, key)
-    assert counts(listed(node)[digest(READ_ARGUMENTS)]) == (70, 17, 1)
+    expect_sample(cluster, node, lambda: [client.ask("EVAL", READ_ARGUMENTS, 1, first, key)
+                                          for key in [first] * 30 + [second] * 40], (70, 17, 1))
 
 
 @pytest.mark.parametrize("keys, shown", [
