@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from lib.cluster import Cluster
+from lib.cluster import Cluster, release_ports
 
 pytest_plugins = ["runner.selection", "runner.schedule", "runner.report"]
 
@@ -27,6 +27,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 @pytest.fixture(scope="session")
 def build(pytestconfig: pytest.Config) -> Path:
     return pytestconfig.getoption("build").resolve()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def ports() -> Iterator[None]:
+    yield
+    release_ports()
 
 
 @pytest.fixture(scope="module", params=[1, 3], ids=["1-shard", "3-shards"])

@@ -63,6 +63,12 @@ def free_port() -> int:
     raise OSError(f"no port in {PORTS} is free")
 
 
+def release_ports() -> None:
+    """Ends all reservations, so that a process that runs many tests keeps few descriptors."""
+    while _reservations:
+        _reservations.pop().close()
+
+
 def environment(**more: str) -> dict[str, str]:
     """Returns this process's environment without what would configure a node or quorumctl."""
     kept = {name: value for name, value in os.environ.items()
