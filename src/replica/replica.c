@@ -5,7 +5,11 @@
 
 bool replica_has_new_requests(const struct replica *replica)
 {
-    return replica->has_new_requests;
+    const struct outbox *outbox = &replica->outbox;
+    const bool has_output = outbox->persists_taken < outbox->persists_count ||
+                            outbox->messages_taken < outbox->messages_count ||
+                            replica->orders.count > 0;
+    return replica->has_new_requests || (has_output && !replica->is_in_turn);
 }
 
 bool replica_may_answer_writes(const struct replica *replica)

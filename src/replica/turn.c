@@ -49,6 +49,32 @@
 
 /* ---- Events of a turn ---- */
 
+/* Frees what the host has taken, and keeps the rest for this turn. Clients are also served between
+ * turns, and their commands may append entries or send messages. */
+static void drop_taken_outgoing(struct outbox *outbox)
+{
+    if (outbox->persists_taken == outbox->persists_count &&
+        outbox->messages_taken == outbox->messages_count) {
+        outbox_clear(outbox);
+        return;
+    }
+    struct outbox old = *outbox;
+    *outbox = (struct outbox){0};
+    for (uint32_t i = old.persists_taken; i < old.persists_count; i++) {
+        outbox_take_raft(outbox, &(struct raft_ready){.persist = old.persists[i]});
+    }
+    for (uint32_t i = old.messages_taken; i < old.messages_count; i++) {
+        const struct peer_message *message = &old.messages[i];
+        if (message->type == PEER_MESSAGE_RAFT) { /* Its entries must be copied. */
+            outbox_take_raft(outbox,
+                             &(struct raft_ready){.messages = &message->raft, .messages_count = 1});
+        } else {
+            outbox_add_message(outbox, message);
+        }
+    }
+    outbox_deinit(&old);
+}
+
 void replica_begin_turn(struct replica *replica, uint64_t now_ms, int64_t wall_ms)
 {
     if (replica->is_in_turn) {
@@ -65,8 +91,10 @@ void replica_begin_turn(struct replica *replica, uint64_t now_ms, int64_t wall_m
                                        keyspace_level(replica->keyspace) >= LEVEL_LEASES);
     raft_use_follower_commits(replica->raft,
                               keyspace_level(replica->keyspace) >= LEVEL_FOLLOWER_COMMIT);
-    outbox_clear(&replica->outbox);
-    orders_clear(&replica->orders);
+    drop_taken_outgoing(&replica->outbox);
+    if (replica->orders.count == 0) { /* Otherwise some were added after the last turn ended. */
+        orders_clear(&replica->orders);
+    }
     snapshot_receive_begin_turn(replica->receive);
     if (replica->clock.is_known) {
         /* Also while following: the first messages of a new leader carry it, and what it last set
@@ -372,6 +400,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
                                     .orders_count = replica->orders.count,
                                     .has_diverged = replica->divergence->has_diverged};
     replica_take_outgoing(replica, &ready->outgoing);
+    replica->orders.count = 0; /* The host carries them out before it serves clients. */
     replica->role_changed = false;
     replica->configuration_changed = false;
     replica->has_new_requests = false;

@@ -273,6 +273,35 @@ UNIT_TEST(replica_turns, hand_out_everything_once)
     executor_destroy(executor_of(fixture.replica));
 }
 
+/* The server serves clients after it has taken the results of a turn. */
+UNIT_TEST(replica_turns, hand_out_what_was_added_between_turns)
+{
+    struct fixture fixture;
+    open_one(&fixture);
+    struct replica *replica = fixture.replica;
+    struct peer_message message = {.type = PEER_MESSAGE_SNAPSHOT_WANTED, .to = 2};
+    begin_turn(&fixture);
+    outbox_add_message(&replica->outbox, &message);
+    orders_add_type(&replica->orders, REPLICA_ORDER_COPY_DROP);
+    (void)end_turn(&fixture);
+    for (uint64_t number = 3; number <= 5; number++) {
+        CU_ASSERT_FALSE(replica_has_new_requests(replica));
+        message.to = number;
+        outbox_add_message(&replica->outbox, &message);
+        CU_ASSERT_TRUE(replica_has_new_requests(replica));
+        outbox_take_raft(&replica->outbox, &(struct raft_ready){.persist = {.id = number}});
+        orders_add_type(&replica->orders, REPLICA_ORDER_LOG_READ);
+        struct replica_ready ready;
+        begin_turn(&fixture);
+        CU_ASSERT_EQUAL_FATAL(replica_end_turn(replica, &ready), RESULT_OK);
+        CU_ASSERT(ready.outgoing.messages_count == 1 && ready.outgoing.messages[0].to == number);
+        CU_ASSERT(ready.outgoing.persists_count == 1 && ready.outgoing.persists[0].id == number);
+        CU_ASSERT(ready.orders_count == 1 && ready.orders[0].type == REPLICA_ORDER_LOG_READ);
+        CU_ASSERT_EQUAL(replica->outbox.messages_count, 1); /* The outbox does not grow. */
+    }
+    executor_destroy(executor_of(replica));
+}
+
 /* How many requests a client has under way when no more of its are taken. */
 static uint32_t fill(struct fixture *fixture, struct session *session)
 {

@@ -71,6 +71,26 @@ UNIT_TEST(shard_archives, a_lease_keeps_a_second_archiver_and_a_fifth_archive_wa
     shard_lab_close();
 }
 
+/* The report waits for the write, and is then executed between two turns. */
+UNIT_TEST(shard_archives, a_report_that_is_pipelined_after_a_write_reaches_every_disk)
+{
+    for (uint32_t nodes = 1; nodes <= 3; nodes += 2) {
+        shard_lab_open(1, nodes);
+        struct lab_client client = {0};
+        lab_client_open(&client, shard_lab_leader(0), NULL);
+        lab_client_say(&client, "SET a 1");
+        CU_ASSERT_STRING_EQUAL(lab_client_ask(&client, "QUORUM BACKUP ARCHIVED 1 1 1 0 0", 30),
+                               "+OK\r\n:1\r\n");
+        CU_ASSERT_EQUAL(shard_archives_count(leader()), 1);
+        for (uint32_t i = 0; i < nodes; i++) {
+            CU_ASSERT_EQUAL(lab_disk_last_index(&shard_lab.labs[0]->nodes[i].disk),
+                            leader()->status.last_index);
+        }
+        lab_client_deinit(&client);
+        shard_lab_close();
+    }
+}
+
 UNIT_TEST(shard_archives, only_changes_make_an_archive_lag)
 {
     shard_lab_open(1, 1);
