@@ -210,9 +210,8 @@ static enum result read_script(struct bytes_reader *bytes, struct buf *out)
     struct entry_script script;
     enum result result = entry_payload_get_script(bytes, &script);
     if (result == RESULT_OK && out != NULL) {
-        buf_append_format(out, ", the script in entry %llu %s after part %u%s", (u64)script.index,
-                          script.ends ? "ends" : "continues", script.part,
-                          script.ends ? ", and is undone if it was still running" : "");
+        buf_append_format(out, ", the script in entry %llu %s after part %u", (u64)script.index,
+                          script.ends ? "ends" : "continues", script.part);
     }
     return result;
 }
