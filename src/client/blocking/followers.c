@@ -108,6 +108,9 @@ uint32_t followers_note_taken(struct session *session, bool may_block)
     uint32_t flags = followers->tries_count > 0 ? BATCH_FOLLOWS : 0;
     begin_timeout(session);
     followers->tries_count += may_block;
+    if (may_block && !has_level(session)) { /* no write may follow it, even if the level rises */
+        followers->window = 1;
+    }
     return flags | (may_block && has_level(session) ? BATCH_MAY_BLOCK : 0);
 }
 

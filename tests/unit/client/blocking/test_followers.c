@@ -1,6 +1,8 @@
 /* test_followers.c -- commands that are pipelined after a blocking command. */
+#include "base/level.h"
 #include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
+#include "kv/keyspace/keyspace_internal.h"
 #include "lib/set_option.h"
 #include "replica/replica_internal.h"
 #include "unit/client/pipelines.h"
@@ -203,6 +205,16 @@ UNIT_TEST(client_followers, stall_while_a_member_does_not_know_the_feature_level
     CU_ASSERT_TRUE(CLIENT(0)->is_stalled);
     EXPECT_LATER(0, 100, OK "+PONG\r\n");
     EXPECT_LATER(0, 300, "*-1\r\n$1\r\n1\r\n:1\r\n");
+
+    /* The level rises while the batch of the blocking command is still open. */
+    struct keyspace *keyspace = HOME->replica->keyspace;
+    const uint32_t level = keyspace_level(keyspace);
+    pipelines_send(0, "SET a 2; BLPOP l 0.2", 1);
+    keyspace->level = LEVEL_FOLLOWING_WRITES;
+    node_states_say(0, "INCR n");
+    keyspace->level = level;
+    CU_ASSERT_TRUE(CLIENT(0)->is_stalled);
+    EXPECT_LATER(0, 400, OK "*-1\r\n:2\r\n");
     four_close();
 }
 
