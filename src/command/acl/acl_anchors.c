@@ -26,8 +26,9 @@ struct walk {
     struct selector_rules first;
     struct selector_rules inner; /* those in parentheses */
     bool is_inside;
-    struct acl_commands restated; /* the rules that restate() is appending */
-    char anchor[ANCHOR_BYTES];    /* the words to insert before the latest word, or "" */
+    struct acl_commands
+        restated;              /* in restate(): the stored rules, as the latest level reads them */
+    char anchor[ANCHOR_BYTES]; /* the words to insert before the latest word, or "" */
     bool has_anchors;
 };
 
@@ -150,7 +151,7 @@ static bool is_fragile(const struct walk *walk, const struct selector_rules *rul
     acl_commands_copy(&next, &rules->stored, walk->dialect);
     acl_commands_describe(&rules->stored, &text);
     bool follows_future = false;
-    bool loses = !acl_commands_mean(&next, &rules->meant);
+    bool loses = !acl_commands_mean(&next, &walk->restated);
     for (struct slice rest = buf_slice(&text), rule; (rule = slice_take_word(&rest)).size > 0;) {
         const struct slice name = slice_of(rule.bytes + 1, rule.size - 1);
         follows_future |= rule.bytes[0] == '+' && is_future(name);
@@ -167,18 +168,17 @@ static bool is_fragile(const struct walk *walk, const struct selector_rules *rul
  * "+@all", and none of them replaces another. */
 static void restate(struct walk *walk, struct selector_rules *rules, struct buf *out)
 {
-    if (!is_fragile(walk, rules)) {
-        return;
-    }
     struct buf text = {0};
-    acl_commands_copy(&walk->restated, &rules->meant, (struct acl_dialect){0});
-    acl_commands_describe(&walk->restated, &text);
+    acl_commands_copy(&walk->restated, &rules->stored, (struct acl_dialect){0});
+    if (is_fragile(walk, rules)) {
+        acl_commands_describe(&walk->restated, &text);
+        walk->has_anchors = true;
+    }
     for (struct slice rest = buf_slice(&text), rule; (rule = slice_take_word(&rest)).size > 0;) {
         take_bare_word(walk, rules, rule);
         buf_append_format(out, "%s%s %.*s", walk->anchor[0] == '\0' ? "" : " ", walk->anchor,
                           (int)rule.size, (const char *)rule.bytes);
     }
-    walk->has_anchors = true;
     acl_commands_deinit(&walk->restated);
     buf_deinit(&text);
 }
