@@ -118,7 +118,8 @@ UNIT_TEST(replica_eviction, without_eviction_what_needs_memory_is_refused)
     expect(&clients[leader->number], "INCR counter", OOM);
     expect(client, "GET key", "$5\r\nvalue\r\n");
     expect(client, "MULTI", "+OK\r\n");
-    expect(client, "GET key", OOM);
+    expect(client, "GET key", "+QUEUED\r\n");
+    expect(client, "SET key other", OOM);
     expect(client, "EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n");
     CU_ASSERT_PTR_NOT_NULL(strstr(ask(client, "INFO memory"), "maxmemory:10\r\n"));
     CU_ASSERT_EQUAL(leader->replica->eviction->evicted_keys, 0);
@@ -177,7 +178,7 @@ UNIT_TEST(replica_eviction, the_leaders_limit_holds_on_all_nodes)
     expect_leaders(client, leader, "SET key other");
     expect(&clients[leader->number], "SET key other", OOM);
     expect(client, "MULTI", "+OK\r\n");
-    expect_leaders(client, leader, "GET key");
+    expect_leaders(client, leader, "SET key other");
     expect(client, "DISCARD", "+OK\r\n");
     /* There is nothing that this policy may evict. */
     set_own(leader, 10, EVICT_VOLATILE_LRU);
