@@ -249,9 +249,8 @@ void run_destroy(struct run *run);
 void run_end_search(struct run *run);
 void run_free_spares(struct forwarder *forwarder);
 
-/* When the oldest command times out. */
+/* When the oldest command times out, and when it must have its reply: one timeout later. */
 uint64_t run_deadline_ms(const struct run *run);
-/* When it must have its reply: twice request-timeout after its first try. */
 uint64_t run_limit_ms(const struct run *run);
 /* Extends the deadline of a try that begins now, and returns its grace: the time that the phases
  * after the first may add in all. That is request-timeout, or what is left before the limit. */
@@ -457,8 +456,7 @@ const struct share *run_step_take(struct run *run);
 
 /* Keeps resting.lent up to date, and passes on that it was killed. */
 void run_kill_turn(struct executor *executor);
-/* SCRIPT KILL has ended a script of an item during a pass. part is its position in a transaction.
- */
+/* SCRIPT KILL has ended a script during a pass. part: its position in a transaction. */
 void run_kill_note(struct forwarding *forwarding, size_t at, uint32_t part);
 bool run_kill_is_noted(const struct forwarding *forwarding, size_t at, uint32_t part);
 
