@@ -149,7 +149,7 @@ int main(int argc, char **argv)
     CU_basic_show_failures(CU_get_failure_list());
     unsigned run = CU_get_number_of_tests_run();
     unsigned failed = CU_get_number_of_tests_failed();
-    printf("%u passed, %u failed", run - failed - skipped, failed);
+    printf("\n%u passed, %u failed", run - failed - skipped, failed);
     if (skipped > 0) {
         printf(", %u skipped", skipped);
     }

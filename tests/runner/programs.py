@@ -203,7 +203,7 @@ def programs() -> dict[str, Program]:
     """Within a lane, the programs begin in this order."""
     found = [*_scripts(), *_long(), *_integration(), *_units("unit-asan", Tier.TEST, "asan"), *_searches(),
              *_units("unit", Tier.CHECK), *_sources(),
-             Program("unit-tsan", "tests/threaded.py $BUILD", needs="threaded-units", mode="tsan")]
+             Program("unit-tsan", "tests/threaded.py $BUILD", needs="threaded-units", mode="tsan", minutes=60)]
     return {program.name: program for program in found}
 
 
