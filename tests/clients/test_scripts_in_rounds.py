@@ -217,6 +217,31 @@ def test_a_kill_between_rounds_ends_only_the_waiting_script_of_a_pipeline(new_cl
     assert client.read() == 2
 
 
+@pytest.mark.one_topology(3, "one shard has no rounds")
+@pytest.mark.parametrize("kind, is_pipelined, loops", [
+    ("SCRIPT", False, 0), ("FUNCTION", True, 0), ("SCRIPT", True, 5000000)],
+    ids=["in-a-round", "function-in-a-round", "while-an-earlier-one-repeats"])
+def test_a_kill_ends_only_the_waiting_script_of_a_transaction(new_cluster, kind, is_pipelined, loops):
+    cluster = new_cluster(1, PATIENT)
+    node, length, keys = cluster.running(), 20000, [cluster.key_in(0, "a"), cluster.key_in(1, "a")]
+    client, killer = node.client(), node.client()
+    client.ask("MSET", *(word for i in range(length) for word in (f"k{i}", f"k{i + 1}")))
+    walk = """local count, key = redis.call('INCR', KEYS[1]), ARGV[1]
+        for _ = 1, ARGV[2] do end
+        while key do key = redis.call('GETDEL', key) end return count"""
+    client.ask("FUNCTION", "LOAD", f"#!lua name=w\nredis.register_function('walk', function(KEYS, ARGV) {walk} end)")
+    call = ["EVAL", walk, 2, *keys] if kind == "SCRIPT" else ["FCALL", "walk", 2, *keys]
+    scripts = [[*call, f"k{length - 2}", loops], [*call, "k0", 0], [*call, f"k{length - 4}", 0]]
+    commands = [["EVAL", MAY_LOOP, 2, *keys]] * is_pipelined + [["MULTI"], *scripts, ["INCR", keys[1]], ["EXEC"]]
+    send(client, commands)
+    eventually("the first walk is over", lambda: rounds_of(node) > 10)
+    eventually("it is killed", lambda: killer.ask(kind, "KILL"))
+    replies = [client.read() for _ in commands][-1]
+    assert isinstance(replies, list) and "killed" in str(replies.pop(1))
+    assert replies == [count + is_pipelined for count in (1, 2, 1)]
+    assert client("DBSIZE") == length - 4 + len(keys)
+
+
 @pytest.mark.parametrize("ending", ["discard", "conflict", "exec"])
 def test_script_load_in_a_transaction_loads_only_if_it_runs(cluster, client, ending):
     text = f"return '{ending}'"

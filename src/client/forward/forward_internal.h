@@ -6,6 +6,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/forward/large_replies.h"
+#include "client/forward/run_kill.h"
 #include "client/forward/search_round.h"
 #include "client/request/request.h"
 #include "client/stats/slow_log.h"
@@ -30,7 +31,6 @@ struct forward_item {
     bool was_shown;      /* at the first try of a command that blocks */
     bool has_escaped;    /* from its shard, so this node runs it on lent values */
     bool has_searches;   /* among the commands of its transaction */
-    bool is_killed;      /* between two rounds, so it fails as a whole */
     uint32_t last_kill;  /* its newest entry in forwarding.kills, from 1; 0: it has none */
 
     enum request_state state;
@@ -172,10 +172,9 @@ struct run {
     bool has_spanning; /* some of its items need lent values even when they run alone */
     bool wraps;        /* the pieces that are being added will be inside an EXEC */
     uint32_t items_count;
-    uint32_t passed_count;       /* of them, those that the last pass on lent values has run */
-    size_t planned_item;         /* to which new steps belong */
-    size_t waiting_item;         /* in which the last pass first lacked something */
-    bool waits_in_script;        /* a script of that item lacked it */
+    uint32_t passed_count; /* of them, those that the last pass on lent values has run */
+    size_t planned_item;   /* to which new steps belong */
+    struct waiting_script waiting;
     bool has_rounds;             /* all shards that have reported are at feature level 5 */
     bool expects_rounds;         /* they are, or this node has yet to learn that of a new shard */
     bool has_scripts;            /* or SORT, which may use keys that they do not name */
@@ -451,14 +450,6 @@ void run_lend_note_restart(struct run *run, enum call_outcome outcome);
 void run_step_send(struct run *run);
 /* Takes their answers. Returns the share of one that has not succeeded, or NULL. */
 const struct share *run_step_take(struct run *run);
-
-/* ---- run_kill.c ---- */
-
-/* Keeps resting.lent up to date, and passes on that it was killed. */
-void run_kill_turn(struct executor *executor);
-/* SCRIPT KILL has ended a script during a pass. part: its position in a transaction. */
-void run_kill_note(struct forwarding *forwarding, size_t at, uint32_t part);
-bool run_kill_is_noted(const struct forwarding *forwarding, size_t at, uint32_t part);
 
 /* ---- run_escape.c ---- */
 

@@ -136,7 +136,6 @@ static struct item_survey survey_item(const struct run *run, size_t at)
                                item->bytes > RUN_BYTES_MAX || !run->has_rounds)) {
         kind = ITEM_ALONE;
     }
-    kind = item->is_killed ? ITEM_ALONE : kind;
     if (survey.place == PLACE_ANY) {
         survey.item.shard = (uint8_t)run_default_shard(run, item);
         survey.is_unreachable = calls_is_shard_down(run->replica, survey.item.shard);

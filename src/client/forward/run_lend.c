@@ -22,17 +22,10 @@ static struct forward_tries *tries_of(const struct run *run)
 
 /* ---- A pass ---- */
 
-/* Where a command is in the queue. */
-struct position {
-    size_t item;
-    uint32_t part; /* of a transaction */
-};
-
-static void run_one(struct run *run, struct position at, const struct command *command,
+static void run_one(struct run *run, struct queue_position at, const struct command *command,
                     const struct command_arguments *arguments, struct reply *reply)
 {
     struct executor *executor = run->session->executor;
-    struct forwarding *forwarding = run->session->forwarding;
     const bool was_lacking = lend_next(run->scratch) != LEND_PASS;
     struct command_context context = run_context(command, arguments, NULL, reply);
     size_t reply_start = 0;
@@ -44,11 +37,11 @@ static void run_one(struct run *run, struct position at, const struct command *c
     }
     resting_begin(executor, NULL, false, NULL);
     executor->resting->run = &context;
-    if (lend_run(run->scratch, &context, run_kill_is_noted(forwarding, at.item, at.part))) {
-        run_kill_note(forwarding, at.item, at.part);
-    } else if (!was_lacking && lend_next(run->scratch) != LEND_PASS) {
-        run->waiting_item = at.item;
-        run->waits_in_script = command_runs_script(command);
+    if (lend_run(run->scratch, &context, run_kill_begin_command(run, at, was_lacking))) {
+        run_kill_note(run, at);
+    } else if (!was_lacking && lend_next(run->scratch) != LEND_PASS &&
+               command_runs_script(command)) {
+        run->waiting = (struct waiting_script){command, at};
     }
     (void)resting_end(executor, &reply_start);
     trace_end(executor, &context);
@@ -78,7 +71,7 @@ static void run_parts(struct run *run, struct slice commands, struct reply *repl
         if (is_left_to_shard(step)) {
             reply_null(reply);
         } else {
-            run_one(run, (struct position){0, i}, part, &executor->forwarder->parts, reply);
+            run_one(run, (struct queue_position){0, i}, part, &executor->forwarder->parts, reply);
         }
         run_define_note(run, part, &executor->forwarder->parts);
     }
@@ -102,7 +95,7 @@ static void run_items(struct run *run, struct reply *reply)
             forward_decode(executor, forward_item_command(forwarding, at));
         lend_renew_budget(run->scratch);
         if (command->id != COMMAND_EXEC) {
-            run_one(run, (struct position){at, 0}, command, arguments, reply);
+            run_one(run, (struct queue_position){at, 0}, command, arguments, reply);
             continue;
         }
         struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
@@ -112,7 +105,8 @@ static void run_items(struct run *run, struct reply *reply)
         }
         reply_array(reply, count);
         for (uint32_t i = 0; (command = forward_next_part(executor, &parts)) != NULL; i++) {
-            run_one(run, (struct position){at, i}, command, &executor->forwarder->parts, reply);
+            run_one(run, (struct queue_position){at, i}, command, &executor->forwarder->parts,
+                    reply);
         }
     }
 }
@@ -127,15 +121,14 @@ static void run_pass(struct run *run)
         forward_decode(run->session->executor, forward_item_command(forwarding, 0));
     struct reply reply = run_begin_reply(run);
     buf_clear(&run->trace);
-    run->waits_in_script = false;
     lend_begin_pass(run->scratch);
     if (run->is_pipeline) {
         run_items(run, &reply);
     } else if (run->is_exec) {
         run_parts(run, arguments->slices[2], &reply);
     } else {
-        run_one(run, (struct position){0, 0}, forward_item_at(forwarding, 0)->command, arguments,
-                &reply);
+        run_one(run, (struct queue_position){0, 0}, forward_item_at(forwarding, 0)->command,
+                arguments, &reply);
     }
     lend_end_pass(run->scratch);
     tries_of(run)->excused_ms += replica_now_ms(run->replica) - begin_ms;
@@ -475,9 +468,6 @@ enum lent_progress run_lend(struct run *run)
     if (run->scratch == NULL && !begin_scratch(run)) {
         return fail(run,
                     "ERR A shard has sent malformed values. Nothing was changed: report this bug");
-    }
-    if (forward_item_at(run->session->forwarding, run->waiting_item)->is_killed) {
-        return fail(run, "ERR Script killed by user with SCRIPT KILL... Nothing was changed");
     }
     if (run->is_pipeline && !run->is_read && lend_is_restricted(run->scratch)) {
         run_lend_separate(run);

@@ -82,13 +82,19 @@ struct lend_width lend_wanted_width(const struct lend_scratch *scratch);
 
 void lend_begin_pass(struct lend_scratch *scratch);
 
+/* What SCRIPT KILL means for a script in this pass. */
+enum lend_kill {
+    LEND_KILL_ENDS_IT,
+    LEND_KILL_ENDS_PASS,   /* the kill is meant for another script, so this one runs again */
+    LEND_KILL_HAS_ENDED_IT /* it only gets the error */
+};
+
 /* Runs one data command, which may be a script, and appends exactly one reply. Each pass must run
  * the same ones. The caller sets command, database, arguments, reply and user, and may set what
  * script_calls_listen does, and a keyspace that has the code in place of the node's. It gets miss,
  * denial, repeats_error and needs_renewal back. This may pause (replica/apply/work.h).
- * With is_killed, a script only gets the error of SCRIPT KILL. Returns whether SCRIPT KILL has
- * ended the script during this call. */
-bool lend_run(struct lend_scratch *scratch, struct command_context *context, bool is_killed);
+ * Returns whether SCRIPT KILL has stopped the script during this call. */
+bool lend_run(struct lend_scratch *scratch, struct command_context *context, enum lend_kill kill);
 
 /* The next commands are another request, with a budget of their own. */
 void lend_renew_budget(struct lend_scratch *scratch);

@@ -141,10 +141,10 @@ static void run_script(struct lend_scratch *scratch, struct command_context *run
 }
 
 /* The scratch can undo a script's writes, but the lenders have its actions. So the pass is
- * repeated, and the script then only gets its error again. is_killed and the result are those of
+ * repeated, and the script then only gets its error again. kill and the result are those of
  * lend_run. */
 static bool run_undoable_script(struct lend_scratch *scratch, struct command_context *run,
-                                bool is_killed)
+                                enum lend_kill kill)
 {
     const uint64_t id = hash_mix(scratch->seed, scratch->parts);
     const size_t reply_start = buf_size(run->reply->out);
@@ -156,7 +156,7 @@ static bool run_undoable_script(struct lend_scratch *scratch, struct command_con
         command_charge(run, failure.steps);
         return false;
     }
-    if (is_killed) {
+    if (kill == LEND_KILL_HAS_ENDED_IT) {
         reply_error(run->reply, "ERR Script killed by user with SCRIPT KILL...");
         return false;
     }
@@ -168,7 +168,7 @@ static bool run_undoable_script(struct lend_scratch *scratch, struct command_con
     if (scratch->is_stopped || !(run->was_undone || was_killed)) {
         return false; /* for the engine, a script that the pass has stopped was killed too */
     }
-    if (!scratch->is_guessing || was_killed) {
+    if (was_killed ? kill == LEND_KILL_ENDS_IT : !scratch->is_guessing) {
         const struct slice out = buf_slice(run->reply->out);
         failure = (struct lend_answer){
             .steps = scratch->meter.steps - steps,
@@ -195,7 +195,7 @@ static void reply_receivers(const struct replica *replica, const struct command_
 }
 
 static bool run_handler(struct lend_scratch *scratch, struct command_context *run,
-                        struct keyspace *library, bool is_killed)
+                        struct keyspace *library, enum lend_kill kill)
 {
     const size_t reply_start = buf_size(run->reply->out);
     const bool is_script = command_runs_script(run->command);
@@ -215,7 +215,7 @@ static bool run_handler(struct lend_scratch *scratch, struct command_context *ru
     run->events = &scratch->events;
     run->meter = &scratch->meter;
     if (is_script) {
-        return run_undoable_script(scratch, run, is_killed);
+        return run_undoable_script(scratch, run, kill);
     }
     lend_route(scratch, run);
     if (run->command->id == COMMAND_PUBLISH || run->command->id == COMMAND_SPUBLISH) {
@@ -225,7 +225,7 @@ static bool run_handler(struct lend_scratch *scratch, struct command_context *ru
     return false;
 }
 
-bool lend_run(struct lend_scratch *scratch, struct command_context *context, bool is_killed)
+bool lend_run(struct lend_scratch *scratch, struct command_context *context, enum lend_kill kill)
 {
     struct command_context run = *context;
     bool was_killed = false;
@@ -239,7 +239,7 @@ bool lend_run(struct lend_scratch *scratch, struct command_context *context, boo
                                    run.arguments, run.arguments_count, &context->denial)) {
         acl_refuse(context->reply, &context->denial);
     } else {
-        was_killed = run_handler(scratch, &run, context->keyspace, is_killed);
+        was_killed = run_handler(scratch, &run, context->keyspace, kill);
         context->needs_renewal = run.needs_renewal;
         context->miss = run.miss;
         context->repeats_error = run.repeats_error;

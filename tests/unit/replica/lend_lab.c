@@ -161,7 +161,7 @@ static const char *run_all(struct lend_scratch *scratch, struct keyspace *keyspa
         if (context.command->id == COMMAND_SELECT) {
             database = (uint32_t)(words[1].bytes[0] - '0');
         } else if (scratch != NULL) {
-            (void)lend_run(scratch, &context, false);
+            (void)lend_run(scratch, &context, LEND_KILL_ENDS_IT);
             lend_lab.miss = context.miss;
         } else {
             run_directly(keyspace, &context);
