@@ -8,11 +8,12 @@ import re
 import socketserver
 import subprocess
 import threading
+from contextlib import contextmanager
 
 import pytest
 
-from inputs import aof, rdb, text
-from lib.cluster import environment, wait_until
+from inputs import YEAR_2100_MS, aof, document as stored_document, module, payload, rdb, text
+from lib.cluster import Cluster, environment, released_build, wait_until
 from lib.resp import encode
 from test_import_files import Rig
 
@@ -64,14 +65,20 @@ CASES = [
 EMPTYING = ("JSON.SET d $ [1]", "JSON.DEL d $[0]")
 
 
-@pytest.fixture
-def rig(cluster, tmp_path):
-    return Rig(cluster, tmp_path)
+@pytest.fixture(scope="module")
+def old_cluster(build, shards):
+    with Cluster(build, shards, options=["--max-feature-level=5"]) as shared:
+        yield shared
+
+
+@pytest.fixture(params=["cluster", "old_cluster"], ids=["level-6", "level-5"])
+def rig(request, build, shards, tmp_path):
+    return Rig(request.getfixturevalue(request.param), tmp_path)
 
 
 @pytest.fixture
-def old(new_cluster, tmp_path):
-    return Rig(new_cluster(options=["--max-feature-level=5"]), tmp_path)
+def old(old_cluster, tmp_path):
+    return Rig(old_cluster, tmp_path)
 
 
 def check(rig, version, document, line, wanted, note=""):
@@ -188,9 +195,7 @@ def test_the_version_comes_from_the_base_or_the_option(rig):
     rig.load(preamble("7.4.2") + aof(EMPTYING[0], "JSON.DEL d $[?(@==1)]"), 0, "before 2.8.18")
 
 
-@pytest.mark.parametrize("level", [5, 6])
-def test_a_command_fails_if_the_source_may_have_created_its_path(new_cluster, tmp_path, level):
-    rig = Rig(new_cluster(options=[f"--max-feature-level={level}"]), tmp_path)
+def test_a_command_fails_if_the_source_may_have_created_its_path(rig):
     some = {"p": {"n": 1}, "q": {}}
     for version in ("8.12.0", None):
         for document, line, wanted in (
@@ -216,13 +221,13 @@ def test_a_command_fails_if_the_source_may_have_created_its_path(new_cluster, tm
                 ({"n": 1, "p": {"n": 2}}, "JSON.NUMINCRBY ..n 1", {"n": 2, "p": {"n": 3}})):
             if version or wanted is not CREATION or not re.search(r"\*|\.\.", line):
                 check(rig, version, document, line, wanted)
-    check(rig, None, some, "JSON.SET $.*.n 5", {"p": {"n": 5}, "q": {}}, "--json-version" if level == 6 else "before 0.5.0")
+    check(rig, None, some, "JSON.SET $.*.n 5", {"p": {"n": 5}, "q": {}}, DOUBT)
     check(rig, "8.12.0", {"a": {"b": {"c": 1}}}, "JSON.MSET $.a {} d $.a.b.c 5", CREATION)
     check(rig, "255.255.255", some, "JSON.SET $.*.n 5", CREATION)
     check(rig, "8.10.0", some, "JSON.SET $.*.n 5", {"p": {"n": 5}, "q": {}})
-    if level == 6:  # Nothing is created within a value that is replaced.
-        check(rig, "8.12.0", {"n": {"x": {}}}, "JSON.SET $..n 5", {"n": 5})
-        check(rig, "8.12.0", {"n": {"x": {}}}, "JSON.MERGE $..n 5", {"n": 5})
+    # Nothing is created within a value that is replaced.
+    check(rig, "8.12.0", {"n": {"x": {}}}, "JSON.SET $..n 5", {"n": 5})
+    check(rig, "8.12.0", {"n": {"x": {}}}, "JSON.MERGE $..n 5", {"n": 5})
 
 
 def test_an_unknown_version_may_have_had_the_early_filters(rig):
@@ -234,35 +239,102 @@ def test_an_unknown_version_may_have_had_the_early_filters(rig):
     check(rig, None, [1, 2], "JSON.DEL $[?(@>1)]", [1], "2.4.3 or later; name its version with --json-version")
 
 
-def test_a_cluster_at_level_5_takes_what_has_a_certain_result(old):
-    rows, upgrade = [{"a": 1}, {"a": 2}], "upgrade all nodes"
-    # A document, a command, and the results for Redis 8.8 and for an unknown version.
-    for document, line, *results in (
-            ({"a": 1, "b": 2}, "JSON.DEL $.a", {"b": 2}, {"b": 2}),
-            ({"a": 1}, "JSON.FORGET a", None, upgrade),
-            ([1, 2], "JSON.DEL $[0,1]", None, upgrade),
-            ([], "JSON.DEL $[0]", [], []),
-            ([1, 2, 3], "JSON.DEL $[?(@>1)]", [1], [1]),
-            ([0] * 12, "JSON.DEL $[1:]", [0], upgrade),
-            ({"a": 0, "ab": 0, "c": 1}, "JSON.SET $[?(@==0)] 2", {"a": 2, "ab": 2, "c": 1}, upgrade),
-            ([rows, 3], "JSON.DEL $.*[?(@.a==1||@.b)]", [rows[1:], 3], [rows[1:], 3]),
-            ([rows, 3], "JSON.NUMINCRBY $.*[?(@.a!=1)].a 1", *[[[{"a": 1}, {"a": 3}], 3]] * 2),
-            ([1, [5]], "JSON.DEL $..[?(@>4)]", [1, []], upgrade),
-            ([rows, 3], "JSON.DEL $.*[?(@.a!=1)]", upgrade, upgrade),
-            ([[1], 3], "JSON.NUMINCRBY $.*[0,?(@>1)] 1", upgrade, upgrade),
-            ([1, [5]], "JSON.NUMINCRBY $..[?(@>4)] 1", upgrade, upgrade),
-            (TAGGED, "JSON.DEL $[?(@.tags[*]==1)]", upgrade, upgrade),
-            ([1, 2, 3], "JSON.DEL $[0,0]", upgrade, upgrade),
-            ([1, 2], "JSON.DEL $[-3]", upgrade, upgrade)):
-        for version, wanted in zip(("8.8.0", None), results):
-            check(old, version, document, line, wanted)
+def test_a_command_sees_the_earlier_commands_of_its_batch(rig):
+    """The preamble's documents are in the cluster, and the commands are still on their way."""
+    a, b, bump = "{k}a", "{k}b", "JSON.NUMINCRBY {k}a $[?(@>0)] 1"
+    stored = rdb(b"\xfa" + text(b"redis-ver") + text(b"8.8.0"), stored_document(a.encode(), "[1]"),
+                 stored_document(b.encode(), "[10]"), b"\xfe\1", stored_document(a.encode(), "[20]"))
+    cases = [
+        ([f"JSON.ARRAPPEND {a} $ 5"], "[2,6]"),
+        ([f"JSON.ARRAPPEND {b} $ 5", f"RENAME {b} {a}"], "[11,6]"),
+        ([bump, f"COPY {a} {b} REPLACE", bump, f"RENAME {b} {a}"], "[3]"),
+        ([f"DEL {b} {a}", f"JSON.SET {a} $ [5] NX"], "[6]"),
+        ([f"JSON.DEL {a} $[0]", f"JSON.SET {a} $ [5] NX"], "[6]"),
+        ([f"JSON.MSET {b} $[0] 3 {a} $ [5]"], "[6]"),
+        ([["RESTORE", a, 0, payload(b"\7" + module("ReJSON-RL", 3, b"[5]"), 11), "REPLACE"]], "[6]"),
+        ([f"SUNIONSTORE {a} {{k}}none", f"JSON.SET {a} $ [5] NX"], "[6]"),
+        ([f"SETNX {a} x", f"PEXPIREAT {a} 1", f"PERSIST {a}", f"SPUBLISH {a} x"], "[2]"),
+        (["FLUSHALL", f"JSON.SET {a} $ [5] NX"], "[6]"),
+        (["SELECT 1", bump, "SELECT 0"], "[2]"),
+        ([f"DEL {a}", "SELECT 1", f"MOVE {a} 0", "SELECT 0"], "[21]"),
+        ([f"COPY {b} {a} DB 1 REPLACE", "SELECT 1"], "[1]")]
+    if len(rig.cluster.shards) == 1:
+        cases += [(["SWAPDB 0 1"], "[21]"),
+                  ([bump, ["EVAL", f"redis.call('JSON.ARRAPPEND', '{a}', '$', 5)", 0]], "[3,6]")]
+    for commands, wanted in cases:
+        rig.empty()
+        rig.load(stored + aof(*commands, bump))
+        assert rig("JSON.GET", a).decode() == wanted, commands
+    rig.empty()
+    rig.load(stored + aof(f"SET {a} x", bump), 1, "wrong Redis type")
 
 
-def test_a_cluster_at_level_5_refuses_what_it_cannot_replay(old):
-    old.load(preamble("7.4.2") + aof(EMPTYING[0], "JSON.DEL d $[?(@==1)]"))
-    assert old("JSON.GET", "d") == b"[]"
-    old.write("clear", aof(EMPTYING[0], "JSON.CLEAR d $.*"))
-    old.run("import clear --force --json-version 2.0.6", 1, "upgrade all nodes")
+def test_a_document_keeps_its_numbers_order_and_expiry(rig):
+    numbers = f"[1.0,-0.0,0.30000000000000004,5e-324,1.7976931348623157e308,{2**64 - 1},{-2**63}]"
+    # The name with a backslash makes an import at level 5 send the whole document.
+    for name in ("a", "", "a\n'\u00e9", 'a"', "a\\"):
+        members = f'"z":{numbers},{json.dumps(name)}:{{"n":1,"x":0,"m":2,"l":3}}'
+        rig.empty()
+        rig.load(preamble("8.8.0") + aof(["JSON.SET", "d", "$", f"{{{members}}}"],
+                                         f"PEXPIREAT d {YEAR_2100_MS}"))
+        wanted = rig("JSON.GET", "d").replace(b'"n":1,"x":0,"m":2,"l":3', b'"n":1.1,"l":3,"m":2')
+        rig.write("log", preamble("8.8.0") + aof(["RESTORE", "d", YEAR_2100_MS, rig("DUMP", "d"), "ABSTTL"],
+                                                 "JSON.NUMINCRBY d $..n 0.1", "JSON.DEL d $..x"))
+        rig.run("import log --force", 0, "3 changes")
+        assert (rig("JSON.GET", "d"), rig("PEXPIRETIME", "d")) == (wanted, YEAR_2100_MS), name
+
+
+def count_calls(rig, verb):
+    return sum(int(re.match(r"calls=(\d+)", node.info().get(f"cmdstat_{verb}", "calls=0"))[1])
+               for node in rig.cluster.nodes)
+
+
+def test_level_5_reads_a_document_once_for_a_batch_and_needs_no_scripts(old):
+    old("ACL", "SETUSER", "mover", "reset", "on", ">word", "~*", "+@all", "-@scripting")
+    start = preamble("8.8.0") + aof('JSON.SET d $ {"a":{"b":0}}')
+    for line, reads, wanted in (("JSON.SET d $.a.b 7", 0, b"7"), ("JSON.NUMINCRBY d $[?(@.b>=0)].b 1", 2, b"3000")):
+        old.write("log", start + aof(*[line] * 3000, "JSON.SET e $ [1]"))
+        before = count_calls(old, "json.get")
+        old.run("import log --force --user mover -a word", 0, "3002 changes")
+        assert count_calls(old, "json.get") - before == reads and old("JSON.GET", "d", ".a.b") == wanted
+    old.write("log", preamble("8.8.0") + aof(*EMPTYING))
+    old.run("import log --force --user mover -a word")
+    old.fill()
+    old("ACL", "SETUSER", "mover", "-json.get")
+    old.refuses("import log --user mover -a word", "NOPERM")
+
+
+def test_level_5_sends_no_effects_of_trials(old):
+    """The possible versions have different matches, so the command runs once for each of them."""
+    padding = "x" * 1000  # so that the effects are shorter than the document
+    check(old, None, [{"a": [[1], 2, 3]}, padding], "JSON.DEL $[0].a..[0]", [{"a": [2, 3]}, padding])
+
+
+def test_level_5_refuses_a_command_whose_document_it_cannot_read(old):
+    old("CONFIG", "SET", "command-max-steps", 1000000)
+    stored = rdb(stored_document(b"d", json.dumps(["x" * 100000] * 100)))
+    old.load(stored + aof("JSON.DEL d $[0]"), 1, "command-max-steps")
+    assert old("JSON.ARRLEN", "d") == 100
+
+
+def test_level_5_replaces_a_document_that_exceeds_one_argument(old):
+    for node in old.cluster.nodes:
+        node.ask("CONFIG", "SET", "proto-max-bulk-len", "1mb")
+    wanted = {"a\\": {"n": 2}, "long": ["x" * 300000] * 5}
+    stored = rdb(stored_document(b"d", json.dumps(wanted | {"a\\": {"n": 1}})))
+    old.load(stored + aof("JSON.NUMINCRBY d $..n 1"))
+    assert json.loads(old("JSON.GET", "d")) == wanted
+    for node in old.cluster.nodes:
+        node.ask("CONFIG", "SET", "proto-max-bulk-len", "512mb")
+
+
+@pytest.mark.one_topology(1, "the import does not depend on the version of other shards")
+def test_nodes_of_version_0_4_0_get_the_same_documents(build, shards, tmp_path):
+    with Cluster(released_build("b946359b") or pytest.skip("this clone has no history")) as cluster:
+        cluster.build = build  # for quorumctl
+        rig = Rig(cluster, tmp_path)
+        test_commands_have_the_results_of_their_version(rig, "8.0.2")
+        test_a_document_keeps_its_numbers_order_and_expiry(rig)
 
 
 class Source(socketserver.StreamRequestHandler):
@@ -274,6 +346,7 @@ class Source(socketserver.StreamRequestHandler):
         while line := self.rfile.readline():
             words = [self.rfile.read(int(self.rfile.readline()[1:]) + 2)[:-2] for _ in range(int(line[1:]))]
             if words[0] == b"PSYNC":
+                self.server.feed = self.wfile
                 self.wfile.write(b"+FULLRESYNC %s 0\r\n$%d\r\n%s%s" % (b"1" * 40, len(dump), dump, self.server.commands))
             elif words[0] == b"CONFIG" and words[2].startswith(b"json"):
                 self.wfile.write(encode(words[2], "no"))
@@ -281,21 +354,43 @@ class Source(socketserver.StreamRequestHandler):
                 self.wfile.write(encode(info)[4:] if words[0] == b"INFO" else b"+OK\r\n")
 
 
-@pytest.mark.parametrize("version, wanted", [(20808, [b"[]", b"[[7]]"]), (20819, [b"[]", b"[[6]]"]),
-                                             (80201, [None, b"[[7]]"]), (81200, [None, b"[[6]]"])])
-def test_a_running_source_reports_its_module(rig, version, wanted):
+@contextmanager
+def following(rig, version, commands):
+    """Runs a live import, and yields its source."""
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Source) as server:
-        server.version, server.daemon_threads = version, True
-        server.commands = aof(*EMPTYING, "JSON.SET n $ [[5]]", "JSON.NUMINCRBY n $..[?(@>4)] 1",
-                              'JSON.SET m $ [{"a":1},{}]', "JSON.SET m $.*.a 2")
-        wanted = [*wanted, b'[{"a":2},{}]']
+        server.version, server.commands, server.daemon_threads = version, commands, True
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         process = subprocess.Popen(
             [rig.cluster.build / "quorumctl", "import", f"redis://127.0.0.1:{server.server_address[1]}",
              "-p", str(rig.cluster.nodes[-1].port)], stdin=subprocess.DEVNULL, env=environment())
         try:
-            wait_until("the changes arrive", lambda: rig("JSON.MGET", "d", "n", "m", ".") == wanted)
+            yield server
         finally:
             process.terminate()
             process.wait()
             server.shutdown()
+
+
+@pytest.mark.parametrize("version, wanted", [(20808, [b"[]", b"[[7]]"]), (20819, [b"[]", b"[[6]]"]),
+                                             (80201, [None, b"[[7]]"]), (81200, [None, b"[[6]]"])])
+def test_a_running_source_reports_its_module(rig, version, wanted):
+    with following(rig, version, aof(*EMPTYING, "JSON.SET n $ [[5]]", "JSON.NUMINCRBY n $..[?(@>4)] 1",
+                                     'JSON.SET m $ [{"a":1},{}]', "JSON.SET m $.*.a 2")):
+        wait_until("the changes arrive",
+                   lambda: rig("JSON.MGET", "d", "n", "m", ".") == [*wanted, b'[{"a":2},{}]'])
+
+
+def test_a_transaction_stays_whole_and_the_level_may_rise(new_cluster, tmp_path):
+    rig = Rig(new_cluster(options=["--max-feature-level=5"]), tmp_path)
+    twice = "JSON.NUMINCRBY {k}n $..[?(@>4)] 1"  # only the old filters match twice
+    with following(rig, 20808, aof("JSON.SET {k}m $ [[5]]")) as source:
+        wait_until("the document arrives", lambda: rig("EXISTS", "{k}m"))
+        before = count_calls(rig, "exec")
+        source.feed.write(aof("MULTI", "RENAME {k}m {k}n", twice, twice, "EXEC"))
+        wait_until("the transaction arrives", lambda: rig("JSON.GET", "{k}n") == b"[[9]]")
+        assert count_calls(rig, "exec") == before + 1
+        for node in rig.cluster.nodes:
+            node.ask("CONFIG", "SET", "max-feature-level", 6)
+        wait_until("the level rises", lambda: all(n.info()["raft_level"] == "6" for n in rig.cluster.nodes))
+        source.feed.write(aof(twice))
+        wait_until("the change arrives", lambda: rig("JSON.GET", "{k}n") == b"[[11]]")

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "cli/import/import_aof.h"
@@ -36,6 +37,7 @@ struct check {
     bool has_transactions; /* the user may run MULTI and DISCARD */
     bool has_tried_key;
     bool needs_transactions;
+    bool has_tried_document;
     char failure[CTL_ERROR_BYTES]; /* why a question got no answer; "": all got one */
     struct import_report found;
     uint64_t items;
@@ -253,6 +255,12 @@ static void check_commands(struct check *check, struct slice commands)
         check->needs_transactions = true;
         if (sent != NULL) {
             check_command(check, sent, aof.database);
+        }
+        if (check->target->limits.level == LEVEL_MODULE_TYPES && check->target->limits.has_json &&
+            !check->has_tried_document && command.arguments_count > 2 &&
+            import_is_json_command(command.arguments[0])) { /* for import_replay.h */
+            check->has_tried_document = true;
+            try_own(check, (struct slice[]){SLICE_LITERAL("JSON.GET"), command.arguments[1]}, 2);
         }
     }
     import_rewrite_free(&rewrite);

@@ -250,7 +250,7 @@ static enum ctl_exit load_commands(const struct import_file *file, struct import
     enum ctl_exit answer = CTL_OK;
     import_aof_begin(&aof, file->content.commands);
     import_stream_begin(&stream, 0);
-    stream.rewrite.json = import_json_of(file->base, target->json_version, target->limits.level);
+    stream.rewrite.json = import_json_of(file->base, target->json_version);
     target->is_once = true;
     while (answer == CTL_OK && import_aof_next(&aof, &command)) {
         answer = import_interrupt_check(target->report);

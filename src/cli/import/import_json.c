@@ -8,7 +8,6 @@
 #include "base/level.h"
 #include "base/number.h"
 #include "cli/ctl_reply.h"
-#include "cli/import/import_json_guard.h"
 #include "cli/import/import_rdb.h"
 #include "command/json/json_path.h"
 
@@ -130,9 +129,9 @@ static struct era find_era(const struct import_json *json)
     return era;
 }
 
-struct import_json import_json_of(struct slice dump, uint32_t module_version, uint64_t level)
+struct import_json import_json_of(struct slice dump, uint32_t module_version)
 {
-    struct import_json json = {IMPORT_JSON_MODULE, module_version, level, .is_named = true};
+    struct import_json json = {IMPORT_JSON_MODULE, module_version, .is_named = true};
     if (module_version == 0) {
         struct import_rdb rdb;
         struct import_rdb_item item;
@@ -141,7 +140,7 @@ struct import_json import_json_of(struct slice dump, uint32_t module_version, ui
             (void)import_rdb_next(&rdb, &item); /* the version comes before the first item */
         }
         json = (struct import_json){rdb.is_from_valkey ? IMPORT_JSON_VALKEY : IMPORT_JSON_REDIS,
-                                    rdb.redis_version, .level = level};
+                                    .version = rdb.redis_version};
         import_rdb_end(&rdb);
     }
     return json;
@@ -220,7 +219,6 @@ struct adaptation {
     bool assigns;    /* it adds the last name of a static path */
     bool may_create; /* json-auto-create-deep-paths may have applied to it */
     struct buf *storage;
-    struct buf *guards;
     struct import_json_remarks remarks;
 };
 
@@ -248,38 +246,12 @@ static uint32_t find_concerns(const struct json_path *path, uint32_t of_command)
     return concerns;
 }
 
-#define NOTE_LEVEL_5                                                                               \
-    "a cluster before 0.5.0 may run JSON commands differently from the source; compare the "       \
-    "documents, or import an RDB file"
 #define NOTE_UNKNOWN                                                                               \
     "some JSON filters are replayed on the assumption that the source had RedisJSON 2.4.3 or "     \
     "later; name its version with --json-version"
 #define NOTE_CREATION                                                                              \
     "JSON paths with several matches are replayed on the assumption that the source did not have " \
     "json-auto-create-deep-paths on; name its version with --json-version"
-
-/* A cluster at an earlier level always runs commands much as RedisJSON 2.8.8 does. Returns the
- * quirks that a guard has to look for. */
-static uint32_t judge_without_replay(struct adaptation *adaptation, const struct json_path *path,
-                                     uint32_t concerns)
-{
-    const struct era *era = &adaptation->era;
-    const uint32_t possible = concerns & (era->quirks | era->doubts);
-    const bool has_new_filters = (concerns & FILTERS & ~era->quirks) != 0;
-    const bool is_newer = has_new_filters || (possible & ROOT) != 0;
-    const bool ignores_repeats =
-        (adaptation->concerns & (PREFIXES | CLEARING)) != 0 && (possible & FILTERS) == 0;
-    if ((concerns & CLEARING & era->quirks) != 0 ||
-        (has_new_filters && import_json_filters_differ(path, ignores_repeats)) ||
-        (is_newer && ((possible & QUIRK_RAW_LITERALS) != 0 ||
-                      import_json_indexes_differ(path, (possible & ROOT) != 0)))) {
-        adaptation->remarks.obstacle = IMPORT_JSON_UPGRADE;
-    }
-    adaptation->remarks.note = is_unknown(adaptation->json) && (concerns & EARLY) != 0
-                                   ? NOTE_LEVEL_5 "; " NOTE_UNKNOWN
-                                   : NOTE_LEVEL_5;
-    return is_newer ? possible & (ROOT | PREFIXES) : 0;
-}
 
 /* Whether QUIRK_EARLY_FILTERS describes all that RedisJSON before 2.4.3 did with a condition. It
  * does for a test of one member, by itself or against a literal, and for two such tests. */
@@ -369,14 +341,6 @@ static void adapt_path(struct adaptation *adaptation, const struct json_path *pa
     uint32_t quirks = adaptation->era.quirks & concerns;
     uint32_t doubts = adaptation->era.doubts & concerns;
     const bool differs = (quirks | doubts) != 0 || (adaptation->is_mset && path->count > 1);
-    if (json->level < LEVEL_EXACT_JSON) {
-        const struct import_json_guard guard = {
-            text[-1], *text,
-            creation | (differs ? judge_without_replay(adaptation, path, concerns) : 0),
-            (quirks & ROOT) != 0, adds_last};
-        buf_append(adaptation->guards, &guard, guard.quirks != 0 ? sizeof(guard) : 0);
-        return;
-    }
     if (!differs && creation == 0) {
         return;
     }
@@ -442,8 +406,7 @@ static bool creates_paths(const struct slice *words, uint32_t count)
 }
 
 struct import_json_remarks import_json_adapt(const struct import_json *json, struct slice *words,
-                                             uint32_t count, struct buf *storage,
-                                             struct buf *guards)
+                                             uint32_t count, struct buf *storage)
 {
     const struct writer *writer = writers;
     const struct writer *end = writers + sizeof(writers) / sizeof(writers[0]);
@@ -460,8 +423,7 @@ struct import_json_remarks import_json_adapt(const struct import_json *json, str
         slice_is_word(words[0], "json.mset"),
         .assigns = writer->quirks == PREFIXES || slice_is_word(words[0], "json.merge"),
         .may_create = may_create_paths(json) && creates_paths(words, count),
-        .storage = storage,
-        .guards = guards};
+        .storage = storage};
     const bool has_format =
         count > 3 && slice_is_word(words[0], "json.arrpop") && slice_is_word(words[2], "format");
     const uint32_t first = has_format ? 4 : 2;

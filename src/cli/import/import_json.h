@@ -2,7 +2,7 @@
  *
  * RedisJSON records a command as its client sent it, and its versions disagree on what some paths
  * match. The import therefore appends the source's quirks to such a path
- * (command/json/json_path.h).
+ * (command/json/json_path.h). Below feature level 6, import_replay.h runs such a command.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_JSON_H
 #define QUORUM_CLI_IMPORT_IMPORT_JSON_H
@@ -22,7 +22,6 @@ enum import_json_origin {
 struct import_json {
     enum import_json_origin origin;
     uint32_t version; /* as in base/redis_version.h; 0: unknown */
-    uint64_t level;   /* of the cluster */
     bool is_asked;    /* the running source */
     bool is_named;    /* the version, by the user */
     bool keeps_paths; /* the source reports json-auto-create-deep-paths as no */
@@ -30,7 +29,7 @@ struct import_json {
 
 /* For the commands that follow an RDB file, which may be empty. module_version is 0 unless the user
  * has named it. */
-struct import_json import_json_of(struct slice dump, uint32_t module_version, uint64_t level);
+struct import_json import_json_of(struct slice dump, uint32_t module_version);
 
 /* Asks a running source once for its module and its options. False: the connection has failed, and
  * that was printed. */
@@ -42,10 +41,8 @@ struct import_json_remarks {
     const char *obstacle; /* why the command must not be sent */
 };
 
-/* Replaces some of the words of a JSON command. New words lie in storage, which must be empty.
- * Below feature level 6, it appends a struct import_json_guard to guards for some paths. */
+/* Replaces some of the words of a JSON command. New words lie in storage, which must be empty. */
 struct import_json_remarks import_json_adapt(const struct import_json *json, struct slice *words,
-                                             uint32_t count, struct buf *storage,
-                                             struct buf *guards);
+                                             uint32_t count, struct buf *storage);
 
 #endif

@@ -138,8 +138,7 @@ static enum ctl_exit load(struct import_live *live)
         live->target.skips_libraries = i > 0;
         answer = answer == CTL_OK ? import_load(&live->target, file, NULL, before, total) : answer;
         before += file.size;
-        const struct import_json json =
-            import_json_of(file, live->target.json_version, live->target.limits.level);
+        const struct import_json json = import_json_of(file, live->target.json_version);
         if (file.bytes != NULL) {
             (void)munmap((void *)(uintptr_t)file.bytes, file.size);
         }

@@ -247,9 +247,8 @@ static void rewrite_json(struct import_rewrite *rewrite, const struct resp_comma
     if (original->arguments_count == 2) {
         add(rewrite, SLICE_LITERAL(".")); /* the default path, which may need quirks */
     }
-    const struct import_json_remarks remarks =
-        import_json_adapt(&rewrite->json, rewrite->words, rewrite->command.arguments_count,
-                          &rewrite->payload, &rewrite->guards);
+    const struct import_json_remarks remarks = import_json_adapt(
+        &rewrite->json, rewrite->words, rewrite->command.arguments_count, &rewrite->payload);
     rewrite->note = remarks.note;
     rewrite->obstacle = remarks.obstacle;
 }
@@ -322,7 +321,6 @@ const struct resp_command *import_rewrite(struct import_rewrite *rewrite,
     rewrite->note = rewrite->obstacle = NULL;
     rewrite->command = (struct resp_command){.consumed = original->consumed};
     buf_deinit(&rewrite->payload);
-    buf_clear(&rewrite->guards);
     if (original->arguments_count == 2 && slice_is_word(original->arguments[0], "json.clear")) {
         rewrite_json(rewrite, original);
     } else if (!rewrite_search(rewrite, original) &&
@@ -336,6 +334,5 @@ void import_rewrite_free(struct import_rewrite *rewrite)
 {
     mem_free(rewrite->words);
     buf_deinit(&rewrite->payload);
-    buf_deinit(&rewrite->guards);
     *rewrite = (struct import_rewrite){.note = NULL};
 }

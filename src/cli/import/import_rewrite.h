@@ -21,7 +21,6 @@ struct import_rewrite {
     struct slice *words;
     uint32_t capacity;
     struct buf payload;
-    struct buf guards; /* of the last command (import_json_guard.h) */
     struct import_filters filters;
     struct import_json json;
 };

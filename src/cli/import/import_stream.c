@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "base/number.h"
-#include "cli/import/import_json_guard.h"
 #include "cli/import/import_keys.h"
 #include "cli/import/import_load.h"
 #include "cli/import/import_route.h"
@@ -241,18 +240,12 @@ static void send_command(struct import_stream *stream, struct import_target *tar
                            obstacle);
         return;
     }
-    if (import_json_guard_add(target, database, buf_slice(&stream->rewrite.guards))) {
-        return;
-    }
     const struct slice removal[] = {SLICE_LITERAL("DEL"), words[route != ROUTE_SEND]};
     const struct slice script[] = {SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("LOAD"), removal[1]};
     const struct resp_command substitute = {.arguments = route == ROUTE_DELETE ? removal : script,
                                             .arguments_count = route == ROUTE_DELETE ? 2 : 3};
     stream->has_failed |=
         !import_route_add(target, database, route == ROUTE_SEND ? command : &substitute);
-    if (slice_is_word(words[0], "json.mset")) { /* A value may have removed a later path. */
-        (void)import_json_guard_add(target, database, buf_slice(&stream->rewrite.guards));
-    }
 }
 
 enum parse import_stream_take(struct import_stream *stream, struct import_target *target,

@@ -243,7 +243,7 @@ bool import_one_is_full(const struct import_target *target, bool is_once)
            is_heavy;
 }
 
-static struct slice command_bytes(const struct import_target *target, uint32_t number)
+struct slice import_one_command(const struct import_target *target, uint32_t number)
 {
     struct slice all = buf_slice(&target->batch);
     size_t at = target->commands[number].at;
@@ -254,7 +254,7 @@ static struct slice command_bytes(const struct import_target *target, uint32_t n
 /* Takes a command out that the cluster will not queue. */
 static void drop_command(struct import_target *target, uint32_t number)
 {
-    struct slice bytes = command_bytes(target, number);
+    struct slice bytes = import_one_command(target, number);
     struct buf rest_of_batch = {0};
     struct slice all = buf_slice(&target->batch);
     size_t at = target->commands[number].at;
@@ -271,8 +271,7 @@ static void drop_command(struct import_target *target, uint32_t number)
 
 /* ---- What is answered ---- */
 
-/* Says that a command was refused: by its key, and by its name unless that is RESTORE. */
-static void note_refusal(struct import_target *target, uint32_t number, const char *error)
+void import_one_note_refusal(struct import_target *target, uint32_t number, const char *error)
 {
     static const struct resp_limits limits = {LIMIT_COMMAND_ARGUMENTS, LIMIT_BULK_BYTES,
                                               LIMIT_INLINE_BYTES, false};
@@ -283,7 +282,7 @@ static void note_refusal(struct import_target *target, uint32_t number, const ch
     struct slice name = SLICE_LITERAL("a command");
     bool is_code = false; /* its name is then a subcommand, and not a key */
     (void)snprintf(reason, sizeof(reason), "%s", error);
-    if (resp_parse(parser, command_bytes(target, number), &limits, &command, &unused) ==
+    if (resp_parse(parser, import_one_command(target, number), &limits, &command, &unused) ==
             PARSE_DONE &&
         command.arguments_count > 0) {
         struct slice verb = command.arguments[0];
@@ -339,7 +338,7 @@ static void settle(struct import_target *target, struct slice replies)
     for (uint32_t i = 0; i < target->commands_count; i++) {
         (void)take_reply(&replies, error);
         if (error[0] != '\0') {
-            note_refusal(target, i, error);
+            import_one_note_refusal(target, i, error);
         } else {
             count_taken(&target->commands[i]);
         }
@@ -359,8 +358,8 @@ static enum outcome send_part(struct import_target *target, uint32_t first, uint
                               struct buf *in, char *error)
 {
     struct buf part = {0};
-    struct slice from = command_bytes(target, first);
-    struct slice last = command_bytes(target, end - 1);
+    struct slice from = import_one_command(target, first);
+    struct slice last = import_one_command(target, end - 1);
     from.size = (size_t)(last.bytes + last.size - from.bytes);
     enum outcome outcome =
         exchange(target, from, end - first, &part) ? OUTCOME_DONE : OUTCOME_AGAIN;
@@ -462,7 +461,7 @@ static enum outcome read_queued(struct import_target *target, struct slice *repl
             outcome = OUTCOME_END; /* without its frame, no batch can be sent safely */
         } else if (outcome == OUTCOME_DONE && error[0] != '\0') {
             uint32_t number = i - FRAME_BEFORE - dropped++;
-            note_refusal(target, number, error);
+            import_one_note_refusal(target, number, error);
             drop_command(target, number);
         }
     }

@@ -44,6 +44,12 @@ enum ctl_exit import_one_pause_expiry(struct import_target *target);
 enum ctl_exit import_one_keep_paused(struct import_target *target);
 enum ctl_exit import_one_resume_expiry(struct import_target *target);
 
+/* A command of the batch, as RESP. */
+struct slice import_one_command(const struct import_target *target, uint32_t number);
+
+/* Says that a command was refused: by its key, and by its name unless that is RESTORE. */
+void import_one_note_refusal(struct import_target *target, uint32_t number, const char *error);
+
 /* Sends the batch, if there is one, and waits for the replies. */
 enum ctl_exit import_one_send(struct import_target *target);
 
