@@ -230,6 +230,11 @@ def test_a_command_fails_if_the_source_may_have_created_its_path(rig):
     check(rig, "8.12.0", {"n": {"x": {}}}, "JSON.MERGE $..n 5", {"n": 5})
 
 
+def test_a_path_with_a_line_break_is_replayed_too(rig):
+    rig.load(preamble("8.8.0") + aof(EMPTYING[0], ["JSON.DEL", "d", "$[?(@==1\n)]"]))
+    assert rig("EXISTS", "d") == 0
+
+
 def test_an_unknown_version_may_have_had_the_early_filters(rig):
     check(rig, None, [{"a": 1}, {"a": 2}, {}], "JSON.DEL $[?(@.a!=1)]", DOUBT)
     check(rig, None, [{"a": 1}, [{"a": 1}]], "JSON.DEL $[?(@.a==1)]", DOUBT)

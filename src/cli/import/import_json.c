@@ -445,7 +445,7 @@ struct import_json_remarks import_json_adapt(const struct import_json *json, str
     }
     for (uint32_t i = first; i < count; i += step) {
         struct json_path path;
-        if (json_path_compile(&path, words[i], LEVEL_MODULE_TYPES)) {
+        if (json_path_compile(&path, words[i], LEVEL_EXACT_JSON)) {
             adapt_path(&adaptation, &path, &words[i]);
         }
         json_path_deinit(&path);
