@@ -496,7 +496,9 @@ def test_replay_equals_that_of_redis(rig):
         *("RPUSH list a", "PEXPIREAT list 1000", "RPUSH list b", "PERSIST list"),
         [b"RESTORE", b"restored", b"1000", payload(b"\0\1a", 10), b"ABSTTL", b"IDLETIME", b"5"],
         [b"RESTORE-ASKING", b"migrated", b"0", payload(b"\0\1a", 10)],
-        *("PERSIST restored", "SET far v PXAT 9223372036854775806", "SET gone v PXAT 1000"),
+        *("PERSIST restored", "SET far v PXAT 9223372036854775806", "SET gone 1 PXAT 1000"),
+        *("INCR gone", "RPUSH new a", "PEXPIREAT new 1000", "RPUSH new b", f"PEXPIREAT new {YEAR_2100_MS}"),
+        "XADD field MAXLEN = 5 LIMIT 1 1-1 limit 1",
         *("PFADD log a b", "PFCOUNT log", "PFDEBUG TODENSE log", "PFMERGE {log}merged log"),
     ]
     rig.write("appendonly.aof", aof(*commands))

@@ -259,6 +259,8 @@ def test_a_command_sees_the_earlier_commands_of_its_batch(rig):
         ([["RESTORE", a, 0, payload(b"\7" + module("ReJSON-RL", 3, b"[5]"), 11), "REPLACE"]], "[6]"),
         ([f"SUNIONSTORE {a} {{k}}none", f"JSON.SET {a} $ [5] NX"], "[6]"),
         ([f"SETNX {a} x", f"PEXPIREAT {a} 1", f"PERSIST {a}", f"SPUBLISH {a} x"], "[2]"),
+        (["HSET {k}c f 1", f"RENAMENX {a} {{k}}c"], "[2]"),
+        (["RPUSH {k}c 1", "LPOP {k}c", f"RENAMENX {a} {{k}}c", f"JSON.SET {a} $ [5] NX"], "[6]"),
         (["FLUSHALL", f"JSON.SET {a} $ [5] NX"], "[6]"),
         (["SELECT 1", bump, "SELECT 0"], "[2]"),
         ([f"DEL {a}", "SELECT 1", f"MOVE {a} 0", "SELECT 0"], "[21]"),
@@ -272,6 +274,9 @@ def test_a_command_sees_the_earlier_commands_of_its_batch(rig):
         assert rig("JSON.GET", a).decode() == wanted, commands
     rig.empty()
     rig.load(stored + aof(f"SET {a} x", bump), 1, "wrong Redis type")
+    rig.empty()
+    rig.load(stored + aof(f"LPOP {a}", bump), 1, "WRONGTYPE")
+    assert rig("JSON.GET", a) == b"[2]"
 
 
 def test_a_document_keeps_its_numbers_order_and_expiry(rig):

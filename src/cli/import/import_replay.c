@@ -210,8 +210,16 @@ static uint32_t find_replayed(struct replay *replay, uint32_t first)
     return replay->old.commands_count;
 }
 
-/* Finds the earlier commands that the replayed ones depend on, and fetches the keys of both. */
-static void prepare(struct replay *replay, uint32_t first, uint32_t end)
+/* The scratch keyspace has no values of other types, so it cannot tell what their commands do. */
+static bool can_follow(const struct command *row)
+{
+    return row->handler != NULL && row->id != COMMAND_SORT &&
+           strstr("json generic server", row->group) != NULL;
+}
+
+/* Finds the earlier commands that the replayed ones depend on, and fetches the keys of both.
+ * Returns an earlier end if the cluster has to run one of them first. */
+static uint32_t prepare(struct replay *replay, uint32_t first, uint32_t end)
 {
     struct buf needed = {0};
     uint32_t databases = 0;
@@ -228,7 +236,13 @@ static void prepare(struct replay *replay, uint32_t first, uint32_t end)
             const struct slice key = import_keys_at(&keys, &command, k);
             is_needed = keyspace_lookup_write(replay->names, NAMES_NEEDED, key) != NULL;
         }
-        if (!is_needed) {
+        if (is_needed && keys.count > 0 && !can_follow(row)) {
+            end = i + 1;
+            databases = 0;
+            buf_clear(&needed);
+            keyspace_flush(replay->names, NAMES_NEEDED);
+        }
+        if (!is_needed || !can_follow(row)) {
             continue;
         }
         replay->roles[i] = replay->roles[i] == ROLE_NONE ? ROLE_NEEDED : ROLE_REPLAYED;
@@ -248,22 +262,7 @@ static void prepare(struct replay *replay, uint32_t first, uint32_t end)
         }
     }
     buf_deinit(&needed);
-}
-
-/* The keys of a command for another type hold no document afterwards. */
-static void follow(struct replay *replay, uint64_t database, const struct resp_command *command)
-{
-    const struct command *row = command_lookup(command->arguments[0]);
-    if (row->handler != NULL && row->id != COMMAND_SORT &&
-        strstr("json generic server string", row->group) != NULL) {
-        (void)run(replay, database, command->arguments, command->arguments_count);
-        return;
-    }
-    const struct import_keys keys = import_keys_find(command);
-    for (uint32_t i = 0; i < keys.count; i++) {
-        const struct slice words[] = {SLICE_LITERAL("DEL"), import_keys_at(&keys, command, i)};
-        (void)run(replay, database, words, 2);
-    }
+    return end;
 }
 
 /* Replaces the effects with whole documents if they are incomplete, or longer than that. */
@@ -327,12 +326,13 @@ static void replace(struct replay *replay, uint32_t number, const struct resp_co
     }
 }
 
-static void rewrite(struct replay *replay, uint32_t first, uint32_t end)
+/* Returns the end of the commands that it has added to the batch. */
+static uint32_t rewrite(struct replay *replay, uint32_t first, uint32_t end)
 {
     replay->scratch = keyspace_create(0); /* its clock stays at 0, so nothing expires */
     replay->names = keyspace_create(0);
     keyspace_set_settings(replay->scratch, LEVEL_LATEST, 0);
-    prepare(replay, first, end);
+    end = prepare(replay, first, end);
     for (uint32_t i = first; i < end && replay->answer == CTL_OK; i++) {
         const struct import_command *entry = &replay->old.commands[i];
         const struct resp_command command = read_command(replay, i);
@@ -343,11 +343,12 @@ static void rewrite(struct replay *replay, uint32_t first, uint32_t end)
                              import_one_command(&replay->old, i));
         }
         if (replay->roles[i] == ROLE_NEEDED) {
-            follow(replay, entry->database, &command);
+            (void)run(replay, entry->database, command.arguments, command.arguments_count);
         }
     }
     keyspace_destroy(replay->scratch);
     keyspace_destroy(replay->names);
+    return end;
 }
 
 enum ctl_exit import_replay(struct import_target *shard)
@@ -361,8 +362,7 @@ enum ctl_exit import_replay(struct import_target *shard)
     for (uint32_t first = 0, end = 0; end < replay.old.commands_count && replay.answer == CTL_OK;
          first = end) {
         replay.answer = import_one_send(shard);
-        end = find_replayed(&replay, first);
-        rewrite(&replay, first, end);
+        end = rewrite(&replay, first, find_replayed(&replay, first));
     }
     buf_deinit(&replay.old.batch);
     buf_deinit(&replay.reply);

@@ -10,8 +10,9 @@
 
 #include "cli/import/import_target.h"
 
-/* Rewrites the batch of one shard. It sends the first part if the rest depends on a script, or if
- * the effects may exceed one write. Answers as import_target_flush. */
+/* Rewrites the batch of one shard. It sends the first part if the rest depends on a script or on
+ * a command for another type, or if the effects may exceed one write. Answers as
+ * import_target_flush. */
 enum ctl_exit import_replay(struct import_target *shard);
 
 #endif
