@@ -1,7 +1,7 @@
 /* cell.c -- see cell.h. */
 #include "base/cell.h"
 
-enum { POISON = 0xdb, SPARE_BYTES_MAX = 32 * 1024 * 1024 };
+enum { POISON = 0xdb, SPARE_BYTES_MAX = 32 * 1024 * 1024, FORCED_BYTES_MAX = 256 * 1024 };
 
 static bool moves_every_cell;
 static size_t spare_bytes; /* freed into the heap with their pages, and not allocated again */
@@ -52,7 +52,7 @@ void *cell_resize(void *memory, size_t size, size_t new_size)
 
 void *cell_compact(void *memory, size_t size)
 {
-    if (!moves_every_cell) {
+    if (!moves_every_cell || size > FORCED_BYTES_MAX) {
         return cell_is_in_slab(size) ? slab_compact(memory, size) : memory;
     }
     void *moved = memcpy(cell_alloc(size), memory, size);

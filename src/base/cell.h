@@ -69,8 +69,8 @@ void *cell_resize(void *memory, size_t size, size_t new_size)
  * returns the new address. Otherwise returns memory. It reads the cell only if it moves it. */
 void *cell_compact(void *memory, size_t size) __attribute__((returns_nonnull, warn_unused_result));
 
-/* For tests: while this is on, cell_compact moves every cell and overwrites the old copy, so that a
- * stale pointer shows. */
+/* For tests: while this is on, cell_compact moves every cell of up to 256 KiB and overwrites the
+ * old copy, so that a stale pointer shows. */
 void cell_force_moves(bool is_forced);
 
 #endif

@@ -1,7 +1,7 @@
 /* fiber.c -- see fiber.h.
  *
  * A context is entered once by setcontext, then left and entered by _longjmp, which takes no system
- * call. Sanitizers follow swapcontext alone, and want to be told of it.
+ * call. Sanitizers are told of each switch.
  */
 #undef _FORTIFY_SOURCE /* its longjmp refuses to go to another stack */
 #include "base/fiber.h"
@@ -16,20 +16,32 @@
 #include "base/mem.h"
 
 #if defined(__SANITIZE_ADDRESS__)
-#include <sanitizer/common_interface_defs.h>
+#include <sanitizer/asan_interface.h>
 #endif
 #if defined(__SANITIZE_THREAD__)
 #include <sanitizer/tsan_interface.h>
 #endif
+
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-#define IS_WATCHED 1
+/* Sanitizers intercept _longjmp, and take it to abandon the frames of the current stack. They do
+ * not see the compiler's own jump, as long as its caller cannot tell that it never returns. */
+#define SAVE(place) __builtin_setjmp((void **)(place))
+#define UNWATCHED __attribute__((noipa, no_sanitize("address", "thread")))
+UNWATCHED static void jump(jmp_buf place)
+{
+    __builtin_longjmp((void **)place, 1);
+}
 #else
-#define IS_WATCHED 0
+#define SAVE(place) _setjmp(place)
+#define UNWATCHED
+static void jump(jmp_buf place)
+{
+    _longjmp(place, 1);
+}
 #endif
 
 struct fiber {
-    ucontext_t begin; /* when watched: where the fiber is */
-    ucontext_t caller;
+    ucontext_t begin;
     jmp_buf inside;
     jmp_buf outside;
     void (*function)(void *context);
@@ -40,89 +52,55 @@ struct fiber {
     size_t stack_bytes;
     bool has_begun;
     bool is_paused;
-    void *watch; /* thread sanitizer's name for it, and for its caller */
+    void *watch; /* a sanitizer's state for it, and for its caller */
     void *caller_watch;
     const void *caller_stack; /* address sanitizer's view of it */
     size_t caller_bytes;
+    uint8_t *last_frame; /* when it last left */
 };
 
-#if IS_WATCHED
-
+UNWATCHED static void leave(struct fiber *fiber)
+{
 #if defined(__SANITIZE_ADDRESS__)
-static void tell_begin(void **saved, const void *stack, size_t bytes)
-{
-    __sanitizer_start_switch_fiber(saved, stack, bytes);
-}
-static void tell_end(void *saved, const void **stack, size_t *bytes)
-{
-    __sanitizer_finish_switch_fiber(saved, stack, bytes);
-}
-#else
-static void tell_begin(void **saved, const void *stack, size_t bytes)
-{
-    (void)saved;
-    (void)stack;
-    (void)bytes;
-}
-static void tell_end(void *saved, const void **stack, size_t *bytes)
-{
-    (void)saved;
-    (void)stack;
-    (void)bytes;
-}
-#endif
-
-static void leave(struct fiber *fiber)
-{
-    void *saved = NULL;
-    tell_begin(&saved, fiber->caller_stack, fiber->caller_bytes);
-#if defined(__SANITIZE_THREAD__)
+    fiber->last_frame = __builtin_frame_address(0);
+    __sanitizer_start_switch_fiber(&fiber->watch, fiber->caller_stack, fiber->caller_bytes);
+#elif defined(__SANITIZE_THREAD__)
     __tsan_switch_to_fiber(fiber->caller_watch, 0);
 #endif
-    (void)swapcontext(&fiber->begin, &fiber->caller);
-    tell_end(saved, &fiber->caller_stack, &fiber->caller_bytes);
+    if (SAVE(fiber->inside) == 0) {
+        jump(fiber->outside);
+    }
+#if defined(__SANITIZE_ADDRESS__)
+    __sanitizer_finish_switch_fiber(fiber->watch, &fiber->caller_stack, &fiber->caller_bytes);
+#endif
 }
 
-static void enter(struct fiber *fiber)
+UNWATCHED static void enter(struct fiber *fiber)
 {
-    void *saved = NULL;
-    tell_begin(&saved, fiber->stack, fiber->stack_bytes);
-#if defined(__SANITIZE_THREAD__)
+#if defined(__SANITIZE_ADDRESS__)
+    __sanitizer_start_switch_fiber(&fiber->caller_watch, fiber->stack, fiber->stack_bytes);
+#elif defined(__SANITIZE_THREAD__)
     fiber->caller_watch = __tsan_get_current_fiber();
     __tsan_switch_to_fiber(fiber->watch, 0);
 #endif
-    (void)swapcontext(&fiber->caller, &fiber->begin);
-    tell_end(saved, NULL, NULL);
-}
-
-#else
-
-static void leave(struct fiber *fiber)
-{
-    if (_setjmp(fiber->inside) == 0) {
-        _longjmp(fiber->outside, 1);
-    }
-}
-
-static void enter(struct fiber *fiber)
-{
-    if (_setjmp(fiber->outside) == 0) {
+    if (SAVE(fiber->outside) == 0) {
         if (fiber->has_begun) {
-            _longjmp(fiber->inside, 1);
+            jump(fiber->inside);
         }
         fiber->has_begun = true;
         (void)setcontext(&fiber->begin);
     }
-}
-
+#if defined(__SANITIZE_ADDRESS__)
+    __sanitizer_finish_switch_fiber(fiber->caller_watch, NULL, NULL);
 #endif
+}
 
 /* makecontext hands over nothing but ints. */
 static void run(uint32_t high, uint32_t low)
 {
     struct fiber *fiber = (struct fiber *)(uintptr_t)((uint64_t)high << 32 | low);
 #if defined(__SANITIZE_ADDRESS__)
-    tell_end(NULL, &fiber->caller_stack, &fiber->caller_bytes);
+    __sanitizer_finish_switch_fiber(NULL, &fiber->caller_stack, &fiber->caller_bytes);
 #endif
     for (;;) {
         fiber->function(fiber->context);
@@ -159,7 +137,12 @@ struct fiber *fiber_create(size_t bytes)
 void fiber_destroy(struct fiber *fiber)
 {
     if (fiber != NULL) {
-#if defined(__SANITIZE_THREAD__)
+#if defined(__SANITIZE_ADDRESS__)
+        if (fiber->has_begun) { /* the red zones of its frames would outlast the mapping */
+            __asan_unpoison_memory_region(
+                fiber->last_frame, (size_t)(fiber->memory + fiber->bytes - fiber->last_frame));
+        }
+#elif defined(__SANITIZE_THREAD__)
         __tsan_destroy_fiber(fiber->watch);
 #endif
         mem_unmap(fiber->memory, fiber->bytes);

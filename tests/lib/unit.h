@@ -19,15 +19,22 @@
 #endif
 
 /* Called before main by UNIT_TEST; both names are literals. */
-void unit_register(const char *file, const char *suite, const char *name, void (*function)(void));
+void unit_register(const char *file, const char *suite, const char *name, void (*function)(void),
+                   bool is_large);
 
-#define UNIT_TEST(suite, name)                                                                     \
-    static void suite##_##name(void);                                                              \
-    __attribute__((constructor)) static void register_##suite##_##name(void)                       \
+#define UNIT_DEFINE(suite, name, function, is_large)                                               \
+    static void function(void);                                                                    \
+    __attribute__((constructor)) static void register_##function(void)                             \
     {                                                                                              \
-        unit_register(__FILE__, #suite, #name, suite##_##name);                                    \
+        unit_register(__FILE__, suite, name, function, is_large);                                  \
     }                                                                                              \
-    static void suite##_##name(void)
+    static void function(void)
+
+#define UNIT_TEST(suite, name) UNIT_DEFINE(#suite, #name, suite##_##name, false)
+
+/* A test that takes long, and whose code paths smaller tests also reach. 'make test' runs it
+ * without sanitizers, and 'make test-long' with them. */
+#define UNIT_TEST_LARGE(suite, name) UNIT_DEFINE(#suite, #name, suite##_##name, true)
 
 /* Notes that the test that runs now cannot be run on this machine, and prints why; the test returns
  * behind it. Only for what the machine lacks. */

@@ -1,8 +1,9 @@
 /* unit_main.c -- runs the registered unit tests with CUnit in basic mode.
  *
  * Arguments select tests by "suite", "suite.name" or their directory, as "tests/unit/kv/json".
- * None runs all; one that selects nothing is an error. Ends with one plain line, "N passed, N
- * failed", counting tests, with ", N skipped" when the machine lacks what a test needs; exits 1
+ * None runs all; one that selects nothing is an error. A first argument --small leaves out the
+ * tests that UNIT_TEST_LARGE defines, and --large all others. Ends with one plain line, "N passed,
+ * N failed", counting tests, with ", N skipped" when the machine lacks what a test needs; exits 1
  * when one failed or none ran. A test that hangs ends the program, which then names it.
  */
 #include <CUnit/Basic.h>
@@ -11,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/times.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -20,17 +22,20 @@
 #include "lib/unit_log.h"
 
 enum { UNIT_TESTS_MAX = 4096, TEST_SECONDS_MAX = 300 };
+enum sizes { ALL_SIZES, ONLY_SMALL, ONLY_LARGE };
 
 static struct {
     const char *file;
     const char *suite;
     const char *name;
     void (*function)(void);
+    bool is_large;
 } tests[UNIT_TESTS_MAX];
 static int tests_count;
 static unsigned skipped;
 
-void unit_register(const char *file, const char *suite, const char *name, void (*function)(void))
+void unit_register(const char *file, const char *suite, const char *name, void (*function)(void),
+                   bool is_large)
 {
     if (tests_count == UNIT_TESTS_MAX) {
         abort();
@@ -39,6 +44,7 @@ void unit_register(const char *file, const char *suite, const char *name, void (
     tests[tests_count].suite = suite;
     tests[tests_count].name = name;
     tests[tests_count].function = function;
+    tests[tests_count].is_large = is_large;
     tests_count++;
 }
 
@@ -62,6 +68,15 @@ static void on_alarm(int number)
     (void)raise(number);
 }
 
+/* Includes the child processes that have ended. */
+static double cpu_seconds(void)
+{
+    struct tms used;
+    (void)times(&used);
+    return (double)clock() / CLOCKS_PER_SEC +
+           (double)(used.tms_cutime + used.tms_cstime) / (double)sysconf(_SC_CLK_TCK);
+}
+
 /* CUnit calls this function for every test. */
 static void run_with_alarm(void)
 {
@@ -74,9 +89,9 @@ static void run_with_alarm(void)
     (void)snprintf(hang_message, sizeof(hang_message), "unit: %s.%s did not end within %d s\n",
                    suite, name, TEST_SECONDS_MAX);
     (void)alarm(TEST_SECONDS_MAX);
-    const clock_t began = clock();
+    const double began = cpu_seconds();
     tests[test].function();
-    const double seconds = (double)(clock() - began) / CLOCKS_PER_SEC;
+    const double seconds = cpu_seconds() - began;
     if (seconds >= 1 && getenv("UNIT_VERBOSE") == NULL) {
         printf("slow   %s.%s: %.1f CPU seconds\n", suite, name, seconds);
     }
@@ -97,10 +112,11 @@ static bool is_selected(int test, int count, char **selections)
     return count == 0;
 }
 
-static bool add_selected(int count, char **selections)
+static bool add_selected(int count, char **selections, enum sizes sizes)
 {
     for (int i = 0; i < tests_count; i++) {
-        if (!is_selected(i, count, selections)) {
+        if (!is_selected(i, count, selections) ||
+            sizes == (tests[i].is_large ? ONLY_SMALL : ONLY_LARGE)) {
             continue;
         }
         CU_pSuite suite = CU_get_suite(tests[i].suite);
@@ -129,16 +145,27 @@ static bool each_selects_some(int count, char **selections)
     return true;
 }
 
+static enum sizes sizes_named(const char *argument)
+{
+    if (strcmp(argument, "--small") == 0) {
+        return ONLY_SMALL;
+    }
+    return strcmp(argument, "--large") == 0 ? ONLY_LARGE : ALL_SIZES;
+}
+
 int main(int argc, char **argv)
 {
     unit_log_print();
     if (getenv("UNIT_LOGGER") == NULL) {
         logger_set_level(LOGGER_ERROR);
     }
-    if (!each_selects_some(argc - 1, argv + 1)) {
+    const enum sizes sizes = argc > 1 ? sizes_named(argv[1]) : ALL_SIZES;
+    const int first = sizes == ALL_SIZES ? 1 : 2;
+    if (!each_selects_some(argc - first, argv + first)) {
         return 1;
     }
-    if (CU_initialize_registry() != CUE_SUCCESS || !add_selected(argc - 1, argv + 1)) {
+    if (CU_initialize_registry() != CUE_SUCCESS ||
+        !add_selected(argc - first, argv + first, sizes)) {
         (void)fprintf(stderr, "unit: could not set the tests up: %s\n", CU_get_error_msg());
         return 1;
     }

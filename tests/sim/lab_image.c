@@ -65,12 +65,17 @@ struct replica_restore *lab_image_restore(const struct lab_image *image)
     return restore;
 }
 
-static void image_remove(struct lab_image *image, uint32_t at)
+static void image_remove(struct lab_image *image, uint32_t first, uint32_t end)
 {
-    blob_release(image->rows[at]);
-    image->rows_count--;
-    memmove(image->rows + at, image->rows + at + 1,
-            (image->rows_count - at) * sizeof(*image->rows));
+    if (first == end) {
+        return;
+    }
+    for (uint32_t i = first; i < end; i++) {
+        blob_release(image->rows[i]);
+    }
+    memmove(image->rows + first, image->rows + end,
+            (image->rows_count - end) * sizeof(*image->rows));
+    image->rows_count -= end - first;
 }
 
 /* Where a row is, or belongs. */
@@ -101,9 +106,11 @@ static void image_remove_slot(struct lab_image *image, uint32_t slot)
     struct state_row first = {.slot = slot};
     bool found = false;
     uint32_t at = image_find(image, &first, &found);
-    while (at < image->rows_count && decode_row(blob_slice(image->rows[at])).slot == slot) {
-        image_remove(image, at);
+    uint32_t end = at;
+    while (end < image->rows_count && lab_image_row(image, end).slot == slot) {
+        end++;
     }
+    image_remove(image, at, end);
 }
 
 static void image_put(struct lab_image *image, struct slice bytes)
@@ -115,10 +122,13 @@ static void image_put(struct lab_image *image, struct slice bytes)
     }
     bool found = false;
     uint32_t at = image_find(image, &row, &found);
-    if (found) {
-        image_remove(image, at);
-    }
     if (row.type == STATE_ROW_REMOVED) {
+        image_remove(image, at, at + found);
+        return;
+    }
+    if (found) {
+        blob_release(image->rows[at]);
+        image->rows[at] = blob_copy(bytes);
         return;
     }
     if (image->rows_count == image->rows_capacity) {
@@ -152,7 +162,7 @@ void lab_image_sweep(struct lab_image *image)
             number++;
         }
         if (number == LIMIT_DATABASES && slot < STATE_ROW_FIXED_SLOT_MIN) {
-            image_remove(image, i - 1);
+            image_remove(image, i - 1, i);
         }
     }
 }

@@ -175,7 +175,7 @@ UNIT_TEST(budgets, a_script_adds_no_more_than_its_budget)
 }
 
 /* All of them are admitted before the first is applied. */
-UNIT_TEST(budgets, small_commands_with_large_results_stop_near_maxmemory)
+UNIT_TEST_LARGE(budgets, small_commands_with_large_results_stop_near_maxmemory)
 {
     enum { COMMANDS = 8 };
     struct lab_node *leader = budget_lab_open(0);

@@ -110,7 +110,7 @@ UNIT_TEST(command_exact_keys, of_sort)
     try_all("> SADD k 1\n", "SORT k", "store by get limit 1 a", 5);
 }
 
-UNIT_TEST(command_exact_keys, of_stream_reads)
+UNIT_TEST_LARGE(command_exact_keys, of_stream_reads)
 {
     const char *setup = "> DEL 0\n> XGROUP CREATE 0 0 0 MKSTREAM\n";
     try_all(setup, "XREADGROUP", "group streams noack 0", 8);

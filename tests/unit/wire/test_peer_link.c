@@ -278,7 +278,7 @@ UNIT_TEST(peer_fragment, refuses_each_way_to_be_wrong)
     CU_ASSERT_EQUAL(add_spoiled(0, 24, 0x0000010f00000030), PARSE_BAD);
 }
 
-UNIT_TEST(peer_fragment, every_kind_of_damage_to_a_fragment_is_noticed)
+UNIT_TEST_LARGE(peer_fragment, every_kind_of_damage_to_a_fragment_is_noticed)
 {
     struct cut_frame pieces;
     cut(&pieces, 1);

@@ -78,7 +78,7 @@ UNIT_TEST(acl_size, many_passwords_are_added_and_removed)
     acl_user_destroy(user);
 }
 
-UNIT_TEST(acl_size, many_users_are_read_sorted_and_removed)
+UNIT_TEST_LARGE(acl_size, many_users_are_read_sorted_and_removed)
 {
     static char names[MANY][12];
     static struct slice removed[MANY];

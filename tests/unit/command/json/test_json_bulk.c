@@ -303,9 +303,8 @@ static void repeat_effects(struct effects *effects, struct lab *replica)
     effects_clear(effects);
 }
 
-UNIT_TEST(json_bulk, gives_the_results_of_single_changes)
+static void compare_with_single_changes(uint32_t seeds)
 {
-    enum { SEEDS = 250 };
     struct lab model = open_lab(LEVEL_JSON_BULK_WRITES - 1);
     struct lab lab = open_lab(LEVEL_LATEST);
     struct lab replica = open_lab(LEVEL_LATEST);
@@ -313,7 +312,7 @@ UNIT_TEST(json_bulk, gives_the_results_of_single_changes)
     struct buf line = {0};
     lab.path_suffix = AS_AT_LEVEL_5;
     effects_init(&effects, lab.keyspace, (const uint8_t[EFFECTS_MARK_BYTES]){0});
-    for (uint32_t i = 0; i < SEEDS * COMMANDS_A_SEED; i++) {
+    for (uint32_t i = 0; i < seeds * COMMANDS_A_SEED; i++) {
         const struct slice command = draw_command(&line, i);
         const uint64_t before = digest_of(&lab);
         const bool is_done = run(&model, command);
@@ -345,6 +344,16 @@ UNIT_TEST(json_bulk, gives_the_results_of_single_changes)
     close_lab(&model);
     close_lab(&lab);
     close_lab(&replica);
+}
+
+UNIT_TEST(json_bulk, gives_the_results_of_single_changes_with_a_few_seeds)
+{
+    compare_with_single_changes(40);
+}
+
+UNIT_TEST_LARGE(json_bulk, gives_the_results_of_single_changes)
+{
+    compare_with_single_changes(250);
 }
 
 /* Version 0.4.0 gives this hash of all replies, prices and changes of blocks. */

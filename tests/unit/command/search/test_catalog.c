@@ -100,7 +100,7 @@ UNIT_TEST(catalog, each_shard_has_its_own_first_index)
     command_lab_close();
 }
 
-UNIT_TEST(catalog, indexes_and_aliases_are_limited_and_a_flush_leaves_no_row)
+UNIT_TEST_LARGE(catalog, indexes_and_aliases_are_limited_and_a_flush_leaves_no_row)
 {
     struct keyspace *keyspace = command_lab_open(LEVEL_LATEST);
     for (uint32_t i = 0; i < CATALOG_INDEXES_MAX; i++) {

@@ -73,7 +73,14 @@ static bool moves_correctly(uint64_t seed)
     return is_good;
 }
 
-UNIT_TEST(transfer, target_ends_with_the_keys_of_the_source)
+UNIT_TEST(transfer, target_ends_with_the_keys_of_the_source_with_a_few_seeds)
+{
+    for (uint64_t seed = 1; seed <= 25; seed++) {
+        CU_ASSERT_FATAL(moves_correctly(seed));
+    }
+}
+
+UNIT_TEST_LARGE(transfer, target_ends_with_the_keys_of_the_source)
 {
     for (uint64_t seed = 1; seed <= seeds_count(); seed++) {
         CU_ASSERT_FATAL(moves_correctly(seed));

@@ -410,7 +410,13 @@ static uint64_t number_from(const char *variable, uint64_t otherwise)
     return text == NULL ? otherwise : strtoull(text, NULL, 10);
 }
 
-UNIT_TEST(undo, every_write_command_is_undone_without_a_trace)
+UNIT_TEST(undo, random_commands_are_undone_without_a_trace)
+{
+    CU_ASSERT(undoes_correctly(0));
+    CU_ASSERT(undoes_correctly(1));
+}
+
+UNIT_TEST_LARGE(undo, every_write_command_is_undone_without_a_trace)
 {
     uint64_t first = number_from("UNDO_FIRST_SEED", 0);
     uint64_t count = number_from("UNDO_SEEDS", SEEDS);

@@ -265,7 +265,7 @@ static void note_found(const struct item *item, void *context)
 
 /* A client deletes what SCAN gives it and stops on its way: what is left lies behind a gap in the
  * order of the scan, and no key may have the chances of all those that are gone. */
-UNIT_TEST(keyspace_random, keys_behind_a_gap_come_up_as_often_as_others)
+UNIT_TEST_LARGE(keyspace_random, keys_behind_a_gap_come_up_as_often_as_others)
 {
     static const uint32_t left[] = {KEYS * 10, KEYS, 300, 3};
     struct keyspace *keyspace = create(20 * KEYS);

@@ -304,7 +304,12 @@ UNIT_TEST(snapshot_random, what_was_stored_is_the_keyspace_as_of_the_begin)
     CU_ASSERT(sum.restarts > 20);
 }
 
-UNIT_TEST(snapshot_random, large_containers_are_stored_part_by_part)
+UNIT_TEST(snapshot_random, large_containers_are_stored_in_short_runs)
+{
+    CU_ASSERT(run_seeds(change_large, LARGE_ROUNDS / 12).large > 0);
+}
+
+UNIT_TEST_LARGE(snapshot_random, large_containers_are_stored_part_by_part)
 {
     struct run sum = run_seeds(change_large, LARGE_ROUNDS);
     CU_ASSERT(sum.commits > 100);

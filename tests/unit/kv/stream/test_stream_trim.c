@@ -147,10 +147,10 @@ static void check_as_copy(struct container *container, const struct stream_trim 
     container_free(copy);
 }
 
-UNIT_TEST(stream_trim, takes_what_no_group_refers_to)
+static void check_random_trims(uint32_t seeds)
 {
     uint64_t cursor = 0;
-    for (uint64_t seed = 1; seed <= 5; seed++) {
+    for (uint64_t seed = 1; seed <= seeds; seed++) {
         struct prng prng;
         prng_init(&prng, seed);
         struct container *container = container_create(VALUE_TYPE_STREAM, seed);
@@ -165,6 +165,16 @@ UNIT_TEST(stream_trim, takes_what_no_group_refers_to)
         }
         container_free(container);
     }
+}
+
+UNIT_TEST(stream_trim, takes_what_no_group_refers_to_with_one_seed)
+{
+    check_random_trims(1);
+}
+
+UNIT_TEST_LARGE(stream_trim, takes_what_no_group_refers_to)
+{
+    check_random_trims(5);
 }
 
 /* ---- What is idle ---- */

@@ -131,9 +131,9 @@ static void close_sim(void)
     lab_close(&sim.lab);
 }
 
-UNIT_TEST(replica_growth, from_one_to_three_to_five_to_three_under_load)
+static void grow_and_shrink(uint64_t seeds)
 {
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+    for (uint64_t seed = 1; seed <= seeds; seed++) {
         open_sim(seed);
         go_on(1000);
         add(1);
@@ -147,4 +147,14 @@ UNIT_TEST(replica_growth, from_one_to_three_to_five_to_three_under_load)
         check_voters(3);
         close_sim();
     }
+}
+
+UNIT_TEST(replica_growth, grows_and_shrinks_with_one_seed)
+{
+    grow_and_shrink(1);
+}
+
+UNIT_TEST_LARGE(replica_growth, from_one_to_three_to_five_to_three_under_load)
+{
+    grow_and_shrink(SEEDS);
 }

@@ -92,7 +92,7 @@ UNIT_TEST(replica_lend_rounds, a_guess_neither_loops_nor_locks_all_shards)
     lend_lab_close();
 }
 
-UNIT_TEST(replica_lend_rounds, values_of_many_pieces_move_between_shards)
+UNIT_TEST_LARGE(replica_lend_rounds, values_of_many_pieces_move_between_shards)
 {
     lend_lab_open();
     fill(0, 30000);
@@ -229,12 +229,10 @@ static void put_command(struct prng *prng, struct buf *out)
     }
 }
 
-/* LEND_SEEDS sets the number of seeds. */
-UNIT_TEST(replica_lend_rounds, random_transactions_do_what_one_keyspace_does)
+static void compare_random_transactions(uint64_t seeds)
 {
-    const char *seeds = getenv("LEND_SEEDS");
     struct buf commands = {0};
-    for (uint64_t seed = 0; seed < (seeds == NULL ? 30 : strtoull(seeds, NULL, 10)); seed++) {
+    for (uint64_t seed = 0; seed < seeds; seed++) {
         struct prng prng;
         prng_init(&prng, seed);
         open_filled(seed % 10 == 9 ? 3500 : 300);
@@ -249,4 +247,16 @@ UNIT_TEST(replica_lend_rounds, random_transactions_do_what_one_keyspace_does)
         lend_lab_close();
     }
     buf_deinit(&commands);
+}
+
+UNIT_TEST(replica_lend_rounds, random_transactions_agree_with_a_few_seeds)
+{
+    compare_random_transactions(5);
+}
+
+/* LEND_SEEDS sets the number of seeds. */
+UNIT_TEST_LARGE(replica_lend_rounds, random_transactions_do_what_one_keyspace_does)
+{
+    const char *seeds = getenv("LEND_SEEDS");
+    compare_random_transactions(seeds == NULL ? 30 : strtoull(seeds, NULL, 10));
 }

@@ -271,7 +271,7 @@ UNIT_TEST(replica_give_up, a_command_too_large_for_an_entry_is_refused)
 
 /* Writes of unknown outcome keep their bytes until a majority is back. At the bound further writes
  * are refused: waiting for room would be waiting for ever. */
-UNIT_TEST(replica_give_up, writes_are_refused_while_unknown_ones_fill_the_bound)
+UNIT_TEST_LARGE(replica_give_up, writes_are_refused_while_unknown_ones_fill_the_bound)
 {
     (void)open_three(6);
     struct lab_node *follower = lab_follower(&lab);

@@ -119,9 +119,9 @@ static void take_step(struct history *history)
     }
 }
 
-UNIT_TEST(log_fetch, no_overwritten_or_abandoned_entry_is_served)
+static void check_random_histories(uint32_t seeds)
 {
-    for (uint64_t seed = 1; seed <= 40; seed++) {
+    for (uint64_t seed = 1; seed <= seeds; seed++) {
         struct history history = {.reset_index = 0};
         struct kept_log kept;
         prng_init(&history.prng, seed);
@@ -146,6 +146,16 @@ UNIT_TEST(log_fetch, no_overwritten_or_abandoned_entry_is_served)
         CU_ASSERT_STRING_EQUAL(fixture_messages(), "");
         fixture_deinit(&fixture);
     }
+}
+
+UNIT_TEST(log_fetch, serves_only_committed_entries_with_a_few_seeds)
+{
+    check_random_histories(5);
+}
+
+UNIT_TEST_LARGE(log_fetch, no_overwritten_or_abandoned_entry_is_served)
+{
+    check_random_histories(40);
 }
 
 /* ---- Retention ---- */
