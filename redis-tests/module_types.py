@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """module_types.py -- all nodes of a cluster compute the same for JSON, filters and sketches.
 
 Random writes are full of floating-point numbers and of randomness. Then every node answers the same

@@ -30,8 +30,10 @@ test test-long:
 test-list:                               ## print the names of all tests
 	@deps/install.sh build test
 	@for tier in test long; do echo "== $$tier"; $(RUNNER) --tier=$$tier --collect-only || exit; done
+# tests/runner/programs.py reads this line.
+LAST_RELEASE := b946359b
 last-release:
-	@tests/lib/released.sh b946359b || [ $$? -eq 3 ]
+	@tests/lib/released.sh $(LAST_RELEASE) || [ $$? -eq 3 ]
 
 # Names of earlier versions for parts of the tiers.
 PART_archive           := archive/
@@ -267,9 +269,9 @@ test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test
 	redis-tests/go_redis/run.py $(BUILD) $(BUILD)/go-redis.test --target=$(call by_shards,shards,follower)
 $(BUILD)/store-driver: $(BUILD)/tests/store/driver.o $(call archives,$(LAYERS_cli))
 	$(call link,$(LDLIBS) $(LDLIBS_cli))
-# Regenerate the list of what a release offered: RELEASE=b946359b
+# Regenerate the list of what a release offered: RELEASE=commit
 contract-list:
-	sources=$$(tests/lib/released.sh $(or $(RELEASE),b946359b)) && \
+	sources=$$(tests/lib/released.sh $(or $(RELEASE),$(LAST_RELEASE))) && \
 	    version=$$(sed -n 's/^#define QUORUM_VERSION "\(.*\)"$$/\1/p' "$$sources/src/base/version.h") && \
 	    tests/contract/contract.py list "$$sources/build/release" "$$sources" >build/released.txt && \
 	    mv build/released.txt "tests/contract/released-$$version.txt"

@@ -12,28 +12,25 @@ import sys
 import threading
 import time
 import traceback
+from pathlib import Path
 
 import redis
 from redis.backoff import ConstantBackoff
 from redis.retry import Retry
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.checks import Checks  # noqa: E402
+
 TIMEOUT_S = 10
 
 
-class Checks:
-    """Counts what held and what did not, and goes on."""
-
-    def __init__(self):
-        self.passed = 0
-        self.failed = 0
+class Answers(Checks):
+    """Checks of what the library returns."""
 
     def equal(self, what, answer, expected):
         """One check: an answer is exactly as expected."""
-        if answer == expected and type(answer) is type(expected):
-            self.passed += 1
-        else:
-            self.failed += 1
-            print("  FAILED: %s\n    answered %r\n    expected %r" % (what, answer, expected))
+        self.count(answer == expected and type(answer) is type(expected),
+                   "%s\n    answered %r\n    expected %r" % (what, answer, expected))
 
     def holds(self, what, condition):
         """One check: something is true."""
@@ -345,19 +342,17 @@ def cleaning(checks, client, _ports):
 def main():
     """Runs all; a broken part is one failure and the others go on."""
     ports = [int(argument) for argument in sys.argv[1:]]
-    checks = Checks()
+    checks = Answers()
     client = connect(ports[0])
     for part in (strings, numbers, several, containers, transactions, expiry, scanning, text, pools,
                  connections, information, everywhere, cleaning):
         try:
             part(checks, client, ports)
         except Exception:
-            checks.failed += 1
-            print("  FAILED: %s ended early" % part.__name__)
+            checks.count(False, "%s ended early" % part.__name__)
             traceback.print_exc(file=sys.stdout)
     print("  redis-py %s" % redis.__version__)
-    print("%d passed, %d failed" % (checks.passed, checks.failed))
-    return 1 if checks.failed or not checks.passed else 0
+    return checks.end()
 
 
 if __name__ == "__main__":

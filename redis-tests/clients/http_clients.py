@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """http_clients.py -- the HTTP API as Python's http.client, curl and wrk see it.
 
     http_clients.py HTTP_PORT
@@ -13,17 +13,19 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.checks import Checks  # noqa: E402
 
 PORT = int(sys.argv[1])
 LARGE = "v" * 8_000_000
 GONE_COUNT = 1500
-counts = {"passed": 0, "failed": 0}
+checks = Checks()
 
 
 def check(what, is_true, seen=None):
-    counts["passed" if is_true else "failed"] += 1
-    if not is_true:
-        print(f"  FAILED: {what}: {seen!r}")
+    checks.count(is_true, "" if is_true else f"{what}: {seen!r}")
 
 
 def connect():
@@ -120,8 +122,7 @@ def main():
     check_gone()
     for key in ("http:large", "http:small"):
         ask(connect(), "POST", f"/delete?key={key}")
-    print(f"{counts['passed']} passed, {counts['failed']} failed")
-    return 1 if counts["failed"] else 0
+    return checks.end()
 
 
 sys.exit(main())

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """backlog.py -- gocraft/work drains a long queue on three shards while leaders are killed.
 
     redis-tests/gocraft/backlog.py BUILD PROGRAM [JOBS]

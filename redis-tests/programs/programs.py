@@ -22,6 +22,7 @@ from typing import Callable, Collection, NamedTuple
 sys.dont_write_bytecode = True  # before the next one: the sources stay as they are
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1] / "tests"))
+from lib.checks import Checks  # noqa: E402
 from lib.cluster import SLOTS, Cluster, Node, slot_of, wait_until  # noqa: E402
 from process import Process  # noqa: E402
 
@@ -67,21 +68,9 @@ PROGRAMS = {
 }
 
 
-class Checks:
-    """Counts what held and what did not, and goes on."""
-
-    def __init__(self) -> None:
-        self.passed = 0
-        self.failed = 0
-
-    def none(self, what: str, found: Collection[object]) -> None:
-        """One check: nothing of the kind was found."""
-        if found:
-            self.failed += 1
-            print(f"  FAILED: {what}: {found}", flush=True)
-        else:
-            self.passed += 1
-            print(f"  ok: {what}: none", flush=True)
+def check_none(checks: Checks, what: str, found: Collection[object]) -> None:
+    """One check: nothing of the kind was found."""
+    checks.count(not found, f"{what}: {found}", f"{what}: none")
 
 
 def jobs_in(text: str) -> list[tuple[int, float]]:
@@ -170,15 +159,15 @@ def check(checks: Checks, program: Program, cluster: Cluster) -> None:
     given = work.given()
     times = Counter(number for number, _ in work.done())
     failed_before = checks.failed
-    checks.none("what kept it from its end", trouble)
-    checks.none("errors that reached it",
-                [line for process in processes for line in process.output().splitlines()
-                 if ERROR.search(line)])
-    checks.none("jobs not acknowledged", set(range(program.jobs)) - given.keys())
-    checks.none("jobs acknowledged and not done", given.keys() - times.keys())
-    checks.none("jobs done twice", {number for number in times if times[number] > 1})
-    checks.none("jobs done before their time",
-                {number for number, at in work.done() if at < given.get(number, 0) - EARLY_S})
+    check_none(checks, "what kept it from its end", trouble)
+    check_none(checks, "errors that reached it",
+               [line for process in processes for line in process.output().splitlines()
+                if ERROR.search(line)])
+    check_none(checks, "jobs not acknowledged", set(range(program.jobs)) - given.keys())
+    check_none(checks, "jobs acknowledged and not done", given.keys() - times.keys())
+    check_none(checks, "jobs done twice", {number for number in times if times[number] > 1})
+    check_none(checks, "jobs done before their time",
+               {number for number, at in work.done() if at < given.get(number, 0) - EARLY_S})
     if checks.failed > failed_before:
         for process in processes:
             print(f"---- {process.log.name}", *process.output().splitlines()[-30:], sep="\n")
@@ -202,8 +191,7 @@ def main() -> int:
         with Cluster(build, 2 if is_sharded else 1, 3) as cluster:
             check(checks, program, cluster)
         print(f"  {time.monotonic() - began:.0f} s")
-    print(f"{checks.passed} passed, {checks.failed} failed")
-    return 1 if checks.failed or not checks.passed else 0
+    return checks.end()
 
 
 if __name__ == "__main__":

@@ -24,6 +24,7 @@ sys.dont_write_bytecode = True
 HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parents[1] / "tests"), str(HERE.parent / "finding")]
 import finding  # noqa: E402
+from lib.checks import Checks  # noqa: E402
 from lib.cluster import PATIENCE_SECONDS, Client, Cluster, environment, eventually, free_port  # noqa: E402
 
 THIRDS = ["0-5460", "5461-10921", "10922-16383"]  # "b", "c" and "a" hash to one each
@@ -280,17 +281,16 @@ LONG = [*SHORT, libraries_see_no_error_while_slots_move, tools_work_while_slots_
 def main():
     is_long = sys.argv[2:] == ["--long"]
     tests = LONG if is_long else SHORT
-    failed = 0
+    checks = Checks()
     with Shards(sys.argv[1], 3 if is_long else 1) as cluster:
         for test in tests:
+            name, problem = test.__name__.replace("_", " "), ""
             try:
                 test(cluster)
-                print("  ok:", test.__name__.replace("_", " "), flush=True)
             except Exception:
-                failed += 1
-                print("  FAILED:", test.__name__.replace("_", " "), traceback.format_exc(), flush=True)
-    print(f"{len(tests) - failed} passed, {failed} failed")
-    return 1 if failed else 0
+                problem = traceback.format_exc()
+            checks.count(not problem, f"{name} {problem}", name)
+    return checks.end()
 
 
 if __name__ == "__main__":

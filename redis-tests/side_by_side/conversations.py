@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """conversations.py -- fixed bytes to a real redis-server and to a target, answers compared.
 
     ./conversations.py --target-port 6379

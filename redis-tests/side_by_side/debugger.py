@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """debugger.py -- scripts in the debugger of a real redis-server and of a target, answers compared.
 
     ./debugger.py --target-port 6379

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """events.py -- keyspace notifications and messages, beside a real redis-server.
 
     ./events.py --target-port 6379 --listen-port 6380

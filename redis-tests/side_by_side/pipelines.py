@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """pipelines.py -- deep pipelines of mixed commands to a redis-server and to a target, compared.
 
     ./pipelines.py --target-port 6380 --count 20000 --seed 1

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """side_by_side.py -- the same random commands to a real redis-server and to a target, reply by reply.
 
 Starts its own redis-server on a free port in a temporary directory. Replies must be equal byte for

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """cluster.py -- units of Redis 7.0's tests/cluster against a sharded Quorum.
 
     redis-tests/suite/cluster.py BUILD SUITE [UNIT]...      all units, or those that begin so

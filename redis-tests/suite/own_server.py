@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """own_server.py -- stands where Redis's suite looks for src/redis-server, and becomes a quorum.
 
     src/redis-server FILE [OPTION...]      with the program quorum beside it

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """suite.py -- Redis's own test suite against Quorum and beside redis-server.
 
     redis-tests/suite/suite.py BUILD SUITE [--targets T,...] [--units U,...] [--quick] [--debug]

@@ -1,5 +1,6 @@
 """archives.py -- archives, archivers and restored clusters for the tests of this directory."""
 
+import os
 import re
 import signal
 import subprocess
@@ -138,9 +139,8 @@ class Archive(ExitStack):
         if self.s3:
             names = [key.removeprefix(self.prefix) for key in self.s3.keys(self.prefix)]
         else:
-            found = subprocess.run(["find", self.location, "-type", "f", "!", "-name", ".upload~*", "-printf", "%P\n"],
-                                   capture_output=True, text=True, check=False)
-            names = found.stdout.splitlines()
+            names = [f"{folder}/{file}"[len(self.location) + 1:] for folder, _, files in os.walk(self.location)
+                     for file in files if not file.startswith(".upload~")]
         return sorted(name for name in names if part in name)
 
     def read(self, name: str) -> bytes:

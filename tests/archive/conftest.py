@@ -9,12 +9,6 @@ from archives import Archive
 from lib.s3 import S3
 
 
-@pytest.fixture(scope="session")
-def server(build: Path) -> Iterator[S3]:
-    with S3(build) as started:
-        yield started
-
-
 @pytest.fixture
 def in_directory(build: Path, tmp_path: Path) -> Iterator[Archive]:
     (tmp_path / "a place").mkdir()
@@ -23,9 +17,9 @@ def in_directory(build: Path, tmp_path: Path) -> Iterator[Archive]:
 
 
 @pytest.fixture
-def in_s3(build: Path, tmp_path: Path, server: S3) -> Iterator[Archive]:
-    server.forget()
-    with Archive(build, tmp_path, server) as made:
+def in_s3(build: Path, tmp_path: Path) -> Iterator[Archive]:
+    """Each test has its own server, because every listing walks through all objects."""
+    with S3(build) as server, Archive(build, tmp_path, server) as made:
         yield made
 
 

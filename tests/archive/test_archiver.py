@@ -446,6 +446,8 @@ def test_archivers_and_nodes_of_0_4_0_work_with_the_present_ones(build, shards, 
             time.sleep(0.1)
 
         def hand_over(to):
+            # A new leader knows no lease before the active archiver has reported to it.
+            wait_until("the archiver has reported", lambda: has_no_lag(cluster))
             archivers.append(archive.follow(cluster, build=to))
             archivers[-1].wait_for_log("on standby")
             note_state()

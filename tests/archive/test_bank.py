@@ -144,7 +144,7 @@ def check_restore(archive, until, tellers, beginnings):
 
 
 @pytest.mark.one_topology(3, "transfers span shards, and slots move")
-def test_every_restore_has_whole_transfers(new_cluster, in_s3):
+def test_every_restore_has_whole_transfers(new_cluster, in_s3, in_directory):
     print(f"BANK_SEED={SEED}")
     archive, cluster, choices = in_s3, new_cluster(nodes=3), random.Random(SEED)
     cluster.running().ask("MSET", *(word for account in ACCOUNTS for word in (account, BALANCE)))
@@ -174,8 +174,11 @@ def test_every_restore_has_whole_transfers(new_cluster, in_s3):
     restorable = [(seconds_of(first), seconds_of(last)) for first, last in ranges(output)]
     times = (choices.uniform(begin, end) for _ in itertools.count())
     inside = (at for at in times if any(first <= at <= last for first, last in restorable))
-    for until in itertools.islice(inside, RESTORES):
-        check_restore(archive, until, tellers, beginnings)
+    # Most restores read a copy, because each takes hundreds of requests.
+    for name in archive.names():
+        in_directory.write(name, archive.read(name))
+    for number, until in enumerate(itertools.islice(inside, RESTORES)):
+        check_restore(in_directory if number % 10 else archive, until, tellers, beginnings)
 
 
 def is_state_of(lines, at, tellers):

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """examples.py -- runs the examples of the manual, taken from its text.
 
     tests/docs/examples.py BUILD [PAGE]...        BUILD: the directory with quorum and quorumctl

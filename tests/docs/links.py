@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """links.py -- the links and paths in the manual lead somewhere, and every page can be found.
 
 Each page is one check. Ends in "N passed, N failed".

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """mirrored.py -- random commands to a cluster's nodes, and whether a redis-server holds the same.
 
     mirrored.py fill PORT KEYS              so many keys of all types, in three databases

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """waiting.py -- a receiver without 'capa eof' gets newlines while the export counts its bytes.
 
     tests/export/waiting.py BUILD        BUILD: the directory with quorum

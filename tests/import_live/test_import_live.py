@@ -1,12 +1,16 @@
 """test_import_live.py -- quorumctl import from a running redis-server: one situation in each test."""
 
+import itertools
 import re
 import signal
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import mirrored
-from lib.cluster import PATIENCE_SECONDS, Cluster, free_port, redis_server, wait_until
+from lib.cluster import PATIENCE_SECONDS, Client, Cluster, free_port, redis_server, wait_until
 from rig import Import, ask, assert_equal_data, info, source_server
 
 RIGHTS = "~* +psync +replconf +ping +info +client +select +@read"  # as the manual lists them
@@ -337,6 +341,81 @@ def test_a_refused_change_is_reported(cluster, source):
         ask(source, "RPUSH key v")
         run.press_enter()
         run.expect(1, '"key" of database 0: RPUSH: WRONGTYPE', "The cluster lacks")
+
+
+def test_a_key_is_renewed_just_in_time(cluster, source):
+    """The source renews a key in time, but the cluster hears of that only after the old deadline."""
+    with Import(cluster, source) as run:
+        run.start().await_load()
+        for life_ms in (500, 2000, 8000, 32000):  # A busy machine can miss the deadline.
+            ask(source, f"SET session here PX {life_ms}", "WAIT 1 20000")
+            run.process.send_signal(signal.SIGSTOP)
+            if ask(source, "EXPIRE session 1000"):
+                break
+            run.process.send_signal(signal.SIGCONT)
+        if len(cluster.shards) == 1:  # An import into shards stops at SWAPDB.
+            ask(source, "SWAPDB 0 1")
+        time.sleep(life_ms / 1000 + 0.1)
+        run.process.send_signal(signal.SIGCONT)
+        assert ask(source, "SELECT 2", "INCR last", "WAIT 1 20000") == 1
+        run.process.send_signal(signal.SIGINT)
+        assert run.process.wait(PATIENCE_SECONDS) == 0, run.output()
+        assert ask(run.node, "QUORUM PAUSE-EXPIRY 0") == 0
+        assert ask(run.node, f"SELECT {int(len(cluster.shards) == 1)}", "KEYS *") == [b"session"]
+
+
+def test_scores_that_read_differently_are_equal(cluster, source):
+    """The source gives this score as -0, and the cluster as 0."""
+    long = "m" * 99
+    ask(source, f"ZADD scores 1 {long}", "ZADD scores -0 m", f"ZREM scores {long}", "DEBUG POPULATE 20000")
+    ask(source, ["EVAL", "for i = 1, 1000 do redis.call('COPY', 'scores', 'scores:' .. i) end", "0"])
+    with Import(cluster, source) as run:
+        run.start("--cut-over").expect(0, "random keys: 0 differ")
+        assert ask(run.node, "DBSIZE") == 21001
+
+
+def test_a_refused_start_changes_nothing(cluster, source):
+    ask(source, "SET key v", "ACL SETUSER weak on >secret +ping +replconf")
+    for user, part in (("weak:wrong@", "WRONGPASS"), ("weak:secret@", "+psync"), ("", "--force")):
+        if not user:
+            ask(cluster.nodes[0].port, "SET mine 1")
+        with Import(cluster, source) as run:
+            run.start(user=user, force=False).expect(1, part)
+    assert ask(cluster.nodes[0].port, "MGET mine key") == [b"1", None]
+
+
+def write_counters(port: int, is_over: threading.Event) -> None:
+    """A write that is lost or repeated changes the result."""
+    with Client(port) as client:
+        for step in itertools.takewhile(lambda _: not is_over.wait(0.002), itertools.count()):
+            lines = f"""SELECT {step % 3}; MULTI; INCR t:N; RPUSH l:N t; EXEC; INCR n:N; RPUSH l:N a b c; LPOP l:N;
+                SADD s:N {step} x{step}; SPOP s:N; HINCRBY h:N f 3; ZINCRBY z:N 1.5 m; XADD x:N * f v;
+                APPEND a:N xyz; SET e:N v EX 100000; DEL n:{step % 7};
+                EVAL redis.call('INCR','n:N')redis.call('RPUSH','l:1','v') 0"""
+            client.pipeline(line.split() for line in lines.replace(":N", f":{step % 100}").split(";"))
+
+
+@pytest.mark.one_topology(1, "tests/shards/test_shard_import.py has the faults of shards")
+def test_a_killed_node_and_broken_links_lose_and_repeat_nothing(new_cluster):
+    cluster, is_over = new_cluster(3), threading.Event()
+    node = cluster.nodes[0]
+    with source_server("--repl-backlog-size", "1mb") as source, Import(cluster, source) as run, \
+            ThreadPoolExecutor(1) as pool:
+        writer = pool.submit(write_counters, source, is_over)
+        try:
+            run.start("-p", str(node.port)).await_load()
+            for _ in range(3):
+                ask(source, "CLIENT KILL TYPE replica")
+                node.kill()
+                node.restart()
+        finally:
+            is_over.set()
+        writer.result()
+        assert ask(source, "INCR last", "WAIT 1 50000") == 1
+        run.process.send_signal(signal.SIGINT)
+        assert run.process.wait(PATIENCE_SECONDS) == 0, run.output()
+        for each in cluster.nodes:
+            assert assert_equal_data(source, each.port) > 10
 
 
 def test_redirects_are_followed(build, shards, source):

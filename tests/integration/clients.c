@@ -11,6 +11,33 @@
 #include "lib/http_client.h"
 #include "lib/redis_client.h"
 
+/* What one node was told over one protocol, all nodes say over both. */
+void test_every_node_answers_and_agrees(struct cluster *cluster)
+{
+    (void)cluster_wait_leader(cluster);
+    for (uint32_t writer = 0; writer < cluster->nodes_count; writer++) {
+        redisContext *client = redis_client_open(cluster->nodes[writer].redis_port);
+        char json[128];
+        expect(client, "+OK", "SET agree:resp value-%u", writer);
+        (void)snprintf(json, sizeof(json), "{\"key\":\"agree:http\",\"value\":\"%c-%u\"}", 'v',
+                       writer);
+        expect_post(cluster->nodes[writer].http_port, "/put", json, 200, "{\"ok\":true}");
+        redisFree(client);
+        for (uint32_t reader = 0; reader < cluster->nodes_count; reader++) {
+            char over_resp[64], over_http[64];
+            uint16_t port = cluster->nodes[reader].http_port;
+            (void)snprintf(over_resp, sizeof(over_resp), "\"v-%u\"", writer);
+            (void)snprintf(over_http, sizeof(over_http), "{\"ok\":true,\"value\":\"value-%u\"}",
+                           writer);
+            client = redis_client_open(cluster->nodes[reader].redis_port);
+            expect(client, over_resp, "GET agree:http");
+            expect_get(port, "/get?key=agree%3Aresp", 200, over_http);
+            redisFree(client);
+        }
+    }
+    cluster_check_agreement(cluster);
+}
+
 static redisContext *open_follower(struct cluster *cluster)
 {
     uint32_t follower = cluster_other(cluster, cluster_wait_leader(cluster));

@@ -12,8 +12,8 @@
 
 enum {
     LONG_MS = 600000,
-    /* How far a TTL may be from what this process's own clock says: what a command takes, and the
-     * little by which the log's clock is slewed. */
+    /* How far a TTL may be from what this process's own clock says, because the log's clock is
+     * slewed. The time that commands take does not count against it. */
     TOLERANCE_MS = 2000,
 };
 
@@ -31,9 +31,23 @@ static bool is_deadline(int64_t deadline, int64_t given, uint32_t steps_count)
     return is_same;
 }
 
-/* PTTL of a key that was given LONG_MS then, and its deadline; the same on every node. */
-static void check_ttl(struct cluster *cluster, uint64_t given_ms, int64_t deadline,
-                      uint32_t steps_count)
+/* The key expiry:long, which was given LONG_MS at some time between sent_ms and answered_ms. */
+struct lasting {
+    uint64_t sent_ms, answered_ms;
+    int64_t deadline;
+};
+
+static struct lasting set_lasting(redisContext *client)
+{
+    struct lasting key = {.sent_ms = check_now_ms()};
+    expect(client, "+OK", "SET expiry:long v PX %d", LONG_MS);
+    key.answered_ms = check_now_ms();
+    key.deadline = redis_client_integer(client, "PEXPIRETIME expiry:long");
+    return key;
+}
+
+/* Its PTTL and its deadline are the same on every node. */
+static void check_ttl(struct cluster *cluster, struct lasting key, uint32_t steps_count)
 {
     for (uint32_t i = 0; i < cluster->nodes_count; i++) {
         if (!cluster_is_serving(cluster, i)) {
@@ -41,15 +55,16 @@ static void check_ttl(struct cluster *cluster, uint64_t given_ms, int64_t deadli
         }
         redisContext *client = redis_client_open(cluster->nodes[i].redis_port);
         int64_t exact = redis_client_integer(client, "PEXPIRETIME expiry:long");
-        if (!is_deadline(exact, deadline, steps_count)) {
+        if (!is_deadline(exact, key.deadline, steps_count)) {
             FAIL("node-%u has deadline %lld, not %lld", i + 1, (long long)exact,
-                 (long long)deadline);
+                 (long long)key.deadline);
         }
+        int64_t most = LONG_MS - (int64_t)(check_now_ms() - key.answered_ms);
         int64_t left = redis_client_integer(client, "PTTL expiry:long");
-        int64_t expected = LONG_MS - (int64_t)(check_now_ms() - given_ms);
-        if (llabs(left - expected) > TOLERANCE_MS) {
-            FAIL("node-%u gives it %lld ms more, not %lld", i + 1, (long long)left,
-                 (long long)expected);
+        int64_t least = LONG_MS - (int64_t)(check_now_ms() - key.sent_ms);
+        if (left < least - TOLERANCE_MS || left > most + TOLERANCE_MS) {
+            FAIL("node-%u gives it %lld ms more, not %lld to %lld", i + 1, (long long)left,
+                 (long long)least, (long long)most);
         }
         redisFree(client);
     }
@@ -105,20 +120,19 @@ void test_expiry_is_the_same_everywhere(struct cluster *cluster)
     uint32_t leader = cluster_wait_leader(cluster);
     uint32_t follower = cluster_other(cluster, leader);
     redisContext *client = redis_client_open(cluster->nodes[follower].redis_port);
-    uint64_t given_ms = check_now_ms();
-    expect(client, "+OK", "SET expiry:long v PX %d", LONG_MS);
-    int64_t deadline = redis_client_integer(client, "PEXPIRETIME expiry:long");
-    check_ttl(cluster, given_ms, deadline, 0);
+    struct lasting key = set_lasting(client);
+    check_ttl(cluster, key, 0);
     expect(client, "+OK", "SET expiry:short v PX 1500");
-    expect(client, ":1", "EXISTS expiry:short");
+    CHECK(redis_client_integer(client, "EXISTS expiry:short") == 1 ||
+          check_now_ms() >= key.sent_ms + 1500);
 
     /* Another leader, within the life of the short one. */
     cluster_kill(cluster, leader);
     (void)cluster_wait_leader(cluster);
-    check_ttl(cluster, given_ms, deadline, 0);
+    check_ttl(cluster, key, 0);
     cluster_restart(cluster, leader);
     wait_gone(cluster, "expiry:short");
-    CHECK(check_now_ms() >= given_ms + 1500);
+    CHECK(check_now_ms() >= key.sent_ms + 1500);
     check_sizes(cluster, ":1");
 
     /* Down while a key falls due: it is gone when they are back. */
@@ -128,28 +142,38 @@ void test_expiry_is_the_same_everywhere(struct cluster *cluster)
     check_sleep_ms(1000);
     cluster_start(cluster);
     wait_gone(cluster, "expiry:short");
-    check_ttl(cluster, given_ms, deadline, 0);
+    check_ttl(cluster, key, 0);
     check_sizes(cluster, ":1");
+}
+
+/* Returns false if the machine was so slow that the counter had expired before its INCR. */
+static bool count_during_a_pause(struct cluster *cluster, uint32_t life_ms)
+{
+    enum { MARGIN_MS = 500 };
+    uint32_t leader = cluster_wait_leader(cluster);
+    uint32_t sleeper = cluster_other(cluster, leader);
+    redisContext *client = redis_client_open(cluster->nodes[leader].redis_port);
+    uint64_t sent_ms = check_now_ms();
+    expect(client, "+OK", "SET expiry:counter 5 PX %u", life_ms);
+    cluster_check_agreement(cluster);
+    cluster_pause(cluster, sleeper);
+    int64_t count = redis_client_integer(client, "INCR expiry:counter");
+    CHECK(count == 6 || (count == 1 && check_now_ms() >= sent_ms + life_ms));
+    check_sleep_ms(life_ms + MARGIN_MS);
+    cluster_resume(cluster, sleeper);
+    redisFree(client);
+    return count == 6;
 }
 
 /* The divergence of RedisRaft: a counter falls due while a follower sleeps over its last INCR. */
 void test_expiry_while_a_follower_sleeps(struct cluster *cluster)
 {
     cluster_start(cluster);
-    uint32_t leader = cluster_wait_leader(cluster);
-    uint32_t sleeper = cluster_other(cluster, leader);
-    redisContext *client = redis_client_open(cluster->nodes[leader].redis_port);
-    uint64_t begun_ms = check_now_ms();
-    expect(client, "+OK", "SET expiry:counter 5 PX 2000");
-    check_sleep_ms(900);
-    cluster_pause(cluster, sleeper);
-    expect(client, ":6", "INCR expiry:counter");
-    CHECK(check_now_ms() < begun_ms + 2000);
-    check_sleep_ms(begun_ms + 2500 - check_now_ms());
-    cluster_resume(cluster, sleeper);
+    for (uint32_t life_ms = 1000; !count_during_a_pause(cluster, life_ms);) {
+        life_ms *= 2;
+    }
     wait_gone(cluster, "expiry:counter");
     check_sizes(cluster, ":0");
-    redisFree(client);
 }
 
 /* ---- A wall clock that jumps ---- */
@@ -160,9 +184,7 @@ void test_stepped_wall_clock(struct cluster *cluster)
     cluster_start(cluster);
     uint32_t leader = cluster_wait_leader(cluster);
     redisContext *client = redis_client_open(cluster->nodes[leader].redis_port);
-    uint64_t given_ms = check_now_ms();
-    expect(client, "+OK", "SET expiry:long v PX %d", LONG_MS);
-    int64_t deadline = redis_client_integer(client, "PEXPIRETIME expiry:long");
+    struct lasting key = set_lasting(client);
     for (uint32_t i = 0; i < 2; i++) {
         redisReply *before = redis_client_call(client, "TIME");
         wall_clock_set(cluster, steps[i]);
@@ -171,13 +193,13 @@ void test_stepped_wall_clock(struct cluster *cluster)
         freeReplyObject(before);
         freeReplyObject(after);
         expect(client, "+OK", "SET expiry:any v");
-        check_ttl(cluster, given_ms, deadline, i + 1);
+        check_ttl(cluster, key, i + 1);
         redisFree(client);
         cluster_kill(cluster, leader);
         uint32_t next = cluster_wait_leader(cluster);
-        check_ttl(cluster, given_ms, deadline, i + 1);
+        check_ttl(cluster, key, i + 1);
         cluster_restart(cluster, leader);
-        check_ttl(cluster, given_ms, deadline, i + 1);
+        check_ttl(cluster, key, i + 1);
         leader = next;
         client = redis_client_open(cluster->nodes[leader].redis_port);
     }

@@ -2,11 +2,10 @@
  *
  *     integration QUORUM [NAME]...      QUORUM: the program to test; names may be beginnings
  *
- * KILLS=200 in the environment makes each kill -9 test so many cycles long, CHAOS_SECONDS=600 the
- * one with everything at once so long, and CONSUMERS=100 has so many follow the changes. SHARDS=1
- * or SHARDS=3 selects one topology. All that runs hangs on this process by PR_SET_PDEATHSIG and
- * ends with it. Several copies can run side by side. Ends in a line "N passed, N failed", with ", N
- * skipped" when the machine lacks what a test needs.
+ * KILLS=200 in the environment makes each kill -9 test so many cycles long, and CONSUMERS=100 has
+ * so many follow the changes. SHARDS=1 or SHARDS=3 selects one topology. All that runs hangs on
+ * this process by PR_SET_PDEATHSIG and ends with it. Several copies can run side by side. Ends in a
+ * line "N passed, N failed", with ", N skipped" when the machine lacks what a test needs.
  */
 #include <errno.h>
 #include <ftw.h>
@@ -37,8 +36,6 @@ struct test {
  * table. */
 static const struct test tests[] = {
     {"every node answers and agrees", test_every_node_answers_and_agrees, 60, SHARED | SHARDS},
-    {"http: the documented examples on every node", test_http_examples, 60, SHARED | SHARDS},
-    {"http: bad requests are answered", test_http_errors, 60, SHARED | SHARDS},
     {"READONLY and READWRITE choose local reads", test_local_reads, 60, SHARED | SHARDS},
     {"own writes are read on another node", test_own_writes_are_read_elsewhere, 60,
      SHARED | SHARDS},
@@ -142,10 +139,6 @@ static const struct test tests[] = {
     {"O6 S2 verify and log of a data directory", test_verify, 60, OWN},
     {"quorumctl status from every node", test_status, 60, OWN},
     {"quorumctl top and doctor when a node dies", test_watching, 60, OWN},
-    {"import: a Redis that is written to", test_moving_in, 90, OWN},
-    {"import: a key is renewed just in time", test_moving_in_late, 60, OWN},
-    {"import over broken connections", test_moving_in_over_broken_connections, 120, OWN},
-    {"import: files and refusals", test_moving_in_from_files_and_refusals, 90, OWN},
     {"X8 BGSAVE, SAVE, LASTSAVE and INFO persistence", test_saving, 60, OWN},
     {"S20 X10 the log is compacted and stays bounded", test_log_is_bounded, 90, OWN},
     {"X3 S19 started from state.db and log equals live", test_start_equals_live, 120, OWN},
@@ -172,7 +165,7 @@ static const struct test tests[] = {
     {"S11 R7 nearly full disks everywhere", test_all_disks_nearly_full, 60, OWN},
     {"S11 S12 a full disk on each node", test_full_disk, 120, OWN},
     {"S12 started on a full disk", test_start_on_full_disk, 60, OWN},
-    {"O1 O5 N1 X4 everything at once", test_chaos, 90, OWN},
+    {"O1 N1 brief faults cause no error", test_brief_faults_cause_no_error, 90, OWN},
     {"large values cost no leader", test_large_values, 240, OWN | ALONE},
     {"long scripts cost no leader", test_long_scripts, 90, OWN},
     {"a debugged script changes nothing", test_debugged_scripts, 60, SHARED | SHARDS},
@@ -226,9 +219,7 @@ static uint64_t seconds_allowed(const struct test *test)
 {
     enum { SECONDS_A_KILL = 10 };
     const char *kills = getenv("KILLS");
-    const char *chaos = getenv("CHAOS_SECONDS");
-    return test->seconds_max + (kills == NULL ? 0 : strtoul(kills, NULL, 10) * SECONDS_A_KILL) +
-           (chaos == NULL ? 0 : strtoul(chaos, NULL, 10));
+    return test->seconds_max + (kills == NULL ? 0 : strtoul(kills, NULL, 10) * SECONDS_A_KILL);
 }
 
 /* Runs in a child of its own, tied to this process. Returns its wait status; -1: it took too long.
@@ -257,7 +248,7 @@ static int run_child(const struct test *test, struct cluster *cluster)
             (void)waitpid(pid, &status, 0);
             return -1;
         }
-        check_sleep_ms(5);
+        check_sleep_ms(20);
     }
     return status;
 }

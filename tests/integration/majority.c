@@ -1,4 +1,5 @@
 /* majority.c -- one node of three left: it says so, serves what it may, and lies about nothing. */
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,21 +9,42 @@
 #include "lib/http_client.h"
 #include "lib/redis_client.h"
 
-enum { REQUEST_TIMEOUT_MS = 500, ANSWER_MS_MAX = REQUEST_TIMEOUT_MS + 3000 };
+/* So many PINGs with their pauses outlast the request-timeout of 500 ms, but not the default. */
+enum { PINGS_MAX = 100, PING_PAUSE_MS = 20 };
 
 struct outcome {
     int64_t at_least, at_most; /* what the counter may be */
 };
 
+/* Returns the reply, which must come before the node has answered PINGS_MAX PINGs of another
+ * client. A slow machine delays those too. */
+static redisReply *ask_in_vain(redisContext *client, const char *command)
+{
+    redisContext *other = redis_client_open((uint16_t)client->tcp.port);
+    CHECK(redisAppendCommand(client, command) == REDIS_OK);
+    for (int is_sent = 0; is_sent == 0;) {
+        CHECK(redisBufferWrite(client, &is_sent) == REDIS_OK);
+    }
+    struct pollfd answer = {.fd = client->fd, .events = POLLIN};
+    for (uint32_t pings = 0; poll(&answer, 1, PING_PAUSE_MS) == 0; pings++) {
+        if (pings == PINGS_MAX) {
+            FAIL("%s still waits after its request-timeout", command);
+        }
+        expect(other, "+PONG", "PING");
+    }
+    redisFree(other);
+    void *reply = NULL;
+    CHECK(redisGetReply(client, &reply) == REDIS_OK);
+    return reply;
+}
+
 /* A write that cannot be done: which class does its error name? */
 static void count_in_vain(redisContext *client, struct outcome *outcome)
 {
-    uint64_t begun_ms = check_now_ms();
-    redisReply *reply = redis_client_call(client, "INCR majority:counter");
+    redisReply *reply = ask_in_vain(client, "INCR majority:counter");
     if (reply->type != REDIS_REPLY_ERROR) {
         FAIL("a write without a majority is answered %s", redis_client_show(reply));
     }
-    CHECK(check_now_ms() - begun_ms < ANSWER_MS_MAX);
     if (strncmp(reply->str, "UNKNOWN ", 8) == 0) {
         outcome->at_most++;
     } else if (strncmp(reply->str, "CLUSTERDOWN ", 12) != 0) {
@@ -53,9 +75,9 @@ static void check_lonely(struct cluster *cluster, uint32_t node, struct outcome 
     count_in_vain(client, outcome);
     count_in_vain(client, outcome);
     put_in_vain(http);
-    uint64_t begun_ms = check_now_ms();
-    expect_error(client, "CLUSTERDOWN", "GET majority:key");
-    CHECK(check_now_ms() - begun_ms < ANSWER_MS_MAX);
+    redisReply *reply = ask_in_vain(client, "GET majority:key");
+    CHECK(reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "CLUSTERDOWN", 11) == 0);
+    freeReplyObject(reply);
     expect_get_like(http, "/get?key=majority:key", 503, "{\"ok\":false,\"error\":\"CLUSTERDOWN");
     expect(client, "+PONG", "PING");
     expect(local, "+OK", "READONLY");

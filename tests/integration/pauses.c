@@ -1,12 +1,17 @@
-/* pauses.c -- a leader that stands still and goes on as if nothing had been; clients that leave. */
+/* pauses.c -- a leader that stands still and goes on as if nothing had been; clients that leave;
+ * faults that only delay clients. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "integration/membership.h"
 #include "integration/suite.h"
+#include "integration/writers.h"
 #include "lib/check.h"
+#include "lib/files.h"
 #include "lib/http_client.h"
 #include "lib/redis_client.h"
+#include "lib/tcp_proxy.h"
 
 enum {
     /* More than the event loop takes in one go, so that a whole turn of it can be over before the
@@ -171,5 +176,75 @@ void test_disconnect_in_flight(struct cluster *cluster)
     CHECK(count >= 0);
     CHECK(count <= 2 * LEAVING);
     redisFree(client);
+    cluster_check_agreement(cluster);
+}
+
+/* ---- Faults that only delay clients ---- */
+
+static void spoil_and_cut(struct tcp_proxy *proxy, struct writers *writers)
+{
+    uint64_t spoilt = tcp_proxy_spoilt(proxy);
+    tcp_proxy_spoil(proxy, 1);
+    while (tcp_proxy_spoilt(proxy) == spoilt) {
+        writers_wait_rounds(writers, 1);
+    }
+    writers_wait_rounds(writers, 3);
+    tcp_proxy_cut(proxy);
+}
+
+static void disturb(struct cluster *cluster, uint32_t node, struct tcp_proxy *proxy,
+                    struct writers *writers)
+{
+    enum { SLOW_BYTES_PER_SECOND = 100 * 1024, LONGER_THAN_AN_ELECTION_MS = 1200 };
+    redisContext *client = redis_client_open(cluster->nodes[node].redis_port);
+    tcp_proxy_set_rate(proxy, SLOW_BYTES_PER_SECOND);
+    freeReplyObject(redis_client_call(client, "BGSAVE"));
+    writers_wait_rounds(writers, 10);
+    tcp_proxy_set_rate(proxy, 0);
+    spoil_and_cut(proxy, writers);
+    writers_wait_rounds(writers, 3);
+
+    cluster_pause(cluster, node);
+    check_sleep_ms(LONGER_THAN_AN_ELECTION_MS);
+    cluster_resume(cluster, node);
+    freeReplyObject(redis_client_call(client, "QUORUM TRANSFER %s", cluster->nodes[node].name));
+    redisFree(client);
+
+    /* The others need this node before its connections are back. */
+    uint32_t victim = cluster_other(cluster, node);
+    spoil_and_cut(proxy, writers);
+    writers_expect_loss(writers, victim);
+    cluster_kill(cluster, victim);
+    cluster_restart(cluster, victim);
+    cluster_wait_served(cluster, victim);
+    writers_expect_service(writers, victim);
+}
+
+/* tests/chaos has these faults too, but its clients accept error replies. The writers do not. */
+void test_brief_faults_cause_no_error(struct cluster *cluster)
+{
+    struct tcp_proxy *proxies[CLUSTER_NODES_MAX];
+    cluster_add_option(cluster, "--snapshot-entries=200");
+    cluster_add_option(cluster, "--snapshot-trailing-bytes=20000");
+    cluster_add_option(cluster, "--request-timeout=15000");
+    tcp_proxy_start_all(cluster, proxies);
+    cluster_start(cluster);
+    struct writers *writers = writers_start(cluster);
+    uint32_t leader = cluster_wait_leader(cluster);
+    disturb(cluster, leader, proxies[leader], writers);
+    uint32_t follower = cluster_other(cluster, cluster_wait_leader(cluster));
+    disturb(cluster, follower, proxies[follower], writers);
+
+    /* The leader loses its disk. */
+    member_wait_acknowledged(cluster);
+    leader = cluster_wait_leader(cluster);
+    writers_expect_loss(writers, leader);
+    cluster_kill(cluster, leader);
+    files_remove_tree(cluster->nodes[leader].data);
+    cluster_restart(cluster, leader);
+    member_wait_voter(cluster, cluster_wait_leader(cluster), leader);
+    writers_expect_service(writers, leader);
+    writers_wait_rounds(writers, 10);
+    (void)writers_finish(writers);
     cluster_check_agreement(cluster);
 }

@@ -16,16 +16,12 @@
 
 #include "lib/cluster.h"
 
-/* http.c */
-void test_http_examples(struct cluster *cluster);
-void test_http_errors(struct cluster *cluster);
-void test_every_node_answers_and_agrees(struct cluster *cluster);
-
 /* indexes.c */
 void test_own_writes_are_read_elsewhere(struct cluster *cluster);
 void test_locks_have_fencing_tokens(struct cluster *cluster);
 
 /* clients.c */
+void test_every_node_answers_and_agrees(struct cluster *cluster);
 void test_local_reads(struct cluster *cluster);
 void test_connection_commands(struct cluster *cluster);
 void test_client_kill(struct cluster *cluster);
@@ -102,6 +98,7 @@ void test_members_by_address_alone(struct cluster *cluster);
 void test_paused_leader(struct cluster *cluster);
 void test_paused_leader_with_lease(struct cluster *cluster);
 void test_disconnect_in_flight(struct cluster *cluster);
+void test_brief_faults_cause_no_error(struct cluster *cluster);
 
 /* majority.c */
 void test_majority_lost(struct cluster *cluster);
@@ -135,9 +132,6 @@ void test_other_cluster(struct cluster *cluster);
 void test_new_cluster_of_same_names(struct cluster *cluster);
 void test_duplicate(struct cluster *cluster);
 void test_wrong_data_directory(struct cluster *cluster);
-
-/* chaos.c */
-void test_chaos(struct cluster *cluster);
 
 /* damage.c */
 void test_damaged_row_alone(struct cluster *cluster);
@@ -179,12 +173,6 @@ void test_any_moment(struct cluster *cluster);
 
 /* past_scripts.c */
 void test_restored_scripts(struct cluster *cluster);
-
-/* moving_in.c */
-void test_moving_in(struct cluster *cluster);
-void test_moving_in_late(struct cluster *cluster);
-void test_moving_in_over_broken_connections(struct cluster *cluster);
-void test_moving_in_from_files_and_refusals(struct cluster *cluster);
 
 /* snapshots.c */
 void test_saving(struct cluster *cluster);

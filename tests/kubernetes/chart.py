@@ -24,6 +24,7 @@ from pod import scratch_mounts
 
 sys.path[:0] = [str(ROOT / "tests"), str(ROOT / "tests/contract")]
 from entrypoint import run_entrypoint  # noqa: E402
+from lib.checks import run_unittests  # noqa: E402
 from lib.cluster import environment  # noqa: E402
 
 HELM, BUILD = sys.argv[1], Path(sys.argv[2]).resolve()
@@ -393,7 +394,4 @@ class BadInput(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    result = unittest.main(argv=sys.argv[:1], exit=False, verbosity=0).result
-    failed = len(result.failures) + len(result.errors)
-    print(f"{result.testsRun - failed} passed, {failed} failed")
-    sys.exit(failed != 0)
+    sys.exit(run_unittests())

@@ -19,6 +19,7 @@ from manifests import ROOT, complaints, model_of, read_all, released_charts
 
 sys.path[:0] = [str(ROOT / "tests"), str(ROOT / "tests/contract")]
 from entrypoint import run_entrypoint  # noqa: E402
+from lib.checks import run_unittests  # noqa: E402
 from lib.cluster import Cluster, Node, environment, wait_until  # noqa: E402
 from offer_http import ask  # noqa: E402
 
@@ -311,7 +312,4 @@ class ReusedValues(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    done = unittest.main(argv=sys.argv[:1], exit=False, verbosity=0).result
-    failed = len(done.failures) + len(done.errors)
-    print(f"{done.testsRun - failed} passed, {failed} failed")
-    sys.exit(failed != 0)
+    sys.exit(run_unittests())

@@ -79,14 +79,14 @@ def environment(**more: str) -> dict[str, str]:
 def wait_until(what: str, condition: Callable[[], Any], ignore: Any = (),
                seconds: float = PATIENCE_SECONDS) -> Any:
     """Returns the first true result of the condition. The exceptions to ignore count as false."""
-    end, problem = time.monotonic() + seconds, None
-    while time.monotonic() < end:
+    begin, problem = time.monotonic(), None
+    while (waited := time.monotonic() - begin) < seconds:
         try:
             if result := condition():
                 return result
         except ignore as error:
             problem = error
-        time.sleep(0.02)
+        time.sleep(min(0.01 + waited / 20, 0.05))  # Short waits end sooner, and long ones cost less.
     raise TimeoutError(f"waited {seconds} s in vain until {what}") from problem
 
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """reserve_ports.py -- prints free ports for a shell test, and reserves them until that test ends.
 
     reserve_ports.py PID COUNT

@@ -26,7 +26,7 @@ import tempfile
 import threading
 import unittest
 from collections.abc import Callable
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -64,7 +64,7 @@ class Exchange(BaseHTTPRequestHandler):
     body: bytes
 
     def forward(self) -> Reply:
-        return self.s3.ask(self.command, self.path, self.body, dict(self.headers))
+        return self.s3.ask(self.command, self.path, self.body, dict(self.headers.raw_items()))
 
     def answer(self, reply: Reply, cut_at: int | None = None) -> None:
         """With cut_at, the connection closes after that many bytes of the body."""
@@ -186,6 +186,7 @@ class S3:
         self._has_proxy = proxy
         self._certificate = certificate
         self._lock = threading.Lock()
+        self._thread = threading.local()  # has the thread's connection to gofakes3
         self.url = f"s3://{BUCKET}/quorum"
         self.forget()
 
@@ -201,8 +202,10 @@ class S3:
 
     def __enter__(self) -> "S3":
         with ExitStack() as stack:
+            # Behind the proxy, Go's idle threads and its garbage collector would take most of the CPU time.
+            tuning = {"GOMAXPROCS": "1", "GOGC": "400"} if self._has_proxy else {}
             server = stack.enter_context(subprocess.Popen([self._program, BUCKET], stdin=subprocess.PIPE,
-                                                          stdout=subprocess.PIPE))
+                                                          stdout=subprocess.PIPE, env=os.environ | tuning))
             stack.callback(server.kill)
             self._port = int(server.stdout.readline())
             port = self._start_proxy(stack) if self._has_proxy else self._port
@@ -279,7 +282,7 @@ class S3:
         from botocore.awsrequest import AWSRequest
         from botocore.credentials import Credentials
 
-        headers = exchange.headers
+        headers = {name.lower(): value for name, value in exchange.headers.raw_items()}
         if not (match := AUTHORIZATION.fullmatch(headers.get("authorization", ""))):
             return error_reply(403, "AccessDenied")
         key_id, day, region, names, signature = match.groups()
@@ -291,7 +294,7 @@ class S3:
         if region != REGION:
             return error_reply(400, "AuthorizationHeaderMalformed", Region=REGION)
         signed = set(names.split(";")) | {"host"}
-        signed |= {name.lower() for name in headers if name.lower().startswith("x-amz-")}
+        signed |= {name for name in headers if name.startswith("x-amz-")}
         path, _, query = exchange.path.partition("?")
         request = AWSRequest(exchange.command, f"http://{headers['host']}{quote(unquote(path))}",
                              {name: headers[name] for name in signed},
@@ -311,12 +314,13 @@ class S3:
     # ---- Direct access, without faults. A key includes the prefix of the URL. ----
 
     def ask(self, method: str, path: str, body: bytes = b"", headers: dict[str, str] | None = None) -> Reply:
-        with closing(http.client.HTTPConnection("127.0.0.1", self._port)) as connection:
-            connection.request(method, path, body, headers or {})
-            response = connection.getresponse()
-            kept = {name.lower(): value for name, value in response.getheaders()
-                    if name.lower() != "transfer-encoding"}
-            return Reply(response.status, kept, response.read())
+        connection = vars(self._thread).pop("connection", None) or http.client.HTTPConnection("127.0.0.1", self._port)
+        connection.request(method, path, body, headers or {})
+        response = connection.getresponse()
+        kept = {name.lower(): value for name, value in response.getheaders() if name.lower() != "transfer-encoding"}
+        reply = Reply(response.status, kept, response.read())
+        self._thread.connection = connection  # only a connection that works is kept
+        return reply
 
     def _succeed(self, method: str, key: str, body: bytes = b"", query: str = "") -> bytes:
         reply = self.ask(method, f"/{BUCKET}/{quote(key)}?{query}", body)

@@ -93,7 +93,7 @@ has() { # pattern, command...
 reserve_ports=$(realpath "$(dirname "${BASH_SOURCE[0]}")")/reserve_ports.py
 find_free_ports() { # count [lowest port] [ports to choose from]
     local ports lowest=${2:-10000}
-    ports=$(BENCH_PORTS=$lowest-$((lowest + ${3:-20000})) python3 -B "$reserve_ports" $$ "$1") ||
+    ports=$(BENCH_PORTS=$lowest-$((lowest + ${3:-20000})) /usr/bin/python3 -B "$reserve_ports" $$ "$1") ||
         give_up "$1 ports cannot be reserved"
     # shellcheck disable=SC2034 # for the caller
     read -ra free_ports <<<"$ports"

@@ -35,6 +35,7 @@ from clusters import (
     Watched,
     WrongClock,
 )
+from lib import checks as counting
 from lib.cluster import PATIENCE_SECONDS, released_build, wait_until
 from prometheus import Prometheus
 
@@ -52,18 +53,9 @@ ONLY_SIMULATED = {
 }
 
 
-class Checks:
-    """Counts what was looked at, and says what is wrong."""
-
-    def __init__(self) -> None:
-        self.passed = 0
-        self.failed = 0
-        self.skipped = 0
-
+class Checks(counting.Checks):
     def note(self, what: str, complaint: str = "") -> None:
-        self.passed += not complaint
-        self.failed += bool(complaint)
-        print(f"  FAILED: {what}: {complaint}" if complaint else f"  ok: {what}", flush=True)
+        self.count(not complaint, f"{what}: {complaint}", what)
 
     def run(self, what: str, *command: str | Path, stdin: bytes = b"") -> None:
         """A command that has to succeed."""
@@ -153,9 +145,7 @@ def main(build: Path, programs: Path) -> bool:
     caused = ONLY_SIMULATED.union(*(kind.alerts for kind in KINDS))
     uncaused = set(re.findall(r"(?m)^ +- alert: (\w+)$", rules)) ^ caused
     checks.note("each alert has a cluster with its trouble", ", ".join(uncaused))
-    skipped = f", {checks.skipped} skipped" if checks.skipped else ""
-    print(f"{checks.passed} passed, {checks.failed} failed{skipped}")
-    return checks.failed == 0
+    return checks.end() == 0
 
 
 if __name__ == "__main__":

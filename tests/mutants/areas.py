@@ -11,10 +11,13 @@ in any of its subdirectories, as "cli/ctl_log*".
 import fnmatch
 import glob
 import os
-import re
+import sys
 from pathlib import Path
 
 import killers
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+from runner.programs import integration_tests  # noqa: E402
 
 RESTORE = ("cli/ctl_until* cli/ctl_moment* cli/ctl_restore* cli/ctl_input* cli/ctl_log* "
            "cli/ctl_entry* cli/ctl_writers* storage/offline* storage/*kept* storage/log_history*")
@@ -36,10 +39,8 @@ REPLACE = "replica/replace/ cli/replace/ replica/replace_* client/node_replace*"
 # Parts of the names of integration tests, and patterns for the files of src that these cover.
 INTEGRATION = {
     "every node answers": "server/* net/*",
-    "http:": "net/http_*",
     "P18": "*/change_* */*_changes* net/http_stream*",
     "quorumctl": WATCH,
-    "import": "cli/import_* cli/ctl_import*",
     "O10": RESTORE,
     "O6": BACKUP,
     "M13": "*/*_recover.c",
@@ -96,8 +97,10 @@ COMMANDS = {
     "tests/export/run.sh BUILD": "*/*export* */rdb* command/effects* cli/import_*",
     "PYTEST tests/import/test_import_files.py": "cli/import_* cli/ctl_import* command/rdb* command/dump* "
                                                 f"{JSON} {SKETCHES}",
+    "PYTEST tests/import/test_import_origins.py": "cli/import_* cli/ctl_import*",
     "PYTEST tests/import_live/test_import_live.py": "cli/import_* cli/ctl_import*",
     "PYTEST tests/import_live/test_import_search.py": "cli/import_*",
+    "PYTEST tests/openapi/test_openapi.py": "net/http_*",
     "PYTEST tests/users/test_permissions.py": "*/*user* */*acl*",
     "PYTEST tests/users/test_operation.py": "*/*user* */*acl* */*password* */*login* "
                                             "server/server_founding* cli/ctl_conn*",
@@ -190,7 +193,6 @@ def complaints(root):
     for source in sorted({source for check in checks for source in check.sources}):
         if not os.path.exists(source):
             yield f"there is no test {os.path.relpath(source, root)}"
-    names = re.findall(r'\{"(.+)",\s+test_', Path(root, "tests/integration/main.c").read_text())
     for part in INTEGRATION:
-        if not any(part in name for name in names):
+        if not any(part in name for name, _ in integration_tests()):
             yield f"no integration test has '{part}' in its name"

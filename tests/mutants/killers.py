@@ -107,7 +107,7 @@ def suites_of(root, directory):
     for path in sorted(glob.glob(os.path.join(root, "tests", "unit", directory, "**", "*.c"),
                                  recursive=True)):
         with open(path, encoding="utf-8") as file:
-            for suite in set(re.findall(r"^UNIT_TEST\((\w+),", file.read(), re.MULTILINE)):
+            for suite in set(re.findall(r"^UNIT_TEST(?:_LARGE)?\((\w+),", file.read(), re.MULTILINE)):
                 suites.setdefault(suite, []).append(path)
     return suites
 

@@ -34,6 +34,7 @@ sys.dont_write_bytecode = True  # before the next three: the sources stay as the
 import areas
 import killers
 import mutants
+from runner.programs import committed_tree  # areas has put tests/ into the path
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 WORKERS_MAX = 2
@@ -275,13 +276,6 @@ def unknown_killers(table, mode):
             for mutant in table for name in mutant.killers if name not in known]
 
 
-def newest_tree():
-    """The hash of the committed files, so that a rebased commit draws the sample that was tested."""
-    done = subprocess.run(["git", "rev-parse", "HEAD^{tree}"], cwd=ROOT, text=True, check=False,
-                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-    return done.stdout.strip()
-
-
 def choose_sample(table, count, seed):
     chosen = random.Random(seed).sample(table, min(count, len(table)))
     names = ",".join(mutant.name for mutant in chosen)
@@ -323,7 +317,7 @@ def main():
         print(f"0 passed, {max(1, len(missing))} failed")
         return 1
     if options.sample:
-        seed = newest_tree() if options.seed is None else options.seed
+        seed = committed_tree() if options.seed is None else options.seed
         chosen = choose_sample(chosen, options.sample, seed)
     os.nice(10)
     workers = max(1, min(options.workers, WORKERS_MAX, len(chosen)))

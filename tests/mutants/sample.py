@@ -155,7 +155,7 @@ def choose(population, options):
                 if any(fnmatch.fnmatch(mutant.name, pattern) for pattern in options.only)]
     if options.survey:
         return population
-    seed = run.newest_tree() if options.seed is None else options.seed
+    seed = run.committed_tree() if options.seed is None else options.seed
     count = min(options.count, len(population))
     print(f"{count} of {len(population)} mutants, by seed '{seed}'", flush=True)
     return random.Random(seed).sample(population, count)

@@ -95,6 +95,7 @@ class Node:
     def __init__(self, port):
         self.port = port
         self.succeeded = set()  # the paths that have returned 200
+        self.headers = {}  # of the latest reply
         self.index = 0  # X-Quorum-Index of the latest reply
 
     def ask(self, status, target, body=None, headers=None, method=None):
@@ -109,6 +110,7 @@ class Node:
         allowed = status if isinstance(status, tuple) else (status,)
         assert reply.status in allowed, f"{method} {target}: {reply.status} {content[:300]}"
         validate_reply(path, reply.status, reply.headers, content)
+        self.headers = reply.headers
         self.index = int(reply.headers.get("X-Quorum-Index", 0))
         if status == 200:
             self.succeeded.add(path)

@@ -172,6 +172,64 @@ def test_a_cluster_replies_as_described(new_cluster, shards):
     leader.ask(503, "/readyz", headers=JSON)
 
 
+def try_examples(node, name, following, leader):
+    """The key b belongs to the shard of these nodes."""
+    ok, value = b'{"ok":true}', b'{"ok":true,"value":"world"}'
+    status = node.ask(200, "/status").decode()
+    leads, state = ("true", "Leader") if node is leader else ("false", "Follower")
+    assert f'{{"nodeId":"{name}","isLeader":{leads},"leader":"node-1"' in status
+    assert f'"state":"{state}","peers":[' in status
+    for key in ("hello", "foo", "b"):
+        assert node.ask(200, "/put", {"key": key, "value": "world"}).rstrip() == ok
+        assert following.ask(200, f"/get?key={key}").rstrip() == value
+        assert node.ask(200, f"/get?key={key}&local=true").rstrip() == value
+        assert node.ask(200, f"/delete?key={key}").rstrip() == ok
+        assert following.ask(404, f"/get?key={key}").rstrip() == b'{"ok":false,"error":"key not found"}'
+        assert node.ask(200, f"/delete?key={key}").rstrip() == ok
+    reply = node.ask(404 if node is leader else 307, "/get?key=b&redirect=true").decode()
+    if node is not leader:
+        assert reply.startswith('{"ok":false,"error":"not leader","leader":"node-1"')
+        assert '"redirect":"http://' in reply
+        assert re.match(rf"http://.*:{leader.port}/get\?key=b", node.headers["Location"])
+    assert node.ask(200, "/health").rstrip() == ok
+    assert b'],"details":[{"id":"node-' in node.ask(200, "/cluster/members")
+
+
+def try_bad_requests(node):
+    for request, body, status, error in (
+        ("GET /nothing", None, 404, "not found"),
+        ("GET /put", None, 405, "use POST"),
+        ("GET /delete?key=k", None, 405, "use POST"),
+        ("POST /get?key=k", {}, 405, "use GET"),
+        ("POST /put", b'{"key":', 400, "invalid JSON.*"),
+        ("POST /put", {"value": "v"}, 400, "missing key"),
+        ("GET /get", None, 400, "missing key"),
+        ("POST /delete", None, 400, "missing key"),
+        ("GET /get?key=a&key=b", None, 400, "repeated key.*"),
+        ("POST /cluster/add", {"nodeId": 4, "raftAddr": "localhost:9004"}, 400, "invalid JSON.*"),
+        ("POST /cluster/add", {"nodeId": "node-4"}, 400, "nodeId and raftAddr required"),
+        ("POST /cluster/remove", {"nodeId": "node-4"}, 404, "NOMEMBER .*"),
+        ("POST /cluster/remove", {}, 400, "nodeId required"),
+    ):
+        method, target = request.split()
+        reply = node.ask(status, target, body, method=method).decode().rstrip()
+        start = '{"ok":false,"error":"' + error.removesuffix(".*")
+        assert reply.startswith(start) if error.endswith(".*") else reply == start + '"}', (request, reply)
+    node.ask(405, "/put", method="GET")
+    assert node.headers["Allow"] == "POST"
+    # H17: a page of another site, which a browser announces.
+    node.ask(403, "/put", {"key": "forged", "value": "v"}, {"Origin": "http://example.org"})
+    node.ask(404, "/get?key=forged")
+
+
+def test_every_node_gives_the_documented_replies(new_cluster):
+    cluster = new_cluster((3, 1, 1), first_leads=True)
+    nodes = [Node(member.http) for member in cluster.shards[0]]
+    for number, node in enumerate(nodes, 1):
+        try_examples(node, f"node-{number}", nodes[number % 3], nodes[0])
+        try_bad_requests(node)
+
+
 def test_refusals_are_as_described(new_cluster):
     cluster = new_cluster()
     node = Node(cluster.nodes[-1].http)

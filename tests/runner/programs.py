@@ -7,6 +7,7 @@ directory. $FIRST_SEED derives from the commit, unless SEED is set.
 
 import os
 import re
+import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import Enum, IntEnum
@@ -15,7 +16,6 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 OLDER_RELEASES = {"0.1.0": "8cfcecd", "0.2.0": "85071259", "0.3.0": "01113e35"}
-LAST_RELEASE = "b946359b"
 # The unit tests of these directories start no thread and wait for no clock.
 PURE = ("base", "raft", "kv", "wire", "script", "search", "command", "replica", "client", "linear")
 
@@ -51,9 +51,10 @@ def _computed(name: str, command: str, tier: Tier = Tier.TEST, needs: str = "", 
 
 def _scripts() -> Iterator[Program]:
     """The slowest come first, so that no worker ends long after the others."""
+    [last_release] = re.findall(r"LAST_RELEASE := (\w+)", (ROOT / "tests/tests.mk").read_text())
     for name, command in {
         "compose": "PROGRAMS=$BUILD tests/compose/run.sh",
-        "upgrade/0.4.0": f"RELEASES={LAST_RELEASE} tests/upgrade/run.sh $BUILD",
+        "upgrade/0.4.0": f"RELEASES={last_release} tests/upgrade/run.sh $BUILD",
         "metrics": "OLDER_RELEASES=no tests/metrics/run.sh $BUILD build/prometheus",
         "docs/examples": "tests/docs/examples.py $BUILD",
         "redis/1-shard": "COUNT=14000 redis-tests/run.sh $BUILD",
@@ -88,12 +89,15 @@ def _scripts() -> Iterator[Program]:
         yield Program(name, command)
 
 
-def _integration() -> Iterator[Program]:
-    quick = ("every node answers", "http: the documented", "MULTI, EXEC", "O1 C7", "O6 backup and restore",
-             "M9 --join")
-    rows = re.findall(r'\{"(.+)",\s+test_\w+,\s+\d+,\s+([A-Z |]+)\}',
+def integration_tests() -> list[tuple[str, str]]:
+    """The name and the flags of each row in the table of tests/integration/main.c."""
+    return re.findall(r'\{"(.+)",\s+test_\w+,\s+\d+,\s+([A-Z |]+)\}',
                       (ROOT / "tests/integration/main.c").read_text())
-    for name, flags in rows:
+
+
+def _integration() -> Iterator[Program]:
+    quick = ("every node answers", "MULTI, EXEC", "O1 C7", "O6 backup and restore", "M9 --join")
+    for name, flags in integration_tests():
         for shards in (1, 3) if "SHARDS" in flags else (1,):
             yield Program(f"integration/{name}" + " [3-shards]" * (shards == 3),
                           f'SHARDS={shards} $BUILD/integration $BUILD/quorum "{name}"',
@@ -115,14 +119,20 @@ def _unit_files() -> Iterator[tuple[str, Path]]:
 
 def unit_test(name: str) -> Program | None:
     """The program that runs only "SUITE" or "SUITE.TEST", if there is such a suite."""
-    definition = re.compile(rf"TEST\(\s*{re.escape(name.partition('.')[0])},")
+    definition = re.compile(rf"TEST(?:_LARGE)?\(\s*{re.escape(name.partition('.')[0])},")
     return next((_unit(name, directory, name, Tier.CHECK) for directory, path in _unit_files()
                  if definition.search(path.read_text())), None)
 
 
-def _units(prefix: str, tier: Tier, mode: str = "") -> Iterator[Program]:
-    for directory in dict(_unit_files()):
-        yield _unit(f"{prefix}/{directory}", directory, f"tests/unit/{directory}", tier, mode)
+def _units(prefix: str, tier: Tier, mode: str = "", size: str = "") -> Iterator[Program]:
+    """One program for each directory. size is "--small" or "--large", as in tests/lib/unit_main.c."""
+    files = (file for file in _unit_files() if size != "--large" or "UNIT_TEST_LARGE(" in file[1].read_text())
+    for directory in dict(files):
+        yield _unit(f"{prefix}/{directory}", directory, f"{size} tests/unit/{directory}".strip(), tier, mode)
+
+
+def _threaded_units(name: str, tier: Tier, command: str) -> Program:
+    return Program(name, command, tier, needs="threaded-units", mode="tsan", minutes=60)
 
 
 def _simulation(name: str, seeds: int, tier: Tier, mode: str = "sim", settings: str = "") -> Program:
@@ -201,15 +211,23 @@ def _long() -> Iterator[Program]:
 @cache
 def programs() -> dict[str, Program]:
     """Within a lane, the programs begin in this order."""
-    found = [*_scripts(), *_long(), *_integration(), *_units("unit-asan", Tier.TEST, "asan"), *_searches(),
+    found = [*_scripts(), *_long(), *_integration(), *_units("unit-asan", Tier.TEST, "asan", "--small"),
+             *_units("unit-asan-large", Tier.LONG, "asan", "--large"), *_searches(),
              *_units("unit", Tier.CHECK), *_sources(),
-             Program("unit-tsan", "tests/threaded.py $BUILD", needs="threaded-units", mode="tsan", minutes=60)]
+             _threaded_units("unit-tsan", Tier.TEST, "tests/threaded.py $BUILD --small"),
+             _threaded_units("unit-tsan-large", Tier.LONG, "tests/threaded.py $BUILD")]
     return {program.name: program for program in found}
 
 
 def is_among_first(name: str) -> bool:
     """Whether a program is slow enough to begin before the pytest functions."""
     return any(program.name == name for program in (*_scripts(), *_long()))
+
+
+def committed_tree() -> str:
+    """Names the committed files, so a rebase that changes no file keeps the seeds."""
+    return subprocess.run("git rev-parse 'HEAD^{tree}' 2>/dev/null || src/base/version.sh", shell=True,
+                          cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
 
 def cores() -> int:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from .programs import ROOT, Lane, Program, cores
+from .programs import ROOT, Lane, Program, committed_tree, cores
 
 LOGS = ROOT / "build/test-logs"
 COUNTS = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$", re.MULTILINE)
@@ -28,10 +28,7 @@ def _idle() -> list[str]:
 
 @cache
 def first_seed() -> int:
-    """The commit's tree decides, so a rebase that changes no file keeps the seeds."""
-    source = subprocess.run("git rev-parse 'HEAD^{tree}' 2>/dev/null || src/base/version.sh", shell=True,
-                            cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
-    return int(os.environ.get("SEED") or zlib.crc32(source) % 1_000_000_000 + 1)
+    return int(os.environ.get("SEED") or zlib.crc32(committed_tree().encode()) % 1_000_000_000 + 1)
 
 
 def _environment() -> dict[str, str]:

@@ -6,16 +6,20 @@ import os
 import socket
 import ssl
 import sys
+from pathlib import Path
 
 import redis
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lib.checks import Checks  # noqa: E402
+
 PORT = int(sys.argv[1])
-results = []
+checks = Checks()
+os.environ["SSL_CERT_FILE"] = "ca.crt"  # Otherwise each connection parses all of the system's authorities.
 
 
 def check(what, is_good):
-    results.append(bool(is_good))
-    print("  ok:" if is_good else "  FAILED:", what)
+    checks.count(is_good, what, what)
 
 
 def connect():
@@ -69,6 +73,4 @@ for one in silent:
     one.sendall(b"\x16\x03\x01")
 check("who begins a handshake and says no more holds up nobody", client.ping())
 
-passed = sum(results)
-print(f"{passed} passed, {len(results) - passed} failed")
-sys.exit(passed != len(results))
+sys.exit(checks.end())

@@ -49,11 +49,11 @@ restart_third "$build/quorum" "${files[@]}" $(own n3) --tls-replication required
 check 'a node that comes again' wait_until 30 serves n3
 restart_third "$build/quorum"
 check 'not one without TLS' wait_until 20 grep 'does not use TLS, which tls-replication requires' n1.log n2.log
-check 'which serves nobody' eval '! serves n3'
+check 'which serves nobody' serves_nobody n3
 restart_third "$build/quorum" --tls-ca-cert-file stranger.crt --tls-cert-file unknown.crt \
     --tls-key-file unknown.key --tls-replication required
 check 'nor one of another authority' wait_until 20 grep 'cannot be connected over TLS: ' n1.log n2.log
-check 'which serves nobody either' eval '! serves n3'
+check 'which serves nobody either' serves_nobody n3
 restart_third "$build/quorum" "${files[@]}" --tls-cert-file somebody.crt --tls-key-file somebody.key \
     --tls-replication required
 check 'nor one with the certificate of somebody else' wait_until 20 grep "has a certificate for 'somebody somebody'" n1.log n2.log

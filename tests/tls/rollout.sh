@@ -22,6 +22,7 @@ restart_third() { # program, flags
     : >n3.log
     start_node n3 "$@"
 }
+serves_nobody() { prints OK ask "$1" CONFIG SET request-timeout 1000 && ! serves "$1"; }
 forget_logs() { for node in n1 n2 n3; do : >"$node.log"; done; }
 linked() { # how many links have been made with it since, with what
     [ "$(cat n[123].log | grep -c "connected to node .*, with $2")" -ge "$1" ]

@@ -38,11 +38,11 @@ check 'a node that comes again' wait_until 30 serves n3
 restart_third "$build/quorum"
 check 'not one without the secret' wait_until 20 grep '(node n3) has no cluster-secret' n1.log n2.log
 check 'whose own log says what it lacks' wait_until 20 grep 'requires a cluster-secret, but this node has none' n3.log
-check 'which serves nobody' eval '! serves n3'
+check 'which serves nobody' serves_nobody n3
 restart_third "$build/quorum" --cluster-secret "$old"
 check 'nor one with another' wait_until 20 grep '(node n3) has a different cluster-secret' n1.log n2.log
 check 'whose own log says so, too' wait_until 20 grep '(node n[12]) has a different cluster-secret' n3.log
-check 'which serves nobody either' eval '! serves n3'
+check 'which serves nobody either' serves_nobody n3
 make_cluster n4
 unset 'peers[n4]'
 start_node n4 "$build/quorum" --join "localhost:${raft[n1]}"

@@ -17,7 +17,7 @@ written = [0] * len(sys.argv[1:])
 def write(number, port):
     client = redis.Redis(port=port, socket_timeout=20)
     key = f"counter {number}"
-    while not is_over.is_set():
+    while not is_over.wait(0.003):
         try:
             client.incr(key)
             written[number] += 1

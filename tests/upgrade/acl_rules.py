@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """acl_rules.py -- random ACL rules give the same users in two versions.
 
 A user's description is part of the replicated state, so it must be equal byte for byte. So must the

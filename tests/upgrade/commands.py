@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """commands.py -- every command of the released version, to a cluster of that and the present one.
 
 Random commands go to the cluster and to a lone node of the released version, whichever version
@@ -18,12 +18,14 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[2] / "redis-tests/side_by_side"))
+sys.path.append(str(pathlib.Path(__file__).parents[1]))
 import answers  # noqa: E402
 import compare  # noqa: E402
 import generate  # noqa: E402
 import payloads  # noqa: E402
 import resp  # noqa: E402
 import side_by_side  # noqa: E402
+from lib.checks import Checks  # noqa: E402
 
 Command = list[bytes]
 EPISODE_STEPS = 500
@@ -92,7 +94,7 @@ class Test:
         self.options = options
         self.nodes = [options.released] + options.present
         self.redis_port = redis_port
-        self.counts = [0, 0]
+        self.checks = Checks()
         self.asked: set[bytes] = set()
         released, redis = (set(map(bytes.upper, compare.leaves(resp.parse(
             answers.ask(port, [b"COMMAND", b"LIST"]))))) for port in (options.lone, redis_port))
@@ -103,8 +105,7 @@ class Test:
 
     def check(self, what: str, problem: str | None) -> None:
         """Counts a check."""
-        self.counts[problem is not None] += 1
-        print("  ok: " + what if problem is None else f"  FAILED: {what}\n{problem}", flush=True)
+        self.checks.count(problem is None, f"{what}\n{problem}", what)
 
     def make_lead(self, port: int) -> str | None:
         """Hands leadership on until it is there."""
@@ -184,8 +185,7 @@ def main() -> int:
     with side_by_side.reference_server() as reference:
         test = Test(options, reference)
         test.run()
-    print("%d passed, %d failed" % tuple(test.counts))
-    return 1 if test.counts[1] else 0
+    return test.checks.end()
 
 
 if __name__ == "__main__":

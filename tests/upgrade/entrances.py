@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """entrances.py -- who is let into a node, by every way in that the released version has: AUTH and
 HELLO with the password, HTTP with Basic and Bearer; from this machine, and as a stranger.
 
@@ -16,7 +16,9 @@ import pathlib
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[2] / "redis-tests/side_by_side"))
+sys.path.append(str(pathlib.Path(__file__).parents[1]))
 import resp  # noqa: E402
+from lib.checks import Checks  # noqa: E402
 
 LOOPBACK = "127.0.0.1"
 IN = "in"
@@ -70,15 +72,10 @@ def ask_http(host: str, port: int, authorization: str | None) -> str:
 class Entrances:
     def __init__(self, options: argparse.Namespace):
         self.options = options
-        self.passed = 0
-        self.failed = 0
+        self.checks = Checks()
 
     def expect(self, expected: str, found: str, way: str) -> None:
-        if found == expected:
-            self.passed += 1
-        else:
-            self.failed += 1
-            print(f"  FAILED: {way}: expected {expected}, found {found}")
+        self.checks.count(found == expected, f"{way}: expected {expected}, found {found}")
 
     def expected(self, host: str, password: str | None, refused: tuple[str, str]) -> str:
         """refused: what a client without the password is told, and a stranger."""
@@ -116,8 +113,7 @@ def main() -> int:
         for wrong in options.wrong:
             # By two ways each: a node looks at fifty wrong ones of an address before it slows down.
             entrances.check(host, wrong, 1)
-    print(f"{entrances.passed} passed, {entrances.failed} failed")
-    return 1 if entrances.failed else 0
+    return entrances.checks.end()
 
 
 sys.exit(main())

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """features.py -- uses what feature level 3 added to the replicated state, and finds it again.
 
 Scripts, functions, users, CLIENT SESSION, transactions, cluster options and expiring hash fields.

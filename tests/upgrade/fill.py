@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """fill.py -- writes values of all types and sizes to a node, and knows how much was acknowledged.
 
 Random commands (redis-tests/side_by_side), large containers and values, streams with groups and

@@ -24,7 +24,7 @@ write() { # name
 }
 
 has_format() { # file, query, version
-    prints "$3" python3 -c 'import sqlite3, sys
+    prints "$3" /usr/bin/python3 -c 'import sqlite3, sys
 print(*sqlite3.connect(f"file:{sys.argv[1]}?mode=ro", uri=True).execute(sys.argv[2]).fetchone())' "$1" "$2"
 }
 
