@@ -7,6 +7,7 @@
 #include "cli/ctl_commands.h"
 #include "cli/import/import_files.h"
 #include "cli/import/import_live.h"
+#include "cli/import/import_replay.h"
 
 static enum ctl_exit look_for_keys(struct import_target *target, bool *has_keys)
 {
@@ -131,7 +132,8 @@ static enum ctl_exit follow_server(const struct ctl_options *options, struct imp
 static enum ctl_exit run(const struct ctl_options *options)
 {
     struct import_report report = {.keys = 0};
-    struct import_target target = {.node = &options->target, .report = &report};
+    struct import_target target = {
+        .node = &options->target, .report = &report, .replay = import_replay};
     target.ignores_memory = ctl_options_has(options, CTL_OPTION_IGNORE_MEMORY);
     if (options->json_version != NULL &&
         !version_parse_redis(slice_of_string(options->json_version), &target.json_version)) {

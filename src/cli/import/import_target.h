@@ -40,10 +40,12 @@ struct import_target {
     const struct ctl_target *node;
     struct import_report *report;
     const struct import_other *other; /* NULL: none */
-    struct import_shards *shards;     /* NULL unless this stands for a sharded cluster */
-    struct import_shard *shard;       /* NULL unless this stands for one shard of such a cluster */
-    bool skips_libraries;             /* and the search indexes, of an RDB file */
-    bool has_only;                    /* one database alone is wanted */
+    /* import_replay, for JSON commands below feature level 6. It depends on this module. */
+    enum ctl_exit (*replay)(struct import_target *shard);
+    struct import_shards *shards; /* NULL unless this stands for a sharded cluster */
+    struct import_shard *shard;   /* NULL unless this stands for one shard of such a cluster */
+    bool skips_libraries;         /* and the search indexes, of an RDB file */
+    bool has_only;                /* one database alone is wanted */
     uint64_t only;
     struct import_limits limits;
     bool ignores_memory;           /* the import goes on although the data may not fit */

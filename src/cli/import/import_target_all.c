@@ -1,6 +1,5 @@
 /* import_target_all.c -- what an import does to all shards of its target: see import_target.h. */
 #include "base/level.h"
-#include "cli/import/import_replay.h"
 #include "cli/import/import_shards.h"
 
 uint32_t import_target_count(const struct import_target *target)
@@ -74,7 +73,7 @@ enum ctl_exit import_target_flush(struct import_target *target)
     enum ctl_exit answer = import_target_keep_paused(target);
     const bool can_replay = target->limits.has_info && target->limits.level >= LEVEL_EXACT_JSON;
     if (answer == CTL_OK && !can_replay && target->is_once && target->report->has_seen_json) {
-        answer = on_each(target, import_replay);
+        answer = on_each(target, target->replay);
     }
     if (answer != CTL_OK) {
         return answer;

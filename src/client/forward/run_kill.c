@@ -3,9 +3,10 @@
  * A kill is stored in the script's item, because later tries may cut the queue differently. The
  * item also counts as escaped, so that no later try sends the script to a shard.
  */
-#include "client/forward/forward_internal.h"
+#include "client/forward/run_kill.h"
 
 #include "base/hash.h"
+#include "client/forward/forward_internal.h"
 #include "client/scripting/resting.h"
 
 enum { KILLABLE_MS = 50 };
