@@ -242,6 +242,25 @@ def test_a_kill_ends_only_the_waiting_script_of_a_transaction(new_cluster, kind,
     assert client("DBSIZE") == length - 4 + len(keys)
 
 
+@pytest.mark.one_topology(3, "one shard has no rounds")
+@pytest.mark.parametrize("kind, other_kind", [("SCRIPT", "FUNCTION"), ("FUNCTION", "SCRIPT")])
+def test_the_waiting_script_decides_which_kill_works(new_cluster, kind, other_kind):
+    cluster = new_cluster(1, PATIENT)
+    node, keys = cluster.running(), [cluster.key_in(0, "a"), cluster.key_in(1, "a")]
+    client, killer = node.client(), node.client()
+    client.ask("MSET", *(word for i in range(20000) for word in (f"k{i}", f"k{i + 1}")))
+    walk = "for _ = 1, ARGV[2] do end local key = ARGV[1] while key do key = redis.call('GETDEL', key) end return 1"
+    client.ask("FUNCTION", "LOAD", f"#!lua name=w\nredis.register_function('walk', function(KEYS, ARGV) {walk} end)")
+    calls = {"SCRIPT": ["EVAL", walk, 2, *keys], "FUNCTION": ["FCALL", "walk", 2, *keys]}
+    send(client, [["MULTI"], [*calls[other_kind], keys[0], 10000000], [*calls[kind], "k0", 0], ["EXEC"]])
+    eventually("the first script is over", lambda: rounds_of(node) > 3)
+    for _ in range(5):
+        assert killer(other_kind, "KILL") != b"OK"
+    assert eventually("it can be killed", lambda: "NOTBUSY" not in str(reply := killer(kind, "KILL")) and reply) == b"OK"
+    first, second = [client.read() for _ in range(4)][-1]
+    assert first == 1 and "killed" in second
+
+
 @pytest.mark.parametrize("ending", ["discard", "conflict", "exec"])
 def test_script_load_in_a_transaction_loads_only_if_it_runs(cluster, client, ending):
     text = f"return '{ending}'"

@@ -35,9 +35,11 @@ static void run_one(struct run *run, struct queue_position at, const struct comm
         script_calls_listen(executor, &context);
         trace_begin(executor, &run->trace, run_traces_arguments(run));
     }
+    const enum lend_kill kill = run_kill_begin_command(run, at, was_lacking);
     resting_begin(executor, NULL, false, NULL);
     executor->resting->run = &context;
-    if (lend_run(run->scratch, &context, run_kill_begin_command(run, at, was_lacking))) {
+    executor->resting->waiting = run->waiting.command;
+    if (lend_run(run->scratch, &context, kill)) {
         run_kill_note(run, at);
     } else if (!was_lacking && lend_next(run->scratch) != LEND_PASS &&
                command_runs_script(command)) {

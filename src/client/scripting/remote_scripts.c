@@ -75,7 +75,7 @@ static void put_report(struct executor *executor, struct buf *out)
     bytes_put_varint(out, own.running_ms);
     bytes_put_varint(out, own.is_leader);
     bytes_put_varint(out, own.is_unkillable);
-    if (own.kind == RESTING_FUNCTION && has_long_command(executor)) {
+    if (has_long_command(executor) && resting_runs_function(resting)) {
         struct slice words[CALL_WORDS_MAX];
         uint32_t count = (uint32_t)min_u64(resting->run->arguments_count, CALL_WORDS_MAX);
         for (uint32_t i = 0; i < count; i++) {
@@ -247,7 +247,7 @@ bool remote_scripts_answer_stats(struct session *session, const struct command *
     struct command_context running = {.arguments_count = 0};
     struct command_arguments call = {.count = 0};
     const struct remote_script *other = remote_scripts_choose(executor, RESTING_FUNCTION);
-    if (replica_is_paused(executor->replica) && resting_kind(resting) == RESTING_FUNCTION) {
+    if (replica_is_paused(executor->replica) && resting_runs_function(resting)) {
         context.running = resting->run;
         context.running_ms = executor_now_ms(executor) - resting->begun_ms;
     } else if (other != NULL && forward_is_on(session) && !session->transaction->is_open) {

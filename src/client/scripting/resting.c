@@ -20,6 +20,7 @@ void resting_begin(struct executor *executor, struct session *client, bool is_he
     replica_note_client(executor->replica, client);
     resting->session = is_heard ? client : NULL;
     resting->waiter = waiter;
+    resting->waiting = NULL;
     resting->is_given_up = false;
     if (client != NULL) {
         session_reference(client);
@@ -153,12 +154,22 @@ bool resting_allows(const struct session *session, const struct command *command
            (may_look && command->id != COMMAND_DEBUG);
 }
 
-enum resting_kind resting_kind(const struct resting *resting)
+static enum resting_kind kind_of(const struct command *command)
 {
-    const struct command *command = resting->run->command;
     return command->id == COMMAND_FCALL || command->id == COMMAND_FCALL_RO ? RESTING_FUNCTION
            : command_runs_script(command)                                  ? RESTING_SCRIPT
                                                                            : RESTING_COMMAND;
+}
+
+bool resting_runs_function(const struct resting *resting)
+{
+    return kind_of(resting->run->command) == RESTING_FUNCTION;
+}
+
+enum resting_kind resting_kind(const struct resting *resting)
+{
+    const enum resting_kind kind = kind_of(resting->run->command);
+    return kind == RESTING_COMMAND || resting->waiting == NULL ? kind : kind_of(resting->waiting);
 }
 
 const char *resting_refusal(enum resting_kind kind)

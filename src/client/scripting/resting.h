@@ -45,6 +45,7 @@ struct resting {
     uint64_t runs;          /* commands that have begun so */
     uint64_t killed_run;    /* the last whose script was killed */
     const struct command_context *run; /* the command that runs, or the one in EXEC */
+    const struct command *waiting;     /* NULL, or the later script that a kill would end instead */
     /* The session's output for the network while the script is at rest, and meanwhile, when it goes
      * on, what is left of that. */
     struct buf earlier;
@@ -78,7 +79,10 @@ bool resting_is_busy(const struct executor *executor);
  * is refused. */
 bool resting_allows(const struct session *session, const struct command *command);
 
-/* What is at rest. Other nodes get these numbers. */
+/* Whether the paused command is FCALL or FCALL_RO. */
+bool resting_runs_function(const struct resting *resting);
+
+/* What is at rest, as far as a kill is concerned. Other nodes get these numbers. */
 enum resting_kind { RESTING_NONE, RESTING_COMMAND, RESTING_SCRIPT, RESTING_FUNCTION };
 enum resting_kind resting_kind(const struct resting *resting);
 /* The BUSY error for it. */
