@@ -144,7 +144,12 @@ void peer_link_fail(struct peer_link *link, const char *reason)
         owe_unreachable(link);
     }
     disconnect(link);
+    const bool was_hint = link->is_hinted && link->is_told_next && link->address[0] != '\0';
     take_turns(link);
+    if (was_hint) { /* during a back-off, the next hint would take the listed address's turn */
+        peer_link_dial_after(link, 0);
+        return;
+    }
     peer_link_dial_after(link, peer_link_jitter(link, link->backoff_ms));
     link->backoff_ms =
         link->backoff_ms > net->backoff_ms_max / 2 ? net->backoff_ms_max : link->backoff_ms * 2;

@@ -139,6 +139,29 @@ UNIT_TEST(peer_changes, a_hint_during_a_dial_is_dialled_next)
     lab_close(lab);
 }
 
+/* Gives two addresses in turn at which nobody listens, as a server does with unnamed peers. */
+static bool hint_until_connected(struct lab *in, void *last_us)
+{
+    (void)in;
+    if (loop_monotonic_us() >= *(uint64_t *)last_us + 20000) {
+        const bool is_first = strcmp(peer_net_find(one->net, 2)->told_address, "127.0.0.1:1") != 0;
+        peer_net_hint(one->net, 2, is_first ? "127.0.0.1:1" : "127.0.0.1:2");
+        *(uint64_t *)last_us = loop_monotonic_us();
+    }
+    return one->recorder.connected_count > 0;
+}
+
+UNIT_TEST(peer_changes, changing_hints_do_not_displace_the_listed_address)
+{
+    uint64_t last_us = 0;
+    begin(2);
+    one->net->backoff_ms_min = one->net->backoff_ms_max = 400;
+    lab_introduce_one(one, 2, two->address);
+    (void)hint_until_connected(lab, &last_us);
+    CU_ASSERT(lab_run_until(lab, hint_until_connected, &last_us));
+    lab_close(lab);
+}
+
 UNIT_TEST(peer_changes, a_hint_does_not_replace_the_address_that_a_node_announces)
 {
     begin(3);
