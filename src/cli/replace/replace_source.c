@@ -24,8 +24,47 @@ static enum result read_rows(void *db, saved_on_row *on_row, void *row_context)
     return state_db_load(db, on_row, row_context);
 }
 
-static enum ctl_exit add_saved(struct replace_source *source, struct state_db *db,
-                               const struct shard_state *state)
+/* Empty if there is no such row. The caller frees it. */
+static struct buf read_library_row(struct state_db *db, struct slice key)
+{
+    const struct state_row wanted = {.slot = STATE_ROW_LIBRARY_SLOT, .key = key};
+    struct buf value = {0};
+    if (state_db_find_row(db, &wanted, &value) != RESULT_OK) {
+        buf_clear(&value);
+    }
+    return value;
+}
+
+/* NULL: it has none. */
+static struct shard_catalog *read_catalog(struct state_db *db)
+{
+    struct buf value = read_library_row(db, SHARD_CATALOG_ROW);
+    struct shard_catalog *catalog =
+        buf_size(&value) == 0 ? NULL : shard_catalog_decode(buf_slice(&value));
+    buf_deinit(&value);
+    return catalog;
+}
+
+static enum replace_origin find_origin(struct state_db *db, const struct shard_state *state,
+                                       const struct replace *replace)
+{
+    struct shard_catalog *catalog = read_catalog(db);
+    struct buf value = read_library_row(db, SHARD_GENERATIONS_ROW);
+    struct shard_generations generations;
+    const bool has_rows = state->standing == SHARD_MEMBER && catalog != NULL &&
+                          buf_size(&value) > 0 &&
+                          shard_generations_decode(buf_slice(&value), &generations);
+    const enum replace_origin origin =
+        has_rows ? replace_find_origin(replace, state->number, &generations, catalog)
+                 : REPLACE_ORIGIN_OWN;
+    buf_deinit(&value);
+    shard_catalog_destroy(catalog);
+    return origin;
+}
+
+static enum ctl_exit add_saved(struct replace_source *source, const char *given,
+                               struct state_db *db, const struct shard_state *state,
+                               const struct replace *replace)
 {
     struct reshard_settings settings;
     if (!reshard_read_settings(db->meta.replica_state, &settings) ||
@@ -33,6 +72,15 @@ static enum ctl_exit add_saved(struct replace_source *source, struct state_db *d
         return shard_complain("the saved data has an unknown format; use the quorumctl of the "
                               "version that wrote it");
     }
+    const enum replace_origin origin = find_origin(db, state, replace);
+    if (origin == REPLACE_ORIGIN_COPY) {
+        return shard_complain(
+            "%s has data from a copy of this cluster: a shard was admitted, recovered or replaced "
+            "there, but not here; nothing was changed. Use this cluster's own archive or backup, "
+            "or data from before the disks were copied",
+            given);
+    }
+    source->predates_admission |= origin == REPLACE_ORIGIN_BEFORE_ADMISSION;
     struct saved_shard *saved = &source->saved[source->count];
     *saved = (struct saved_shard){.read = read_rows,
                                   .context = db,
@@ -54,11 +102,7 @@ static enum ctl_exit add_saved(struct replace_source *source, struct state_db *d
 static bool is_of_twin(struct state_db *db, const struct shard_state *state,
                        const struct replace *replace)
 {
-    const struct state_row wanted = {.slot = STATE_ROW_LIBRARY_SLOT, .key = SHARD_CATALOG_ROW};
-    struct buf value = {0};
-    struct shard_catalog *catalog = state_db_find_row(db, &wanted, &value) == RESULT_OK
-                                        ? shard_catalog_decode(buf_slice(&value))
-                                        : NULL;
+    struct shard_catalog *catalog = read_catalog(db);
     /* Just after a restore, a shard knows only its own ID, which is that of its Raft group. */
     const bool knows_first = catalog != NULL && !shard_id_is_zero(&catalog->shards[SHARD_FIRST].id);
     const uint32_t number = knows_first ? SHARD_FIRST : state->number;
@@ -67,7 +111,6 @@ static bool is_of_twin(struct state_db *db, const struct shard_state *state,
            knows_first ? catalog->shards[SHARD_FIRST].id.bytes : db->meta.configuration.cluster_id,
            sizeof(id.bytes));
     shard_catalog_destroy(catalog);
-    buf_deinit(&value);
     for (uint32_t i = 0; i < LIMIT_SHARDS && state->standing != SHARD_ALONE; i++) {
         const struct shard_id *own = replace->survivors[i] == NULL
                                          ? NULL
@@ -190,7 +233,8 @@ static enum ctl_exit add_parts(struct replace_source *source, const char *given,
 {
     enum ctl_exit answer = is_of_cluster(source->parts, replace) ? CTL_OK : refuse_foreign(given);
     for (uint32_t i = 0; answer == CTL_OK && i < source->parts->count; i++) {
-        answer = add_saved(source, &source->parts->dbs[i], &source->parts->states[i]);
+        answer =
+            add_saved(source, given, &source->parts->dbs[i], &source->parts->states[i], replace);
     }
     return answer;
 }
@@ -254,7 +298,9 @@ static enum ctl_exit use_log(struct replace_source *source, const struct archive
          is_of_twin(&source->archived, &state, replace))) {
         return refuse_foreign(archive->location);
     }
-    answer = answer == CTL_OK ? add_saved(source, &source->archived, &state) : answer;
+    answer = answer == CTL_OK
+                 ? add_saved(source, archive->location, &source->archived, &state, replace)
+                 : answer;
     source->times_ms[0] = shard->until.is_time ? shard->time_ms : source->times_ms[0];
     source->earlier_ms = shard->earlier_ms;
     return answer;
@@ -317,6 +363,12 @@ enum ctl_exit replace_source_open(struct replace_source *source, const struct ct
                                      ? use_archive(source, options, replace)
                                      : use_backup(source, options->backup, replace);
     replace->saved_count = source->count;
+    if (answer == CTL_OK && source->predates_admission) {
+        (void)shard_complain("warning: a shard of this cluster was admitted, and %s does not know "
+                             "of that. If this cluster is a copy of another, check that the data "
+                             "is from before the copy was made. Later data is the original's",
+                             options->backup);
+    }
     return answer;
 }
 

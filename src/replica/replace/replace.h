@@ -5,6 +5,7 @@
  * After any failure, a new struct replace continues where the cluster is.
  *
  *     replace_survey.c   asks the leaders, and checks that the shard may be replaced
+ *     replace_origin.c   tells the cluster's own saved data from that of a copy
  *     replace_plan.c     works out the slots, their data, and the transactions in doubt
  *     replace_run.c      the steps
  *     replace_load.c     those of them that carry the data
@@ -109,6 +110,20 @@ struct shard_id replace_lost_group(const struct replace *replace);
 uint64_t replace_maxmemory(const struct replace *replace);
 /* The slots that the shard will own, given the saved shards so far. */
 void replace_find_slots(const struct replace *replace, struct slot_set *out);
+
+/* By rising gravity. */
+enum replace_origin {
+    REPLACE_ORIGIN_OWN, /* nothing shows otherwise */
+    /* It predates the admission of a survivor. If this cluster is a copy, so does all later data of
+     * the original, because no shard records when it was admitted. */
+    REPLACE_ORIGIN_BEFORE_ADMISSION,
+    REPLACE_ORIGIN_COPY, /* it knows a generation that this cluster never had */
+};
+
+/* After replace_survey: judges the rows of the saved shard with that number. */
+enum replace_origin replace_find_origin(const struct replace *replace, uint32_t number,
+                                        const struct shard_generations *generations,
+                                        const struct shard_catalog *catalog);
 
 /* Reads all saved data once. */
 MUST_CHECK bool replace_plan(struct replace *replace);
