@@ -4,6 +4,7 @@ import re
 import shutil
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -285,6 +286,88 @@ def test_replacing_a_shard_warns_of_two_histories(build, in_directory):
                              "--from", archive.location, "-p", survivor.port, "--dry-run")
     common = re.search(r"two copies of the cluster.*--until (\S+)", output)[1]
     assert archive.export("--until", common).count(shared) == 3
+
+
+@pytest.mark.one_topology(3, "only shards are admitted and replaced")
+def test_an_admitted_clone_neither_changes_the_archive_nor_replaces_a_shard(build, in_directory, tmp_path):
+    archive = in_directory
+    with Cluster(build, 2) as cluster, Cluster(build, 0) as clone, Archive(build, tmp_path) as copy:
+        archiver = archive.follow(cluster)
+        archive.catch_up(cluster)
+        archive.run("backup", tmp_path / "shared", "-p", cluster.running().port)
+        archiver.stop()
+        shutil.copytree(archive.location, copy.location)
+        [first] = clone.prepare()
+        [second] = clone.prepare(1, f"--shard-of=127.0.0.1:{first.raft}", joins=False)
+        for node, cloned in zip(cluster.nodes, (first, second)):
+            node.stop()
+            shutil.copytree(node.data, cloned.data)
+        for node in (first, second):
+            node.start()
+        for node in (first, second):
+            eventually("the clone is rejected", lambda: "new addresses" in node.text("GET", "a"))
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda node: copy.run("shard", "admit", "-y", "-p", node.port), (first, second)))
+        eventually("the clone serves", lambda: first.ask("MSET", "a", "the clone's", "b", "the clone's"))
+        active = copy.follow(clone, "-p", first.port)
+        copy.wait_for(b"the clone's", 2)
+        copy.run("backup", tmp_path / "cloned", "-p", first.port)
+
+        # One archiver starts before the original has continued its archive, and the others after that.
+        early = archive.follow(clone, "-p", first.port)
+        early.wait_for_log("on standby")
+        early.process.send_signal(signal.SIGSTOP)
+        cluster.start(cluster.nodes)
+        archiver = archive.follow(cluster, "--every", "1s")
+        archive.catch_up(cluster)
+        archiver.wait_for_set()
+        archiver.stop()
+
+        def contents():
+            return {name: archive.read(name) for name in archive.names() if "/forks/" not in name}
+
+        def assert_refused(refused):
+            assert refused.wait() == 1 and "its log differs" in refused.log()
+            assert contents() == before
+        before = contents()
+        assert_refused(archive.follow(clone, "-p", first.port))
+        early.process.send_signal(signal.SIGCONT)
+        assert_refused(early)
+        active.kill()
+        archive.write("quorum-archive", None)
+        del before["quorum-archive"]
+        assert_refused(archive.follow(clone, "-p", first.port, "--keep", 1, "--every", "1s"))
+
+        def lose(owner, survivor, lost):
+            lost.kill()
+            [new] = owner.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False)
+            new.start()
+            eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
+            return lambda source, *words, status=0: archive.run(
+                "shard", "replace", 1, "--with", f"127.0.0.1:{new.port}", "-p", survivor.port,
+                "--from", source, *words, status=status)
+        in_original, in_clone = lose(cluster, *cluster.nodes), lose(clone, first, second)
+        for source in (copy.location, tmp_path / "cloned"):
+            assert "from a copy of this cluster" in in_original(source, "--yes", status=1)
+            assert "warning" not in in_clone(source, "--dry-run")
+        assert "warning" not in in_original(tmp_path / "shared", "--dry-run")
+        for source in (archive.location, tmp_path / "shared"):
+            assert "before the copy was made" in in_clone(source, "--dry-run")
+
+
+@IN_S3
+def test_a_changed_id_object_has_a_remedy(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    archiver, node = archive.follow(cluster), cluster.running()
+    archiver.wait_for_set()
+    changed = archive.directory / "changed"
+    changed.write_bytes(archive.read("quorum-archive")[:-8] + bytes([1] * 8))
+    changed.replace(f"{archive.location}/quorum-archive")
+    archiver.wait_for_log("archive_lag_ms grows until you run quorumctl backup --forget")
+    archive.run("backup", "--forget", "-p", node.port)
+    archive.catch_up(cluster)
+    wait_until_idle(cluster)
+    assert node.info("persistence")["archives"] == "1"
 
 
 @pytest.mark.one_topology(1, "the copy of a shard serves nothing")

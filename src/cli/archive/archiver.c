@@ -36,6 +36,7 @@ struct watch {
     struct shard_id retired;     /* the one before */
     struct archive_group asked;  /* of the node on the command line, at the start */
     bool is_standby;
+    bool is_unchecked; /* the location's history could not be checked at the start */
     struct archiver_probe probe;
     double led_ms; /* when a leader answered last, or when the program started */
     double connected_ms;
@@ -333,6 +334,13 @@ static void check_cluster(struct watch *watch)
     if (leader->context != NULL && !shard_id_equals(&leader->group, &watch->cluster)) {
         follow_new_cluster(watch);
     }
+    if (leader->context != NULL && watch->is_unchecked) {
+        watch->is_unchecked = false;
+        if (!has_session(watch) &&
+            archiver_check_history(archiver, &watch->archive) == MATCH_DIFFERENT) {
+            return;
+        }
+    }
     const bool holds_back = watch->is_standby ? begun_ms < watch->connected_ms + STANDBY_DELAY_MS
                                               : archiver_outage_ms(archiver) >= OUTAGE_MS &&
                                                     begun_ms < watch->reported_ms + OUTAGE_MS;
@@ -371,6 +379,11 @@ static enum ctl_exit open_archive(struct watch *watch)
     struct archiver *archiver = watch->archiver;
     struct archive *archive = &watch->archive;
     struct complaint complaint = {0, 0};
+    const enum follower_match match = archiver_check_history(archiver, archive);
+    if (match == MATCH_DIFFERENT) {
+        return CTL_NO;
+    }
+    watch->is_unchecked = match == MATCH_FAILED;
     while (!archive_settle_id(archive, &archiver->archive_id) && !is_signalled()) {
         if (archive->outcome != STORE_UNAVAILABLE) {
             return archive_complain(archive);

@@ -282,8 +282,8 @@ static enum follower_match try_source(struct follower *follower, struct archiver
     }
     if (match == MATCH_DIFFERENT && !follower->has_matched) {
         char error[sizeof(follower->problem) + 64];
-        (void)snprintf(error, sizeof(error), "cannot archive shard %u from %.200s:%d: %s",
-                       follower->number, link->target.host, link->target.port, FOLLOWER_DIFFERS);
+        (void)snprintf(error, sizeof(error), FOLLOWER_REFUSAL, follower->number, link->target.host,
+                       link->target.port);
         (void)archiver_refuse(follower->archiver, CTL_NO, error);
     }
     return match;

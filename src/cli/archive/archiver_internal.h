@@ -9,7 +9,8 @@
  *     archiver_points.c     publishes points and sets, and has a second thread for retention
  *     archiver_presence.c   checks that the archive still has what its newest point needs
  *
- * Without the lease, it checks that the holder writes the same location (archiver_standby.c).
+ * Before it changes the location, it checks that this has the cluster's history. Without the lease,
+ * it checks that the holder writes the same location. Both are in archiver_standby.c.
  *
  * A session starts from what the archive holds, so it can end at any moment. No thread buffers a
  * backlog: after a failed upload, it asks a node again.
@@ -65,6 +66,7 @@ struct follower {
     struct archiver_link other;
     struct archiver_link *source; /* one of the two, whose log continues the track; or NULL */
     struct archive *handle;       /* NULL: it holds none now */
+    bool keeps_handle;            /* it is not one of the session's */
     uint64_t nodes_hash;
     int timeout_ms;
     bool has_matched;     /* some node's log has continued the track */
@@ -207,6 +209,7 @@ void follower_release_handle(struct follower *follower);
 #define FOLLOWER_DIFFERS                                                                           \
     "its log differs from the archived log, so the cluster was rolled back, or is a "              \
     "copy; " ARCHIVE_MOVE_ADVICE
+#define FOLLOWER_REFUSAL "cannot archive shard %u from %.200s:%d: " FOLLOWER_DIFFERS
 
 enum follower_match {
     MATCH_SAME,
@@ -233,6 +236,11 @@ enum follower_shipment {
 enum follower_shipment follower_ship(struct follower *follower);
 
 /* ---- archiver_standby.c ---- */
+
+/* Without a session: compares the end of each shard's archived log with its leader's log. Returns
+ * MATCH_SAME if all can be continued. After MATCH_DIFFERENT, it has left a note in forks and has
+ * refused the location. Any other result leaves the question open. */
+enum follower_match archiver_check_history(struct archiver *archiver, struct archive *archive);
 
 /* Zeroed memory is a probe that is due. */
 struct archiver_probe {

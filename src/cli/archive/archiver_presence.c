@@ -29,9 +29,11 @@ static bool check_id(struct archiver *archiver, struct archive *archive)
                       archive->location);
     }
     if (id != own) {
-        archiver_warn("%s has become another archive, which the archiver continues. Run quorumctl "
-                      "backup --forget, or the nodes report a lag for the former one",
-                      archive->location);
+        archiver_warn(
+            "something has changed the ID of %s, and the archiver continues under the new "
+            "one. The nodes still wait for the former ID, so archive_lag_ms grows until "
+            "you run quorumctl backup --forget",
+            archive->location);
         archiver_lock(archiver);
         archiver->archive_id = id;
         archiver_unlock(archiver);

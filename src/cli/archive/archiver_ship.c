@@ -51,7 +51,7 @@ bool follower_take_handle(struct follower *follower)
 void follower_release_handle(struct follower *follower)
 {
     struct archiver *archiver = follower->archiver;
-    if (follower->handle != NULL) {
+    if (follower->handle != NULL && !follower->keeps_handle) {
         archiver_lock(archiver);
         archiver->session.is_taken[follower->handle - archiver->session.handles] = false;
         follower->handle = NULL;

@@ -1,13 +1,17 @@
-/* archiver_standby.c -- finds out whether the active archiver writes this location, or another.
+/* archiver_standby.c -- finds out whose location this is: whether it has this cluster's history,
+ * and whether the active archiver writes it or another.
  *
  * The lease belongs to the archive's ID, which a copy of the archive has too. Paths and URLs prove
  * nothing, because machines may reach one location under different names. So a standby asks for a
  * mark. If the leader then counts that as archived while this location lacks it, the location is a
- * copy, and gets an ID of its own.
+ * copy, and gets an ID of its own, unless another cluster has continued it.
  */
 #include "cli/archive/archiver_internal.h"
 
+#include <stdio.h>
+
 #include "base/hash.h"
+#include "cli/archive/archive_log.h"
 #include "cli/ctl_info.h"
 
 enum {
@@ -16,6 +20,80 @@ enum {
     DOUBTFUL_PAUSE_MS = 10 * 1000,
     REPEAT_MS = 3600 * 1000, /* something may have kept a copy current so far */
 };
+
+/* ---- The history ---- */
+
+static bool open_leader(const struct archiver *archiver, uint32_t number,
+                        struct archiver_link *link)
+{
+    struct ctl_target targets[ARCHIVER_TARGETS_MAX];
+    const int count = archiver_targets(archiver, number, targets);
+    for (int i = 0; i < count; i++) {
+        if (link_open(link, &targets[i], NULL) && link->leads &&
+            (link->standing == CTL_STANDING_MEMBER
+                 ? link->shard == number
+                 : link->standing == CTL_STANDING_ALONE && number == SHARD_FIRST)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum follower_match check_shard(struct archiver *archiver, struct archive *archive,
+                                       uint32_t number, struct archiver_link *leader)
+{
+    struct track track = {.group = {number, leader->group}};
+    struct archive_log_end end;
+    if (!archive_log_find_end(archive, &track.group, UINT64_MAX, &end)) {
+        return archive_is_damaged(archive) ? MATCH_SAME : MATCH_FAILED; /* A session repairs it. */
+    }
+    track.durable = end.span.last;
+    struct follower follower = {.archiver = archiver,
+                                .track = &track,
+                                .checksum = end.span.last_checksum,
+                                .handle = archive,
+                                .keeps_handle = true,
+                                .timeout_ms = LINK_ANSWER_MS};
+    const enum follower_match match =
+        track.durable == 0 ? MATCH_SAME : follower_compare(&follower, leader);
+    if (match == MATCH_DIFFERENT || match == MATCH_BEHIND) {
+        follower_note_fork(&follower, leader);
+    }
+    /* A session continues after a gap. */
+    return follower.has_proved_fork ? MATCH_DIFFERENT : match == MATCH_LACKING ? MATCH_SAME : match;
+}
+
+enum follower_match archiver_check_history(struct archiver *archiver, struct archive *archive)
+{
+    struct archiver_link leader = {.context = NULL};
+    enum follower_match result = MATCH_SAME;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        const struct ctl_shard *shard = ctl_shards_find(&archiver->view, i);
+        /* Shards that are down must not delay the others. */
+        const bool is_led = shard != NULL && shard->is_online && open_leader(archiver, i, &leader);
+        if (i == SHARD_FIRST && !is_led) {
+            result = MATCH_FAILED;
+            break;
+        }
+        archive->cluster = i == SHARD_FIRST ? leader.group : archive->cluster;
+        const enum follower_match match = is_led ? check_shard(archiver, archive, i, &leader)
+                                          : shard == NULL ? MATCH_SAME
+                                                          : MATCH_FAILED;
+        if (match == MATCH_DIFFERENT) {
+            char error[2 * CTL_ERROR_BYTES];
+            (void)snprintf(error, sizeof(error), FOLLOWER_REFUSAL, i, leader.target.host,
+                           leader.target.port);
+            if (!archiver_refuse(archiver, CTL_NO, error)) {
+                archiver_warn("%s", error);
+            }
+        }
+        result = result == MATCH_SAME || match == MATCH_DIFFERENT ? match : result;
+    }
+    link_close(&leader);
+    return result;
+}
+
+/* ---- The active archiver ---- */
 
 /* UINT64_MAX: the leader does not answer. */
 static uint64_t read_lag_ms(struct archiver_link *leader)
@@ -75,10 +153,24 @@ void archiver_probe_location(struct archiver *archiver, struct archive *archive,
         probe->due_ms = now_ms + MARK_MS;
         freeReplyObject(reply);
     } else if (is_done && last.key != probe->last_index) {
-        archiver_relieve(&probe->complaint, "the other archiver writes this location");
+        /* The writer may also be the archiver of the cluster that this one was copied from. */
+        if (archiver_check_history(archiver, archive) != MATCH_DIFFERENT) {
+            archiver_relieve(&probe->complaint, "the other archiver writes this location");
+        }
         *probe = (struct archiver_probe){.due_ms = now_ms + REPEAT_MS};
     } else if (is_done && (double)lag_ms + MARK_MS / 4.0 < now_ms - probe->marked_ms) {
-        is_done = take_own_id(archiver, archive, last.hash);
+        const enum follower_match match = archiver_check_history(archiver, archive);
+        if (match == MATCH_SAME) {
+            is_done = take_own_id(archiver, archive, last.hash);
+        } else if (match == MATCH_DIFFERENT) {
+            probe->due_ms = now_ms + REPEAT_MS;
+        } else {
+            archiver_complain(
+                &probe->complaint, DOUBTFUL_PAUSE_MS,
+                "the other archiver does not write %s, but not all shards can confirm "
+                "that it has their log. If this cluster is a copy, " ARCHIVE_MOVE_ADVICE,
+                archive->location);
+        }
         probe->marked_ms = 0;
     } else if (is_done && now_ms > probe->marked_ms + DOUBT_MS) {
         archiver_complain(&probe->complaint, 0,
