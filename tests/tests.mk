@@ -1,7 +1,7 @@
 # tests.mk -- everything about tests, searches, benchmarks and checks; the root Makefile includes it.
 
-.PHONY: check test test-long test-list tested-programs threaded-units unit integration-programs \
-        test-integration test-redis test-redis-suite test-programs side-by-side test-console test-compose \
+.PHONY: check test test-long test-list tested-programs threaded-units threaded-units-whole unit \
+        integration-programs test-integration test-redis test-redis-suite test-programs side-by-side test-console test-compose \
         test-cgroup test-upgrade contract-list test-arm64 sim sim-storage mutants chaos fuzz fuzz-targets \
         fuzz-replay coverage bench bench-all bench-quick bench-growth bench-snapshots tidy check-format \
         bench-release mutants-sample lint format
@@ -93,16 +93,20 @@ $(BUILD)/unit-%: $$(call objects,$$(call sources,tests/unit/$$*) $$(wildcard tes
 	$(call link,$(LDLIBS) $(LDLIBS_$*) -lcunit)
 # Most unit tests take longer to compile than to run. test_listed.c also tests the compiler's flags.
 $(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter %/test_listed.o,$@),,-O0 -fno-lto)
-# These layers start no threads, and the suites for ThreadSanitizer spend little time in them.
-$(foreach layer,script command replica client net,$(BUILD)/src/$(layer)/%.o): \
-    CFLAGS += $(if $(filter tsan,$(MODE)),-O0)
+# The suites for ThreadSanitizer spend their time in base and storage. The rest takes longer to compile.
+$(BUILD)/src/%.o: CFLAGS += $(if $(filter tsan,$(MODE)),$(if $(filter $(BUILD)/src/base/% $(BUILD)/src/storage/%,$@),,-O0))
 # Run all unit tests
 unit: $(UNIT_DIRS:%=unit-%)
 unit-%: $(BUILD)/unit-%                  ## run the unit tests of src/DIR; TESTS="SUITE SUITE.NAME" selects some
 	$< $(TESTS)
 .PRECIOUS: $(BUILD)/unit-%
-threaded-units:
-	@$(MAKE) --no-print-directory $$(printf '$(BUILD)/unit-%s ' $$(tests/threaded.py))
+# The layers in THREADLESS start no thread, so only the long tier instruments them for ThreadSanitizer.
+THREADLESS := raft wire script search command replica client
+threaded-units threaded-units-whole:
+	@mkdir -p build/sim && flock build/sim/make.lock $(MAKE) -s MODE=sim $(THREADLESS:%=build/sim/lib%.a)
+	@rm -f $(BUILD)/unit-*
+	@$(MAKE) --no-print-directory $(if $(filter %-whole,$@),,BORROWED='$(THREADLESS)') \
+	    $$(printf '$(BUILD)/unit-%s ' $$(tests/threaded.py))
 
 COVERED := raft wire kv replica client
 coverage:                                ## report the line coverage of the pure layers by unit tests

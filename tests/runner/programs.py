@@ -132,7 +132,8 @@ def _units(prefix: str, tier: Tier, mode: str = "", size: str = "") -> Iterator[
 
 
 def _threaded_units(name: str, tier: Tier, command: str) -> Program:
-    return Program(name, command, tier, needs="threaded-units", mode="tsan", minutes=60)
+    return Program(name, command, tier, needs="threaded-units" + "-whole" * (tier is Tier.LONG), mode="tsan",
+                   minutes=60)
 
 
 def _simulation(name: str, seeds: int, tier: Tier, mode: str = "sim", settings: str = "") -> Program:
