@@ -83,6 +83,7 @@ static void *run(void *context)
             ASSERT(code == 0);
         }
         worker->is_idle = false;
+        worker->may_idle = false; /* from here on, worker_rouse asks for another turn */
         struct worker_job *first = jobs_take(&worker->pending);
         bool is_stopping = worker->is_stopping;
         worker_unlock(worker);
@@ -95,7 +96,7 @@ static void *run(void *context)
             may_idle = may_idle && worker->calls.on_idle(worker->calls.context);
         }
         worker_lock(worker);
-        worker->may_idle = may_idle;
+        worker->may_idle |= may_idle;
     }
 }
 
