@@ -177,9 +177,11 @@ bool sim_world_is_upgraded(struct sim_world *world)
         }
         for (uint32_t n = 0; n < lab->nodes_count && !world->sites[i].is_stopped; n++) {
             const struct replica *replica = lab->nodes[n].replica;
-            is_upgraded &=
-                lab_level(&lab->nodes[n]) == LEVEL_LATEST &&
-                (!is_listed || (replica != NULL && shard_identity_all_at_level_5(replica)));
+            /* A removed shard's nodes serve until they learn of the removal. */
+            const bool serves =
+                is_listed || (replica != NULL && shards_state(replica)->standing == SHARD_MEMBER);
+            is_upgraded &= lab_level(&lab->nodes[n]) == LEVEL_LATEST &&
+                           (!serves || (replica != NULL && shard_identity_all_at_level_5(replica)));
         }
     }
     return is_upgraded;
