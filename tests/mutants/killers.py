@@ -20,6 +20,8 @@ import signal
 import subprocess
 import time
 
+# make exports these for mutants-sample, but tests give them another meaning.
+OWN_SETTINGS = ("SEED", "COUNT")
 SLOWER = 6  # a mutant may take this many times as long as the code before it counts as endless
 SECONDS_MIN = 20
 SECONDS_MAX = 600.0  # as long as nobody has measured it
@@ -94,7 +96,8 @@ class Stage:
 
     def start(self, directory, command, environment):
         # stdbuf loads a library in front of the sanitizer's, which would end the program at once.
-        environment = {**os.environ, "ASAN_OPTIONS": "verify_asan_link_order=0", **environment}
+        inherited = {name: value for name, value in os.environ.items() if name not in OWN_SETTINGS}
+        environment = {**inherited, "ASAN_OPTIONS": "verify_asan_link_order=0", **environment}
         return subprocess.Popen(self.wrapper + ["stdbuf", "-o0"] + command, cwd=directory,
                                 env=environment, stdin=subprocess.DEVNULL,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
