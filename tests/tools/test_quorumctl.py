@@ -174,9 +174,9 @@ def test_top_prints_tables_where_a_window_is_not_wanted(build):
                 for more, kind in (([], "dumb"), ([], None), (["--json"], "xterm"),
                                    (["-n", "1"], "xterm"))]
         with open("/dev/full", "wb") as full:
-            done = subprocess.run([build / "quorumctl", "top", *address], stdout=full, check=False,
-                                  env=environment(), timeout=PATIENCE_SECONDS)
-        assert done.returncode == 0
+            for prefix in ([], ["stdbuf", "-oL"]):
+                subprocess.run([*prefix, build / "quorumctl", "top", *address], stdout=full, check=True,
+                               env=environment(ASAN_OPTIONS="verify_asan_link_order=0"), timeout=PATIENCE_SECONDS)
         for top in tops:
             assert "\033" not in top.read_until("leader")
             assert top.echoes()

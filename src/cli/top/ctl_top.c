@@ -329,7 +329,7 @@ static void print_looks(struct top *top)
         (void)top_screen_wait(rest_of(top, printed == 0));
         look_at_all(top);
         print_look(top, printed == 0);
-        if (fflush(stdout) != 0) {
+        if (fflush(stdout) != 0 || ferror(stdout)) {
             return; /* Nobody reads it any more. */
         }
     }
