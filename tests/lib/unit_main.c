@@ -7,11 +7,13 @@
  * when one failed or none ran. A test that hangs ends the program, which then names it.
  */
 #include <CUnit/Basic.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/time.h>
 #include <sys/times.h>
 #include <time.h>
 #include <unistd.h>
@@ -88,7 +90,9 @@ static void run_with_alarm(void)
     }
     (void)snprintf(hang_message, sizeof(hang_message), "unit: %s.%s did not end within %d s\n",
                    suite, name, TEST_SECONDS_MAX);
-    (void)alarm(TEST_SECONDS_MAX);
+    /* At idle priority, a test may wait for the CPU for any time, so only its own time counts. */
+    (void)setitimer(sched_getscheduler(0) == SCHED_IDLE ? ITIMER_PROF : ITIMER_REAL,
+                    &(struct itimerval){.it_value.tv_sec = TEST_SECONDS_MAX}, NULL);
     const double began = cpu_seconds();
     tests[test].function();
     const double seconds = cpu_seconds() - began;
@@ -171,6 +175,7 @@ int main(int argc, char **argv)
     }
     runner = getpid();
     (void)signal(SIGALRM, on_alarm);
+    (void)signal(SIGPROF, on_alarm);
     CU_basic_set_mode(getenv("UNIT_VERBOSE") == NULL ? CU_BRM_SILENT : CU_BRM_VERBOSE);
     (void)CU_basic_run_tests();
     CU_basic_show_failures(CU_get_failure_list());
