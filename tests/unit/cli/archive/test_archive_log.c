@@ -9,6 +9,7 @@
 #include "cli/archive/archive_point.h"
 #include "cli/archive/archive_retention.h"
 #include "cli/archive/archive_snapshot.h"
+#include "cli/archive/archiver_internal.h"
 #include "cli/store/store_cipher.h"
 #include "lib/unit.h"
 #include "storage/log/log_checksum.h"
@@ -198,6 +199,62 @@ UNIT_TEST(archive_log, an_older_set_stays_while_the_kept_one_lacks_its_log)
     CU_ASSERT(archive_keep_sets(&archive, one, &kept_from_ms));
     CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
     expect_stop(12, 20, ARCHIVE_LOG_END);
+    end();
+}
+
+UNIT_TEST(archive_log, nothing_expires_while_the_log_of_a_former_shard_cannot_be_read)
+{
+    const struct archive_keep one = {1, 1};
+    struct archive_object oldest;
+    int64_t kept_from_ms;
+    begin();
+    put_segment(0, 1, 20, 1);
+    put_set(1, 2);
+    put_set(2, 12);
+    const struct archive_tree former =
+        archive_tree_of(&archive, ARCHIVE_LOG, &(struct archive_group){3, {{8}}});
+    CU_ASSERT(archive_tree_put(&former, &(struct archive_object){5, 1, 0, 0}, SLICE_LITERAL("x")));
+    CU_ASSERT_FALSE(archive_keep_sets(&archive, one, &kept_from_ms));
+    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, former.folder));
+    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 1);
+    end();
+}
+
+/* Returns the point after which a repair continues, if the session before it has published one. */
+static uint64_t find_repair_start(uint64_t published)
+{
+    struct archiver *archiver = mem_alloc_zeroed(1, sizeof(*archiver));
+    struct archiver_session *session = &archiver->session;
+    pthread_condattr_t monotonic;
+    (void)pthread_condattr_init(&monotonic);
+    (void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    (void)pthread_cond_init(&archiver->changed, &monotonic);
+    (void)pthread_mutex_init(&archiver->lock, NULL);
+    archiver->source.location = fixture.directory;
+    session->is_repairing = true;
+    session->published.number = published;
+
+    const pthread_t publisher = archiver_start_thread(archiver_publish, archiver);
+    archiver_lock(archiver);
+    while (!session->is_loaded) {
+        (void)pthread_cond_wait(&archiver->changed, &archiver->lock);
+    }
+    archiver_unlock(archiver);
+    archiver_set_stopping(archiver, true);
+    (void)pthread_join(publisher, NULL);
+    archiver_set_stopping(archiver, false);
+    const uint64_t number = session->tracks.newest.number;
+    mem_free(archiver);
+    return number;
+}
+
+UNIT_TEST(archiver_points, a_repair_continues_after_a_lost_point_unless_the_archive_was_emptied)
+{
+    begin();
+    CU_ASSERT_EQUAL(find_repair_start(5), 0);
+    put_set(3, 2);
+    CU_ASSERT_EQUAL(find_repair_start(5), 5);
+    CU_ASSERT_EQUAL(find_repair_start(2), 3);
     end();
 }
 
