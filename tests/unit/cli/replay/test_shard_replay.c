@@ -2,7 +2,11 @@
 #include <dirent.h>
 #include <stdio.h>
 
+#include "base/mem.h"
 #include "base/state_meta_convert.h"
+#include "cli/archive/archive_log.h"
+#include "cli/archive/archive_shard.h"
+#include "cli/archive/archive_snapshot.h"
 #include "cli/data/ctl_reshard.h"
 #include "cli/replay/shard_replay.h"
 #include "lib/unit.h"
@@ -196,6 +200,67 @@ UNIT_TEST(shard_replay, reads_the_log_again_after_a_late_skip)
     CU_ASSERT_EQUAL(replay_into(0, last_index, true), RESULT_OK);
     struct ctl_parts *parts = open_parts(FIRST);
     CU_ASSERT(has(parts->dbs, "undone", "-"));
+    ctl_parts_close(parts);
+    end();
+}
+
+/* Archives the snapshot, and each entry but the lost one as a segment. */
+static void put_archive(const struct made_log *log, const struct archive_source *source,
+                        const struct archive_group *group, uint64_t lost_index)
+{
+    struct archive archive;
+    struct buf bytes = {0};
+    CU_ASSERT_FATAL(archive_open(&archive, source, NULL));
+    archive.cluster = group->id;
+
+    write_snapshot(log);
+    FILE *file = fopen(paths[SNAPSHOT], "re");
+    CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+    for (int byte; (byte = getc(file)) != EOF;) {
+        buf_append_byte(&bytes, (uint8_t)byte);
+    }
+    (void)fclose(file);
+    struct archive_tree tree = archive_tree_of(&archive, ARCHIVE_FILES, group);
+    struct archive_object object = {.key = 1, .detail = buf_size(&bytes)};
+    struct archive_snapshot snapshot = {.index = MADE_SNAPSHOT_INDEX, .set = 1};
+    CU_ASSERT(archive_tree_put(&tree, &object, buf_slice(&bytes)));
+    archive_snapshot_add_file(&snapshot, object.size, object.hash);
+    CU_ASSERT(archive_snapshot_put(&archive, group, &snapshot));
+    mem_free(snapshot.files);
+
+    tree = archive_tree_of(&archive, ARCHIVE_LOG, group);
+    for (const struct raft_entry *entry = log->entries; entry < log->entries + log->count;
+         entry++) {
+        const struct archive_span span = {.first = entry->index, .last = entry->index};
+        buf_truncate(&bytes, 0);
+        archive_segment_put_head(&archive, group, &span, &bytes);
+        entry_run_put(&bytes, entry);
+        bytes_put_u64(&bytes, span.last_checksum);
+        object = (struct archive_object){.key = span.last, .detail = span.first};
+        CU_ASSERT(entry->index == lost_index ||
+                  archive_tree_put(&tree, &object, buf_slice(&bytes)));
+    }
+    buf_deinit(&bytes);
+    archive_close(&archive);
+}
+
+UNIT_TEST(shard_replay, an_archived_state_needs_the_log_only_until_a_leader_has_applied_it)
+{
+    const struct archive_source source = {.location = fixture.directory};
+    struct archive_group group = {0, {{1}}};
+    begin(0);
+    const uint64_t first = made_log_command(&logs[0], "SET kept x");
+    const uint64_t cut = made_log_command(&logs[0], "SET undone x");
+    (void)made_log_mark(&logs[0], first);
+    (void)made_log_skip(&logs[0], cut);
+    (void)made_log_mark(&logs[0], cut);
+    const uint64_t lost = made_log_command(&logs[0], "DEL kept");
+    (void)made_log_mark(&logs[0], lost);
+    put_archive(&logs[0], &source, &group, lost);
+    struct archived_shard shard = {.relatives = {&group, 1, 1}, .until.index = cut};
+    CU_ASSERT_EQUAL_FATAL(archived_shard_fetch(&source, &shard, paths[FIRST]), CTL_OK);
+    struct ctl_parts *parts = open_parts(FIRST);
+    CU_ASSERT(has(parts->dbs, "kept", "x") && has(parts->dbs, "undone", "-"));
     ctl_parts_close(parts);
     end();
 }
