@@ -170,6 +170,21 @@ def test_a_shard_below_level_5_is_named(new_cluster, in_directory):
 
 
 @NEEDS_SHARDS
+def test_the_log_of_a_shard_without_a_leader_comes_from_a_follower(new_cluster, archive):
+    cluster = new_cluster(nodes=[1, 2, 1])
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    archiver.stop()
+    value, leader = write(cluster, shards=[1]), cluster.leader(1)
+    index = int(leader.info("raft")["raft_commit_index"])
+    wait_until("both nodes have applied the write", lambda: all(
+        int(node.info("raft")["raft_applied_index"]) >= index for node in cluster.shards[1]))
+    leader.kill()
+    archive.follow(cluster)
+    wait_until("the write is archived", lambda: any(value in archive.read(name) for name in archive.names("/log/")))
+
+
+@NEEDS_SHARDS
 def test_a_shard_that_is_down_leaves_a_gap(new_cluster, archive):
     cluster = new_cluster()
     archiver = archive.follow(cluster)
