@@ -163,6 +163,29 @@ UNIT_TEST(archive_log, a_listing_shows_missing_and_truncated_segments)
     end();
 }
 
+UNIT_TEST(archive_snapshot, a_truncated_file_damages_only_the_snapshots_that_have_it)
+{
+    struct archive_snapshot snapshot = {.index = 2, .set = 1};
+    struct archive_object whole = {.key = 1, .detail = 1};
+    struct archive_object truncated = {.key = 1, .detail = 2};
+    char name[ARCHIVE_NAME_BYTES];
+    char path[PATH_MAX];
+    begin();
+    tree = archive_tree_of(&archive, ARCHIVE_FILES, &group);
+    CU_ASSERT(archive_tree_put(&tree, &whole, SLICE_LITERAL("x")));
+    CU_ASSERT(archive_tree_put(&tree, &truncated, SLICE_LITERAL("yz")));
+    (void)snprintf(path, sizeof(path), "%.1000s/%s", fixture.directory,
+                   archive_tree_name(&tree, &truncated, name));
+    CU_ASSERT_EQUAL(truncate(path, 1), 0);
+    archive_snapshot_add_file(&snapshot, whole.size, whole.hash);
+    CU_ASSERT(archive_snapshot_check_listing(&archive, &group, &snapshot));
+    archive_snapshot_add_file(&snapshot, truncated.size, truncated.hash);
+    CU_ASSERT_FALSE(archive_snapshot_check_listing(&archive, &group, &snapshot));
+    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, name));
+    mem_free(snapshot.files);
+    end();
+}
+
 /* Adds a set whose point needs the two entries after its snapshot. */
 static void put_set(uint64_t set, uint64_t index)
 {
