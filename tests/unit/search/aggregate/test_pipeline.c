@@ -232,6 +232,8 @@ UNIT_TEST(pipeline, refuses_bad_steps)
     expect("* GROUPBY 0 REDUCE NOPE 0", "No such reducer: NOPE");
     expect("* GROUPBY 0 REDUCE SUM 0", "Bad arguments for SUM");
     expect("* GROUPBY 0 REDUCE QUANTILE 2 n 2", "Percentage must be");
+    expect("* GROUPBY 0 REDUCE QUANTILE 2 n half", "Bad arguments for QUANTILE");
+    expect("* GROUPBY 0 REDUCE QUANTILE 1 n", "Bad arguments for QUANTILE");
     expect("* GROUPBY 0 REDUCE RANDOM_SAMPLE 2 n 1001", "Bad arguments for RANDOM_SAMPLE");
     expect("* GROUPBY 0 REDUCE FIRST_VALUE 4 n BY n UP", "Unknown argument `UP`");
     expect("* REDUCE COUNT 0", "Unknown argument `REDUCE`");

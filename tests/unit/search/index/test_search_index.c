@@ -277,3 +277,12 @@ UNIT_TEST(search_index, a_query_that_runs_out_of_steps_or_memory_has_no_hits)
     }
     close_index();
 }
+
+UNIT_TEST(search_index, a_sort_that_lacks_memory_does_not_begin)
+{
+    struct hit items[] = {{.key = SLICE_LITERAL("b")}, {.key = SLICE_LITERAL("a")}};
+    struct hits hits = {.items = items, .count = 2};
+    work = (struct search_work){.bytes_max = 1};
+    CU_ASSERT_FALSE(hits_sort(&hits, HIT_ORDER_KEY, false, 2, &work));
+    CU_ASSERT(work.lacks_memory && work.steps == 0);
+}

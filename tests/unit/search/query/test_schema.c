@@ -102,6 +102,8 @@ UNIT_TEST(schema, errors_name_their_cause)
         {"i SCHEMA a TAG SEPARATOR ab", "Tag separator must be a single character. Got `ab`"},
         {"i SCHEMA a TEXT WEIGHT inf", "Bad arguments for WEIGHT..."},
         {"i SCHEMA a TAG INDEXMISSING NOINDEX", "...both `NOINDEX` and `INDEXMISSING`"},
+        {"i SCHEMA v VECTOR TREE 6 " VECTOR, "...similarity algorithm: Unknown argument `TREE`..."},
+        {"i SCHEMA v VECTOR FLAT 2 TYPE BIT", "...similarity TYPE: Unknown argument `BIT`..."},
         {"i SCHEMA v VECTOR FLAT 5 " VECTOR, "...got 5 but expected even number..."},
         {"i SCHEMA v VECTOR FLAT 4 TYPE FLOAT32 DIM 4", "...specifying DISTANCE_METRIC argument"},
         {"i SCHEMA v VECTOR FLAT 8 " VECTOR " M 4", "Bad arguments for algorithm FLAT: M"},

@@ -237,6 +237,24 @@ UNIT_TEST(vector_index, filters_and_ranges)
     model_destroy(model);
 }
 
+UNIT_TEST(vector_index, a_range_without_a_margin_finds_all_vectors_on_its_edge)
+{
+    enum { OTHERS = 1200, CORNERS = 1 << MODEL_DIMENSION };
+    struct vector_model *model = create_filled(VECTOR_L2, OTHERS, 1);
+    for (uint32_t corner = 0; corner < CORNERS; corner++) {
+        struct model_vector vector;
+        for (uint32_t i = 0; i < MODEL_DIMENSION; i++) {
+            vector.elements[i] = (corner >> i) % 2 == 0 ? -1 : 1;
+        }
+        model_put(model, OTHERS + corner, &vector, 1);
+    }
+    model_settle(model);
+    const struct model_query query = {.radius = MODEL_DIMENSION, .has_no_margin = true};
+    CU_ASSERT(avoids_scan(model, query));
+    CU_ASSERT(model_check(model, &query) == 1);
+    model_destroy(model);
+}
+
 UNIT_TEST(vector_index, documents_with_close_vectors_count_once)
 {
     struct vector_model *model = model_create(VECTOR_HNSW, VECTOR_FLOAT32, VECTOR_L2);

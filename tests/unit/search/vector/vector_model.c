@@ -76,9 +76,12 @@ bool model_find(const struct vector_model *model, const struct model_query *quer
 {
     struct buf bytes = {0};
     encode(model, &query->vector, &bytes);
-    const struct vector_query asked = {buf_slice(&bytes), query->count,
-                                       query->radius,     query->ef,
-                                       .epsilon = 0.01,   .is_exact = query->is_exact};
+    const struct vector_query asked = {buf_slice(&bytes),
+                                       query->count,
+                                       query->radius,
+                                       query->ef,
+                                       .epsilon = query->has_no_margin ? 0 : 0.01,
+                                       .is_exact = query->is_exact};
     struct vector_search search = {&asked, query->allowed, .precedes = is_higher, .work = work};
     for (uint32_t i = 0; query->allowed != NULL && i < query->allowed->words_count; i++) {
         search.allowed_count += (uint32_t)__builtin_popcountll(query->allowed->words[i]);

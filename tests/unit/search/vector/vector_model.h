@@ -26,6 +26,7 @@ struct model_query {
     double radius;
     uint32_t ef;
     bool is_exact;
+    bool has_no_margin; /* EPSILON is 0 instead of 0.01 */
     const struct doc_set *allowed;
 };
 
