@@ -5,6 +5,7 @@
 #include "kv/json/json_parse.h"
 #include "lib/unit.h"
 #include "lib/unit_text.h"
+#include "unit/command/command_lab.h"
 
 static const struct command_context unmetered;
 
@@ -72,6 +73,55 @@ UNIT_TEST(json_path, looks_for_an_operand_from_the_root_only_once)
     CU_ASSERT_FATAL(json_path_compile(&path, SLICE_LITERAL("$.l[?(@ > $..max)]"), LEVEL_LATEST));
     CU_ASSERT_STRING_EQUAL(search(&path, unit_text_take(&document)), "/1/3000 ");
     json_path_deinit(&path);
+}
+
+/* Level 5 compares numbers as doubles unless both are int64, and its log entries still do. */
+UNIT_TEST(json_path, compares_integers_with_doubles_by_the_rules_of_its_level)
+{
+    static const char *const rows[][4] = {
+        /* The path, the document, and the matches at level 5 and from level 6 on. */
+        {"$[?(@ > 1)]", "[1,1.5,2]", "/1 /2 ", "/1 /2 "},
+        {"$[?(@ == 0)]", "[-0.5,0.0,0.5,1e300]", "/1 ", "/1 "},
+        {"$[?(@ == 9007199254740993)]", "[9007199254740992.0,9007199254740992]", "/0 ", ""},
+        {"$[?(@ == 9007199254740992.0)]", "[9007199254740993]", "/0 ", ""},
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        for (int is_exact = 0; is_exact <= 1; is_exact++) {
+            struct json_path path;
+            CU_ASSERT_FATAL(json_path_compile(&path, slice_of_string(rows[i][0]),
+                                              is_exact ? LEVEL_EXACT_JSON : LEVEL_MODULE_TYPES));
+            CU_ASSERT_STRING_EQUAL(search(&path, rows[i][1]), rows[i][2 + is_exact]);
+            json_path_deinit(&path);
+        }
+    }
+}
+
+/* An early version of RedisJSON does not record a command that matches nothing. Others may. */
+UNIT_TEST(json_path, a_doubt_that_removes_all_matches_counts_unless_it_is_of_an_early_version)
+{
+    static const struct {
+        const char *filter;
+        const char *document;
+        uint32_t doubt;
+        bool is_refused;
+    } rows[] = {
+        {"@>9007199254740992.0", "[9007199254740993]", QUIRK_OLD_COMPARISONS, true},
+        {"@>0", "[1]", QUIRK_OLD_COMPARISONS, false},
+        {"@!=true", "[1]", QUIRK_EARLY_FILTERS, false},
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        (void)command_lab_open(LEVEL_EXACT_JSON);
+        (void)command_lab_run("JSON.SET d $ %s", rows[i].document);
+        struct buf out = {0};
+        buf_append_format(&out, "JSON.DEL d $[?(%s)]" JSON_PATH_REPLAY "0,%u", rows[i].filter,
+                          rows[i].doubt);
+        struct command_context context = command_lab_context(unit_text_take(&out));
+        context.reply = &(struct reply){.out = &out, .protocol = REPLY_RESP2};
+        context.command->handler(&context);
+        EXPECT_TEXT(unit_text_take(&out),
+                    rows[i].is_refused ? "-ERR the result depends on the source's..." : ":1\r\n");
+        command_lab_close();
+    }
 }
 
 UNIT_TEST(json_path, common_paths_are_static_and_allocate_nothing)

@@ -105,6 +105,24 @@ UNIT_TEST(json_layout, a_change_of_a_large_document_touches_few_blocks)
     buf_deinit(&name);
 }
 
+UNIT_TEST(json_layout, a_change_of_an_object_leaves_other_kinds_alone)
+{
+    struct container *document = sample_store(SLICE_LITERAL("[[1,2],\"text\",3]"));
+    const uint64_t digest = json_digest(document);
+    struct json_rebuilt empty = {0};
+    json_pack_end(&empty.object, json_pack_begin(&empty.object, JSON_KIND_OBJECT));
+    /* The last position does not exist. */
+    for (uint32_t position = 0; position <= 3; position++) {
+        const struct json_location location = {&position, 1};
+        json_add_member(document, location, SLICE_LITERAL("name"), buf_slice(&empty.object));
+        json_remove_member(document, location, 0);
+        json_rewrite_object(document, location, &empty);
+        CU_ASSERT_EQUAL(json_digest(document), digest);
+    }
+    container_free(document);
+    buf_deinit(&empty.object);
+}
+
 static void check_blocks_are_filled(const struct container *document)
 {
     CU_ASSERT(container_count(document) <= 3 + container_text_bytes(document) / 768);
