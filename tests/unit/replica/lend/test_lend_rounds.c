@@ -51,6 +51,15 @@ UNIT_TEST(replica_lend_rounds, the_ends_of_a_long_list_need_no_round)
     lend_lab_close();
 }
 
+UNIT_TEST(replica_lend_rounds, commands_that_ignore_a_large_value_need_no_round)
+{
+    open_filled(300);
+    expect_rounds("aH bZ", "EXISTS aH bZ ; TTL bZ ; PTTL bZ", 0);
+    expect_rounds("aH bZ", "DEL aH bZ", 0);
+    expect_rounds("aZ bH", "UNLINK aZ bH", 0);
+    lend_lab_close();
+}
+
 UNIT_TEST(replica_lend_rounds, independent_calls_share_one_round)
 {
     open_filled(300);
