@@ -4,7 +4,8 @@
 
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "lib/unit.h"
+#include "lib/unit_text.h"
+#include "search/terms/highlight.h"
 #include "unit/search/terms/term_fixture.h"
 
 static struct term_fixture fixture;
@@ -182,5 +183,25 @@ UNIT_TEST(matcher, expands_completely_within_its_budget)
     }
     fixture.work = (struct search_work){0};
     CU_ASSERT(run("word* all", SCORER_TFIDF) && scores[0] == 11 && scores[FIXTURE_DOCS - 1] == 11);
+    term_fixture_close(&fixture);
+}
+
+UNIT_TEST(matcher, clauses_without_words_highlight_nothing)
+{
+    static const char *const texts[] = {"fox @n:[0 0]", "fox @p:[0 0 1 km]", "fox | ismissing(@t)",
+                                        "fox @g:{red}", "fox -red"};
+    term_fixture_open(&fixture, "SCHEMA t TEXT INDEXMISSING n NUMERIC p GEO g TAG");
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        const struct query_options options = {.text = slice_of_string(texts[i]), .dialect = 2};
+        struct query query;
+        struct buf out = {0};
+        CU_ASSERT_FATAL(query_parse(fixture.schema, &options, &query, &fixture.error));
+        struct highlight highlight = {highlight_defaults(), fixture.schema, &query,
+                                      &fixture.schema->fields[0], &fixture.work};
+        highlight.options.marks = true;
+        CU_ASSERT(highlight_text(&highlight, SLICE_LITERAL("red fox 0"), &out));
+        EXPECT_TEXT(unit_text_take(&out), "red <b>fox</b> 0");
+        query_deinit(&query);
+    }
     term_fixture_close(&fixture);
 }
