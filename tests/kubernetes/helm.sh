@@ -230,6 +230,7 @@ echo '== shard 0 is down'
 docker kill "$tag-quorum-0-"{0,1,2} >/dev/null
 sed -i '/ quorum-0-/d' "$directory/names" && kill -HUP "$resolver"
 check 'the hook refuses, and names the way around it' hook_refuses shards=2 'repeat it with --no-hooks'
+sleep 8 # The client goes on, so the restores below meet writes of shard 1 that are in no point.
 
 echo '== everything is lost, and three shards are restored from S3'
 check 'all pods and volumes are deleted' destroy_release

@@ -12,8 +12,9 @@ if [ ! -f "$1" ]; then
     [ "$(date +%s)" -ge $((STARTED + 10)) ] || sleep 10
     { docker-entrypoint.sh restore "$@" --until="@$STARTED" 2>&1 && touch /tmp/done; } | tee /tmp/output
     [ ! -e /tmp/done ] || exit 0
-    # The second message comes from a repeated Job that had already restored the newest point.
-    grep -Eq 'the archive ends|already has data' /tmp/output || exit 1
+    # The second message means that some shards were lost before the others; the restore warns of that.
+    # The third comes from a repeated Job that had already restored the newest point.
+    grep -Eq 'the archive ends|lacks later writes|already has data' /tmp/output || exit 1
     echo 'Restoring the newest point.'
 fi
 exec docker-entrypoint.sh restore "$@"
