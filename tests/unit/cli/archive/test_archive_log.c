@@ -186,6 +186,39 @@ UNIT_TEST(archive_snapshot, a_truncated_file_damages_only_the_snapshots_that_hav
     end();
 }
 
+static void put_set_object(uint64_t set, bool is_readable)
+{
+    const struct archive_tree sets = archive_tree_of(&archive, ARCHIVE_SETS, NULL);
+    struct archive_object object = {.key = set};
+    char name[ARCHIVE_NAME_BYTES];
+    char path[PATH_MAX];
+    CU_ASSERT(archive_tree_put(&sets, &object, SLICE_LITERAL("xy")));
+    (void)snprintf(path, sizeof(path), "%.1000s/%s", fixture.directory,
+                   archive_tree_name(&sets, &object, name));
+    CU_ASSERT(is_readable || truncate(path, 1) == 0);
+}
+
+UNIT_TEST(archive_id, a_lost_id_is_replaced_only_if_one_of_the_three_newest_sets_is_readable)
+{
+    uint64_t id;
+    begin();
+    archive.cluster = (struct shard_id){{1}};
+    put_set_object(1, true);
+    put_set_object(3, false);
+    put_set_object(4, false);
+    put_set_object(5, false);
+    CU_ASSERT_FALSE(archive_settle_id(&archive, &id));
+    end();
+
+    begin();
+    archive.cluster = (struct shard_id){{1}};
+    put_set_object(3, true);
+    put_set_object(4, false);
+    put_set_object(5, false);
+    CU_ASSERT(archive_settle_id(&archive, &id) && archive.has_replaced_id);
+    end();
+}
+
 /* Adds a set whose point needs the two entries after its snapshot. */
 static void put_set(uint64_t set, uint64_t index)
 {
