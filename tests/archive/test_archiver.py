@@ -185,6 +185,22 @@ def test_the_log_of_a_shard_without_a_leader_comes_from_a_follower(new_cluster, 
 
 
 @NEEDS_SHARDS
+def test_no_connection_to_a_former_leader_stays_open(new_cluster, archive):
+    """While shard 0 is down, the archiver tries the node that -p names before the leader."""
+    cluster = new_cluster(nodes=[1, 2, 1])
+    former = cluster.leader(1)
+    [successor] = [node for node in cluster.shards[1] if node is not former]
+    archive.follow(cluster, "-p", former.port).wait_for_set()
+    cluster.leader(0).kill()
+    eventually("the other node leads",
+               lambda: cluster.control("transfer", successor.name, "-p", former.port).returncode == 0)
+
+    def has_archiver(node):
+        return int(node.info("clients")["connected_clients"]) > 1
+    wait_until("the archiver uses only the new leader", lambda: has_archiver(successor) and not has_archiver(former))
+
+
+@NEEDS_SHARDS
 def test_a_shard_that_is_down_leaves_a_gap(new_cluster, archive):
     cluster = new_cluster()
     archiver = archive.follow(cluster)
