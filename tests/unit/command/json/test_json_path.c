@@ -124,6 +124,29 @@ UNIT_TEST(json_path, a_doubt_that_removes_all_matches_counts_unless_it_is_of_an_
     }
 }
 
+/* ARRINSERT and ARRPOP leave the elements before their index in place. ARRTRIM removes them. */
+UNIT_TEST(json_path, a_replay_is_refused_if_it_may_move_a_nested_array_that_matches)
+{
+    static const char *const rows[][3] = {
+        {"ARRINSERT", "1 0", "*..."},
+        {"ARRINSERT", "0 0", "-ERR the path matches nested arrays..."},
+        {"ARRPOP", "1", "*..."},
+        {"ARRTRIM", "1 1", "-ERR the path matches nested arrays..."},
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        (void)command_lab_open(LEVEL_EXACT_JSON);
+        (void)command_lab_run("JSON.SET d $ [[[1,2],3]]");
+        struct buf out = {0};
+        buf_append_format(&out, "JSON.%s d $..*" JSON_PATH_REPLAY "%d,0 %s", rows[i][0],
+                          QUIRK_NO_NESTED_ARRAYS, rows[i][1]);
+        struct command_context context = command_lab_context(unit_text_take(&out));
+        context.reply = &(struct reply){.out = &out, .protocol = REPLY_RESP2};
+        context.command->handler(&context);
+        EXPECT_TEXT(unit_text_take(&out), rows[i][2]);
+        command_lab_close();
+    }
+}
+
 UNIT_TEST(json_path, common_paths_are_static_and_allocate_nothing)
 {
     static const char *const texts[] = {"$", ".", "$.a.b", "$.a[3]", "a['b'][-1].c.d.e.f"};

@@ -168,6 +168,7 @@ UNIT_TEST(query, tags_and_ranges)
         {"@hidden:{x}", "nothing", NULL},
         {"@n:[-inf (1e+3]|@n:[(.5 +INF]", "or([-inf 1000>,<0.5 inf])", NULL},
         {"@n:[5]", "[5 5]", NULL},
+        {"@n:[1 2] -inf", "and([1 2],not(inf))", NULL},
         {"@n:[$lo -$k]", NULL, "<1.5 -3]"},
         {"@n==1 @n != 2 @n>-inf @n>=$k @n<5 @n<=6", NULL,
          "and([1 1],not([2 2]),<-inf inf],[3 inf],[-inf 5>,[-inf 6])"},
