@@ -1,7 +1,7 @@
 /* fiber.c -- see fiber.h.
  *
  * A context is entered once by setcontext, then left and entered by _longjmp, which takes no system
- * call. Sanitizers are told of each switch.
+ * call. The code reports each switch to the sanitizers.
  */
 #undef _FORTIFY_SOURCE /* its longjmp refuses to go to another stack */
 #include "base/fiber.h"

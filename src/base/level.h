@@ -140,6 +140,8 @@ enum {
     LEVEL_LASTING_DENIALS = 6,
     /* The catalog records which shards an operator has drained. */
     LEVEL_DRAINED_SHARDS = 6,
+    /* A shard remembers the former generations of the others. */
+    LEVEL_FORMER_GENERATIONS = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

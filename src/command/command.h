@@ -225,6 +225,11 @@ uint32_t command_count(void);
 /* Whether a command that goes through the log runs a script or a function. */
 bool command_runs_script(const struct command *command);
 
+static inline bool command_id_calls_function(enum command_id id)
+{
+    return id == COMMAND_FCALL || id == COMMAND_FCALL_RO;
+}
+
 /* The level (base/level.h) from which on all nodes know a command that goes through the log. */
 uint32_t command_level(const struct command *command);
 

@@ -145,9 +145,14 @@ static bool find_log_end(struct archive *archive, const struct archive_group *gr
         }
         had_snapshot = true;
     }
-    if (cursor.has_failed || !archive_log_find_end(archive, group, UINT64_MAX, &end) ||
-        !archive_log_find_time(archive, group, end.span.last, &time)) {
+    if (cursor.has_failed) {
         return false;
+    }
+    if (!archive_log_find_end(archive, group, UINT64_MAX, &end) ||
+        !archive_log_find_time(archive, group, end.span.last, &time)) {
+        /* No archiver repairs the log of a former shard, so its damage must not end retention. */
+        *out = had_snapshot ? UINT64_MAX : 0;
+        return archive_is_damaged(archive);
     }
     const bool has_left = time.mark != 0 ? time.mark < point->number : had_snapshot;
     *out = has_left ? end.span.last + 1 : 0;

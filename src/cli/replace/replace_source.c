@@ -24,42 +24,72 @@ static enum result read_rows(void *db, saved_on_row *on_row, void *row_context)
     return state_db_load(db, on_row, row_context);
 }
 
-/* Empty if there is no such row. The caller frees it. */
-static struct buf read_library_row(struct state_db *db, struct slice key)
+static enum ctl_exit refuse_foreign(const char *given)
+{
+    return shard_complain("%s has the data of another cluster; nothing was changed", given);
+}
+
+/* The value stays empty if there is no such row. */
+static bool read_library_row(struct state_db *db, struct slice key, struct buf *value)
 {
     const struct state_row wanted = {.slot = STATE_ROW_LIBRARY_SLOT, .key = key};
-    struct buf value = {0};
-    if (state_db_find_row(db, &wanted, &value) != RESULT_OK) {
-        buf_clear(&value);
+    const enum result result = state_db_find_row(db, &wanted, value);
+    return result == RESULT_OK || result == RESULT_NOT_FOUND;
+}
+
+/* Clusters that were restored from one backup or point have the same ID. The IDs of their shards
+ * are random, and a shard keeps its ID when it is recovered or replaced. */
+static bool is_of_twin(const struct state_db *db, const struct shard_state *state,
+                       const struct shard_catalog *catalog, const struct replace *replace)
+{
+    /* Just after a restore, a shard knows only its own ID, which is that of its Raft group. */
+    const bool knows_first = catalog != NULL && !shard_id_is_zero(&catalog->shards[SHARD_FIRST].id);
+    const uint32_t number = knows_first ? SHARD_FIRST : state->number;
+    struct shard_id id;
+    memcpy(id.bytes,
+           knows_first ? catalog->shards[SHARD_FIRST].id.bytes : db->meta.configuration.cluster_id,
+           sizeof(id.bytes));
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        const struct shard_id *own = replace->survivors[i] == NULL
+                                         ? NULL
+                                         : &replace->survivors[i]->catalog->shards[number].id;
+        if (own != NULL && !shard_id_is_zero(own)) {
+            return !shard_id_equals(own, &id);
+        }
     }
-    return value;
+    return false;
 }
 
-/* NULL: it has none. */
-static struct shard_catalog *read_catalog(struct state_db *db)
+/* For the data of a shard that has this cluster's ID. */
+static enum ctl_exit check_origin(struct replace_source *source, const char *given,
+                                  struct state_db *db, const struct shard_state *state,
+                                  const struct replace *replace)
 {
-    struct buf value = read_library_row(db, SHARD_CATALOG_ROW);
+    struct buf catalog_row = {0};
+    struct buf generations_row = {0};
+    struct shard_generations generations = {.own.number = 0};
+    const bool is_read = read_library_row(db, SHARD_CATALOG_ROW, &catalog_row) &&
+                         read_library_row(db, SHARD_GENERATIONS_ROW, &generations_row) &&
+                         (buf_size(&generations_row) == 0 ||
+                          shard_generations_decode(buf_slice(&generations_row), &generations));
     struct shard_catalog *catalog =
-        buf_size(&value) == 0 ? NULL : shard_catalog_decode(buf_slice(&value));
-    buf_deinit(&value);
-    return catalog;
-}
-
-static enum replace_origin find_origin(struct state_db *db, const struct shard_state *state,
-                                       const struct replace *replace)
-{
-    struct shard_catalog *catalog = read_catalog(db);
-    struct buf value = read_library_row(db, SHARD_GENERATIONS_ROW);
-    struct shard_generations generations;
-    const bool has_rows = state->standing == SHARD_MEMBER && catalog != NULL &&
-                          buf_size(&value) > 0 &&
-                          shard_generations_decode(buf_slice(&value), &generations);
-    const enum replace_origin origin =
-        has_rows ? replace_find_origin(replace, state->number, &generations, catalog)
-                 : REPLACE_ORIGIN_OWN;
-    buf_deinit(&value);
+        buf_size(&catalog_row) == 0 ? NULL : shard_catalog_decode(buf_slice(&catalog_row));
+    enum ctl_exit answer = CTL_OK;
+    if (!is_read || (catalog == NULL && buf_size(&catalog_row) > 0)) {
+        answer = shard_complain("cannot read which cluster %s belongs to; nothing was changed. "
+                                "Check it with quorumctl verify, or use other data",
+                                given);
+    } else if (is_of_twin(db, state, catalog, replace)) {
+        answer = refuse_foreign(given);
+    } else if (state->standing == SHARD_MEMBER && catalog != NULL) {
+        const enum replace_origin origin =
+            replace_find_origin(replace, state->number, &generations, catalog);
+        source->origin = origin > source->origin ? origin : source->origin;
+    }
     shard_catalog_destroy(catalog);
-    return origin;
+    buf_deinit(&generations_row);
+    buf_deinit(&catalog_row);
+    return answer;
 }
 
 static enum ctl_exit add_saved(struct replace_source *source, const char *given,
@@ -72,15 +102,21 @@ static enum ctl_exit add_saved(struct replace_source *source, const char *given,
         return shard_complain("the saved data has an unknown format; use the quorumctl of the "
                               "version that wrote it");
     }
-    const enum replace_origin origin = find_origin(db, state, replace);
-    if (origin == REPLACE_ORIGIN_COPY) {
+    const enum ctl_exit answer =
+        state->standing != SHARD_ALONE && shard_id_equals(&state->cluster, &replace->cluster)
+            ? check_origin(source, given, db, state, replace)
+            : CTL_OK;
+    if (answer != CTL_OK) {
+        return answer;
+    }
+    if (source->origin == REPLACE_ORIGIN_COPY) {
         return shard_complain(
             "%s has data from a copy of this cluster: a shard was admitted, recovered or replaced "
             "there, but not here; nothing was changed. Use this cluster's own archive or backup, "
-            "or data from before the disks were copied",
+            "or data from before the disks were copied. If the surviving shards run on old disk "
+            "images, restore all shards instead",
             given);
     }
-    source->predates_admission |= origin == REPLACE_ORIGIN_BEFORE_ADMISSION;
     struct saved_shard *saved = &source->saved[source->count];
     *saved = (struct saved_shard){.read = read_rows,
                                   .context = db,
@@ -97,31 +133,6 @@ static enum ctl_exit add_saved(struct replace_source *source, const char *given,
 
 /* ---- Backups ---- */
 
-/* Clusters that were restored from one backup or point have the same ID. The IDs of their shards
- * are random, and a shard keeps its ID when it is recovered or replaced. */
-static bool is_of_twin(struct state_db *db, const struct shard_state *state,
-                       const struct replace *replace)
-{
-    struct shard_catalog *catalog = read_catalog(db);
-    /* Just after a restore, a shard knows only its own ID, which is that of its Raft group. */
-    const bool knows_first = catalog != NULL && !shard_id_is_zero(&catalog->shards[SHARD_FIRST].id);
-    const uint32_t number = knows_first ? SHARD_FIRST : state->number;
-    struct shard_id id;
-    memcpy(id.bytes,
-           knows_first ? catalog->shards[SHARD_FIRST].id.bytes : db->meta.configuration.cluster_id,
-           sizeof(id.bytes));
-    shard_catalog_destroy(catalog);
-    for (uint32_t i = 0; i < LIMIT_SHARDS && state->standing != SHARD_ALONE; i++) {
-        const struct shard_id *own = replace->survivors[i] == NULL
-                                         ? NULL
-                                         : &replace->survivors[i]->catalog->shards[number].id;
-        if (own != NULL && !shard_id_is_zero(own)) {
-            return !shard_id_equals(own, &id);
-        }
-    }
-    return false;
-}
-
 /* The backup may be from before the cluster was sharded, or be the one that it was restored from.
  */
 static bool is_of_cluster(struct ctl_parts *parts, const struct replace *replace)
@@ -129,9 +140,6 @@ static bool is_of_cluster(struct ctl_parts *parts, const struct replace *replace
     struct shard_id id = parts->states[0].cluster;
     if (parts->states[0].standing == SHARD_ALONE) {
         memcpy(id.bytes, parts->dbs[0].meta.configuration.cluster_id, sizeof(id.bytes));
-    }
-    if (shard_id_equals(&id, &replace->cluster)) {
-        return !is_of_twin(&parts->dbs[0], &parts->states[0], replace);
     }
     for (uint32_t count = 2; !shard_id_equals(&id, &replace->cluster) && count <= LIMIT_SHARDS;
          count++) {
@@ -223,11 +231,6 @@ static enum ctl_exit open_backup(struct replace_source *source, const char *give
     return answer;
 }
 
-static enum ctl_exit refuse_foreign(const char *given)
-{
-    return shard_complain("%s has the data of another cluster; nothing was changed", given);
-}
-
 static enum ctl_exit add_parts(struct replace_source *source, const char *given,
                                const struct replace *replace)
 {
@@ -294,8 +297,7 @@ static enum ctl_exit use_log(struct replace_source *source, const struct archive
     answer = ctl_data_exit(ctl_parts_read_state(&source->archived, archive->location, &state));
     /* A group that was removed from one cluster may have joined another. */
     if (answer == CTL_OK && state.standing != SHARD_ALONE &&
-        (!shard_id_equals(&state.cluster, &replace->cluster) ||
-         is_of_twin(&source->archived, &state, replace))) {
+        !shard_id_equals(&state.cluster, &replace->cluster)) {
         return refuse_foreign(archive->location);
     }
     answer = answer == CTL_OK
@@ -363,7 +365,11 @@ enum ctl_exit replace_source_open(struct replace_source *source, const struct ct
                                      ? use_archive(source, options, replace)
                                      : use_backup(source, options->backup, replace);
     replace->saved_count = source->count;
-    if (answer == CTL_OK && source->predates_admission) {
+    if (answer == CTL_OK && source->origin == REPLACE_ORIGIN_UNKNOWN) {
+        (void)shard_complain("warning: %s has a generation of a lost shard that no surviving shard "
+                             "remembers. Check that the data is not from a copy of this cluster",
+                             options->backup);
+    } else if (answer == CTL_OK && source->origin == REPLACE_ORIGIN_BEFORE_ADMISSION) {
         (void)shard_complain("warning: a shard of this cluster was admitted, and %s does not know "
                              "of that. If this cluster is a copy of another, check that the data "
                              "is from before the copy was made. Later data is the original's",

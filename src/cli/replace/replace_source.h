@@ -20,7 +20,7 @@ struct replace_source {
     struct saved_shard saved[1 + LIMIT_SHARDS];
     int64_t times_ms[1 + LIMIT_SHARDS]; /* of each, as Unix time */
     uint32_t count;
-    bool predates_admission; /* one of them has REPLACE_ORIGIN_BEFORE_ADMISSION */
+    enum replace_origin origin; /* the gravest among them */
     /* The caller sets these. Neither a time nor an index: the newest data is wanted. */
     struct ctl_moment until;
     struct shard_id until_group; /* of the index; zero: the lost one */

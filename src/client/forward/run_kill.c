@@ -62,10 +62,9 @@ static struct lent_script describe(const struct run *run)
         return (struct lent_script){.id = 0};
     }
     const uint64_t position = hash_mix(script->at.item, script->at.part);
-    const enum command_id id = script->command->id;
     return (struct lent_script){.id = hash_mix(hash_mix(run->session->id, since_ms), position) |
                                       UINT64_C(1) << 63,
-                                .is_function = id == COMMAND_FCALL || id == COMMAND_FCALL_RO,
+                                .is_function = command_id_calls_function(script->command->id),
                                 .begun_ms = since_ms};
 }
 

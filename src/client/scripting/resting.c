@@ -156,9 +156,9 @@ bool resting_allows(const struct session *session, const struct command *command
 
 static enum resting_kind kind_of(const struct command *command)
 {
-    return command->id == COMMAND_FCALL || command->id == COMMAND_FCALL_RO ? RESTING_FUNCTION
-           : command_runs_script(command)                                  ? RESTING_SCRIPT
-                                                                           : RESTING_COMMAND;
+    return command_id_calls_function(command->id) ? RESTING_FUNCTION
+           : command_runs_script(command)         ? RESTING_SCRIPT
+                                                  : RESTING_COMMAND;
 }
 
 bool resting_runs_function(const struct resting *resting)

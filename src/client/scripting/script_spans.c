@@ -46,7 +46,7 @@ static enum script_form form_of(enum command_id id)
     if (id == COMMAND_EVAL || id == COMMAND_EVAL_RO) {
         return FORM_TEXT;
     }
-    return id == COMMAND_FCALL || id == COMMAND_FCALL_RO ? FORM_FUNCTION : FORM_DIGEST;
+    return command_id_calls_function(id) ? FORM_FUNCTION : FORM_DIGEST;
 }
 
 static struct script_counter *find_counter(struct script_spans *spans, enum command_id id,

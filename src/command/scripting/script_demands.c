@@ -11,7 +11,7 @@ static bool read_flags(struct keyspace *keyspace, const struct command *command,
                        struct slice subject, uint32_t *flags)
 {
     struct slice text = subject;
-    if (command->id == COMMAND_FCALL || command->id == COMMAND_FCALL_RO) {
+    if (command_id_calls_function(command->id)) {
         return function_store_find(keyspace, subject, flags, &text);
     }
     if ((command->id == COMMAND_EVALSHA || command->id == COMMAND_EVALSHA_RO) &&

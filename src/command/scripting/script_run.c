@@ -435,8 +435,7 @@ static int may_call(void *context, const struct slice *arguments, uint32_t argum
 /* Reads numkeys, which may be 0 here; false after an error. */
 static bool read_keys_count(struct command_context *context, uint32_t *keys_count)
 {
-    bool is_function =
-        context->command->id == COMMAND_FCALL || context->command->id == COMMAND_FCALL_RO;
+    bool is_function = command_id_calls_function(context->command->id);
     int64_t count;
     if (!number_parse_int64(context->arguments[2], &count)) {
         reply_error(context->reply, is_function ? "ERR Bad number of keys provided"

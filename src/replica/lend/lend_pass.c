@@ -95,7 +95,7 @@ static void copy_code(struct lend_scratch *scratch, struct command_context *run)
     enum command_id id = run->command->id;
     struct slice named = run->arguments[1];
     char digest[SCRIPT_DIGEST_BYTES];
-    if (id == COMMAND_FCALL || id == COMMAND_FCALL_RO) {
+    if (command_id_calls_function(id)) {
         function_store_copy(run->keyspace, scratch->keyspace, named);
         return;
     }

@@ -115,8 +115,11 @@ void replace_find_slots(const struct replace *replace, struct slot_set *out);
 enum replace_origin {
     REPLACE_ORIGIN_OWN, /* nothing shows otherwise */
     /* It predates the admission of a survivor. If this cluster is a copy, so does all later data of
-     * the original, because no shard records when it was admitted. */
+     * the original. Copied disks do not show whether their original still runs. */
     REPLACE_ORIGIN_BEFORE_ADMISSION,
+    /* No survivor remembers its generation. It may be that of a copy, or one that the lost shard
+     * never announced. */
+    REPLACE_ORIGIN_UNKNOWN,
     REPLACE_ORIGIN_COPY, /* it knows a generation that this cluster never had */
 };
 

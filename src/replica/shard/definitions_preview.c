@@ -142,17 +142,12 @@ void definitions_preview_note(struct definitions_preview *preview,
 
 /* ---- The commands after them ---- */
 
-static bool calls_function(const struct command *command)
-{
-    return command->id == COMMAND_FCALL || command->id == COMMAND_FCALL_RO;
-}
-
 /* Returns no bytes if the keyspace lacks the code that the command names. */
 static struct slice find_code(struct keyspace *keyspace, const struct command_context *given)
 {
     struct slice code;
     uint32_t flags;
-    bool is_found = calls_function(given->command)
+    bool is_found = command_id_calls_function(given->command->id)
                         ? function_store_find(keyspace, given->arguments[1], &flags, &code)
                         : script_store_find(keyspace, given->arguments[1], &code);
     return is_found ? code : slice_of(NULL, 0);
@@ -168,7 +163,7 @@ struct keyspace *definitions_preview_library(const struct definitions_preview *p
     bool is_in_copy =
         id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO
             ? preview->has_scripts || find_code(preview->keyspace, given).bytes != NULL
-            : calls_function(given->command) && preview->has_functions;
+            : command_id_calls_function(given->command->id) && preview->has_functions;
     return is_in_copy ? preview->keyspace : preview->replica->keyspace;
 }
 

@@ -253,15 +253,19 @@ static void apply_rejection(struct shard_generations *logged, struct bytes_reade
     }
 }
 
-static void apply_records(struct shard_generations *logged, struct bytes_reader *reader)
+static void apply_records(struct replica *replica, struct bytes_reader *reader)
 {
+    struct shard_generations *logged = &replica->shards->identity.logged;
     while (bytes_left(reader) > 0 && !reader->bad) {
         struct shard_record record;
         uint32_t shard = shard_number_decode(reader, LIMIT_SHARDS);
         shard_record_decode(reader, &record);
         if (!reader->bad && supersedes(&record, &logged->records[shard])) {
-            logged->records[shard] = record;
+            shard_generations_put(logged, shard, &record);
         }
+    }
+    if (keyspace_level(replica->keyspace) < LEVEL_FORMER_GENERATIONS) {
+        memset(logged->former, 0, sizeof(logged->former));
     }
 }
 
@@ -285,7 +289,7 @@ void identity_apply(struct replica *replica, const struct shard_step *step)
     } else if (step->type == STEP_REJECTION) {
         apply_rejection(logged, &reader);
     } else {
-        apply_records(logged, &reader);
+        apply_records(replica, &reader);
     }
     shard_store_generations(replica);
     learn_logged(replica);

@@ -70,7 +70,9 @@ void shard_replace_put_report(struct replica *replica, uint32_t lost, uint64_t m
                                         .generations = shards->identity.logged,
                                         .catalog = shards->catalog,
                                         .roster = status.roster};
-    memcpy(report.generations.records, shards->identity.known, sizeof(report.generations.records));
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        shard_generations_put(&report.generations, i, &shards->identity.known[i]);
+    }
     calls_list_waiting(replica, lost, &report);
     list_locked_keys(replica, lost, &report.locked);
     replacement_report_encode(&report, out);

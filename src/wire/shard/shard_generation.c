@@ -49,6 +49,28 @@ void shard_record_decode(struct bytes_reader *reader, struct shard_record *out)
     generation_position_decode(reader, &out->position);
 }
 
+void shard_generations_put(struct shard_generations *generations, uint32_t shard,
+                           const struct shard_record *record)
+{
+    struct shard_generation *former = generations->former[shard];
+    const struct shard_generation *old = &generations->records[shard].position.generation;
+    if (!shard_id_equals(&record->id, &generations->records[shard].id)) {
+        memset(former, 0, sizeof(generations->former[shard]));
+    } else if (old->number > 1 && !shard_generation_equals(old, &record->position.generation)) {
+        memmove(former + 1, former, (SHARD_FORMER_GENERATIONS - 1) * sizeof(*former));
+        former[0] = *old;
+    }
+    generations->records[shard] = *record;
+}
+
+static void put_record(uint32_t shard, const struct shard_record *record, struct buf *out)
+{
+    if (record->position.generation.number != 0) {
+        bytes_put_varint(out, shard);
+        shard_record_encode(record, out);
+    }
+}
+
 void shard_generations_encode(const struct shard_generations *generations, struct buf *out)
 {
     bytes_put_u8(out, FORMAT);
@@ -57,10 +79,12 @@ void shard_generations_encode(const struct shard_generations *generations, struc
     bytes_put_varint(out, generations->rejection);
     shard_id_encode(&generations->left_cluster, out);
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
-        if (generations->records[i].position.generation.number != 0) {
-            bytes_put_varint(out, i);
-            shard_record_encode(&generations->records[i], out);
+        struct shard_record former = {.id = generations->records[i].id};
+        for (uint32_t age = SHARD_FORMER_GENERATIONS; age > 0; age--) {
+            former.position.generation = generations->former[i][age - 1];
+            put_record(i, &former, out);
         }
+        put_record(i, &generations->records[i], out);
     }
 }
 
@@ -74,8 +98,10 @@ bool shard_generations_decode(struct slice bytes, struct shard_generations *out)
     out->rejection = (enum shard_rejection)shard_number_decode(&reader, REJECTIONS);
     shard_id_decode(&reader, &out->left_cluster);
     while (bytes_left(&reader) > 0 && !reader.bad) {
+        struct shard_record record;
         uint32_t shard = shard_number_decode(&reader, LIMIT_SHARDS);
-        shard_record_decode(&reader, &out->records[shard]);
+        shard_record_decode(&reader, &record);
+        shard_generations_put(out, shard, &record);
     }
     return is_known && !reader.bad;
 }

@@ -6,6 +6,7 @@
  *
  * Bytes of the row: u8 format 1, then the fields of struct shard_generations in their order. The
  * records that are in use follow up to the end, each after its shard's number. Numbers are varints.
+ * A shard's former generations precede its record, oldest first, as records without a position.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_GENERATION_H
 #define QUORUM_WIRE_SHARD_SHARD_GENERATION_H
@@ -48,13 +49,22 @@ enum shard_rejection {
     REJECTIONS,
 };
 
+enum { SHARD_FORMER_GENERATIONS = 8 };
+
 struct shard_generations {
     struct shard_generation own;
     uint64_t directory; /* the data directory of a recent leader (shard_identity.h); 0: none */
     enum shard_rejection rejection;
     struct shard_id left_cluster; /* the one of the last REJECTION_LOST_DATA, or zero */
     struct shard_record records[LIMIT_SHARDS];
+    /* What each record held before, newest first, and without the shard's first generation. Stored
+     * from LEVEL_FORMER_GENERATIONS on. */
+    struct shard_generation former[LIMIT_SHARDS][SHARD_FORMER_GENERATIONS];
 };
+
+/* Replaces a shard's record, and keeps the generation that it had among the former ones. */
+void shard_generations_put(struct shard_generations *generations, uint32_t shard,
+                           const struct shard_record *record);
 
 /* Ignores the numbers, which a node that is behind may not know yet. */
 bool shard_generation_equals(const struct shard_generation *generation,

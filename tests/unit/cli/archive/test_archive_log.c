@@ -258,21 +258,28 @@ UNIT_TEST(archive_log, an_older_set_stays_while_the_kept_one_lacks_its_log)
     end();
 }
 
-UNIT_TEST(archive_log, nothing_expires_while_the_log_of_a_former_shard_cannot_be_read)
+UNIT_TEST(archive_log, a_damaged_log_expires_only_with_its_shard_and_does_not_end_retention)
 {
-    const struct archive_keep one = {1, 1};
-    struct archive_object oldest;
+    const struct archive_group groups[] = {{3, {{8}}}, {4, {{9}}}}; /* a removed and a new shard */
+    struct archive_object object;
     int64_t kept_from_ms;
     begin();
     put_segment(0, 1, 20, 1);
     put_set(1, 2);
     put_set(2, 12);
-    const struct archive_tree former =
-        archive_tree_of(&archive, ARCHIVE_LOG, &(struct archive_group){3, {{8}}});
-    CU_ASSERT(archive_tree_put(&former, &(struct archive_object){5, 1, 0, 0}, SLICE_LITERAL("x")));
-    CU_ASSERT_FALSE(archive_keep_sets(&archive, one, &kept_from_ms));
-    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, former.folder));
-    CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 1);
+    CU_ASSERT(archive_snapshot_put(&archive, &groups[0],
+                                   &(struct archive_snapshot){.index = 4, .set = 1}));
+    for (uint32_t i = 0; i < 2; i++) {
+        tree = archive_tree_of(&archive, ARCHIVE_LOG, &groups[i]);
+        CU_ASSERT(
+            archive_tree_put(&tree, &(struct archive_object){5, 1, 0, 0}, SLICE_LITERAL("x")));
+    }
+    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept_from_ms));
+    CU_ASSERT(archive_set_find_oldest(&archive, &object) && object.key == 2);
+    for (uint32_t i = 0; i < 2; i++) {
+        tree = archive_tree_of(&archive, ARCHIVE_LOG, &groups[i]);
+        CU_ASSERT_EQUAL(count_from(0), i);
+    }
     end();
 }
 

@@ -7,6 +7,7 @@
 /* The generations of shards 0 and 1, as one of them knows them. */
 struct history {
     struct shard_generation shards[2];
+    struct shard_generation former; /* of the other shard */
 };
 
 /* Recovered and replaced shards have another group, and admitted ones a nonce. */
@@ -14,7 +15,8 @@ struct history {
 #define ADMITTED(number, nonce) ((struct shard_generation){number, {{1}}, nonce})
 #define RECOVERED(number, group) ((struct shard_generation){number, {{group}}, 0})
 #define REPLACED(number, group) ((struct shard_generation){number, {{group, 1}}, 0})
-#define HISTORY(first, second) ((struct history){{first, second}})
+#define HISTORY(first, second) ((struct history){.shards = {first, second}})
+#define AFTER(former, first, second) ((struct history){{first, second}, former})
 
 static struct shard_catalog *describe(struct history history, uint32_t holder, uint8_t count,
                                       struct shard_generations *out)
@@ -32,6 +34,7 @@ static struct shard_catalog *describe(struct history history, uint32_t holder, u
     *out = (struct shard_generations){.own = history.shards[holder]};
     out->records[1 - holder] = (struct shard_record){catalog->shards[1 - holder].id,
                                                      {.generation = history.shards[1 - holder]}};
+    out->former[1 - holder][SHARD_FORMER_GENERATIONS - 1] = history.former;
     return catalog;
 }
 
@@ -64,6 +67,9 @@ UNIT_TEST(replace_origin, a_generation_that_the_cluster_never_had_shows_a_copy)
     CHECK(HISTORY(FIRST, RECOVERED(2, 9)), HISTORY(FIRST, RECOVERED(2, 8)), COPY);
     CHECK(HISTORY(FIRST, REPLACED(2, 9)), HISTORY(FIRST, REPLACED(2, 8)), COPY);
     CHECK(HISTORY(FIRST, FIRST), HISTORY(FIRST, REPLACED(2, 8)), COPY);
+    /* The cluster has passed the copy's numbers. */
+    CHECK(AFTER(RECOVERED(2, 6), RECOVERED(3, 8), RECOVERED(3, 9)), copy, COPY);
+    CHECK(AFTER(ADMITTED(2, 6), ADMITTED(3, 8), ADMITTED(3, 9)), copy, COPY);
 }
 
 UNIT_TEST(replace_origin, earlier_generations_are_accepted)
@@ -73,20 +79,22 @@ UNIT_TEST(replace_origin, earlier_generations_are_accepted)
     CHECK(first, first, OWN);
     CHECK(admitted, admitted, OWN);
     CHECK(HISTORY(RECOVERED(2, 8), REPLACED(2, 9)), first, OWN);
-    CHECK(HISTORY(RECOVERED(3, 8), RECOVERED(3, 9)), admitted, OWN);
+    CHECK(AFTER(ADMITTED(2, 7), RECOVERED(3, 8), RECOVERED(3, 9)), admitted, OWN);
+    CHECK(AFTER(ADMITTED(2, 7), ADMITTED(3, 8), ADMITTED(3, 9)), admitted, BEFORE_ADMISSION);
     CHECK(admitted, first, BEFORE_ADMISSION);
 }
 
-UNIT_TEST(replace_origin, generations_that_no_survivor_has_learned_are_accepted)
+UNIT_TEST(replace_origin, generations_that_no_survivor_remembers_are_reported)
 {
-    CHECK(HISTORY(FIRST, FIRST), HISTORY(FIRST, ADMITTED(2, 7)), OWN);
-    CHECK(HISTORY(FIRST, FIRST), HISTORY(FIRST, RECOVERED(2, 7)), OWN);
+    CHECK(HISTORY(FIRST, FIRST), HISTORY(FIRST, ADMITTED(2, 7)), UNKNOWN);
+    CHECK(HISTORY(FIRST, FIRST), HISTORY(FIRST, RECOVERED(2, 7)), UNKNOWN);
+    CHECK(HISTORY(FIRST, RECOVERED(3, 9)), HISTORY(FIRST, ADMITTED(2, 7)), UNKNOWN);
     /* The replacement has then taken the same number, also if it was interrupted. */
-    CHECK(HISTORY(FIRST, REPLACED(2, 9)), HISTORY(FIRST, ADMITTED(2, 7)), OWN);
+    CHECK(HISTORY(FIRST, REPLACED(2, 9)), HISTORY(FIRST, ADMITTED(2, 7)), UNKNOWN);
     /* Shards 0 and 1 were lost together, and shard 2 had not heard of the admission. */
     CU_ASSERT_EQUAL(
         judge_among(3, HISTORY(REPLACED(2, 9), FIRST), HISTORY(ADMITTED(2, 5), FIRST), true),
-        REPLACE_ORIGIN_OWN);
+        REPLACE_ORIGIN_UNKNOWN);
 }
 
 UNIT_TEST(replace_origin, a_removed_shard_with_the_same_number_is_not_compared)

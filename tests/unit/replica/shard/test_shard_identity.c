@@ -243,6 +243,26 @@ UNIT_TEST(shard_identity, all_shards_can_be_recovered_at_once)
     shard_lab_close();
 }
 
+UNIT_TEST(shard_identity, a_shard_remembers_the_latest_former_generations_of_another)
+{
+    enum { LAST = SHARD_FORMER_GENERATIONS + 3 };
+    open_shards(1);
+    for (uint32_t generation = 2; generation <= LAST; generation++) {
+        stop(1);
+        lab_copy_recover(&shard_lab.labs[1]->nodes[0]);
+        lab_start(&shard_lab.labs[1]->nodes[0]);
+        shard_lab_run(LONG_MS);
+    }
+    identity_load(shard_lab_leader(0)->replica); /* from the stored row */
+    const struct shard_generations *logged = &shard_lab_leader(0)->replica->shards->identity.logged;
+    CU_ASSERT_EQUAL(logged_generation(0, 1), LAST);
+    for (uint32_t age = 0; age < SHARD_FORMER_GENERATIONS; age++) {
+        CU_ASSERT_EQUAL(logged->former[1][age].number, LAST - 1 - age);
+        CU_ASSERT_EQUAL(logged->former[2][age].number, 0);
+    }
+    shard_lab_close();
+}
+
 UNIT_TEST(shard_identity, a_node_that_was_recovered_beside_a_leader_never_takes_over)
 {
     open_shards(3);
