@@ -12,6 +12,7 @@ A killer is a name in stages(), or a path that selects fewer tests:
     tests/store/test_s3.py::test_conditional_puts    a pytest function, with all its parameters
 """
 
+import collections
 import glob
 import os
 import re
@@ -91,6 +92,10 @@ class Stage:
         self.silence_max = float("inf")  # of one unit test
         self.wrapper = []  # a command that runs the program
 
+    def guesses(self, mutant):
+        """Hints that will probably notice the mutant much sooner than a whole run."""
+        return []
+
     def took(self, seconds):
         self.seconds_max = max(SECONDS_MIN, SLOWER * seconds)
 
@@ -104,15 +109,26 @@ class Stage:
                                 start_new_session=True)
 
 
-def suites_of(root, directory):
-    """The suites of a directory of unit tests, each with the files that define it."""
-    suites = {}
+def _tests_of(root, directory):
+    """Yields the file, the suite, the name and the text of each unit test in a directory."""
     for path in sorted(glob.glob(os.path.join(root, "tests", "unit", directory, "**", "*.c"),
                                  recursive=True)):
         with open(path, encoding="utf-8") as file:
-            for suite in set(re.findall(r"^UNIT_TEST(?:_LARGE)?\((\w+),", file.read(), re.MULTILINE)):
-                suites.setdefault(suite, []).append(path)
+            for found in re.findall(r"^UNIT_TEST(?:_LARGE)?\(\s*(\w+),\s*(\w+)(.*?)^}", file.read(),
+                                    re.MULTILINE | re.DOTALL):
+                yield path, *found
+
+
+def suites_of(root, directory):
+    """The suites of a directory of unit tests, each with the files that define it."""
+    suites = {}
+    for path, suite in dict.fromkeys(test[:2] for test in _tests_of(root, directory)):
+        suites.setdefault(suite, []).append(path)
     return suites
+
+
+def _stems(text):
+    return {word[:5] for word in re.findall(r"[a-z]{3,}", text.lower())}
 
 
 class UnitTests(Stage):
@@ -122,9 +138,21 @@ class UnitTests(Stage):
     def __init__(self, killer, program, root, without, only=()):
         super().__init__(killer, "tests", program)
         self.suites = sorted(only or set(suites_of(root, killer)) - set(without))
+        self.root = root
+
+    def guesses(self, mutant):
+        """The tests that share the rarest words with the mutant. Words in names count most."""
+        directory = self.program.rpartition("unit-")[2]
+        tests = {f"{suite}.{name}": (_stems(f"{os.path.basename(path)} {suite} {name}"), _stems(text))
+                 for path, suite, name, text in _tests_of(self.root, directory) if suite in self.suites}
+        counts = collections.Counter(stem for named, used in tests.values() for stem in named | used)
+        wanted = _stems(" ".join([mutant.name, mutant.says, *mutant.files()]))
+        ranked = sorted(tests, key=lambda test: -sum(
+            weight / counts[stem] ** 0.5 for weight, stems in zip((3, 1), tests[test]) for stem in stems & wanted))
+        return [" ".join(ranked[first:end]) for first, end in ((0, 10), (10, 40), (40, 160)) if len(ranked) > end]
 
     def run(self, directory, hint=None):
-        chosen = [hint] if hint else self.suites
+        chosen = hint.split() if hint else self.suites
         process = self.start(directory, [self.program] + chosen, {"UNIT_VERBOSE": "1"})
         suite = test = ""
         is_open = False  # a test has begun and not ended

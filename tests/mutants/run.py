@@ -155,14 +155,17 @@ def fails_without(stage, finding):
 
 
 def try_mutant(tree, mutant, stages, memory, is_sample):
-    """Builds a mutant and shows it to what noticed it last, then to all stages, in order, until one
-    notices. In a sample that one has to pass without it."""
-    tries = [(stage, memory.hint(mutant, stage)) for stage in stages
-             if memory.hint(mutant, stage)] + [(stage, None) for stage in stages]
-    for stage, hint in tries:
-        output = build(tree.directory, tree.mode, stage.targets, quiet_warnings=True)
-        if output is not None:
-            return Verdict(mutant, "DOES NOT BUILD", details=output)
+    """Builds a mutant and shows it to what noticed it last, to the likeliest tests, and then to all
+    stages, until one notices. In a sample that one has to pass without it."""
+    tries = [(stage, memory.hint(mutant, stage)) for stage in stages if memory.hint(mutant, stage)]
+    tries += [(stage, hint) for stage in stages for hint in stage.guesses(mutant)]
+    built = set()
+    for stage, hint in tries + [(stage, None) for stage in stages]:
+        if not built.issuperset(stage.targets):
+            output = build(tree.directory, tree.mode, stage.targets, quiet_warnings=True)
+            if output is not None:
+                return Verdict(mutant, "DOES NOT BUILD", details=output)
+            built.update(stage.targets)
         finding = stage.run(tree.directory, hint)
         if finding is not None and is_sample and fails_without(stage, finding):
             return Verdict(mutant, f"FAILS WITHOUT IT, TOO: {finding.name}")
