@@ -25,9 +25,10 @@ IS_GCC := $(findstring gcc version,$(shell $(CC) -v 2>&1))
 # gcc optimises the server as a whole when it links it, which saves a tenth of its own work. The
 # objects have ordinary code as well, with which everything else is linked in no time.
 ifneq ($(and $(filter release,$(MODE)),$(IS_GCC)),)
-FLAGS_whole    := -flto -ffat-lto-objects
+FLAGS_whole    := -flto -ffat-lto-objects -fno-var-tracking-assignments
 LINK_FLAGS     := -fno-lto
 $(BUILD)/quorum: private LINK_FLAGS := -flto=auto -Wno-error
+$(BUILD)/src/cli/%.o $(BUILD)/tests/%.o: CFLAGS += -fno-lto
 # A command passes through dozens of small functions. Inlining more of them saves a twentieth.
 FLAGS_inlining := -fno-plt --param max-inline-insns-auto=40 --param max-inline-insns-single=150 \
                   --param inline-unit-growth=80

@@ -92,7 +92,7 @@ $(BUILD)/unit-%: $$(call objects,$$(call sources,tests/unit/$$*) $$(wildcard tes
                  $$(call archives,$$(or $$(UNIT_$$*),$$(LAYERS_$$*)))
 	$(call link,$(LDLIBS) $(LDLIBS_$*) -lcunit)
 # Most unit tests take longer to compile than to run. test_listed.c also tests the compiler's flags.
-$(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter %/test_listed.o,$@),,-O0 -fno-lto)
+$(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter %/test_listed.o,$@),,-O0 -g1)
 # The suites for ThreadSanitizer spend their time in base and storage. The rest takes longer to compile.
 $(BUILD)/src/%.o: CFLAGS += $(if $(filter tsan,$(MODE)),$(if $(filter $(BUILD)/src/base/% $(BUILD)/src/storage/%,$@),,-O0))
 # Run all unit tests
