@@ -3,6 +3,8 @@
 MODE   ?= release
 BUILD  := build/$(MODE)
 CC     ?= cc
+# Trying make's own rules on every header takes half a second.
+MAKEFLAGS += --no-builtin-rules
 
 # The layers, lowest first (tests/tidy checks who may include whom).
 PURE   := base raft kv wire script search command replica client
@@ -107,11 +109,13 @@ $(BUILD)/libscript.a: $(BUILD)/lua.o
 $(BUILD)/lib%.a: $$(filter-out %/main.o,$$(call objects,$$(call sources,src/$$*)))
 	@rm -f $@
 	@ar rcs $@ $^
-$(BUILD)/%.o: %.c | build/deps.stamp
-	@mkdir -p $(@D)
-	@echo "  cc    $<"
+# One process for each object: two more for mkdir and echo would add a tenth to a small file's cost.
+$(BUILD)/%.o: %.c | build/deps.stamp $$(@D)/.made
+	$(info $(empty)  cc    $<)
 	@$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
-.PRECIOUS: $(BUILD)/%.o $(BUILD)/lib%.a
+$(BUILD)/%/.made:
+	@mkdir -p $(@D) && touch $@
+.PRECIOUS: $(BUILD)/%.o $(BUILD)/lib%.a $(BUILD)/%/.made
 
 # Called on processors that have these instructions, and on no others.
 ifneq ($(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),)

@@ -26,7 +26,7 @@ if [ ! -x "$sources/${programs[0]}" ] || [ ! -x "$sources/${programs[1]}" ]; the
         exit 3
     }
     git archive "$released" | tar -x -C "$sources"
-    make -C "$sources" MAKEFLAGS= "-j$(nproc)" MODE=release BUILD=build/release "${cheaply[@]}" \
+    make -r -C "$sources" MAKEFLAGS= "-j$(nproc)" MODE=release BUILD=build/release "${cheaply[@]}" \
         "${programs[@]}" >"$sources/build.log" 2>&1 || {
         tail -n 20 "$sources/build.log" >&2
         exit 1
