@@ -66,8 +66,7 @@ LDLIBS_cli := -lhiredis -lcurl -lexpat
 # The C files of a directory and of all its subdirectories.
 sources   = $(sort $(if $(wildcard $(1)),$(shell find $(1) -name '*.c')))
 objects   = $(patsubst %.c,$(BUILD)/%.o,$(1))
-# The layers in BORROWED come from the simulator's tree, which must be up to date.
-archives  = $(foreach layer,$(1),$(if $(filter $(layer),$(BORROWED)),build/sim,$(BUILD))/lib$(layer).a)
+archives  = $(1:%=$(BUILD)/lib%.a)
 # Links a target from its prerequisites with further libraries: $(call link,LIBRARIES).
 link      = @echo "  link  $@"; $(CC) $(CFLAGS) $(LDFLAGS) $(LINK_FLAGS) $^ -Wl,--as-needed $(1) -o $@
 

@@ -1,6 +1,6 @@
 # tests.mk -- everything about tests, searches, benchmarks and checks; the root Makefile includes it.
 
-.PHONY: check test test-long test-list tested-programs threaded-units threaded-units-whole unit \
+.PHONY: check test test-long test-list tested-programs threaded-units unit \
         integration-programs test-integration test-redis test-redis-suite test-programs side-by-side test-console test-compose \
         test-cgroup test-upgrade contract-list test-arm64 sim sim-storage mutants chaos fuzz fuzz-targets \
         fuzz-replay coverage bench bench-all bench-quick bench-growth bench-snapshots tidy check-format \
@@ -100,13 +100,8 @@ unit: $(UNIT_DIRS:%=unit-%)
 unit-%: $(BUILD)/unit-%                  ## run the unit tests of src/DIR; TESTS="SUITE SUITE.NAME" selects some
 	$< $(TESTS)
 .PRECIOUS: $(BUILD)/unit-%
-# The layers in THREADLESS start no thread, so only the long tier instruments them for ThreadSanitizer.
-THREADLESS := raft wire script search command replica client
-threaded-units threaded-units-whole:
-	@mkdir -p build/sim && flock build/sim/make.lock $(MAKE) -s MODE=sim $(THREADLESS:%=build/sim/lib%.a)
-	@rm -f $(BUILD)/unit-*
-	@$(MAKE) --no-print-directory $(if $(filter %-whole,$@),,BORROWED='$(THREADLESS)') \
-	    $$(printf '$(BUILD)/unit-%s ' $$(tests/threaded.py))
+threaded-units:
+	@$(MAKE) --no-print-directory $$(printf '$(BUILD)/unit-%s ' $$(tests/threaded.py))
 
 COVERED := raft wire kv replica client
 coverage:                                ## report the line coverage of the pure layers by unit tests

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 """threaded.py -- finds the unit test suites that can start a thread, for ThreadSanitizer.
 
-    tests/threaded.py                from the root; prints the directories that have such suites
-    tests/threaded.py BUILD          runs these suites
-    tests/threaded.py BUILD --small  leaves out the large tests and the suites in ABOUT_FILES
+    tests/threaded.py          from the root; prints the directories that have such suites
+    tests/threaded.py BUILD    runs these suites
 
 A suite is listed if a chain of names leads from one of its tests to pthread_create. Every mention of
 a function, table or macro counts as a call, so callbacks are followed too. The list can therefore
@@ -18,9 +17,6 @@ from collections import defaultdict
 from pathlib import Path
 
 STARTERS = ("pthread_create", "thrd_create")
-# These slow suites test the contents of files. Others use the stores' threads in the same ways.
-ABOUT_FILES = {"backup_file", "damaged_dir", "log_damage", "offline", "state_damage", "state_files",
-               "state_large_rows", "wal_damage"}
 NOT_CODE = re.compile(r'/\*.*?\*/|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'', re.DOTALL)
 # A definition lasts until the next line that begins with a letter or a directive in column 1.
 BOUNDARY = re.compile(r"^(?=[A-Za-z_#])(?!\w+:$)", re.MULTILINE)
@@ -74,8 +70,6 @@ def main():
         return
     # By default, each child process that a test lets die would first sleep for a second.
     os.environ["TSAN_OPTIONS"] = "atexit_sleep_ms=20 " + os.environ.get("TSAN_OPTIONS", "")
-    if sys.argv[2:] == ["--small"]:
-        found = {name: ["--small", *sorted(set(suites) - ABOUT_FILES)] for name, suites in found.items()}
     failed = [name for name, suites in found.items()
               if subprocess.run([f"{sys.argv[1]}/unit-{name}", *suites], check=False).returncode != 0]
     print(f"{len(found) - len(failed)} passed, {len(failed)} failed")

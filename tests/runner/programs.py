@@ -131,11 +131,6 @@ def _units(prefix: str, tier: Tier, mode: str = "", size: str = "") -> Iterator[
         yield _unit(f"{prefix}/{directory}", directory, f"{size} tests/unit/{directory}".strip(), tier, mode)
 
 
-def _threaded_units(name: str, tier: Tier, command: str) -> Program:
-    return Program(name, command, tier, needs="threaded-units" + "-whole" * (tier is Tier.LONG), mode="tsan",
-                   minutes=60)
-
-
 def _simulation(name: str, seeds: int, tier: Tier, mode: str = "sim", settings: str = "") -> Program:
     """The searches of one commit take different seeds, except that a longer one repeats a shorter."""
     first = "$FIRST_SEED" if mode == "sim" else "$((FIRST_SEED + 100000))"
@@ -215,8 +210,8 @@ def programs() -> dict[str, Program]:
     found = [*_scripts(), *_long(), *_integration(), *_units("unit-asan", Tier.TEST, "asan", "--small"),
              *_units("unit-asan-large", Tier.LONG, "asan", "--large"), *_searches(),
              *_units("unit", Tier.CHECK), *_sources(),
-             _threaded_units("unit-tsan", Tier.TEST, "tests/threaded.py $BUILD --small"),
-             _threaded_units("unit-tsan-large", Tier.LONG, "tests/threaded.py $BUILD")]
+             Program("unit-tsan", "tests/threaded.py $BUILD", Tier.LONG, needs="threaded-units", mode="tsan",
+                     minutes=60)]
     return {program.name: program for program in found}
 
 

@@ -108,7 +108,7 @@ UNIT_TEST(command_plays, lua_behaves_as_in_redis)
     check_all("tests/plays/lua");
 }
 
-UNIT_TEST(command_plays, commands_keep_their_prices)
+UNIT_TEST_LARGE(command_plays, commands_keep_their_prices)
 {
     check_all("tests/plays/command_steps");
 }

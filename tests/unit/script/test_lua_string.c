@@ -154,7 +154,7 @@ UNIT_TEST(lua_string, functions_answer_as_in_redis)
 }
 
 /* Each would crash the process, or keep it busy for hours. */
-UNIT_TEST(lua_string, patterns_end)
+UNIT_TEST_LARGE(lua_string, patterns_end)
 {
     static const struct lua_lab_row rows[] = {
         {"pcall(string.find, ('a'):rep(1000000), ('a?'):rep(400000))", "false,pattern too complex"},

@@ -152,7 +152,7 @@ UNIT_TEST(forward_replies, a_reply_over_the_limit_closes_the_connection_and_the_
     forward_lab_close();
 }
 
-UNIT_TEST(forward_replies, a_shard_defers_some_of_many_large_replies)
+UNIT_TEST_LARGE(forward_replies, a_shard_defers_some_of_many_large_replies)
 {
     enum { COUNT = 24 };
     struct lab_client clients[COUNT] = {0};

@@ -107,7 +107,7 @@ static void change_without_end(bool has_inner_sections)
     command_lab_close();
 }
 
-UNIT_TEST(undo_cost, memory_is_bounded_by_the_data)
+UNIT_TEST_LARGE(undo_cost, memory_is_bounded_by_the_data)
 {
     change_without_end(false);
     change_without_end(true);

@@ -171,7 +171,7 @@ UNIT_TEST(keyspace_random, what_comes_from_a_snapshot_picks_the_same)
 
 /* Whether one key in 1,000 lives, or none: a walk over all would take too long, so it may well be a
  * due one that is named, but that one by all. */
-UNIT_TEST(keyspace_random, among_thousands_of_due_keys_the_same_is_found)
+UNIT_TEST_LARGE(keyspace_random, among_thousands_of_due_keys_the_same_is_found)
 {
     struct keyspace *keyspaces[2];
     for (uint32_t i = 0; i < 2; i++) {

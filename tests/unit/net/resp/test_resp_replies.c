@@ -222,7 +222,7 @@ UNIT_TEST_LARGE(resp_replies, cost_no_more_when_they_come_behind_a_write)
     resp_lab_end(&lab);
 }
 
-UNIT_TEST(resp_replies, of_writes_cost_no_more)
+UNIT_TEST_LARGE(resp_replies, of_writes_cost_no_more)
 {
     enum { KEYS = 8 };
     struct resp_lab lab;

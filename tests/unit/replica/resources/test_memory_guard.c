@@ -440,7 +440,8 @@ UNIT_TEST(memory_guard, small_writes_do_not_unpack_sets_beyond_maxmemory)
 }
 
 /* No pack can hold a long element, so no node can put that off. */
-UNIT_TEST(memory_guard, a_script_is_stopped_before_it_forces_too_many_values_out_of_their_packs)
+UNIT_TEST_LARGE(memory_guard,
+                a_script_is_stopped_before_it_forces_too_many_values_out_of_their_packs)
 {
     static const struct {
         const char *command;

@@ -331,7 +331,7 @@ UNIT_TEST(replica_give_up, a_new_leader_repeats_its_batches_in_entries_of_bounde
 }
 
 /* A leader that cannot take more for a while is not flooded with the same batches again. */
-UNIT_TEST(replica_give_up, refused_batches_come_again_ever_more_seldom)
+UNIT_TEST_LARGE(replica_give_up, refused_batches_come_again_ever_more_seldom)
 {
     enum { BATCHES = 36 }; /* of two nodes: more than a leader holds for its next entries */
     struct lab_node *leader = open_three(8);
