@@ -70,10 +70,11 @@ class Clock:
         self.file.with_suffix(".new").write_text(str(seconds))
         self.file.with_suffix(".new").replace(self.file)
 
-    def now(self) -> str:
-        """Returns a time that is well apart from what happens before and after it."""
+    def now(self, *, is_true: bool = False) -> str:
+        """Returns a time that is well apart from what happens before and after it. The marks of
+        0.4.0 give the error of a wrong clock only to within a few milliseconds."""
         time.sleep(0.05)
-        text = time_text(time.time() + self.seconds)
+        text = time_text(time.time() + (0 if is_true else self.seconds))
         time.sleep(0.05)
         return text
 

@@ -354,7 +354,7 @@ def test_times_after_a_brief_clock_error_are_restored(build, shards, in_director
         archive.catch_up(cluster)
         clock.set(365 * 86400)
         archive.catch_up(cluster)
-        meanwhile = archive.catch_up(cluster), now()
+        meanwhile = archive.catch_up(cluster), clock.now(is_true=True)
         archive.catch_up(cluster)
         clock.set(0)
         archive.catch_up(cluster)
@@ -382,11 +382,11 @@ def test_times_after_a_start_with_a_wrong_clock_are_restored(build, shards, in_d
         clock.set(365 * 86400)  # The log's clock jumps too, so the log shows no step forward.
         cluster.start(nodes)
         archive.catch_up(cluster)
-        meanwhile = archive.catch_up(cluster), now()
+        meanwhile = archive.catch_up(cluster), clock.now(is_true=True)
         archive.catch_up(cluster)
         clock.set(0)
         archive.catch_up(cluster)
-        value, at = archive.catch_up(cluster), now()
+        value, at = archive.catch_up(cluster), clock.now(is_true=True)
         archive.catch_up(cluster)
     assert archive.export("--until", at).count(value) == 3
     offers = choices_of(archive.refusal("--until", meanwhile[1], status=4))
@@ -411,7 +411,7 @@ def test_a_time_that_one_shard_showed_twice_is_a_choice(build, in_directory, tmp
         archive.catch_up(cluster)
         clock.set(0)
         archive.catch_up(cluster)
-        last = archive.catch_up(cluster), now()
+        last = archive.catch_up(cluster), clock.now(is_true=True)
     offers = choices_of(archive.refusal("--until", at, status=4))
     assert [value in archive.export("--until", point) for point in offers] == [False, True]
     assert last[0] in archive.export("--until", last[1])
@@ -472,7 +472,7 @@ def test_a_wrong_clock_on_the_leader_alone(build, in_directory, tmp_path, is_old
         clock = clocks[cluster.leader()]
         clock.set(-3600)
         archive.follow(cluster, build=writer)
-        value, true_time, shown_time = archive.catch_up(cluster), now(), clock.now()
+        value, true_time, shown_time = archive.catch_up(cluster), clock.now(is_true=True), clock.now()
         archive.catch_up(cluster)
     if is_old:  # Its marks have only the leader's time.
         for at, cause in ((shown_time, "s behind the cluster's"), (true_time, "dated by the leader's clock")):
@@ -489,7 +489,7 @@ def test_shards_whose_clocks_differ_offer_both_readings(build, in_directory, tmp
     with cluster:
         archive.follow(cluster)
         archive.catch_up(cluster)
-        value, at = archive.catch_up(cluster), now()
+        value, at = archive.catch_up(cluster), clock.now(is_true=True)
         while clock.now() < at:
             archive.catch_up(cluster)
         archive.catch_up(cluster)
