@@ -274,6 +274,16 @@ UNIT_TEST(forward_shared, a_write_to_one_shard_does_not_overtake_a_decided_share
 }
 
 /* The key g belongs to shard 1. A script that sees it must also see the push before it. */
+UNIT_TEST(forward_shared, a_participant_that_asks_the_home_keeps_a_decided_share)
+{
+    open_with_unfinished_share();
+    lab_pause(&shard_lab.labs[2]->nodes[0]);
+    shard_lab_run(5000);
+    lab_resume(&shard_lab.labs[2]->nodes[0]);
+    (void)forward_lab_say(shard_lab_client(1), "LLEN c");
+    finish_and_expect(shard_lab_client(1), ":1\r\n");
+}
+
 UNIT_TEST(forward_shared, a_script_that_has_joined_a_lock_uses_no_key_outside_it)
 {
     open_with_unfinished_share();
