@@ -32,6 +32,8 @@ PYTEST = "pytest-3 -x -q -rf"
 PYTEST_PROGRAMS = {"store": ["store-driver"]}
 NODE_PROGRAMS = ["quorum", "quorumctl", "wall_clock_preload.so"]
 
+TEST_DEFINITION = re.compile(r"^([A-Z]+_TEST\w*)\(\s*(?:\d+,\s*)?(\w+),\s*(\w+)(.*?)^}", re.MULTILINE | re.DOTALL)
+
 
 class Finding:
     """What failed: a test, or a simulation at its how-many-th seed; hint runs that alone again."""
@@ -114,9 +116,10 @@ def _tests_of(root, directory):
     for path in sorted(glob.glob(os.path.join(root, "tests", "unit", directory, "**", "*.c"),
                                  recursive=True)):
         with open(path, encoding="utf-8") as file:
-            for found in re.findall(r"^UNIT_TEST(?:_LARGE)?\(\s*(\w+),\s*(\w+)(.*?)^}", file.read(),
-                                    re.MULTILINE | re.DOTALL):
-                yield path, *found
+            for macro, suite, *rest in TEST_DEFINITION.findall(file.read()):
+                yield path, suite, *rest
+                if macro == "BLOCKED_TEST":
+                    yield path, suite + "_shards", *rest
 
 
 def suites_of(root, directory):
