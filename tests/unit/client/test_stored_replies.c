@@ -214,6 +214,30 @@ UNIT_TEST(client_stored_replies, a_long_reply_that_turns_into_an_error)
     close_three();
 }
 
+/* No meter makes the error whole again, so no node may store it. */
+UNIT_TEST_LARGE(client_stored_replies,
+                a_long_reply_that_turns_into_an_error_below_the_level_of_budgets)
+{
+    (void)open_three_with(&(struct lab_options){.nodes_count = 3, .seed = 104, .outdated = 1});
+    lab_client_deinit(&clients[0]);
+    lab.nodes[0].level = LEVEL_BUDGETS - 1;
+    lab_crash(&lab.nodes[0]);
+    lab_start(&lab.nodes[0]);
+    lab_run_for(&lab, 2000);
+    lab_client_open(&clients[0], &lab.nodes[0], NULL);
+    CU_ASSERT_EQUAL(keyspace_level(lab.nodes[0].replica->keyspace), LEVEL_BUDGETS - 1);
+    /* Searches spend nearly all of the 500 million steps, and the result's maps the rest. */
+    const char *script = "EVAL local\ts,t=('x'):rep(2^23),1\t"
+                         "for\ti=1,474\tdo\ts:find('y',1,true)end\t"
+                         "for\ti=1,22\tdo\tt={map={t,t}}end\treturn{s:sub(1,5000),t} 0";
+    expect(&clients[1], "CLIENT SESSION writer", ":1\r\n");
+    CU_ASSERT_TRUE(unit_begins(lab_client_ask(&clients[1], script, 20000), "-ERR "));
+    CU_ASSERT(lab.nodes[1].replica->retries->reply.longest >= 5000);
+    CU_ASSERT_EQUAL(read_info(&clients[1], "retry_memory:"),
+                    read_info(&clients[2], "retry_memory:"));
+    close_three();
+}
+
 UNIT_TEST(client_stored_replies, the_limit_and_silence_of_the_client_do_not_matter)
 {
     (void)open_three(103);

@@ -54,12 +54,18 @@ static void send_first_reads(struct lab *lab)
     shard_lab_run(20);
 }
 
-void forward_lab_open(uint32_t nodes_count)
+static void open_sites(uint32_t nodes_count, uint32_t level)
 {
-    const struct lab_options options = {.nodes_count = nodes_count, .seed = 1};
+    const struct lab_options options = {
+        .nodes_count = nodes_count, .seed = 1, .outdated = level < LEVEL_LATEST};
     shard_lab_open(0, 0);
     for (uint32_t site = 0; site < 3; site++) {
-        (void)shard_lab_add(&options, site == 0 ? NULL : shard_lab_leader(0));
+        struct lab *lab = shard_lab_add(&options, site == 0 ? NULL : shard_lab_leader(0));
+        if (options.outdated != 0) {
+            lab->nodes[0].level = level;
+            lab_crash(&lab->nodes[0]);
+            lab_start(&lab->nodes[0]);
+        }
         for (uint32_t ms = 0; site > 0 && shard_lab_state(site)->standing != SHARD_MEMBER;
              ms += 10) {
             CU_ASSERT_FATAL(ms < PATIENCE_MS);
@@ -74,6 +80,16 @@ void forward_lab_open(uint32_t nodes_count)
     }
     forward_lab_heal();
     shard_lab.filter = is_delivered;
+}
+
+void forward_lab_open(uint32_t nodes_count)
+{
+    open_sites(nodes_count, LEVEL_LATEST);
+}
+
+void forward_lab_open_at(uint32_t level)
+{
+    open_sites(1, level);
 }
 
 void forward_lab_lose_calls(uint32_t site, uint32_t kinds)

@@ -10,6 +10,8 @@
 
 /* shard_lab_close ends it. */
 void forward_lab_open(uint32_t nodes_count);
+/* The same with single nodes that know no higher level. */
+void forward_lab_open_at(uint32_t level);
 
 /* From now on, messages from this site are lost if they have a call of these kinds: a bit each. */
 void forward_lab_lose_calls(uint32_t site, uint32_t kinds);

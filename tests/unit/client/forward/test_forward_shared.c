@@ -513,6 +513,7 @@ static bool lose_reads_of_shard_2(struct lab_node *from, struct lab_node *to, st
 UNIT_TEST(forward_shared, a_read_sees_no_later_change_without_an_earlier_one)
 {
     static const char *const cases[][3] = {
+        {"SET a 1", "GET a", "SET a 2"}, /* at the level that checks reads in a second round */
         {"SET a 1", "GET a", "SET a 2"},
         {"SET a 1", "GET a", "DEL a"},
         {"SET a 1", "GET a", "RENAME a {a}x"},
@@ -520,7 +521,7 @@ UNIT_TEST(forward_shared, a_read_sees_no_later_change_without_an_earlier_one)
         {"SET a 1", "GET a", "PEXPIRE a 1"},
         {"XADD a 1-1 f v;XGROUP CREATE a g 0", "XPENDING a g", "XREADGROUP GROUP g r STREAMS a >"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        forward_lab_open(1);
+        forward_lab_open_at(i == 0 ? LEVEL_SHARDS : LEVEL_LATEST);
         struct lab_client *reader = shard_lab_client(0);
         (void)forward_lab_ask(shard_lab_client(2), "SET {a}y 1");
         (void)forward_lab_ask(reader, "MGET a c"); /* shard 2 begins to record removals */

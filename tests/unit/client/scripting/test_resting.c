@@ -141,6 +141,30 @@ UNIT_TEST(resting, a_request_is_given_up_in_time_behind_many_scripts)
     close_three();
 }
 
+UNIT_TEST(resting, a_local_read_is_answered_between_many_scripts)
+{
+    enum { SCRIPTS = 20 };
+    (void)open_three();
+    struct lab_node *behind = lab_follower(&lab);
+    lab_client_deinit(&other);
+    lab_client_open(&other, behind, NULL);
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&other, "READONLY", 100), "+OK\r\n");
+    lab_isolate(behind);
+    for (int i = 0; i < SCRIPTS; i++) {
+        eval("EVAL", COUNT_UP);
+        CU_ASSERT_EQUAL(lab_client_hear(&client, 500)[0], '$');
+    }
+    lab_network_heal(&lab.network);
+    for (int ms = 0; ms < 5000 && !replica_is_paused(behind->replica); ms++) {
+        lab_run_for(&lab, 1);
+    }
+    const char *reply = lab_client_ask(&other, "GET k", 5000);
+    CU_ASSERT_FATAL(reply[0] == '$');
+    const long count = strtol(strchr(reply, '\n'), NULL, 10);
+    CU_ASSERT(count > 0 && count % 50 == 0 && count < 50L * SCRIPTS / 2);
+    close_three();
+}
+
 /* Otherwise its timeout would begin only after the script. */
 UNIT_TEST(resting, a_write_after_a_blocking_command_is_sent_again_meanwhile)
 {

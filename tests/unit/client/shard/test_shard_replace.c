@@ -91,6 +91,23 @@ static void expect_run(bool is_done, const char *error)
     }
 }
 
+static enum replace_stage fatal_stage;
+static uint32_t last_request; /* 0: the stage decides */
+
+static bool survives(const struct lab_replace *run)
+{
+    return last_request != 0 ? run->requests < last_request : run->stage < fatal_stage;
+}
+
+static void die_at(enum replace_stage stage)
+{
+    fatal_stage = stage;
+    last_request = 0;
+    replace.survives = survives;
+    expect_run(false, "quorumctl has died");
+    replace.survives = NULL;
+}
+
 static void lose_and_replace(void)
 {
     lose();
@@ -199,7 +216,10 @@ UNIT_TEST(shard_replace, otherwise_they_are_thawed_and_their_tokens_jump)
     open_shards();
     save();
     accept_unnoticed();
-    lose_and_replace();
+    lose();
+    die_at(REPLACE_FENCES);
+    CU_ASSERT_FALSE(replace.plan.completes_move); /* as shown before the confirmation */
+    expect_run(true, "");
     expect_move(false, SLOT_B, 0);
     expect("GET b", "$1\r\n1");
     CU_ASSERT(token_of(0) > REPLACEMENT_TOKEN_JUMP);
@@ -324,27 +344,6 @@ UNIT_TEST(shard_replace, a_write_in_doubt_never_runs_on_the_new_nodes)
 
 /* ---- Rivals and reruns ---- */
 
-static enum replace_stage fatal_stage;
-static uint32_t last_request;
-
-static bool survives_until_stage(const struct lab_replace *run)
-{
-    return run->stage < fatal_stage;
-}
-
-static bool survives_until_request(const struct lab_replace *run)
-{
-    return run->requests < last_request;
-}
-
-static void die_at(enum replace_stage stage)
-{
-    fatal_stage = stage;
-    replace.survives = survives_until_stage;
-    expect_run(false, "quorumctl has died");
-    replace.survives = NULL;
-}
-
 UNIT_TEST(shard_replace, a_run_continues_after_a_death_at_any_request)
 {
     for (uint32_t shard = 0; shard < 2; shard++) {
@@ -354,7 +353,7 @@ UNIT_TEST(shard_replace, a_run_continues_after_a_death_at_any_request)
         save();
         lose();
         shard_lab_run(SHARD_SILENT_MS_MAX);
-        replace.survives = survives_until_request;
+        replace.survives = survives;
         for (last_request = 1; !lab_replace_run(&replace); last_request++) {
             CU_ASSERT_FATAL(strstr(replace.error, "quorumctl has died") != NULL);
             expect("INCR c", ":");

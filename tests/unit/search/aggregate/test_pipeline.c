@@ -199,6 +199,10 @@ UNIT_TEST(pipeline, groups_and_reduces)
     expect("* GROUPBY 0 REDUCE SUM 1 color REDUCE AVG 1 color REDUCE MIN 1 color "
            "REDUCE QUANTILE 2 color 1 REDUCE RANDOM_SAMPLE 2 n 0",
            "0 nan inf nan []; total 1");
+    expect(
+        "* APPLY (@n==5)*5/(@n==5) AS m APPLY -1*@m AS l GROUPBY 0 REDUCE MIN 1 m REDUCE MAX 1 l",
+        "5 -5; total 1");
+    expect("* APPLY (@n==2)*2/(@n==2) AS m GROUPBY 0 REDUCE MIN 1 m", "2; total 1");
     expect("* FILTER 0 GROUPBY 0 REDUCE COUNT 0", "total 0");
     expect("* APPLY split(@tags) AS t GROUPBY 1 @t REDUCE COUNT 0",
            "null 2; 'a' 3; 'b' 5; 'c' 2; total 4");
