@@ -1,4 +1,5 @@
 /* test_persistence.c -- nothing that depends on the disk leaves before the disk has it. */
+#include "base/cell.h"
 #include "base/paged_array.h"
 #include "lib/unit.h"
 #include "unit/raft/letter.h"
@@ -138,7 +139,11 @@ UNIT_TEST(raft_persistence, an_append_over_the_end_of_a_page_is_persisted_whole)
     start_follower(&cluster);
     cluster.nodes[1].persists_by_hand = false;
     struct letter_append append = {.term = 1, .terms = {1, 1, 1, 1, 1, 1, 1}, .count = 7};
+    const size_t page_bytes = PAGED_ARRAY_PAGE_ITEMS * sizeof(struct raft_entry);
+    void *gaps[3] = {NULL}; /* The allocator would otherwise put the pages in a row. */
     for (; append.previous_index < 3 * PAGED_ARRAY_PAGE_ITEMS; append.previous_index += 7) {
+        void **gap = &gaps[append.previous_index / PAGED_ARRAY_PAGE_ITEMS];
+        *gap = *gap != NULL ? *gap : memset(cell_alloc(page_bytes), 0, page_bytes);
         CU_ASSERT_EQUAL_FATAL(letter_append(&cluster, 2, 1, append), RESULT_OK);
         append.previous_term = 1;
     }
@@ -148,6 +153,9 @@ UNIT_TEST(raft_persistence, an_append_over_the_end_of_a_page_is_persisted_whole)
         const struct raft_entry *entry = raft_entry_at(cluster.nodes[1].raft, index);
         CU_ASSERT_EQUAL_FATAL(entry->index, index);
         CU_ASSERT_FATAL(slice_equals(blob_slice(entry->payload), slice_of_string("t1")));
+    }
+    for (int i = 0; i < 3; i++) {
+        cell_free(gaps[i], page_bytes);
     }
     cluster_deinit(&cluster);
 }

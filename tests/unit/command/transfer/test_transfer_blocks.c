@@ -73,6 +73,20 @@ UNIT_TEST(transfer_blocks, an_older_target_is_sent_nothing)
     transfer_lab_close(&lab);
 }
 
+UNIT_TEST(transfer_blocks, an_older_target_refuses_a_newer_type)
+{
+    static const uint8_t body[] = {VALUE_TYPE_BLOOM, OPERATION_SPLICE, 0, 0, 0, 1, 'x'};
+    for (uint64_t seed = 1; seed <= 2; seed++) {
+        struct transfer_lab lab;
+        transfer_lab_open(&lab, seed);
+        record_put(&lab.records, &(struct transfer_record){RECORD_ELEMENTS, 0, KEY,
+                                                           slice_of(body, sizeof(body))});
+        transfer_lab_deliver(&lab);
+        CU_ASSERT_EQUAL(lab.refusals, keyspace_level(lab.target) < LEVEL_MODULE_TYPES);
+        transfer_lab_close(&lab);
+    }
+}
+
 UNIT_TEST(transfer_blocks, a_splice_must_fit_its_block)
 {
     static const uint8_t zeros[BLOCK_BYTES_MAX];
