@@ -15,7 +15,7 @@ from contextlib import ExitStack
 import pytest
 
 from lib.cluster import (DIES_WITH_PARENT, Client, Cluster, environment, eventually, free_port,
-                         quorumctl, slot_of)
+                         quorumctl, released_build, slot_of)
 from lib.module_values import (HOLD_LEVEL, define_index, finish_upgrade, found_keys, json_option,
                                write_indexed, write_module_values)
 
@@ -423,3 +423,17 @@ def test_the_documented_rights_suffice_and_shard_0_needs_them_in_its_aclfile(bui
         done = replace_first(node)
         assert done.returncode == 0, done.stdout + done.stderr
         assert node.ask("SET", key, 1) == b"OK"
+
+
+def test_a_backup_of_version_0_4_replaces_a_shard(build, tmp_path):
+    released = released_build("b946359b") or pytest.skip("the history lacks version 0.4.0")
+    with Cluster(released, 2, options=OPTIONS) as cluster:
+        key, (old,) = cluster.key_in(1, "kept"), cluster.shards[1]
+        cluster.client().ask("SET", key, "saved")
+        control(cluster, "backup", tmp_path / "backup")
+        old.kill()
+        (new,) = start_waiting(cluster.prepare(1))
+        done = quorumctl(build, "shard", "replace", 1, "-p", cluster.running().port, "--yes",
+                         "--with", f"127.0.0.1:{new.port}", "--from", tmp_path / "backup")
+        assert done.returncode == 0 and "warning" not in done.stderr, done.stdout + done.stderr
+        assert cluster.running().text("GET", key) == "saved"
