@@ -294,7 +294,7 @@ def test_a_damaged_kept_file_is_reported(new_cluster):
 @ONE_NODE
 def test_writes_win_on_a_small_disk(new_cluster):
     if subprocess.run(["unshare", "-rm", "true"], check=False).returncode != 0:
-        pytest.skip("a small disk needs a mount namespace")
+        pytest.skip("a small disk cannot be mounted; run as root, and give a container --privileged")
     cluster = new_cluster(options=[*SMALL, "--disk-reserve=0", "--disk-free-min=1mb"])
     node = cluster.running()
     node.stop()

@@ -69,6 +69,7 @@ class Browser:
                 # It dies with this process, however that ends.
                 ["setpriv", "--pdeathsig=KILL", PROGRAM, "--remote-debugging-port=0",
                  "--remote-allow-origins=*", "--no-sandbox", "--disable-gpu", "--hide-scrollbars",
+                 "--disable-dev-shm-usage",  # a container has only 64 MB there
                  "--host-resolver-rules=MAP *.test 127.0.0.1",  # names for a proxy, without DNS
                  f"--user-data-dir={self._directory.name}/user"],
                 stdin=subprocess.DEVNULL, stdout=out, stderr=out, start_new_session=True,

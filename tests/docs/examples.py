@@ -22,6 +22,7 @@ from pages import ROOT, all_pages, matches, steps_of  # noqa: E402
 
 PAGE_SECONDS_MAX = 240
 PAGES_AT_ONCE = 2
+NO_NAMESPACES = "this machine does not allow namespaces; run as root, and give a container --privileged"
 UNSHARE = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]),
            "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
@@ -99,9 +100,13 @@ def check_page(build, text):
     return results
 
 
+def has_namespaces():
+    return subprocess.run([*UNSHARE, "true"], check=False).returncode == 0
+
+
 def main():
-    if subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
-        print("skipped: this machine does not allow namespaces\n0 passed, 0 failed, 1 skipped")
+    if not has_namespaces():
+        print(f"skipped: {NO_NAMESPACES}\n0 passed, 0 failed, 1 skipped")
         return 0
     build = Path(sys.argv[1]).resolve()
     pages = [Path(name) for name in sys.argv[2:]] or all_pages()

@@ -2,9 +2,10 @@
 
 import pytest
 
-from examples import check_page
+from examples import NO_NAMESPACES, check_page, has_namespaces
 
-pytestmark = pytest.mark.one_topology(1, "it tests the runner, whose pages start their own nodes")
+pytestmark = [pytest.mark.one_topology(1, "it tests the runner, whose pages start their own nodes"),
+              pytest.mark.skipif(not has_namespaces(), reason=NO_NAMESPACES)]
 
 
 def verdicts(build, *blocks):

@@ -6,10 +6,12 @@ import os
 import re
 import socket
 import subprocess
+import tempfile
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import BinaryIO
 
 import pytest
 
@@ -46,12 +48,20 @@ def export(cluster: Cluster) -> bool:
     return True
 
 
+def is_removed(file: BinaryIO) -> bool:
+    """FUSE file systems, as in some containers, keep a hidden name for a removed file that is open."""
+    with tempfile.TemporaryFile() as removed:
+        hidden_names = os.fstat(removed.fileno()).st_nlink
+    return (os.fstat(file.fileno()).st_nlink <= hidden_names
+            and os.readlink(f"/proc/self/fd/{file.fileno()}").endswith(" (deleted)"))
+
+
 def copy_slowly(cluster: Cluster, source: Path, name: str) -> None:
     """Copies as cp does, but pauses until the file has been replaced or removed."""
     with source.open("rb", buffering=0) as file:
         size = os.fstat(file.fileno()).st_size
         begin = file.read(4096)
-        wait_until(f"{source} is replaced", lambda: os.fstat(file.fileno()).st_nlink == 0)
+        wait_until(f"{source} is replaced", lambda: is_removed(file))
         copied = begin + file.read()
     assert len(copied) == size, f"the copy of {source} has {len(copied)} of {size} bytes"
     (cluster.directory / name).write_bytes(copied)
@@ -151,7 +161,7 @@ def test_a_backup_is_copied_while_the_next_is_made(new_cluster):
     with newest.open("rb") as file:
         cluster.nodes[0].text("SET", "another", "key")
         readers.back_up()
-        assert os.fstat(file.fileno()).st_nlink == 0
+        assert is_removed(file)
         assert file.read() == content
 
 

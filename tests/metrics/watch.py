@@ -67,7 +67,7 @@ class Checks(counting.Checks):
 def choose_kinds(checks: Checks) -> list[type[Watched]]:
     skipped: dict[type[Watched], str] = {}
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
-        skipped[FullDisk] = "the full disk, because mounting a small one needs root"
+        skipped[FullDisk] = "the full disk, because it cannot be mounted; run as root, and give a container --privileged"
     left_out = [HalfUpgraded] if os.environ.get("OLDER_RELEASES") == "no" else []
     if not left_out and released_build(RELEASE) is None:
         skipped[HalfUpgraded] = "the half-upgraded cluster, because this clone lacks the history"

@@ -144,7 +144,7 @@ def test_a_full_disk_is_temporary(open_store: Opener, tmp_path: Path):
     (tmp_path / "r").mkdir()
     mount = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o size=1m none r && exec "$@"', "sh"]
     if subprocess.run([*mount, "true"], cwd=tmp_path, check=False).returncode != 0:
-        pytest.skip("this user cannot mount a file system")
+        pytest.skip("a small disk cannot be mounted; run as root, and give a container --privileged")
     store = open_store("r", wrapper=mount)
     assert re.match("UNAVAILABLE cannot write r/a: No space left", store.put("a", noise(2 * MIB)))
     assert store.put("a", noise(MIB // 2)) == "OK"

@@ -109,7 +109,7 @@ static struct socket_batch *open_ring(void)
 {
     struct socket_batch *batch = socket_batch_create();
     if (batch == NULL) {
-        unit_skip("this process may not use io_uring");
+        unit_skip("this process may not use io_uring; give a container --privileged");
     }
     return batch;
 }

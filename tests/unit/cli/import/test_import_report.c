@@ -2,7 +2,9 @@
 #include "cli/import/import_report.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -112,14 +114,20 @@ UNIT_TEST(import_spool, bytes_come_back_in_pieces_and_the_file_shrinks_when_all_
 {
     struct import_spool spool;
     struct buf out = {0};
-    struct stat status = {.st_nlink = 1};
+    struct stat status = {.st_size = 1};
+    char link[32];
+    char target[PATH_MAX] = "";
     CU_ASSERT_FATAL(import_spool_open(&spool));
     int descriptor = spool.descriptor;
     CU_ASSERT(import_spool_put(&spool, import_lab_bytes("{1048576}y")));
     CU_ASSERT(import_spool_take(&spool, &out) && import_spool_size(&spool) == 1);
     CU_ASSERT(import_spool_take(&spool, &out) &&
               slice_equals(buf_slice(&out), import_lab_bytes("{1048576}y")));
-    CU_ASSERT(fstat(descriptor, &status) == 0 && status.st_size == 0 && status.st_nlink == 0);
+    CU_ASSERT(fstat(descriptor, &status) == 0 && status.st_size == 0);
+    /* Not st_nlink: FUSE file systems keep a hidden name for a removed file that is open. */
+    (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", descriptor);
+    CU_ASSERT(readlink(link, target, sizeof(target) - 1) > 0 &&
+              strstr(target, " (deleted)") != NULL);
     import_spool_close(&spool);
     CU_ASSERT_EQUAL(fcntl(descriptor, F_GETFD), -1);
     buf_deinit(&out);
