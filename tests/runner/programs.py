@@ -44,9 +44,9 @@ class Program:
     minutes: int = 15
 
 
-def _computed(name: str, command: str, tier: Tier = Tier.TEST, needs: str = "", mode: str = "",
-              minutes: int = 60) -> Program:
-    return Program(name, command, tier, Lane.COMPUTE, needs, mode, minutes)
+def _computed(name: str, command: str, tier: Tier = Tier.TEST, needs: str = "", mode: str = "") -> Program:
+    """In the long tier, other tests may leave it little CPU time for hours."""
+    return Program(name, command, tier, Lane.COMPUTE, needs, mode, 360 if tier is Tier.LONG else 60)
 
 
 def _scripts() -> Iterator[Program]:
