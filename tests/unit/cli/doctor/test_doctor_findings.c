@@ -310,6 +310,15 @@ static void check_measurement(void)
     ctl_findings_clear(&findings);
 }
 
+/* Only a real disk has flushes of different lengths, and one series may be in order by chance. */
+UNIT_TEST(doctor_findings, the_median_flush_is_never_slower_than_the_worst)
+{
+    for (int i = 0; i < 12; i++) {
+        CU_ASSERT(doctor_measure_disk("/tmp", &findings));
+        check_measurement();
+    }
+}
+
 UNIT_TEST(doctor_findings, a_disk_is_measured_only_if_every_write_succeeds)
 {
     char directory[PATH_MAX] = "/dev/shm/quorum-doctor-XXXXXX";

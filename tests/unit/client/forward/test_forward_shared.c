@@ -104,6 +104,19 @@ UNIT_TEST(forward_shared, a_refused_run_does_not_fail_those_that_were_merged_wit
     forward_lab_close();
 }
 
+UNIT_TEST(forward_shared, the_quickest_lock_of_a_transaction_sets_the_pace_of_later_ones)
+{
+    forward_lab_open(1);
+    const struct forwarder *forwarder = executor_of(shard_lab_leader(0)->replica)->forwarder;
+    forward_lab_lose_calls(0, 1 << CALL_LOCK);
+    (void)forward_lab_say(shard_lab_client(0), "MSET a 1 c 1");
+    shard_lab_run(200);
+    forward_lab_heal();
+    expect_heard(shard_lab_client(0), 2000, "+OK");
+    CU_ASSERT(forwarder->quickest_lock_ms >= 200 / 4);
+    forward_lab_close();
+}
+
 /* ---- Hot keys ---- */
 
 UNIT_TEST(forward_shared, commands_pass_an_undecided_transaction_through_its_home)
