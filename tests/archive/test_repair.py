@@ -429,3 +429,16 @@ def test_no_lag_means_that_the_newest_write_is_restored(new_cluster, in_director
     wait_until_idle(cluster)
     damage(archive, "quorum-archive", True)
     wait_until("an archive that cannot be opened lags", lambda: lag_of(node) > 0)
+
+
+@IN_S3
+def test_an_archiver_does_not_continue_without_knowing_the_snapshots(new_cluster, in_s3):
+    cluster = new_cluster()
+    archiver = in_s3.follow(cluster)
+    archiver.wait_for_set()
+    archiver.stop()
+    names = in_s3.names()
+    in_s3.s3.inject(s3.access_denied, "GET .*prefix=[^&]*snapshots", s3.ALWAYS)
+    archiver = in_s3.follow(cluster)
+    assert archiver.wait() != 0 and "AccessDenied" in archiver.log()
+    assert in_s3.names() == names
