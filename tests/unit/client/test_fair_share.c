@@ -2,6 +2,7 @@
  * order. */
 #include <stdio.h>
 
+#include "client/session_internal.h"
 #include "lib/unit.h"
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
@@ -237,4 +238,19 @@ UNIT_TEST(fair_share, a_read_after_a_long_script_times_out_like_one_during_it)
     CU_ASSERT(unit_begins(lab_client_hear(&other, 100), "-CLUSTERDOWN"));
     lab_client_deinit(&first);
     close_all();
+}
+
+UNIT_TEST(fair_share, only_a_read_that_may_take_long_waits_until_it_can_pause)
+{
+    static struct lab single;
+    lab_open(&single, &(struct lab_options){.nodes_count = 1, .seed = 1});
+    open_other(lab_run_to_leader(&single, 3000));
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&other, "READONLY", 100), "+OK\r\n");
+    lab_client_say(&other, "LRANGE list 0 -1");
+    CU_ASSERT_FALSE(other.session->is_deferred);
+    lab_client_say(&other, "KEYS *");
+    CU_ASSERT_TRUE(other.session->is_deferred);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 100), "*0\r\n*0\r\n");
+    lab_client_deinit(&other);
+    lab_close(&single);
 }

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "lib/unit.h"
+#include "replica/apply/metering.h"
+#include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
 UNIT_TEST(forward_lending, watch_notices_a_key_that_is_created_and_deleted)
@@ -60,5 +62,17 @@ UNIT_TEST(forward_lending, a_command_may_need_more_temporary_memory_than_it_may_
     forward_lab_open(1);
     forward_lab_expect(shard_lab_client(0), "SETRANGE a 1599 x;SETRANGE c 1599 y;LCS a c LEN",
                        ":1600 :1600 :1599");
+    shard_lab_close();
+}
+
+/* The last entry's limit is that of another moment, and perhaps of another node. */
+UNIT_TEST_LARGE(forward_lending, a_read_of_a_large_value_asks_for_the_memory_of_its_own_node)
+{
+    forward_lab_open(1);
+    forward_lab_expect(shard_lab_client(2), "SETRANGE a 33999999 x", ":34000000");
+    struct metering *metering = shard_lab_leader(2)->replica->metering;
+    metering->has_asked_room = false;
+    forward_lab_expect(shard_lab_client(0), "EVAL_RO return#redis.call('DUMP','a')>0 2 a c", ":1");
+    CU_ASSERT(metering->has_asked_room);
     shard_lab_close();
 }

@@ -168,6 +168,25 @@ UNIT_TEST(search_jobs, a_short_query_completes_in_its_first_call)
     close_lab();
 }
 
+/* The clock is read once for each share of the work. */
+UNIT_TEST(search_jobs, a_count_does_not_load_the_values_to_sort_by)
+{
+    open_lab();
+    (void)command_lab_run("FT.CREATE j PREFIX 1 d: SCHEMA m TAG");
+    settle();
+    lab.tick_us = 1;
+    uint64_t took_us[2];
+    for (int sorts = 0; sorts <= 1; sorts++) {
+        const uint64_t begun_us = lab.now_us;
+        EXPECT_TEXT(
+            ask(sorts ? "FT.SEARCH j * SORTBY m LIMIT 0 0" : "FT.SEARCH j * LIMIT 0 0", NULL),
+            "*1\r\n:2000\r\n");
+        took_us[sorts] = lab.now_us - begun_us;
+    }
+    CU_ASSERT(took_us[1] <= took_us[0] + 1);
+    close_lab();
+}
+
 UNIT_TEST(search_jobs, queries_show_one_instant_although_writes_outrun_the_indexer)
 {
     open_lab();
