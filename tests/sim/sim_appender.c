@@ -210,6 +210,7 @@ static void ask_for_token(struct sim_appender *appender)
             appender->least_token =
                 max_u64(appender->least_token, appender->lists->tokens[last->steps[i].key] + 1);
         }
+        appender->least_first_token = i == 0 ? appender->least_token : appender->least_first_token;
     }
     if (appender->least_token != 0) {
         (void)sim_asker_say(&appender->asker, "CLIENT INDEX");
@@ -395,11 +396,16 @@ static void judge_token(struct sim_appender *appender)
     }
     struct slice reply = buf_slice(&write[1].reply);
     uint64_t token = (uint64_t)reply_take(&reply).integer;
-    if (token < appender->least_token) {
+    /* A full disk can refuse the script alone, and then only the first step has run. */
+    const struct slice replies = buf_slice(&write->reply);
+    const bool is_refused =
+        last->form == SIM_MULTI_CHASE &&
+        memmem(replies.bytes, replies.size, "\n-DISKFULL ", strlen("\n-DISKFULL ")) != NULL;
+    if (token < (is_refused ? appender->least_first_token : appender->least_token)) {
         sim_asker_fail(asker, "the fencing token of a key has not risen");
     }
     appender->lists->tokens_count++;
-    for (uint32_t i = 0; i < last->steps_count; i++) {
+    for (uint32_t i = 0; i < (is_refused ? 1 : last->steps_count); i++) {
         uint64_t *known = &appender->lists->tokens[last->steps[i].key];
         bool is_written = last->steps[i].kind == 'a' && !last->steps[i].is_pointed;
         *known = is_written ? max_u64(*known, token) : *known;

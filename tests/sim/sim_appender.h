@@ -64,8 +64,9 @@ struct sim_appender {
     enum sim_round round;
     struct sim_item items[SIM_ITEMS_MAX];
     uint32_t items_count;
-    struct buf watched;   /* the steps that its connection has read after WATCH */
-    uint64_t least_token; /* of the last item; 0: it is not asked for */
+    struct buf watched;         /* the steps that its connection has read after WATCH */
+    uint64_t least_token;       /* of the last item; 0: it is not asked for */
+    uint64_t least_first_token; /* the same if only the first step runs */
     /* SIM_NUMBERING. */
     bool is_attached;     /* its connection's next number is that of the first item */
     uint64_t numbered;    /* writes before the first item */
