@@ -85,10 +85,16 @@ def test_points_outlast_a_crash_and_an_outage(new_cluster, in_s3):
     write(cluster, "outage")
     archiver.wait_for_log("keeps trying")
     in_s3.s3.is_down = False
-    in_s3.s3.fail_randomly(0.1)
     archiver.wait_for_log("can be written again")
+    # Until then, a request may have only the last of its retries left.
+    in_s3.catch_up(cluster)
+    reports = re.findall("keeps trying|can be written again", archiver.log())
+    assert all(one != following for one, following in zip(reports, reports[1:]))
+
+    in_s3.s3.fail_randomly(0.1)
+    write(cluster, "unreliable")
     output = assert_is_whole(in_s3, cluster)
-    assert archiver.log().count("keeps trying") == 1
+    assert archiver.log().count("keeps trying") == reports.count("keeps trying")
     assert in_s3.names("/snapshots/") == snapshots
     assert seconds_of(ranges(output)[0][0]) < killed
     assert value in in_s3.data("--until", time_text(killed)).values()

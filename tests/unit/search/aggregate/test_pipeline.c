@@ -308,7 +308,10 @@ UNIT_TEST(pipeline, stops_at_any_step_and_at_any_allocation)
             struct scenario late = base;
             late.work =
                 (struct search_work){.look = stop, .look_at = whole.work.steps * at / STOPS};
-            CU_ASSERT(!run(&late) && late.error.text[0] == '\0');
+            /* Collisions in a row_set depend on addresses, so this run may need fewer steps. */
+            const bool is_complete = run(&late);
+            CU_ASSERT(is_complete != late.work.is_stopped && late.error.text[0] == '\0');
+            CU_ASSERT(!is_complete || late.work.steps < late.work.look_at);
             struct scenario small = base;
             small.work.bytes_max = 1 + at * at * 10;
             CU_ASSERT(run(&small)
