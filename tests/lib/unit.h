@@ -32,8 +32,8 @@ void unit_register(const char *file, const char *suite, const char *name, void (
 
 #define UNIT_TEST(suite, name) UNIT_DEFINE(#suite, #name, suite##_##name, false)
 
-/* A test that takes long, and whose code paths smaller tests also reach. 'make test' runs it
- * without sanitizers, and 'make test-long' with them. */
+/* A slow test in a layer that 'make test' sanitizes, whose code paths smaller tests also reach.
+ * 'make test' runs it without sanitizers, and 'make test-long' with them. */
 #define UNIT_TEST_LARGE(suite, name) UNIT_DEFINE(#suite, #name, suite##_##name, true)
 
 /* Notes that the test that runs now cannot be run on this machine, and prints why; the test returns

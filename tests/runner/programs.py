@@ -18,6 +18,9 @@ ROOT = Path(__file__).resolve().parents[2]
 OLDER_RELEASES = {"0.1.0": "8cfcecd", "0.2.0": "85071259", "0.3.0": "01113e35"}
 # The unit tests of these directories start no thread and wait for no clock.
 PURE = ("base", "raft", "kv", "wire", "script", "search", "command", "replica", "client", "linear")
+# 'make test' sanitizes the unit tests of these layers, which parse input and hold the data. It
+# sanitizes the layers above them through the simulator and the fuzz corpora.
+SANITIZED = ("base", "raft", "kv", "wire", "script", "search", "command")
 
 
 class Tier(IntEnum):
@@ -108,7 +111,8 @@ def _integration() -> Iterator[Program]:
 def _unit(name: str, directory: str, selected: str, tier: Tier, mode: str = "") -> Program:
     layer = directory.partition("/")[0]
     return Program(name, f"$BUILD/unit-{layer} {selected}", tier,
-                   Lane.COMPUTE if layer in PURE else Lane.PROCESSES, f"$BUILD/unit-{layer}", mode, 60)
+                   Lane.COMPUTE if layer in PURE else Lane.PROCESSES, f"$BUILD/unit-{layer}", mode,
+                   360 if tier is Tier.LONG else 60)
 
 
 def _unit_files() -> Iterator[tuple[str, Path]]:
@@ -124,11 +128,23 @@ def unit_test(name: str) -> Program | None:
                  if definition.search(path.read_text())), None)
 
 
-def _units(prefix: str, tier: Tier, mode: str = "", size: str = "") -> Iterator[Program]:
-    """One program for each directory. size is "--small" or "--large", as in tests/lib/unit_main.c."""
-    files = (file for file in _unit_files() if size != "--large" or "UNIT_TEST_LARGE(" in file[1].read_text())
-    for directory in dict(files):
-        yield _unit(f"{prefix}/{directory}", directory, f"{size} tests/unit/{directory}".strip(), tier, mode)
+def _units() -> Iterator[Program]:
+    """One program for each directory."""
+    for directory in dict(_unit_files()):
+        yield _unit(f"unit/{directory}", directory, f"tests/unit/{directory}", Tier.CHECK)
+
+
+def _sanitized_units() -> Iterator[Program]:
+    """The two tiers together run each test once. tests/lib/unit_main.c describes the options."""
+    with_large = dict(file for file in _unit_files() if "UNIT_TEST_LARGE(" in file[1].read_text())
+    for directory in dict(_unit_files()):
+        name, path = f"unit-asan/{directory}", f"tests/unit/{directory}"
+        if directory.partition("/")[0] not in SANITIZED:
+            yield _unit(name, directory, path, Tier.LONG, "asan")
+            continue
+        yield _unit(name, directory, f"--small {path}", Tier.TEST, "asan")
+        if directory in with_large:
+            yield _unit(f"{name}/large", directory, f"--large {path}", Tier.LONG, "asan")
 
 
 def _simulation(name: str, seeds: int, tier: Tier, mode: str = "sim", settings: str = "") -> Program:
@@ -207,9 +223,7 @@ def _long() -> Iterator[Program]:
 @cache
 def programs() -> dict[str, Program]:
     """Within a lane, the programs begin in this order."""
-    found = [*_scripts(), *_long(), *_integration(), *_units("unit-asan", Tier.TEST, "asan", "--small"),
-             *_units("unit-asan-large", Tier.LONG, "asan", "--large"), *_searches(),
-             *_units("unit", Tier.CHECK), *_sources(),
+    found = [*_scripts(), *_long(), *_integration(), *_sanitized_units(), *_searches(), *_units(), *_sources(),
              Program("unit-tsan", "tests/threaded.py $BUILD", Tier.LONG, needs="threaded-units", mode="tsan",
                      minutes=60)]
     return {program.name: program for program in found}

@@ -75,7 +75,7 @@ static const char *const expensive[] = {
     "'PFCOUNT', 'counter', 'counter'",
 };
 
-UNIT_TEST_LARGE(budgets, a_call_costs_at_least_a_step_for_each_element)
+UNIT_TEST(budgets, a_call_costs_at_least_a_step_for_each_element)
 {
     (void)budget_lab_open(0);
     fill();
@@ -175,7 +175,7 @@ UNIT_TEST(budgets, a_script_adds_no_more_than_its_budget)
 }
 
 /* All of them are admitted before the first is applied. */
-UNIT_TEST_LARGE(budgets, small_commands_with_large_results_stop_near_maxmemory)
+UNIT_TEST(budgets, small_commands_with_large_results_stop_near_maxmemory)
 {
     enum { COMMANDS = 8 };
     struct lab_node *leader = budget_lab_open(0);
@@ -283,7 +283,7 @@ UNIT_TEST(budgets, much_work_brings_a_snapshot_so_that_a_restart_does_not_repeat
     close_three();
 }
 
-UNIT_TEST_LARGE(budgets, a_subscriber_is_closed_when_a_script_publishes_more_than_a_node_holds)
+UNIT_TEST(budgets, a_subscriber_is_closed_when_a_script_publishes_more_than_a_node_holds)
 {
     (void)budget_lab_open(0);
     expect(&clients[0], "QUORUM SET command-max-steps 100000000", "+OK\r\n");

@@ -215,8 +215,7 @@ UNIT_TEST(client_stored_replies, a_long_reply_that_turns_into_an_error)
 }
 
 /* No meter makes the error whole again, so no node may store it. */
-UNIT_TEST_LARGE(client_stored_replies,
-                a_long_reply_that_turns_into_an_error_below_the_level_of_budgets)
+UNIT_TEST(client_stored_replies, a_long_reply_that_turns_into_an_error_below_the_level_of_budgets)
 {
     (void)open_three_with(&(struct lab_options){.nodes_count = 3, .seed = 104, .outdated = 1});
     lab_client_deinit(&clients[0]);

@@ -147,13 +147,13 @@ UNIT_TEST(client_watch, changes_that_the_node_has_applied)
     check_cases(false);
 }
 
-UNIT_TEST_LARGE(client_watch, changes_that_the_node_has_not_received)
+UNIT_TEST(client_watch, changes_that_the_node_has_not_received)
 {
     check_cases(true);
 }
 
 /* Far more keys come and go than the state has records for, but before EXEC is sent. */
-UNIT_TEST_LARGE(client_watch, a_long_watch_is_not_disturbed_by_other_keys)
+UNIT_TEST(client_watch, a_long_watch_is_not_disturbed_by_other_keys)
 {
     open_lab();
     watch();
@@ -165,7 +165,7 @@ UNIT_TEST_LARGE(client_watch, a_long_watch_is_not_disturbed_by_other_keys)
     close_lab();
 }
 
-UNIT_TEST_LARGE(client_watch, a_key_is_not_missed_among_many_others)
+UNIT_TEST(client_watch, a_key_is_not_missed_among_many_others)
 {
     open_lab();
     watch();

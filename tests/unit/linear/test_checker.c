@@ -449,12 +449,12 @@ static void compare_with_definition(void (*draw)(struct prng *, struct buf *), u
     CU_ASSERT(verdicts[1] > 2000);
 }
 
-UNIT_TEST_LARGE(checker, agrees_with_the_definition_on_random_histories)
+UNIT_TEST(checker, agrees_with_the_definition_on_random_histories)
 {
     compare_with_definition(draw_line, 1);
 }
 
-UNIT_TEST_LARGE(checker, agrees_with_the_definition_on_requests_sent_again)
+UNIT_TEST(checker, agrees_with_the_definition_on_requests_sent_again)
 {
     compare_with_definition(draw_line_of_retries, 4);
 }

@@ -255,7 +255,7 @@ UNIT_TEST(rdb_writer, a_large_hash_in_several_pieces_counts_only_its_living_fiel
     nodes_end();
 }
 
-UNIT_TEST_LARGE(rdb_writer, only_a_value_that_is_held_whole_has_to_fit_into_memory)
+UNIT_TEST(rdb_writer, only_a_value_that_is_held_whole_has_to_fit_into_memory)
 {
     static const char *const string[] = {"SETRANGE key-long 10000000 x", NULL};
     static const char *const list[] = {

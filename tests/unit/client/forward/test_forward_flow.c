@@ -95,7 +95,7 @@ UNIT_TEST(forward_flow, writes_wait_for_answers_and_are_sent_once)
     }
 }
 
-UNIT_TEST_LARGE(forward_flow, one_long_message_delays_calls_in_both_directions_but_fails_none)
+UNIT_TEST(forward_flow, one_long_message_delays_calls_in_both_directions_but_fails_none)
 {
     open_narrow(1, 0);
     set(shard_lab_client(0), "a", LARGE_BYTES);
@@ -126,7 +126,7 @@ UNIT_TEST(forward_flow, a_transaction_finishes_although_the_window_is_full)
     forward_lab_close();
 }
 
-UNIT_TEST_LARGE(forward_flow, large_replies_are_kept_while_a_piece_takes_longer_than_the_timeout)
+UNIT_TEST(forward_flow, large_replies_are_kept_while_a_piece_takes_longer_than_the_timeout)
 {
     open_narrow(1, 0);
     shard_lab_expect(2, "SETRANGE a 2199999 x", ":2200000");

@@ -66,7 +66,7 @@ UNIT_TEST(forward_lending, a_command_may_need_more_temporary_memory_than_it_may_
 }
 
 /* The last entry's limit is that of another moment, and perhaps of another node. */
-UNIT_TEST_LARGE(forward_lending, a_read_of_a_large_value_asks_for_the_memory_of_its_own_node)
+UNIT_TEST(forward_lending, a_read_of_a_large_value_asks_for_the_memory_of_its_own_node)
 {
     forward_lab_open(1);
     forward_lab_expect(shard_lab_client(2), "SETRANGE a 33999999 x", ":34000000");

@@ -34,7 +34,7 @@ static size_t read_slowly(struct lab_client *client, uint32_t count)
     return bytes;
 }
 
-UNIT_TEST_LARGE(forward_replies, a_pipeline_waits_for_its_client_and_gets_all_replies)
+UNIT_TEST(forward_replies, a_pipeline_waits_for_its_client_and_gets_all_replies)
 {
     static const char *const cases[][2] = {
         {"ORDERED", "INCR {a}n;GET a;GET a"},
@@ -152,7 +152,7 @@ UNIT_TEST(forward_replies, a_reply_over_the_limit_closes_the_connection_and_the_
     forward_lab_close();
 }
 
-UNIT_TEST_LARGE(forward_replies, a_shard_defers_some_of_many_large_replies)
+UNIT_TEST(forward_replies, a_shard_defers_some_of_many_large_replies)
 {
     enum { COUNT = 24 };
     struct lab_client clients[COUNT] = {0};
@@ -182,7 +182,7 @@ static void pause_followers(bool is_paused)
     }
 }
 
-UNIT_TEST_LARGE(forward_replies, a_shard_defers_calls_and_drops_no_answer_that_its_origin_awaits)
+UNIT_TEST(forward_replies, a_shard_defers_calls_and_drops_no_answer_that_its_origin_awaits)
 {
     enum { COUNT = 6 };
     struct lab_client clients[COUNT] = {0};

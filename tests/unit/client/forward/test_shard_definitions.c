@@ -458,7 +458,7 @@ static bool records_call(struct lab_node *from, struct lab_node *to, struct slic
     return true;
 }
 
-UNIT_TEST_LARGE(shard_definitions, a_duplicate_does_not_run_after_its_answer_is_forgotten)
+UNIT_TEST(shard_definitions, a_duplicate_does_not_run_after_its_answer_is_forgotten)
 {
     open_old_shards(2, 1);
     lose_messages(1u << SHARD_MESSAGE_DEFINE);

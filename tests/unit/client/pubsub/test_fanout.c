@@ -175,7 +175,7 @@ UNIT_TEST(client_fanout, only_the_listeners_beyond_an_allowance_are_closed)
     }
 }
 
-UNIT_TEST_LARGE(client_fanout, each_command_has_its_own_allowance)
+UNIT_TEST(client_fanout, each_command_has_its_own_allowance)
 {
     (void)open_lab();
     (void)ask(&listeners[0], "PSUBSCRIBE b*c*");

@@ -34,7 +34,7 @@ static uint64_t count_scripts(uint32_t node)
     return script_store_count(replica_keyspace(lab.nodes[node].replica)).scripts;
 }
 
-UNIT_TEST_LARGE(script_cache, keeps_a_script_that_is_used_in_any_way)
+UNIT_TEST(script_cache, keeps_a_script_that_is_used_in_any_way)
 {
     static const char *const uses[] = {"EVALSHA " HOT " 0", "EVAL return(5) 0",
                                        "EVALSHA_RO " HOT_IN_CAPITALS " 0", "EVAL_RO return(5) 0"};

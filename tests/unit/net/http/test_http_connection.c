@@ -377,7 +377,7 @@ UNIT_TEST(http_connection, h15_forty_requests_in_one_go_are_answered_in_order)
     http_lab_close(&node);
 }
 
-UNIT_TEST_LARGE(http_connection, h15_a_flood_behind_an_answer_that_is_owed_stays_in_the_socket)
+UNIT_TEST(http_connection, h15_a_flood_behind_an_answer_that_is_owed_stays_in_the_socket)
 {
     struct http_lab node;
     struct buf flood = {0};

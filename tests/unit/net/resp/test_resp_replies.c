@@ -86,7 +86,7 @@ static const char *const waiting[][2] = {
     {"CLIENT GETNAME\r\n", "$-1\r\n"},
 };
 
-UNIT_TEST_LARGE(resp_replies, large_ones_are_followed_by_those_of_commands_that_wait_for_them)
+UNIT_TEST(resp_replies, large_ones_are_followed_by_those_of_commands_that_wait_for_them)
 {
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++) {
         struct resp_lab lab;
@@ -150,7 +150,7 @@ static void check_bounded(const struct resp_server_options *options, const char 
     resp_lab_end(&lab);
 }
 
-UNIT_TEST_LARGE(resp_replies, cost_a_bounded_sum_however_many_are_asked_for)
+UNIT_TEST(resp_replies, cost_a_bounded_sum_however_many_are_asked_for)
 {
     struct resp_server_options options = resp_lab_plain;
     check_bounded(&options, "GET large\r\n", 30, "PING\r\n", "+PONG\r\n");
@@ -158,14 +158,14 @@ UNIT_TEST_LARGE(resp_replies, cost_a_bounded_sum_however_many_are_asked_for)
     check_bounded(&options, "GET large\r\n", 30, "GET none\r\n", "$-1\r\n");
 }
 
-UNIT_TEST_LARGE(resp_replies, cost_no_more_when_a_write_comes_behind_them)
+UNIT_TEST(resp_replies, cost_no_more_when_a_write_comes_behind_them)
 {
     check_bounded(&resp_lab_plain, "GET large\r\n", 30, "INCR n\r\nGET n\r\n", ":1\r\n$1\r\n1\r\n");
     check_bounded(&resp_lab_plain, "MGET large none\r\n", 0, "DEL large\r\nGET large\r\n",
                   ":1\r\n$-1\r\n");
 }
 
-UNIT_TEST_LARGE(resp_replies, of_whole_lists_cost_no_more_when_a_write_comes_behind_them)
+UNIT_TEST(resp_replies, of_whole_lists_cost_no_more_when_a_write_comes_behind_them)
 {
     struct resp_lab lab;
     struct buf commands = {0};
@@ -196,7 +196,7 @@ UNIT_TEST_LARGE(resp_replies, of_whole_lists_cost_no_more_when_a_write_comes_beh
 }
 
 /* A read that waited for room sees at least what it would have seen, and the writes in order. */
-UNIT_TEST_LARGE(resp_replies, cost_no_more_when_they_come_behind_a_write)
+UNIT_TEST(resp_replies, cost_no_more_when_they_come_behind_a_write)
 {
     struct resp_lab lab;
     resp_lab_begin(&lab, &resp_lab_plain, NULL);
@@ -222,7 +222,7 @@ UNIT_TEST_LARGE(resp_replies, cost_no_more_when_they_come_behind_a_write)
     resp_lab_end(&lab);
 }
 
-UNIT_TEST_LARGE(resp_replies, of_writes_cost_no_more)
+UNIT_TEST(resp_replies, of_writes_cost_no_more)
 {
     enum { KEYS = 8 };
     struct resp_lab lab;

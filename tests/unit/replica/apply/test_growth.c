@@ -154,7 +154,7 @@ UNIT_TEST(replica_growth, grows_and_shrinks_with_one_seed)
     grow_and_shrink(1);
 }
 
-UNIT_TEST_LARGE(replica_growth, from_one_to_three_to_five_to_three_under_load)
+UNIT_TEST(replica_growth, from_one_to_three_to_five_to_three_under_load)
 {
     grow_and_shrink(SEEDS);
 }

@@ -101,7 +101,7 @@ UNIT_TEST(replica_lend_rounds, a_guess_neither_loops_nor_locks_all_shards)
     lend_lab_close();
 }
 
-UNIT_TEST_LARGE(replica_lend_rounds, values_of_many_pieces_move_between_shards)
+UNIT_TEST(replica_lend_rounds, values_of_many_pieces_move_between_shards)
 {
     lend_lab_open();
     fill(0, 30000);
@@ -264,7 +264,7 @@ UNIT_TEST(replica_lend_rounds, random_transactions_agree_with_a_few_seeds)
 }
 
 /* LEND_SEEDS sets the number of seeds. */
-UNIT_TEST_LARGE(replica_lend_rounds, random_transactions_do_what_one_keyspace_does)
+UNIT_TEST(replica_lend_rounds, random_transactions_do_what_one_keyspace_does)
 {
     const char *seeds = getenv("LEND_SEEDS");
     compare_random_transactions(seeds == NULL ? 30 : strtoull(seeds, NULL, 10));

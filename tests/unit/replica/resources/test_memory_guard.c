@@ -288,7 +288,7 @@ UNIT_TEST(memory_guard, a_policy_evicts_at_the_limit_of_the_smallest_member)
     }
 }
 
-UNIT_TEST_LARGE(memory_guard, a_full_cache_takes_large_values_at_any_maxmemory)
+UNIT_TEST(memory_guard, a_full_cache_takes_large_values_at_any_maxmemory)
 {
     static const struct {
         struct memory_measurement measurement;
@@ -409,7 +409,7 @@ static void copy_containers(const char *command, int count, int copies)
 
 /* A set that leaves its pack takes twenty times the memory, and one with wider integers four times.
  * One small entry can do either to many sets. */
-UNIT_TEST_LARGE(memory_guard, small_writes_do_not_unpack_more_sets_than_there_is_room_for)
+UNIT_TEST(memory_guard, small_writes_do_not_unpack_more_sets_than_there_is_room_for)
 {
     static const char *const members[] = {"x", "9223372036854775807"};
     for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
@@ -440,8 +440,7 @@ UNIT_TEST(memory_guard, small_writes_do_not_unpack_sets_beyond_maxmemory)
 }
 
 /* No pack can hold a long element, so no node can put that off. */
-UNIT_TEST_LARGE(memory_guard,
-                a_script_is_stopped_before_it_forces_too_many_values_out_of_their_packs)
+UNIT_TEST(memory_guard, a_script_is_stopped_before_it_forces_too_many_values_out_of_their_packs)
 {
     static const struct {
         const char *command;
@@ -514,7 +513,7 @@ static int add_long_members_at_once(const char *command, int count)
     return refused;
 }
 
-UNIT_TEST_LARGE(memory_guard, writes_in_flight_do_not_all_unpack_into_the_same_room)
+UNIT_TEST(memory_guard, writes_in_flight_do_not_all_unpack_into_the_same_room)
 {
     static const char *const commands[] = {"SADD",
                                            "EVAL return\tredis.call('sadd',KEYS[1],ARGV[1]) 1"};

@@ -161,7 +161,7 @@ static bool stops_when_staged(struct lab_node *from, struct lab_node *to, struct
     return to->replica == NULL || shards_state(to->replica)->definitions_staged == 0;
 }
 
-UNIT_TEST_LARGE(definition_levels, the_level_rises_between_the_steps_of_a_copy)
+UNIT_TEST(definition_levels, the_level_rises_between_the_steps_of_a_copy)
 {
     static char pattern[600 * 1000]; /* more than a step */
     memset(pattern, '~', sizeof(pattern));

@@ -100,7 +100,7 @@ UNIT_TEST(replica_snapshot_resumed, who_stays_away_is_not_waited_for)
 }
 
 /* One has it all and no room to install it: what the other is reading stays. */
-UNIT_TEST_LARGE(replica_snapshot_resumed, one_that_begins_again_does_not_take_the_copy_from_another)
+UNIT_TEST(replica_snapshot_resumed, one_that_begins_again_does_not_take_the_copy_from_another)
 {
     struct lab_node *first = NULL;
     struct lab_node *second = NULL;

@@ -216,7 +216,7 @@ static void check_lone_node(int64_t offset_ms)
     close_three();
 }
 
-UNIT_TEST_LARGE(replica_expiry, a_clock_that_is_set_right_moves_no_ttl_and_counts_for_dates)
+UNIT_TEST(replica_expiry, a_clock_that_is_set_right_moves_no_ttl_and_counts_for_dates)
 {
     check_lone_node(24 * HOUR_MS);
     check_lone_node(-24 * HOUR_MS);

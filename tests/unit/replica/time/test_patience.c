@@ -80,7 +80,7 @@ UNIT_TEST(replica_patience, is_asked_for_a_transaction_of_many_small_commands)
 
 /* All nodes are busy with it for longer than anybody waits for a heartbeat, each as long as its
  * machine lets it. */
-UNIT_TEST_LARGE(replica_patience, a_leader_outlasts_what_all_nodes_have_to_apply)
+UNIT_TEST(replica_patience, a_leader_outlasts_what_all_nodes_have_to_apply)
 {
     static const uint64_t slowness[][3] = {{25, 25, 25}, {30, 20, 25}, {20, 30, 38}};
     for (uint64_t i = 0; i < sizeof(slowness) / sizeof(slowness[0]); i++) {

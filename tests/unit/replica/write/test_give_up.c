@@ -271,7 +271,7 @@ UNIT_TEST(replica_give_up, a_command_too_large_for_an_entry_is_refused)
 
 /* Writes of unknown outcome keep their bytes until a majority is back. At the bound further writes
  * are refused: waiting for room would be waiting for ever. */
-UNIT_TEST_LARGE(replica_give_up, writes_are_refused_while_unknown_ones_fill_the_bound)
+UNIT_TEST(replica_give_up, writes_are_refused_while_unknown_ones_fill_the_bound)
 {
     (void)open_three(6);
     struct lab_node *follower = lab_follower(&lab);
@@ -331,7 +331,7 @@ UNIT_TEST(replica_give_up, a_new_leader_repeats_its_batches_in_entries_of_bounde
 }
 
 /* A leader that cannot take more for a while is not flooded with the same batches again. */
-UNIT_TEST_LARGE(replica_give_up, refused_batches_come_again_ever_more_seldom)
+UNIT_TEST(replica_give_up, refused_batches_come_again_ever_more_seldom)
 {
     enum { BATCHES = 36 }; /* of two nodes: more than a leader holds for its next entries */
     struct lab_node *leader = open_three(8);

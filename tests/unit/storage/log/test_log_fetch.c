@@ -153,7 +153,7 @@ UNIT_TEST(log_fetch, serves_only_committed_entries_with_a_few_seeds)
     check_random_histories(5);
 }
 
-UNIT_TEST_LARGE(log_fetch, no_overwritten_or_abandoned_entry_is_served)
+UNIT_TEST(log_fetch, no_overwritten_or_abandoned_entry_is_served)
 {
     check_random_histories(40);
 }

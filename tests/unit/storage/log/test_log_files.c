@@ -181,7 +181,7 @@ UNIT_TEST(log_files, entries_of_every_file_are_read_back)
     fixture_deinit(&fixture);
 }
 
-UNIT_TEST_LARGE(log_files, a_log_of_many_files_needs_few_descriptors)
+UNIT_TEST(log_files, a_log_of_many_files_needs_few_descriptors)
 {
     enum { MANY = 8 * ENTRIES, DESCRIPTORS = 28 };
     struct fixture fixture;

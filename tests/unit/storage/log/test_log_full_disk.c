@@ -72,7 +72,7 @@ static void append_until_full(struct fixture *fixture, int64_t left_bytes)
 }
 
 /* A disk may take seconds for this much: it has not kept anybody waiting before they are over. */
-UNIT_TEST_LARGE(log_full_disk, a_large_entry_is_not_overdue_at_once)
+UNIT_TEST(log_full_disk, a_large_entry_is_not_overdue_at_once)
 {
     enum { LARGE_BYTES = 48 * 1024 * 1024, ALLOWED_US = 10 * 1000 * 1000 };
     struct fixture fixture;

@@ -100,7 +100,7 @@ static off_t size_of(const struct state_fixture *fixture, uint64_t index)
     return fixture_file_size(&fixture->base, name_of(index));
 }
 
-UNIT_TEST_LARGE(backup_file, a_series_stores_once_what_did_not_change)
+UNIT_TEST(backup_file, a_series_stores_once_what_did_not_change)
 {
     enum { COUNT = 30 };
     struct state_fixture fixture;

@@ -106,7 +106,7 @@ static void check_copy(struct state_fixture *fixture)
 }
 
 /* Faults S19, S20, X4: begin, put, commit, checkpoint, copy and install, killed at any moment. */
-UNIT_TEST_LARGE(state_faults, a_killed_process_leaves_the_old_or_the_new_snapshot_whole)
+UNIT_TEST(state_faults, a_killed_process_leaves_the_old_or_the_new_snapshot_whole)
 {
     struct state_fixture fixture;
     state_fixture_init(&fixture);

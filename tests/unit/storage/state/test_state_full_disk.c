@@ -104,7 +104,7 @@ static void put_much(struct state_fixture *fixture)
 
 /* S11, S12: what comes behind is of that snapshot, and no part of it is ever seen, although there
  * is room again; the next snapshot is as if there had been none. */
-UNIT_TEST_LARGE(state_full_disk, what_is_left_of_a_given_up_snapshot_is_passed_over)
+UNIT_TEST(state_full_disk, what_is_left_of_a_given_up_snapshot_is_passed_over)
 {
     struct state_fixture fixture;
     prepare(&fixture);

@@ -152,7 +152,7 @@ static bool large_is(const struct state_fixture *fixture, struct slice key, uint
 }
 
 /* Values grow into parts, change within them, shrink out of them, and go. */
-UNIT_TEST_LARGE(state_store, large_values_lie_in_parts)
+UNIT_TEST(state_store, large_values_lie_in_parts)
 {
     enum { MEGABYTE = 1024 * 1024 };
     static const uint32_t sizes[] = {MEGABYTE, MEGABYTE + 1, 20 * MEGABYTE, 2 * MEGABYTE, 5};

@@ -129,7 +129,7 @@ static bool comes_down_to(const struct state_fixture *fixture, uint32_t files, o
 }
 
 /* While a store only saves, its files stay few, and each state is the one that was saved. */
-UNIT_TEST_LARGE(state_tidy, many_saves_leave_few_files)
+UNIT_TEST(state_tidy, many_saves_leave_few_files)
 {
     enum { SAVES = 60 };
     struct state_fixture fixture;

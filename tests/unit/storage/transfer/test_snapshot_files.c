@@ -392,7 +392,7 @@ UNIT_TEST(snapshot_files, several_files_are_kept_over_a_restart_only_if_all_are_
 
 /* A store has this many files after one large save, or when a merge finds no disk space. Here a
  * directory under the name of the merge's output prevents merges. */
-UNIT_TEST_LARGE(snapshot_files, a_state_of_many_files_needs_few_descriptors)
+UNIT_TEST(snapshot_files, a_state_of_many_files_needs_few_descriptors)
 {
     enum { SAVES = 60, DESCRIPTORS = 32 };
     struct transfer transfer;
