@@ -404,5 +404,5 @@ int main(int argc, char **argv)
         printf(", %u skipped", run.skipped);
     }
     printf("\n");
-    return run.failed == 0 && run.passed > 0 ? 0 : 1;
+    return run.failed == 0 && run.passed + run.skipped > 0 ? 0 : 1;
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -46,12 +47,19 @@ static void require(bool condition, const char *what)
     }
 }
 
+/* A container's /dev/shm has 64 MB, which some tests exceed. */
+static bool has_large_tmpfs(void)
+{
+    struct statvfs volume;
+    return access("/dev/shm", W_OK) == 0 && statvfs("/dev/shm", &volume) == 0 &&
+           (uint64_t)volume.f_blocks * volume.f_frsize >= UINT64_C(1) << 30;
+}
+
 void fixture_init(struct fixture *fixture)
 {
     *fixture = (struct fixture){.term = 1};
-    bool has_memory = access("/dev/shm", W_OK) == 0;
     (void)snprintf(fixture->directory, sizeof(fixture->directory), "%s/quorum-storage-XXXXXX",
-                   has_memory ? "/dev/shm" : "/tmp");
+                   has_large_tmpfs() ? "/dev/shm" : "/tmp");
     require(mkdtemp(fixture->directory) != NULL, "mkdtemp");
     for (uint64_t id = 11; id <= 13; id++) {
         struct raft_member member = {.id = id, .role = RAFT_VOTER};

@@ -27,7 +27,7 @@ struct fixture {
     bool writes_here; /* what is for the caller, as the server's loop does */
 };
 
-/* Makes an empty directory (in /dev/shm if there is one) and options for node "node-1", id 11. */
+/* Makes an empty directory (in /dev/shm if that is large) and options for node "node-1", id 11. */
 void fixture_init(struct fixture *fixture);
 
 /* Closes the store if it is open and removes the directory. */
