@@ -18,8 +18,8 @@ ROOT = Path(__file__).resolve().parents[2]
 OLDER_RELEASES = {"0.1.0": "8cfcecd", "0.2.0": "85071259", "0.3.0": "01113e35"}
 # The unit tests of these directories start no thread and wait for no clock.
 PURE = ("base", "raft", "kv", "wire", "script", "search", "command", "replica", "client", "linear")
-# 'make test' sanitizes the unit tests of these layers, which parse input and hold the data. It
-# sanitizes the layers above them through the simulator and the fuzz corpora.
+# 'make test' sanitizes the unit tests of these layers, which parse input and hold the data. The
+# simulator and the fuzz corpora sanitize much of the layers above, but no cli and little storage.
 SANITIZED = ("base", "raft", "kv", "wire", "script", "search", "command")
 
 
@@ -47,9 +47,13 @@ class Program:
     minutes: int = 15
 
 
+def _idle_minutes(tier: Tier) -> int:
+    """In the long tier, other tests may leave a program little CPU time for hours."""
+    return 360 if tier is Tier.LONG else 60
+
+
 def _computed(name: str, command: str, tier: Tier = Tier.TEST, needs: str = "", mode: str = "") -> Program:
-    """In the long tier, other tests may leave it little CPU time for hours."""
-    return Program(name, command, tier, Lane.COMPUTE, needs, mode, 360 if tier is Tier.LONG else 60)
+    return Program(name, command, tier, Lane.COMPUTE, needs, mode, _idle_minutes(tier))
 
 
 def _scripts() -> Iterator[Program]:
@@ -112,7 +116,7 @@ def _unit(name: str, directory: str, selected: str, tier: Tier, mode: str = "") 
     layer = directory.partition("/")[0]
     return Program(name, f"$BUILD/unit-{layer} {selected}", tier,
                    Lane.COMPUTE if layer in PURE else Lane.PROCESSES, f"$BUILD/unit-{layer}", mode,
-                   360 if tier is Tier.LONG else 60)
+                   _idle_minutes(tier))
 
 
 def _unit_files() -> Iterator[tuple[str, Path]]:
@@ -165,10 +169,10 @@ def _searches() -> Iterator[Program]:
     yield _simulation("long", 4000, Tier.LONG)
     yield _simulation("long-shards", 1000, Tier.LONG, settings=shards)
     yield _simulation("long-asan", 300, Tier.LONG, "asan")
+    settings = {"sim": "", "sim-shards": shards, "sim-leases": "CLOCKS=wild"}
     for kind, seed in re.findall(r"^(sim\S*) (\d+)", (ROOT / "tests/sim/regressions.txt").read_text(),
                                  re.MULTILINE):
-        yield _computed(f"sim/regression/{kind}-{seed}",
-                        f"SEED={seed} SEEDS=1 {shards * (kind == 'sim-shards')} $BUILD/simulator",
+        yield _computed(f"sim/regression/{kind}-{seed}", f"SEED={seed} SEEDS=1 {settings[kind]} $BUILD/simulator",
                         needs="$BUILD/simulator", mode="sim")
     storage = "$BUILD/sim-storage"
     yield Program("sim/storage-quick", f"{storage} --seed 1 --seeds 20 --exhaustive 0", Tier.CHECK, needs=storage)

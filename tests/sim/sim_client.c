@@ -224,6 +224,7 @@ static void check_wait(struct sim_client *client, const struct sim_operation *op
     uint64_t waited = waited_ms(client, operation);
     uint64_t limit_ms = sim_route_patience_ms(client->sim, &client->client) + ANSWER_SLACK_MS;
     limit_ms += sim_route_excused_ms(&client->client, operation->taken_ms);
+    limit_ms += lab_by_clock_of(client->client.node, operation->running_ms);
     if (client->client.is_slow) { /* what it takes late may have to wait for a script as well */
         limit_ms += client->sim->request_timeout_ms + operation->held_ms;
     }
@@ -482,6 +483,8 @@ void sim_client_check_waits(struct sim_client *client)
         if (client->operations[i].is_taken) {
             client->operations[i].held_ms +=
                 client->client.session->has_held_replies ? elapsed_ms : 0;
+            client->operations[i].running_ms +=
+                sim_route_is_running(&client->client) ? elapsed_ms : 0;
             check_wait(client, &client->operations[i]);
         }
     }

@@ -35,8 +35,9 @@ struct sim_operation {
     bool was_gone;                    /* the expiring key was known to be gone */
     bool is_taken;
     uint64_t taken_ms;
-    uint64_t paused_ms; /* of its node, in all, when it was taken */
-    uint64_t held_ms;   /* since then, while the node has waited for its slow client to read */
+    uint64_t paused_ms;  /* of its node, in all, when it was taken */
+    uint64_t held_ms;    /* since then, while the node has waited for its slow client to read */
+    uint64_t running_ms; /* since then, while the node has run a long command of this client */
 };
 
 /* What became of an APPEND. */

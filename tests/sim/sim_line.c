@@ -35,7 +35,9 @@ static void check_wait(struct sim_line *line, const struct sim_line_command *com
     /* A reply that a slow client reads late may also have to wait for a script. */
     limit_ms += line->client.is_slow ? line->sim->request_timeout_ms : 0;
     limit_ms += sim_route_excused_ms(&line->client, command->taken_ms);
-    /* docs/limits.md: the work of the client's own earlier commands does not count. */
+    /* docs/limits.md: the work of the client's own earlier commands does not count, and a
+     * client waits for its own long command. */
+    limit_ms += lab_by_clock_of(node, command->running_ms);
     limit_ms +=
         command->is_postponed ? node->replica->share->extended_ms - command->extended_ms : 0;
     if (waited_ms > limit_ms) {
@@ -183,12 +185,15 @@ static void note_postponed(struct sim_line *line)
 
 void sim_line_check_waits(struct sim_line *line)
 {
+    const uint64_t elapsed_ms = line->sim->lab.now_ms - line->checked_ms;
+    line->checked_ms = line->sim->lab.now_ms;
     if (line->client.session == NULL || line->client.node->is_paused) {
         return;
     }
     note_postponed(line);
     for (uint32_t i = 0; i < line->commands_count; i++) {
         if (line->commands[i].is_taken) {
+            line->commands[i].running_ms += sim_route_is_running(&line->client) ? elapsed_ms : 0;
             check_wait(line, &line->commands[i]);
         }
         if (line->commands[i].may_block || sim_route_is_forwarded(&line->client) ||

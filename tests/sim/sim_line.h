@@ -23,6 +23,7 @@ struct sim_line_command {
     uint64_t taken_ms;
     uint64_t paused_ms;   /* of its node, in all, when it was taken */
     uint64_t extended_ms; /* likewise: replica/write/fair_share.h */
+    uint64_t running_ms;  /* for which its node has run a long command of its client */
     bool has_old_shards;  /* as in struct sim, when it was sent */
     bool is_postponed;    /* after an expensive command of its client */
 };
@@ -37,6 +38,7 @@ struct sim_line {
     struct lab_node *moved_to;                               /* sim_route.h */
     struct sim_line_command commands[SIM_LINE_COMMANDS_MAX]; /* oldest first */
     uint32_t commands_count;
+    uint64_t checked_ms; /* of the last sim_line_check_waits */
     bool had_old_shards; /* when the command that was answered last was sent */
 };
 

@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "base/slab.h"
 #include "base/version.h"
 #include "sim/lab_floor.h"
@@ -113,13 +114,14 @@ static void watch_run(void)
 /* CLOCKS=wild. Returns the exit status. */
 static int try_clocks(const struct plan *plan)
 {
+    enum { WILD_RUNS_MIN = 100 }; /* fewer may have no stale read, as when one seed is repeated */
     struct sim_totals allowed = {0};
     struct sim_totals wild = {0};
     logger_set_level(LOGGER_ERROR);
     while (allowed.runs < plan->runs && allowed.failed == 0) {
         (void)sim_run(plan->base + allowed.runs, SIM_CLOCKS_ALLOWED, &allowed, NULL);
     }
-    while (wild.runs < plan->runs && wild.not_linearizable == 0) {
+    while (wild.runs < max_u64(plan->runs, WILD_RUNS_MIN) && wild.not_linearizable == 0) {
         (void)sim_run(plan->base + wild.runs, SIM_CLOCKS_WILD, &wild, NULL);
     }
     bool is_right = allowed.failed == 0 && wild.not_linearizable > 0;

@@ -5,6 +5,8 @@
 
 #include "client/forward/forward.h"
 #include "client/session_internal.h"
+#include "replica/apply/work.h"
+#include "replica/replica_internal.h"
 #include "replica/shard/shards.h"
 #include "sim/lab_shards.h"
 
@@ -111,6 +113,13 @@ uint64_t sim_route_excused_ms(const struct lab_client *client, uint64_t taken_ms
     return sim_route_is_forwarded(client) && node->working_ms > taken_ms
                ? lab_by_clock_of(node, node->working_ms - taken_ms)
                : 0;
+}
+
+bool sim_route_is_running(const struct lab_client *client)
+{
+    const struct replica *replica = client->node->replica;
+    return replica_is_paused(replica) && !replica_waits_for_log(replica) &&
+           replica->work->client == client->session;
 }
 
 bool sim_route_follow(struct lab_client *client, const struct lab_node *moved_to,

@@ -31,6 +31,8 @@ bool sim_route_is_forwarded(const struct lab_client *client);
 uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *client);
 /* What a command may wait in addition: long commands and busy links hold up forwarded ones. */
 uint64_t sim_route_excused_ms(const struct lab_client *client, uint64_t taken_ms);
+/* Whether the node is working on a long command of this client, which never times out then. */
+bool sim_route_is_running(const struct lab_client *client);
 
 /* Closes the connection of a redirected client. False: it must wait for its answers first. */
 bool sim_route_follow(struct lab_client *client, const struct lab_node *moved_to,

@@ -10,6 +10,7 @@
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/write/fair_share.h"
+#include "replica/write/give_up.h"
 
 enum {
     /* The entry may hold a second fatal command. After a quarantine the node waits this long, so
@@ -245,7 +246,7 @@ static void discard_state(struct replica *replica, const struct skip *skip)
                " skips: it discards its state and fetches a snapshot",
                skip->position.index, skip->skip_index);
     replica->is_state_missing = true;
-    work_give_up(replica);
+    give_up_paused_work(replica);
     fair_share_discard_from(replica, skip->position.index);
     snapshot_receive_want(replica, skip->skip_index);
 }

@@ -364,7 +364,7 @@ static void give_up_waiting_script(struct replica *replica)
 {
     if (replica->work->waits) {
         replica->is_state_missing = true;
-        work_give_up(replica);
+        give_up_paused_work(replica);
     }
 }
 

@@ -64,6 +64,15 @@ void give_up_sent(struct replica *replica)
     }
 }
 
+void give_up_paused_work(struct replica *replica)
+{
+    struct batch *running = batches_first_sent(&replica->batches);
+    if (replica_is_paused(replica) && replica->work->client != NULL && running != NULL) {
+        give_up_batch(replica, running, AUDIENCE_REPLY_LOST);
+    }
+    work_give_up(replica);
+}
+
 void give_up_held(struct replica *replica)
 {
     give_up_sent(replica);

@@ -468,6 +468,37 @@ UNIT_TEST(resting, a_node_whose_script_waits_fetches_again_after_a_failure)
     close_three();
 }
 
+/* The state that the rest of the transaction would see lacks the script's write. */
+UNIT_TEST(resting, a_transaction_that_a_snapshot_interrupts_is_unknown_as_a_whole)
+{
+    (void)open_three();
+    struct lab_node *behind = lab_follower(&lab);
+    for (uint32_t i = 0; i < 3; i++) {
+        lab.nodes[i].replica->options.script_part_steps = 5000;
+        lab.nodes[i].replica->options.snapshot.log_entries = 10;
+        lab.nodes[i].replica->options.snapshot.trailing_bytes = 100;
+    }
+    behind->replica->options.request_timeout_ms = 20000;
+    lab_client_reopen(&client, behind, NULL);
+    (void)ask(&client, "MULTI");
+    eval("EVAL", "for i = 1, 100000 do end return redis.call('INCR', 'k')");
+    (void)lab_client_hear(&client, 10);
+    (void)ask(&client, "INCR k");
+    lab_client_say(&client, "EXEC");
+    while (!replica_is_paused(behind->replica)) {
+        lab_run_for(&lab, 1);
+    }
+    lab_isolate(behind);
+    CU_ASSERT_STRING_EQUAL(ask_for(&other, "INCR k", 2000), ":3\r\n");
+    for (int i = 0; i < 50; i++) {
+        (void)ask_for(&other, "INCR n", 20);
+    }
+    lab_network_heal(&lab.network);
+    EXPECT_TEXT(lab_client_hear(&client, 5000), "-UNKNOWN ... caught up from a snapshot...");
+    CU_ASSERT_STRING_EQUAL(ask_for(&client, "GET k", 2000), "$1\r\n3\r\n");
+    close_three();
+}
+
 /* The time of both is over while a script is at rest: the write is given up after that, and the
  * read behind it may not be forgotten, whose leader was never confirmed. */
 UNIT_TEST(resting, reads_behind_a_write_end_with_it)
