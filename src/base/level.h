@@ -142,6 +142,16 @@ enum {
     LEVEL_DRAINED_SHARDS = 6,
     /* A shard remembers the former generations of the others. */
     LEVEL_FORMER_GENERATIONS = 6,
+    /* All shares of a transaction across shards run at one time. */
+    LEVEL_ONE_CLOCK = 6,
+    /* A shard keeps a receipt for each shared transaction that it has finished. */
+    LEVEL_RECEIPTS = 6,
+    /* Two shards that cannot reach each other send their messages through a third one. */
+    LEVEL_DETOURS = 6,
+    /* Lent values and effects carry access counters, quiet changes and memory budgets. */
+    LEVEL_EXACT_LENDING = 6,
+    /* A cluster client's script sees only its shard's keys, also in a call. */
+    LEVEL_CONFINED_CALLS = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

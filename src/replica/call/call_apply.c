@@ -76,7 +76,8 @@ static void run_command(struct replica *replica, struct applied_call *applied,
         .is_own_call = applied->is_own};
     const struct lock *holder = replica->calls->locks.holder;
     const size_t trace_size = buf_size(&replica->calls->trace);
-    run.run.is_forwarded = true;
+    run.run.is_forwarded = !replica->arguments.is_for_shard ||
+                           keyspace_level(replica->keyspace) < LEVEL_CONFINED_CALLS;
     run.run.may_escape = call_may_escape(replica, &applied->entry.call);
     run.run.locks_all_shards = holder != NULL && (holder->call.flags & CALL_CLAIMS_ALL) != 0;
     run.run.is_full |= (applied->entry.conditions & BATCH_IS_FULL) != 0;

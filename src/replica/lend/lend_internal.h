@@ -1,6 +1,7 @@
 /* lend_internal.h -- private: the scratch of lend.h, and what its files share.
  *
- *     lend_scratch.c   its life, its clock, and the values that it takes
+ *     lend_scratch.c   its life, and the values that it takes
+ *     lend_time.c      its clock
  *     lend_pass.c      a pass, its scripts and its budgets
  *     lend_route.c     where each command runs: here, in pieces, or on its shard
  *     lend_local.c     commands in the scratch, and what they change
@@ -42,6 +43,7 @@ struct asked_action {
 
 struct lender {
     uint32_t shard;
+    bool has_shift;
     int64_t shift_ms; /* from its log clock to that of the scratch */
     struct buf claims;
     uint64_t hidden_count;
@@ -159,8 +161,6 @@ struct routed {
 struct lender *lend_find_lender(const struct lend_scratch *scratch, uint32_t shard);
 /* Undoes the last pass, if that is still to be done. */
 void lend_rewind(struct lend_scratch *scratch);
-/* Sets now_ms for the next pass. */
-void lend_choose_time(struct lend_scratch *scratch);
 /* Applies records of a lender. They are no command's doing. */
 MUST_CHECK bool lend_apply_records(struct lend_scratch *scratch, const struct lender *lender,
                                    struct slice records);
@@ -188,6 +188,18 @@ MUST_CHECK bool lend_recall(const struct lend_scratch *scratch, uint64_t id,
 #define LEND_TOO_MUCH_DATA                                                                         \
     "ERR the changes are too many for one transaction across shards. Nothing was changed: split "  \
     "the work, or give the keys one hash tag, such as {user1}"
+
+/* ---- lend_time.c ---- */
+
+/* Of the times with which lent values begin: lend_format.h. */
+enum { LEND_TIMES_BYTES = 32 };
+
+void lend_begin_time(struct lend_scratch *scratch);
+/* False: the times are malformed. */
+MUST_CHECK bool lend_take_times(struct lend_scratch *scratch, struct lender *lender,
+                                const struct lent_values *lent, struct slice times);
+/* Sets now_ms for the next pass. */
+void lend_choose_time(struct lend_scratch *scratch);
 
 /* ---- lend_route.c ---- */
 

@@ -1,5 +1,4 @@
-/* lend_scratch.c -- the life of a scratch, its clock, the values that it takes and what it lacks.
- */
+/* lend_scratch.c -- the life of a scratch, the values that it takes and what it lacks. */
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
@@ -16,17 +15,11 @@
 #include "script/script.h"
 
 enum {
-    /* Clocks that differ by no more than this count as equal, as they do for a move. */
-    AGREEING_MS = 100,
-    RENEWALS_MAX = 2,
     /* After a miss, a pass goes on for this much, and for as much again as it has done before. */
     GUESS_COMMANDS = 1024,
     GUESS_STEPS = 200 * 1000,
     ROUND_KEYS_MIN = 32 * 1024,
 };
-
-/* Sums of a few such times cannot overflow. */
-#define TIME_MS_MAX (INT64_MAX / 16)
 
 #define NEEDS_UPGRADE                                                                              \
     "CROSSSLOT The command needs keys that it did not declare, or more than 1 MB of other "        \
@@ -50,9 +43,7 @@ struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup
     scratch->answers = keyspace_create_container(scratch->keyspace, VALUE_TYPE_HASH);
     scratch->seed = hash_mix(replica->hash_seed, prng_next(&replica->prng));
     scratch->room_bytes = UINT64_MAX;
-    scratch->earliest_ms = KEYSPACE_NEVER;
-    scratch->latest_offset_ms = replica->wall_ms - (int64_t)replica->now_ms;
-    scratch->read_us = replica->script_clock.read_us;
+    lend_begin_time(scratch);
     keyspace_set_settings(scratch->keyspace, keyspace_level(replica->keyspace), 0);
     keyspace_set_limits(scratch->keyspace, keyspace_limits(replica->keyspace));
     keyspace_set_budgets(scratch->keyspace, keyspace_budgets(replica->keyspace));
@@ -111,66 +102,16 @@ void lend_rewind(struct lend_scratch *scratch)
     }
 }
 
-/* ---- Time ---- */
+/* ---- Taking values ---- */
 
-static bool is_time(int64_t time_ms)
+static struct lender *add_lender(struct lend_scratch *scratch, const struct lent_values *lent)
 {
-    return time_ms >= -TIME_MS_MAX && time_ms <= TIME_MS_MAX;
-}
-
-/* How much a shard's clock is ahead of the home's. A slow answer leaves that in doubt, and is no
- * proof that the clocks differ. Times of day stay exactly as they are if they may agree. */
-static int64_t find_skew_ms(struct lend_scratch *scratch, struct clock_offset offset)
-{
-    const int64_t least_ms = offset.least_ms - scratch->home_offset.most_ms;
-    const int64_t most_ms = offset.most_ms - scratch->home_offset.least_ms;
-    if (least_ms <= AGREEING_MS && most_ms >= -AGREEING_MS) {
-        return 0;
-    }
-    scratch->doubt_ms += most_ms - least_ms;
-    return least_ms + (most_ms - least_ms) / 2;
-}
-
-static struct lender *add_lender(struct lend_scratch *scratch, const struct lent_values *lent,
-                                 int64_t epoch_ms)
-{
-    const bool is_home = scratch->lenders_count == 0;
-    scratch->home_offset = is_home ? lent->offset : scratch->home_offset;
-    const int64_t skew_ms = find_skew_ms(scratch, lent->offset);
-    if (is_home || lent->offset.least_ms - skew_ms > scratch->latest_offset_ms) {
-        scratch->latest_offset_ms = lent->offset.least_ms - skew_ms;
-    }
     struct lender *lender = mem_alloc_zeroed(1, sizeof(*lender));
     lender->shard = lent->shard;
-    lender->shift_ms = -skew_ms - epoch_ms;
     buf_append_slice(&lender->claims, lent->claims);
     scratch->lenders[scratch->lenders_count++] = lender;
     return lender;
 }
-
-static int64_t find_present_ms(const struct lend_scratch *scratch)
-{
-    return (int64_t)scratch->replica->now_ms + scratch->latest_offset_ms;
-}
-
-/* The time is the present, so that a slow shard shortens no lifetime, but whatever was lent stays
- * alive. Another time makes all answers of trials useless, so it is seldom renewed. */
-void lend_choose_time(struct lend_scratch *scratch)
-{
-    int64_t now_ms = find_present_ms(scratch);
-    if (now_ms >= scratch->earliest_ms && keyspace_paused_ms(scratch->keyspace) == 0) {
-        now_ms = scratch->earliest_ms - 1;
-    }
-    const bool is_stale =
-        now_ms - scratch->now_ms > AGREEING_MS && scratch->renewals < RENEWALS_MAX;
-    if (scratch->passes == 0 || now_ms < scratch->now_ms || is_stale) {
-        scratch->renewals += scratch->passes > 0 && is_stale;
-        scratch->now_ms = now_ms;
-    }
-    keyspace_rewind_clock(scratch->keyspace, scratch->now_ms);
-}
-
-/* ---- Taking values ---- */
 
 struct lender *lend_find_lender(const struct lend_scratch *scratch, uint32_t shard)
 {
@@ -231,32 +172,21 @@ static bool take_stubs(struct lend_scratch *scratch, struct slice stubs)
 bool lend_take(struct lend_scratch *scratch, const struct lent_values *lent)
 {
     struct bytes_reader reader = bytes_reader_of(lent->values);
-    const int64_t epoch_ms = (int64_t)bytes_get_u64(&reader);
-    const int64_t paused_ms = (int64_t)bytes_get_u64(&reader);
-    const int64_t script_us = (int64_t)bytes_get_u64(&reader);
-    const int64_t earliest_ms = (int64_t)bytes_get_u64(&reader);
+    const struct slice times = bytes_get_bytes(&reader, LEND_TIMES_BYTES);
     struct slice stubs = slice_of(NULL, 0);
     if (scratch->setup.has_rounds) {
         scratch->conditions |= (uint32_t)bytes_get_varint(&reader);
         scratch->room_bytes = min_u64(scratch->room_bytes, bytes_get_varint(&reader));
         stubs = bytes_get_slice(&reader);
     }
-    if (reader.bad || !is_time(epoch_ms) || !is_time(paused_ms) || !is_time(script_us) ||
-        !is_time(lent->offset.least_ms) || !is_time(lent->offset.most_ms)) {
+    if (reader.bad) {
         return false;
     }
     lend_rewind(scratch);
     struct lender *lender = lend_find_lender(scratch, lent->shard);
-    lender = lender == NULL ? add_lender(scratch, lent, epoch_ms) : lender;
-    if (script_us > scratch->lent_script_us) {
-        scratch->lent_script_us = script_us;
-    }
-    if (is_time(earliest_ms) && earliest_ms + lender->shift_ms < scratch->earliest_ms) {
-        scratch->earliest_ms = earliest_ms + lender->shift_ms;
-    }
-    keyspace_set_clock(scratch->keyspace, find_present_ms(scratch)); /* as the time of their use */
-    if (paused_ms > 0) {
-        keyspace_pause_expiry(scratch->keyspace, KEYSPACE_NEVER);
+    lender = lender == NULL ? add_lender(scratch, lent) : lender;
+    if (!lend_take_times(scratch, lender, lent, times)) {
+        return false;
     }
     return lend_apply_records(scratch, lender, bytes_get_bytes(&reader, bytes_left(&reader))) &&
            take_keys(scratch, lender, lent->keys) && take_stubs(scratch, stubs);

@@ -82,6 +82,17 @@ uint32_t shards_level(const struct replica *replica, uint32_t shard)
     return status == NULL ? LEVEL_SHARDS : status->level;
 }
 
+bool shards_are_at_level(const struct replica *replica, uint32_t level)
+{
+    const struct shard_catalog *catalog = replica->shards->catalog;
+    for (uint32_t shard = 0; catalog != NULL && shard < LIMIT_SHARDS; shard++) {
+        if (catalog->shards[shard].exists && shards_level(replica, shard) < level) {
+            return false;
+        }
+    }
+    return keyspace_level(replica->keyspace) >= level;
+}
+
 static void describe_node(const struct replica *replica, const struct raft_member *member,
                           struct shard_node *out)
 {

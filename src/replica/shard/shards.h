@@ -127,6 +127,8 @@ void shards_send_request(struct replica *replica, const struct shard_step *step,
  * report. Without one, there is no obstacle, and the level is LEVEL_SHARDS. */
 enum shard_obstacle shards_obstacle(const struct replica *replica, uint32_t shard);
 uint32_t shards_level(const struct replica *replica, uint32_t shard);
+/* Whether every shard has reported at least this level, which is above LEVEL_SHARDS. */
+bool shards_are_at_level(const struct replica *replica, uint32_t level);
 
 /* ---- PUBLISH ---- */
 
