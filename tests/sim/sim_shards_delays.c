@@ -57,8 +57,10 @@ static bool deserves_stall(struct sim_world *world, const struct lab_node *node,
     const struct list *sessions = &executor_of(node->replica)->forwarder->sessions;
     for (struct list *link = sessions->next; link != sessions; link = link->next) {
         const struct run *run = LIST_MEMBER(link, struct forwarding, link)->run;
+        const struct joint *joint =
+            run != NULL && run->strategy == STRATEGY_JOINT ? run->merged.joint : NULL;
         const bool is_locking =
-            run != NULL && (run->joint == NULL ? run->phase : run->joint->phase) == PHASE_LOCK;
+            run != NULL && (joint == NULL ? run->phase : joint->phase) == PHASE_LOCK;
         if (is_locking && (world->seed % 2 == 0 ? sim_world_below(world, 100) < STALLS_PER_CENT
                                                 : run->session == reader->session)) {
             return true;

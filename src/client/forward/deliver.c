@@ -155,8 +155,8 @@ static bool deliver_oldest(struct session *session)
         return false;
     }
     if (done.state == REQUEST_RAN && item->command->id == COMMAND_CLIENT_SESSION) {
-        numbering_note_shards(session->numbering, forwarding->run->session_last,
-                              forwarding->run->may_lack_session && arguments->count > 3);
+        numbering_note_shards(session->numbering, forwarding->session_last,
+                              forwarding->may_lack_session && arguments->count > 3);
     }
     if (item->command->class == COMMAND_CLASS_WRITE) {
         forwarding->written_ms = executor_now_ms(executor);

@@ -13,6 +13,7 @@
 #include "command/command_search.h"
 #include "command/command_slots.h"
 #include "replica/shard/definitions.h"
+#include "replica/shard/shard_identity.h"
 
 enum { QUEUE_BYTES_MAX = 16 * 1024 * 1024 };
 
@@ -94,6 +95,12 @@ void forward_make_ready(struct session *session)
     replica_want_turn(session->executor->replica);
 }
 
+void forward_delay(struct session *session, uint64_t delay_ms)
+{
+    session->forwarding->wake_ms = executor_now_ms(session->executor) + delay_ms;
+    list_push_back(&session->executor->forwarder->delayed, &session->forwarding->next_link);
+}
+
 void forward_note_room(struct session *session)
 {
     if (session->forwarding->is_held) {
@@ -139,6 +146,10 @@ void forward_push(struct session *session, const struct admitted *given,
                                 .is_no_touch = session->is_no_touch,
                                 .has_searches = command->id == COMMAND_EXEC &&
                                                 session->transaction->has_searches};
+    /* On lent values, it runs with this node's copy of the script. */
+    item.has_escaped = session->forwarding->has_unshared_script &&
+                       shard_identity_heard_at_level_5(session->executor->replica);
+    session->forwarding->has_unshared_script = false;
     struct given_command logged = {.database = session->database,
                                    .arguments_count = given->arguments_count,
                                    .arguments = given->arguments,

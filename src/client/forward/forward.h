@@ -8,6 +8,8 @@
  *     forward.c          which commands are taken, and the queue
  *     forward_turn.c     starts runs, and decides what follows a refusal
  *     deliver.c          puts the replies into the output, and completes the commands
+ *     run_state.h        a run, its strategies and its phases
+ *     run_strategy.c     the functions of each strategy
  *     run_plan.c         divides a run into a share for each shard
  *     run_place.c        where a command runs, and in which form
  *     run_cut.c          how many commands of a pipeline make one run
@@ -16,11 +18,8 @@
  *     run_split.c        commands that fall into pieces
  *     run_merge.c        makes one reply from the replies to such pieces
  *     run_compute.c      commands whose shares follow from a look at locked keys
- *     run_lend.c         commands that run here, on the values that the shards lend
- *     run_step.c         the rounds in which those get further keys, trials and pieces
+ *     run_lend.h         commands that run here, on the values that the shards lend
  *     run_search.h       queries, which need a part from every shard
- *     run_escape.c       scripts that have to leave their shard
- *     run_kill.c         SCRIPT KILL for scripts that run here
  *     run_define.c       changes that all shards must have before they are answered
  *     run_drive.c        the phases of a run
  *     forward_joint.c    those of runs with shared locks, which it merges into one transaction
@@ -74,16 +73,24 @@ struct forward_tries {
     bool has_guessed_shard; /* it may not need one of the shards that its reach has */
     bool needs_certain_shards;
     uint32_t restarts;
-    bool has_memo;     /* forwarding.searches belongs to this command */
-    bool has_searched; /* a search round has answered one of its searches */
+    uint32_t rereads;   /* of a read that has found further keys, and still takes no locks */
+    uint32_t group_max; /* runs in its group, since a larger group has failed; 0: none has */
+    bool has_memo;      /* forwarding.searches belongs to this command */
+    bool has_searched;  /* a search round has answered one of its searches */
 };
 
 /* Of a session. */
 struct forwarding {
     struct session *session;
-    bool has_local;  /* a data command may be under way that was not forwarded */
-    bool is_parked;  /* the oldest command waits for an element */
-    bool is_held;    /* the commands wait until the client has taken its replies */
+    bool has_local; /* a data command may be under way that was not forwarded */
+    bool is_parked; /* the oldest command waits for an element */
+    bool is_held;   /* the commands wait until the client has taken its replies */
+    /* The next script that is queued is one that this node has, and could not give to all shards.
+     */
+    bool has_unshared_script;
+    /* Of CLIENT SESSION: whether a record may be missing, and the highest number that is done. */
+    bool may_lack_session;
+    uint64_t session_last;
     bool reads_much; /* its last run had large replies */
     uint32_t count;
     uint32_t done_count; /* of them, those whose replies wait for an earlier one */
@@ -135,14 +142,17 @@ struct forward_figures {
     uint64_t merged_joints;   /* that began with several runs */
     uint64_t lent_pipelines;
     uint64_t stale_reads;
+    uint64_t grouped_commits; /* runs that committed as members of another client's run */
+    uint64_t idle_polls;      /* scripts that could have written, and took no locks */
 };
 
-enum { FORWARD_ESCAPERS = 256 };
+enum { FORWARD_HABITS = 256, FORWARD_HOSTS = 1024 };
 
-/* A script that has escaped from its shard. */
-struct escaper {
+/* What the recent runs of a script have done. */
+struct script_habit {
     uint64_t hash;
     uint32_t escapes; /* since it last needed only one shard */
+    bool is_idle;     /* its last run on lent values has changed nothing */
 };
 
 /* Of a node. */
@@ -153,7 +163,7 @@ struct forwarder {
     struct list stepping_runs; /* those that have had a round, oldest first */
     struct list unmerged_runs; /* that wait for a place in a joint */
     struct list unmerged_reads;
-    struct list ended_runs; /* of a joint, until forward_turn takes them */
+    struct list ended_runs; /* of a joint or a group, until forward_turn takes them */
     struct list joints;
     uint64_t decided_ms;               /* when a joint last committed */
     uint64_t shunned_ms[LIMIT_SHARDS]; /* a shard is not chosen as a home until then */
@@ -165,7 +175,8 @@ struct forwarder {
     struct list spare_runs;
     uint32_t spare_runs_count;
     struct forward_figures figures;
-    struct escaper escapers[FORWARD_ESCAPERS];
+    struct script_habit habits[FORWARD_HABITS];
+    struct run *hosts[FORWARD_HOSTS];   /* lent runs that take guests, by some of their claims */
     struct command_arguments arguments; /* of an item */
     struct command_arguments parts;     /* of its transaction */
     struct buf words;                   /* struct slice, of a piece that is put together */

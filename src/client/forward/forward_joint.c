@@ -34,17 +34,17 @@ static void send(struct joint *joint, struct open_call *open, const struct call 
 
 void joint_drop_run(struct run *run)
 {
-    for (uint32_t i = 0; run->joint != NULL && i < run->joint->members_count; i++) {
-        if (run->joint->members[i].run == run) {
-            run->joint->members[i].run = NULL;
+    for (uint32_t i = 0; run->merged.joint != NULL && i < run->merged.joint->members_count; i++) {
+        if (run->merged.joint->members[i].run == run) {
+            run->merged.joint->members[i].run = NULL;
         }
     }
 }
 
 static void end_member(struct joint *joint, struct joint_member *member)
 {
-    member->run->joint = NULL;
-    member->run->phase = PHASE_OVER;
+    member->run->merged.joint = NULL;
+    run_enter(member->run, PHASE_OVER);
     list_push_back(&joint->executor->forwarder->ended_runs, &member->run->link);
     member->run = NULL;
 }
@@ -195,7 +195,7 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
                             .origin = calls_origin(executor->replica),
                             .phase = members[0].run->form == RUN_SHARED ? PHASE_LOCK : PHASE_READ,
                             .queues = members[0].run->queues,
-                            .home = members[0].run->home,
+                            .home = members[0].run->merged.home,
                             .begun_ms = executor_now_ms(executor),
                             .members = members,
                             .members_count = count};
@@ -205,7 +205,7 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
     uint64_t limit_ms = UINT64_MAX;
     for (uint32_t i = 0; i < count; i++) {
         struct run *run = members[i].run;
-        run->joint = joint;
+        run->merged.joint = joint;
         /* Waiting for its turn does not count against request-timeout while joints commit. */
         if (run->session->forwarding->tries.count == 1) {
             struct forwarding *forwarding = run->session->forwarding;

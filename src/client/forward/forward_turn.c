@@ -2,6 +2,7 @@
 #include "client/forward/forward_internal.h"
 
 #include "client/forward/forward_joint.h"
+#include "client/forward/run_lend.h"
 #include <stdio.h>
 
 #include "base/min_max.h"
@@ -85,7 +86,7 @@ static uint32_t find_stalled_shard(const struct run *run)
     uint32_t shard = run->refusing_shard;
     bool depends =
         run->refusal == CALL_UNSENT || run->refusal == CALL_LOCKED || run->refusal == CALL_ABORTED;
-    if (run->refusal == CALL_LATER && !run->is_over_budget) {
+    if (run->refusal == CALL_LATER && !run->reported.is_over_budget) {
         const struct shard_state *own = shards_state(run->replica);
         const struct shard_status *status = shards_status(run->replica, shard);
         depends = disk_stall_effect(run->replica) == STALL_ALL ||
@@ -110,7 +111,7 @@ static void time_out(const struct run *run)
     } else if (stalled != SHARD_NONE) {
         (void)snprintf(error, sizeof(error), "CLUSTERDOWN shard %u %s. The command was not run",
                        stalled, shard_obstacle_text(OBSTACLE_DISK_HANGS));
-    } else if (run->has_escaped) {
+    } else if (run->reported.has_escaped) {
         (void)snprintf(error, sizeof(error),
                        "TRYAGAIN the script needs keys of other shards, which works once all nodes "
                        "are upgraded. The command was not run");
@@ -144,7 +145,8 @@ static bool deserves_own_try(const struct run *run)
     const uint64_t margin_ms = replica_options(run->replica)->request_timeout_ms / 4;
     const bool has_lost_time = !is_conflict(run->refusal) && run->refusal != CALL_LATER &&
                                replica_now_ms(run->replica) + margin_ms >= run_deadline_ms(run);
-    return (has_lost_time || is_stalled(run)) && (run->items_count > 1 || run->shards != 0) &&
+    return (has_lost_time || is_stalled(run)) &&
+           (run->items_count > 1 || (run->strategy == STRATEGY_JOINT && run->merged.shards != 0)) &&
            !(tries->is_alone && tries->is_separate);
 }
 
@@ -180,8 +182,7 @@ static void go_on(struct session *session, uint64_t delay_ms)
     if (forwarding->count == 0) {
         end_queue(session);
     } else if (delay_ms > 0) {
-        forwarding->wake_ms = executor_now_ms(session->executor) + delay_ms;
-        list_push_back(&session->executor->forwarder->delayed, &forwarding->next_link);
+        forward_delay(session, delay_ms);
     } else if (!forwarding->is_parked) {
         forward_make_ready(session);
     }
@@ -250,7 +251,7 @@ static void count_run(const struct run *run)
     struct forward_figures *figures = &run->session->executor->forwarder->figures;
     figures->conflicts += is_conflict(run->refusal);
     figures->stale_reads += run->refusal == CALL_STALE;
-    figures->lent_pipelines += run->refusal == CALL_DONE && run->is_pipeline && run->is_lent;
+    figures->lent_pipelines += run->refusal == CALL_DONE && run->is_pipeline && run_is_lent(run);
 }
 
 static void end_run(struct run *run)
@@ -264,7 +265,7 @@ static void end_run(struct run *run)
     }
     count_run(run);
     run_release_replies(run);
-    if (run->is_over_budget) {
+    if (run->reported.is_over_budget) {
         note_budget(run);
     }
     if (run->refusal != CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
@@ -273,14 +274,14 @@ static void end_run(struct run *run)
         forwarding->run_limit =
             (uint32_t)min_u64(max_u64(forwarding->run_limit, 1) * 2, RUN_COMMANDS_MAX);
         forwarding->lent_limit = (uint32_t)min_u64(
-            forwarding->lent_limit + (run->is_lent ? run->items_count : 1), RUN_COMMANDS_MAX);
+            forwarding->lent_limit + (run_is_lent(run) ? run->items_count : 1), RUN_COMMANDS_MAX);
     }
     struct command_events misses = {.wanted = NOTIFY_KEY_MISS};
     forwarding->reads_much = buf_size(&forwarding->replies) > FORWARD_KEEP_BYTES;
     keep_traces(run, &misses);
     forward_deliver(session);
     report_misses(run, &misses);
-    if (run->change != NULL) {
+    if (run->definitions.change != NULL) {
         login_turn(session->executor); /* the client may have deleted its own user */
     }
     if (session->is_open && buf_size(&forwarding->pushes) > 0) {
@@ -289,21 +290,30 @@ static void end_run(struct run *run)
     }
     buf_clear(&forwarding->pushes);
     forwarding->run = NULL;
-    joint_drop_run(run);
     run_destroy(run);
     trim_replies(forwarding);
     client_memory_note(session);
     go_on(session, delay_ms);
 }
 
+/* Those of a joint borrow their replies from it. */
+static void end_merged_runs(struct forwarder *forwarder)
+{
+    for (struct list *link; (link = list_pop_front(&forwarder->ended_runs)) != NULL;) {
+        end_run(LIST_MEMBER(link, struct run, link));
+    }
+}
+
 /* A run has taken a step. */
 static void follow_run(struct run *run)
 {
+    struct forwarder *forwarder = run->session->executor->forwarder;
     if (run->phase == PHASE_OVER) {
         end_run(run);
     } else if (run->phase == PHASE_MERGE) {
         go_on(run->session, 1);
     }
+    end_merged_runs(forwarder);
 }
 
 static void resume_run(struct run *run)
@@ -312,7 +322,7 @@ static void resume_run(struct run *run)
         end_run(run);
         return;
     }
-    run_continue_search(run);
+    (run->phase == PHASE_GUEST ? run_group_stop_waiting : run_continue_search)(run);
     follow_run(run);
 }
 
@@ -396,14 +406,15 @@ static void start_run(struct session *session)
     run->grace_ms = run_begin_try(run->replica, run_limit_ms(run), &run->deadline_ms);
     forwarding->run = run;
     run_plan(run);
+    run_choose_row(run);
     if (run->form != RUN_DIRECT && forwarding->tries.since_us == 0) {
         forwarding->tries.since_us = executor_clock_us(executor);
     }
     if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
         count_locks(run);
-        (joint_takes(run) ? joint_add_run : run_start)(run);
+        run->row->start(run);
     } else {
-        run->phase = PHASE_OVER;
+        run_enter(run, PHASE_OVER);
     }
     if (run->phase == PHASE_OVER) {
         end_run(run);
@@ -422,19 +433,11 @@ static void wake_delayed(struct executor *executor)
     }
 }
 
-/* These runs borrow their replies from their joint. */
-static void end_joint_runs(struct forwarder *forwarder)
-{
-    for (struct list *link; (link = list_pop_front(&forwarder->ended_runs)) != NULL;) {
-        end_run(LIST_MEMBER(link, struct run, link));
-    }
-}
-
 static void take_answer(struct executor *executor, void *owner, uint64_t excused_ms)
 {
     if (*(const bool *)owner) {
         const bool is_over = joint_note_answer(owner, excused_ms);
-        end_joint_runs(executor->forwarder);
+        end_merged_runs(executor->forwarder);
         if (is_over) {
             joint_destroy(owner);
         }
@@ -502,6 +505,7 @@ void forward_give_up(struct executor *executor)
             }
         }
     }
+    end_merged_runs(executor->forwarder);
 }
 
 uint64_t forward_due_ms(const struct executor *executor)

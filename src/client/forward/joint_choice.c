@@ -68,17 +68,17 @@ bool joint_takes(const struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
     return run->form == RUN_SHARED ||
-           (run->form == RUN_VALIDATED && run->is_pipeline && run->has_rounds && !run->is_lent &&
-            !forwarding->reads_much && !forwarding->tries.is_separate);
+           (run->form == RUN_VALIDATED && run->is_pipeline && run->has_rounds &&
+            !run_is_lent(run) && !forwarding->reads_much && !forwarding->tries.is_separate);
 }
 
 void joint_add_run(struct run *run)
 {
     struct executor *executor = run->session->executor;
-    run->phase = PHASE_JOINT;
+    run_enter(run, PHASE_JOINT);
     for (uint32_t i = 0; i < run->shares_count; i++) {
-        run->shards |= UINT64_C(1) << run->shares[i]->shard;
-        run->bytes += buf_size(&run->shares[i]->commands);
+        run->merged.shards |= UINT64_C(1) << run->shares[i]->shard;
+        run->merged.bytes += buf_size(&run->shares[i]->commands);
     }
     if (!run->session->forwarding->tries.is_separate) {
         list_push_back(run->form == RUN_SHARED ? &executor->forwarder->unmerged_runs
@@ -87,8 +87,8 @@ void joint_add_run(struct run *run)
         return;
     }
     struct joint_member *member = mem_alloc(sizeof(*member));
-    run->home = home_of(run, choose_home(executor));
-    *member = (struct joint_member){run, run->shards};
+    run->merged.home = home_of(run, choose_home(executor));
+    *member = (struct joint_member){run, run->merged.shards};
     joint_start(executor, member, 1);
 }
 
@@ -101,7 +101,7 @@ struct merging {
 
 static bool are_alike(const struct run *a, const struct run *b)
 {
-    return a->home == b->home && a->queues == b->queues && a->is_read == b->is_read &&
+    return a->merged.home == b->merged.home && a->queues == b->queues && a->is_read == b->is_read &&
            are_near(a, b);
 }
 
@@ -117,16 +117,16 @@ static bool start_joint(struct executor *executor, const struct merging *merging
     bool is_full = false;
     for (struct list *link = runs->next; link != runs && !is_full; link = link->next) {
         struct run *run = LIST_MEMBER(link, struct run, link);
-        run->home = home_of(run, merging->home);
-        if (((run->shards & merging->slow_shards) != 0) != is_slow ||
+        run->merged.home = home_of(run, merging->home);
+        if (((run->merged.shards & merging->slow_shards) != 0) != is_slow ||
             (count > 0 && !are_alike(run, members[0].run))) {
             continue;
         }
         items_count += run->items_count;
-        bytes += run->bytes;
+        bytes += run->merged.bytes;
         is_full = items_count >= RUN_COMMANDS_MAX || bytes >= RUN_BYTES_MAX;
         members = mem_grow(members, count, &capacity, sizeof(*members));
-        members[count++] = (struct joint_member){run, run->shards};
+        members[count++] = (struct joint_member){run, run->merged.shards};
     }
     if (count == 0 || (!is_full && merging->undecided[is_slow] >= UNDECIDED_MAX)) {
         mem_free(members);
@@ -187,9 +187,9 @@ static void merge_reads(struct executor *executor)
             run_start(run);
             return;
         }
-        bytes += run->bytes;
+        bytes += run->merged.bytes;
         members = mem_grow(members, count, &capacity, sizeof(*members));
-        members[count++] = (struct joint_member){run, run->shards};
+        members[count++] = (struct joint_member){run, run->merged.shards};
     }
     joint_start(executor, members, count);
 }

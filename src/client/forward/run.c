@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "replica/shard/shard_identity.h"
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "client/auth/identity.h"
 #include "command/search/search_node.h"
@@ -21,11 +22,11 @@ struct run *run_create(struct session *session)
     memset(run, 0, offsetof(struct run, link));
     list_init(&run->link);
     run->session = session;
-    run->protocol = session->reply.protocol;
+    run->planning.protocol = session->reply.protocol;
     run->replica = session->executor->replica;
     run->map_changes = calls_map_changes(run->replica);
     run->origin = calls_origin(run->replica);
-    run->definitions = shards_state(run->replica)->definitions;
+    run->definitions.version = shards_state(run->replica)->definitions;
     run->items_count = 1;
     return run;
 }
@@ -83,14 +84,16 @@ void run_end_search(struct run *run)
 void run_destroy(struct run *run)
 {
     struct forwarder *forwarder = run->session->executor->forwarder;
+    if (run->row->end != NULL) {
+        run->row->end(run);
+    }
     for (uint32_t i = 0; i < run->shares_count; i++) {
         run->positions[run->shares[i]->shard] = 0;
         clear_share(run->shares[i], FORWARD_KEEP_BYTES);
     }
     calls_close(run->decision);
     calls_close(run->keeping);
-    definitions_end_request(run->change);
-    lend_end(run->scratch);
+    definitions_end_request(run->definitions.change);
     run_end_search(run);
     list_remove(&run->link);
     if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
@@ -111,6 +114,31 @@ void run_free_spares(struct forwarder *forwarder)
         free_run(LIST_MEMBER(link, struct run, link));
     }
     forwarder->spare_runs_count = 0;
+}
+
+#define TO(phase) (1u << PHASE_##phase)
+
+void run_enter(struct run *run, enum run_phase phase)
+{
+    /* Any phase may also lead to PHASE_OVER. */
+    static const uint32_t next[PHASE_OVER + 1] = {
+        [PHASE_PLAN] =
+            TO(DIRECT) | TO(READ) | TO(LOCK) | TO(RECORD) | TO(SEARCH) | TO(JOINT) | TO(GUEST),
+        [PHASE_DIRECT] = TO(RECORD) | TO(KEEP),
+        [PHASE_READ] = TO(RECHECK) | TO(SEARCH),
+        [PHASE_RECHECK] = TO(SEARCH),
+        [PHASE_LOCK] = TO(STEP) | TO(SEARCH) | TO(DECIDE) | TO(RECORD),
+        [PHASE_STEP] = TO(STEP) | TO(SEARCH) | TO(DECIDE) | TO(RECORD),
+        [PHASE_DECIDE] = TO(FINISH) | TO(RECORD),
+        [PHASE_FINISH] = TO(KEEP),
+        [PHASE_SEARCH] = TO(MERGE),
+        [PHASE_MERGE] = TO(STEP) | TO(SEARCH) | TO(DECIDE),
+        [PHASE_JOINT] = TO(READ),
+        [PHASE_SPREAD] = TO(SPREAD),
+        [PHASE_OVER] = TO(SPREAD),
+    };
+    DEBUG_ASSERT(phase == PHASE_OVER || (next[run->phase] >> phase & 1) != 0);
+    run->phase = phase;
 }
 
 /* ---- Time ---- */
@@ -166,7 +194,7 @@ bool run_can_use(const struct run *run, uint32_t shard)
     }
     return (run->items_count > 1 ? !calls_is_shard_down(run->replica, shard)
                                  : calls_can_reach(run->replica, shard)) &&
-           (!run->has_rounds || (run->form == RUN_DIRECT && !run->is_lent) ||
+           (!run->has_rounds || (run->form == RUN_DIRECT && !run_is_lent(run)) ||
             shard_identity_is_at_level_5(run->replica, shard));
 }
 
@@ -199,7 +227,7 @@ struct share *run_claim(struct run *run, struct slice key)
 void run_name_key(const struct run *run, struct share *share, struct slice key)
 {
     enum { NAMES_BYTES_MAX = 256 };
-    if ((run->form == RUN_LOCKED || run->is_lent) &&
+    if ((run->form == RUN_LOCKED || run_is_lent(run)) &&
         buf_size(&share->names) + key.size <= NAMES_BYTES_MAX) {
         bytes_put_slice(&share->names, key);
     }
@@ -232,9 +260,9 @@ uint32_t run_item_end(const struct run *run, uint32_t position)
 
 struct step *run_add_step(struct run *run, enum merge merge)
 {
-    const struct step step = {.item = run->planned_item,
+    const struct step step = {.item = run->planning.item,
                               .merge = merge,
-                              .protocol = run->protocol,
+                              .protocol = run->planning.protocol,
                               .tape_at = buf_size(&run->tape)};
     buf_append(&run->steps, &step, sizeof(step));
     return run_step_at(run, run_steps_count(run) - 1);
@@ -257,9 +285,9 @@ void run_put_piece(const struct run *run, struct buf *out, const struct piece *p
 {
     const struct command_arguments *like = piece->like;
     struct command_tail tail = {.user = SLICE_LITERAL("")};
-    if (run->wraps) {
+    if (run->planning.wraps) {
         tail.user = slice_of(NULL, 0); /* the EXEC around it names the user */
-    } else if (run->needs_user) {
+    } else if (run->planning.needs_user) {
         tail.user = login_given(run->session);
     }
     batch_put_command_with(out, like->database | (like->is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0),
@@ -268,12 +296,13 @@ void run_put_piece(const struct run *run, struct buf *out, const struct piece *p
 
 void run_add_piece(struct run *run, struct share *share, const struct piece *piece)
 {
-    if (share->protocol != run->protocol) { /* the shard follows this HELLO without a reply */
-        const struct slice hello[] = {SLICE_LITERAL("hello"), run->protocol == REPLY_RESP3
+    if (share->protocol !=
+        run->planning.protocol) { /* the shard follows this HELLO without a reply */
+        const struct slice hello[] = {SLICE_LITERAL("hello"), run->planning.protocol == REPLY_RESP3
                                                                   ? SLICE_LITERAL("3")
                                                                   : SLICE_LITERAL("2")};
         run_put_piece(run, &share->commands, &(struct piece){piece->like, hello, 2});
-        share->protocol = run->protocol;
+        share->protocol = run->planning.protocol;
     }
     run_put_piece(run, &share->commands, piece);
     run_note_piece(run, share);

@@ -39,13 +39,14 @@ struct call run_first_call(const struct run *run, const struct share *share, enu
 {
     const uint32_t admitted = COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
     struct call call = run_call(run, share, kind);
-    call.flags |= (run->claims_all ? CALL_CLAIMS_ALL : 0) | run->lend_flags;
+    call.flags |=
+        (run->claims_all ? CALL_CLAIMS_ALL : 0) | (run_is_lent(run) ? run->lent.call_flags : 0);
     /* The shard may know of a password that this node has yet to hear of
      * (replica/settings/access.h). */
     bool needs_current = run->checks_users || head_of(run)->is_unconfirmed;
-    call.definitions = needs_current ? run->definitions + 1 : 0;
+    call.definitions = needs_current ? run->definitions.version + 1 : 0;
     call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
-    bool is_weighed = run->items_count > 1 && !run->may_stop && !run->is_lent;
+    bool is_weighed = run->items_count > 1 && !run->may_stop && !run_is_lent(run);
     call.flags |= is_weighed ? CALL_IS_WEIGHED : 0;
     call.claims = buf_slice(&share->claims);
     call.watches = buf_slice(&share->watches);
@@ -106,16 +107,17 @@ bool run_take_replies(struct run *run, struct share *share, const struct call_an
     share->answer = answer;
     share->replies = answer->outcome == CALL_DONE ? answer->replies : slice_of(NULL, 0);
     share->replies = is_fetched ? buf_slice(&share->large.bytes) : share->replies;
-    run->is_cut |= answer->is_cut;
-    run->is_over_budget |= answer->is_over_budget;
-    run->has_escaped |= answer->has_escaped;
+    run->reported.is_cut |= answer->is_cut;
+    run->reported.is_over_budget |= answer->is_over_budget;
+    run->reported.has_escaped |= answer->has_escaped;
     if (run->is_exec && !run->is_read && run->phase != PHASE_STEP &&
         share->replies.size > 0) { /* run_exec.c has wrapped its commands */
         bool has_run = reply_take(&share->replies).kind == REPLY_KIND_ARRAY;
         share->replies = has_run ? share->replies : slice_of(NULL, 0);
     }
     run->token = max_u64(run->token, answer->token);
-    run->first_index = share->shard == SHARD_FIRST ? answer->index : run->first_index;
+    run->definitions.first_index =
+        share->shard == SHARD_FIRST ? answer->index : run->definitions.first_index;
     run_note_write(run, share);
     return answer->outcome == CALL_DONE && !answer->is_cut &&
            (answer->whole_size == 0 || is_fetched);
@@ -149,7 +151,7 @@ void run_lock(struct run *run, struct share *share)
     struct call call = run_first_call(run, share, CALL_LOCK);
     call.flags |= run->queues && run->phase == PHASE_LOCK ? CALL_QUEUES : 0;
     call.flags |= run->is_read ? CALL_ONLY_READS : 0;
-    if (run->is_lent && share == run->shares[0]) { /* a resent script must not run again */
+    if (run_is_lent(run) && share == run->shares[0]) { /* a resent script must not run again */
         run_add_number(run, &call);
     }
     call.reply = buf_slice(&share->names);

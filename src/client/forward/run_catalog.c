@@ -83,14 +83,14 @@ void run_catalog_add_drop(struct run *run, const struct command *command,
     }
     (void)run_add_step(run, MERGE_FIRST);
     if (!find_index(run, command, arguments, &entry)) { /* shard 0 replies, and reports a denial */
-        run->needs_user = true;
+        run->planning.needs_user = true;
         run_add_piece(run, first, &(struct piece){arguments, arguments->slices, arguments->count});
         return;
     }
     const struct slice words[FT_DROP_PIECE_ARGUMENTS] = {
         arguments->slices[0], arguments->slices[1],
         arguments->count > 2 ? arguments->slices[2] : SLICE_LITERAL(""), entry.schema};
-    run->claims_all = run->drops_documents = run->changes_definitions = true;
+    run->claims_all = run->definitions.drops_documents = run->definitions.are_changed = true;
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         if (shards_catalog(run->replica)->shards[shard].exists) {
             struct share *share = run_share(run, shard);
@@ -115,11 +115,11 @@ void run_catalog_plan_drop(struct run *run, const struct command *command,
 void run_catalog_survey(struct run *run, const struct command *part,
                         const struct command_arguments *arguments)
 {
-    run->drops_documents |= ft_drop_deletes(part, arguments->slices, arguments->count);
-    run->claims_all |= run->drops_documents;
-    run->uses_catalog |= ft_changes_catalog(part) || part->id == COMMAND_FT_LIST;
+    run->definitions.drops_documents |= ft_drop_deletes(part, arguments->slices, arguments->count);
+    run->claims_all |= run->definitions.drops_documents;
+    run->planning.uses_catalog |= ft_changes_catalog(part) || part->id == COMMAND_FT_LIST;
     /* Beside lent values, shard 0 runs commands only in its log. */
-    run->is_read &= !run->uses_catalog;
+    run->is_read &= !run->planning.uses_catalog;
 }
 
 void run_catalog_review(struct run *run)
@@ -129,19 +129,19 @@ void run_catalog_review(struct run *run)
         return;
     }
     /* Shard 0 would run those commands after the effects of all others, and so out of order. */
-    if (run->is_lent &&
-        (run->drops_documents || (run->uses_catalog && forwarding->tries.may_replace))) {
+    if (run_is_lent(run) && (run->definitions.drops_documents ||
+                             (run->planning.uses_catalog && forwarding->tries.may_replace))) {
         const size_t reply_at = buf_size(&forwarding->replies);
         buf_append_slice(&forwarding->replies, SLICE_LITERAL(ERROR_LENT));
         forward_item_end(forwarding, 0, REQUEST_REFUSED, reply_at);
         return;
     }
     /* A drop that is going to fail has added no shares, but a lock on all keys needs them. */
-    for (uint32_t shard = 0; shard < LIMIT_SHARDS && run->drops_documents; shard++) {
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS && run->definitions.drops_documents; shard++) {
         if (shards_catalog(run->replica)->shards[shard].exists) {
             (void)run_share(run, shard);
         }
     }
     /* It may flush them, and its reply then has to wait until no shard has them. */
-    run->changes_definitions |= catalog_count_indexes(replica_keyspace(run->replica)) > 0;
+    run->definitions.are_changed |= catalog_count_indexes(replica_keyspace(run->replica)) > 0;
 }

@@ -97,8 +97,7 @@ static void plan_pop(struct computing *computing, const struct command_context *
     const struct slice *names = given->arguments + keys.first;
     if (!run->session->forwarding->tries.has_tried_first && !run->has_number && !run->queues) {
         run->form = RUN_DIRECT;
-        run->is_computed = false;
-        run->is_first_pop = true;
+        run->strategy = STRATEGY_FIRST_POP;
         pop_from(computing, run_claim(run, names[0]), given, 0);
         return;
     }
@@ -107,6 +106,16 @@ static void plan_pop(struct computing *computing, const struct command_context *
     for (uint32_t i = 0; i < keys.count; i++) {
         look(computing, (const struct slice[]){SLICE_LITERAL("type"), names[i]}, 2);
     }
+}
+
+bool run_is_first_key_empty(struct run *run)
+{
+    if (!reply_is_null(buf_slice(&run->reply))) {
+        return false;
+    }
+    run_tries(run)->has_tried_first = true;
+    run_tries(run)->pop_position = 1;
+    return true;
 }
 
 static void compute_pop(struct computing *computing, const struct command_context *given)
@@ -148,7 +157,7 @@ void run_compute_plan(struct run *run, const struct command *command,
         (void)run_claim(run, first);
         return;
     }
-    run->is_computed = true;
+    run->strategy = STRATEGY_COMPUTED;
     if (command->across == ACROSS_POP) {
         plan_pop(&computing, &given);
     } else {
@@ -159,7 +168,7 @@ void run_compute_plan(struct run *run, const struct command *command,
     }
 }
 
-void run_compute(struct run *run)
+enum run_progress run_compute(struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
     struct computing computing = {
@@ -173,4 +182,5 @@ void run_compute(struct run *run)
     } else {
         across_compute(&host, &given);
     }
+    return run->refusal == CALL_DONE ? RUN_IS_READY : RUN_BEGINS_AGAIN;
 }

@@ -12,15 +12,15 @@ enum {
 
 static bool has_met_shared(const struct run *run)
 {
-    return (run->met.bits & CALL_MET_SHARED) != 0;
+    return (run->reported.met.bits & CALL_MET_SHARED) != 0;
 }
 
 /* False: that lock's home cannot be used. */
 static bool adopt_home(const struct run *run, struct forward_tries *tries)
 {
-    tries->has_home =
-        run->met.home < LIMIT_SHARDS && !calls_is_shard_down(run->replica, run->met.home);
-    tries->home = run->met.home;
+    tries->has_home = run->reported.met.home < LIMIT_SHARDS &&
+                      !calls_is_shard_down(run->replica, run->reported.met.home);
+    tries->home = run->reported.met.home;
     return tries->has_home;
 }
 
@@ -29,7 +29,7 @@ static void follow_direct(const struct run *run, struct forward_tries *tries)
 {
     if (has_met_shared(run) && !run->may_share) {
         tries->must_queue = true;
-    } else if (has_met_shared(run) && (run->met.bits & CALL_MET_JOINERS) == 0 &&
+    } else if (has_met_shared(run) && (run->reported.met.bits & CALL_MET_JOINERS) == 0 &&
                adopt_home(run, tries)) {
         tries->must_share = true;
     } else {
@@ -40,18 +40,22 @@ static void follow_direct(const struct run *run, struct forward_tries *tries)
 /* A higher home is not adopted, so that all origins come to agree on the lowest one. */
 static void follow_shared(const struct run *run, struct forward_tries *tries)
 {
-    tries->must_queue |=
-        ++tries->conflicts >= LOCKED_TRIES ||
-        (has_met_shared(run) && (run->met.home > run->home || !adopt_home(run, tries)));
+    tries->must_queue |= ++tries->conflicts >= LOCKED_TRIES ||
+                         (has_met_shared(run) &&
+                          (run->reported.met.home > run->merged.home || !adopt_home(run, tries)));
 }
 
 static void follow_exclusive(const struct run *run, struct forward_tries *tries)
 {
     struct forwarding *forwarding = run->session->forwarding;
-    const uint32_t tries_max = run->form == RUN_VALIDATED ? VALIDATED_TRIES : LOCKED_TRIES;
+    /* A script holds its keys for several commits, so another prompt try would be refused too. */
+    const uint32_t tries_max = run->form == RUN_VALIDATED ? VALIDATED_TRIES
+                               : run_is_lent(run)         ? 1
+                                                          : LOCKED_TRIES;
     if (run->is_pipeline && !run->has_rounds && !run->queues) {
         forwarding->run_limit = run->items_count / 2;
-    } else if (run->is_pipeline && run->is_lent && !run->has_spanning) { /* it needs no locks */
+    } else if (run->is_pipeline && run_is_lent(run) &&
+               !run->lent.has_spanning) { /* it needs no locks */
         forwarding->lent_limit = run->items_count / 2;
         tries->must_queue = false;
     } else if (++tries->conflicts < tries_max && !has_met_shared(run)) {
@@ -68,9 +72,9 @@ static void follow_exclusive(const struct run *run, struct forward_tries *tries)
 uint64_t run_note_conflict(const struct run *run)
 {
     struct forward_tries *tries = &run->session->forwarding->tries;
-    if (run->items_count > 1 && (run->met.bits & CALL_MET_OLD) != 0) {
+    if (run->items_count > 1 && (run->reported.met.bits & CALL_MET_OLD) != 0) {
         tries->has_old_slot = true; /* the commands before that key need not wait for it */
-        tries->old_slot = run->met.slot;
+        tries->old_slot = run->reported.met.slot;
         tries->must_queue = false;
     } else if (run->items_count > 1 && run->queues && run->has_rounds) {
         tries->must_queue = false; /* a refusal will tell which key it has waited for */

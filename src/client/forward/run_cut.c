@@ -8,6 +8,7 @@
 
 #include "base/min_max.h"
 #include "client/auth/login.h"
+#include "client/forward/run_lend.h"
 #include "command/acl/acl_user.h"
 #include "command/command_slots.h"
 #include "replica/shard/definitions.h"

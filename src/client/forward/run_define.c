@@ -20,45 +20,49 @@ bool run_is_definition_part(const struct run *run, const struct command *part)
 {
     return run_is_definition(part) ||
            (definitions_are_changed_by(part) &&
-            (run->is_lent || calls_can_reach(run->replica, SHARD_FIRST)));
+            (run_is_lent(run) || calls_can_reach(run->replica, SHARD_FIRST)));
 }
 
 void run_define_note(struct run *run, const struct command *part,
                      const struct command_arguments *arguments)
 {
-    if (run->preview == NULL && (run_is_definition_part(run, part) ||
-                                 (run->drops_documents && command_replaces_database(part)))) {
-        run->preview = definitions_preview_begin(run->replica, login_user(run->session));
+    if (run->definitions.preview == NULL &&
+        (run_is_definition_part(run, part) ||
+         (run->definitions.drops_documents && command_replaces_database(part)))) {
+        run->definitions.preview =
+            definitions_preview_begin(run->replica, login_user(run->session));
     }
-    if (run->preview != NULL) {
+    if (run->definitions.preview != NULL) {
         const struct command_context given = run_context(part, arguments, NULL, NULL);
-        definitions_preview_note(run->preview, &given);
+        definitions_preview_note(run->definitions.preview, &given);
     }
 }
 
 void run_define_end(struct run *run)
 {
-    definitions_preview_end(run->preview);
-    run->preview = NULL;
+    definitions_preview_end(run->definitions.preview);
+    run->definitions.preview = NULL;
 }
 
 const struct acl_user *run_define_user(const struct run *run)
 {
-    return run->preview == NULL ? login_user(run->session) : definitions_preview_user(run->preview);
+    return run->definitions.preview == NULL ? login_user(run->session)
+                                            : definitions_preview_user(run->definitions.preview);
 }
 
 struct keyspace *run_define_library(const struct run *run, const struct command *part,
                                     const struct command_arguments *arguments)
 {
     const struct command_context given = run_context(part, arguments, NULL, NULL);
-    return run->preview == NULL ? replica_keyspace(run->replica)
-                                : definitions_preview_library(run->preview, &given);
+    return run->definitions.preview == NULL
+               ? replica_keyspace(run->replica)
+               : definitions_preview_library(run->definitions.preview, &given);
 }
 
 bool run_define_needs_first(const struct run *run, const struct command *part)
 {
     const char *group = part->container;
-    if (run->preview == NULL || group == NULL) {
+    if (run->definitions.preview == NULL || group == NULL) {
         return run_is_definition_part(run, part) || part->id == COMMAND_FT_LIST;
     }
     return strcmp(group, "function") == 0 || strcmp(group, "script") == 0 ||
@@ -69,16 +73,18 @@ bool run_define_affects(const struct run *run, const struct command *part,
                         const struct command_arguments *arguments)
 {
     const struct command_context given = run_context(part, arguments, NULL, NULL);
-    return run->preview != NULL && definitions_preview_affects(run->preview, &given);
+    return run->definitions.preview != NULL &&
+           definitions_preview_affects(run->definitions.preview, &given);
 }
 
 bool run_define_refuses(struct run *run, const struct command *part,
                         const struct command_arguments *arguments)
 {
     struct buf error = {0};
-    struct reply reply = {.out = &error, .protocol = run->protocol};
+    struct reply reply = {.out = &error, .protocol = run->planning.protocol};
     const struct command_context given = run_context(part, arguments, NULL, &reply);
-    bool refuses = run->preview != NULL && definitions_preview_refuses(run->preview, &given);
+    bool refuses = run->definitions.preview != NULL &&
+                   definitions_preview_refuses(run->definitions.preview, &given);
     if (refuses) {
         run_add_local_step(run, buf_slice(&error));
     }
@@ -115,7 +121,7 @@ bool run_define_by_message(struct run *run)
     if (run_define_meets_stall(run)) {
         return true;
     }
-    run->change = definitions_begin_request(
+    run->definitions.change = definitions_begin_request(
         run->replica,
         &(struct given_command){.database = arguments->is_for_shard ? BATCH_IS_FOR_SHARD : 0,
                                 .arguments_count = arguments->count,
@@ -129,20 +135,20 @@ bool run_define_waits(struct run *run)
 {
     struct forwarding *forwarding = run->session->forwarding;
     struct forward_item *item = forward_item_at(forwarding, 0);
-    if (run->change == NULL && run->changes_definitions &&
+    if (run->definitions.change == NULL && run->definitions.are_changed &&
         (item->state == REQUEST_RAN || item->state == REQUEST_REPEATED)) {
-        run->change = definitions_begin_wait(
+        run->definitions.change = definitions_begin_wait(
             run->replica,
             slice_of(buf_slice(&forwarding->replies).bytes + item->reply_at, item->reply_size),
-            run->first_index);
+            run->definitions.first_index);
     }
-    if (run->change == NULL) {
+    if (run->definitions.change == NULL) {
         return false;
     }
     size_t reply_at = buf_size(&forwarding->replies);
-    enum definition_outcome outcome =
-        definitions_hear(run->replica, run->change, &(struct reply){.out = &forwarding->replies});
-    run->phase = PHASE_SPREAD;
+    enum definition_outcome outcome = definitions_hear(
+        run->replica, run->definitions.change, &(struct reply){.out = &forwarding->replies});
+    run_enter(run, PHASE_SPREAD);
     if (outcome != DEFINITION_WAITS && item->state == REQUEST_PENDING) {
         item->token = run->session->answered_index;
         forward_item_end(forwarding, 0,

@@ -15,7 +15,13 @@
 #include "base/assert.h"
 #include "base/min_max.h"
 #include "client/forward/forward_joint.h"
+#include "client/forward/run_lend.h"
 #include "client/forward/run_search.h"
+
+static enum run_progress advance(struct run *run)
+{
+    return run->row->advance == NULL ? RUN_IS_READY : run->row->advance(run);
+}
 
 /* ---- Endings ---- */
 
@@ -33,35 +39,23 @@ static void conclude(struct run *run)
     run_add_number(run, &call);
     calls_close(run->decision);
     run->decision = run_send(run, home->shard, &call);
-    run->phase = PHASE_RECORD;
-}
-
-/* Whether a shard is down or full, and nothing has been decided. */
-static bool is_fault(const struct run *run, const struct call_answer *answer)
-{
-    return run->phase != PHASE_DECIDE &&
-           (answer->outcome == CALL_UNSENT || answer->outcome == CALL_UNKNOWN ||
-            answer->outcome == CALL_REFUSED);
+    run_enter(run, PHASE_RECORD);
 }
 
 static void fail(struct run *run, const struct call_answer *answer, uint32_t shard)
 {
+    const bool is_in_doubt = run->phase == PHASE_DECIDE &&
+                             (answer->outcome == CALL_UNKNOWN || answer->outcome == CALL_LOST);
     if (answer->outcome == CALL_CHANGED && run->phase != PHASE_RECHECK) {
         struct reply reply = run_begin_reply(run);
         reply_null_array(&reply);
         conclude(run);
-    } else if (answer->outcome == CALL_TOO_LARGE && run->is_pipeline) {
-        run_lend_separate(run);
-        run->phase = PHASE_OVER;
+    } else if (!is_in_doubt && run->row->recovers != NULL && run->row->recovers(run, answer)) {
+        run_enter(run, PHASE_OVER);
     } else if (answer->outcome == CALL_TOO_LARGE) {
-        if (run_waits_for_rounds(run)) {
-            return;
-        }
         struct reply reply = run_begin_reply(run);
         reply_error(&reply, ERROR_LENT_TOO_LARGE);
         conclude(run);
-    } else if (is_fault(run, answer) && run_lend_drop_guesses(run)) {
-        run->phase = PHASE_OVER;
     } else {
         run_end_by(run, answer, shard);
     }
@@ -74,8 +68,8 @@ static void complete(struct run *run)
         run_end_pipeline(run);
         return;
     }
-    if (run->has_escaped) {
-        run->phase = PHASE_OVER;
+    if (run->reported.has_escaped) {
+        run_enter(run, PHASE_OVER);
         run_note_escape(run, 0);
         return;
     }
@@ -89,7 +83,7 @@ static void complete(struct run *run)
         if (call.reply.size > 0) {
             run_allow_time(run, 4);
             run->keeping = run_send(run, run->shares[0]->shard, &call);
-            run->phase = PHASE_KEEP;
+            run_enter(run, PHASE_KEEP);
             return;
         }
     }
@@ -135,7 +129,7 @@ static bool has_missed_slots(struct run *run)
         return false;
     }
     run_refuse(run, CALL_MOVED, SHARD_FIRST);
-    run->phase = PHASE_OVER;
+    run_enter(run, PHASE_OVER);
     return true;
 }
 
@@ -143,7 +137,7 @@ static bool has_missed_slots(struct run *run)
 
 static void start_unlocked(struct run *run)
 {
-    run->phase = run->form == RUN_DIRECT ? PHASE_DIRECT : PHASE_READ;
+    run_enter(run, run->form == RUN_DIRECT ? PHASE_DIRECT : PHASE_READ);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         struct call call = run_first_call(run, share, run->is_read ? CALL_READ : CALL_RUN);
@@ -160,7 +154,7 @@ static void start_unlocked(struct run *run)
 
 static void recheck(struct run *run)
 {
-    run->phase = PHASE_RECHECK;
+    run_enter(run, PHASE_RECHECK);
     run_allow_time(run, 4);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
@@ -174,13 +168,13 @@ static void recheck(struct run *run)
 
 static void use_values(struct run *run)
 {
-    const enum lent_progress progress = run->is_lent ? run_lend(run) : LENT_IS_READY;
-    if (progress == LENT_IS_READY) {
+    const enum run_progress progress = advance(run);
+    if (progress == RUN_IS_READY) {
         complete(run);
-    } else if (progress == LENT_NEEDS_SEARCH) {
+    } else if (progress == RUN_NEEDS_SEARCH) {
         run_search_send(run);
     } else {
-        run->phase = PHASE_OVER;
+        run_enter(run, PHASE_OVER);
     }
 }
 
@@ -244,8 +238,8 @@ static void start_locked(struct run *run)
 {
     /* The decision checks the home's keys itself, unless their values are needed before. */
     const bool locks_home =
-        run->is_read || run->is_lent || run->is_computed || run->queues || run->shares_count == 1;
-    run->phase = PHASE_LOCK;
+        run->is_read || run->row->advance != NULL || run->queues || run->shares_count == 1;
+    run_enter(run, PHASE_LOCK);
     run->decision = calls_open_decision(run->replica, run->shares[0]->shard, locks_home, run);
     if (run->queues) {
         (void)lock_next(run);
@@ -307,7 +301,9 @@ static void decide(struct run *run)
         call.lock = calls_number(home->first);
         call.commands = run->is_read ? slice_of(NULL, 0) : buf_slice(&home->commands);
         call.effects = buf_slice(&home->effects);
-        call.definitions = run->drops_documents ? run->definitions + 1 : 0;
+        /* The members of a group may have arrived after the shards checked the LOCK. */
+        const bool needs_current = run->definitions.drops_documents || run_has_members(run);
+        call.definitions = needs_current ? run->definitions.version + 1 : 0;
     }
     call.participants = buf_slice(&participants);
     call.token = run->is_read ? 0 : run->token + 1;
@@ -319,7 +315,7 @@ static void decide(struct run *run)
         end_read_locks(run);
     }
     run->awaited++;
-    run->phase = PHASE_DECIDE;
+    run_enter(run, PHASE_DECIDE);
 }
 
 /* Otherwise the locks name another origin, or another home. */
@@ -348,18 +344,13 @@ static bool keeps_locks(struct run *run, const struct share *failed)
 /* All that was asked for is locked. */
 static void use_locks(struct run *run)
 {
-    enum lent_progress progress = LENT_IS_READY;
-    if (run->is_lent) {
-        progress = run_lend(run);
-    } else if (run->is_computed) {
-        run_compute(run);
-    }
-    if (progress == LENT_BEGINS_AGAIN || run->refusal != CALL_DONE) {
+    const enum run_progress progress = advance(run);
+    if (progress == RUN_BEGINS_AGAIN) {
         run_unlock_all(run);
-        run->phase = PHASE_OVER;
-    } else if (progress == LENT_NEEDS_SEARCH) {
+        run_enter(run, PHASE_OVER);
+    } else if (progress == RUN_NEEDS_SEARCH) {
         run_search_send(run);
-    } else if (keeps_locks(run, NULL) && progress == LENT_IS_READY) { /* a pass may have paused */
+    } else if (keeps_locks(run, NULL) && progress == RUN_IS_READY) { /* a pass may have paused */
         run_allow_time(run, 4);
         decide(run);
     } else if (run->phase != PHASE_OVER) {
@@ -381,11 +372,7 @@ static void after_locks(struct run *run)
 
 static void after_steps(struct run *run)
 {
-    const struct share *failed = run_step_take(run);
-    if (failed != NULL) {
-        run_lend_note_restart(run, failed->answer->outcome);
-    }
-    if (keeps_locks(run, failed)) {
+    if (keeps_locks(run, run_step_take(run))) {
         use_locks(run);
     }
 }
@@ -447,7 +434,7 @@ static void after_decision(struct run *run)
         complete(run);
         return;
     }
-    run->phase = PHASE_FINISH;
+    run_enter(run, PHASE_FINISH);
     run_allow_time(run, 2);
     for (uint32_t i = 1; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
@@ -472,15 +459,15 @@ void run_continue_search(struct run *run)
     if (progress == SEARCH_WAITS) {
         return;
     }
-    if (progress == SEARCH_IS_DONE && !run->is_search) {
-        lend_end_search(run->scratch);
+    if (progress == SEARCH_IS_DONE && run_is_lent(run)) {
+        lend_end_search(run->lent.scratch);
         (run->form == RUN_LOCKED ? use_locks : use_values)(run);
         return;
     }
     if (run->form == RUN_LOCKED) {
         run_unlock_all(run);
     }
-    run->phase = PHASE_OVER;
+    run_enter(run, PHASE_OVER);
 }
 
 void run_start(struct run *run)
@@ -489,10 +476,7 @@ void run_start(struct run *run)
     for (uint32_t i = 0; i < run->shares_count; i++) {
         ASSERT(run->positions[run->shares[i]->shard] == i + 1);
     }
-    if (run->is_search) {
-        run_search_send(run);
-    } else if (run->has_reply) {
-        run->phase = PHASE_RECORD;
+    if (run->has_reply) {
         conclude(run);
     } else if (run->form == RUN_LOCKED) {
         start_locked(run);
@@ -503,8 +487,9 @@ void run_start(struct run *run)
 
 void run_give_up(struct run *run)
 {
-    if (run->joint != NULL && !run->is_read && joint_is_in_doubt(run->joint)) {
-        run_end_by(run, &(struct call_answer){.outcome = CALL_UNKNOWN}, run->home);
+    if (run->strategy == STRATEGY_JOINT && run->merged.joint != NULL && !run->is_read &&
+        joint_is_in_doubt(run->merged.joint)) {
+        run_end_by(run, &(struct call_answer){.outcome = CALL_UNKNOWN}, run->merged.home);
         return;
     }
     for (uint32_t i = 0; i < run->shares_count && !run->is_read; i++) {
@@ -564,6 +549,8 @@ void run_note_answer(struct run *run)
     case PHASE_SEARCH:
         run_continue_search(run);
         return;
+    case PHASE_PLAN:
+    case PHASE_GUEST:
     case PHASE_MERGE:
     case PHASE_SPREAD:
     case PHASE_JOINT:

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/min_max.h"
+#include "client/forward/run_lend.h"
 #include "client/transaction.h"
 #include "replica/quarantine/skips.h"
 #include "wire/reply_reader.h"
@@ -24,7 +25,7 @@ static struct forwarding *forwarding_of(const struct run *run)
 static void note_missing_reply(const struct run *run, size_t at)
 {
     const struct forward_item *item = forward_item_at(forwarding_of(run), at);
-    run->session->reply.is_cut |= run->is_cut && !item->waiter.is_silent && !item->is_own;
+    run->session->reply.is_cut |= run->reported.is_cut && !item->waiter.is_silent && !item->is_own;
 }
 
 static void end_item(const struct run *run, size_t at, enum request_state state, size_t reply_at,
@@ -34,7 +35,7 @@ static void end_item(const struct run *run, size_t at, enum request_state state,
     struct forward_item *item = forward_item_at(forwarding, at);
     const struct call_answer *answer = share == NULL ? NULL : share->answer;
     forward_item_end(forwarding, at, state, reply_at);
-    if (run->is_cut &&
+    if (run->reported.is_cut &&
         reply_is_error(slice_of(buf_slice(&forwarding->replies).bytes + reply_at, item->reply_size),
                        CALL_ERROR_CUT)) {
         note_missing_reply(run, at);
@@ -107,7 +108,7 @@ static void end_refused(struct run *run, const struct call_answer *answer, uint3
         }
     }
     forwarding->tries.is_alone |= forwarding->done_count == done_count;
-    if (run->is_lent) {
+    if (run_is_lent(run)) {
         forwarding->lent_limit = 0;
     }
     run_refuse(run, CALL_REFUSED, shard);
@@ -120,13 +121,14 @@ static bool is_in_doubt(const struct run *run, const struct call_answer *answer)
 
 static void refuse_run(struct run *run, const struct call_answer *answer, uint32_t shard)
 {
-    run->is_over_budget = answer->is_over_budget;
-    run->met = (struct met_lock){answer->met, answer->slot, answer->owner};
+    run->reported.is_over_budget = answer->is_over_budget;
+    run->reported.met = (struct met_lock){answer->met, answer->slot, answer->owner};
     if (answer->outcome == CALL_REFUSED) {
         end_refused(run, answer, shard);
     } else if (answer->outcome != CALL_DONE) {
         run_refuse(run, answer->outcome, shard);
-    } else if (!run->is_cut) { /* a piece of the replies is lost, and nothing has been written */
+    } else if (!run->reported
+                    .is_cut) { /* a piece of the replies is lost, and nothing has been written */
         run_refuse(run, CALL_LOST, shard);
     } else if (run->items_count > 1) {
         forwarding_of(run)->tries.is_alone = true; /* another command may have the large reply */
@@ -139,7 +141,7 @@ static void refuse_run(struct run *run, const struct call_answer *answer, uint32
 
 void run_end_by(struct run *run, const struct call_answer *answer, uint32_t shard)
 {
-    run->phase = PHASE_OVER;
+    run_enter(run, PHASE_OVER);
     if (answer->outcome == CALL_REPEATED) {
         buf_append_slice(run_begin_reply(run).out, answer->replies);
         run->token = answer->token;
@@ -201,7 +203,7 @@ void run_end_pipeline(struct run *run)
 {
     const struct share *refusing = NULL;
     bool is_noted[LIMIT_SHARDS] = {false};
-    run->phase = PHASE_OVER;
+    run_enter(run, PHASE_OVER);
     for (uint32_t i = 0, end = 0; i < run_steps_count(run); i = end) {
         const size_t item = run_step_at(run, i)->item;
         end = run_item_end(run, i);
@@ -240,7 +242,7 @@ bool run_make_reply(struct run *run)
     for (uint32_t i = 0; i < run_steps_count(run); i++) {
         reply.protocol = run_step_at(run, i)->protocol;
         if (!run_merge(run, run_step_at(run, i), &reply)) {
-            run->phase = PHASE_OVER;
+            run_enter(run, PHASE_OVER);
             end_unknown(run, 0, ERROR_NO_REPLY);
             return false;
         }
@@ -267,10 +269,8 @@ static void keep_watches(struct run *run)
 void run_end_item(struct run *run, enum request_state state)
 {
     struct forwarding *forwarding = forwarding_of(run);
-    run->phase = PHASE_OVER;
-    if (run->is_first_pop && reply_is_null(buf_slice(&run->reply))) {
-        forwarding->tries.has_tried_first = true;
-        forwarding->tries.pop_position = 1;
+    run_enter(run, PHASE_OVER);
+    if (run->row->rejects_reply != NULL && run->row->rejects_reply(run)) {
         return;
     }
     if (forward_item_at(forwarding, 0)->command->id == COMMAND_WATCH) {

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "client/auth/acl_log.h"
 #include "client/auth/login.h"
+#include "client/forward/run_lend.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
 #include "command/command_search.h"
@@ -65,12 +66,13 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         survey.has_definitions |= definitions_are_changed_by(part) || part->id == COMMAND_FT_LIST;
         run_catalog_survey(run, part, arguments);
         run->claims_all |= run_concerns_all_shards(part, arguments);
-        run->walks_keys |= part->across == ACROSS_ALL_SHARDS;
-        run->changes_definitions |= run_is_definition_part(run, part);
-        run->has_scripts |= command_uses_other_keys(part);
-        run->needs_user |= command_uses_other_keys(part) || run_is_definition_part(run, part);
+        run->planning.walks_keys |= part->across == ACROSS_ALL_SHARDS;
+        run->definitions.are_changed |= run_is_definition_part(run, part);
+        run->planning.has_scripts |= command_uses_other_keys(part);
+        run->planning.needs_user |=
+            command_uses_other_keys(part) || run_is_definition_part(run, part);
         run->is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
-        if (run->changes_definitions && is_allowed(run, part, arguments, &denial)) {
+        if (run->definitions.are_changed && is_allowed(run, part, arguments, &denial)) {
             survey.uses_new_definitions |=
                 (place != SHARD_FIRST || part->across == ACROSS_ALL_SHARDS) &&
                 run_define_affects(run, part, arguments);
@@ -140,7 +142,7 @@ bool run_exec_wants_searches(struct run *run)
     struct bytes_reader parts = bytes_reader_of(
         forward_decode(executor, forward_item_command(run->session->forwarding, 0))->slices[2]);
     struct buf unused = {0};
-    struct reply reply = {.out = &unused, .protocol = run->protocol};
+    struct reply reply = {.out = &unused, .protocol = run->planning.protocol};
     struct acl_denial denial;
     uint32_t wanted_count = 0;
     search_memo_rewind(memo, 0);
@@ -163,8 +165,8 @@ bool run_exec_wants_searches(struct run *run)
 static void add_search(struct run *run, const struct command *part)
 {
     struct step *step = run_add_step(run, MERGE_LOCAL);
-    const bool is_known =
-        recall_search(run, part, &(struct reply){.out = &run->tape, .protocol = run->protocol});
+    const bool is_known = recall_search(
+        run, part, &(struct reply){.out = &run->tape, .protocol = run->planning.protocol});
     ASSERT(is_known); /* run_exec_wants_searches has just found it */
     step->tape_size = buf_size(&run->tape) - step->tape_at;
 }
@@ -174,8 +176,8 @@ static void add_part(struct run *run, const struct command *part,
 {
     if (part->class == COMMAND_CLASS_NODE) { /* it runs when the client is answered */
         run->has_node_parts |= part->id != COMMAND_SELECT && part->id != COMMAND_UNWATCH;
-        run->protocol =
-            transaction_protocol_after(part, arguments->slices, arguments->count, run->protocol);
+        run->planning.protocol = transaction_protocol_after(
+            part, arguments->slices, arguments->count, run->planning.protocol);
         run_add_local_step(run, SLICE_LITERAL("+OK\r\n"));
         return;
     }
@@ -187,7 +189,7 @@ static void add_part(struct run *run, const struct command *part,
         add_search(run, part);
         return;
     }
-    if (run->is_lent && !run_define_needs_first(run, part)) {
+    if (run_is_lent(run) && !run_define_needs_first(run, part)) {
         (void)run_add_step(run, MERGE_FIRST);
         run_lend_plan(run, part, arguments);
         return;
@@ -213,7 +215,7 @@ static void add_parts(struct run *run, const struct command_arguments *whole)
     for (uint32_t i = 0; i < run->shares_count; i++) {
         run->shares[i]->wrap_at = buf_size(&run->shares[i]->commands);
     }
-    run->wraps = !run->is_read;
+    run->planning.wraps = !run->is_read;
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
         if (!is_denied(run, part, given) && !run_define_refuses(run, part, given)) {
             add_part(run, part, given);
@@ -221,7 +223,7 @@ static void add_parts(struct run *run, const struct command_arguments *whole)
         }
     }
     run_define_end(run);
-    run->wraps = false;
+    run->planning.wraps = false;
 }
 
 /* Makes the new commands of a share one EXEC, so that they share a budget. False: it has none. */
@@ -235,7 +237,8 @@ static bool wrap_share(struct run *run, struct share *share, const struct comman
     const struct slice words[EXEC_ARGUMENTS] = {
         SLICE_LITERAL("exec"), SLICE_LITERAL(""),
         slice_of(all.bytes + share->wrap_at, all.size - share->wrap_at)};
-    const struct slice user = run->needs_user ? login_given(run->session) : SLICE_LITERAL("");
+    const struct slice user =
+        run->planning.needs_user ? login_given(run->session) : SLICE_LITERAL("");
     buf_clear(scratch);
     batch_put_command_with(scratch, whole->database, words, EXEC_ARGUMENTS,
                            &(struct command_tail){.user = user});
@@ -262,6 +265,17 @@ void run_exec_add(struct run *run, const struct command_arguments *arguments)
     }
 }
 
+/* For a transaction whose commands name no key, or that locks all. PLACE_ANY: the keys that its
+ * scripts turn out to use decide. */
+static uint32_t choose_home(const struct run *run, const struct forward_item *item, uint32_t place,
+                            bool is_lent)
+{
+    if (run->claims_all || item->number != 0) {
+        return SHARD_FIRST;
+    }
+    return place < LIMIT_SHARDS ? place : is_lent ? PLACE_ANY : run_default_shard(run, item);
+}
+
 void run_exec_plan(struct run *run, const struct forward_item *item,
                    const struct command_arguments *arguments)
 {
@@ -270,20 +284,21 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
     struct survey survey = survey_parts(run, arguments->slices[2]);
     bool is_watchable = add_watches(run, arguments->slices[1], &survey.place);
     /* A script can be undone only while no other shard has run the rest of its transaction. */
-    const bool may_leave = run->has_scripts && run->expects_rounds &&
+    const bool may_leave = run->planning.has_scripts && run->expects_rounds &&
                            (item->has_escaped || run->claims_all || survey.has_definitions);
-    run->is_lent = survey.needs_lending || survey.uses_new_definitions || may_leave;
+    bool is_lent = survey.needs_lending || survey.uses_new_definitions || may_leave;
     if (run->claims_all || survey.home == PLACE_ANY) {
-        bool has_one = survey.place < LIMIT_SHARDS && item->number == 0 && !run->claims_all;
-        survey.home = has_one                           ? survey.place
-                      : run->claims_all || run->is_lent ? SHARD_FIRST
-                                                        : run_default_shard(run, item);
+        survey.home = choose_home(run, item, survey.place, is_lent);
     }
-    (void)run_share(run, survey.home);
-    run->is_lent |= run->has_scripts && run->expects_rounds &&
-                    run_join_places(survey.place, survey.home) == PLACE_SEVERAL;
-    run->changes_definitions |= run->is_lent && survey.has_definitions;
-    run_choose_form(run, run_join_places(survey.place, survey.home) == PLACE_SEVERAL);
+    const bool is_spread = run_join_places(survey.place, survey.home) == PLACE_SEVERAL;
+    if (survey.home != PLACE_ANY) {
+        (void)run_share(run, survey.home);
+    }
+    if (is_lent || (run->planning.has_scripts && run->expects_rounds && is_spread)) {
+        run_lend_begin(run);
+        run->definitions.are_changed |= survey.has_definitions;
+    }
+    run_choose_form(run, is_spread);
     add_parts(run, arguments);
     if (!is_watchable) {
         struct reply reply = run_begin_reply(run);
@@ -294,7 +309,7 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
     for (uint32_t i = 0; i < run->shares_count; i++) {
         (void)wrap_share(run, run->shares[i], arguments);
     }
-    if (run->is_lent) {
+    if (run_is_lent(run)) {
         run_lend_widen(run);
     }
 }

@@ -69,7 +69,7 @@ bool run_fetch(struct run *run)
         struct call fetch = large_replies_question(
             large, calls_number(kind == CALL_FINISH ? share->first : source), kind);
         if (is_needless(run, bytes)) {
-            run->is_cut = true;
+            run->reported.is_cut = true;
             fetch.token = find_whole_size(run, i); /* the empty last piece ends the sending */
             calls_send_unheard(run->replica, share->shard, &fetch, false);
             continue;

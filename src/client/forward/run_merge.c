@@ -21,12 +21,13 @@ static void merge_sessions(struct run *run, const struct across_pieces *pieces, 
         }
     }
     /* From level 5 on, a shard itself knows at each write whether it has dropped any record. */
-    run->may_lack_session = shard_identity_all_at_level_5(run->replica);
+    run->session->forwarding->may_lack_session = shard_identity_all_at_level_5(run->replica);
     for (size_t i = 0; i < pieces->count; i += 2) {
-        run->may_lack_session |= reply_is_error(pieces->replies[i], "FORGOTTEN");
+        run->session->forwarding->may_lack_session |=
+            reply_is_error(pieces->replies[i], "FORGOTTEN");
         next = max_u64(next, (uint64_t)reply_take(&pieces->replies[i + 1]).integer);
     }
-    run->session_last = minus_u64(next, 1);
+    run->session->forwarding->session_last = minus_u64(next, 1);
     if (next == 1 && number > 1) {
         reply_error(reply, RETRY_ERROR_UNKNOWN_SESSION);
     } else {

@@ -1,5 +1,6 @@
 /* run_pipeline.c -- the plan of a run whose commands succeed or fail separately. */
 #include "client/forward/run_cut.h"
+#include "client/forward/run_lend.h"
 #include "command/meter.h"
 
 typedef void command_planner(struct run *run, struct share *share, const struct command *command,
@@ -10,9 +11,9 @@ static void plan_each(struct run *run, struct share *share, command_planner *pla
 {
     struct executor *executor = run->session->executor;
     const struct forwarding *forwarding = run->session->forwarding;
-    const struct command *command = forward_item_at(forwarding, run->planned_item)->command;
+    const struct command *command = forward_item_at(forwarding, run->planning.item)->command;
     const struct command_arguments *arguments =
-        forward_decode(executor, forward_item_command(forwarding, run->planned_item));
+        forward_decode(executor, forward_item_command(forwarding, run->planning.item));
     if (command->id != COMMAND_EXEC) {
         plan(run, share, command, arguments);
         return;
@@ -38,7 +39,7 @@ static void add_whole(struct run *run, const struct cut_item *item, uint32_t cla
     share->flags |= item->has_script ? CALL_HAS_SCRIPT | CALL_MAY_ESCAPE : 0;
     share->flags |= command_needs_conditions(queued->command) ? CALL_HAS_SCRIPT : 0;
     share->command_flags |= queued->waiter.flags;
-    run->changes_definitions |= run_is_definition(queued->command);
+    run->definitions.are_changed |= run_is_definition(queued->command);
     buf_append_slice(&share->commands, forward_item_command(forwarding, item->at));
     (void)run_add_step(run, MERGE_FIRST);
     run_note_piece(run, share);
@@ -70,14 +71,19 @@ static void choose_form(struct run *run, const struct cut *cut)
 {
     const struct forward_tries *tries = &run->session->forwarding->tries;
     bool is_spread = false;
+    bool has_spanning = false;
     run->is_read = true;
     for (const struct cut_item *item = cut->items; item < cut->items + cut->count; item++) {
         is_spread |= item->is_spread || (item->shard != cut->items[0].shard &&
                                          run->session->routing != FORWARD_UNORDERED);
         run->is_read &= item->is_read;
-        run->has_spanning |= item->kind == ITEM_LENT;
+        has_spanning |= item->kind == ITEM_LENT;
     }
-    run->is_lent = run->checks_users = cut->is_lent;
+    if (cut->is_lent) {
+        run_lend_begin(run);
+        run->lent.has_spanning = has_spanning;
+        run->checks_users = true;
+    }
     run->may_share = cut->may_share && !cut->is_lent;
     /* A part of one command is no progress. */
     run->may_stop = !cut->is_lent && (run->is_read || !is_spread) &&
@@ -100,7 +106,7 @@ bool run_pipeline_plan(struct run *run)
     run->items_count = cut.count;
     choose_form(run, &cut);
     for (uint32_t i = 0; i < cut.count; i++) {
-        run->planned_item = cut.items[i].at;
+        run->planning.item = cut.items[i].at;
         if (cut.is_lent) {
             (void)run_add_step(run, MERGE_FIRST);
             plan_each(run, NULL, lend_keys);

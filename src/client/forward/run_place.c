@@ -55,7 +55,7 @@ void run_choose_form(struct run *run, bool is_spread)
 {
     run->queues = run->session->forwarding->tries.must_queue ||
                   (run->claims_all && !run->is_read) ||
-                  (run->walks_keys && (run->claims_all || is_spread));
+                  (run->planning.walks_keys && (run->claims_all || is_spread));
     if (run->queues || (is_spread && !run->is_read)) {
         run->form = RUN_LOCKED;
     } else {

@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/auth/login.h"
+#include "client/forward/run_lend.h"
 #include "client/forward/run_search.h"
 #include "client/scripting/remote_scripts.h"
 #include "command/acl/acl_user.h"
@@ -32,12 +33,13 @@ static void plan_command(struct run *run, const struct command *command,
 {
     run->is_read = command->class == COMMAND_CLASS_READ;
     run->claims_all = run_concerns_all_shards(command, arguments);
-    run->needs_user = command->id == COMMAND_CLIENT_SESSION;
+    run->planning.needs_user = command->id == COMMAND_CLIENT_SESSION;
     run_choose_form(run, command->across != ACROSS_ALL_SHARDS);
     if (command->across == ACROSS_ALL_SHARDS || command->across == ACROSS_SPLIT) {
         run->is_unmetered = !run->is_read;
         run_split(run, command, arguments);
     } else if (command->across == ACROSS_LEND) {
+        run_lend_begin(run);
         run_lend_plan(run, command, arguments);
         run_lend_widen(run);
     } else {
@@ -135,13 +137,14 @@ void run_plan(struct run *run)
     if (size_of_shares(run) > CALL_BYTES_MAX) {
         forward_item_fail(run->session->forwarding, 0, REQUEST_REFUSED, ERROR_TOO_LARGE);
     }
-    if (run->changes_definitions) {
+    if (run->definitions.are_changed) {
         (void)run_define_meets_stall(run);
     }
     /* Locks would hold up the healthy shards for nothing. */
     for (uint32_t i = 0; i < run->shares_count; i++) {
         if (!run_can_use(run, run->shares[i]->shard)) {
-            run_refuse(run, CALL_UNSENT, run->shares[i]->shard);
+            run_refuse(run, run_lend_drop_guesses(run) ? CALL_REFUSED : CALL_UNSENT,
+                       run->shares[i]->shard);
             shards_urge_status(run->replica, run->shares[i]->shard);
         }
     }

@@ -95,8 +95,9 @@ bool run_search_plan(struct run *run)
         return true;
     }
     const struct shard_catalog *catalog = shards_catalog(run->replica);
-    run->is_search = run->is_read = true;
-    run->is_lent = run->queues = run->claims_all = run->changes_definitions = false;
+    run->strategy = STRATEGY_SEARCH;
+    run->is_read = true;
+    run->queues = run->claims_all = run->definitions.are_changed = false;
     run->form = RUN_DIRECT;
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         if (catalog->shards[shard].exists) {
@@ -135,7 +136,7 @@ void run_search_send(struct run *run)
     struct buf commands = {0};
     ASSERT(run->search == NULL && run->awaited == 0);
     run->search = round;
-    run->phase = PHASE_SEARCH;
+    run_enter(run, PHASE_SEARCH);
     round->questions = bytes_reader_of(buf_slice(&forwarding->searches.wanted));
     if (forwarding->tries.since_us == 0) {
         forwarding->tries.since_us = executor_clock_us(run->session->executor);
@@ -145,8 +146,9 @@ void run_search_send(struct run *run)
     const struct call call = {
         .kind = CALL_READ,
         .flags = CALL_SEARCHES | CALL_CLAIMS_ALL | CALL_IS_BOUNDED | CALL_WANTS_TRACE |
-                 (run->is_search ? CALL_FOLLOWS_LOCKS : 0),
-        .definitions = forward_item_at(forwarding, 0)->is_unconfirmed ? run->definitions + 1 : 0,
+                 (run->strategy == STRATEGY_SEARCH ? CALL_FOLLOWS_LOCKS : 0),
+        .definitions =
+            forward_item_at(forwarding, 0)->is_unconfirmed ? run->definitions.version + 1 : 0,
         .commands = buf_slice(&commands)};
     run_allow_time(run, 4);
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
@@ -381,7 +383,7 @@ enum search_progress run_search_advance(struct run *run)
             return SEARCH_WAITS;
         }
         take_answers(run);
-        run->phase = PHASE_MERGE;
+        run_enter(run, PHASE_MERGE);
     }
     enum search_progress progress = SEARCH_HAS_FAILED;
     if (!run->session->is_open) {

@@ -1,5 +1,5 @@
-/* run_step.c -- the rounds of a lent command: further keys, trials and pieces (lend.h). */
-#include "client/forward/forward_internal.h"
+/* run_step.c -- the rounds of a lent command: further keys, trials and pieces (run_lend.h). */
+#include "client/forward/run_lend.h"
 
 #include "base/assert.h"
 
@@ -12,13 +12,14 @@ static void want_keys(struct run *run)
         buf_clear(&run->shares[i]->claims);
     }
     for (struct call_key key; call_key_next(&reader, &key);) {
-        run_lend_key(run, &key)->command_flags |= run->lent_command_flags;
+        run_lend_key(run, &key)->command_flags |= run->lent.command_flags;
     }
 }
 
 static void send_step(struct run *run, struct share *share)
 {
-    const struct lend_question question = lend_ask(run->scratch, share->shard, &share->effects);
+    const struct lend_question question =
+        lend_ask(run->lent.scratch, share->shard, &share->effects);
     const bool is_whole = run->claims_all || (share->flags & CALL_CLAIMS_ALL) != 0;
     const bool adds_keys = buf_size(&share->keys) > 0 && !is_whole;
     const bool is_logged = question.is_logged || adds_keys;
@@ -27,7 +28,7 @@ static void send_step(struct run *run, struct share *share)
         const struct call call = {
             .kind = is_logged ? CALL_STEP : CALL_READ,
             .flags = (run_call(run, share, CALL_STEP).flags & (CALL_NO_TOUCH | CALL_IS_BOUNDED)) |
-                     CALL_HOLDS_LOCK | run->lend_flags,
+                     CALL_HOLDS_LOCK | run->lent.call_flags,
             .lock = calls_number(share->first),
             .token = question.hidden_count,
             .command_flags = question.hidden_count > 0 ? COMMAND_FLAG_DENYOOM : 0,
@@ -43,15 +44,18 @@ static void send_step(struct run *run, struct share *share)
 
 void run_step_send(struct run *run)
 {
-    run->phase = PHASE_STEP;
+    run_enter(run, PHASE_STEP);
     run->session->executor->forwarder->figures.script_rounds++;
     run_allow_time(run, 2);
     want_keys(run);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         if (run->shares[i]->first == NULL && !run_can_use(run, run->shares[i]->shard)) {
             run_lend_note_restart(run, CALL_UNSENT);
+            if (run_has_members(run)) {
+                run_lend_separate(run);
+            }
             run_unlock_all(run);
-            run->phase = PHASE_OVER; /* the next plan has that shard, and waits for it */
+            run_enter(run, PHASE_OVER); /* the next plan has that shard, and waits for it */
             return;
         }
     }
@@ -76,7 +80,7 @@ static bool take_answer(struct run *run, struct share *share)
         calls_answer(share->call == NULL ? share->first : share->call);
     return run_take_replies(run, share, answer) &&
            (buf_size(&share->keys) == 0 || run_lend_take(run, share)) &&
-           (share->call == NULL || lend_hear(run->scratch, share->shard, share->replies));
+           (share->call == NULL || lend_hear(run->lent.scratch, share->shard, share->replies));
 }
 
 const struct share *run_step_take(struct run *run)
@@ -87,6 +91,7 @@ const struct share *run_step_take(struct run *run)
             continue;
         }
         if (!take_answer(run, share)) {
+            run_lend_note_restart(run, share->answer->outcome);
             return share;
         }
         run->session->forwarding->fetched_bytes -= share->large.bytes.capacity;
@@ -97,6 +102,6 @@ const struct share *run_step_take(struct run *run)
         share->replies = slice_of(NULL, 0);
         share->is_stepping = false;
     }
-    lend_end_round(run->scratch);
+    lend_end_round(run->lent.scratch);
     return NULL;
 }

@@ -2,8 +2,10 @@
 #include "client/shard/script_sharing.h"
 
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/transaction.h"
 #include "command/scripting/script_store.h"
+#include "replica/call/calls.h"
 #include "replica/shard/definitions.h"
 #include "replica/shard/shard_mail.h"
 #include "replica/shard/shards.h"
@@ -194,6 +196,19 @@ static bool load_scripts(struct session *session, const struct command *command,
     return false;
 }
 
+/* Whether an EVALSHA may go to a shard that lacks its script, as while shard 0 is down. */
+static bool is_unshared(const struct session *session, const struct slice *arguments,
+                        uint32_t arguments_count)
+{
+    struct replica *replica = session->executor->replica;
+    if (!forward_is_on(session) || !definitions_is_offered(replica, arguments[1])) {
+        return false;
+    }
+    return session->transaction->is_open ||
+           (arguments_count > 3 && !slice_is_word(arguments[2], "0") &&
+            calls_find_owner(replica, hash_slot(arguments[3])) != shards_state(replica)->number);
+}
+
 bool script_sharing_holds(struct session *session, const struct command *command,
                           const struct slice *arguments, uint32_t arguments_count)
 {
@@ -211,7 +226,10 @@ bool script_sharing_holds(struct session *session, const struct command *command
         note_queued_evals(session);
     }
     if (is_by_digest) {
-        return load_scripts(session, command, arguments, 1, 2);
+        const bool holds = load_scripts(session, command, arguments, 1, 2);
+        session->forwarding->has_unshared_script |=
+            !holds && is_unshared(session, arguments, arguments_count);
+        return holds;
     }
     if (id == COMMAND_SCRIPT_EXISTS || id == COMMAND_SCRIPT_LOAD) {
         return load_scripts(session, command, arguments, 2, arguments_count);

@@ -71,6 +71,8 @@ enum script_presence {
 /* Sets the text for SCRIPT_IS_HERE. It is borrowed until the next command. */
 enum script_presence definitions_find_evaluated(struct replica *replica, struct slice digest,
                                                 struct slice *text);
+/* Whether this shard has loaded the script, and shard 0 has yet to pass it on to the others. */
+bool definitions_is_offered(const struct replica *replica, struct slice digest);
 
 /* ---- Requests ---- */
 

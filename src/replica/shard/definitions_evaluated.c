@@ -61,6 +61,17 @@ enum script_presence definitions_find_evaluated(struct replica *replica, struct 
     return is_here ? SCRIPT_IS_HERE : SCRIPT_IS_UNKNOWN;
 }
 
+bool definitions_is_offered(const struct replica *replica, struct slice digest)
+{
+    const struct slice offers = definitions_read(replica, DEFINITIONS_OFFERS_ROW);
+    char folded[SCRIPT_DIGEST_BYTES];
+    if (offers.size == 0 || digest.size != SCRIPT_DIGEST_BYTES) {
+        return false;
+    }
+    script_digest_fold(digest.bytes, folded);
+    return memmem(offers.bytes, offers.size, folded, sizeof(folded)) != NULL;
+}
+
 void definitions_forget_evaluated(struct definitions *definitions, uint64_t index)
 {
     definitions->flush_index = index;

@@ -430,11 +430,11 @@ UNIT_TEST(forward_shared, the_locks_of_a_read_end_although_its_origin_and_home_a
 UNIT_TEST(forward_shared, a_read_begins_again_if_recovery_has_released_one_of_its_locks)
 {
     forward_lab_open(1);
-    forward_lab_expect(shard_lab_client(1), "MSET a {a}p {a}p c c old", "+OK");
+    forward_lab_expect(shard_lab_client(1), "MSET a {a}1 {a}1 {a}2 {a}2 {a}p {a}p c c old", "+OK");
     forward_lab_expect_idle();
     (void)forward_lab_say(
         shard_lab_client(0),
-        "EVAL_RO return(redis.call('GET',redis.call('GET',redis.call('GET','a')))) 1 a");
+        "EVAL_RO local\tk='a'for\ti=1,5\tdo\tk=redis.call('GET',k)end\treturn(k) 1 a");
     forward_lab_run_to_lock(2);
     lab_pause(&shard_lab.labs[0]->nodes[0]);
     shard_lab_run(1500);

@@ -1,9 +1,9 @@
-/* run_escape.c -- scripts that have to leave their shard, and which ones usually do.
+/* run_habits.c -- which scripts usually leave their shard, and which ones usually change nothing.
  *
  * A script whose declared keys are in one shard begins there. If it needs another key, that shard
  * undoes it, and this node runs it on lent values. Knowing that beforehand saves the first call.
  */
-#include "client/forward/forward_internal.h"
+#include "client/forward/run_lend.h"
 
 #include "base/hash.h"
 #include "replica/shard/shard_identity.h"
@@ -11,7 +11,7 @@
 enum { USUAL_ESCAPES = 2 };
 
 /* Returns the place of an item's script in the table, and the hash by which it is known there. */
-static struct escaper *find_escaper(const struct run *run, size_t at, uint64_t *hash)
+static struct script_habit *find_habit(const struct run *run, size_t at, uint64_t *hash)
 {
     struct executor *executor = run->session->executor;
     const struct forwarding *forwarding = run->session->forwarding;
@@ -20,22 +20,23 @@ static struct escaper *find_escaper(const struct run *run, size_t at, uint64_t *
     }
     *hash =
         hash_bytes(0, forward_decode(executor, forward_item_command(forwarding, at))->slices[1]);
-    return &executor->forwarder->escapers[*hash % FORWARD_ESCAPERS];
+    return &executor->forwarder->habits[*hash % FORWARD_HABITS];
 }
 
 /* Until all shards are upgraded, it can only wait for a lock or a move to end. */
 void run_note_escape(struct run *run, size_t at)
 {
     uint64_t hash = 0;
-    struct escaper *escaper = find_escaper(run, at, &hash);
+    struct script_habit *habit = find_habit(run, at, &hash);
     if (!shard_identity_heard_at_level_5(run->replica)) {
         run_refuse(run, CALL_LATER, run->shares[0]->shard);
         return;
     }
     run->session->executor->forwarder->figures.escapes++;
     forward_item_at(run->session->forwarding, at)->has_escaped = true;
-    if (escaper != NULL) {
-        *escaper = (struct escaper){hash, escaper->hash == hash ? USUAL_ESCAPES : 1};
+    if (habit != NULL) {
+        *habit = habit->hash == hash ? *habit : (struct script_habit){.hash = hash};
+        habit->escapes = habit->escapes > 0 ? USUAL_ESCAPES : 1;
     }
 }
 
@@ -44,8 +45,8 @@ bool run_waits_for_rounds(struct run *run)
     if (run->has_rounds || !run->expects_rounds) {
         return false;
     }
-    run->has_escaped = true;
-    run->phase = PHASE_OVER;
+    run->reported.has_escaped = true;
+    run_enter(run, PHASE_OVER);
     run_refuse(run, CALL_LATER, run->shares[0]->shard);
     return true;
 }
@@ -56,17 +57,34 @@ bool run_expects_escape(const struct run *run, size_t at)
         return true;
     }
     uint64_t hash = 0;
-    const struct escaper *escaper = run->session->executor->forwarder->figures.escapes == 0
-                                        ? NULL
-                                        : find_escaper(run, at, &hash);
-    return escaper != NULL && escaper->hash == hash && escaper->escapes >= USUAL_ESCAPES;
+    const struct script_habit *habit =
+        run->session->executor->forwarder->figures.escapes == 0 ? NULL : find_habit(run, at, &hash);
+    return habit != NULL && habit->hash == hash && habit->escapes >= USUAL_ESCAPES;
 }
 
 void run_note_stay(const struct run *run)
 {
     uint64_t hash = 0;
-    struct escaper *escaper = find_escaper(run, 0, &hash);
-    if (escaper != NULL && escaper->hash == hash) {
-        *escaper = (struct escaper){.hash = 0};
+    struct script_habit *habit = find_habit(run, 0, &hash);
+    if (habit != NULL && habit->hash == hash) {
+        habit->escapes = 0;
+    }
+}
+
+bool run_expects_idle(const struct run *run)
+{
+    uint64_t hash = 0;
+    const struct script_habit *habit = find_habit(run, 0, &hash);
+    return habit != NULL && habit->hash == hash && habit->is_idle;
+}
+
+void run_note_idle(const struct run *run, bool is_idle)
+{
+    uint64_t hash = 0;
+    struct script_habit *habit = find_habit(run, 0, &hash);
+    if (habit != NULL && habit->hash == hash) {
+        habit->is_idle = is_idle;
+    } else if (habit != NULL && is_idle) {
+        *habit = (struct script_habit){.hash = hash, .is_idle = true};
     }
 }

@@ -1,0 +1,245 @@
+/* run_group.c -- the scripts of several clients share one lent run (run_lend.h).
+ *
+ * Scripts that use the same key would otherwise lock it one after the other, for three commits or
+ * more each. A run that finds a host for one of its keys waits as its guest. Just before the host's
+ * first pass, the guests become members: their commands follow the host's in every pass, each with
+ * its own user, protocol and budget, and commit with them. Guests that come later begin again when
+ * the host ends, and the first of them is the next host.
+ *
+ * Members are never answered with the host's refusal. They begin again, and if one of them may be
+ * the cause, they do so in groups of half the size.
+ */
+#include "client/forward/run_lend.h"
+
+#include "base/hash.h"
+#include "client/pubsub/tracking.h"
+
+enum {
+    /* A host that takes longer may be waiting for a key or a shard that its guests do not need. */
+    GUEST_MS_MAX = 1000,
+    GROUP_ITEMS_MAX = 256,
+};
+
+static struct forwarder *forwarder_of(const struct run *run)
+{
+    return run->session->executor->forwarder;
+}
+
+static const struct forward_item *oldest_item(const struct run *run)
+{
+    return forward_item_at(run->session->forwarding, 0);
+}
+
+/* A decision has one number, and names one client to those that track keys. */
+static bool may_be_grouped(const struct run *run)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    const struct forward_tries *tries = &forwarding->tries;
+    const bool needs_wider =
+        tries->has_reach && (tries->locks_all || buf_size(&forwarding->slots) > 0);
+    return (run->is_pipeline || command_runs_script(oldest_item(run)->command)) &&
+           run->has_rounds && !run->has_number && !oldest_item(run)->is_own && !needs_wider &&
+           !tries->has_searched && forwarding->done_count == 0 && !run->session->tracking->is_on;
+}
+
+/* ---- Hosts ---- */
+
+static struct run **find_place(const struct run *run, uint32_t claim)
+{
+    return &forwarder_of(run)->hosts[hash_mix(0, claim) % FORWARD_HOSTS];
+}
+
+/* Notes the first claims of each shard, which are those of the declared keys. */
+static void collect_claims(struct run *run)
+{
+    struct run_group *group = &run->lent.group;
+    group->claims_count = 0;
+    for (size_t at = 0; at < (size_t)GROUP_CLAIMS_MAX * CLAIM_BYTES; at += CLAIM_BYTES) {
+        for (uint32_t i = 0; i < run->shares_count && group->claims_count < GROUP_CLAIMS_MAX; i++) {
+            const struct slice claims = buf_slice(&run->shares[i]->claims);
+            if (at < claims.size) {
+                group->claims[group->claims_count++] = bytes_read_u32(claims.bytes + at);
+            }
+        }
+    }
+}
+
+static bool has_claim(const struct run *host, uint32_t claim)
+{
+    for (uint32_t i = 0; i < host->lent.group.claims_count; i++) {
+        if (host->lent.group.claims[i] == claim) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The rest of request-timeout is for a run of its own. */
+static uint64_t find_wait_ms(const struct run *guest)
+{
+    const uint64_t timeout_ms = replica_options(guest->replica)->request_timeout_ms;
+    return min_u64(GUEST_MS_MAX, minus_u64(run_deadline_ms(guest),
+                                           replica_now_ms(guest->replica) + timeout_ms / 2));
+}
+
+bool run_group_find_host(struct run *run)
+{
+    struct run_group *group = &run->lent.group;
+    if (!may_be_grouped(run) || find_wait_ms(run) == 0) {
+        return false;
+    }
+    collect_claims(run);
+    for (uint32_t i = 0; i < group->claims_count && group->host == NULL; i++) {
+        struct run *host = *find_place(run, group->claims[i]);
+        group->host = host != NULL && has_claim(host, group->claims[i]) ? host : NULL;
+    }
+    if (group->host != NULL) {
+        run->form = RUN_LOCKED;
+        run->queues = false;
+    }
+    return group->host != NULL;
+}
+
+void run_group_start(struct run *run)
+{
+    struct run_group *group = &run->lent.group;
+    if (group->host != NULL) {
+        run_enter(run, PHASE_GUEST);
+        list_push_back(&group->host->lent.group.guests, &run->link);
+        forward_delay(run->session, find_wait_ms(run));
+        return;
+    }
+    if (!run->is_read && may_be_grouped(run)) {
+        collect_claims(run);
+        for (uint32_t i = 0; i < group->claims_count; i++) {
+            *find_place(run, group->claims[i]) = run;
+        }
+    }
+    run_start(run);
+}
+
+/* ---- Guests ---- */
+
+static void release(struct run *guest)
+{
+    run_enter(guest, PHASE_OVER);
+    list_remove(&guest->session->forwarding->next_link);
+    list_remove(&guest->link);
+    list_push_back(&forwarder_of(guest)->ended_runs, &guest->link);
+}
+
+/* It takes no more guests, and those that wait begin again. */
+static void close_host(struct run *host)
+{
+    struct run_group *group = &host->lent.group;
+    for (uint32_t i = 0; i < group->claims_count; i++) {
+        struct run **place = find_place(host, group->claims[i]);
+        *place = *place == host ? NULL : *place;
+    }
+    while (!list_is_empty(&group->guests)) {
+        release(LIST_MEMBER(group->guests.next, struct run, link));
+    }
+}
+
+void run_group_stop_waiting(struct run *guest)
+{
+    list_remove(&guest->link);
+    run_enter(guest, PHASE_OVER);
+    close_host(guest->lent.group.host);
+}
+
+/* ---- Members ---- */
+
+static uint32_t find_size_max(const struct run *run)
+{
+    return run_tries(run)->group_max == 0 ? UINT32_MAX : run_tries(run)->group_max;
+}
+
+/* The group has to end within the time of each member. */
+static void admit(struct run *host, struct run *guest)
+{
+    uint64_t deadline_ms = run_deadline_ms(guest);
+    const uint64_t grace_ms = run_begin_try(guest->replica, run_limit_ms(guest), &deadline_ms);
+    host->deadline_ms = min_u64(host->deadline_ms, deadline_ms);
+    host->grace_ms = min_u64(host->grace_ms, grace_ms);
+    list_remove(&guest->session->forwarding->next_link);
+    list_remove(&guest->link);
+    list_push_back(&host->lent.group.members, &guest->link);
+    host->lent.group.members_count++;
+    run_tries(host)->has_guessed_shard = true; /* its reach gets the members' keys too */
+}
+
+void run_group_admit(struct run *host)
+{
+    struct run_group *group = &host->lent.group;
+    uint32_t size_max = find_size_max(host);
+    uint32_t items_count = host->items_count;
+    for (struct list *link = group->guests.next; link != &group->guests;) {
+        struct run *guest = LIST_MEMBER(link, struct run, link);
+        link = link->next;
+        const uint32_t size = group->members_count + 2;
+        if (size <= min_u64(size_max, find_size_max(guest)) &&
+            items_count + guest->items_count <= GROUP_ITEMS_MAX &&
+            guest->definitions.version == host->definitions.version &&
+            oldest_item(guest)->is_no_touch == oldest_item(host)->is_no_touch) {
+            size_max = (uint32_t)min_u64(size_max, find_size_max(guest));
+            items_count += guest->items_count;
+            admit(host, guest);
+        }
+    }
+}
+
+struct run *run_group_next(const struct run *host, const struct run *run)
+{
+    const struct list *members = &host->lent.group.members;
+    struct list *next = run == host ? members->next : run->link.next;
+    return next == members ? NULL : LIST_MEMBER(next, struct run, link);
+}
+
+void run_group_halve(struct run *host)
+{
+    for (struct run *run = host; run != NULL; run = run_group_next(host, run)) {
+        run_tries(run)->group_max = (host->lent.group.members_count + 1) / 2;
+    }
+}
+
+static void complete(struct run *member, const struct run *host)
+{
+    member->token = host->token;
+    for (uint32_t i = 0; i < host->shares_count; i++) {
+        run_note_write(member, host->shares[i]);
+    }
+    if (member->is_pipeline) {
+        run_lend_keep_replies(member);
+        run_end_pipeline(member);
+    } else {
+        run_end_item(member, REQUEST_RAN);
+    }
+    forward_item_at(member->session->forwarding, 0)->spread.shards = host->shares_count;
+    forwarder_of(host)->figures.grouped_commits++;
+}
+
+/* The decision alone says whether the members have taken effect. */
+static void end_member(struct run *member, const struct run *host)
+{
+    const struct call_answer *answer = calls_answer(host->decision);
+    const enum call_outcome outcome = answer == NULL ? CALL_UNSENT : answer->outcome;
+    if (member->lent.passed_count > 0 && outcome == CALL_DONE && host->awaited == 0) {
+        complete(member, host);
+    } else if (member->lent.passed_count > 0 &&
+               (outcome == CALL_DONE || outcome == CALL_UNKNOWN || outcome == CALL_LOST)) {
+        run_lend_discard_pass(member);
+        run_end_by(member, &(struct call_answer){.outcome = CALL_UNKNOWN}, host->shares[0]->shard);
+    } else {
+        run_lend_discard_pass(member);
+    }
+    release(member);
+}
+
+void run_group_end(struct run *host)
+{
+    for (struct run *member; (member = run_group_next(host, host)) != NULL;) {
+        end_member(member, host);
+    }
+    close_host(host);
+}
