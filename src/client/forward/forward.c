@@ -12,6 +12,8 @@
 #include "client/transaction.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
+#include "replica/apply/exec.h"
+#include "replica/apply/watches.h"
 #include "replica/shard/definitions.h"
 #include "replica/shard/shard_identity.h"
 
@@ -134,6 +136,23 @@ static void enqueue(struct session *session, struct forward_item item,
     }
 }
 
+/* A cluster client's watches are those of its node's shard. Appends them as in
+ * transaction.shard_watches. */
+static void put_own_watches(struct replica *replica, struct slice watches, struct buf *out)
+{
+    const uint32_t shard = shards_state(replica)->number;
+    struct bytes_reader reader = bytes_reader_of(watches);
+    struct buf claims = {0};
+    for (struct slice key; watches_next_key(&reader, replica_keyspace(replica), &key);) {
+        bytes_put_u32(&claims, claim_of_key(key));
+    }
+    bytes_put_varint(out, shard);
+    bytes_put_varint(out, shards_replacement(replica, shard).generation);
+    bytes_put_slice(out, buf_slice(&claims));
+    bytes_put_slice(out, watches);
+    buf_deinit(&claims);
+}
+
 void forward_push(struct session *session, const struct admitted *given,
                   const struct waiter *waiter)
 {
@@ -158,7 +177,18 @@ void forward_push(struct session *session, const struct admitted *given,
         logged.number = numbering_given(session);
     }
     logged.database |= forward_is_wanted(session) ? 0 : BATCH_IS_FOR_SHARD;
+    item.is_confined =
+        !forward_is_wanted(session) && !item.has_searches && met_locks_confine(session);
+    struct slice words[EXEC_ARGUMENTS];
+    struct buf watches = {0};
+    if (command->id == COMMAND_EXEC && !forward_is_on(session) && given->arguments[1].size > 0) {
+        put_own_watches(session->executor->replica, given->arguments[1], &watches);
+        memcpy(words, given->arguments, sizeof(words));
+        words[1] = buf_slice(&watches);
+        logged.arguments = words;
+    }
     enqueue(session, item, &logged);
+    buf_deinit(&watches);
     session_push_write(session);
     session->is_unsettled |=
         given->may_block || command->id == COMMAND_WATCH || command->id == COMMAND_CLIENT_SESSION;

@@ -125,12 +125,14 @@ static struct item_survey survey_item(const struct run *run, size_t at)
     const struct command_arguments *arguments =
         forward_decode(executor, forward_item_command(run->session->forwarding, at));
     struct item_survey survey = {
-        .item = {.at = at, .is_lendable = item->number == 0 && !item->waiter.may_block},
+        .item = {.at = at,
+                 .is_lendable = item->number == 0 && !item->waiter.may_block && !item->is_confined},
         .place = PLACE_ANY};
     enum item_kind kind = item->command->id == COMMAND_EXEC
                               ? survey_exec(run, &survey, item, arguments)
                               : survey_command(run, &survey, item->command, arguments);
-    if (kind != ITEM_ALONE && survey.item.has_script && run_expects_escape(run, at)) {
+    if (kind != ITEM_ALONE && survey.item.has_script && !item->is_confined &&
+        run_expects_escape(run, at)) {
         kind = ITEM_LENT;
     }
     if (kind != ITEM_WHOLE && (item->number != 0 || item->is_own || item->waiter.may_block ||
@@ -237,7 +239,8 @@ static void find_prefixes(const struct run *run, struct prefixes *prefixes, stru
             continue;
         }
         bytes += item->bytes;
-        if (at > 0 && (bytes > RUN_BYTES_MAX || item->is_no_touch != first->is_no_touch)) {
+        if (at > 0 && (bytes > RUN_BYTES_MAX || item->is_no_touch != first->is_no_touch ||
+                       item->is_confined != first->is_confined)) {
             return;
         }
         const struct item_survey survey = survey_item(run, at);

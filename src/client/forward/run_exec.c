@@ -240,7 +240,8 @@ static bool wrap_share(struct run *run, struct share *share, const struct comman
     const struct slice user =
         run->planning.needs_user ? login_given(run->session) : SLICE_LITERAL("");
     buf_clear(scratch);
-    batch_put_command_with(scratch, whole->database, words, EXEC_ARGUMENTS,
+    const uint32_t database = whole->database | (run_is_confined(run) ? BATCH_IS_FOR_SHARD : 0);
+    batch_put_command_with(scratch, database, words, EXEC_ARGUMENTS,
                            &(struct command_tail){.user = user});
     buf_truncate(&share->commands, share->wrap_at);
     buf_append_slice(&share->commands, buf_slice(scratch));

@@ -36,7 +36,8 @@ static void add_whole(struct run *run, const struct cut_item *item, uint32_t cla
         buf_append(&share->claims, buf_slice(claims).bytes + claims_at,
                    item->claims_end - claims_at);
     }
-    share->flags |= item->has_script ? CALL_HAS_SCRIPT | CALL_MAY_ESCAPE : 0;
+    share->flags |= item->has_script ? CALL_HAS_SCRIPT : 0;
+    share->flags |= item->has_script && !queued->is_confined ? CALL_MAY_ESCAPE : 0;
     share->flags |= command_needs_conditions(queued->command) ? CALL_HAS_SCRIPT : 0;
     share->command_flags |= queued->waiter.flags;
     run->definitions.are_changed |= run_is_definition(queued->command);
@@ -72,19 +73,22 @@ static void choose_form(struct run *run, const struct cut *cut)
     const struct forward_tries *tries = &run->session->forwarding->tries;
     bool is_spread = false;
     bool has_spanning = false;
+    bool has_script = false;
     run->is_read = true;
     for (const struct cut_item *item = cut->items; item < cut->items + cut->count; item++) {
         is_spread |= item->is_spread || (item->shard != cut->items[0].shard &&
                                          run->session->routing != FORWARD_UNORDERED);
         run->is_read &= item->is_read;
         has_spanning |= item->kind == ITEM_LENT;
+        has_script |= item->has_script;
     }
     if (cut->is_lent) {
         run_lend_begin(run);
         run->lent.has_spanning = has_spanning;
         run->checks_users = true;
     }
-    run->may_share = cut->may_share && !cut->is_lent;
+    /* Under a shared lock, a script has to escape as soon as it uses a key of another slot. */
+    run->may_share = cut->may_share && !cut->is_lent && !(has_script && run_is_confined(run));
     /* A part of one command is no progress. */
     run->may_stop = !cut->is_lent && (run->is_read || !is_spread) &&
                     !(run->is_read && cut->count == 1 && cut->items[0].kind == ITEM_SPLIT);

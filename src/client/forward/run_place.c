@@ -48,7 +48,9 @@ void run_claim_keys(struct run *run, struct share *share, const struct command *
         }
     }
     share->flags |= command_needs_conditions(command) ? CALL_HAS_SCRIPT : 0;
-    share->flags |= is_wide && (run->is_pipeline || run->expects_rounds) ? CALL_MAY_ESCAPE : 0;
+    if (is_wide && (run->is_pipeline || run->expects_rounds) && !run_is_confined(run)) {
+        share->flags |= CALL_MAY_ESCAPE;
+    }
 }
 
 void run_choose_form(struct run *run, bool is_spread)

@@ -247,6 +247,11 @@ static inline bool run_is_lent(const struct run *run)
     return run->strategy == STRATEGY_LENT;
 }
 
+static inline bool run_is_confined(const struct run *run)
+{
+    return forward_item_at(run->session->forwarding, 0)->is_confined;
+}
+
 static inline struct forward_tries *run_tries(const struct run *run)
 {
     return &run->session->forwarding->tries;

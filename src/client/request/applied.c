@@ -229,7 +229,6 @@ static void run_read(void *context, struct command_context *read)
     (void)notify_listen(executor);
     resting_begin(executor, NULL, false, NULL);
     executor->resting->run = read;
-    read->is_forwarded = true;
     executor_run(executor, read);
     trace_end(executor, read);
     (void)resting_end(executor, &reply_start);

@@ -139,7 +139,7 @@ void script_calls_listen(struct executor *executor, struct command_context *cont
     context->ask_node = ask_node;
     if (context->client != NULL) {
         monitor_show_script(context->client, context);
-    } else if (context->is_forwarded) {
+    } else {
         bool wants_arguments = false;
         struct buf *records = calls_trace(executor->replica, &wants_arguments);
         trace_begin(executor, records, wants_arguments);

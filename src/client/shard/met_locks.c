@@ -2,6 +2,7 @@
 #include "client/shard/met_locks.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "client/executor_internal.h"
 #include "client/numbering.h"
 #include "client/transaction.h"
@@ -15,8 +16,9 @@ struct search {
     const struct replica *replica;
     bool has_any;
     bool has_shared;
-    bool must_wait; /* a call could not do what the command does in this shard */
-    uint32_t slot;  /* of the previous key; HASH_SLOTS: there was none */
+    bool needs_confinement; /* it could not be forwarded below LEVEL_CONFINED_CALLS */
+    bool must_wait;         /* a call could not do what the command does in this shard */
+    uint32_t slot;          /* of the previous key; HASH_SLOTS: there was none */
 };
 
 static void note_key(struct search *search, struct slice key)
@@ -56,24 +58,28 @@ static void note_transaction(struct search *search, const struct transaction *tr
         ASSERT(result == RESULT_OK);
         const struct command *command = command_lookup_words(part.slices, part.count);
         note_command(search, command, part.slices, part.count);
-        search->must_wait |= command_uses_other_keys(command);
+        search->needs_confinement |= command_uses_other_keys(command);
     }
     command_arguments_deinit(&part);
     reader = bytes_reader_of(buf_slice(&transaction->watches));
     for (struct slice key; watches_next_key(&reader, replica_keyspace(search->replica), &key);) {
         note_key(search, key);
     }
-    search->must_wait |= transaction->watches_count + transaction->queued_watches > 0;
+    search->needs_confinement |= transaction->watches_count + transaction->queued_watches > 0;
 }
 
-/* A lock that reaches the log just before the command would have it refused. A script stays here
- * all the same, because it would see the keys of other shards. */
+/* A lock that reaches the log just before the command would have it refused. */
 static bool is_contended(const struct session *session, const struct command *command,
                          const struct search *search)
 {
-    return !session->is_local_reader && !command_uses_other_keys(command) &&
-           calls_was_locked(search->replica, search->slot) &&
+    return !session->is_local_reader && calls_was_locked(search->replica, search->slot) &&
+           (!command_uses_other_keys(command) || met_locks_confine(session)) &&
            shard_identity_heard_at_level_5(search->replica);
+}
+
+bool met_locks_confine(const struct session *session)
+{
+    return shards_are_at_level(session->executor->replica, LEVEL_CONFINED_CALLS);
 }
 
 struct met_locks met_locks_find(const struct session *session, const struct command *command,
@@ -81,8 +87,9 @@ struct met_locks met_locks_find(const struct session *session, const struct comm
 {
     const struct transaction *transaction = session->transaction;
     struct search search = {.replica = session->executor->replica, .slot = HASH_SLOTS};
-    if (!calls_is_locked(search.replica, slice_of(NULL, 0)) &&
-        !calls_was_locked(search.replica, HASH_SLOTS)) {
+    if ((!calls_is_locked(search.replica, slice_of(NULL, 0)) &&
+         !calls_was_locked(search.replica, HASH_SLOTS)) ||
+        command->id == COMMAND_WATCH) {
         return (struct met_locks){.has_any = false};
     }
     if (!transaction->is_open) {
@@ -90,9 +97,13 @@ struct met_locks met_locks_find(const struct session *session, const struct comm
     } else if (command->id == COMMAND_EXEC && !transaction->is_aborted) {
         note_transaction(&search, transaction);
     }
+    const bool needs_level = search.needs_confinement || session->numbering->is_on;
     const bool may_queue = search.slot != HASH_SLOTS && !search.must_wait &&
-                           !session->numbering->is_on && calls_are_needed(search.replica);
-    return (struct met_locks){
-        .has_any = search.has_any,
-        .needs_calls = may_queue && (search.has_shared || is_contended(session, command, &search))};
+                           calls_are_needed(search.replica) &&
+                           (!needs_level || met_locks_confine(session));
+    const bool queues = may_queue && (search.has_shared || is_contended(session, command, &search));
+    /* A call needs the watches, so EXEC first waits for a WATCH that is pipelined before it. */
+    const bool awaits_watch = queues && transaction->is_open && transaction->queued_watches > 0;
+    return (struct met_locks){.has_any = search.has_any || awaits_watch,
+                              .needs_calls = queues && !awaits_watch};
 }

@@ -19,7 +19,11 @@ struct met_locks {
     bool needs_calls;
 };
 
-/* A command that an open transaction only queues meets none. */
+/* Whether a script that is forwarded for this reason sees only the keys of its shard, as it would
+ * have without a call. */
+bool met_locks_confine(const struct session *session);
+
+/* WATCH meets none, nor does a command that an open transaction only queues. */
 struct met_locks met_locks_find(const struct session *session, const struct command *command,
                                 const struct slice *arguments, uint32_t arguments_count);
 

@@ -85,6 +85,21 @@ bool routing_lacks_documents(const struct session *session, const struct command
            !keyspace_serves_all(replica_keyspace(session->executor->replica));
 }
 
+/* WATCH shows nothing of a locked key, and notices the change that the lock's owner makes. */
+static bool find_unserved(const struct command_context *read, uint32_t *slot)
+{
+    if (read->command->id != COMMAND_WATCH) {
+        return command_slots_find_unserved(read, slot);
+    }
+    for (uint32_t i = 1; i < read->arguments_count; i++) {
+        if (!keyspace_serves_slot(read->keyspace, hash_slot(read->arguments[i]))) {
+            *slot = hash_slot(read->arguments[i]);
+            return true;
+        }
+    }
+    return false;
+}
+
 bool routing_refuses_read(const struct executor *executor, struct command_context *read)
 {
     const struct session *session = read->client;
@@ -100,7 +115,7 @@ bool routing_refuses_read(const struct executor *executor, struct command_contex
         forwards && !keyspace_serves_all(read->keyspace) &&
         (command_concerns_all_keys(read->command) || read->command->id == COMMAND_CLIENT_SESSION);
     if (!is_partial && shard_identity_rejection(executor->replica) == REJECTION_NONE &&
-        !command_slots_find_unserved(read, &slot)) {
+        !find_unserved(read, &slot)) {
         return false;
     }
     char error[ROUTING_ERROR_BYTES];

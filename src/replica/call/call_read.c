@@ -137,6 +137,7 @@ static bool run_command(struct replica *replica, const struct call *call, struct
     const size_t begin = buf_size(reply->out);
     const size_t trace_size = buf_size(&replica->calls->trace);
     context.user = run_find_user(replica);
+    context.is_forwarded = !arguments->is_for_shard;
     context.may_escape = call_may_escape(replica, call);
     keyspace_set_unnoted(replica->keyspace,
                          (call->flags & CALL_NO_TOUCH) != 0 && command->id != COMMAND_TOUCH);

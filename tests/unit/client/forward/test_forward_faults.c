@@ -4,6 +4,7 @@
 
 #include "lib/unit.h"
 #include "lib/unit_log.h"
+#include "replica/call/recent_slots.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/replica_internal.h"
 #include "replica/time/patience.h"
@@ -315,6 +316,7 @@ static bool meets_lock_in_log(struct lab_client *local, uint32_t delay_ms)
     char words[64];
     (void)snprintf(words, sizeof(words), "CLIENT SESSION late%u", delay_ms);
     forward_lab_expect(local, words, ":1");
+    shard_lab_run(2 * (uint64_t)RECENT_SLOTS_MS); /* or the write would queue */
     lab_client_say(shard_lab_client(0), "MSET a 1 c 1");
     shard_lab_run(delay_ms);
     bool is_refused = strncmp(forward_lab_ask(local, "INCR c"), "-TRYAGAIN", 9) == 0;

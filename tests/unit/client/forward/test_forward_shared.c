@@ -142,8 +142,10 @@ UNIT_TEST(forward_shared, the_transaction_of_a_cluster_client_joins_a_shared_loc
     forward_lab_expect(shard_lab_client(1), "CLIENT ROUTING SHARD", "+OK");
     forward_lab_expect(shard_lab_client(1), "MULTI;INCR {c}jobs;RPUSH c second;EXEC;GET {c}jobs",
                        "+OK +QUEUED +QUEUED *2 :1 :1 $1 1");
+    forward_lab_expect(shard_lab_client(1), "CLIENT SESSION me;MULTI;RPUSH c third;EXEC",
+                       ":1 +OK +QUEUED *1 :2");
     forward_lab_heal();
-    expect_heard(first, 1000, "*3\r\n:2\r\n");
+    expect_heard(first, 1000, "*3\r\n:3\r\n");
     forward_lab_close();
 }
 
@@ -152,7 +154,6 @@ UNIT_TEST(forward_shared, a_transaction_of_a_cluster_client_that_cannot_join_wai
     static const char *const cases[][3] = {
         {"PING", "MULTI;DBSIZE;RPUSH c second;EXEC", "*2\r\n:1\r\n:2\r\n"},
         {"PING", "MULTI;FLUSHDB;EXEC", "*1\r\n+OK\r\n"},
-        {"CLIENT SESSION me", "MULTI;RPUSH c second;EXEC", "*1\r\n:2\r\n"},
         {"WATCH {c}other", "MULTI;RPUSH c second;EXEC", "*1\r\n:2\r\n"},
         {"WATCH c", "MULTI;INCR {c}other;EXEC", "*-1\r\n"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -1,0 +1,67 @@
+/* test_forward_confined.c -- a cluster client beside plain clients that lock its keys. */
+#include "lib/unit_text.h"
+#include "unit/client/forward/forward_lab.h"
+
+#define FOREIGN "redis.call('INCR',KEYS[1])redis.call('INCR','a') 1 c"
+
+/* Returns a cluster client of shard 1, whose key c has just been locked. */
+static struct lab_client *open_contended(uint32_t nodes_count)
+{
+    forward_lab_open(nodes_count);
+    forward_lab_expect(shard_lab_client(1), "CLIENT ROUTING SHARD", "+OK");
+    forward_lab_expect(shard_lab_client(2), "MSET a 1 c 1", "+OK");
+    return shard_lab_client(1);
+}
+
+UNIT_TEST(forward_confined, no_kind_of_command_is_refused_for_a_short_lock)
+{
+    static const char *const loads[] = {"MULTI;INCR a;INCR c;RPUSH {c}list 1;EXEC",
+                                        "EVAL return(redis.call('RPUSH',KEYS[3],1)) 3 a c {c}list"};
+    static const char *const cases[] = {"EVAL return(redis.call('INCR',KEYS[1])) 1 c",
+                                        "EVAL_RO return(redis.call('GET',KEYS[1])) 1 c",
+                                        "MULTI;EVAL return(redis.call('INCR',KEYS[1])) 1 c;EXEC",
+                                        "WATCH {c}other;PING;MULTI;INCR c;EXEC",
+                                        "WATCH c;UNWATCH",
+                                        "CLIENT SESSION me;INCR c;MULTI;INCR c;EXEC"};
+    for (size_t load = 0; load < sizeof(loads) / sizeof(loads[0]); load++) {
+        struct lab_client *local = open_contended(3);
+        (void)forward_lab_ask(shard_lab_client(2), loads[load]);
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+            for (uint32_t delay_ms = 0; delay_ms < 8; delay_ms++) {
+                (void)forward_lab_say(shard_lab_client(2), loads[load]);
+                shard_lab_run(delay_ms);
+                const char *replies = forward_lab_ask(local, cases[i]);
+                EXPECT_TEXT(strchr(replies, '-') == NULL && replies[0] != '\0' ? "" : cases[i], "");
+                shard_lab_run(40);
+            }
+        }
+        forward_lab_close();
+    }
+}
+
+UNIT_TEST(forward_confined, a_script_that_queues_still_sees_only_its_shard)
+{
+    struct lab_client *local = open_contended(1);
+    EXPECT_TEXT(forward_lab_ask(local, "EVAL " FOREIGN), "-ERR ...non local key...");
+    EXPECT_TEXT(forward_lab_ask(local, "MULTI;EVAL " FOREIGN ";EXEC"),
+                "...-ERR ...non local key...");
+    (void)forward_lab_ask(local, "WATCH c;PING");
+    EXPECT_TEXT(forward_lab_ask(local, "MULTI;EVAL " FOREIGN ";EXEC"),
+                "...-ERR ...non local key...");
+    EXPECT_TEXT(forward_lab_ask(local, "EVAL_RO return(redis.call('GET','a')) 1 c"),
+                "-ERR ...non local key...");
+    forward_lab_expect(local, "EVAL return(redis.call('KEYS','*')) 1 c", "*1 $1 c");
+    forward_lab_expect(shard_lab_client(2), "MGET a c", "*2 $1 1 $1 1");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_confined, a_transaction_that_queues_keeps_its_watches)
+{
+    struct lab_client *local = open_contended(1);
+    forward_lab_expect(local, "WATCH c {c}absent;PING", "+OK +PONG");
+    forward_lab_expect(local, "MULTI;INCR c;EXEC", "+OK +QUEUED *1 :2");
+    forward_lab_expect(local, "WATCH c;PING", "+OK +PONG");
+    forward_lab_expect(shard_lab_client(2), "MSET a 5 c 5", "+OK");
+    forward_lab_expect(local, "MULTI;INCR c;EXEC;GET c", "+OK +QUEUED *-1 $1 5");
+    forward_lab_close();
+}
