@@ -9,8 +9,8 @@
 #include "client/transaction.h"
 #include "kv/keyspace/keyspace_peek.h"
 
-/* The prices of looking through the table. */
-enum { BUCKET_STEPS = 1, KEY_STEPS = 20 };
+/* The price of looking at a key of the table. */
+enum { KEY_STEPS = 20 };
 
 struct absence {
     struct list link;     /* in the places of its key */
@@ -61,7 +61,8 @@ static void note(struct executor *executor, struct blocked_key *key)
 /* Frees the key, unless the news is held. */
 static void give(struct executor *executor, struct blocked_key *key)
 {
-    const struct news news = {.kind = NEWS_ADDED, .number = key->database, .key = key->name};
+    const struct news news = {
+        .kind = NEWS_ADDED, .number = key->database, .key = blocked_key_name(key)};
     if (!held_news_hold(executor->held_news, &news)) {
         note(executor, key);
     }
@@ -88,16 +89,15 @@ static uint64_t look_through(struct executor *executor, uint32_t database, bool 
 {
     struct keyspace *keyspace = replica_keyspace(executor->replica);
     uint64_t steps = 0;
-    for (uint32_t i = 0; i < executor->absent->buckets_count && executor->absent->count > 0; i++) {
-        steps += BUCKET_STEPS;
-        struct blocked_key *next = NULL;
-        for (struct blocked_key *key = executor->absent->buckets[i]; key != NULL; key = next) {
-            next = key->next;
-            steps += KEY_STEPS + key->name.size / 8;
-            if (assumes_change || (key->database == database &&
-                                   keyspace_peek(keyspace, database, key->name) != NULL)) {
-                give(executor, key);
-            }
+    const struct list *all = &executor->absent->all;
+    for (struct list *link = all->next; link != all;) {
+        struct blocked_key *key = LIST_MEMBER(link, struct blocked_key, link);
+        const struct slice name = blocked_key_name(key);
+        link = link->next;
+        steps += KEY_STEPS + name.size / 8;
+        if (assumes_change ||
+            (key->database == database && keyspace_peek(keyspace, database, name) != NULL)) {
+            give(executor, key);
         }
     }
     return steps;

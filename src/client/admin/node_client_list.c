@@ -96,7 +96,7 @@ void node_count_clients(const struct executor *executor, struct buf *out)
                       "pubsub_clients:%u\r\nwatching_clients:%u\r\ntotal_watched_keys:%llu\r\n"
                       "total_blocking_keys:%u\r\ntotal_blocking_keys_on_nokey:%u\r\n",
                       subscribers, watching, (unsigned long long)watched_keys,
-                      executor->blocked->keys.count, executor->blocked->group_keys);
+                      executor->blocked->keys.names.count, executor->blocked->group_keys);
 }
 
 static void reply_text(struct session *session, struct buf *text)

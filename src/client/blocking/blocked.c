@@ -43,7 +43,7 @@ void blocked_init(struct blocked *blocked, uint64_t hash_seed)
     list_init(&blocked->ready);
     list_init(&blocked->held);
     list_init(&blocked->lost_pops);
-    blocked->keys.hash_seed = hash_seed;
+    blocked_key_table_init(&blocked->keys, hash_seed);
 }
 
 void blocked_deinit(struct blocked *blocked)
@@ -484,7 +484,7 @@ void blocked_end_for_disk(struct session *session)
         return;
     }
     for (uint32_t i = 0; i < client->places_count; i++) {
-        if (slot_set_has(owned, hash_slot(client->places[i].key->name))) {
+        if (slot_set_has(owned, hash_slot(blocked_key_name(client->places[i].key)))) {
             blocked_end(client, BLOCKED_DISK_HANGS);
             return;
         }

@@ -3,7 +3,7 @@
  * absences.h has a table of its own of this kind, for keys that are watched: there the places are
  * of struct absence, and nothing is ready or tried.
  *
- * A chained hash table. A key is there while somebody waits for it, a try to pop from it is under
+ * A key is in the table while somebody waits for it, a try to pop from it is under
  * way, or it is to be looked at.
  */
 #ifndef QUORUM_CLIENT_BLOCKING_BLOCKED_KEY_TABLE_H
@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/list.h"
+#include "base/name_table.h"
 #include "base/slice.h"
 
 struct blocked_client;
@@ -25,21 +26,20 @@ struct blocked_supply {
 };
 
 struct blocked_key {
-    struct blocked_key *next; /* in its bucket */
-    uint64_t hash;
+    struct list link;       /* in the table's list of all keys */
     struct list places;     /* of blocked_place, oldest first */
     struct list ready_link; /* of those to be looked at */
     uint32_t tries;         /* under way */
     uint32_t groups_count;  /* places of clients that wait in XREADGROUP */
     uint32_t database;
-    uint64_t served_in;                /* the call of blocked_hear that served its clients last */
-    struct slice name;                 /* in the same allocation */
     bool missed_serving;               /* it had an event while it was locked */
     bool has_readers;                  /* a client has waited for a stream here */
     bool is_gone;                      /* the last event left no stream here */
+    uint64_t served_in;                /* the call of blocked_hear that served its clients last */
     uint64_t events;                   /* grows with every event of blocked_take_event */
     uint64_t added_ms;                 /* when the queue last ceased to be empty */
     struct blocked_supply supplies[2]; /* as a list, and as a sorted set */
+    struct name_entry entry;
 };
 
 /* A client's place in the queue of one of its keys. */
@@ -53,12 +53,16 @@ struct blocked_place {
 };
 
 struct blocked_key_table {
-    struct blocked_key **buckets;
-    uint32_t buckets_count; /* a power of two; 0: no memory yet */
-    uint32_t count;
-    uint64_t hash_seed;
+    struct name_table names;
+    struct list all; /* oldest first; unlike the buckets, it can be walked while keys are removed */
 };
 
+static inline struct slice blocked_key_name(const struct blocked_key *key)
+{
+    return name_entry_name(&key->entry);
+}
+
+void blocked_key_table_init(struct blocked_key_table *keys, uint64_t hash_seed);
 void blocked_key_table_deinit(struct blocked_key_table *keys);
 
 /* NULL: not there. */

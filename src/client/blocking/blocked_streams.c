@@ -57,8 +57,9 @@ static int64_t time_to_claim(const struct blocked_place *place)
     }
     struct command_context reading = {0};
     replica_prepare_read(executor->replica, &reading);
-    int64_t oldest_ms = stream_wait_oldest_ms(reading.keyspace, key->database, key->name,
-                                              client->arguments[client->wait.group]);
+    int64_t oldest_ms =
+        stream_wait_oldest_ms(reading.keyspace, key->database, blocked_key_name(key),
+                              client->arguments[client->wait.group]);
     if (oldest_ms > reading.estimate_ms) { /* nothing is pending yet, not even for CLAIM 0 */
         return client->wait.claim_ms == 0 ? LOOK_AGAIN_MS : client->wait.claim_ms;
     }
@@ -177,7 +178,7 @@ void blocked_streams_park(struct blocked_client *client)
 static enum blocked_ending judge(const struct blocked_client *client, const struct blocked_key *key)
 {
     switch (stream_wait_look(replica_keyspace(client->session->executor->replica), key->database,
-                             key->name, client->arguments[client->wait.group])) {
+                             blocked_key_name(key), client->arguments[client->wait.group])) {
     case STREAM_OUTLOOK_WAIT:
         break;
     case STREAM_OUTLOOK_WRONG_TYPE:
@@ -197,7 +198,7 @@ void blocked_streams_note_loss(struct blocked_client *client, struct slice error
                                  : reply_is_error(error, "WRONGTYPE ") ? BLOCKED_WRONG_TYPE
                                  : key->is_gone                        ? BLOCKED_KEY_GONE
                                                                        : BLOCKED_GROUP_GONE;
-    client->lost_key = key->name;
+    client->lost_key = blocked_key_name(key);
     client->ending = ending == BLOCKED_STAYS ? client->ending : ending;
 }
 
@@ -262,7 +263,7 @@ void blocked_streams_serve(struct executor *executor, struct blocked_key *key)
         if (client->wait.group != 0) {
             enum blocked_ending ending = judge(client, key);
             if (ending != BLOCKED_STAYS) {
-                client->lost_key = key->name;
+                client->lost_key = blocked_key_name(key);
                 blocked_end(client, ending);
             }
         } else if (fanout_is_used_up(executor->fanout, FANOUT_STREAMS) ||
@@ -306,7 +307,7 @@ static struct share *find_share(struct executor *executor, const struct blocked_
     share->left = !blocked_is_here(executor, key)
                       ? 1
                       : stream_wait_count_new(replica_keyspace(executor->replica), key->database,
-                                              key->name, group, NEW_ENTRIES_MAX);
+                                              blocked_key_name(key), group, NEW_ENTRIES_MAX);
     return share;
 }
 

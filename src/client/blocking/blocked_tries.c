@@ -51,14 +51,15 @@ void blocked_rest(struct blocked_client *client, uint64_t ms)
 bool blocked_is_here(const struct executor *executor, const struct blocked_key *key)
 {
     return shards_catalog(executor->replica) == NULL ||
-           slot_set_has(&shards_state(executor->replica)->owned, hash_slot(key->name));
+           slot_set_has(&shards_state(executor->replica)->owned, hash_slot(blocked_key_name(key)));
 }
 
 static void redirect_all(struct blocked_key *key)
 {
     for (struct list *link = key->places.next, *next; link != &key->places; link = next) {
         next = link->next;
-        blocked_redirect(LIST_MEMBER(link, struct blocked_place, link)->client, key->name);
+        blocked_redirect(LIST_MEMBER(link, struct blocked_place, link)->client,
+                         blocked_key_name(key));
     }
 }
 
@@ -66,7 +67,7 @@ static void redirect_all(struct blocked_key *key)
 static void serve_once(struct executor *executor, struct blocked_key *key)
 {
     struct blocked *blocked = executor->blocked;
-    key->missed_serving = calls_is_locked(executor->replica, key->name);
+    key->missed_serving = calls_is_locked(executor->replica, blocked_key_name(key));
     if (key->missed_serving) {
         for (struct list *link = key->places.next; link != &key->places; link = link->next) {
             struct blocked_client *client = LIST_MEMBER(link, struct blocked_place, link)->client;
@@ -77,7 +78,7 @@ static void serve_once(struct executor *executor, struct blocked_key *key)
     } else if (key->served_in != blocked->hearings) {
         key->served_in = blocked->hearings;
         blocked_look_at(blocked, key); /* which also keeps the key */
-        if (keyspace_serves(replica_keyspace(executor->replica), key->name)) {
+        if (keyspace_serves(replica_keyspace(executor->replica), blocked_key_name(key))) {
             blocked_streams_serve(executor, key);
         } else { /* a snapshot has brought the move, and the key only seems to be gone */
             redirect_all(key);
@@ -87,12 +88,11 @@ static void serve_once(struct executor *executor, struct blocked_key *key)
 
 static void look_at_database(struct executor *executor, uint32_t database)
 {
-    struct blocked *blocked = executor->blocked;
-    for (uint32_t i = 0; i < blocked->keys.buckets_count; i++) {
-        for (struct blocked_key *key = blocked->keys.buckets[i]; key != NULL; key = key->next) {
-            if (key->database == database) {
-                serve_once(executor, key);
-            }
+    const struct list *all = &executor->blocked->keys.all;
+    for (struct list *link = all->next; link != all; link = link->next) {
+        struct blocked_key *key = LIST_MEMBER(link, struct blocked_key, link);
+        if (key->database == database) {
+            serve_once(executor, key);
         }
     }
 }
@@ -134,7 +134,7 @@ static uint64_t *event_cell(struct blocked *blocked, uint32_t database, struct s
     if (blocked->event_ms == NULL) {
         blocked->event_ms = mem_alloc_zeroed(FORWARD_RECENT_CELLS, sizeof(uint64_t));
     }
-    uint64_t hash = hash_bytes(blocked->keys.hash_seed + database, name);
+    uint64_t hash = hash_bytes(blocked->keys.names.seed + database, name);
     return &blocked->event_ms[hash & (FORWARD_RECENT_CELLS - 1)];
 }
 
@@ -189,12 +189,12 @@ void blocked_doubt(struct executor *executor, uint32_t database)
 {
     struct blocked *blocked = executor->blocked;
     blocked->doubt_ms = executor_now_ms(executor);
-    for (uint32_t i = 0; i < blocked->keys.buckets_count; i++) {
-        for (struct blocked_key *key = blocked->keys.buckets[i]; key != NULL; key = key->next) {
-            if (key->database == database || database == LIMIT_DATABASES) {
-                key->is_gone |= database != LIMIT_DATABASES;
-                doubt_key(blocked, key);
-            }
+    for (struct list *link = blocked->keys.all.next; link != &blocked->keys.all;
+         link = link->next) {
+        struct blocked_key *key = LIST_MEMBER(link, struct blocked_key, link);
+        if (key->database == database || database == LIMIT_DATABASES) {
+            key->is_gone |= database != LIMIT_DATABASES;
+            doubt_key(blocked, key);
         }
     }
 }
@@ -204,8 +204,8 @@ void blocked_catch_up(struct blocked_place *place)
     const struct blocked_client *client = place->client;
     struct blocked *blocked = blocked_of(client->session);
     struct blocked_key *key = place->key;
-    bool has_event = max_u64(*event_cell(blocked, key->database, key->name), blocked->doubt_ms) >=
-                     client->since_ms;
+    bool has_event = max_u64(*event_cell(blocked, key->database, blocked_key_name(key)),
+                             blocked->doubt_ms) >= client->since_ms;
     key->events = max_u64(key->events, 1);
     if (client->wait.type == VALUE_TYPE_STREAM) {
         place->seen_events = key->events - has_event;
@@ -261,7 +261,7 @@ static bool is_held_up_at(const struct blocked_client *client, struct slice key)
 bool blocked_is_held_up(const struct blocked_client *client, const struct blocked_key *key)
 {
     bool moves = client->command->id == COMMAND_BLMOVE || client->command->id == COMMAND_BRPOPLPUSH;
-    return !client->is_forwarded && (is_held_up_at(client, key->name) ||
+    return !client->is_forwarded && (is_held_up_at(client, blocked_key_name(key)) ||
                                      (moves && is_held_up_at(client, client->arguments[2])));
 }
 
@@ -291,8 +291,9 @@ void blocked_try(struct blocked_place *place)
         return;
     }
     struct slice *arguments = mem_alloc(client->arguments_count * sizeof(*arguments));
-    uint32_t count = command_wait_narrow(client->command, client->arguments,
-                                         client->arguments_count, place->key->name, arguments);
+    uint32_t count =
+        command_wait_narrow(client->command, client->arguments, client->arguments_count,
+                            blocked_key_name(place->key), arguments);
     if (client->is_forwarded) {
         forward_try_again(client->session, arguments, count);
     } else {
@@ -343,7 +344,7 @@ static void try_key(struct executor *executor, struct blocked_key *key)
         enum value_type type;
         uint64_t count =
             count_elements(keyspace_lookup_read(replica_keyspace(executor->replica), key->database,
-                                                key->name, KEYSPACE_UNTOUCHED),
+                                                blocked_key_name(key), KEYSPACE_UNTOUCHED),
                            &type);
         memset(key->supplies, 0, sizeof(key->supplies));
         supply_of(key, type)->count = count;

@@ -42,7 +42,7 @@ uint64_t forward_find_changer(const struct executor *executor, uint64_t changer)
 
 static uint32_t cell_of(const struct executor *executor, struct slice key)
 {
-    return hash_bytes(executor->tracking->remembered.hash_seed, key) & (FORWARD_RECENT_CELLS - 1);
+    return hash_bytes(executor->tracking->remembered.names.seed, key) & (FORWARD_RECENT_CELLS - 1);
 }
 
 void forward_note_change(struct executor *executor, struct shard_place place, struct slice key,

@@ -120,7 +120,7 @@ static void init(struct executor *executor, uint64_t seed)
     forwarder_init(executor->forwarder);
     client_memory_init(executor->client_memory);
     blocked_init(executor->blocked, hash_mix(seed, 1));
-    executor->absent->hash_seed = hash_mix(seed, 4);
+    blocked_key_table_init(executor->absent, hash_mix(seed, 4));
     pubsub_init(executor->pubsub, hash_mix(seed, 3));
     sentinel_init(executor->sentinel, hash_mix(seed, 6));
     tracking_init(executor->tracking, hash_mix(seed, 5));

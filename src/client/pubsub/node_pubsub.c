@@ -190,6 +190,6 @@ enum execute_result node_pubsub_numpat(struct session *session, const struct sli
 {
     (void)arguments;
     (void)arguments_count;
-    reply_integer(&session->reply, session->executor->pubsub->kinds[PUBSUB_PATTERN].count);
+    reply_integer(&session->reply, session->executor->pubsub->kinds[PUBSUB_PATTERN].names.count);
     return EXECUTE_TAKEN;
 }

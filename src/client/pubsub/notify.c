@@ -96,7 +96,7 @@ struct command_events *notify_listen(struct executor *executor)
     if (executor->pubsub->subscriptions_count > 0) {
         events->wanted |= NOTIFY_MESSAGE | NOTIFY_SHARD_MESSAGE | executor->notify_classes;
     }
-    bool are_absences_watched = executor->absent->count > 0;
+    bool are_absences_watched = executor->absent->names.count > 0;
     bool are_caches_told = executor->tracking->clients_count > 0;
     if (are_caches_told) {
         events->wanted |= NOTIFY_ALL_READY;

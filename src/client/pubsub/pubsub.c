@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/glob.h"
-#include "base/hash.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "client/auth/login.h"
@@ -16,7 +15,6 @@
 #include "command/acl/acl_user.h"
 
 enum {
-    BUCKETS_MIN = 64,
     /* Up to this size, all channel names cost a pattern the same. */
     SHORT_CHANNEL_BYTES = 64,
     /* About what RESP adds to a message. */
@@ -34,9 +32,9 @@ struct subscription {
 
 void pubsub_init(struct pubsub *pubsub, uint64_t hash_seed)
 {
-    pubsub->hash_seed = hash_seed;
     list_init(&pubsub->missed);
     for (uint32_t kind = 0; kind < PUBSUB_KINDS; kind++) {
+        pubsub->kinds[kind].names.seed = hash_seed;
         list_init(&pubsub->kinds[kind].all);
     }
 }
@@ -45,7 +43,7 @@ void pubsub_deinit(struct pubsub *pubsub)
 {
     ASSERT(pubsub->subscriptions_count == 0);
     for (uint32_t kind = 0; kind < PUBSUB_KINDS; kind++) {
-        mem_free((void *)pubsub->kinds[kind].buckets);
+        name_table_deinit(&pubsub->kinds[kind].names);
     }
 }
 
@@ -60,74 +58,34 @@ void pubsub_session_init(struct session_subscriptions *subscriptions, struct pub
 
 /* ---- Topics ---- */
 
-static struct pubsub_topic **bucket_of(const struct pubsub_topics *topics, uint64_t hash)
+static struct pubsub_topic *find(const struct pubsub_topics *topics, struct slice name)
 {
-    return &topics->buckets[hash & (topics->buckets_count - 1)];
-}
-
-static struct pubsub_topic *find(const struct pubsub_topics *topics, uint64_t hash,
-                                 struct slice name)
-{
-    struct pubsub_topic *topic = topics->count == 0 ? NULL : *bucket_of(topics, hash);
-    while (topic != NULL && (topic->hash != hash || !slice_equals(topic->name, name))) {
-        topic = topic->next;
-    }
-    return topic;
-}
-
-static void grow(struct pubsub_topics *topics)
-{
-    uint32_t count = topics->buckets_count == 0 ? BUCKETS_MIN : topics->buckets_count * 2;
-    mem_free((void *)topics->buckets);
-    topics->buckets_count = count;
-    topics->buckets = mem_alloc_zeroed(count, sizeof(struct pubsub_topic *));
-    for (struct list *link = topics->all.next; link != &topics->all; link = link->next) {
-        struct pubsub_topic *topic = LIST_MEMBER(link, struct pubsub_topic, link);
-        struct pubsub_topic **bucket = bucket_of(topics, topic->hash);
-        topic->next = *bucket;
-        *bucket = topic;
-    }
+    return NAME_OWNER(name_table_find(&topics->names, name_table_key(&topics->names, 0, name)),
+                      struct pubsub_topic);
 }
 
 static struct pubsub_topic *find_or_add(struct pubsub *pubsub, enum pubsub_kind kind,
                                         struct slice name)
 {
     struct pubsub_topics *topics = &pubsub->kinds[kind];
-    uint64_t hash = hash_bytes(pubsub->hash_seed, name);
-    struct pubsub_topic *topic = find(topics, hash, name);
+    struct pubsub_topic *topic = find(topics, name);
     if (topic != NULL) {
         return topic;
     }
-    if (topics->count == topics->buckets_count) {
-        grow(topics);
-    }
     topic = mem_alloc_zeroed(1, sizeof(*topic) + name.size);
-    topic->hash = hash;
-    topic->name = slice_of(topic + 1, name.size);
-    if (name.size > 0) {
-        memcpy(topic + 1, name.bytes, name.size);
-    }
+    name_table_add(&topics->names, &topic->entry, name_table_key(&topics->names, 0, name));
+    topic->name = name_entry_name(&topic->entry);
     topic->match_steps = kind == PUBSUB_PATTERN ? glob_steps(name, SHORT_CHANNEL_BYTES) : 0;
     list_init(&topic->subscriptions);
     list_push_back(&topics->all, &topic->link);
-    struct pubsub_topic **bucket = bucket_of(topics, hash);
-    topic->next = *bucket;
-    *bucket = topic;
-    topics->count++;
     pubsub->bytes += sizeof(*topic) + name.size;
     return topic;
 }
 
 static void remove_topic(struct pubsub *pubsub, enum pubsub_kind kind, struct pubsub_topic *topic)
 {
-    struct pubsub_topics *topics = &pubsub->kinds[kind];
-    struct pubsub_topic **at = bucket_of(topics, topic->hash);
-    while (*at != topic) {
-        at = &(*at)->next;
-    }
-    *at = topic->next;
+    name_table_remove(&pubsub->kinds[kind].names, &topic->entry);
     list_remove(&topic->link);
-    topics->count--;
     pubsub->bytes -= sizeof(*topic) + topic->name.size;
     mem_free(topic);
 }
@@ -135,7 +93,7 @@ static void remove_topic(struct pubsub *pubsub, enum pubsub_kind kind, struct pu
 const struct pubsub_topic *pubsub_find(const struct pubsub *pubsub, enum pubsub_kind kind,
                                        struct slice name)
 {
-    return find(&pubsub->kinds[kind], hash_bytes(pubsub->hash_seed, name), name);
+    return find(&pubsub->kinds[kind], name);
 }
 
 /* ---- Subscriptions ---- */
@@ -216,8 +174,7 @@ static void end_subscription(struct session *session, enum pubsub_kind kind,
 void pubsub_unsubscribe(struct session *session, enum pubsub_kind kind, struct slice name)
 {
     struct pubsub *pubsub = session->subscriptions->pubsub;
-    struct pubsub_topic *topic =
-        find(&pubsub->kinds[kind], hash_bytes(pubsub->hash_seed, name), name);
+    struct pubsub_topic *topic = find(&pubsub->kinds[kind], name);
     struct subscription *subscription =
         topic == NULL ? NULL : find_subscription(session, kind, topic);
     if (subscription != NULL) {

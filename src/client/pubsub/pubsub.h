@@ -18,6 +18,7 @@
 
 #include "base/buf.h"
 #include "base/list.h"
+#include "base/name_table.h"
 #include "base/slice.h"
 
 struct command;
@@ -36,25 +37,21 @@ enum pubsub_kind {
 
 /* A channel or pattern that somebody listens to. */
 struct pubsub_topic {
-    struct pubsub_topic *next; /* in its bucket */
     struct list link;          /* of all of the kind, oldest first */
     struct list subscriptions; /* oldest first */
-    uint64_t hash;
     uint32_t subscriptions_count;
     uint64_t match_steps; /* of a pattern: the price of matching a short channel name */
     struct slice name;    /* in the same allocation */
+    struct name_entry entry;
 };
 
 struct pubsub_topics {
-    struct pubsub_topic **buckets;
-    uint32_t buckets_count; /* a power of two; 0: no memory yet */
-    uint32_t count;
+    struct name_table names;
     struct list all;
 };
 
 struct pubsub {
     struct pubsub_topics kinds[PUBSUB_KINDS];
-    uint64_t hash_seed;
     uint64_t subscriptions_count;
     uint64_t bytes;     /* of topics and subscriptions */
     struct list missed; /* sessions that did not get the message being handed out */

@@ -14,7 +14,7 @@
 
 void tracking_init(struct tracking *tracking, uint64_t hash_seed)
 {
-    tracking->remembered.hash_seed = hash_seed;
+    tracking->remembered.names.seed = hash_seed;
 }
 
 void tracking_deinit(struct tracking *tracking)
@@ -24,7 +24,7 @@ void tracking_deinit(struct tracking *tracking)
     while (tracking_table_free_some(&tracking->garbage, UINT32_MAX)) {
     }
     while (tracking->first != NULL) {
-        struct tracked_key *next = tracking->first->next;
+        struct tracked_key *next = tracked_key_of(tracking->first->entry.next);
         tracked_key_free(tracking->first);
         tracking->first = next;
     }
@@ -321,7 +321,7 @@ void tracking_tell_later(struct tracking *tracking, struct tracked_key *key)
     if (tracking->first == NULL) {
         tracking->first = key;
     } else {
-        tracking->last->next = key;
+        tracking->last->entry.next = &key->entry;
     }
     tracking->last = key;
 }

@@ -1,8 +1,5 @@
 /* tracking_table.h -- private: names of keys, each with the clients that it concerns.
  *
- * A hash table that grows and shrinks by one bucket at a time (linear hashing, Litwin 1980): there
- * may be millions of names, and no read or write has to wait for the others to be moved.
- *
  * A client is a number, not 0, whose lower half is its place: no two clients have the same one at a
  * time, and later ones take it over (tracking.h). So a key has no more clients than there were at a
  * time, though those that leave are not taken out.
@@ -13,31 +10,24 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/paged_array.h"
+#include "base/name_table.h"
 #include "base/slice.h"
 #include "base/slot_set.h"
 
 struct tracked_key {
-    struct tracked_key *next; /* in its bucket; of one that was taken out, its owner's */
-    uint32_t hash;
-    uint32_t name_bytes;
     uint32_t clients_count;
     uint32_t clients_capacity; /* a power of two; 0: the only one is in place */
     union {
         uint64_t client;   /* 0: none */
         uint64_t *clients; /* by their places, with gaps of 0 */
     };
-    uint8_t name[];
+    struct name_entry entry;
 };
 
-/* Zeroed memory with a hash_seed is an empty table. */
+/* Zeroed memory with names.seed set is an empty table. */
 struct tracking_table {
-    struct paged_array buckets; /* of struct tracked_key * */
-    uint32_t buckets_count;
-    uint32_t count;
-    uint64_t clients_count; /* of all keys */
-    uint32_t next_bucket;   /* for tracking_table_take_any */
-    uint64_t hash_seed;
+    struct name_table names;
+    uint64_t clients_count;      /* of all keys */
     struct tracking_table *next; /* of discarded ones */
 };
 
@@ -60,7 +50,7 @@ void tracking_table_take(struct tracking_table *table, struct tracked_key *key);
 /* Takes any key out, in turn; NULL when there is none. */
 struct tracked_key *tracking_table_take_any(struct tracking_table *table);
 
-/* Takes out the keys of these slots, and returns them as a list by next. It walks all keys. */
+/* Takes out the keys of these slots, and returns them linked by entry.next. It walks all keys. */
 struct tracked_key *tracking_table_take_slots(struct tracking_table *table,
                                               const struct slot_set *slots);
 
@@ -74,9 +64,14 @@ void tracked_key_free(struct tracked_key *key);
 void tracking_table_discard(struct tracking_table *table, struct tracking_table **garbage);
 bool tracking_table_free_some(struct tracking_table **garbage, uint32_t keys_max);
 
+static inline struct tracked_key *tracked_key_of(struct name_entry *entry)
+{
+    return NAME_OWNER(entry, struct tracked_key);
+}
+
 static inline struct slice tracked_key_name(const struct tracked_key *key)
 {
-    return slice_of(key->name, key->name_bytes);
+    return name_entry_name(&key->entry);
 }
 
 /* Positions of clients, of which some may be empty: tracked_key_client gives 0. */

@@ -128,12 +128,12 @@ void tracking_tell_slots_moved(struct executor *executor, uint32_t shard,
                                const struct slot_set *slots)
 {
     struct tracking *tracking = executor->tracking;
-    bool is_large = tracking->remembered.count > WALKED_KEYS_MAX;
+    bool is_large = tracking->remembered.names.count > WALKED_KEYS_MAX;
     struct tracked_key *key =
         is_large ? NULL : tracking_table_take_slots(&tracking->remembered, slots);
     while (key != NULL) {
-        struct tracked_key *next = key->next;
-        key->next = NULL;
+        struct tracked_key *next = tracked_key_of(key->entry.next);
+        key->entry.next = NULL;
         tracking_tell_later(tracking, key);
         key = next;
     }
@@ -179,7 +179,7 @@ void tracking_hand_out(struct executor *executor)
             tell(tracking, client, tracked_key_name(key));
         } else {
             tracking->positions_done = 0;
-            tracking->first = key->next;
+            tracking->first = tracked_key_of(key->entry.next);
             tracked_key_free(key);
         }
     }
@@ -191,7 +191,7 @@ static bool keep_to_limit(struct executor *executor)
 {
     struct tracking *tracking = executor->tracking;
     uint64_t keys_max = replica_options(executor->replica)->tracking_keys_max;
-    uint64_t count = tracking->remembered.count;
+    uint64_t count = tracking->remembered.names.count;
     if (keys_max == 0 || count <= keys_max) {
         return false;
     }
@@ -199,10 +199,10 @@ static bool keep_to_limit(struct executor *executor)
         tracking->has_all_changed = true;
         return false;
     }
-    for (uint32_t i = 0; i < KEYS_A_TURN && tracking->remembered.count > keys_max; i++) {
+    for (uint32_t i = 0; i < KEYS_A_TURN && tracking->remembered.names.count > keys_max; i++) {
         tracking_tell_later(tracking, tracking_table_take_any(&tracking->remembered));
     }
-    return tracking->remembered.count > keys_max;
+    return tracking->remembered.names.count > keys_max;
 }
 
 /* ---- BCAST ---- */
@@ -304,7 +304,7 @@ static size_t gather(const struct executor *executor, struct changes *changes)
         struct slice name = bytes_get_slice(&log);
         uint32_t known_count = changes->keys_count;
         struct changed_key *key =
-            add_key(changes, hash_bytes(tracking->remembered.hash_seed, name), name);
+            add_key(changes, hash_bytes(tracking->remembered.names.seed, name), name);
         key->changer = changer;
         if (changes->keys_count > known_count) {
             uint64_t clients_count = find_matches(executor, key, changes);

@@ -289,7 +289,8 @@ static void stats_section(struct info *info)
     LINE("keyspace_hits:%llu\r\nkeyspace_misses:%llu\r\n", (u64)stats.hits, (u64)stats.misses);
     const struct pubsub_topics *topics = info->executor->pubsub->kinds;
     LINE("pubsub_channels:%u\r\npubsub_patterns:%u\r\npubsubshard_channels:%u\r\n",
-         topics[PUBSUB_CHANNEL].count, topics[PUBSUB_PATTERN].count, topics[PUBSUB_SHARD].count);
+         topics[PUBSUB_CHANNEL].names.count, topics[PUBSUB_PATTERN].names.count,
+         topics[PUBSUB_SHARD].names.count);
     LINE("latest_fork_usec:0\r\ntotal_forks:0\r\nmigrate_cached_sockets:0\r\n");
     const struct latency *latency = info->executor->latency;
     LINE("loop_turns:%llu\r\nloop_turns_over_5ms:%llu\r\nloop_turn_longest_us:%llu\r\n",
@@ -299,8 +300,8 @@ static void stats_section(struct info *info)
          (u64)latency->turns_us);
     const struct tracking *tracking = info->executor->tracking;
     LINE("tracking_total_keys:%u\r\ntracking_total_items:%llu\r\ntracking_total_prefixes:%u\r\n",
-         tracking->remembered.count, (u64)tracking->remembered.clients_count,
-         topics[PUBSUB_PREFIX].count);
+         tracking->remembered.names.count, (u64)tracking->remembered.clients_count,
+         topics[PUBSUB_PREFIX].names.count);
     LINE("total_error_replies:%llu\r\n", (u64)info->executor->stats->error_replies);
     const uint64_t *denials = info->executor->stats->denials;
     LINE("acl_access_denied_auth:%llu\r\n", (u64)info->executor->stats->wrong_passwords);

@@ -5,45 +5,41 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/name_table.h"
 #include "base/slice.h"
 
 struct item;
 
 struct queued_key {
     struct queued_key *later;
-    struct queued_key *next;  /* in its bucket, which has the newest first */
-    struct queued_key **link; /* that points at it there */
-    uint64_t hash;
+    struct queued_key *older; /* the previous entry with the same name, or NULL */
+    struct queued_key *newer; /* the next entry with the same name, or NULL */
     /* For the owner of the queue. They are zero at first. */
     uint64_t number;
     struct item *item;
     bool is_flagged;
-    uint32_t size;
-    uint8_t bytes[];
+    struct name_entry entry;
 };
 
-/* Zeroed memory is empty. Set the seed before the first key is added. */
+/* Zeroed memory is empty. Set names.seed before the first key is added. */
 struct key_queue {
-    uint64_t seed;
+    struct name_table names; /* the newest entry of each name */
     struct queued_key *first;
     struct queued_key *last;
-    struct queued_key **buckets;
-    uint32_t buckets_count;
     uint64_t count;
     uint64_t bytes; /* of memory */
 };
 
 static inline struct slice queued_key_name(const struct queued_key *key)
 {
-    return slice_of(key->bytes, key->size);
+    return name_entry_name(&key->entry);
 }
 
 /* The queue has to be empty. */
 void key_queue_deinit(struct key_queue *queue);
 
-/* The newest entry with a name, and the next older one with the same name; NULL: there is none. */
+/* The newest entry with a name, or NULL. */
 struct queued_key *key_queue_find(const struct key_queue *queue, struct slice name);
-struct queued_key *key_queue_find_older(const struct queued_key *key);
 
 /* Adds an entry at the end, even if there is one with that name. */
 struct queued_key *key_queue_push(struct key_queue *queue, struct slice name);

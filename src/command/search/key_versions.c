@@ -27,7 +27,7 @@ static const struct instant *instant_of(struct list *link)
 
 void key_versions_init(struct key_versions *versions, struct search_site *site)
 {
-    *versions = (struct key_versions){.site = site, .kept = {.seed = site->seed}};
+    *versions = (struct key_versions){.site = site, .kept = {.names.seed = site->seed}};
     list_init(&versions->instants);
 }
 
@@ -94,7 +94,7 @@ enum key_version key_versions_find(const struct key_versions *versions,
     }
     const struct queued_key *found = NULL;
     for (const struct queued_key *kept = key_queue_find(&versions->kept, key);
-         kept != NULL && kept->number >= instant->number; kept = key_queue_find_older(kept)) {
+         kept != NULL && kept->number >= instant->number; kept = kept->older) {
         found = kept;
     }
     if (found == NULL) {

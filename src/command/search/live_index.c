@@ -408,7 +408,7 @@ struct live_index *live_index_create(struct search_site *site, const struct cata
     index->first_index = entry->first_index;
     index->task = (struct search_task){
         .site = site, .function = run_changes, .work = {.look = look, .context = index}};
-    index->marks.seed = site->seed;
+    index->marks.names.seed = site->seed;
     index->mark_steps = BACKLOG_STEPS / BACKLOG_MARKS;
     key_versions_init(&index->versions, site);
     list_init(&index->sync.instant.link);

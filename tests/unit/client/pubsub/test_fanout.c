@@ -215,10 +215,10 @@ UNIT_TEST(client_fanout, watched_keys_are_not_searched_beyond_the_allowance)
     struct executor *executor = open_lab();
     expect(&listeners[0], "WATCH a b c", "+OK\r\n");
     eval_nearly_used_up(FANOUT_WATCHES, "redis.call('SWAPDB', 0, 1)");
-    CU_ASSERT_EQUAL(executor->absent->count, 3);
+    CU_ASSERT_EQUAL(executor->absent->names.count, 3);
     CU_ASSERT_FALSE(listeners[0].session->transaction->has_changed);
     eval_nearly_used_up(FANOUT_WATCHES, "for i = 1, 200 do redis.call('SWAPDB', 0, 1) end");
-    CU_ASSERT_EQUAL(executor->absent->count, 0);
+    CU_ASSERT_EQUAL(executor->absent->names.count, 0);
     CU_ASSERT_FALSE(commits(&listeners[0]));
     close_lab();
 }
@@ -228,11 +228,11 @@ UNIT_TEST(client_fanout, a_watched_key_that_was_added_costs_nothing_more)
     struct executor *executor = open_lab();
     ask_all("WATCH a a b");
     (void)budget_lab_eval(&clients[0], "redis.call('SET', 'a', 1) redis.call('DEL', 'a')");
-    CU_ASSERT_EQUAL(executor->absent->count, 1);
+    CU_ASSERT_EQUAL(executor->absent->names.count, 1);
     for (uint32_t i = 0; i < LISTENERS; i++) {
         CU_ASSERT_FALSE(commits(&listeners[i]));
     }
-    CU_ASSERT_EQUAL(executor->absent->count, 0);
+    CU_ASSERT_EQUAL(executor->absent->names.count, 0);
     close_lab();
 }
 

@@ -39,7 +39,7 @@ UNIT_TEST(client_tracking, clients_of_all_nodes_hear_of_a_change_once)
         EXPECT(i, "CLIENT TRACKING ON", "+OK\r\n");
         EXPECT(i, "MGET a b", "*2\r\n_\r\n_\r\n");
     }
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 2);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, 2);
     CU_ASSERT_EQUAL(tracking_of(0)->remembered.clients_count, 4);
     EXPECT(1, "SET a 1", "+OK\r\n" INVALID("1", KEY("a")));
     EXPECT(1, "SET a 2", "+OK\r\n");
@@ -134,7 +134,7 @@ UNIT_TEST(client_tracking, a_whole_database_is_told_as_null)
         EXPECT(1, changes[i], "+OK\r\n");
         EXPECT_HEARD(0, ALL_INVALID);
         EXPECT_HEARD(3, ALL_INVALID);
-        CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 0);
+        CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, 0);
     }
     four_close();
 }
@@ -183,9 +183,9 @@ UNIT_TEST(client_tracking, scripts_are_tracked_by_what_they_declare_and_read)
     EXPECT(0, "CLIENT TRACKING ON", "+OK\r\n");
     EXPECT(0, "EVAL return(redis.call('set','x',1)) 2 a b", "+OK\r\n");
     EXPECT(0, "EVAL_RO return(redis.call('ping')) 2 a b", "+PONG\r\n");
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 0);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, 0);
     EXPECT(0, "EVAL_RO return(redis.call('get','x')) 2 a b", "$1\r\n1\r\n");
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 3);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, 3);
     EXPECT(1, "MSET a 1 b 1 x 1", "+OK\r\n");
     EXPECT_HEARD(0, INVALID("1", KEY("a")) INVALID("1", KEY("b")) INVALID("1", KEY("x")));
     EXPECT(0,
@@ -206,7 +206,7 @@ UNIT_TEST(client_tracking, a_key_that_a_script_reads_needs_no_declaration)
     EXPECT_HEARD(0, INVALID("1", KEY("a")));
     /* Only the second run of this script, on the client's node, reaches GET. */
     EXPECT(0, "EVAL redis.call('pubsub','numpat');return(redis.call('get','a')) 0", "$1\r\n3\r\n");
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 1);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, 1);
     EXPECT(1, "SET a 4", "+OK\r\n");
     EXPECT_HEARD(0, INVALID("1", KEY("a")));
     four_close();
@@ -316,14 +316,14 @@ UNIT_TEST(client_tracking, keys_beyond_the_limit_are_told_and_forgotten)
         lab_client_say(&four.clients[0], words);
     }
     (void)lab_client_hear(&four.clients[0], 500);
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, KEYS);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, KEYS);
     SET_OPTION(four.lab.nodes[0].replica, tracking_keys_max, KEPT);
     CU_ASSERT_EQUAL(strlen(lab_client_hear(&four.clients[0], 500)),
                     (KEYS - KEPT) * strlen(INVALID("1", "$4\r\n0000\r\n")));
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, KEPT);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, KEPT);
     lab_client_close(&four.clients[0]);
     lab_run_for(&four.lab, 100);
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 0);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, 0);
     CU_ASSERT_PTR_NULL(tracking_of(0)->garbage);
     four_close();
 }
@@ -343,10 +343,10 @@ UNIT_TEST(client_tracking, too_much_to_tell_is_told_as_null)
     }
     lab_client_send(&four.clients[0], words, 1 + KEYS);
     EXPECT_HEARD(0, ":0\r\n");
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, KEYS);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, KEYS);
     SET_OPTION(four.lab.nodes[0].replica, tracking_keys_max, 10);
     EXPECT_HEARD(0, ALL_INVALID);
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 0);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.names.count, 0);
 
     (void)four_ask(0, "CLIENT TRACKING OFF");
     EXPECT(0, "CLIENT TRACKING ON BCAST", "+OK\r\n");

@@ -27,7 +27,7 @@ static bool has_client(const struct tracked_key *key, uint64_t client)
 
 UNIT_TEST(client_tracking_table, finds_what_it_holds_while_it_grows_and_shrinks)
 {
-    struct tracking_table table = {.hash_seed = 1};
+    struct tracking_table table = {.names.seed = 1};
     bool is_there[NAMES] = {false};
     uint32_t count = 0;
     struct prng prng;
@@ -49,9 +49,9 @@ UNIT_TEST(client_tracking_table, finds_what_it_holds_while_it_grows_and_shrinks)
             is_there[number] = false;
             count--;
         }
-        CU_ASSERT_EQUAL(table.count, count);
+        CU_ASSERT_EQUAL(table.names.count, count);
         CU_ASSERT_EQUAL(table.clients_count, count);
-        CU_ASSERT_TRUE(table.buckets_count <= 2 * count + 4);
+        CU_ASSERT_TRUE(table.names.buckets_count <= 2 * count + 4);
     }
     for (struct tracked_key *key; (key = tracking_table_take_any(&table)) != NULL; count--) {
         tracked_key_free(key);
@@ -63,7 +63,7 @@ UNIT_TEST(client_tracking_table, finds_what_it_holds_while_it_grows_and_shrinks)
 UNIT_TEST(client_tracking_table, a_place_has_one_client)
 {
     const uint64_t later = UINT64_C(1) << 32;
-    struct tracking_table table = {.hash_seed = 1};
+    struct tracking_table table = {.names.seed = 1};
     struct tracked_key *key = tracking_table_add(&table, name_of(0));
     for (uint64_t generation = 0; generation < 3; generation++) {
         for (uint64_t place = 1; place <= 100; place++) {
@@ -87,7 +87,7 @@ UNIT_TEST(client_tracking_table, a_place_has_one_client)
 
 UNIT_TEST(client_tracking_table, what_is_discarded_is_freed_bit_by_bit)
 {
-    struct tracking_table table = {.hash_seed = 1};
+    struct tracking_table table = {.names.seed = 1};
     struct tracking_table *garbage = NULL;
     tracking_table_discard(&table, &garbage);
     CU_ASSERT_PTR_NULL(garbage);
@@ -96,7 +96,7 @@ UNIT_TEST(client_tracking_table, what_is_discarded_is_freed_bit_by_bit)
             (void)tracking_table_add(&table, name_of(i));
         }
         tracking_table_discard(&table, &garbage);
-        CU_ASSERT_EQUAL(table.count, 0);
+        CU_ASSERT_EQUAL(table.names.count, 0);
         CU_ASSERT_PTR_NULL(tracking_table_find(&table, name_of(0)));
     }
     uint32_t steps = 1;
