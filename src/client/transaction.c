@@ -11,13 +11,13 @@
 #include "client/numbering.h"
 #include "client/request/pipeline.h"
 #include "client/request/reply_weight.h"
+#include "client/request/transport.h"
 #include "client/session_internal.h"
 #include "command/command_search.h"
 #include "command/scripting/script_demands.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/watches.h"
 #include "replica/resources/disk_full.h"
-#include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
 #include "wire/entry_payload.h"
 
@@ -193,9 +193,7 @@ static const char *gather(struct session *session, const struct command *command
     struct transaction *transaction = session->transaction;
     struct replica *replica = session->executor->replica;
     uint32_t flags = transaction_flags(session, command, arguments);
-    /* Other shards judge their own memory and disks at EXEC. */
-    if (!forward_is_on(session) && (disk_full_refuses(replica, flags, refusal) ||
-                                    eviction_refuses(replica, command, flags, refusal))) {
+    if (transport_of_session(session)->refuses_queueing(replica, command, flags, refusal)) {
         return refusal;
     }
     uint32_t database = transaction_database(session);
@@ -320,7 +318,7 @@ static const char *find_refusal_of_searches(const struct session *session)
                "Send the queries separately, or use a pipeline without MULTI. A script counts as a "
                "write unless it is sent with EVAL_RO or FCALL_RO, or has the flag no-writes";
     }
-    if (forward_searches(session) && !forward_is_wanted(session) &&
+    if (!transport_of_session(session)->covers_queries(session) &&
         (session->numbering->is_on ||
          transaction->watches_count + transaction->queued_watches > 0)) {
         return "a cluster client's WATCH and CLIENT SESSION concern one shard, but a query needs "
@@ -381,10 +379,10 @@ bool transaction_holds_write(const struct session *session, const struct command
 void transaction_send(struct session *session, const struct command *exec, bool uses_calls)
 {
     struct transaction *transaction = session->transaction;
-    bool is_forwarded = forward_is_on(session);
-    struct buf *watches = is_forwarded ? &transaction->shard_watches : &transaction->watches;
-    const struct buf *others = is_forwarded ? &transaction->watches : &transaction->shard_watches;
-    if (transaction->has_changed || buf_size(others) > 0) { /* from before a change of routing */
+    struct buf *watches = transport_of_session(session)->watches(transaction);
+    const bool has_changed_routing =
+        buf_size(watches) < buf_size(&transaction->watches) + buf_size(&transaction->shard_watches);
+    if (transaction->has_changed || has_changed_routing) {
         /* A numbered write may have been done before. The log decides, with a damaged watch. */
         buf_append_byte(watches, 0);
     } else if (transaction->absences != NULL) {

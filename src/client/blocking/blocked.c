@@ -8,13 +8,11 @@
 #include "base/level.h"
 #include "base/mem.h"
 #include "base/redis_version.h"
-#include "client/auth/identity.h"
 #include "client/blocking/blocked_client.h"
 #include "client/blocking/followers.h"
 #include "client/client_memory.h"
 #include "client/executor_internal.h"
-#include "client/forward/forward_events.h"
-#include "client/request/request.h"
+#include "client/request/transport.h"
 #include "client/shard/routing.h"
 #include "client/stats/client_stats.h"
 #include "client/stats/slow_log.h"
@@ -105,13 +103,15 @@ struct slice *blocked_copy_arguments(const struct slice *arguments, uint32_t cou
 }
 
 /* Without room, the client has no arguments, and its ending is set. */
-static struct blocked_client *create(struct session *session, const struct command_context *run)
+static struct blocked_client *create(struct session *session, const struct command_context *run,
+                                     const struct data_transport *transport)
 {
     struct blocked *blocked = blocked_of(session);
     const bool has_room = blocked_has_room(blocked, run->arguments, run->arguments_count);
     const uint32_t count = has_room ? run->arguments_count : 0;
     struct blocked_client *client = mem_alloc(sizeof(*client));
     *client = (struct blocked_client){.session = session,
+                                      .transport = transport,
                                       .command = run->command,
                                       .arguments = blocked_copy_arguments(run->arguments, count),
                                       .arguments_count = count,
@@ -161,26 +161,13 @@ static void join_queue(struct blocked_client *client, uint32_t argument)
     }
 }
 
-static void begin_forwarding(struct blocked_client *client)
-{
-    struct executor *executor = client->session->executor;
-    client->is_forwarded = true;
-    executor->blocked->forwarded_count++;
-    forward_events_want(executor, BLOCKED_CLASSES);
-    for (uint32_t i = 0; i < client->places_count; i++) {
-        blocked_catch_up(&client->places[i]);
-    }
-    blocked_announce(executor);
-}
-
 static void park(struct blocked_client *client, const struct completion *done)
 {
     struct blocked *blocked = blocked_of(client->session);
     const struct command_wait *wait = &client->wait;
     client->state = BLOCKED_PARKED;
     client->is_silent = done->waiter->is_silent;
-    client->since_ms = done->transport == TRANSPORT_CALLS ? forward_taken_ms(client->session)
-                                                          : client->session->followers->since_ms;
+    client->since_ms = client->transport->waits_since_ms(client->session);
     client->deadline_ms =
         wait->timeout_ms == 0 ? UINT64_MAX : client->since_ms + (uint64_t)wait->timeout_ms;
     client->places = mem_alloc_zeroed(wait->keys_count + (size_t)1, sizeof(*client->places));
@@ -189,9 +176,7 @@ static void park(struct blocked_client *client, const struct completion *done)
     }
     blocked->clients_count++;
     blocked->groups_count += wait->group != 0;
-    if (done->transport == TRANSPORT_CALLS) {
-        begin_forwarding(client);
-    }
+    client->transport->watch(client);
     blocked_wake_in(client, client->ending == BLOCKED_STAYS ? UINT64_MAX : 0);
     if (wait->type == VALUE_TYPE_STREAM) {
         blocked_streams_park(client);
@@ -229,7 +214,7 @@ void blocked_leave(struct session *session)
     }
     if (blocked_is_parked(session)) {
         blocked->clients_count--;
-        blocked->forwarded_count -= client->is_forwarded;
+        client->transport->unwatch(client);
         blocked->groups_count -= client->wait.group != 0;
     }
     blocked_timers_remove(blocked, client);
@@ -283,35 +268,6 @@ static void reply_ending(const struct blocked_client *client, const char *error,
     }
 }
 
-/* A key of a client that has waited since before the second shard has left this shard. The client
- * keeps its places, and changes its transport. False: it cannot. */
-static bool change_transport(struct blocked_client *client)
-{
-    struct session *session = client->session;
-    struct request read;
-    bool is_read = session_peek(session, &read);
-    /* A forwarded command counts as a write, and none can be put before the later requests. */
-    if (client->is_forwarded || !forward_is_on(session) ||
-        (is_read && session->requests_count > 1)) {
-        return false;
-    }
-    if (is_read) {
-        followers_note_read_ended(session);
-        session_pop(session, &read);
-        session_push_write(session);
-    }
-    forward_adopt(session, client->command, client->is_silent,
-                  &(struct given_command){.database = client->database,
-                                          .arguments_count = client->arguments_count,
-                                          .arguments = client->arguments,
-                                          .user = login_given(session)});
-    blocked_of(session)->doubt_ms = executor_now_ms(session->executor);
-    client->ending = BLOCKED_STAYS;
-    begin_forwarding(client);
-    blocked_rest(client, 0);
-    return true;
-}
-
 /* Answers a client that is not to wait any longer, and for which no try is under way. */
 static void answer(struct blocked_client *client)
 {
@@ -319,7 +275,7 @@ static void answer(struct blocked_client *client)
     const char *error = ending_errors[client->ending];
     char moved[ROUTING_ERROR_BYTES];
     if (client->ending == BLOCKED_MOVED) {
-        if (change_transport(client)) {
+        if (forward_take_over_wait(client)) {
             return;
         }
         routing_describe(session->executor, session, client->moved_slot, moved);
@@ -335,16 +291,7 @@ static void answer(struct blocked_client *client)
     } else {
         reply_null_array(&reply);
     }
-    if (client->is_forwarded) {
-        blocked_leave(session);
-        forward_end_wait(session, buf_slice(&bytes));
-    } else {
-        if (!client->is_silent) {
-            buf_append_slice(&session->output, buf_slice(&bytes));
-        }
-        blocked_finish(client);
-        followers_renew_reads(session);
-    }
+    client->transport->end_wait(client, buf_slice(&bytes));
     buf_deinit(&bytes);
 }
 
@@ -367,63 +314,42 @@ bool blocked_prepare(struct session *session, const struct command_context *run)
     if (!blocked_streams_ask_for_ids(session, run)) {
         return blocked_let_go_first(session, run);
     }
-    create(session, run)->is_forwarded = true;
-    if (session->blocked->ending != BLOCKED_STAYS) {
+    if (create(session, run, &forward_transport)->ending != BLOCKED_STAYS) {
         answer(session->blocked);
     }
     return true;
 }
 
-/* The answer to a call has only the reply. */
-static enum command_miss find_miss(const struct completion *done)
-{
-    if (done->transport != TRANSPORT_CALLS) {
-        return done->run->miss;
-    }
-    if (reply_is_error(request_reply(done), "WRONGTYPE ") ||
-        reply_is_error(request_reply(done), "NOGROUP ")) {
-        return COMMAND_MISS_WRONG_TYPE;
-    }
-    return done->state == REQUEST_RAN && reply_is_null(request_reply(done)) ? COMMAND_MISS_EMPTY
-                                                                            : COMMAND_MISS_NONE;
-}
-
 static bool take_first_try(struct session *session, const struct completion *done)
 {
+    const struct data_transport *transport = transport_of_completion(done);
     struct blocked_client *client = session->blocked;
     bool has_ids = client != NULL && client->state == BLOCKED_ASKING_FOR_IDS &&
                    done->state == REQUEST_RAN && !reply_is_error(request_reply(done), "");
     if (has_ids && blocked_streams_take_ids(client, request_reply(done))) {
         client->state = BLOCKED_TRYING_FIRST;
-        forward_try_again(session, client->arguments, client->arguments_count);
-    } else if (has_ids || find_miss(done) == COMMAND_MISS_EMPTY) {
-        park(client != NULL ? client : create(session, done->run), done);
+        transport->try_again(client, client->arguments, client->arguments_count);
+    } else if (has_ids || transport->find_miss(done) == COMMAND_MISS_EMPTY) {
+        park(client != NULL ? client : create(session, done->run, transport), done);
     } else {
         return false;
     }
     return true;
 }
 
-/* A parked client gets no error when a key changes its type. But the error of a forwarded BLMOVE
- * may be about the destination. It stands if the source may be a list, unless a later event brings
- * another try. */
-static bool ignores_wrong_type(const struct blocked_client *client)
-{
-    enum command_id id = client->command->id;
-    const struct blocked_key *source = client->tried->key;
-    return !client->is_forwarded || (id != COMMAND_BLMOVE && id != COMMAND_BRPOPLPUSH) ||
-           source->supplies[0].count == 0 || source->events != client->tried_events;
-}
-
+/* A parked client gets no error when its key changes its type. */
 static bool take_later_try(struct blocked_client *client, const struct completion *done)
 {
-    const enum command_miss miss = find_miss(done);
+    const struct data_transport *transport = client->transport;
+    const enum command_miss miss = transport->find_miss(done);
     if (miss == COMMAND_MISS_WRONG_TYPE && client->wait.group != 0) {
-        blocked_streams_note_loss(client, request_reply(done));
+        const enum blocked_ending loss = transport->find_loss(client, request_reply(done));
+        client->lost_key = blocked_key_name(client->tried->key);
+        client->ending = loss == BLOCKED_STAYS ? client->ending : loss;
     } else if (miss == COMMAND_MISS_EMPTY ||
-               (miss == COMMAND_MISS_WRONG_TYPE && ignores_wrong_type(client))) {
+               (miss == COMMAND_MISS_WRONG_TYPE && transport->blames_source(client))) {
         blocked_note_supply(client, false);
-    } else if (done->state == REQUEST_RAN ? !blocked_is_held_up(client, client->tried->key)
+    } else if (done->state == REQUEST_RAN ? !transport->is_held_up(client, client->tried->key)
                                           : done->state != REQUEST_NOT_RUN) {
         if (!reply_is_error(request_reply(done), "")) {
             blocked_note_supply(client, true);
@@ -493,8 +419,7 @@ void blocked_end_for_disk(struct session *session)
 
 void blocked_redirect(struct blocked_client *client, struct slice key)
 {
-    if (client->ending == BLOCKED_STAYS &&
-        (!client->is_forwarded || shards_is_excluded(client->session->executor->replica))) {
+    if (client->ending == BLOCKED_STAYS && !client->transport->follows_moved_keys(client)) {
         client->moved_slot = hash_slot(key);
         blocked_end(client, BLOCKED_MOVED);
     }

@@ -16,8 +16,8 @@
  *
  * - Wake-ups. The node looks up a key of its own shard. It knows other keys only from the events of
  *   their shards (forward/forward_events.h).
- * - The transport. The try of a forwarded client goes through its forward queue. Other tries go
- *   straight into this shard's log, and XREAD is then answered from this node's state.
+ * - The transport (request/transport.h). The try of a forwarded client goes through its forward
+ *   queue. Other tries go into this shard's log, and XREAD is answered from this node's state.
  *
  * No client is answered while its try is under way, because the try may pop. If the reply to a pop
  * reaches no client, blocked_return.c puts the elements back. The commands that a client has

@@ -7,6 +7,8 @@
 #include "client/blocking/blocked.h"
 #include "command/command_wait.h"
 
+struct data_transport;
+
 enum blocked_state {
     /* A forwarded XREAD with the ID $ is not parked yet: blocked_streams.c. */
     BLOCKED_ASKING_FOR_IDS,
@@ -32,6 +34,7 @@ enum blocked_ending {
 
 struct blocked_client {
     struct session *session;
+    const struct data_transport *transport; /* of its tries */
     const struct command *command;
     struct slice *arguments; /* owned */
     uint32_t arguments_count;
@@ -52,7 +55,6 @@ struct blocked_client {
     uint32_t places_count;
     struct blocked_place *tried; /* BLOCKED_TRYING_AGAIN */
     uint64_t tried_events;       /* of that key, when the try began */
-    bool is_forwarded;           /* its tries go through its forward queue */
 };
 
 #define BLOCKED_NO_TIMER UINT32_MAX
@@ -86,9 +88,6 @@ bool blocked_is_here(const struct executor *executor, const struct blocked_key *
 /* A forwarded client has got a place. Events may have come since its first try. */
 void blocked_catch_up(struct blocked_place *place);
 
-/* Whether this shard would refuse a try at a key now, for a reason that the client is not told. */
-bool blocked_is_held_up(const struct blocked_client *client, const struct blocked_key *key);
-
 /* Sends another try, at the key of one place. */
 void blocked_try(struct blocked_place *place);
 
@@ -120,8 +119,9 @@ void blocked_streams_try(struct executor *executor, struct blocked_key *key);
  * have become idle enough for it to claim. is_held: not now. */
 void blocked_streams_look(struct blocked_client *client, bool is_held);
 
-/* The try under way of XREADGROUP has got this error for its stream or group. Sets the ending. */
-void blocked_streams_note_loss(struct blocked_client *client, struct slice error);
+/* What a consumer has lost, by the state of a key of this shard. BLOCKED_STAYS: nothing. */
+enum blocked_ending blocked_streams_find_loss(const struct blocked_client *client,
+                                              const struct blocked_key *key);
 
 /* ---- blocked_timers.c ---- */
 

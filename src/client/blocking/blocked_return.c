@@ -11,15 +11,13 @@
  * pipeline. It also stays done if the client goes on to change the key, because a deleted list must
  * not come back. The other pops are undone newest first, which restores the order of a list.
  */
-#include "base/hash_slot.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
-#include "client/request/request.h"
+#include "client/request/transport.h"
 #include "replica/call/calls.h"
-#include "replica/shard/shards.h"
 #include "wire/reply_reader.h"
 
 enum { RETRY_MS = 20, ELEMENT_OVERHEAD_BYTES = 16 };
@@ -35,7 +33,7 @@ struct lost_pop {
     struct list link;
     enum pop_state state;
     uint64_t sender;
-    bool is_forwarded;
+    const struct data_transport *transport;
     const struct command *command;
     struct command_wait wait;
     uint32_t database;
@@ -109,7 +107,7 @@ static bool keep(struct blocked *blocked, struct session *session, const struct 
     struct lost_pop *pop = mem_alloc(sizeof(*pop));
     *pop =
         (struct lost_pop){.sender = done->waiter->sender,
-                          .is_forwarded = done->transport == TRANSPORT_CALLS,
+                          .transport = transport_of_completion(done),
                           .command = run->command,
                           .wait = wait,
                           .database = run->database,
@@ -117,7 +115,7 @@ static bool keep(struct blocked *blocked, struct session *session, const struct 
                           .arguments_count = run->arguments_count};
     list_push_back(&blocked->lost_pops, &pop->link);
     if (done->state == REQUEST_UNKNOWN) {
-        pop->call = forward_take_late_call(session);
+        pop->call = pop->transport->take_late_call(session);
     }
     buf_append_slice(&pop->reply, request_reply(done));
     return pop->call != NULL || take_reply(pop);
@@ -145,9 +143,8 @@ void blocked_note_write(struct executor *executor, struct session *session,
     const struct command_context *run = done->run;
     struct list *pops = &executor->blocked->lost_pops;
     const bool is_open = session != NULL && session->is_open;
-    const bool is_forwarded = done->transport == TRANSPORT_CALLS;
-    /* A write in this shard's log comes here again if it is applied after UNKNOWN. */
-    const bool is_unknown = is_forwarded && done->state == REQUEST_UNKNOWN;
+    const struct data_transport *transport = transport_of_completion(done);
+    const bool is_unknown = done->state == REQUEST_UNKNOWN && transport->take_late_call != NULL;
     if ((done->state != REQUEST_RAN && !is_unknown) || run->command->class != COMMAND_CLASS_WRITE) {
         return;
     }
@@ -161,9 +158,8 @@ void blocked_note_write(struct executor *executor, struct session *session,
     for (struct list *link = pops->next; link != pops;) {
         struct lost_pop *pop = LIST_MEMBER(link, struct lost_pop, link);
         link = link->next;
-        /* A forwarded write is taken only after the pop before it was answered. */
         if (pop->sender != done->waiter->sender ||
-            ((is_open || is_forwarded) && !may_change(pop, run))) {
+            ((is_open || transport->holds_writes_after_pop) && !may_change(pop, run))) {
             continue;
         }
         if (pop->state == POP_AWAITED) { /* the pop may yet run after this write */
@@ -208,42 +204,18 @@ static void drop_sent(struct lost_pop *pop)
     buf_truncate(&pop->popped, (count_popped(pop) - pop->sent_count) * sizeof(struct slice));
 }
 
-/* The call has no deadline. It names no command flags, so a full shard takes it too. */
-static void call_owner(struct replica *replica, struct lost_pop *pop, const struct slice *arguments,
-                       uint32_t count)
-{
-    const uint32_t shard = calls_find_owner(replica, hash_slot(arguments[1]));
-    uint8_t claim[CLAIM_BYTES];
-    struct buf command = {0};
-    bytes_set_u32(claim, claim_of_key(arguments[1]));
-    batch_put_command_with(&command, pop->database, arguments, count,
-                           &(struct command_tail){.user = SLICE_LITERAL("")});
-    pop->state = POP_RETURNING;
-    pop->sent_ms = replica_now_ms(replica);
-    /* Any shard can name the owner. */
-    pop->call = calls_open(replica, shard < LIMIT_SHARDS ? shard : SHARD_FIRST, false, NULL);
-    calls_send(replica, pop->call,
-               &(struct call){.kind = CALL_RUN,
-                              .claims = slice_of(claim, sizeof(claim)),
-                              .commands = buf_slice(&command)},
-               CALLS_NO_DEADLINE);
-    buf_deinit(&command);
-}
-
-/* With shards, even a pop of this shard's log goes back by a call, which outlasts locks and moves.
- */
 static void put_back(struct replica *replica, struct lost_pop *pop)
 {
-    const bool calls =
-        pop->is_forwarded || pop->state == POP_RETURNING || calls_are_needed(replica);
     struct slice *arguments = mem_alloc((count_popped(pop) + (size_t)2) * sizeof(*arguments));
     while (count_popped(pop) > 1 && pop->call == NULL) {
         uint32_t count = make_undo(pop, arguments);
-        if (calls) {
-            call_owner(replica, pop, arguments, count);
-        } else {
-            replica_write_owed(replica, pop->database, arguments, count);
+        pop->call = pop->transport->put_back(replica, pop->database, arguments, count);
+        if (pop->call == NULL) {
             drop_sent(pop);
+        } else { /* the remaining elements follow by calls too, which keeps their order */
+            pop->transport = &forward_transport;
+            pop->state = POP_RETURNING;
+            pop->sent_ms = replica_now_ms(replica);
         }
     }
     mem_free(arguments);
@@ -346,7 +318,7 @@ void blocked_forget_pops(struct blocked *blocked)
     for (struct list *link = blocked->lost_pops.next; link != &blocked->lost_pops;) {
         struct lost_pop *pop = LIST_MEMBER(link, struct lost_pop, link);
         link = link->next;
-        if (!pop->is_forwarded && pop->state == POP_KEPT) {
+        if (pop->transport == &direct_transport && pop->state == POP_KEPT) {
             forget(pop);
         }
     }

@@ -13,6 +13,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/pubsub/fanout.h"
+#include "client/request/transport.h"
 #include "client/stats/slow_log.h"
 #include "command/stream/stream_wait.h"
 #include "replica/shard/shards.h"
@@ -161,10 +162,6 @@ void blocked_streams_park(struct blocked_client *client)
         }
         return;
     }
-    if (!client->is_forwarded) {
-        stream_wait_settle(replica_keyspace(executor->replica), client->database, &client->wait,
-                           client->arguments, &client->settled);
-    }
     for (uint32_t i = 0; i < client->wait.keys_count; i++) {
         /* The try found nothing, so that stream is empty, and all its entries will be new. */
         if (slice_equals(ids_of(client)[i], SLICE_LITERAL("+"))) {
@@ -174,8 +171,8 @@ void blocked_streams_park(struct blocked_client *client)
     blocked_announce(executor);
 }
 
-/* What becomes of a consumer, by the state of a key of this shard. */
-static enum blocked_ending judge(const struct blocked_client *client, const struct blocked_key *key)
+enum blocked_ending blocked_streams_find_loss(const struct blocked_client *client,
+                                              const struct blocked_key *key)
 {
     switch (stream_wait_look(replica_keyspace(client->session->executor->replica), key->database,
                              blocked_key_name(key), client->arguments[client->wait.group])) {
@@ -189,17 +186,6 @@ static enum blocked_ending judge(const struct blocked_client *client, const stru
         return BLOCKED_GROUP_GONE;
     }
     return BLOCKED_STAYS;
-}
-
-void blocked_streams_note_loss(struct blocked_client *client, struct slice error)
-{
-    const struct blocked_key *key = client->tried->key;
-    enum blocked_ending ending = !client->is_forwarded                 ? judge(client, key)
-                                 : reply_is_error(error, "WRONGTYPE ") ? BLOCKED_WRONG_TYPE
-                                 : key->is_gone                        ? BLOCKED_KEY_GONE
-                                                                       : BLOCKED_GROUP_GONE;
-    client->lost_key = blocked_key_name(key);
-    client->ending = ending == BLOCKED_STAYS ? client->ending : ending;
 }
 
 /* The price of one ID, field or value in a reply, apart from its bytes. */
@@ -257,11 +243,11 @@ void blocked_streams_serve(struct executor *executor, struct blocked_key *key)
         struct blocked_client *client = place->client;
         link = link->next; /* a client has one place at a key */
         if (client->state != BLOCKED_PARKED || client->wait.type != VALUE_TYPE_STREAM ||
-            (client->is_forwarded && client->wait.group == 0)) {
+            (client->transport->uses_events && client->wait.group == 0)) {
             continue;
         }
         if (client->wait.group != 0) {
-            enum blocked_ending ending = judge(client, key);
+            enum blocked_ending ending = blocked_streams_find_loss(client, key);
             if (ending != BLOCKED_STAYS) {
                 client->lost_key = blocked_key_name(key);
                 blocked_end(client, ending);
@@ -319,7 +305,7 @@ void blocked_streams_try(struct executor *executor, struct blocked_key *key)
     for (struct list *link = key->places.next; link != &key->places; link = link->next) {
         struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
         const struct blocked_client *client = place->client;
-        const bool has_event = client->is_forwarded && place->seen_events < key->events;
+        const bool has_event = client->transport->uses_events && place->seen_events < key->events;
         if (client->wait.type != VALUE_TYPE_STREAM) {
             continue;
         }

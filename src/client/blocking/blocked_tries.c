@@ -9,10 +9,10 @@
 #include "base/hash_slot.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "client/auth/identity.h"
 #include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
+#include "client/request/transport.h"
 #include "kv/container.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
@@ -229,8 +229,8 @@ void blocked_note_supply(const struct blocked_client *client, bool has_taken)
     }
     client->tried->seen_events = client->tried_events;
     /* The other consumers of the group would find nothing either. */
-    for (struct list *link = key->places.next;
-         client->is_forwarded && !has_taken && client->wait.group != 0 && link != &key->places;
+    for (struct list *link = key->places.next; client->transport->uses_events && !has_taken &&
+                                               client->wait.group != 0 && link != &key->places;
          link = link->next) {
         struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
         const struct blocked_client *other = place->client;
@@ -250,43 +250,10 @@ enum {
     LOOKS_A_TURN = 10,
 };
 
-/* Whether the key is locked, or moves so that the client will be forwarded. */
-static bool is_held_up_at(const struct blocked_client *client, struct slice key)
-{
-    struct replica *replica = client->session->executor->replica;
-    return calls_is_locked(replica, key) ||
-           (!keyspace_serves(replica_keyspace(replica), key) && forward_is_on(client->session));
-}
-
-bool blocked_is_held_up(const struct blocked_client *client, const struct blocked_key *key)
-{
-    bool moves = client->command->id == COMMAND_BLMOVE || client->command->id == COMMAND_BRPOPLPUSH;
-    return !client->is_forwarded && (is_held_up_at(client, blocked_key_name(key)) ||
-                                     (moves && is_held_up_at(client, client->arguments[2])));
-}
-
-static void send_to_log(const struct blocked_client *client, const struct slice *arguments,
-                        uint32_t count)
-{
-    struct session *session = client->session;
-    struct executor *executor = session->executor;
-    struct waiter waiter = {.client = session,
-                            .sender = session->id,
-                            .command_id = (uint16_t)client->command->id,
-                            .is_silent = client->is_silent};
-    session_reference(session);
-    uint32_t database = client->database | executor_conditions(executor, client->command);
-    const struct given_command given = {.database = database,
-                                        .arguments_count = count,
-                                        .arguments = arguments,
-                                        .user = login_given(session)};
-    session->write_batch = replica_write(executor->replica, &waiter, &given);
-}
-
 void blocked_try(struct blocked_place *place)
 {
     struct blocked_client *client = place->client;
-    if (blocked_is_held_up(client, place->key)) {
+    if (client->transport->is_held_up(client, place->key)) {
         blocked_rest(client, LOCKED_REST_MS);
         return;
     }
@@ -294,11 +261,7 @@ void blocked_try(struct blocked_place *place)
     uint32_t count =
         command_wait_narrow(client->command, client->arguments, client->arguments_count,
                             blocked_key_name(place->key), arguments);
-    if (client->is_forwarded) {
-        forward_try_again(client->session, arguments, count);
-    } else {
-        send_to_log(client, arguments, count);
-    }
+    client->transport->try_again(client, arguments, count);
     mem_free(arguments);
     client->state = BLOCKED_TRYING_AGAIN;
     client->tried = place;

@@ -6,7 +6,8 @@
  *     complete   complete.c records the outcome, whichever transport has produced it.
  *
  * A transport only gets a command run. Whatever else a client or an operator can see belongs to
- * the other three steps, so that it works alike with one shard and with many.
+ * the other three steps, so that it works alike with one shard and with many. transport.h has the
+ * functions in which the transports differ for blocking commands and transactions.
  */
 #ifndef QUORUM_CLIENT_REQUEST_REQUEST_H
 #define QUORUM_CLIENT_REQUEST_REQUEST_H

@@ -1,0 +1,181 @@
+/* forward_transport.c -- waits and transactions through calls: see request/transport.h. */
+#include "client/request/transport.h"
+
+#include "base/hash_slot.h"
+#include "client/auth/identity.h"
+#include "client/blocking/followers.h"
+#include "client/executor_internal.h"
+#include "client/forward/forward_events.h"
+#include "client/transaction.h"
+#include "replica/shard/shards.h"
+#include "wire/reply_reader.h"
+
+/* ---- Waiting ---- */
+
+static void watch(struct blocked_client *client)
+{
+    struct executor *executor = client->session->executor;
+    executor->blocked->forwarded_count++;
+    forward_events_want(executor, BLOCKED_CLASSES);
+    for (uint32_t i = 0; i < client->places_count; i++) {
+        blocked_catch_up(&client->places[i]);
+    }
+    blocked_announce(executor);
+}
+
+static void unwatch(struct blocked_client *client)
+{
+    client->session->executor->blocked->forwarded_count--;
+}
+
+static bool follows_moved_keys(const struct blocked_client *client)
+{
+    return !shards_is_excluded(client->session->executor->replica);
+}
+
+static void end_wait(struct blocked_client *client, struct slice reply)
+{
+    struct session *session = client->session;
+    blocked_leave(session);
+    forward_end_wait(session, reply);
+}
+
+bool forward_take_over_wait(struct blocked_client *client)
+{
+    struct session *session = client->session;
+    struct request read;
+    bool is_read = session_peek(session, &read);
+    /* A forwarded command counts as a write, and none can be put before the later requests. */
+    if (client->transport == &forward_transport || !forward_is_on(session) ||
+        (is_read && session->requests_count > 1)) {
+        return false;
+    }
+    if (is_read) {
+        followers_note_read_ended(session);
+        session_pop(session, &read);
+        session_push_write(session);
+    }
+    forward_adopt(session, client->command, client->is_silent,
+                  &(struct given_command){.database = client->database,
+                                          .arguments_count = client->arguments_count,
+                                          .arguments = client->arguments,
+                                          .user = login_given(session)});
+    session->executor->blocked->doubt_ms = executor_now_ms(session->executor);
+    client->ending = BLOCKED_STAYS;
+    client->transport = &forward_transport;
+    watch(client);
+    blocked_rest(client, 0);
+    return true;
+}
+
+/* ---- Trying again ---- */
+
+/* The forward queue itself waits for locks and follows moves. */
+static bool is_held_up(const struct blocked_client *client, const struct blocked_key *key)
+{
+    (void)client;
+    (void)key;
+    return false;
+}
+
+static void try_again(const struct blocked_client *client, const struct slice *arguments,
+                      uint32_t count)
+{
+    forward_try_again(client->session, arguments, count);
+}
+
+/* The answer to a call has only the reply. */
+static enum command_miss find_miss(const struct completion *done)
+{
+    if (reply_is_error(request_reply(done), "WRONGTYPE ") ||
+        reply_is_error(request_reply(done), "NOGROUP ")) {
+        return COMMAND_MISS_WRONG_TYPE;
+    }
+    return done->state == REQUEST_RAN && reply_is_null(request_reply(done)) ? COMMAND_MISS_EMPTY
+                                                                            : COMMAND_MISS_NONE;
+}
+
+/* The error of BLMOVE may be about the destination. The client gets it if the source may be a list,
+ * unless a later event brings another try. */
+static bool blames_source(const struct blocked_client *client)
+{
+    enum command_id id = client->command->id;
+    const struct blocked_key *source = client->tried->key;
+    return (id != COMMAND_BLMOVE && id != COMMAND_BRPOPLPUSH) || source->supplies[0].count == 0 ||
+           source->events != client->tried_events;
+}
+
+static enum blocked_ending find_loss(const struct blocked_client *client, struct slice error)
+{
+    return reply_is_error(error, "WRONGTYPE ") ? BLOCKED_WRONG_TYPE
+           : client->tried->key->is_gone       ? BLOCKED_KEY_GONE
+                                               : BLOCKED_GROUP_GONE;
+}
+
+/* ---- Putting back ---- */
+
+/* The call has no deadline. It names no command flags, so a full shard takes it too. */
+static struct open_call *put_back(struct replica *replica, uint32_t database,
+                                  const struct slice *arguments, uint32_t count)
+{
+    const uint32_t shard = calls_find_owner(replica, hash_slot(arguments[1]));
+    uint8_t claim[CLAIM_BYTES];
+    struct buf command = {0};
+    bytes_set_u32(claim, claim_of_key(arguments[1]));
+    batch_put_command_with(&command, database, arguments, count,
+                           &(struct command_tail){.user = SLICE_LITERAL("")});
+    /* Any shard can name the owner. */
+    struct open_call *call =
+        calls_open(replica, shard < LIMIT_SHARDS ? shard : SHARD_FIRST, false, NULL);
+    calls_send(replica, call,
+               &(struct call){.kind = CALL_RUN,
+                              .claims = slice_of(claim, sizeof(claim)),
+                              .commands = buf_slice(&command)},
+               CALLS_NO_DEADLINE);
+    buf_deinit(&command);
+    return call;
+}
+
+/* ---- Transactions ---- */
+
+/* The shards check their own memory and disks at EXEC. */
+static bool refuses_queueing(struct replica *replica, const struct command *command, uint32_t flags,
+                             char refusal[DISK_REFUSAL_BYTES])
+{
+    (void)replica;
+    (void)command;
+    (void)flags;
+    refusal[0] = '\0';
+    return false;
+}
+
+static bool covers_queries(const struct session *session)
+{
+    (void)session;
+    return true;
+}
+
+static struct buf *watches(struct transaction *transaction)
+{
+    return &transaction->shard_watches;
+}
+
+const struct data_transport forward_transport = {
+    .uses_events = true,
+    .waits_since_ms = forward_taken_ms,
+    .watch = watch,
+    .unwatch = unwatch,
+    .follows_moved_keys = follows_moved_keys,
+    .end_wait = end_wait,
+    .is_held_up = is_held_up,
+    .try_again = try_again,
+    .find_miss = find_miss,
+    .blames_source = blames_source,
+    .find_loss = find_loss,
+    .holds_writes_after_pop = true,
+    .take_late_call = forward_take_late_call,
+    .put_back = put_back,
+    .refuses_queueing = refuses_queueing,
+    .covers_queries = covers_queries,
+    .watches = watches,
+};
