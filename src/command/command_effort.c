@@ -207,6 +207,11 @@ uint64_t command_find_weight(const struct command_context *context)
 {
     const struct command *command = context->command;
     uint64_t bytes = 0;
+    /* The reply is OK whatever the keys hold, and a look-up would miss the cache. */
+    if (command->id == COMMAND_MSET ||
+        (command->id == COMMAND_SET && context->arguments_count == 3)) {
+        return 0;
+    }
     if (command->extent == EXTENT_TEXTS ||
         (command->id == COMMAND_SET && context->arguments_count > 3)) { /* it may have GET */
         bytes = measure_all(context, false);
