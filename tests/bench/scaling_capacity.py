@@ -3,6 +3,10 @@
 Plain clients are spread over all nodes. The nodes share this machine's cores, so the rate cannot grow
 here. On separate machines the busiest node limits the cluster. The gain is therefore the CPU time that
 the busiest node of one shard spends for each request to the cluster, divided by that with more shards.
+
+The nodes take no snapshots. A snapshot doubles the CPU time of the run in which it falls, and one shard
+would take one in most runs, which inflates the gain. Most of that time is spent by a thread of its own,
+so it does not limit a node with a second core.
 """
 import contextlib
 import functools
@@ -20,6 +24,7 @@ CONNECTIONS_PER_NODE = 128
 KEYS = 1_000_000
 TARGET_SHARDS = 8
 ATTEMPTS = 3
+NO_SNAPSHOTS = ("--snapshot-log-bytes=1024gb", "--snapshot-entries=4000000000")
 # Shard 0 orders the transactions across shards, and its followers apply that log too.
 ROLES = ("Leader of shard 0", "Followers of shard 0", "Other leaders", "Other followers")
 
@@ -36,7 +41,7 @@ class Load(NamedTuple):
 # SET is before GET, so that GET finds keys.
 LOADS = (Load("SET, pipelines of 32", "set", 32, 983_040, 1.5, 4),
          Load("GET, pipelines of 32", "get", 32, 1_966_080, 1.3, 4),
-         Load("MSET of 10", "mset", 1, 49_152, 1.4, 2.5))
+         Load("MSET of 10", "mset", 1, 49_152, 1.5, 2.5))
 
 Run = dict[str, list[float]]  # for each role, each node's microseconds of CPU time for a request to the cluster
 Runs = dict[Load, dict[int, list[Run]]]  # for each load and number of shards, in ascending order
@@ -78,7 +83,8 @@ def measure_all(build: str, directory: str, counts: Sequence[int], rounds: int,
     runs: Runs = {}
     failures = []
     with contextlib.ExitStack() as stack:
-        clusters = {count: stack.enter_context(running(build, directory, count)) for count in (1, *counts)}
+        clusters = {count: stack.enter_context(running(build, directory, count, options=NO_SNAPSHOTS))
+                    for count in (1, *counts)}
         for load in LOADS:
             try:
                 runs[load] = shuffled(rounds, {count: functools.partial(measure, cluster, load, scale)

@@ -377,11 +377,12 @@ class Quorum(Shard):
 
 
 @contextlib.contextmanager
-def running(build: str, directory: str, shards: int = 3, is_delayed: bool = False) -> Iterator[Cluster]:
-    """Runs shards of three nodes for plain clients. Delayed links have a round trip of ROUND_TRIP_MS."""
+def running(build: str, directory: str, shards: int = 3, is_delayed: bool = False, *, nodes: int = 3,
+            options: Sequence[str] = ()) -> Iterator[Cluster]:
+    """Runs shards for plain clients. Delayed links have a round trip of ROUND_TRIP_MS."""
     with contextlib.ExitStack() as stack:
         place = stack.enter_context(tempfile.TemporaryDirectory(dir=directory))
-        cluster = Cluster(build, shards, 3, CALM, directory=place)
+        cluster = Cluster(build, shards, nodes, (*CALM, *options), directory=place)
         if is_delayed:
             delay = Delay(f"{build}/delay-proxy", ROUND_TRIP_MS)
             proxy, ports = delay.start(place, [node.raft for node in cluster.nodes])
