@@ -342,6 +342,11 @@ bench-forwarding: $(BUILD)/quorum $(BUILD)/bench
 bench-spanning: $(BUILD)/quorum $(BUILD)/delay-proxy
 	@deps/install.sh build test
 	@cd build && ../tests/bench/spanning.py $(abspath $(BUILD))
+.PHONY: bench-untagged
+# Compare scripts without a hash tag on three shards with one shard
+bench-untagged: $(BUILD)/quorum
+	@deps/install.sh build test
+	@cd build && ../tests/bench/untagged.py $(abspath $(BUILD))
 .PHONY: bench-scaling
 # Measure round trips and capacity with more shards (4 minutes)
 bench-scaling: $(addprefix $(BUILD)/,quorum delay-proxy)

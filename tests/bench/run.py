@@ -34,6 +34,7 @@ import shards
 import spanning
 import storage
 import throughput
+import untagged
 import writes
 from profiles import Profiles
 from report import Results, Row, write_csv, write_svg, write_text
@@ -64,7 +65,7 @@ class Plan:
             self.phases += ["overload", "types", "growth", "nodes", "values", "dataset", "storage",
                             "amplification", "start", "containers", "snapshots", "network",
                             "pipelines", "writes", "memory", "shards", "forwarding", "spanning",
-                            "scaling", "archive", "modules", "search"]
+                            "untagged", "scaling", "archive", "modules", "search"]
 
 
 class Bench:
@@ -462,6 +463,9 @@ class Bench:
 
     def phase_spanning(self) -> None:
         self.texts.append(spanning.run(self.build, self.directory))
+
+    def phase_untagged(self) -> None:
+        self.texts.extend(untagged.run(self.build, self.directory))
 
     def phase_scaling(self) -> None:
         self.texts.extend(scaling.run(self.build, self.directory))
