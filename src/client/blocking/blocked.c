@@ -343,9 +343,8 @@ static bool take_later_try(struct blocked_client *client, const struct completio
     const struct data_transport *transport = client->transport;
     const enum command_miss miss = transport->find_miss(done);
     if (miss == COMMAND_MISS_WRONG_TYPE && client->wait.group != 0) {
-        const enum blocked_ending loss = transport->find_loss(client, request_reply(done));
         client->lost_key = blocked_key_name(client->tried->key);
-        client->ending = loss == BLOCKED_STAYS ? client->ending : loss;
+        transport->note_loss(client, request_reply(done));
     } else if (miss == COMMAND_MISS_EMPTY ||
                (miss == COMMAND_MISS_WRONG_TYPE && transport->blames_source(client))) {
         blocked_note_supply(client, false);

@@ -3,6 +3,7 @@
 
 #include "base/hash_slot.h"
 #include "client/auth/identity.h"
+#include "client/blocking/blocked_client.h"
 #include "client/blocking/followers.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
@@ -105,11 +106,11 @@ static bool blames_source(const struct blocked_client *client)
            source->events != client->tried_events;
 }
 
-static enum blocked_ending find_loss(const struct blocked_client *client, struct slice error)
+static void note_loss(struct blocked_client *client, struct slice error)
 {
-    return reply_is_error(error, "WRONGTYPE ") ? BLOCKED_WRONG_TYPE
-           : client->tried->key->is_gone       ? BLOCKED_KEY_GONE
-                                               : BLOCKED_GROUP_GONE;
+    client->ending = reply_is_error(error, "WRONGTYPE ") ? BLOCKED_WRONG_TYPE
+                     : client->tried->key->is_gone       ? BLOCKED_KEY_GONE
+                                                         : BLOCKED_GROUP_GONE;
 }
 
 /* ---- Putting back ---- */
@@ -171,7 +172,7 @@ const struct data_transport forward_transport = {
     .try_again = try_again,
     .find_miss = find_miss,
     .blames_source = blames_source,
-    .find_loss = find_loss,
+    .note_loss = note_loss,
     .holds_writes_after_pop = true,
     .take_late_call = forward_take_late_call,
     .put_back = put_back,

@@ -2,6 +2,7 @@
 #include "client/request/transport.h"
 
 #include "client/auth/identity.h"
+#include "client/blocking/blocked_client.h"
 #include "client/blocking/followers.h"
 #include "client/executor_internal.h"
 #include "client/transaction.h"
@@ -104,10 +105,11 @@ static bool blames_source(const struct blocked_client *client)
     return true;
 }
 
-static enum blocked_ending find_loss(const struct blocked_client *client, struct slice error)
+static void note_loss(struct blocked_client *client, struct slice error)
 {
     (void)error;
-    return blocked_streams_find_loss(client, client->tried->key);
+    const enum blocked_ending loss = blocked_streams_find_loss(client, client->tried->key);
+    client->ending = loss == BLOCKED_STAYS ? client->ending : loss;
 }
 
 /* ---- Putting back ---- */
@@ -152,7 +154,7 @@ const struct data_transport direct_transport = {
     .try_again = try_again,
     .find_miss = find_miss,
     .blames_source = blames_source,
-    .find_loss = find_loss,
+    .note_loss = note_loss,
     .put_back = put_back,
     .refuses_queueing = refuses_queueing,
     .covers_queries = covers_queries,

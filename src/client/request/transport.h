@@ -7,10 +7,11 @@
 #ifndef QUORUM_CLIENT_REQUEST_TRANSPORT_H
 #define QUORUM_CLIENT_REQUEST_TRANSPORT_H
 
-#include "client/blocking/blocked_client.h"
 #include "client/request/request.h"
 #include "replica/resources/disk_full.h"
 
+struct blocked_client;
+struct blocked_key;
 struct open_call;
 struct transaction;
 
@@ -41,8 +42,8 @@ struct data_transport {
     enum command_miss (*find_miss)(const struct completion *done);
     /* Whether a try's COMMAND_MISS_WRONG_TYPE is about the key that it waits for. */
     bool (*blames_source)(const struct blocked_client *client);
-    /* What a consumer has lost whose try has got this error. BLOCKED_STAYS: nothing. */
-    enum blocked_ending (*find_loss)(const struct blocked_client *client, struct slice error);
+    /* A consumer's try has got this error for its stream or group. Sets the client's ending. */
+    void (*note_loss)(struct blocked_client *client, struct slice error);
 
     /* ---- Putting back: blocking/blocked_return.c ---- */
 
