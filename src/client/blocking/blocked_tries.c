@@ -9,10 +9,10 @@
 #include "base/hash_slot.h"
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "client/auth/identity.h"
 #include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
+#include "client/request/transport.h"
 #include "kv/container.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
@@ -51,14 +51,15 @@ void blocked_rest(struct blocked_client *client, uint64_t ms)
 bool blocked_is_here(const struct executor *executor, const struct blocked_key *key)
 {
     return shards_catalog(executor->replica) == NULL ||
-           slot_set_has(&shards_state(executor->replica)->owned, hash_slot(key->name));
+           slot_set_has(&shards_state(executor->replica)->owned, hash_slot(blocked_key_name(key)));
 }
 
 static void redirect_all(struct blocked_key *key)
 {
     for (struct list *link = key->places.next, *next; link != &key->places; link = next) {
         next = link->next;
-        blocked_redirect(LIST_MEMBER(link, struct blocked_place, link)->client, key->name);
+        blocked_redirect(LIST_MEMBER(link, struct blocked_place, link)->client,
+                         blocked_key_name(key));
     }
 }
 
@@ -66,7 +67,7 @@ static void redirect_all(struct blocked_key *key)
 static void serve_once(struct executor *executor, struct blocked_key *key)
 {
     struct blocked *blocked = executor->blocked;
-    key->missed_serving = calls_is_locked(executor->replica, key->name);
+    key->missed_serving = calls_is_locked(executor->replica, blocked_key_name(key));
     if (key->missed_serving) {
         for (struct list *link = key->places.next; link != &key->places; link = link->next) {
             struct blocked_client *client = LIST_MEMBER(link, struct blocked_place, link)->client;
@@ -77,7 +78,7 @@ static void serve_once(struct executor *executor, struct blocked_key *key)
     } else if (key->served_in != blocked->hearings) {
         key->served_in = blocked->hearings;
         blocked_look_at(blocked, key); /* which also keeps the key */
-        if (keyspace_serves(replica_keyspace(executor->replica), key->name)) {
+        if (keyspace_serves(replica_keyspace(executor->replica), blocked_key_name(key))) {
             blocked_streams_serve(executor, key);
         } else { /* a snapshot has brought the move, and the key only seems to be gone */
             redirect_all(key);
@@ -87,12 +88,11 @@ static void serve_once(struct executor *executor, struct blocked_key *key)
 
 static void look_at_database(struct executor *executor, uint32_t database)
 {
-    struct blocked *blocked = executor->blocked;
-    for (uint32_t i = 0; i < blocked->keys.buckets_count; i++) {
-        for (struct blocked_key *key = blocked->keys.buckets[i]; key != NULL; key = key->next) {
-            if (key->database == database) {
-                serve_once(executor, key);
-            }
+    const struct list *all = &executor->blocked->keys.all;
+    for (struct list *link = all->next; link != all; link = link->next) {
+        struct blocked_key *key = LIST_MEMBER(link, struct blocked_key, link);
+        if (key->database == database) {
+            serve_once(executor, key);
         }
     }
 }
@@ -134,7 +134,7 @@ static uint64_t *event_cell(struct blocked *blocked, uint32_t database, struct s
     if (blocked->event_ms == NULL) {
         blocked->event_ms = mem_alloc_zeroed(FORWARD_RECENT_CELLS, sizeof(uint64_t));
     }
-    uint64_t hash = hash_bytes(blocked->keys.hash_seed + database, name);
+    uint64_t hash = hash_bytes(blocked->keys.names.seed + database, name);
     return &blocked->event_ms[hash & (FORWARD_RECENT_CELLS - 1)];
 }
 
@@ -189,12 +189,12 @@ void blocked_doubt(struct executor *executor, uint32_t database)
 {
     struct blocked *blocked = executor->blocked;
     blocked->doubt_ms = executor_now_ms(executor);
-    for (uint32_t i = 0; i < blocked->keys.buckets_count; i++) {
-        for (struct blocked_key *key = blocked->keys.buckets[i]; key != NULL; key = key->next) {
-            if (key->database == database || database == LIMIT_DATABASES) {
-                key->is_gone |= database != LIMIT_DATABASES;
-                doubt_key(blocked, key);
-            }
+    for (struct list *link = blocked->keys.all.next; link != &blocked->keys.all;
+         link = link->next) {
+        struct blocked_key *key = LIST_MEMBER(link, struct blocked_key, link);
+        if (key->database == database || database == LIMIT_DATABASES) {
+            key->is_gone |= database != LIMIT_DATABASES;
+            doubt_key(blocked, key);
         }
     }
 }
@@ -204,8 +204,8 @@ void blocked_catch_up(struct blocked_place *place)
     const struct blocked_client *client = place->client;
     struct blocked *blocked = blocked_of(client->session);
     struct blocked_key *key = place->key;
-    bool has_event = max_u64(*event_cell(blocked, key->database, key->name), blocked->doubt_ms) >=
-                     client->since_ms;
+    bool has_event = max_u64(*event_cell(blocked, key->database, blocked_key_name(key)),
+                             blocked->doubt_ms) >= client->since_ms;
     key->events = max_u64(key->events, 1);
     if (client->wait.type == VALUE_TYPE_STREAM) {
         place->seen_events = key->events - has_event;
@@ -229,8 +229,8 @@ void blocked_note_supply(const struct blocked_client *client, bool has_taken)
     }
     client->tried->seen_events = client->tried_events;
     /* The other consumers of the group would find nothing either. */
-    for (struct list *link = key->places.next;
-         client->is_forwarded && !has_taken && client->wait.group != 0 && link != &key->places;
+    for (struct list *link = key->places.next; client->transport->uses_events && !has_taken &&
+                                               client->wait.group != 0 && link != &key->places;
          link = link->next) {
         struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
         const struct blocked_client *other = place->client;
@@ -250,54 +250,18 @@ enum {
     LOOKS_A_TURN = 10,
 };
 
-/* Whether the key is locked, or moves so that the client will be forwarded. */
-static bool is_held_up_at(const struct blocked_client *client, struct slice key)
-{
-    struct replica *replica = client->session->executor->replica;
-    return calls_is_locked(replica, key) ||
-           (!keyspace_serves(replica_keyspace(replica), key) && forward_is_on(client->session));
-}
-
-bool blocked_is_held_up(const struct blocked_client *client, const struct blocked_key *key)
-{
-    bool moves = client->command->id == COMMAND_BLMOVE || client->command->id == COMMAND_BRPOPLPUSH;
-    return !client->is_forwarded && (is_held_up_at(client, key->name) ||
-                                     (moves && is_held_up_at(client, client->arguments[2])));
-}
-
-static void send_to_log(const struct blocked_client *client, const struct slice *arguments,
-                        uint32_t count)
-{
-    struct session *session = client->session;
-    struct executor *executor = session->executor;
-    struct waiter waiter = {.client = session,
-                            .sender = session->id,
-                            .command_id = (uint16_t)client->command->id,
-                            .is_silent = client->is_silent};
-    session_reference(session);
-    uint32_t database = client->database | executor_conditions(executor, client->command);
-    const struct given_command given = {.database = database,
-                                        .arguments_count = count,
-                                        .arguments = arguments,
-                                        .user = login_given(session)};
-    session->write_batch = replica_write(executor->replica, &waiter, &given);
-}
-
 void blocked_try(struct blocked_place *place)
 {
     struct blocked_client *client = place->client;
-    if (blocked_is_held_up(client, place->key)) {
+    if (client->transport->is_held_up(client, place->key)) {
         blocked_rest(client, LOCKED_REST_MS);
         return;
     }
     struct slice *arguments = mem_alloc(client->arguments_count * sizeof(*arguments));
-    uint32_t count = command_wait_narrow(client->command, client->arguments,
-                                         client->arguments_count, place->key->name, arguments);
-    if (client->is_forwarded) {
-        forward_try_again(client->session, arguments, count);
-    } else {
-        send_to_log(client, arguments, count);
-    }
+    uint32_t count =
+        command_wait_narrow(client->command, client->arguments, client->arguments_count,
+                            blocked_key_name(place->key), arguments);
+    client->transport->try_again(client, arguments, count);
     mem_free(arguments);
     client->state = BLOCKED_TRYING_AGAIN;
     client->tried = place;
@@ -343,7 +307,7 @@ static void try_key(struct executor *executor, struct blocked_key *key)
         enum value_type type;
         uint64_t count =
             count_elements(keyspace_lookup_read(replica_keyspace(executor->replica), key->database,
-                                                key->name, KEYSPACE_UNTOUCHED),
+                                                blocked_key_name(key), KEYSPACE_UNTOUCHED),
                            &type);
         memset(key->supplies, 0, sizeof(key->supplies));
         supply_of(key, type)->count = count;
