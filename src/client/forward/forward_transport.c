@@ -31,7 +31,8 @@ static void unwatch(struct blocked_client *client)
 
 static bool follows_moved_keys(const struct blocked_client *client)
 {
-    return !shards_is_excluded(client->session->executor->replica);
+    return forward_is_wanted(client->session) &&
+           !shards_is_excluded(client->session->executor->replica);
 }
 
 static void end_wait(struct blocked_client *client, struct slice reply)

@@ -45,8 +45,8 @@ static void note_command(struct search *search, const struct command *command,
     }
     search->has_any |= (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&
                        calls_is_locked(search->replica, slice_of(NULL, 0));
-    search->must_wait |=
-        !has_keys || command->id == COMMAND_WATCH || (command->flags & COMMAND_FLAG_BLOCKING) != 0;
+    search->must_wait |= !has_keys;
+    search->needs_confinement |= (command->flags & COMMAND_FLAG_BLOCKING) != 0;
 }
 
 static void note_transaction(struct search *search, const struct transaction *transaction)

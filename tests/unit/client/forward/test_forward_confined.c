@@ -22,6 +22,7 @@ UNIT_TEST(forward_confined, no_kind_of_command_is_refused_for_a_short_lock)
                                         "MULTI;EVAL return(redis.call('INCR',KEYS[1])) 1 c;EXEC",
                                         "WATCH {c}other;PING;MULTI;INCR c;EXEC",
                                         "WATCH c;UNWATCH",
+                                        "BLPOP {c}list 0",
                                         "CLIENT SESSION me;INCR c;MULTI;INCR c;EXEC"};
     for (size_t load = 0; load < sizeof(loads) / sizeof(loads[0]); load++) {
         struct lab_client *local = open_contended(3);
@@ -63,5 +64,17 @@ UNIT_TEST(forward_confined, a_transaction_that_queues_keeps_its_watches)
     forward_lab_expect(local, "WATCH c;PING", "+OK +PONG");
     forward_lab_expect(shard_lab_client(2), "MSET a 5 c 5", "+OK");
     forward_lab_expect(local, "MULTI;INCR c;EXEC;GET c", "+OK +QUEUED *-1 $1 5");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_confined, a_pop_that_has_queued_is_woken_and_redirected_like_any_other)
+{
+    struct lab_client *local = open_contended(1);
+    (void)forward_lab_say(local, "BLPOP {c}list 0;BLPOP {c}list 0.1;BLPOP {c}list 0");
+    EXPECT_TEXT(lab_client_hear(local, 100), "");
+    forward_lab_expect(shard_lab_client(2), "RPUSH {c}list x", ":1");
+    EXPECT_TEXT(lab_client_hear(local, 300), "*2\r\n$7\r\n{c}list\r\n$1\r\nx\r\n*-1\r\n");
+    CU_ASSERT_EQUAL(shard_lab_move("7365", 2), MOVE_DONE);
+    EXPECT_TEXT(lab_client_hear(local, 100), "-WRONGSHARD slot 7365...");
     forward_lab_close();
 }
