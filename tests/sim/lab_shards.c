@@ -42,11 +42,17 @@ static uint32_t link_of(const struct lab *from)
     return from->options.site % LAB_NODES_MAX;
 }
 
-void lab_shards_cut(const struct lab *from, struct lab *to, bool is_cut)
+void lab_shards_cut_link(const struct lab *from, struct lab *to, bool is_cut)
 {
     for (uint32_t i = 0; i < to->nodes_count; i++) {
         lab_network_cut(&to->inbound, link_of(from), i, is_cut);
     }
+}
+
+void lab_shards_cut(const struct lab *from, struct lab *to, bool is_cut)
+{
+    to->options.shards->loses_detours = true;
+    lab_shards_cut_link(from, to, is_cut);
 }
 
 uint32_t lab_shards_failures(const struct lab_shards *shards)
@@ -90,6 +96,11 @@ void lab_shards_send(struct lab_node *from, const char *address, struct slice me
     struct lab_node *to = shards == NULL ? NULL : lab_shards_find(shards, address);
     if (to == NULL || (shards->filter != NULL && !shards->filter(from, to, message)) ||
         to->replica == NULL || lab_is_isolated(from)) {
+        return;
+    }
+    struct shard_message decoded;
+    if ((shards->loses_detours || shards->has_old_links) &&
+        shard_message_decode(message, &decoded) && decoded.type == SHARD_MESSAGE_DETOUR) {
         return;
     }
     const uint32_t level =

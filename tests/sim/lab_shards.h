@@ -19,6 +19,7 @@ struct lab_shards {
     uint32_t count;
     struct lab *guest;  /* one more, at LAB_GUEST_SITE, which count leaves out; or NULL */
     bool has_old_links; /* messages arrive as those of version 0.3.0 do */
+    bool loses_detours;
     /* If set, it sees each message that is sent. The message is lost if it returns false. */
     bool (*filter)(struct lab_node *from, struct lab_node *to, struct slice message);
 };
@@ -30,7 +31,9 @@ void lab_shards_open(struct lab_shards *shards, struct lab *lab, const struct la
 /* The node with the IP address at the start of this text, or NULL. */
 struct lab_node *lab_shards_find(const struct lab_shards *shards, const char *address);
 
-/* Cuts or joins one direction between two sites. */
+/* Cuts or joins one direction between two sites. Nodes may find a detour around it. */
+void lab_shards_cut_link(const struct lab *from, struct lab *to, bool is_cut);
+/* As lab_shards_cut_link, but no detour works from now on. */
 void lab_shards_cut(const struct lab *from, struct lab *to, bool is_cut);
 
 /* Of all labs. */

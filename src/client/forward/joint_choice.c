@@ -13,6 +13,9 @@ enum {
     /* A shard is slow if its LOCK takes this many times as long as the quickest one of a joint. */
     SLOW_FACTOR = 16,
     SLOW_MS_MAX = 2000,
+    /* A decision is overdue after this time, if its locks have taken much less. */
+    OVERDUE_MS = 1000,
+    OVERDUE_FACTOR = 8,
 };
 
 /* ---- The home ---- */
@@ -32,11 +35,34 @@ static bool may_be_home(struct executor *executor, uint32_t shard)
             remote_scripts_of_shard(executor, shard) == NULL);
 }
 
+/* A home whose disks hang still answers reads, and reports the stall only after request-timeout.
+ * Each decision that is sent to it until then keeps its keys locked. The result has a bit for each
+ * shard. */
+static uint64_t find_overdue_homes(const struct executor *executor)
+{
+    const struct list *joints = &executor->forwarder->joints;
+    const uint64_t now_ms = executor_now_ms(executor);
+    uint64_t homes = 0;
+    for (struct list *link = joints->next; link != joints; link = link->next) {
+        const struct joint *joint = LIST_MEMBER(link, struct joint, link);
+        if (now_ms - joint->begun_ms < OVERDUE_MS) {
+            break; /* the oldest come first */
+        }
+        if (joint->phase == PHASE_DECIDE &&
+            now_ms - joint->locked_ms >=
+                max_u64(OVERDUE_MS, OVERDUE_FACTOR * (joint->locked_ms - joint->begun_ms))) {
+            homes |= UINT64_C(1) << joint->home;
+        }
+    }
+    return homes;
+}
+
 /* SHARD_NONE: no shard is healthy. */
 static uint32_t choose_home(struct executor *executor)
 {
+    const uint64_t overdue = find_overdue_homes(executor);
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
-        if (may_be_home(executor, shard)) {
+        if ((overdue >> shard & 1) == 0 && may_be_home(executor, shard)) {
             return shard;
         }
     }

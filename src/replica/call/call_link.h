@@ -49,6 +49,7 @@ struct called_node {
     enum { FLOW_UNKNOWN, FLOW_CONTROLLED, FLOW_ABSENT } flow; /* absent in version 0.3.0 */
     bool is_paused;
     bool is_delayed;
+    bool is_stalled;
     uint64_t asked_ms;  /* of the link, when that went down */
     uint64_t delivered; /* the last message that it has acknowledged */
     uint64_t received;  /* the last message from it */
@@ -111,6 +112,9 @@ void call_send_end(struct open_call *open);
 
 /* Whether the last message with this call has left the network, as far as the origin can tell. */
 bool call_send_is_delivered(const struct open_call *open);
+/* Whether this is an unsent decision for a home that cannot commit. Such a home still answers
+ * reads, and may have granted its lock before the stall. */
+bool call_send_is_withheld(const struct replica *replica, const struct open_call *open);
 /* Whether a window that it may be waiting for has moved since the last review. */
 bool call_send_is_advancing(const struct open_call *open);
 

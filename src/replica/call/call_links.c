@@ -273,7 +273,8 @@ static void review(struct replica *replica, struct open_call *open)
     const bool is_hopeless = open->is_impatient && link->is_down &&
                              now_ms - max_u64(open->queued_ms, link->up_ms) >= PATIENCE_MS &&
                              (open->is_lock || open->is_read || open->sendings == 0);
-    if (is_hopeless || now_ms >= max_u64(open->deadline_ms, open->spared_ms)) {
+    if (is_hopeless || call_send_is_withheld(replica, open) ||
+        now_ms >= max_u64(open->deadline_ms, open->spared_ms)) {
         give_up(replica, open);
     } else {
         call_send_review(replica, open);

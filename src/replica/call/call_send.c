@@ -29,14 +29,22 @@ enum {
 
 /* ---- One call ---- */
 
+/* The home's own answers count, because this node may have missed its report of the stall. */
+bool call_send_is_withheld(const struct replica *replica, const struct open_call *open)
+{
+    return open->is_decision && open->sendings == 0 && open->to->node.is_stalled &&
+           replica->now_ms - open->to->heard_ms <= DOUBT_MS;
+}
+
 static bool is_doubted(const struct replica *replica, const struct open_call *open)
 {
     const struct open_call *probe = open->probe;
     const bool lacks_proof =
         probe != NULL && (!probe->is_answered || probe->answer.outcome == CALL_UNSENT ||
                           probe->answer.outcome == CALL_UNKNOWN);
-    return lacks_proof || (open->is_decision && !call_link_is_own(replica, open->to) &&
-                           replica->now_ms - open->to->heard_ms > DOUBT_MS);
+    return lacks_proof || call_send_is_withheld(replica, open) ||
+           (open->is_decision && !call_link_is_own(replica, open->to) &&
+            replica->now_ms - open->to->heard_ms > DOUBT_MS);
 }
 
 void call_send_queue(struct replica *replica, struct open_call *open, const struct call *call)
@@ -322,6 +330,7 @@ void call_send_choose_node(struct replica *replica, struct call_link *link)
             link->node.asked_ms = link->is_down ? link->node.asked_ms : link->asked_ms;
             link->is_down = true;
             link->tries++;
+            shard_detour_suspect(replica, link->shard);
             choose_next(replica, link);
         }
     }
@@ -364,6 +373,7 @@ void call_send_note_answers(struct replica *replica, struct call_link *link,
     node->delivered = flow->acknowledged;
     node->is_paused = flow->is_paused;
     node->is_delayed = flow->is_delayed;
+    node->is_stalled = flow->is_stalled;
     node->unacknowledged_bytes += message->body.size;
     if (!has_answers && !is_own) {
         measure_round_trip(replica, link, flow->echo_ms);

@@ -218,6 +218,8 @@ static void send_message(struct replica *replica, struct caller *caller)
     struct slice body = buf_slice(&caller->message);
     caller->flow.number += body.size > caller->header_bytes;
     caller->flow.is_paused = replica_is_paused(replica);
+    caller->flow.is_stalled =
+        keyspace_level(replica->keyspace) >= LEVEL_DETOURS && disk_stall_blocks_commits(replica);
     caller->flow.is_delayed = locks_are_advancing(replica) || are_locks_delayed(replica);
     if (caller->address[0] == '\0') {
         call_links_receive(replica, &(struct shard_message){.sent_ms = replica->now_ms,

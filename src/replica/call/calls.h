@@ -42,8 +42,8 @@ uint64_t calls_map_changes(struct replica *replica);
 /* False while none of a shard's nodes responds. Asking makes this node try to reach one. */
 bool calls_can_reach(struct replica *replica, uint32_t shard);
 
-/* Whether a hung disk keeps this node from writing to it: the disk of its leader, or for the own
- * shard that of this node. Reads may still work. */
+/* Whether a hung disk keeps this node from writing to it: the disk of its leader or of too many
+ * followers, or for the own shard that of this node. Reads may still work. */
 bool calls_is_shard_stalled(const struct replica *replica, uint32_t shard);
 
 /* Whether it is stalled, or has been unreachable for a second. Shorter silences are common under

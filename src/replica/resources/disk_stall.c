@@ -131,6 +131,11 @@ enum stall_effect disk_stall_effect(const struct replica *replica)
     return replica->stall->effect;
 }
 
+bool disk_stall_blocks_commits(const struct replica *replica)
+{
+    return replica->stall->commit.waited_ms >= find_limit_ms(replica);
+}
+
 const char *disk_stall_find_refusal(const struct replica *replica, enum stall_effect least)
 {
     if (replica->stall->effect < least) {

@@ -54,6 +54,10 @@ uint64_t disk_stall_deadline_ms(const struct replica *replica);
 
 enum stall_effect disk_stall_effect(const struct replica *replica);
 
+/* Whether the log has committed nothing for nearly request-timeout, although entries wait. A leader
+ * with a healthy disk is in that state while the disks of too many followers hang. */
+bool disk_stall_blocks_commits(const struct replica *replica);
+
 /* The error reply for a request that was not executed. NULL: the stall is below that effect. */
 const char *disk_stall_find_refusal(const struct replica *replica, enum stall_effect least);
 

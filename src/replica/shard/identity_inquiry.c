@@ -124,16 +124,6 @@ bool identity_take_greeting(struct replica *replica, const struct shard_message 
 
 /* ---- Answering ---- */
 
-static bool lists_address(const struct shard_roster *roster, const char *address)
-{
-    for (uint32_t i = 0; i < roster->count; i++) {
-        if (strcmp(roster->nodes[i].raft_address, address) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The shard that a node of another cluster could be mistaken for, or SHARD_NONE. */
 static uint32_t find_expected(const struct replica *replica, const struct shard_message *message)
 {
@@ -145,7 +135,7 @@ static uint32_t find_expected(const struct replica *replica, const struct shard_
     }
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         if ((i == SHARD_FIRST || slot_set_count(&catalog->shards[i].slots) > 0) &&
-            lists_address(shards_roster(replica, i), message->address)) {
+            shard_roster_has_address(shards_roster(replica, i), message->address)) {
             return i;
         }
     }
@@ -223,7 +213,7 @@ static bool is_expected(const struct replica *replica, struct bytes_reader *read
     uint32_t listed = 0;
     shard_roster_decode(reader, &roster);
     for (uint32_t i = 0; i < configuration->members_count; i++) {
-        listed += lists_address(&roster, configuration->members[i].raft_address);
+        listed += shard_roster_has_address(&roster, configuration->members[i].raft_address);
     }
     shard_roster_deinit(&roster);
     return 2 * listed > configuration->members_count;

@@ -12,6 +12,7 @@ enum {
 static void encode(struct replica *replica, const struct shard_message *message)
 {
     buf_clear_and_shrink(&replica->shards->message, KEEP_BYTES);
+    replica->shards->may_detour = message->type != SHARD_MESSAGE_PUBLISH;
     if (identity_may_send(replica, message)) {
         shard_message_encode(message, &replica->shards->message);
     }
@@ -34,13 +35,12 @@ void shard_send_begin(struct replica *replica, enum shard_message_type type, uin
     shard_send_begin_flow(replica, type, to, body, &(struct shard_flow){.number = 0});
 }
 
-void shard_send_begin_flow(struct replica *replica, enum shard_message_type type, uint32_t to,
-                           struct slice body, const struct shard_flow *flow)
+struct shard_message shard_send_header(struct replica *replica, enum shard_message_type type,
+                                       uint32_t to)
 {
     struct shards *shards = replica->shards;
     struct shard_message message = {.position = identity_position(replica),
                                     .sent_ms = replica->now_ms,
-                                    .flow = *flow,
                                     .mark = replica->highest_mark,
                                     .type = type,
                                     .cluster = shards->state.cluster,
@@ -48,11 +48,19 @@ void shard_send_begin_flow(struct replica *replica, enum shard_message_type type
                                     .first = shards_first_id(replica),
                                     .has_password = replica->access->cluster.rules.has_password,
                                     .from = shards->state.number,
-                                    .to = to,
-                                    .body = body};
+                                    .to = to};
     (void)snprintf(message.address, sizeof(message.address), "%s",
                    shards->identity.is_relocated ? replica->self_info.raft_address
                                                  : raft_address_of(replica, replica->self));
+    return message;
+}
+
+void shard_send_begin_flow(struct replica *replica, enum shard_message_type type, uint32_t to,
+                           struct slice body, const struct shard_flow *flow)
+{
+    struct shard_message message = shard_send_header(replica, type, to);
+    message.flow = *flow;
+    message.body = body;
     encode(replica, &message);
 }
 
@@ -74,9 +82,10 @@ bool shard_send_begin_relay(struct replica *replica, const struct shard_message 
 
 void shard_send_to(struct replica *replica, const char *address)
 {
-    if (address[0] != '\0' && buf_size(&replica->shards->message) > 0) {
-        replica->host.send_to_shard(replica->host.context, address,
-                                    buf_slice(&replica->shards->message));
+    const struct slice message = buf_slice(&replica->shards->message);
+    if (address[0] != '\0' && message.size > 0 &&
+        !(replica->shards->may_detour && shard_detour_send(replica, address, message))) {
+        replica->host.send_to_shard(replica->host.context, address, message);
     }
 }
 

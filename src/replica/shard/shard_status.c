@@ -52,7 +52,7 @@ static bool lacks_disk_space(const struct replica *replica)
 
 static enum shard_obstacle find_own_obstacle(const struct replica *replica)
 {
-    if (disk_stall_effect(replica) != STALL_NONE) {
+    if (disk_stall_effect(replica) != STALL_NONE || disk_stall_blocks_commits(replica)) {
         return OBSTACLE_DISK_HANGS;
     }
     if (lacks_disk_space(replica)) {
@@ -218,6 +218,8 @@ void shard_status_receive(struct replica *replica, const struct shard_message *m
         shard_roster_deinit(&status.roster);
     } else {
         keep(replica, message->from, &message->sender, &status);
+        replica->shards->reports.stalled |= (uint64_t)(status.obstacle == OBSTACLE_DISK_HANGS)
+                                            << message->from;
         access_review(replica);
     }
 }
@@ -361,18 +363,42 @@ static void ask_silent_shards(struct replica *replica)
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         if (i != shards->state.number && shards->catalog->shards[i].exists &&
             shards_silent_ms(replica, i) > SHARD_SILENT_MS_MAX) {
+            if (shards->contacts[i].asks > 0) {
+                shard_detour_suspect(replica, i);
+            }
             ask_for_status(replica, i);
         }
     }
 }
 
-void shards_urge_status(struct replica *replica, uint32_t shard)
+static void urge(struct replica *replica, uint32_t shard)
 {
     struct shard_contact *contact = &replica->shards->contacts[shard];
-    if (shard != replica->shards->state.number && shards_status(replica, shard) == NULL &&
-        replica->now_ms >= contact->urged_ms + SHARD_RESEND_MS) {
+    if (replica->now_ms >= contact->urged_ms + SHARD_RESEND_MS) {
         contact->urged_ms = replica->now_ms;
         ask_for_status(replica, shard);
+    }
+}
+
+void shards_urge_status(struct replica *replica, uint32_t shard)
+{
+    if (shard != replica->shards->state.number && shards_status(replica, shard) == NULL) {
+        urge(replica, shard);
+    }
+}
+
+/* Writes to a stalled shard are refused, and the report of its recovery may be lost. */
+static void ask_stalled_shards(struct replica *replica)
+{
+    struct shards *shards = replica->shards;
+    for (uint64_t left = shards->reports.stalled; left != 0; left &= left - 1) {
+        const uint32_t shard = (uint32_t)__builtin_ctzll(left);
+        if (shards_obstacle(replica, shard) != OBSTACLE_DISK_HANGS) {
+            shards->reports.stalled &= ~(UINT64_C(1) << shard);
+        } else {
+            urge(replica, shard);
+            shards_wake_at(replica, shards->contacts[shard].urged_ms + SHARD_RESEND_MS);
+        }
     }
 }
 
@@ -382,4 +408,5 @@ void shard_status_turn(struct replica *replica)
         report_if_due(replica);
     }
     ask_silent_shards(replica);
+    ask_stalled_shards(replica);
 }

@@ -27,6 +27,7 @@ void shards_destroy(struct replica *replica)
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         shard_roster_deinit(&shards->contacts[i].status.roster);
     }
+    shard_detours_deinit(&shards->detours);
     shard_event_source_deinit(&shards->events);
     buf_deinit(&shards->follower.received);
     buf_deinit(&shards->target.queue);
@@ -195,6 +196,10 @@ static void receive_from_cluster(struct replica *replica, const struct shard_mes
 {
     const struct shards *shards = replica->shards;
     replica_note_mark(replica, message->mark);
+    if (message->type == SHARD_MESSAGE_DETOUR && is_from_member(shards, message)) {
+        shard_detour_receive(replica, message);
+        return;
+    }
     shard_lag_note_arrival(replica, message, true);
     if (message->type == SHARD_MESSAGE_LAG) {
         return;
@@ -339,6 +344,7 @@ bool shards_turn(struct replica *replica)
     shards->due_ms = UINT64_MAX;
     bool is_member = shards->state.standing == SHARD_MEMBER;
     bool wants_to_join = replica->options.shard_of[0] != '\0';
+    shard_detour_turn(replica); /* calls go on during a long command */
     if (replica_is_paused(replica) || replica->is_state_missing) {
         return false;
     }

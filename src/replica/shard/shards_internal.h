@@ -6,6 +6,7 @@
 #include "replica/shard/identity_internal.h"
 #include "replica/shard/shard_archives.h"
 #include "replica/shard/shard_cut.h"
+#include "replica/shard/shard_detour.h"
 #include "replica/shard/shard_events_internal.h"
 #include "replica/shard/shard_lag.h"
 #include "replica/shard/shard_marks.h"
@@ -33,7 +34,7 @@ struct shard_contact {
     struct shard_status status;
     uint64_t replaced; /* the generation of the replacement that all this concerns */
     uint32_t asks;
-    uint64_t urged_ms; /* of the last shards_urge_status */
+    uint64_t urged_ms; /* when its status was last asked for ahead of time */
     struct node_lag lags[LIMIT_MEMBERS];
     /* On the leader of shard 0. */
     bool is_unchecked; /* the status may have another roster than the catalog */
@@ -53,6 +54,7 @@ struct shard_reports {
     /* Any node asks for the reports that it lacks. */
     uint64_t ask_at_ms;
     uint64_t asked_version; /* of the catalog */
+    uint64_t stalled;       /* a bit for each shard that has reported OBSTACLE_DISK_HANGS */
 };
 
 struct shard_join {
@@ -126,6 +128,7 @@ struct shards {
     uint64_t due_ms;
     struct shard_contact contacts[LIMIT_SHARDS];
     struct shard_reports reports;
+    struct shard_detours detours;
     struct shard_join join;
     struct shard_identity identity;
     struct move_source source;
@@ -143,6 +146,7 @@ struct shards {
     struct buf received;  /* from them */
     struct buf message;   /* the one being sent; empty if this node may not send it */
     struct buf body;      /* and its body */
+    bool may_detour;      /* that message may go through a relay */
 };
 
 /* ---- shards.c ---- */
@@ -194,6 +198,10 @@ static inline bool shards_is_unopened(const struct shards *shards)
 }
 
 /* ---- shard_send.c ---- */
+
+/* A message of this node, without a body. */
+struct shard_message shard_send_header(struct replica *replica, enum shard_message_type type,
+                                       uint32_t to);
 
 /* Prepares a message of this node. Each function below then sends it. */
 void shard_send_begin(struct replica *replica, enum shard_message_type type, uint32_t to,

@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 
-enum { FLOW_IS_PAUSED = 1, FLOW_IS_DELAYED = 2 };
+enum { FLOW_IS_PAUSED = 1, FLOW_IS_DELAYED = 2, FLOW_IS_STALLED = 4 };
 
 enum { FORMAT = 1, FORMAT_EXTENDED = 2, HOPS_END = 256 };
 
@@ -21,7 +21,8 @@ static void put_extension(const struct shard_message *message, struct buf *out)
     bytes_put_varint(out, message->flow.lost);
     bytes_put_varint(out, message->flow.echo_ms);
     bytes_put_varint(out, (message->flow.is_paused ? FLOW_IS_PAUSED : 0) |
-                              (message->flow.is_delayed ? FLOW_IS_DELAYED : 0));
+                              (message->flow.is_delayed ? FLOW_IS_DELAYED : 0) |
+                              (message->flow.is_stalled ? FLOW_IS_STALLED : 0));
     bytes_put_varint(out, message->mark);
     ASSERT(buf_size(out) - start < ONE_BYTE_VARINT_END);
     out->bytes[out->head + start - 1] = (uint8_t)(buf_size(out) - start);
@@ -93,6 +94,7 @@ bool shard_message_decode(struct slice bytes, struct shard_message *out)
         uint64_t flags = bytes_get_varint(&extended);
         out->flow.is_paused = (flags & FLOW_IS_PAUSED) != 0;
         out->flow.is_delayed = (flags & FLOW_IS_DELAYED) != 0;
+        out->flow.is_stalled = (flags & FLOW_IS_STALLED) != 0;
     }
     out->mark = bytes_left(&extended) > 0 ? bytes_get_varint(&extended) : 0;
     return is_known && !reader.bad && !extended.bad;

@@ -44,6 +44,8 @@ enum shard_message_type {
     SHARD_MESSAGE_ADMIT, /* for the sender's own leader: a u64, the generation to exceed */
     SHARD_MESSAGE_LAG,   /* replica/shard/shard_lag.h; for any node: a varint, in milliseconds */
     SHARD_MESSAGE_MARK,  /* for the leader; no body */
+    /* replica/shard/shard_detour.h; for any node, from LEVEL_DETOURS on */
+    SHARD_MESSAGE_DETOUR,
     SHARD_MESSAGE_TYPES,
 };
 
@@ -72,6 +74,7 @@ struct shard_flow {
     uint64_t lost;    /* calls in messages up to this number may have been lost */
     uint64_t echo_ms; /* sent_ms of the last message from the origin */
     bool is_paused;   /* the sender is in the middle of a long command */
+    bool is_stalled;  /* from LEVEL_DETOURS on: the sender has long seen no entry committed */
 };
 
 struct shard_message {

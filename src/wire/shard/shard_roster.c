@@ -77,3 +77,13 @@ bool shard_roster_equals(const struct shard_roster *roster, const struct shard_r
     buf_deinit(&other_bytes);
     return is_equal;
 }
+
+bool shard_roster_has_address(const struct shard_roster *roster, const char *address)
+{
+    for (uint32_t i = 0; i < roster->count; i++) {
+        if (strcmp(roster->nodes[i].raft_address, address) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

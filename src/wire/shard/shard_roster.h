@@ -37,6 +37,7 @@ void shard_roster_encode(const struct shard_roster *roster, struct buf *out);
 /* Replaces the roster. Malformed bytes leave the reader bad, and the roster empty. */
 void shard_roster_decode(struct bytes_reader *reader, struct shard_roster *roster);
 
+bool shard_roster_has_address(const struct shard_roster *roster, const char *address);
 bool shard_roster_equals(const struct shard_roster *roster, const struct shard_roster *other);
 
 /* Reads a slice into a string of this capacity. Text that does not fit, or that has a control

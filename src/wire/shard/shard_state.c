@@ -111,8 +111,9 @@ static const struct {
     [OBSTACLE_DISK_LOW] = {MOVE_NO_DISK_SPACE,
                            "has too little disk space to accept writes: free up space there"},
     /* A move outlasts a short stall, and times out after a long one. */
-    [OBSTACLE_DISK_HANGS] = {MOVE_DONE, "cannot commit, because the disk of its leader does not "
-                                        "complete writes: check the disks of its nodes"},
+    [OBSTACLE_DISK_HANGS] =
+        {MOVE_DONE, "cannot commit, because the disks of its leader or of its followers do not "
+                    "complete writes: check the disks of its nodes"},
     [OBSTACLE_FEW_REPLICAS] =
         {MOVE_NO_REPLICAS, "has fewer nodes up than min-replicas-to-write requires: start them"},
 };

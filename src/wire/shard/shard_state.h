@@ -63,8 +63,8 @@ enum move_outcome {
 /* Why a shard refuses writes, as its leader reports it. The numbers are sent: append only. */
 enum shard_obstacle {
     OBSTACLE_NONE,
-    OBSTACLE_DISK_LOW, /* on the leader, or on at least half of the voters */
-    OBSTACLE_DISK_HANGS,
+    OBSTACLE_DISK_LOW,   /* on the leader, or on at least half of the voters */
+    OBSTACLE_DISK_HANGS, /* on the leader, or on too many followers to commit */
     OBSTACLE_FEW_REPLICAS,
     OBSTACLES,
 };
