@@ -44,12 +44,28 @@ bool sim_archive_drops(struct sim_archive *archive, struct slice bytes)
            shard_message_decode(bytes, &message) && message.type == SHARD_MESSAGE_MARK;
 }
 
+/* Until it learns of its removal, a shard may begin marks that belong to no point. */
+static bool is_unlisted(const struct sim_archive *archive, struct lab *lab)
+{
+    const struct lab_node *first = lab_leader(archive->labs[0]);
+    const struct lab_node *leader = lab_leader(lab);
+    const struct shard_catalog *catalog = first == NULL ? NULL : shards_catalog(first->replica);
+    if (catalog == NULL || leader == NULL || leader == first) {
+        return false;
+    }
+    const struct shard_id id = shards_own_id(leader->replica);
+    return shard_catalog_find(catalog, &id) == SHARD_NONE;
+}
+
 static void note_births(struct sim_archive *archive)
 {
     struct sim_mark_birth now = {archive->sim->lab.now_ms, archive->sim->replies, {0}};
     uint64_t highest = 0;
     for (uint32_t site = 0; site < archive->labs_count; site++) {
-        const struct lab *lab = archive->labs[site];
+        struct lab *lab = archive->labs[site];
+        if (lab->oracle.highest_mark > archive->births_count && !is_unlisted(archive, lab)) {
+            archive->listed_mark = max_u64(archive->listed_mark, lab->oracle.highest_mark);
+        }
         now.committed[site] = lab->oracle.committed_count;
         highest = max_u64(highest, lab->oracle.highest_mark);
     }
@@ -128,7 +144,7 @@ void sim_archive_act(struct sim_archive *archive)
  * restart. So the marks of shards that were removed before its upgrade may be lost with them. */
 static uint64_t find_last_mark(const struct sim_archive *archive)
 {
-    uint64_t last = archive->labs[0]->options.outdated == 0 ? archive->births_count : 0;
+    uint64_t last = archive->labs[0]->options.outdated == 0 ? archive->listed_mark : 0;
     for (uint32_t site = 0; site < archive->labs_count; site++) {
         const struct lab_node *leader = lab_leader(archive->labs[site]);
         if (leader != NULL && leader->replica->shards->state.standing != SHARD_REMOVED) {

@@ -37,6 +37,7 @@ struct sim_archive {
     struct sim_mark_birth *births; /* of mark 1, and so on */
     uint32_t births_count;
     uint32_t births_capacity;
+    uint64_t listed_mark; /* the highest one that a shard of the catalog has begun */
     uint64_t busy_from_ms, busy_until_ms; /* without faults, points must keep forming meanwhile */
     bool is_complete;                     /* the last point must have all changes */
 };

@@ -15,6 +15,9 @@ enum {
     /* One run in so many has a partition between shards that outlasts the timeouts of a move. */
     PARTED_ONE_IN = 25,
     PARTED_MS = 11000,
+    SICK_ONE_IN = 6,
+    SICK_STEP_MS = 100,
+    SICK_WAIT_MS_MAX = 5000,
     CALM_MS_MAX = 90000,
     FAULTLESS_ONE_IN = 8,
     REPLACED_ONE_IN = 2,
@@ -122,6 +125,7 @@ static bool observe_sender(struct lab_node *from, struct lab_node *to, struct sl
     if (from->lab != run.world.labs.guest) {
         sim_world_observe(&run.world, from);
     }
+    sim_sickness_observe(&run.world, message);
     return !sim_delays_drop(&run.world, from, to) &&
            !sim_archive_drops(&run.world.archive, message);
 }
@@ -174,10 +178,10 @@ static void strike_links(struct sim_site *site)
     struct lab *other = &draw_site()->sim.lab;
     uint64_t dice = below(8);
     if (dice == 0) {
-        lab_shards_cut(other, lab, true);
+        lab_shards_cut_link(other, lab, true);
     } else if (dice == 1) {
-        lab_shards_cut(lab, other, true);
-        lab_shards_cut(other, lab, below(2) == 0);
+        lab_shards_cut_link(lab, other, true);
+        lab_shards_cut_link(other, lab, below(2) == 0);
     } else if (dice == 2) {
         uint64_t until_ms = lab->now_ms + below(CLOG_MS_MAX);
         for (uint32_t i = 0; i < lab->nodes_count; i++) {
@@ -347,11 +351,24 @@ static void part_shards(void)
         step(1);
     }
     for (uint32_t i = 0; i < run.world.labs.count * run.world.labs.count; i++) {
-        lab_shards_cut(run.world.labs.labs[i / run.world.labs.count],
-                       run.world.labs.labs[i % run.world.labs.count], below(2) == 0);
+        lab_shards_cut_link(run.world.labs.labs[i / run.world.labs.count],
+                            run.world.labs.labs[i % run.world.labs.count], below(2) == 0);
     }
     for (uint32_t ms = 0; ms < PARTED_MS && is_well(); ms += 10 * CALM_STEP_MS) {
         step(10 * CALM_STEP_MS);
+    }
+}
+
+static void run_sick(void)
+{
+    for (uint32_t ms = 0; !sim_sickness_begin(&run.world); ms += SICK_STEP_MS) {
+        if (ms >= SICK_WAIT_MS_MAX || !is_well()) {
+            return;
+        }
+        step(SICK_STEP_MS);
+    }
+    while (sim_sickness_goes_on(&run.world) && is_well()) {
+        step(1 + below(SICK_STEP_MS));
     }
 }
 
@@ -379,6 +396,9 @@ static const char *find_unrest(void)
     const char *unrest = sim_world_unrest(&run.world);
     if (unrest == NULL && sim->has_old_shards) {
         return "a node does not learn that all shards are upgraded";
+    }
+    if (unrest == NULL && sim_sickness_is_remembered(&run.world)) {
+        return "a node does not learn that a stall has ended";
     }
     bool is_waiting = run.world.mover.line.commands_count > 0 || sim_crowd_is_waiting(&run.crowd);
     return unrest == NULL && is_waiting ? "requests are not answered" : unrest;
@@ -466,6 +486,9 @@ uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *hi
     end_faults();
     if (!sim->is_faultless && below(PARTED_ONE_IN) == 0) {
         part_shards();
+        end_faults();
+    } else if (!sim->is_faultless && below(SICK_ONE_IN) == 0) {
+        run_sick();
         end_faults();
     }
     await_rest();

@@ -10,6 +10,7 @@
  *     sim_shards.c         the run, and the faults between shards
  *     sim_shards_mover.c   the operator, who adds, drains and removes shards, and moves slots
  *     sim_shards_delays.c  faults that let one transaction overtake another
+ *     sim_shards_sickness.c lasting cuts between two shards, and hung majorities
  *     sim_shards_oracle.c  who serves each slot, and what must hold in the end
  *     sim_shards_points.c  what must hold in each point of an archive (sim_archive.h)
  *     sim_shards_summary.c the counts of a search, and their floors

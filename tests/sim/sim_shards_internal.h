@@ -48,6 +48,14 @@ struct sim_delays {
     uint64_t muted_until_ms;
 };
 
+struct sim_sickness {
+    bool is_cut;
+    uint32_t sites;    /* a bit for each end of the cut, or for the site whose disks hang */
+    uint64_t known_ms; /* by when all nodes can know of the fault */
+    uint64_t until_ms;
+    uint64_t commits; /* SIM_COMMITS at the last look */
+};
+
 struct sim_world {
     uint64_t seed;
     bool has_large_values; /* too large to be lent to another shard */
@@ -57,6 +65,7 @@ struct sim_world {
     struct sim_mover mover;
     struct sim_copy copy;
     struct sim_delays delays;
+    struct sim_sickness sickness;
     struct sim_archive archive;
     uint64_t counts[SIM_SHARD_COUNTS];
 };
@@ -86,6 +95,17 @@ void sim_delays_act(struct sim_world *world, const struct lab_client *reader);
 /* Whether a message between shards is lost. */
 bool sim_delays_drop(const struct sim_world *world, const struct lab_node *from,
                      const struct lab_node *to);
+
+/* ---- sim_shards_sickness.c ---- */
+
+/* After all other faults have ended. False: the cluster is not ready for this one yet. */
+bool sim_sickness_begin(struct sim_world *world);
+/* Checks the locks after each step. False: it is time to end the fault. */
+bool sim_sickness_goes_on(struct sim_world *world);
+/* Whether a node is about to ask again for the status of a shard that has reported a stall. */
+bool sim_sickness_is_remembered(const struct sim_world *world);
+/* Sees each message between shards. */
+void sim_sickness_observe(struct sim_world *world, struct slice bytes);
 
 /* ---- sim_shards_copies.c ---- */
 

@@ -1,0 +1,160 @@
+/* sim_shards_sickness.c -- faults that outlast all timeouts: a cut between exactly two shards, or
+ * hung disks on a majority of one shard.
+ *
+ * Clients use few keys, so the number of locks says little. It stays bounded if locks and decision
+ * records end in time. Under a cut all must. Under a hang, those of the healthy shards must, unless
+ * they began before the stall could be known.
+ */
+#include "sim/sim_shards_internal.h"
+
+#include <inttypes.h>
+
+#include "base/min_max.h"
+#include "replica/call/calls_internal.h"
+
+enum { RECOVERY_MS = 3000, REPORT_MS = 1000, WATCHED_MS = 1500 };
+
+static uint64_t find_age_ms_max(const struct sim_world *world)
+{
+    return 2 * world->sites[0].sim.request_timeout_ms + RECOVERY_MS;
+}
+
+/* A bit for each site that shard 0's catalog lists. Without a leader there, all members count. */
+static uint32_t find_members(struct sim_world *world)
+{
+    const struct shard_catalog *catalog = sim_world_catalog(world);
+    uint32_t members = 0;
+    for (uint32_t i = 0; i < world->labs.count; i++) {
+        const struct sim_site *site = &world->sites[i];
+        members |= (uint32_t)(site->seen.standing == SHARD_MEMBER &&
+                              (catalog == NULL || sim_site_number(site, catalog) != SHARD_NONE))
+                   << i;
+    }
+    return members;
+}
+
+/* Shard 0 is the usual home, so it is drawn more often. */
+static struct lab *draw_lab(struct sim_world *world, uint32_t sites)
+{
+    uint32_t site = sim_world_below(world, 2) == 0 ? 0 : SIM_SITES_MAX;
+    while ((sites >> site & 1) == 0) {
+        site = (uint32_t)sim_world_below(world, world->labs.count);
+    }
+    world->sickness.sites |= 1u << site;
+    return world->labs.labs[site];
+}
+
+static void cut_pair(struct sim_world *world, uint32_t members)
+{
+    struct lab *one = draw_lab(world, members);
+    struct lab *other = draw_lab(world, members & ~world->sickness.sites);
+    const uint64_t directions = 1 + sim_world_below(world, 3);
+    lab_shards_cut_link(one, other, (directions & 1) != 0);
+    lab_shards_cut_link(other, one, (directions & 2) != 0);
+    world->counts[SIM_LASTING_CUTS]++;
+}
+
+/* One of three nodes may be spared, which is the leader in some runs. */
+static void hang_majority(struct sim_world *world, uint32_t members)
+{
+    struct lab *lab = draw_lab(world, members);
+    const uint64_t spared = sim_world_below(world, lab->nodes_count + 1);
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        if (i != spared || lab->nodes_count == 1) {
+            lab->nodes[i].disk.stalls_until_ms = world->sickness.until_ms;
+        }
+    }
+    world->counts[SIM_HUNG_MAJORITIES]++;
+}
+
+bool sim_sickness_begin(struct sim_world *world)
+{
+    const struct sim *sim = &world->sites[0].sim;
+    const uint32_t members = find_members(world);
+    if (sim->has_old_shards || !sim_world_has_leaders(world) || __builtin_popcount(members) < 2) {
+        return false;
+    }
+    struct sim_sickness *sickness = &world->sickness;
+    sickness->is_cut = __builtin_popcount(members) > 2 && sim_world_below(world, 3) > 0;
+    sickness->known_ms =
+        sim->lab.now_ms + (sickness->is_cut ? 0 : sim->request_timeout_ms + REPORT_MS);
+    sickness->until_ms = sickness->known_ms + find_age_ms_max(world) + WATCHED_MS;
+    sickness->commits = world->counts[SIM_COMMITS];
+    (sickness->is_cut ? cut_pair : hang_majority)(world, members);
+    return true;
+}
+
+static void check_ages(struct sim_world *world, struct lab_node *leader,
+                       const struct call_table *table, const char *name)
+{
+    const uint64_t known_for_ms =
+        lab_by_clock_of(leader, minus_u64(leader->lab->now_ms, world->sickness.known_ms));
+    for (const struct call_record *record = NULL;
+         (record = call_table_next(table, record)) != NULL;) {
+        const uint64_t age_ms = minus_u64(leader->replica->now_ms, record->seen_ms);
+        if (min_u64(age_ms, known_for_ms) > find_age_ms_max(world) &&
+            (world->sickness.is_cut || age_ms < known_for_ms)) {
+            lab_fail(leader->lab, "a healthy shard keeps a %s for %" PRIu64 " ms during a %s", name,
+                     age_ms, world->sickness.is_cut ? "cut" : "hang");
+            sim_world_print(world);
+            return;
+        }
+    }
+}
+
+/* A disk that has nothing to write cannot show that it hangs. */
+static bool has_idle_disks(const struct lab *lab)
+{
+    bool is_idle = true;
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        is_idle &= lab->nodes[i].disk.units_count == 0;
+    }
+    return is_idle;
+}
+
+bool sim_sickness_goes_on(struct sim_world *world)
+{
+    struct sim_sickness *sickness = &world->sickness;
+    const struct sim *sim = &world->sites[0].sim;
+    const uint32_t members = find_members(world);
+    world->counts[SIM_SICK_COMMITS] += world->counts[SIM_COMMITS] - sickness->commits;
+    sickness->commits = world->counts[SIM_COMMITS];
+    /* The operator may have removed one of these shards, or the last one that reaches both. */
+    if (sim->lab.now_ms >= sickness->until_ms || (sickness->sites & ~members) != 0 ||
+        members == sickness->sites) {
+        sickness->is_cut = false;
+        return false;
+    }
+    for (uint32_t i = 0; i < world->labs.count; i++) {
+        struct lab_node *leader = lab_leader(world->labs.labs[i]);
+        if (!sickness->is_cut && (sickness->sites >> i & 1) != 0) {
+            if (has_idle_disks(world->labs.labs[i])) {
+                sickness->known_ms = sim->lab.now_ms + sim->request_timeout_ms + REPORT_MS;
+            }
+        } else if (leader != NULL && (members >> i & 1) != 0) {
+            check_ages(world, leader, &leader->replica->calls->locks.table, "lock");
+            check_ages(world, leader, &leader->replica->calls->decisions, "decision record");
+        }
+    }
+    return true;
+}
+
+bool sim_sickness_is_remembered(const struct sim_world *world)
+{
+    bool is_remembered = false;
+    for (uint32_t i = 0; i < world->labs.count * LAB_NODES_MAX; i++) {
+        const struct replica *replica =
+            world->labs.labs[i / LAB_NODES_MAX]->nodes[i % LAB_NODES_MAX].replica;
+        is_remembered |= replica != NULL && shards_state(replica)->standing == SHARD_MEMBER &&
+                         replica->shards->reports.stalled != 0;
+    }
+    return is_remembered;
+}
+
+void sim_sickness_observe(struct sim_world *world, struct slice bytes)
+{
+    struct shard_message message;
+    world->counts[SIM_DETOURED] += world->sickness.is_cut &&
+                                   shard_message_decode(bytes, &message) &&
+                                   message.type == SHARD_MESSAGE_DETOUR;
+}
