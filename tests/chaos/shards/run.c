@@ -6,6 +6,9 @@
  * all its keys, and the history must be linearizable. Transactions across shards run meanwhile
  * (transactors.h). They must be strictly serializable, and leave no lock behind.
  *
+ * Each run also has one fault that outlasts all timeouts: a cut between exactly two shards, or hung
+ * disks on a majority of one. During the cut, no lock may stay.
+ *
  * With a released program, most nodes begin with it, and are replaced in the first two thirds of
  * the run.
  */
@@ -21,6 +24,7 @@
 #include "chaos/shards/mover.h"
 #include "chaos/shards/transactors.h"
 #include "lib/check.h"
+#include "lib/disk_faults.h"
 #include "lib/redis_client.h"
 
 enum {
@@ -30,6 +34,7 @@ enum {
     /* Keys that are written once, and then travel with each move of their slot. */
     CARGO_KEYS = 100,
     REST_MS_MAX = 300,
+    LASTING_MS = 4000, /* twice request-timeout */
     ANSWERS_AFTER_HEALING = 50,
 };
 
@@ -77,6 +82,7 @@ static void start_shards(struct world *world, const struct campaign *campaign)
         wires_announce(world->wires, i * SHARD_NODES, shard);
         faults_init_shard(&world->faults[i], shard, world->wires, i * SHARD_NODES, campaign->seed);
     }
+    disk_faults_prepare(world->shards);
     cluster_start(world->shards);
 }
 
@@ -161,6 +167,15 @@ static bool is_hit(const struct partition *partition, uint32_t from, uint32_t to
     return (partition->side >> from & 1) != (partition->side >> to & 1);
 }
 
+static void set_wires(struct world *world, const struct partition *partition, enum wire_state state)
+{
+    for (uint32_t from = 0; from < NODES; from++) {
+        for (uint32_t to = 0; to < NODES; to++) {
+            wires_set(world->wires, from, to, is_hit(partition, from, to) ? state : WIRE_WHOLE);
+        }
+    }
+}
+
 static void fault_between(struct world *world, struct faults *meanwhile)
 {
     static const enum wire_state states[] = {WIRE_SILENT, WIRE_SILENT, WIRE_BROKEN, WIRE_SLOW};
@@ -170,11 +185,7 @@ static void fault_between(struct world *world, struct faults *meanwhile)
     partition.other =
         (partition.node / SHARD_NODES + 1 + check_random(&world->random, SHARDS - 1)) % SHARDS;
     partition.side = check_random(&world->random, 1u << NODES);
-    for (uint32_t from = 0; from < NODES; from++) {
-        for (uint32_t to = 0; to < NODES; to++) {
-            wires_set(world->wires, from, to, is_hit(&partition, from, to) ? state : WIRE_WHOLE);
-        }
-    }
+    set_wires(world, &partition, state);
     faults_maybe_another(meanwhile);
     faults_last(meanwhile);
     wires_heal(world->wires);
@@ -190,6 +201,57 @@ static void fault_of_leader(struct faults *faults)
     check_sleep_ms(faults_below(faults, REST_MS_MAX));
     faults->counts[kills ? FAULT_KILL : FAULT_PAUSE] +=
         (kills ? fault_kill : fault_pause)(faults, leader);
+}
+
+/* A transaction with DBSIZE locks all keys of all shards, so it waits for every other lock. */
+static void await_no_locks(struct world *world, uint32_t node, const char *when)
+{
+    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    redisContext *client = redis_client_open(world->ports[node].plain_port);
+    for (bool is_free = false; !is_free;) {
+        expect(client, "+OK", "MULTI");
+        expect(client, "+QUEUED", "DBSIZE");
+        redisReply *reply = redis_client_call(client, "EXEC");
+        is_free = reply->type == REDIS_REPLY_ARRAY;
+        if (!is_free && check_now_ms() > end_ms) {
+            FAIL("a lock is left %s: %s", when, reply->str);
+        }
+        freeReplyObject(reply);
+    }
+    redisFree(client);
+}
+
+/* The client's node is in the third shard, so its transaction needs the detour if shard 0 is cut.
+ */
+static void cut_pair_for_long(struct world *world, uint32_t shard)
+{
+    struct partition partition = {.cut =
+                                      check_random(&world->random, 2) == 0 ? CUT_PAIR : CUT_ONE_WAY,
+                                  .node = shard * SHARD_NODES,
+                                  .other = (shard + 1 + check_random(&world->random, 2)) % SHARDS};
+    set_wires(world, &partition, check_random(&world->random, 2) == 0 ? WIRE_SILENT : WIRE_BROKEN);
+    check_sleep_ms(LASTING_MS);
+    await_no_locks(world, (SHARDS - shard - partition.other) * SHARD_NODES, "during a cut");
+    wires_heal(world->wires);
+    check_note("a lasting cut between the shards %u and %u", shard, partition.other);
+}
+
+/* One node may be spared, and it may be the leader. */
+static void hang_majority(struct world *world, uint32_t shard)
+{
+    const uint32_t spared = check_random(&world->random, SHARD_NODES + 1);
+    for (uint32_t i = 0; i < SHARD_NODES; i++) {
+        if (i != spared) {
+            disk_faults_hang(&world->shards[shard], i);
+        }
+    }
+    check_sleep_ms(LASTING_MS);
+    for (uint32_t i = 0; i < SHARD_NODES; i++) {
+        if (i != spared) {
+            disk_faults_end(&world->shards[shard], i);
+        }
+    }
+    check_note("the disks of a majority of shard %u hung", shard);
 }
 
 /* ---- The run ---- */
@@ -256,24 +318,6 @@ static void upgrade_among_faults(struct world *world, uint64_t ms)
     check_note("%u nodes of the released version were replaced", count);
 }
 
-/* A transaction with DBSIZE locks all keys of all shards, so it waits for every other lock. */
-static void await_no_locks(struct world *world)
-{
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
-    redisContext *client = redis_client_open(world->ports[0].plain_port);
-    for (bool is_free = false; !is_free;) {
-        expect(client, "+OK", "MULTI");
-        expect(client, "+QUEUED", "DBSIZE");
-        redisReply *reply = redis_client_call(client, "EXEC");
-        is_free = reply->type == REDIS_REPLY_ARRAY;
-        if (!is_free && check_now_ms() > end_ms) {
-            FAIL("a lock is left after the faults: %s", reply->str);
-        }
-        freeReplyObject(reply);
-    }
-    redisFree(client);
-}
-
 void campaign_run_sharded(const struct campaign *campaign)
 {
     struct world world = {.random = campaign->seed * 15485863 + 3};
@@ -286,18 +330,26 @@ void campaign_run_sharded(const struct campaign *campaign)
         clients_start_sharded(world.shards, SHARDS, campaign->clients_count, campaign->seed);
     struct transactors *transactors = transactors_start(world.ports, NODES, campaign->seed);
     uint64_t ms = campaign->seconds * 1000;
+    /* Old nodes know no detours, but they meet the hang. */
+    const uint32_t sick = check_random(&world.random, SHARDS);
+    if (campaign->seed % 2 == 0) {
+        hang_majority(&world, sick);
+    }
     if (campaign->released != NULL) {
         upgrade_among_faults(&world, ms - ms / 3);
         ms /= 3;
     }
     transactors_allow_chases(transactors);
+    if (campaign->seed % 2 == 1) {
+        cut_pair_for_long(&world, sick);
+    }
     let_faults_happen(&world, check_now_ms() + ms);
     struct mover_counts moves = mover_finish(mover);
     clients_await(clients, ANSWERS_AFTER_HEALING);
     clients_finish(clients, &history, &counts);
     transactors_stop(transactors);
     show(&world, &counts, &moves);
-    await_no_locks(&world);
+    await_no_locks(&world, 0, "after the faults");
     transactors_judge(transactors, campaign->directory);
     judge_history(&history, campaign->directory);
     check_cargo(&world);
