@@ -122,11 +122,12 @@ void run_enter(struct run *run, enum run_phase phase)
 {
     /* Any phase may also lead to PHASE_OVER. */
     static const uint32_t next[PHASE_OVER + 1] = {
-        [PHASE_PLAN] =
-            TO(DIRECT) | TO(READ) | TO(LOCK) | TO(RECORD) | TO(SEARCH) | TO(JOINT) | TO(GUEST),
+        [PHASE_PLAN] = TO(DIRECT) | TO(READ) | TO(PROBE) | TO(LOCK) | TO(RECORD) | TO(SEARCH) |
+                       TO(JOINT) | TO(GUEST),
         [PHASE_DIRECT] = TO(RECORD) | TO(KEEP),
         [PHASE_READ] = TO(RECHECK) | TO(SEARCH),
         [PHASE_RECHECK] = TO(SEARCH),
+        [PHASE_PROBE] = TO(LOCK),
         [PHASE_LOCK] = TO(STEP) | TO(SEARCH) | TO(DECIDE) | TO(RECORD),
         [PHASE_STEP] = TO(STEP) | TO(SEARCH) | TO(DECIDE) | TO(RECORD),
         [PHASE_DECIDE] = TO(FINISH) | TO(RECORD),

@@ -2,8 +2,8 @@
  *
  *     RUN_DIRECT      DIRECT
  *     RUN_VALIDATED   READ, and below feature level 5 RECHECK
- *     RUN_LOCKED      LOCK, for a lent command any number of STEP, then DECIDE, FINISH
- *     RUN_SHARED      forward_joint.h
+ *     RUN_LOCKED      PROBE if it locks whole shards, LOCK, for a lent command any number of STEP,
+ * then DECIDE, FINISH RUN_SHARED      forward_joint.h
  *
  * SEARCH and MERGE are a run by themselves, or lie between two passes of a lent script.
  *
@@ -250,6 +250,39 @@ static void start_locked(struct run *run)
     }
 }
 
+static bool locks_whole_shards(const struct run *run)
+{
+    return run->shares_count > 1 &&
+           (run->claims_all || (run->shares[0]->flags & CALL_CLAIMS_ALL) != 0);
+}
+
+/* A shard whose disks have just begun to hang still looks healthy. The others would stay locked
+ * while its LOCK waits, so each shard first has to commit an empty call. */
+static void probe(struct run *run)
+{
+    run_enter(run, PHASE_PROBE);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        run->shares[i]->call =
+            run_send(run, run->shares[i]->shard, &(struct call){.kind = CALL_RUN});
+    }
+}
+
+static void after_probes(struct run *run)
+{
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        const enum call_outcome outcome = calls_answer(share->call)->outcome;
+        calls_close(share->call);
+        share->call = NULL;
+        if (outcome == CALL_UNSENT || outcome == CALL_UNKNOWN) {
+            fail(run, &(struct call_answer){.outcome = CALL_UNSENT}, share->shard);
+            return;
+        }
+    }
+    run_allow_time(run, 4);
+    start_locked(run);
+}
+
 static struct call finish_call_of(const struct run *run, const struct share *share)
 {
     struct call call = run_call(run, share, CALL_FINISH);
@@ -479,7 +512,7 @@ void run_start(struct run *run)
     if (run->has_reply) {
         conclude(run);
     } else if (run->form == RUN_LOCKED) {
-        start_locked(run);
+        (locks_whole_shards(run) ? probe : start_locked)(run);
     } else {
         start_unlocked(run);
     }
@@ -522,6 +555,9 @@ void run_note_answer(struct run *run)
         if (are_confirmed(run)) {
             use_reads(run);
         }
+        return;
+    case PHASE_PROBE:
+        after_probes(run);
         return;
     case PHASE_LOCK:
         after_locks(run);

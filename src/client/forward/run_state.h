@@ -64,6 +64,7 @@ enum run_phase {
     PHASE_DIRECT,
     PHASE_READ,
     PHASE_RECHECK,
+    PHASE_PROBE,
     PHASE_LOCK,
     PHASE_STEP,
     PHASE_DECIDE,

@@ -418,8 +418,9 @@ UNIT_TEST(forward_shared, a_pipeline_is_answered_up_to_a_key_that_stays_locked)
 UNIT_TEST(forward_shared, the_locks_of_a_read_end_although_its_origin_and_home_are_dead)
 {
     forward_lab_open(1);
-    forward_lab_lose_calls(0, 1 << CALL_RUN);
     (void)forward_lab_say(shard_lab_client(0), "MULTI;DBSIZE;EXEC");
+    forward_lab_run_to_lock(0); /* the probes are RUN calls too */
+    forward_lab_lose_calls(0, 1 << CALL_RUN);
     forward_lab_run_to_lock(2);
     lab_crash(shard_lab_leader(0));
     forward_lab_expect(shard_lab_client(1), "INCR c", ":1");

@@ -87,3 +87,20 @@ UNIT_TEST(forward_stall, a_former_leader_refuses_only_the_keys_of_its_own_shard)
     forward_lab_expect(own, "INCR c", ":3");
     forward_lab_close();
 }
+
+UNIT_TEST(forward_stall, no_shard_is_locked_whole_while_another_one_cannot_commit)
+{
+    static const char *const commands[] = {"EVAL return(#redis.call('KEYS','*')) 0", "FLUSHALL"};
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        forward_lab_open(1);
+        struct lab_node *hung = shard_lab_leader(2);
+        hung->disk.stalls_until_ms = hung->lab->now_ms + HANG_MS;
+        (void)forward_lab_say(shard_lab_client(0), commands[i]);
+        shard_lab_run(100);
+        expect_soon(shard_lab_client(1), "INCR b;INCR c", ":1...:1...");
+        EXPECT_TEXT(lab_client_hear(shard_lab_client(0), 2 * TIMEOUT_MS),
+                    "-CLUSTERDOWN shard 2...");
+        shard_lab_run(HANG_MS);
+        forward_lab_close();
+    }
+}
