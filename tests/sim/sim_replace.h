@@ -6,7 +6,7 @@
  * The saved data is the lost shard's last state, an earlier one, or nothing. With the last state,
  * no acknowledged write may be lost and no transaction may be half done. Otherwise the keys that
  * stayed with the survivors keep every acknowledged write. No write is ever applied twice, or after
- * a refusal, and no two shards serve one slot.
+ * a refusal, and no two shards serve one slot. The shares of a transaction run at one time.
  *
  *     sim_replace.c           the run, its faults, and the checks of slots and locks
  *     sim_replace_writers.c   the clients, and the check of their writes

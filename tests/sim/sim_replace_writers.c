@@ -6,9 +6,16 @@
 
 #include "base/mem.h"
 
-#define SCRIPT "redis.call('RPUSH',KEYS[1],ARGV[1])redis.call('RPUSH',KEYS[2],ARGV[1])"
+#define TTL "999999999"
+#define SCRIPT                                                                                     \
+    "local\tt={}for\ti,k\tin\tipairs(KEYS)do\tredis.call('RPUSH',k,ARGV[1])"                       \
+    "redis.call('PEXPIRE',k," TTL ")t[i]=redis.call('PEXPIRETIME',k)end\treturn(t)"
 
-enum { WORDS_BYTES = 160, READ_MS = 2000 };
+enum {
+    WORDS_BYTES = 256,
+    READ_MS = 2000,
+    SKEW_MS_MAX = 20, /* the wall clocks agree, but a new leader's log clock lags a little */
+};
 
 uint32_t replace_tag_slot(uint32_t tag)
 {
@@ -19,6 +26,22 @@ uint32_t replace_tag_slot(uint32_t tag)
 static bool begins(struct slice reply, const char *text)
 {
     return reply.size >= strlen(text) && memcmp(reply.bytes, text, strlen(text)) == 0;
+}
+
+/* Both lists have got the same TTL, and the reply ends with their expiry times. */
+static void check_times(struct lab *lab, struct slice reply)
+{
+    long long times_ms[2] = {0, 0};
+    for (size_t at = 0; at < reply.size; at++) {
+        if (reply.bytes[at] == ':') {
+            times_ms[0] = times_ms[1];
+            times_ms[1] = strtoll((const char *)reply.bytes + at + 1, NULL, 10);
+        }
+    }
+    if (llabs(times_ms[0] - times_ms[1]) > SKEW_MS_MAX) {
+        lab_fail(lab, "the shares of a transaction have run %lld ms apart",
+                 llabs(times_ms[0] - times_ms[1]));
+    }
 }
 
 static void on_reply(struct lab_client *client, struct slice reply)
@@ -35,6 +58,9 @@ static void on_reply(struct lab_client *client, struct slice reply)
         write->outcome = WRITE_REFUSED;
     } else if (!begins(reply, "-")) {
         write->outcome = WRITE_DONE;
+        if (begins(reply, "*")) {
+            check_times(client->node->lab, reply);
+        }
     } else if (!begins(reply, "-UNKNOWN")) {
         lab_fail(client->node->lab, "a write is answered %.*s", (int)reply.size,
                  (const char *)reply.bytes);
@@ -66,6 +92,12 @@ static void send_write(struct replace_writer *writer, const uint8_t tags[2], uin
         say(writer, "MULTI");
         for (uint32_t i = 0; i < 2; i++) {
             (void)snprintf(words, sizeof(words), "RPUSH t%u %u", tags[i], writer->write);
+            say(writer, words);
+            (void)snprintf(words, sizeof(words), "PEXPIRE t%u " TTL, tags[i]);
+            say(writer, words);
+        }
+        for (uint32_t i = 0; i < 2; i++) {
+            (void)snprintf(words, sizeof(words), "PEXPIRETIME t%u", tags[i]);
             say(writer, words);
         }
         say(writer, "EXEC");

@@ -153,7 +153,7 @@ static void send_lock(struct joint *joint, struct joint_share *share, struct joi
     const struct run *first = joint->members[0].run;
     struct call lock = {.kind = CALL_LOCK,
                         .flags = CALL_IS_SHARED | CALL_IS_BOUNDED | CALL_ONLY_JOINS |
-                                 (joint->queues ? CALL_QUEUES : 0) |
+                                 CALL_HAS_CLOCK | (joint->queues ? CALL_QUEUES : 0) |
                                  (first->is_read ? CALL_ONLY_READS : 0) |
                                  (joint->members_count > 1 ? CALL_IS_WEIGHED : 0),
                         .shard = joint->home,
@@ -230,7 +230,8 @@ static void decide(struct joint *joint)
 {
     struct buf *finish = &joint->executor->forwarder->scratch;
     struct buf participants = {0};
-    struct call call = {.kind = CALL_RUN, .flags = CALL_IS_SHARED | CALL_IS_BOUNDED};
+    struct call call = {.kind = CALL_RUN,
+                        .flags = CALL_IS_SHARED | CALL_IS_BOUNDED | CALL_HAS_CLOCK};
     for (const struct joint_share *share = joint->shares;
          share < joint->shares + joint->shares_count; share++) {
         call.token = max_u64(call.token, calls_answer(share->lock)->token + 1);
@@ -240,10 +241,12 @@ static void decide(struct joint *joint)
             continue;
         }
         buf_clear(finish);
-        call_encode(&(struct call){.kind = CALL_FINISH,
-                                   .lock = calls_number(share->lock),
-                                   .decision = calls_replacement(share->lock)},
-                    finish);
+        call_encode(
+            &(struct call){.kind = CALL_FINISH,
+                           .flags = calls_answer(share->lock)->has_clock ? CALL_HAS_CLOCK : 0,
+                           .lock = calls_number(share->lock),
+                           .decision = calls_replacement(share->lock)},
+            finish);
         bytes_put_varint(&participants, share->shard);
         bytes_put_slice(&participants, buf_slice(finish));
     }

@@ -26,6 +26,7 @@
 #include "replica/apply/run.h"
 #include "replica/apply/watches.h"
 #include "replica/apply/work.h"
+#include "replica/call/call_time.h"
 #include "replica/call/decisions.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
@@ -342,19 +343,17 @@ static void commit(struct replica *replica, struct applied_call *applied)
     run_share(replica, applied);
     uint64_t token = shards_token(replica, applied->answer.index);
     if (call->participants.size > 0) {
+        struct buf stamped = {0};
+        const struct slice shares = call_time_stamp(replica, call, &applied->answer, &stamped);
         applied->answer.token = token;
         decisions_add(replica, &applied->name,
-                      &(struct decision){token, call->catalog, call->participants, is_shared});
+                      &(struct decision){token, call->catalog, shares, is_shared});
+        buf_deinit(&stamped);
     }
     if (call->retry.size > 0 && !applied->answer.has_escaped) {
         const struct numbered_write write = write_of(call);
         retries_keep(replica->keyspace, &write, token, call->reply);
     }
-}
-
-static void enter(struct replica *replica, const struct lock *lock)
-{
-    (lock_is_shared(lock) ? locks_enter_shared : locks_enter)(replica, lock);
 }
 
 static void apply_run(struct replica *replica, struct applied_call *applied)
@@ -371,7 +370,7 @@ static void apply_run(struct replica *replica, struct applied_call *applied)
         applied->answer.outcome = CALL_ABORTED;
         return;
     }
-    enter(replica, lock);
+    call_time_enter(replica, lock, applied->entry.call.time_ms);
     commit(replica, applied);
     locks_leave(replica);
     locks_release(replica, lock);
@@ -423,7 +422,7 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
                    "recovered without some of its locked keys, and runs none of its part");
         locks_release(replica, lock);
     } else if (lock != NULL && lock->granted_ms != 0) {
-        enter(replica, lock);
+        call_time_enter(replica, lock, applied->entry.call.time_ms);
         replica->calls->locks.is_confined |= call_may_escape(replica, &applied->entry.call);
         run_share(replica, applied);
         locks_leave(replica);
@@ -498,6 +497,12 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
     } else if (applied->entry.call.kind == CALL_STEP) {
         applied->steps +=
             call_step_run(replica, &applied->name.origin, &applied->entry.call, &applied->answer);
+    } else if ((applied->entry.call.flags & CALL_HOLDS_LOCK) != 0 &&
+               keyspace_level(replica->keyspace) >= LEVEL_ONE_CLOCK) {
+        if (call_time_renew(replica, &applied->name, &applied->entry.call)) {
+            return;
+        }
+        applied->answer.outcome = CALL_ABORTED;
     } else if (call_gate_admits(replica, &applied->entry.call, &applied->answer)) {
         locks_add(replica, &applied->name, applied->entry.bytes);
         return;

@@ -17,6 +17,7 @@
 #include "replica/apply/watches.h"
 #include "replica/apply/work.h"
 #include "replica/call/call_query.h"
+#include "replica/call/call_time.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/read/due_reads.h"
 #include "replica/resources/disk_stall.h"
@@ -386,9 +387,12 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                                     .since_ms = replica->now_ms,
                                                     .flags = read->call.flags};
     if (lock != NULL) {
-        if (!lock_is_shared(lock) && !is_repeated(replica, &read->call, &answer)) {
+        if (lock_is_shared(lock)) {
+            call_time_report(replica, &read->call, &answer);
+        } else if (!is_repeated(replica, &read->call, &answer)) {
             locks_enter(replica, lock);
             look(replica, &read->call, &answer);
+            call_time_report(replica, &read->call, &answer);
             locks_leave(replica);
         }
     } else if ((read->call.flags & CALL_HOLDS_LOCK) != 0) {

@@ -6,6 +6,7 @@
 #include "replica/call/calls_internal.h"
 
 #include "replica/apply/metering.h"
+#include "replica/call/call_time.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
 
@@ -110,6 +111,7 @@ uint64_t call_step_run(struct replica *replica, const struct call_origin *origin
     if (call->keys.size > 0 && !call_step_lend(replica, call, out)) {
         answer->outcome = CALL_TOO_LARGE;
     }
+    call_time_report(replica, call, answer);
     locks_leave(replica);
     replica->calls->running.name.number = 0;
     struct bytes_reader reader = bytes_reader_of(buf_slice(out));

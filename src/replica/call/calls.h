@@ -10,6 +10,7 @@
  *     call_query.h      reads of indexes, which may take many turns
  *     call_apply.c      a call at its place in the log
  *     call_step.c       further locks, values and trials for a transaction that holds a lock
+ *     call_time.h       the time at which the shares of a transaction run
  *     call_origins.c    which calls of each origin were applied
  *     call_answers.h    their answers, until the origin has them
  *     locks.h           the locks of transactions

@@ -38,17 +38,12 @@ struct asker {
     bool is_read;
 };
 
-static bool only_reads(const struct lock *lock)
-{
-    return lock_is_shared(lock) && (lock->call.flags & CALL_ONLY_READS) != 0;
-}
-
 static bool holds_up(const struct lock *lock, const void *context)
 {
     const struct asker *asker = context;
     if (asker->lock == NULL) {
         return lock->granted_ms != 0 && !lock->is_transparent &&
-               !(asker->is_read && only_reads(lock));
+               !(asker->is_read && lock_only_reads(lock));
     }
     const bool is_compatible = (asker->lock->flags & lock->call.flags & CALL_IS_SHARED) != 0 &&
                                asker->lock->shard == lock->call.shard;
@@ -404,14 +399,35 @@ static bool keeps_own_keys(const struct lock *lock, const void *context)
            keyspace_level(replica->keyspace) >= LEVEL_SHARED_LOCKS;
 }
 
+static void stop_keeping_keys(struct replica *replica, const struct lock *lock)
+{
+    replica->calls->locks.clock_ms = keyspace_clock(replica->keyspace);
+    if (keeps_own_keys(lock, replica)) {
+        keyspace_unpark_expiry(replica->keyspace);
+    }
+}
+
+void locks_renew(struct replica *replica, struct lock *lock, const struct call_name *name,
+                 int64_t granted_ms)
+{
+    struct call_table *table = &replica->calls->locks.table;
+    struct list *next = lock->record.link.next;
+    stop_keeping_keys(replica, lock);
+    call_row_delete(replica->keyspace, CALL_ROW_LOCK, &lock->record.name);
+    call_table_remove(table, &lock->record);
+    lock->record.name = *name;
+    lock->granted_ms = granted_ms;
+    call_table_add(table, &lock->record);
+    list_remove(&lock->record.link);
+    list_push_back(next, &lock->record.link); /* it keeps its place */
+    store(replica, lock);
+}
+
 void locks_release(struct replica *replica, struct lock *lock)
 {
     struct locks *locks = &replica->calls->locks;
     DEBUG_ASSERT(locks->holder != lock);
-    locks->clock_ms = keyspace_clock(replica->keyspace);
-    if (keeps_own_keys(lock, replica)) {
-        keyspace_unpark_expiry(replica->keyspace);
-    }
+    stop_keeping_keys(replica, lock);
     for (uint32_t i = 0; i < lock->call.token; i++) {
         uint8_t name[CALL_HIDDEN_KEY_BYTES];
         (void)keyspace_delete(replica->keyspace, KEYSPACE_LIBRARY,
@@ -436,32 +452,18 @@ static void rewind_clock(struct replica *replica, int64_t clock_ms)
     keyspace_rewind_clock(replica->keyspace, clock_ms);
 }
 
-void locks_enter(struct replica *replica, const struct lock *lock)
+void locks_enter_at(struct replica *replica, const struct lock *lock, int64_t clock_ms)
 {
     struct locks *locks = &replica->calls->locks;
     DEBUG_ASSERT(locks->holder == NULL && lock->granted_ms != 0);
     locks->holder = lock;
-    rewind_clock(replica, lock->granted_ms);
+    locks->is_confined = lock_is_shared(lock);
+    rewind_clock(replica, clock_ms);
 }
 
-void locks_enter_shared(struct replica *replica, const struct lock *lock)
+void locks_enter(struct replica *replica, const struct lock *lock)
 {
-    const struct call_name name = {.number = lock->call.shard};
-    /* Others may have seen its keys expire since the grant. */
-    const bool is_passed = lock->is_transparent || only_reads(lock);
-    const int64_t own_ms = is_passed ? keyspace_clock(replica->keyspace) : lock->granted_ms;
-    struct bytes_reader last =
-        bytes_reader_of(call_row_read(replica->keyspace, CALL_ROW_TIME, &name));
-    int64_t clock_ms = (int64_t)bytes_get_u64(&last);
-    if (own_ms > clock_ms) {
-        uint8_t row[sizeof(uint64_t)];
-        clock_ms = own_ms;
-        bytes_set_u64(row, (uint64_t)clock_ms);
-        call_row_store(replica->keyspace, CALL_ROW_TIME, &name, slice_of(row, sizeof(row)));
-    }
-    replica->calls->locks.holder = lock;
-    replica->calls->locks.is_confined = true;
-    rewind_clock(replica, clock_ms);
+    locks_enter_at(replica, lock, lock->granted_ms);
 }
 
 void locks_leave(struct replica *replica)

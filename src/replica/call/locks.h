@@ -2,7 +2,7 @@
  *
  * Locks are replicated: only log entries add, grant and release them, and no timer does. A lock is
  * granted once no earlier lock conflicts with it. No other command then uses its keys, and they are
- * not evicted. For the lock's own transaction, time stands still at the moment of the grant.
+ * not evicted. Keys that were alive at the grant stay in memory (call_time.h).
  *
  * Two locks on one key do not conflict if both are shared and have the same home, because that home
  * orders their transactions (sequencer.h). At its own home, a shared lock holds up only other
@@ -62,6 +62,11 @@ static inline bool lock_is_shared(const struct lock *lock)
     return (lock->call.flags & CALL_IS_SHARED) != 0;
 }
 
+static inline bool lock_only_reads(const struct lock *lock)
+{
+    return lock_is_shared(lock) && (lock->call.flags & CALL_ONLY_READS) != 0;
+}
+
 /* Whether a call meets a granted lock, or a CALL_LOCK meets any lock. If so, this describes that
  * lock in the answer. */
 bool locks_conflict(const struct replica *replica, const struct call *call,
@@ -93,13 +98,17 @@ struct slice locks_find_hidden(const struct replica *replica, uint64_t number,
 
 /* Adds the lock of an encoded CALL_LOCK, and grants it if it need not wait. */
 void locks_add(struct replica *replica, const struct call_name *name, struct slice call);
+/* Gives a granted lock without hidden values another name, and a later time of its grant. */
+void locks_renew(struct replica *replica, struct lock *lock, const struct call_name *name,
+                 int64_t granted_ms);
 /* Frees it with its hidden values, and grants those that have waited for it. */
 void locks_release(struct replica *replica, struct lock *lock);
 
-/* Between these two calls, commands may use the lock's keys, also in frozen slots. */
+/* Until locks_leave, commands may use the lock's keys, also in frozen slots. The clock shows the
+ * time of the grant. */
 void locks_enter(struct replica *replica, const struct lock *lock);
-/* The same for the commands of a shared lock. Time never goes back between those of one home. */
-void locks_enter_shared(struct replica *replica, const struct lock *lock);
+/* As locks_enter, with a later clock. The commands of a shared lock may use only its claims. */
+void locks_enter_at(struct replica *replica, const struct lock *lock, int64_t clock_ms);
 void locks_leave(struct replica *replica);
 
 /* As keyspace_remove_due, but keeps the keys that were alive when a lock was granted. */

@@ -13,6 +13,7 @@ struct ticket {
     uint64_t lock;
     uint64_t token;
     uint64_t catalog;
+    int64_t time_ms;
     struct open_call *call; /* NULL: it has to be sent */
 };
 
@@ -81,7 +82,8 @@ static void send_ticket(struct replica *replica, uint32_t shard, struct ticket *
                               .subject = ticket->decision.origin,
                               .lock = ticket->lock,
                               .token = ticket->token,
-                              .keys = buf_slice(previous)},
+                              .keys = buf_slice(previous),
+                              .time_ms = ticket->time_ms},
                CALLS_NO_DEADLINE);
 }
 
@@ -102,7 +104,8 @@ static void issue_tickets(struct replica *replica, struct decision_record *recor
         *ticket = (struct ticket){.decision = record->record.name,
                                   .lock = finish.lock,
                                   .token = decision.token,
-                                  .catalog = decision.catalog};
+                                  .catalog = decision.catalog,
+                                  .time_ms = finish.time_ms};
         list_push_back(&sequencer->tickets[shard], &ticket->link);
         sequencer->busy_shards |= UINT64_C(1) << shard;
         record->unconfirmed_count++;

@@ -49,6 +49,8 @@ static void find_shift(struct lend_scratch *scratch, struct lender *lender,
     }
     lender->shift_ms = -skew_ms - epoch_ms;
     lender->has_shift = true;
+    /* A trial cannot run before the grant of its lock, so the next pass needs a new time. */
+    scratch->now_ms = TIME_MS_MAX;
 }
 
 static int64_t find_present_ms(const struct lend_scratch *scratch)

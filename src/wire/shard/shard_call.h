@@ -5,6 +5,7 @@
  *
  * Bytes: a varint with a bit for each field that is not 0 or empty, then those fields in their
  * order, as varints and slices (base/bytes.h). The booleans of an answer count as one field.
+ * Numbers that were added after level 4 come last, each as a slice with a varint.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_CALL_H
 #define QUORUM_WIRE_SHARD_SHARD_CALL_H
@@ -23,6 +24,9 @@ enum {
     CALL_STOP_BYTES = 256 * 1024,       /* CALL_MAY_STOP */
     CALL_PIECE_BYTES = 2 * 1024 * 1024, /* CALL_IS_BOUNDED */
 };
+
+/* Of a time in a call or an answer. Sums of a few cannot overflow. */
+#define CALL_TIME_MS_MAX (INT64_MAX / 16)
 
 /* Takes the place of a reply that is too large. */
 #define CALL_ERROR_CUT                                                                             \
@@ -92,7 +96,8 @@ enum call_kind {
     CALL_READ,
     /* Runs commands in one log entry. With participants, this commits a transaction. */
     CALL_RUN,
-    /* Locks the claims. Once the lock is granted, the rest is answered as a CALL_READ. */
+    /* Locks the claims. Once the lock is granted, the rest is answered as a CALL_READ. With
+     * CALL_HOLDS_LOCK, it renews that lock instead (replica/call/call_time.h). */
     CALL_LOCK,
     /* Runs the share of a committed transaction, if the lock is still there, and unlocks. */
     CALL_FINISH,
@@ -158,6 +163,9 @@ enum {
     CALL_SEARCHES = 1 << 26,
     /* With CALL_SEARCHES: it first waits for the end of the granted locks that may write. */
     CALL_FOLLOWS_LOCKS = 1 << 27,
+    /* Counts from LEVEL_ONE_CLOCK on. LOCK, STEP: the answer has has_clock. RUN: the home sets
+     * time_ms in each FINISH among the participants that has this flag too. */
+    CALL_HAS_CLOCK = 1 << 28,
 };
 
 struct call {
@@ -197,6 +205,9 @@ struct call {
     /* To be stored; without bytes: it is not known yet. LOCK: a slice for each of a few keys, so
      * that operators can see what is locked. */
     struct slice reply;
+
+    /* Only for a shard that has answered with has_clock. */
+    int64_t time_ms; /* RUN, FINISH, a renewal: that of the transaction, as clock_ms; 0: none */
 };
 
 void call_encode(const struct call *call, struct buf *out);
@@ -255,15 +266,18 @@ struct call_answer {
     /* The commands were large or costly. With CALL_MAY_STOP, those without a reply have not run. */
     bool is_over_budget;
     bool has_escaped; /* the first command without a reply has: CALL_MAY_ESCAPE */
+    bool has_clock;   /* the shard has honoured CALL_HAS_CLOCK */
     uint8_t met;      /* CALL_MET_* */
     uint64_t number;
     uint64_t index;   /* of the last entry of the shard's log that the answer reflects */
     uint64_t token;   /* the fencing token of the reply */
-    int64_t clock_ms; /* LOCK, READ: the shard's log clock, less its epoch: about Unix time */
+    int64_t clock_ms; /* the shard's log clock, less its epoch: about Unix time; 0: not reported */
+    /* With has_clock: when the first key or field that the call has read expires; 0: never. */
+    int64_t expiry_ms;
     uint32_t slot;
     uint32_t owner;
     uint64_t took_us;
-    /* Of all replies, if the answer has only a piece; else 0. They are the last field, a slice. */
+    /* Of all replies, if the answer has only a piece; else 0. They follow the trace, as a slice. */
     uint64_t whole_size;
     uint64_t whole_hash;
 

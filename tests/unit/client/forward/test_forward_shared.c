@@ -328,7 +328,10 @@ UNIT_TEST(forward_shared, an_old_lock_keeps_only_its_own_keys_from_expiring)
     struct keyspace *keyspace = shard_lab_leader(1)->replica->keyspace;
     forward_lab_expect(shard_lab_client(0), "SET c 5 PX 100;HSET {c}h f 1", "+OK :1");
     forward_lab_expect(shard_lab_client(0), "HPEXPIRE {c}h 100 FIELDS 1 f", "*1 :1");
-    struct lab_client *first = hold_shared_lock("MULTI;GET c;HLEN {c}h;INCR a;EXEC");
+    struct lab_client *first = shard_lab_client(2);
+    forward_lab_lose_calls(0, 1 << CALL_FINISH); /* it is decided while its keys are alive */
+    (void)forward_lab_say(first, "MULTI;GET c;HLEN {c}h;INCR a;EXEC");
+    forward_lab_run_to_lock(1);
     forward_lab_expect(shard_lab_client(1), "SET {c}other 1 PX 300", "+OK");
     shard_lab_run(1500);
     CU_ASSERT_EQUAL(keyspace_keys_count(keyspace, 0), 2);
