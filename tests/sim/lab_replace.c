@@ -7,6 +7,7 @@
 #include "replica/replica_internal.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
+#include "wire/shard/call_entry.h"
 
 enum { PATIENCE_MS = 10000, PAUSE_MS = 100 };
 
@@ -87,6 +88,50 @@ void lab_replace_cut(struct lab_shards *labs, struct lab *lab, bool is_cut)
             lab_shards_cut(lab, labs->labs[i], is_cut);
         }
     }
+}
+
+/* ---- Late calls ---- */
+
+bool lab_finishes_note(struct lab_finishes *finishes, struct slice message)
+{
+    struct shard_message decoded;
+    struct call_entry entry = {.conditions = 0};
+    const uint32_t before = finishes->count;
+    if (!shard_message_decode(message, &decoded) || decoded.type != SHARD_MESSAGE_CALLS) {
+        return false;
+    }
+    struct bytes_reader reader = bytes_reader_of(decoded.body);
+    call_header_get(&reader, &entry.header);
+    while (bytes_left(&reader) > 0 && !reader.bad) {
+        entry.bytes = bytes_get_slice(&reader);
+        if (call_decode(entry.bytes, &entry.call) && entry.call.receipt.size > 0) {
+            const uint32_t at = finishes->count++ % LAB_FINISHES_MAX;
+            buf_clear(&finishes->heads[at]);
+            buf_clear(&finishes->calls[at]);
+            call_entry_put_head(&finishes->heads[at], &entry);
+            buf_append_slice(&finishes->calls[at], entry.bytes);
+        }
+    }
+    return finishes->count > before;
+}
+
+void lab_finishes_propose(struct lab_finishes *finishes, struct lab *lab)
+{
+    struct lab_node *leader = lab == NULL ? NULL : lab_leader(lab);
+    for (uint32_t i = 0; i < LAB_FINISHES_MAX; i++) {
+        const uint32_t at = (finishes->count + i) % LAB_FINISHES_MAX;
+        const struct slice words[] = {CALL_ENTRY_NAME, buf_slice(&finishes->heads[at]),
+                                      buf_slice(&finishes->calls[at])};
+        if (leader != NULL && words[2].size > 0) {
+            lab_begin_turn(leader);
+            (void)replica_write(leader->replica, &(struct waiter){.client = NULL},
+                                &(struct given_command){.arguments_count = CALL_ENTRY_ARGUMENTS,
+                                                        .arguments = words});
+        }
+        buf_deinit(&finishes->heads[at]);
+        buf_deinit(&finishes->calls[at]);
+    }
+    finishes->count = 0;
 }
 
 /* ---- The host ---- */

@@ -41,6 +41,21 @@ bool lab_saved_take(struct lab *lab, void (*run)(uint64_t ms), struct lab_saved 
 /* Cuts or joins all links between a site and the others. */
 void lab_replace_cut(struct lab_shards *labs, struct lab *lab, bool is_cut);
 
+enum { LAB_FINISHES_MAX = 8 };
+
+/* The last shared FINISH calls that were sent to one site. Zeroed memory has none. */
+struct lab_finishes {
+    struct buf heads[LAB_FINISHES_MAX];
+    struct buf calls[LAB_FINISHES_MAX];
+    uint32_t count;
+};
+
+/* Keeps those of a message between shards. Returns whether it has any. */
+bool lab_finishes_note(struct lab_finishes *finishes, struct slice message);
+/* Has the site's leader log them, as if a follower had taken them long ago, and forgets them. With
+ * NULL, it only forgets them. */
+void lab_finishes_propose(struct lab_finishes *finishes, struct lab *lab);
+
 /* One run of quorumctl with --yes. */
 bool lab_replace_run(struct lab_replace *replace);
 

@@ -25,6 +25,7 @@ struct site {
     struct lab lab;
     bool is_lost;
     uint64_t back_at_ms[LAB_NODES_MAX];
+    struct lab_finishes finishes; /* from the lost shard */
     /* The newest state that any of its nodes has applied. */
     uint64_t seen_index;
     struct slot_set served;
@@ -49,7 +50,9 @@ static struct run {
     uint64_t crash_one_in;
     uint64_t death_one_in;
     bool may_return;
+    uint64_t late_sites;    /* a bit for each that misses the last FINISH calls of the lost shard */
     struct slot_set thawed; /* slots that the lost shard may have accepted and served */
+    uint64_t lost_had_ms[REPLACE_TAGS]; /* when the lost shard last served each tag */
     uint64_t *counts;
 } run;
 
@@ -133,6 +136,11 @@ static void check_owners(void)
             lab_fail(&site->lab, "this shard and another one serve the same slot");
         } else if (!site->is_lost) {
             slot_set_add(&served, &site->served);
+        }
+    }
+    for (uint32_t tag = 0; run.lost != NULL && tag < REPLACE_TAGS; tag++) {
+        if (slot_set_has(&run.lost->served, replace_tag_slot(tag))) {
+            run.lost_had_ms[tag] = first_lab()->now_ms;
         }
     }
 }
@@ -245,9 +253,17 @@ static void await_phase(void)
     }
 }
 
+static bool note_finishes(struct lab_node *from, struct lab_node *to, struct slice message)
+{
+    struct site *site = &run.sites[to->lab->options.site];
+    const bool has_any = from->lab == &run.lost->lab && lab_finishes_note(&site->finishes, message);
+    return !has_any || (run.late_sites >> to->lab->options.site & 1) == 0;
+}
+
 static void lose_shard(void)
 {
     run.lost = &run.sites[below(run.labs.count)];
+    run.labs.filter = note_finishes;
     run.replace.shard = shards_state(run.lost->lab.nodes[0].replica)->number;
     run.idle_ms_max = 5;
     run.crash_one_in = below(2) * (300 + below(3000));
@@ -258,6 +274,11 @@ static void lose_shard(void)
     }
     if (below(3) > 0) {
         await_phase();
+    }
+    if (run.replace.shard == SHARD_FIRST && below(4) > 0) {
+        run.late_sites = below(1 << SITES_MAX) | below(1 << SITES_MAX);
+        let_run(below(BUSY_MS_MAX / 4));
+        run.late_sites = 0;
     }
     run.lost->is_lost = true;
     replace_writers_leave(&run.writers, &run.lost->lab);
@@ -282,6 +303,7 @@ static void lose_shard(void)
 static void start_new_group(void)
 {
     struct site *site = run.lost;
+    run.labs.filter = NULL;
     if (below(3) == 0) {
         run.counts[SIM_REPLACED_IN_PLACE]++;
         lab_copy_wipe(&site->lab);
@@ -309,6 +331,10 @@ static bool survives(const struct lab_replace *replace)
 {
     if (replace->stage >= REPLACE_LOADS && below(10) == 0) {
         bring_back();
+    }
+    if (replace->stage >= REPLACE_LOADS && below(4) == 0) {
+        struct site *site = &run.sites[below(run.labs.count)];
+        lab_finishes_propose(&site->finishes, &site->lab);
     }
     if (replace->stage >= REPLACE_FENCES) {
         run.idle_ms_max = 10;
@@ -381,10 +407,11 @@ static void check_writes(uint64_t replaced_ms)
     for (uint32_t tag = 0; tag < REPLACE_TAGS; tag++) {
         const uint32_t slot = replace_tag_slot(tag);
         const bool was_lost = slot_set_has(&plan->slots, slot) || slot_set_has(&run.thawed, slot);
-        promises[tag] = (struct replace_promise){slot_set_has(&plan->empty_slots, slot) ? 0
-                                                 : was_lost ? run.saved_ms
-                                                            : UINT64_MAX,
-                                                 replaced_ms};
+        promises[tag] =
+            (struct replace_promise){slot_set_has(&plan->empty_slots, slot) ? 0
+                                     : was_lost                             ? run.saved_ms
+                                                                            : UINT64_MAX,
+                                     replaced_ms, was_lost ? UINT64_MAX : run.lost_had_ms[tag]};
     }
     replace_writers_check(&run.writers, lab_leader(run.replace.group), promises,
                           run.source == SOURCE_LAST);
@@ -446,6 +473,7 @@ uint64_t sim_replace_run(uint64_t seed, struct sim_totals *totals)
     lab_image_deinit(&run.saved.image);
     for (uint32_t i = 0; i < run.labs.count; i++) {
         trace = hash_mix(trace, run.labs.labs[i]->trace);
+        lab_finishes_propose(&run.sites[i].finishes, NULL);
         lab_close(run.labs.labs[i]);
     }
     return trace;

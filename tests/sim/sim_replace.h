@@ -5,8 +5,10 @@
  *
  * The saved data is the lost shard's last state, an earlier one, or nothing. With the last state,
  * no acknowledged write may be lost and no transaction may be half done. Otherwise the keys that
- * stayed with the survivors keep every acknowledged write. No write is ever applied twice, or after
- * a refusal, and no two shards serve one slot. The shares of a transaction run at one time.
+ * stayed with the survivors keep every acknowledged write. A transaction with shared locks is whole
+ * among them, although a FINISH of the lost shard may arrive after the fence. No write is ever
+ * applied twice, or after a refusal, and no two shards serve one slot. The shares of a transaction
+ * run at one time.
  *
  *     sim_replace.c           the run, its faults, and the checks of slots and locks
  *     sim_replace_writers.c   the clients, and the check of their writes
@@ -27,6 +29,7 @@ enum { REPLACE_TAGS = 8, REPLACE_WRITERS = 5 };
 /* It appends its number to the lists of two hash tags, which may be the same. */
 struct replace_write {
     uint8_t tags[2];
+    bool is_shared; /* its locks */
     enum { WRITE_UNKNOWN, WRITE_DONE, WRITE_REFUSED } outcome;
     uint64_t sent_ms;
     uint64_t answered_ms;
@@ -50,6 +53,7 @@ struct replace_writers {
 struct replace_promise {
     uint64_t answered_before_ms;
     uint64_t sent_after_ms;
+    uint64_t survivor_since_ms; /* since then, only surviving shards have had its list */
 };
 
 uint32_t replace_tag_slot(uint32_t tag);

@@ -123,7 +123,9 @@ void replace_writers_act(struct replace_writers *writers, struct lab_node *node)
     write->tags[0] = (uint8_t)prng_below(writers->prng, REPLACE_TAGS);
     write->tags[1] = (uint8_t)prng_below(writers->prng, REPLACE_TAGS);
     writer->write = writers->count++;
-    send_write(writer, write->tags, prng_below(writers->prng, 4));
+    const uint64_t form = prng_below(writers->prng, 4);
+    write->is_shared = form >= 2;
+    send_write(writer, write->tags, form);
 }
 
 void replace_writers_leave(struct replace_writers *writers, const struct lab *lab)
@@ -193,7 +195,10 @@ void replace_writers_check(const struct replace_writers *writers, struct lab_nod
     for (uint32_t i = 0; i < writers->count && node->lab->failures == 0; i++) {
         const struct replace_write *write = &writers->writes[i];
         const uint32_t all = 1u << write->tags[0] | 1u << write->tags[1];
-        uint32_t needed = is_whole && found[i] != 0 ? all : 0;
+        const bool has_survived = write->sent_ms > promises[write->tags[0]].survivor_since_ms &&
+                                  write->sent_ms > promises[write->tags[1]].survivor_since_ms;
+        uint32_t needed =
+            (is_whole || (write->is_shared && has_survived)) && found[i] != 0 ? all : 0;
         for (uint32_t n = 0; n < 2 && write->outcome == WRITE_DONE; n++) {
             const struct replace_promise *promise = &promises[write->tags[n]];
             if (write->answered_ms < promise->answered_before_ms ||

@@ -99,7 +99,8 @@ static bool is_of_call(struct slice key)
     return (key.size == CALL_HIDDEN_KEY_BYTES && key.bytes[0] == CALL_ROW_HIDDEN) ||
            (key.size == CALL_ROW_KEY_BYTES &&
             (key.bytes[0] == CALL_ROW_LOCK || key.bytes[0] == CALL_ROW_DECISION ||
-             key.bytes[0] == CALL_ROW_ORIGIN || key.bytes[0] == CALL_ROW_TIME));
+             key.bytes[0] == CALL_ROW_ORIGIN || key.bytes[0] == CALL_ROW_TIME ||
+             key.bytes[0] == CALL_ROW_RECEIPTS));
 }
 
 /* These rows describe the old shard: its slots, the catalog, an unfinished import, the keys that

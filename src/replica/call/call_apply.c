@@ -28,6 +28,7 @@
 #include "replica/apply/work.h"
 #include "replica/call/call_time.h"
 #include "replica/call/decisions.h"
+#include "replica/call/receipts.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/quarantine/skips.h"
@@ -413,8 +414,9 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
     const struct call_name name = {applied->entry.call.subject, applied->entry.call.lock};
     struct lock *lock = locks_find(replica, &name);
     struct call_name previous;
-    if (lock != NULL && sequencer_find_previous(&applied->entry.call, &previous) &&
-        locks_find(replica, &previous) != NULL) {
+    if (lock != NULL && (receipts_are_fenced(replica, lock, &applied->entry.call) ||
+                         (sequencer_find_previous(&applied->entry.call, &previous) &&
+                          locks_find(replica, &previous) != NULL))) {
         applied->answer.outcome = CALL_LATER;
     } else if (lock != NULL && lock->call.request < applied->entry.call.request) {
         logger_log(LOGGER_WARNING,
@@ -426,6 +428,7 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
         replica->calls->locks.is_confined |= call_may_escape(replica, &applied->entry.call);
         run_share(replica, applied);
         locks_leave(replica);
+        receipts_add(replica, lock, &applied->entry.call);
         locks_release(replica, lock);
         keep_answer(replica, applied, &name);
     }

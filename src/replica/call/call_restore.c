@@ -3,8 +3,10 @@
 
 #include <stdlib.h>
 
+#include "base/level.h"
 #include "replica/call/calls_internal.h"
 #include "replica/call/decisions.h"
+#include "replica/call/receipts.h"
 #include "wire/shard/shard_replacement.h"
 
 void calls_list_waiting(struct replica *replica, uint32_t shard, struct replacement_report *report)
@@ -16,8 +18,14 @@ void calls_list_waiting(struct replica *replica, uint32_t shard, struct replacem
         if (lock->call.shard == shard && lock->granted_ms != 0 &&
             (lock->call.flags & CALL_ONLY_READS) == 0) {
             replacement_name_put(&report->awaited, &record->name.origin, lock->call.decision);
+            if (lock_is_shared(lock) && keyspace_level(replica->keyspace) >= LEVEL_RECEIPTS) {
+                replacement_name_put(&report->shared_locks, &record->name.origin,
+                                     lock->call.decision);
+                bytes_put_u64(&report->shared_locks, record->name.number);
+            }
         }
     }
+    buf_append_slice(&report->receipts, receipts_of(replica, shard));
     while ((record = call_table_next(&calls->decisions, record)) != NULL) {
         struct decision decision = {.token = 0};
         const bool is_found = decisions_find(replica, &record->name, &decision);
@@ -80,6 +88,7 @@ void calls_discard(struct replica *replica)
     }
     delete_rows(replica->keyspace, CALL_ROW_DECISION);
     delete_rows(replica->keyspace, CALL_ROW_TIME);
+    delete_rows(replica->keyspace, CALL_ROW_RECEIPTS);
     /* An origin counts its calls to each shard apart, so those to this group's former number say
      * nothing about the next ones. */
     delete_rows(replica->keyspace, CALL_ROW_ORIGIN);

@@ -12,7 +12,7 @@ struct replacement_report;
 struct replica;
 
 /* Adds to a report the decisions that this shard's locks await from a shard, and that shard's locks
- * for which this shard's records have a share. */
+ * for which this shard's records have a share. From LEVEL_RECEIPTS on, it adds the receipts too. */
 void calls_list_waiting(struct replica *replica, uint32_t shard, struct replacement_report *report);
 
 /* Whether a saved row CALL_ROW_LOCK can be finished by a shard with these slots. A lock that waited

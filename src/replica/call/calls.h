@@ -16,6 +16,7 @@
  *     locks.h           the locks of transactions
  *     decisions.h       the records of committed transactions
  *     sequencer.h       a leader orders the transactions that have shared locks
+ *     receipts.h        what the participants keep of that order, in case the home is lost
  *     call_restore.h    the locks and records of a lost shard, on the nodes that replace it
  *     call_recovery.c   a leader ends the transactions whose origin is gone
  */

@@ -6,6 +6,16 @@
 
 #define IS_SHARED (UINT64_C(1) << 63)
 
+void decisions_encode(const struct decision *decision, uint64_t place, struct buf *out)
+{
+    bytes_put_u64(out, decision->token);
+    bytes_put_u64(out, decision->catalog | (decision->is_shared ? IS_SHARED : 0));
+    if (decision->is_shared) {
+        bytes_put_u64(out, place);
+    }
+    buf_append_slice(out, decision->participants);
+}
+
 bool decisions_decode(struct slice row, struct decision *out, uint64_t *place)
 {
     struct bytes_reader reader = bytes_reader_of(row);
@@ -23,6 +33,11 @@ static struct decision_record *record_at(struct list *link)
     return LIST_MEMBER(link, struct decision_record, record.link);
 }
 
+static bool is_later(const struct decision_record *a, const struct decision_record *b)
+{
+    return a->token != b->token ? a->token > b->token : a->place > b->place;
+}
+
 /* Rows are loaded in no order. Records without a place come first. */
 static void add_record(void *context, const struct call_name *name, struct slice value)
 {
@@ -33,10 +48,11 @@ static void add_record(void *context, const struct call_name *name, struct slice
     added->record = call_record_of(replica, name);
     (void)decisions_decode(value, &decision, &added->place);
     added->is_shared = decision.is_shared;
+    added->token = decision.is_shared ? decision.token : 0;
     call_table_add(&replica->calls->decisions, &added->record);
     list_remove(&added->record.link);
     struct list *next = records;
-    while (next->previous != records && record_at(next->previous)->place > added->place) {
+    while (next->previous != records && is_later(record_at(next->previous), added)) {
         next = next->previous;
     }
     list_push_back(next, &added->record.link);
@@ -60,13 +76,9 @@ void decisions_add(struct replica *replica, const struct call_name *name,
                    const struct decision *decision)
 {
     struct buf *row = call_scratch(replica);
-    bytes_put_u64(row, decision->token);
-    bytes_put_u64(row, decision->catalog | (decision->is_shared ? IS_SHARED : 0));
-    if (decision->is_shared) {
-        const struct call_table *table = &replica->calls->decisions;
-        bytes_put_u64(row, table->count == 0 ? 1 : record_at(table->records.previous)->place + 1);
-    }
-    buf_append_slice(row, decision->participants);
+    const struct call_table *table = &replica->calls->decisions;
+    const uint64_t place = table->count == 0 ? 1 : record_at(table->records.previous)->place + 1;
+    decisions_encode(decision, place, row);
     call_row_store(replica->keyspace, CALL_ROW_DECISION, name, buf_slice(row));
     add_record(replica, name, buf_slice(row));
 }

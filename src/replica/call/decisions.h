@@ -20,9 +20,11 @@ struct decision {
     bool is_shared;
 };
 
-/* The table has them in the order of their commits, as far as they are shared. */
+/* The table has the shared ones in the order of their commits: by token, and then by place. Places
+ * begin at 1 again whenever the table is empty. */
 struct decision_record {
     struct call_record record;
+    uint64_t token; /* 0 unless it is shared */
     uint64_t place;
     bool is_shared;
     /* For sequencer.c. */
@@ -42,7 +44,8 @@ void decisions_forget(struct replica *replica, const struct call_name *name);
 MUST_CHECK bool decisions_find(struct replica *replica, const struct call_name *name,
                                struct decision *out);
 
-/* Reads the value of a record's row. place is 0 unless the locks are shared. */
+/* The value of a record's row. place is 0 unless the locks are shared. */
+void decisions_encode(const struct decision *decision, uint64_t place, struct buf *out);
 bool decisions_decode(struct slice row, struct decision *out, uint64_t *place);
 
 /* Reads the next of the participants. False at their end. */

@@ -13,7 +13,9 @@ struct ticket {
     uint64_t lock;
     uint64_t token;
     uint64_t catalog;
-    int64_t time_ms;
+    uint64_t place;
+    uint64_t participants;  /* a bit for each */
+    int64_t time_ms;        /* 0: the shard may be below LEVEL_ONE_CLOCK and LEVEL_RECEIPTS */
     struct open_call *call; /* NULL: it has to be sent */
 };
 
@@ -48,6 +50,7 @@ void sequencer_reset(struct replica *replica)
          (record = call_table_next(&calls->decisions, record)) != NULL;) {
         ((struct decision_record *)record)->is_sent = false;
     }
+    buf_deinit(&calls->sequencer.receipt);
     calls->sequencer.busy_shards = calls->sequencer.term = 0;
 }
 
@@ -61,6 +64,29 @@ bool sequencer_find_previous(const struct call *finish, struct call_name *out)
 }
 
 /* ---- Sending ---- */
+
+/* All earlier decisions have their tickets, so a shard without any has confirmed them. */
+static struct slice make_receipt(struct replica *replica, uint32_t to, const struct ticket *ticket)
+{
+    struct sequencer *sequencer = &replica->calls->sequencer;
+    struct buf *out = &sequencer->receipt;
+    buf_clear(out);
+    if (ticket->time_ms == 0) {
+        return slice_of(NULL, 0);
+    }
+    bytes_put_varint(out, shards_replacement(replica, replica->shards->state.number).generation);
+    bytes_put_varint(out, ticket->place);
+    bytes_put_varint(out, ticket->participants);
+    for (uint64_t shards = sequencer->busy_shards; shards != 0; shards &= shards - 1) {
+        const uint32_t shard = (uint32_t)__builtin_ctzll(shards);
+        const uint64_t oldest = ticket_at(sequencer->tickets[shard].next)->token;
+        if (shard != to && oldest <= ticket->token) {
+            bytes_put_varint(out, shard);
+            bytes_put_varint(out, ticket->token - oldest);
+        }
+    }
+    return buf_slice(out);
+}
 
 static void send_ticket(struct replica *replica, uint32_t shard, struct ticket *ticket)
 {
@@ -83,7 +109,8 @@ static void send_ticket(struct replica *replica, uint32_t shard, struct ticket *
                               .lock = ticket->lock,
                               .token = ticket->token,
                               .keys = buf_slice(previous),
-                              .time_ms = ticket->time_ms},
+                              .time_ms = ticket->time_ms,
+                              .receipt = make_receipt(replica, shard, ticket)},
                CALLS_NO_DEADLINE);
 }
 
@@ -96,6 +123,11 @@ static void issue_tickets(struct replica *replica, struct decision_record *recor
     struct bytes_reader participants = bytes_reader_of(decision.participants);
     struct slice bytes;
     struct call finish;
+    uint64_t shards = 0;
+    for (uint32_t shard; decisions_next_participant(&participants, &shard, &bytes);) {
+        shards |= UINT64_C(1) << shard;
+    }
+    participants = bytes_reader_of(decision.participants);
     record->is_sent = true;
     record->unconfirmed_count = 0;
     for (uint32_t shard; decisions_next_participant(&participants, &shard, &bytes) &&
@@ -105,6 +137,8 @@ static void issue_tickets(struct replica *replica, struct decision_record *recor
                                   .lock = finish.lock,
                                   .token = decision.token,
                                   .catalog = decision.catalog,
+                                  .place = record->place,
+                                  .participants = shards,
                                   .time_ms = finish.time_ms};
         list_push_back(&sequencer->tickets[shard], &ticket->link);
         sequencer->busy_shards |= UINT64_C(1) << shard;

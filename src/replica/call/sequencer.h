@@ -18,6 +18,7 @@ struct replica;
 struct sequencer {
     struct list tickets[LIMIT_SHARDS]; /* the unconfirmed FINISH calls, oldest first */
     uint64_t busy_shards;              /* a bit for each list that is not empty */
+    struct buf receipt;                /* of the FINISH that is being sent */
     uint64_t term;                     /* in which it has sent them; 0: it has sent nothing */
 };
 

@@ -7,6 +7,7 @@
  *     replace_survey.c   asks the leaders, and checks that the shard may be replaced
  *     replace_origin.c   tells the cluster's own saved data from that of a copy
  *     replace_plan.c     works out the slots, their data, and the transactions in doubt
+ *     replace_receipts.c rebuilds the records of transactions that some survivors have finished
  *     replace_run.c      the steps
  *     replace_load.c     those of them that carry the data
  *     saved_shard.h      reads a saved state
@@ -49,7 +50,7 @@ enum { REPLACE_WORDS = 5 };
 
 /* Counts of transactions across shards, by what becomes of them. */
 struct replace_transactions {
-    uint64_t finished;    /* their lock and their record are both there */
+    uint64_t finished;    /* their lock is there, and their record or a receipt */
     uint64_t undecided;   /* a survivor's lock, whose record the lost shard may have had */
     uint64_t unrecorded;  /* a saved lock, whose home may have committed and forgotten it */
     uint64_t lost_shares; /* a survivor's record, whose lock in the lost shard is not restored */

@@ -40,6 +40,12 @@ void replace_plan_slots(struct replace *replace);
 MUST_CHECK bool replace_visit(struct replace *replace, const struct saved_shard *saved,
                               const struct saved_visitor *visitor);
 
+/* ---- replace_receipts.c ---- */
+
+/* Appends the rows of the records that call_rows lacks, in its format. names gets those of all
+ * records, saved or rebuilt. */
+void replace_rebuild_records(const struct replace *replace, struct buf *names, struct buf *rows);
+
 /* ---- replace_load.c ---- */
 
 /* Brings the new group's data to exactly the saved data, and returns the progress at its end. */

@@ -69,9 +69,9 @@ static enum result send_keys(void *context, struct keyspace *keyspace)
     return is_sent ? RESULT_OK : RESULT_CLOSED;
 }
 
-static bool send_call_rows(struct loader *loader)
+static bool send_call_rows(struct loader *loader, const struct buf *all)
 {
-    struct bytes_reader rows = bytes_reader_of(buf_slice(&loader->replace->call_rows));
+    struct bytes_reader rows = bytes_reader_of(buf_slice(all));
     bool is_sent = true;
     while (is_sent && bytes_left(&rows) > 0) {
         buf_append_byte(&loader->chunk, LOAD_CALLS);
@@ -92,9 +92,16 @@ static bool send_all(struct loader *loader)
     for (uint32_t i = 0; is_sent && i < replace->saved_count; i++) {
         const struct saved_shard *saved = &replace->saved[i];
         loader->epoch_ms = saved->epoch_ms;
-        is_sent = replace_visit(replace, saved, &visitor) && send_chunk(loader) &&
-                  (saved != replace_own_saved(replace) || send_call_rows(loader));
+        is_sent =
+            replace_visit(replace, saved, &visitor) && send_chunk(loader) &&
+            (saved != replace_own_saved(replace) || send_call_rows(loader, &replace->call_rows));
     }
+    struct buf names = {0};
+    struct buf rebuilt = {0};
+    replace_rebuild_records(replace, &names, &rebuilt);
+    is_sent = is_sent && send_call_rows(loader, &rebuilt);
+    buf_deinit(&names);
+    buf_deinit(&rebuilt);
     buf_deinit(&loader->chunk);
     loader->meets_other_data |= is_sent && replace->group->load.chunks != loader->progress.chunks;
     return is_sent && !loader->meets_other_data;

@@ -99,7 +99,6 @@ struct inventory {
     struct replace *replace;
     struct slot_set lockable; /* the slots whose keys come from the lost shard's own state */
     struct buf locks;         /* names of those that are restored */
-    struct buf records;
 };
 
 static enum result count_keys(void *context, struct keyspace *keyspace)
@@ -130,7 +129,7 @@ static void keep_call_row(void *context, const struct state_row *row)
     const struct slice name = slice_of(row->key.bytes + 1, REPLACEMENT_NAME_BYTES);
     if (!is_lock || calls_may_restore_lock(row->value, &inventory->lockable,
                                            find_extensions(inventory->replace, name))) {
-        buf_append_slice(is_lock ? &inventory->locks : &inventory->records, name);
+        buf_append_slice(&inventory->locks, is_lock ? name : slice_of(NULL, 0));
         bytes_put_slice(&inventory->replace->call_rows, row->key);
         bytes_put_slice(&inventory->replace->call_rows, row->value);
     }
@@ -151,14 +150,16 @@ static void count_transactions(struct replace *replace, const struct inventory *
 {
     struct buf awaited = {0};
     struct buf owed = {0};
+    struct buf records = {0};
+    struct buf rows = {0};
+    replace_rebuild_records(replace, &records, &rows);
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         if (replace->survivors[i] != NULL) {
             merge_names(&awaited, buf_slice(&replace->survivors[i]->awaited));
             merge_names(&owed, buf_slice(&replace->survivors[i]->owed));
         }
     }
-    const uint64_t decided =
-        replacement_names_common(buf_slice(&awaited), buf_slice(&inventory->records));
+    const uint64_t decided = replacement_names_common(buf_slice(&awaited), buf_slice(&records));
     const uint64_t locked =
         replacement_names_common(buf_slice(&owed), buf_slice(&inventory->locks));
     replace->plan.transactions = (struct replace_transactions){
@@ -168,6 +169,8 @@ static void count_transactions(struct replace *replace, const struct inventory *
         .lost_shares = buf_size(&owed) / REPLACEMENT_NAME_BYTES - locked};
     buf_deinit(&awaited);
     buf_deinit(&owed);
+    buf_deinit(&records);
+    buf_deinit(&rows);
 }
 
 /* The catalog is wrong if a recovery from quorum loss has lost steps of a move. */
@@ -210,6 +213,5 @@ bool replace_plan(struct replace *replace)
     }
     count_transactions(replace, &inventory);
     buf_deinit(&inventory.locks);
-    buf_deinit(&inventory.records);
     return is_read;
 }

@@ -1,6 +1,7 @@
 /* replace_run.c -- has the survivors and the new group log the steps of a replacement. */
 #include "replica/replace/replace_internal.h"
 
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 
@@ -74,6 +75,14 @@ static bool fence_all(struct replace *replace)
     }
     for (uint32_t shard; (shard = replace_find_unasked(replace)) != SHARD_NONE;) {
         if (!fence_one(replace, shard, &claim)) {
+            return false;
+        }
+    }
+    /* Until the last fence, the old nodes could finish a transaction whose other locks are newer
+     * than their shards' reports. Unlike a mere report, that of a step cannot be outdated. */
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if (replace->survivors[i] != NULL && replace->survivors[i]->level >= LEVEL_RECEIPTS &&
+            !fence_one(replace, i, &claim)) {
             return false;
         }
     }

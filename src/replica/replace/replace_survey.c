@@ -297,6 +297,23 @@ static bool check_rivals(struct replace *replace)
                replace->shard);
 }
 
+/* Nodes below that level cannot read the FINISH calls of such transactions. */
+static bool check_level_of_transactions(struct replace *replace)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS && replace->group->level < LEVEL_RECEIPTS; i++) {
+        const struct replacement_report *report = replace->survivors[i];
+        if (report != NULL && report->level >= LEVEL_RECEIPTS &&
+            buf_size(&report->owed) + buf_size(&report->awaited) > 0) {
+            return replace_fail(
+                replace,
+                "the new nodes are at feature level %u, and the waiting transactions "
+                "of shard %u need level 6. Upgrade them, and remove max-feature-level",
+                replace->group->level, i);
+        }
+    }
+    return true;
+}
+
 static bool check_group(struct replace *replace)
 {
     const struct replacement_report *group = replace->group;
@@ -384,7 +401,8 @@ bool replace_survey(struct replace *replace)
         return false;
     }
     return replace_is_open(replace) ||
-           (await_silence(replace) && check_rivals(replace) && check_group(replace));
+           (await_silence(replace) && check_rivals(replace) && check_group(replace) &&
+            check_level_of_transactions(replace));
 }
 
 /* ---- Contact ---- */

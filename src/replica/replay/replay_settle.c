@@ -41,6 +41,7 @@ enum result replay_shares_add(struct replay_shares *shares, uint32_t home,
     }
     bool is_sound = decisions_decode(row->value, &decision, &share.place);
     struct bytes_reader participants = bytes_reader_of(decision.participants);
+    share.token = decision.is_shared ? decision.token : 0;
     while (is_sound && bytes_left(&participants) > 0) {
         struct slice bytes;
         struct call finish;
@@ -86,6 +87,7 @@ static int compare_shares(const void *a, const void *b)
     const struct replay_share *left = a;
     const struct replay_share *right = b;
     const uint64_t pairs[][2] = {{left->home, right->home},
+                                 {left->token, right->token},
                                  {left->place, right->place},
                                  {left->lock.origin.node, right->lock.origin.node},
                                  {left->lock.origin.incarnation, right->lock.origin.incarnation},

@@ -21,7 +21,9 @@
 struct replay_share {
     uint32_t shard; /* the participant */
     uint32_t home;
-    uint64_t place; /* in the order of the home's commits; 0: the lock is exclusive */
+    uint64_t
+        token; /* with place, the order of the home's commits. Both are 0 if it is exclusive. */
+    uint64_t place;
     struct call_name lock;
     struct buf finish; /* an encoded CALL_FINISH */
 };

@@ -76,11 +76,7 @@ void shard_replace_put_report(struct replica *replica, uint32_t lost, uint64_t m
     calls_list_waiting(replica, lost, &report);
     list_locked_keys(replica, lost, &report.locked);
     replacement_report_encode(&report, out);
-    shard_roster_deinit(&report.roster);
-    buf_deinit(&report.awaited);
-    buf_deinit(&report.owed);
-    buf_deinit(&report.extensions);
-    buf_deinit(&report.locked);
+    replacement_report_deinit(&report);
 }
 
 bool shard_replace_put_definitions(struct replica *replica, struct slice state, struct buf *out)

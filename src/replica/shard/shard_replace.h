@@ -29,10 +29,11 @@
  * every restorable point that has the new group also has the fences. After OPEN the group asks the
  * other shards whether it is still their choice, as a starting node does.
  *
- * Transactions need no protocol of their own. The saved locks and records are loaded with the keys,
- * and ordinary recovery (replica/call/call_recovery.c) finishes each lock whose home has a record,
- * and releases the others. A transaction stays half done if the lock or the record that it needed
- * was not saved, or if the lock was extended afterwards. A share runs whole or not at all.
+ * The saved locks and records of transactions are loaded with the keys. So are the records that the
+ * survivors' receipts prove (replica/call/receipts.h), which no FINISH can change after the fence.
+ * Ordinary recovery (replica/call/call_recovery.c) finishes each lock whose home has a record, and
+ * releases the others. A transaction stays half done if the lock or the record that it needed is
+ * missing, or if the lock was extended after it was saved. A share runs whole or not at all.
  *
  *     replace_apply.c    the steps at their place in the log
  *     replace_report.c   a leader's side of the client's requests

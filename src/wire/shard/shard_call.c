@@ -133,8 +133,8 @@ void call_encode(const struct call *call, struct buf *out)
     const struct slice time =
         call->time_ms == 0 ? slice_of(NULL, 0) : slice_of_time(call->time_ms, bytes);
     const struct slice slices[] = {
-        call->claims,       call->watches, call->keys, call->commands, call->effects,
-        call->participants, call->retry,   call->user, call->reply,    time};
+        call->claims, call->watches, call->keys,  call->commands, call->effects, call->participants,
+        call->retry,  call->user,    call->reply, time,           call->receipt};
     put_fields(out, numbers, sizeof(numbers) / sizeof(numbers[0]), slices,
                sizeof(slices) / sizeof(slices[0]));
 }
@@ -167,6 +167,7 @@ bool call_decode(struct slice bytes, struct call *out)
     out->user = get_slice(&reader);
     out->reply = get_slice(&reader);
     out->time_ms = time_of_slice(get_slice(&reader));
+    out->receipt = get_slice(&reader);
     return is_whole(&reader) && out->claims.size % CLAIM_BYTES == 0;
 }
 

@@ -35,7 +35,7 @@ enum {
 
 /* The first byte, and the size, of the keys of the library rows that calls leave behind. */
 enum { CALL_ROW_LOCK = 'L', CALL_ROW_DECISION = 'R', CALL_ROW_ORIGIN = 'O', CALL_ROW_TIME = 'T' };
-enum { CALL_ROW_KEY_BYTES = 25 };
+enum { CALL_ROW_RECEIPTS = 'K', CALL_ROW_KEY_BYTES = 25 };
 /* A value that a lock owns has the key of that lock with this letter, and a u32 number after it. */
 enum { CALL_ROW_HIDDEN = 'H', CALL_HIDDEN_KEY_BYTES = CALL_ROW_KEY_BYTES + 4 };
 
@@ -208,6 +208,7 @@ struct call {
 
     /* Only for a shard that has answered with has_clock. */
     int64_t time_ms; /* RUN, FINISH, a renewal: that of the transaction, as clock_ms; 0: none */
+    struct slice receipt; /* a shared FINISH: replica/call/receipts.h */
 };
 
 void call_encode(const struct call *call, struct buf *out);

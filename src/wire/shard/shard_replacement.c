@@ -114,6 +114,10 @@ void replacement_report_encode(const struct replacement_report *report, struct b
     for (uint32_t i = 0; report->catalog != NULL && i < LIMIT_SHARDS; i++) {
         bytes_put_varint(out, report->catalog->shards[i].drain);
     }
+    if (buf_size(&report->shared_locks) + buf_size(&report->receipts) > 0) {
+        bytes_put_slice(out, buf_slice(&report->shared_locks));
+        bytes_put_slice(out, buf_slice(&report->receipts));
+    }
 }
 
 static void get_names(struct bytes_reader *reader, struct buf *out)
@@ -152,6 +156,10 @@ struct replacement_report *replacement_report_decode(struct slice bytes)
         report->catalog->shards[i].drain =
             (enum catalog_drain)shard_number_decode(&reader, CATALOG_DRAINS);
     }
+    if (bytes_left(&reader) > 0) {
+        buf_append_slice(&report->shared_locks, bytes_get_slice(&reader));
+        buf_append_slice(&report->receipts, bytes_get_slice(&reader));
+    }
     if (!is_known || reader.bad) {
         replacement_report_destroy(report);
         return NULL;
@@ -159,15 +167,22 @@ struct replacement_report *replacement_report_decode(struct slice bytes)
     return report;
 }
 
+void replacement_report_deinit(struct replacement_report *report)
+{
+    shard_roster_deinit(&report->roster);
+    buf_deinit(&report->awaited);
+    buf_deinit(&report->owed);
+    buf_deinit(&report->extensions);
+    buf_deinit(&report->locked);
+    buf_deinit(&report->shared_locks);
+    buf_deinit(&report->receipts);
+}
+
 void replacement_report_destroy(struct replacement_report *report)
 {
     if (report != NULL) {
         shard_catalog_destroy(report->catalog);
-        shard_roster_deinit(&report->roster);
-        buf_deinit(&report->awaited);
-        buf_deinit(&report->owed);
-        buf_deinit(&report->extensions);
-        buf_deinit(&report->locked);
+        replacement_report_deinit(report);
         mem_free(report);
     }
 }

@@ -15,7 +15,7 @@
  * Bytes of a report: u8 format 1, then the fields of struct replacement_report in their order.
  * Numbers are varints. The state, the generations, the catalog and the lists are slices. The
  * catalog has the format of level 5, which quorumctl 0.4.0 can read. Since 0.5.0, the drains of all
- * LIMIT_SHARDS shards follow at the end.
+ * LIMIT_SHARDS shards follow the list locked, and then come shared_locks and receipts.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_REPLACEMENT_H
 #define QUORUM_WIRE_SHARD_SHARD_REPLACEMENT_H
@@ -80,6 +80,9 @@ struct replacement_report {
     struct buf owed;       /* names of the locks for which its records have a share */
     struct buf extensions; /* a u64 for each of those: call.request of the share */
     struct buf locked;     /* some keys of its locks, as slices */
+    /* From LEVEL_RECEIPTS on. */
+    struct buf shared_locks; /* for each awaited one that is shared: its name, and u64 its lock */
+    struct buf receipts;     /* replica/call/receipts.h */
 };
 
 /* How many extensions the lock of that name needs for the share that is owed to it; else 0. */
@@ -88,6 +91,8 @@ uint64_t replacement_report_extensions(const struct replacement_report *report, 
 void replacement_report_encode(const struct replacement_report *report, struct buf *out);
 /* NULL: the bytes are malformed, or of a later format. */
 struct replacement_report *replacement_report_decode(struct slice bytes);
+/* Frees the roster and the lists. */
+void replacement_report_deinit(struct replacement_report *report);
 /* For a result of replacement_report_decode, or NULL. */
 void replacement_report_destroy(struct replacement_report *report);
 
