@@ -104,7 +104,8 @@ bool lab_finishes_note(struct lab_finishes *finishes, struct slice message)
     call_header_get(&reader, &entry.header);
     while (bytes_left(&reader) > 0 && !reader.bad) {
         entry.bytes = bytes_get_slice(&reader);
-        if (call_decode(entry.bytes, &entry.call) && entry.call.receipt.size > 0) {
+        if (call_decode(entry.bytes, &entry.call) && entry.call.kind == CALL_FINISH &&
+            (entry.call.flags & (CALL_IS_SHARED | CALL_AWAITS)) == CALL_IS_SHARED) {
             const uint32_t at = finishes->count++ % LAB_FINISHES_MAX;
             buf_clear(&finishes->heads[at]);
             buf_clear(&finishes->calls[at]);

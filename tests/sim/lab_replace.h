@@ -41,7 +41,7 @@ bool lab_saved_take(struct lab *lab, void (*run)(uint64_t ms), struct lab_saved 
 /* Cuts or joins all links between a site and the others. */
 void lab_replace_cut(struct lab_shards *labs, struct lab *lab, bool is_cut);
 
-enum { LAB_FINISHES_MAX = 8 };
+enum { LAB_FINISHES_MAX = 32 };
 
 /* The last shared FINISH calls that were sent to one site. Zeroed memory has none. */
 struct lab_finishes {

@@ -50,6 +50,7 @@ static struct run {
     uint64_t crash_one_in;
     uint64_t death_one_in;
     bool may_return;
+    bool has_withheld;
     uint64_t late_sites;    /* a bit for each that misses the last FINISH calls of the lost shard */
     struct slot_set thawed; /* slots that the lost shard may have accepted and served */
     uint64_t lost_had_ms[REPLACE_TAGS]; /* when the lost shard last served each tag */
@@ -257,7 +258,20 @@ static bool note_finishes(struct lab_node *from, struct lab_node *to, struct sli
 {
     struct site *site = &run.sites[to->lab->options.site];
     const bool has_any = from->lab == &run.lost->lab && lab_finishes_note(&site->finishes, message);
-    return !has_any || (run.late_sites >> to->lab->options.site & 1) == 0;
+    const bool is_withheld = has_any && (run.late_sites >> to->lab->options.site & 1) != 0;
+    run.has_withheld |= is_withheld;
+    return !is_withheld;
+}
+
+/* Runs until shard 0 has decided a few transactions that some or all other shards have not run. */
+static void withhold_finishes(void)
+{
+    run.late_sites = below(2) == 0 ? UINT64_MAX : below(1 << SITES_MAX);
+    run.has_withheld = false;
+    for (uint32_t ms = 0; ms < 2000 && !run.has_withheld; ms += 10) {
+        let_run(10);
+    }
+    let_run(below(BUSY_MS_MAX / 4));
 }
 
 static void lose_shard(void)
@@ -276,9 +290,7 @@ static void lose_shard(void)
         await_phase();
     }
     if (run.replace.shard == SHARD_FIRST && below(4) > 0) {
-        run.late_sites = below(1 << SITES_MAX) | below(1 << SITES_MAX);
-        let_run(below(BUSY_MS_MAX / 4));
-        run.late_sites = 0;
+        withhold_finishes();
     }
     run.lost->is_lost = true;
     replace_writers_leave(&run.writers, &run.lost->lab);
@@ -332,8 +344,8 @@ static bool survives(const struct lab_replace *replace)
     if (replace->stage >= REPLACE_LOADS && below(10) == 0) {
         bring_back();
     }
-    if (replace->stage >= REPLACE_LOADS && below(4) == 0) {
-        struct site *site = &run.sites[below(run.labs.count)];
+    if (replace->stage >= REPLACE_LOADS) {
+        struct site *site = &run.sites[1 + run.seed / SEEDS_ONE_IN % (run.shards_count - 1)];
         lab_finishes_propose(&site->finishes, &site->lab);
     }
     if (replace->stage >= REPLACE_FENCES) {
