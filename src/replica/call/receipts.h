@@ -1,5 +1,4 @@
-/* receipts.h -- proofs that shared transactions have committed, for the case that their home is
- * lost.
+/* receipts.h -- proofs that shared transactions have committed, in case their home is lost.
  *
  * From LEVEL_RECEIPTS on, a shared FINISH leaves a receipt in its shard. The commands of the other
  * shares are in their locks, so one receipt suffices to rebuild the decision record

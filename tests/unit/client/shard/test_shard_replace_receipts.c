@@ -133,6 +133,41 @@ UNIT_TEST(shard_replace_receipts, what_no_survivor_has_run_before_the_fence_neve
     expect_lists("*0");
 }
 
+static bool is_fenced(uint32_t site)
+{
+    return shards_catalog(shard_lab_leader(site)->replica)->shards[0].replacement.is_pending;
+}
+
+static bool returns_between_fences(const struct lab_replace *run)
+{
+    (void)run;
+    if (writers[0].session == NULL && is_fenced(1)) {
+        lab_shards_cut(shard_lab.labs[0], shard_lab.labs[2], false);
+        lab_shards_cut(shard_lab.labs[2], shard_lab.labs[0], false);
+        forward_lab_expect(shard_lab_client(2), "GET b", "$-1");
+        shard_lab_run(6000); /* until shard 0 is chosen as a home again */
+        forward_lab_expect(shard_lab_client(2), "GET b", "$-1");
+        push(0);
+        CU_ASSERT(!is_fenced(2));
+        CU_ASSERT(receipts_of(shard_lab_leader(2)->replica, 0).size > 0);
+    }
+    return true;
+}
+
+/* The report of shard 1's fence lacks the lock. */
+UNIT_TEST(shard_replace_receipts, the_old_home_may_finish_a_new_transaction_between_two_fences)
+{
+    open_lab(SHARD_1);
+    replace.group =
+        shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, shard_lab_leader(2));
+    shard_lab_run(1000);
+    lab_replace_cut(&shard_lab, replace.lost, true);
+    replace.survives = returns_between_fences;
+    CU_ASSERT(lab_replace_run(&replace));
+    lab_crash(&replace.lost->nodes[0]); /* it still has the record */
+    expect_lists("*1 $1 0");
+}
+
 UNIT_TEST(shard_replace_receipts, new_nodes_that_cannot_read_the_records_are_refused)
 {
     open_lab(SHARD_2);
