@@ -25,6 +25,7 @@ struct site {
     struct lab lab;
     bool is_lost;
     uint64_t back_at_ms[LAB_NODES_MAX];
+    struct lab_finishes finishes; /* from the lost shard */
     /* The newest state that any of its nodes has applied. */
     uint64_t seen_index;
     struct slot_set served;
@@ -49,7 +50,10 @@ static struct run {
     uint64_t crash_one_in;
     uint64_t death_one_in;
     bool may_return;
+    bool has_withheld;
+    uint64_t late_sites;    /* a bit for each that misses the last FINISH calls of the lost shard */
     struct slot_set thawed; /* slots that the lost shard may have accepted and served */
+    uint64_t lost_had_ms[REPLACE_TAGS]; /* when the lost shard last served each tag */
     uint64_t *counts;
 } run;
 
@@ -133,6 +137,11 @@ static void check_owners(void)
             lab_fail(&site->lab, "this shard and another one serve the same slot");
         } else if (!site->is_lost) {
             slot_set_add(&served, &site->served);
+        }
+    }
+    for (uint32_t tag = 0; run.lost != NULL && tag < REPLACE_TAGS; tag++) {
+        if (slot_set_has(&run.lost->served, replace_tag_slot(tag))) {
+            run.lost_had_ms[tag] = first_lab()->now_ms;
         }
     }
 }
@@ -245,9 +254,30 @@ static void await_phase(void)
     }
 }
 
+static bool note_finishes(struct lab_node *from, struct lab_node *to, struct slice message)
+{
+    struct site *site = &run.sites[to->lab->options.site];
+    const bool has_any = from->lab == &run.lost->lab && lab_finishes_note(&site->finishes, message);
+    const bool is_withheld = has_any && (run.late_sites >> to->lab->options.site & 1) != 0;
+    run.has_withheld |= is_withheld;
+    return !is_withheld;
+}
+
+/* Runs until shard 0 has decided a few transactions that some or all other shards have not run. */
+static void withhold_finishes(void)
+{
+    run.late_sites = below(2) == 0 ? UINT64_MAX : below(1 << SITES_MAX);
+    run.has_withheld = false;
+    for (uint32_t ms = 0; ms < 2000 && !run.has_withheld; ms += 10) {
+        let_run(10);
+    }
+    let_run(below(BUSY_MS_MAX / 4));
+}
+
 static void lose_shard(void)
 {
     run.lost = &run.sites[below(run.labs.count)];
+    run.labs.filter = note_finishes;
     run.replace.shard = shards_state(run.lost->lab.nodes[0].replica)->number;
     run.idle_ms_max = 5;
     run.crash_one_in = below(2) * (300 + below(3000));
@@ -258,6 +288,9 @@ static void lose_shard(void)
     }
     if (below(3) > 0) {
         await_phase();
+    }
+    if (run.replace.shard == SHARD_FIRST && below(4) > 0) {
+        withhold_finishes();
     }
     run.lost->is_lost = true;
     replace_writers_leave(&run.writers, &run.lost->lab);
@@ -282,6 +315,7 @@ static void lose_shard(void)
 static void start_new_group(void)
 {
     struct site *site = run.lost;
+    run.labs.filter = NULL;
     if (below(3) == 0) {
         run.counts[SIM_REPLACED_IN_PLACE]++;
         lab_copy_wipe(&site->lab);
@@ -309,6 +343,10 @@ static bool survives(const struct lab_replace *replace)
 {
     if (replace->stage >= REPLACE_LOADS && below(10) == 0) {
         bring_back();
+    }
+    if (replace->stage >= REPLACE_LOADS) {
+        struct site *site = &run.sites[1 + run.seed / SEEDS_ONE_IN % (run.shards_count - 1)];
+        lab_finishes_propose(&site->finishes, &site->lab);
     }
     if (replace->stage >= REPLACE_FENCES) {
         run.idle_ms_max = 10;
@@ -381,10 +419,11 @@ static void check_writes(uint64_t replaced_ms)
     for (uint32_t tag = 0; tag < REPLACE_TAGS; tag++) {
         const uint32_t slot = replace_tag_slot(tag);
         const bool was_lost = slot_set_has(&plan->slots, slot) || slot_set_has(&run.thawed, slot);
-        promises[tag] = (struct replace_promise){slot_set_has(&plan->empty_slots, slot) ? 0
-                                                 : was_lost ? run.saved_ms
-                                                            : UINT64_MAX,
-                                                 replaced_ms};
+        promises[tag] =
+            (struct replace_promise){slot_set_has(&plan->empty_slots, slot) ? 0
+                                     : was_lost                             ? run.saved_ms
+                                                                            : UINT64_MAX,
+                                     replaced_ms, was_lost ? UINT64_MAX : run.lost_had_ms[tag]};
     }
     replace_writers_check(&run.writers, lab_leader(run.replace.group), promises,
                           run.source == SOURCE_LAST);
@@ -446,6 +485,7 @@ uint64_t sim_replace_run(uint64_t seed, struct sim_totals *totals)
     lab_image_deinit(&run.saved.image);
     for (uint32_t i = 0; i < run.labs.count; i++) {
         trace = hash_mix(trace, run.labs.labs[i]->trace);
+        lab_finishes_propose(&run.sites[i].finishes, NULL);
         lab_close(run.labs.labs[i]);
     }
     return trace;

@@ -6,9 +6,16 @@
 
 #include "base/mem.h"
 
-#define SCRIPT "redis.call('RPUSH',KEYS[1],ARGV[1])redis.call('RPUSH',KEYS[2],ARGV[1])"
+#define TTL "999999999"
+#define SCRIPT                                                                                     \
+    "local\tt={}for\ti,k\tin\tipairs(KEYS)do\tredis.call('RPUSH',k,ARGV[1])"                       \
+    "redis.call('PEXPIRE',k," TTL ")t[i]=redis.call('PEXPIRETIME',k)end\treturn(t)"
 
-enum { WORDS_BYTES = 160, READ_MS = 2000 };
+enum {
+    WORDS_BYTES = 256,
+    READ_MS = 2000,
+    SKEW_MS_MAX = 20, /* the wall clocks agree, but a new leader's log clock lags a little */
+};
 
 uint32_t replace_tag_slot(uint32_t tag)
 {
@@ -19,6 +26,22 @@ uint32_t replace_tag_slot(uint32_t tag)
 static bool begins(struct slice reply, const char *text)
 {
     return reply.size >= strlen(text) && memcmp(reply.bytes, text, strlen(text)) == 0;
+}
+
+/* Both lists have got the same TTL, and the reply ends with their expiry times. */
+static void check_times(struct lab *lab, struct slice reply)
+{
+    long long times_ms[2] = {0, 0};
+    for (size_t at = 0; at < reply.size; at++) {
+        if (reply.bytes[at] == ':') {
+            times_ms[0] = times_ms[1];
+            times_ms[1] = strtoll((const char *)reply.bytes + at + 1, NULL, 10);
+        }
+    }
+    if (llabs(times_ms[0] - times_ms[1]) > SKEW_MS_MAX) {
+        lab_fail(lab, "the shares of a transaction have run %lld ms apart",
+                 llabs(times_ms[0] - times_ms[1]));
+    }
 }
 
 static void on_reply(struct lab_client *client, struct slice reply)
@@ -35,6 +58,9 @@ static void on_reply(struct lab_client *client, struct slice reply)
         write->outcome = WRITE_REFUSED;
     } else if (!begins(reply, "-")) {
         write->outcome = WRITE_DONE;
+        if (begins(reply, "*")) {
+            check_times(client->node->lab, reply);
+        }
     } else if (!begins(reply, "-UNKNOWN")) {
         lab_fail(client->node->lab, "a write is answered %.*s", (int)reply.size,
                  (const char *)reply.bytes);
@@ -67,6 +93,12 @@ static void send_write(struct replace_writer *writer, const uint8_t tags[2], uin
         for (uint32_t i = 0; i < 2; i++) {
             (void)snprintf(words, sizeof(words), "RPUSH t%u %u", tags[i], writer->write);
             say(writer, words);
+            (void)snprintf(words, sizeof(words), "PEXPIRE t%u " TTL, tags[i]);
+            say(writer, words);
+        }
+        for (uint32_t i = 0; i < 2; i++) {
+            (void)snprintf(words, sizeof(words), "PEXPIRETIME t%u", tags[i]);
+            say(writer, words);
         }
         say(writer, "EXEC");
     }
@@ -91,7 +123,9 @@ void replace_writers_act(struct replace_writers *writers, struct lab_node *node)
     write->tags[0] = (uint8_t)prng_below(writers->prng, REPLACE_TAGS);
     write->tags[1] = (uint8_t)prng_below(writers->prng, REPLACE_TAGS);
     writer->write = writers->count++;
-    send_write(writer, write->tags, prng_below(writers->prng, 4));
+    const uint64_t form = prng_below(writers->prng, 4);
+    write->is_shared = form >= 2;
+    send_write(writer, write->tags, form);
 }
 
 void replace_writers_leave(struct replace_writers *writers, const struct lab *lab)
@@ -161,7 +195,10 @@ void replace_writers_check(const struct replace_writers *writers, struct lab_nod
     for (uint32_t i = 0; i < writers->count && node->lab->failures == 0; i++) {
         const struct replace_write *write = &writers->writes[i];
         const uint32_t all = 1u << write->tags[0] | 1u << write->tags[1];
-        uint32_t needed = is_whole && found[i] != 0 ? all : 0;
+        const bool has_survived = write->sent_ms > promises[write->tags[0]].survivor_since_ms &&
+                                  write->sent_ms > promises[write->tags[1]].survivor_since_ms;
+        uint32_t needed =
+            (is_whole || (write->is_shared && has_survived)) && found[i] != 0 ? all : 0;
         for (uint32_t n = 0; n < 2 && write->outcome == WRITE_DONE; n++) {
             const struct replace_promise *promise = &promises[write->tags[n]];
             if (write->answered_ms < promise->answered_before_ms ||

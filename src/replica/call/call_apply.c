@@ -26,7 +26,9 @@
 #include "replica/apply/run.h"
 #include "replica/apply/watches.h"
 #include "replica/apply/work.h"
+#include "replica/call/call_time.h"
 #include "replica/call/decisions.h"
+#include "replica/call/receipts.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/quarantine/skips.h"
@@ -342,19 +344,17 @@ static void commit(struct replica *replica, struct applied_call *applied)
     run_share(replica, applied);
     uint64_t token = shards_token(replica, applied->answer.index);
     if (call->participants.size > 0) {
+        struct buf stamped = {0};
+        const struct slice shares = call_time_stamp(replica, call, &applied->answer, &stamped);
         applied->answer.token = token;
         decisions_add(replica, &applied->name,
-                      &(struct decision){token, call->catalog, call->participants, is_shared});
+                      &(struct decision){token, call->catalog, shares, is_shared});
+        buf_deinit(&stamped);
     }
     if (call->retry.size > 0 && !applied->answer.has_escaped) {
         const struct numbered_write write = write_of(call);
         retries_keep(replica->keyspace, &write, token, call->reply);
     }
-}
-
-static void enter(struct replica *replica, const struct lock *lock)
-{
-    (lock_is_shared(lock) ? locks_enter_shared : locks_enter)(replica, lock);
 }
 
 static void apply_run(struct replica *replica, struct applied_call *applied)
@@ -371,7 +371,7 @@ static void apply_run(struct replica *replica, struct applied_call *applied)
         applied->answer.outcome = CALL_ABORTED;
         return;
     }
-    enter(replica, lock);
+    call_time_enter(replica, lock, applied->entry.call.time_ms);
     commit(replica, applied);
     locks_leave(replica);
     locks_release(replica, lock);
@@ -414,8 +414,9 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
     const struct call_name name = {applied->entry.call.subject, applied->entry.call.lock};
     struct lock *lock = locks_find(replica, &name);
     struct call_name previous;
-    if (lock != NULL && sequencer_find_previous(&applied->entry.call, &previous) &&
-        locks_find(replica, &previous) != NULL) {
+    if (lock != NULL && (receipts_are_fenced(replica, lock, &applied->entry.call) ||
+                         (sequencer_find_previous(&applied->entry.call, &previous) &&
+                          locks_find(replica, &previous) != NULL))) {
         applied->answer.outcome = CALL_LATER;
     } else if (lock != NULL && lock->call.request < applied->entry.call.request) {
         logger_log(LOGGER_WARNING,
@@ -423,10 +424,11 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
                    "recovered without some of its locked keys, and runs none of its part");
         locks_release(replica, lock);
     } else if (lock != NULL && lock->granted_ms != 0) {
-        enter(replica, lock);
+        call_time_enter(replica, lock, applied->entry.call.time_ms);
         replica->calls->locks.is_confined |= call_may_escape(replica, &applied->entry.call);
         run_share(replica, applied);
         locks_leave(replica);
+        receipts_add(replica, lock, &applied->entry.call);
         locks_release(replica, lock);
         keep_answer(replica, applied, &name);
     }
@@ -498,6 +500,12 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
     } else if (applied->entry.call.kind == CALL_STEP) {
         applied->steps +=
             call_step_run(replica, &applied->name.origin, &applied->entry.call, &applied->answer);
+    } else if ((applied->entry.call.flags & CALL_HOLDS_LOCK) != 0 &&
+               keyspace_level(replica->keyspace) >= LEVEL_ONE_CLOCK) {
+        if (call_time_renew(replica, &applied->name, &applied->entry.call)) {
+            return;
+        }
+        applied->answer.outcome = CALL_ABORTED;
     } else if (call_gate_admits(replica, &applied->entry.call, &applied->answer)) {
         locks_add(replica, &applied->name, applied->entry.bytes);
         return;

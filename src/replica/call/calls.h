@@ -10,11 +10,13 @@
  *     call_query.h      reads of indexes, which may take many turns
  *     call_apply.c      a call at its place in the log
  *     call_step.c       further locks, values and trials for a transaction that holds a lock
+ *     call_time.h       the time at which the shares of a transaction run
  *     call_origins.c    which calls of each origin were applied
  *     call_answers.h    their answers, until the origin has them
  *     locks.h           the locks of transactions
  *     decisions.h       the records of committed transactions
  *     sequencer.h       a leader orders the transactions that have shared locks
+ *     receipts.h        what the participants keep of that order, in case the home is lost
  *     call_restore.h    the locks and records of a lost shard, on the nodes that replace it
  *     call_recovery.c   a leader ends the transactions whose origin is gone
  */
