@@ -10,6 +10,7 @@ enum across {
     ACROSS_UNDECLARED,
     ACROSS_OWN_SHARD,   /* the client's node runs it without being forwarded */
     ACROSS_ANY_SHARD,   /* one shard runs it, in order with the client's forwarded commands */
+    ACROSS_FIRST_SHARD, /* shard 0 runs it, because it reads the newest definitions */
     ACROSS_ALL_SHARDS,  /* every shard runs it, and the replies are merged */
     ACROSS_SPLIT,       /* every shard runs it with its own keys, and the replies are merged */
     ACROSS_LEND,        /* the shards lend the values, and the client's node runs it on them */

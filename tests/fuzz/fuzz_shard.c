@@ -8,8 +8,9 @@
 #include "sim/lab_client.h"
 #include "sim/lab_shards.h"
 
-/* A way below SHARD_MESSAGE_TYPES is the body of such a message from the other shard. */
-enum { WAY_LOG = 14, WAY_RAW = 15, PARTS_MAX = 8, RUN_MS = 30 };
+/* Any other way is the body of a message from the other shard. Its type is the way, plus WAY_LOG if
+ * the first byte has all bits of LATER_TYPES. */
+enum { LATER_TYPES = 0xe0, WAY_LOG = 14, WAY_RAW = 15, PARTS_MAX = 8, RUN_MS = 30 };
 
 static struct lab_shards shards;
 static struct lab sites[2];
@@ -40,8 +41,11 @@ static void open_and_begin_move(void)
     FUZZ_CHECK(shards_state(sites[1].nodes[0].replica)->move.phase == MOVE_IMPORTING);
 }
 
-static void deliver(uint32_t site, uint32_t way, struct slice bytes)
+static void deliver(uint8_t choice, struct slice bytes)
 {
+    const uint32_t site = choice >> 4 & 1;
+    const uint32_t way = choice & 15;
+    const uint32_t type = way + ((choice & LATER_TYPES) == LATER_TYPES ? WAY_LOG : 0);
     struct replica *receiver = sites[site].nodes[0].replica;
     struct replica *sender = sites[1 - site].nodes[0].replica;
     struct bytes_reader reader = bytes_reader_of(bytes);
@@ -49,8 +53,8 @@ static void deliver(uint32_t site, uint32_t way, struct slice bytes)
     lab_begin_turn(&sites[site].nodes[0]);
     if (way == WAY_RAW) {
         replica_on_shard_message(receiver, bytes);
-    } else if (way < SHARD_MESSAGE_TYPES) {
-        shard_send_begin(sender, (enum shard_message_type)way, site, bytes);
+    } else if (way != WAY_LOG && type < SHARD_MESSAGE_TYPES) {
+        shard_send_begin(sender, (enum shard_message_type)type, site, bytes);
         struct slice message = fuzz_copy(buf_slice(&sender->shards->message));
         replica_on_shard_message(receiver, message);
         fuzz_free(message);
@@ -67,7 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (uint32_t i = 0; i < PARTS_MAX && input.size > 0; i++) {
         uint8_t choice = fuzz_take_byte(&input);
         size_t part_size = fuzz_take_byte(&input);
-        deliver(choice >> 4 & 1, choice & 15, fuzz_take(&input, part_size));
+        deliver(choice, fuzz_take(&input, part_size));
         lab_run_for(&sites[0], RUN_MS);
     }
     for (uint32_t site = 0; site < 2; site++) {

@@ -55,8 +55,8 @@ bool forward_takes(const struct session *session, const struct command *command,
     if (command->class == COMMAND_CLASS_NODE) {
         return false;
     }
-    if (command->id == COMMAND_FT_LIST && definitions_are_shared(session->executor->replica)) {
-        return true; /* shard 0 answers, also to a cluster client */
+    if (command->across == ACROSS_FIRST_SHARD) { /* also for a cluster client */
+        return definitions_are_shared(session->executor->replica) || forward_is_on(session);
     }
     if (command_is_query(command) ||
         (command->id == COMMAND_EXEC && session->transaction->has_searches)) {

@@ -22,7 +22,9 @@
  *     run_search.h       queries, which need a part from every shard
  *     run_define.c       changes that all shards must have before they are answered
  *     run_drive.c        the phases of a run
- *     forward_joint.c    those of runs with shared locks, which it merges into one transaction
+ *     run_commit.h       the calls of a run with exclusive locks
+ *     run_clock.h        the time at which its shares run
+ *     forward_joint.c    the phases of runs with shared locks, merged into one transaction
  *     joint_choice.c     which runs it merges, and which shard orders them
  *     run_conflict.c     how the next try avoids a lock that a run has met
  *     run_calls.c        its calls

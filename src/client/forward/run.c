@@ -41,10 +41,12 @@ static void clear_share(struct share *share, size_t keep_bytes)
         }
     }
     calls_close(share->first);
+    calls_close(share->renewed);
     calls_close(share->call);
     large_replies_clear(&share->large);
     share->wrap_at = 0;
-    share->first = share->call = NULL;
+    share->first = share->renewed = share->call = NULL;
+    share->expiry_ms = 0;
     share->answer = NULL;
     share->has_left = share->is_stepping = false;
     share->replies = slice_of(NULL, 0);

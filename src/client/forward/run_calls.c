@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/forward/forward_events.h"
+#include "client/forward/run_clock.h"
 #include "command/admin/retry_store.h"
 #include "replica/apply/retries.h"
 #include "wire/reply_reader.h"
@@ -143,6 +144,7 @@ void run_unlock_all(struct run *run)
 {
     for (uint32_t i = 0; i < run->shares_count; i++) {
         run_unlock(run->replica, &run->origin, run->shares[i]->first);
+        run_unlock(run->replica, &run->origin, run->shares[i]->renewed);
     }
 }
 
@@ -157,6 +159,7 @@ void run_lock(struct run *run, struct share *share)
     call.reply = buf_slice(&share->names);
     call.shard = run->shares[0]->shard;
     call.decision = calls_number(run->decision);
+    run_clock_add(run, share, &call);
     share->first = run_send(run, share->shard, &call);
 }
 

@@ -117,7 +117,7 @@ void run_catalog_survey(struct run *run, const struct command *part,
 {
     run->definitions.drops_documents |= ft_drop_deletes(part, arguments->slices, arguments->count);
     run->claims_all |= run->definitions.drops_documents;
-    run->planning.uses_catalog |= ft_changes_catalog(part) || part->id == COMMAND_FT_LIST;
+    run->planning.uses_catalog |= ft_changes_catalog(part) || part->across == ACROSS_FIRST_SHARD;
     /* Beside lent values, shard 0 runs commands only in its log. */
     run->is_read &= !run->planning.uses_catalog;
 }

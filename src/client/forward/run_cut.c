@@ -78,7 +78,7 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
     survey->item.is_read = true;
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
         if (part->id == COMMAND_HELLO || part->across == ACROSS_ALL_SHARDS ||
-            definitions_are_changed_by(part) || part->id == COMMAND_FT_LIST) {
+            definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD) {
             return ITEM_ALONE;
         }
         if (part->class == COMMAND_CLASS_NODE) {
@@ -105,7 +105,7 @@ static enum item_kind survey_command(const struct run *run, struct item_survey *
         return ITEM_ALONE;
     }
     survey->item.is_read = command->class == COMMAND_CLASS_READ;
-    if (run_is_definition(command) || command->id == COMMAND_FT_LIST) {
+    if (run_is_definition(command) || command->across == ACROSS_FIRST_SHARD) {
         survey->place = survey->item.shard = SHARD_FIRST;
         survey->item.is_lendable = false;
         return ITEM_WHOLE;

@@ -63,7 +63,7 @@ bool run_define_needs_first(const struct run *run, const struct command *part)
 {
     const char *group = part->container;
     if (run->definitions.preview == NULL || group == NULL) {
-        return run_is_definition_part(run, part) || part->id == COMMAND_FT_LIST;
+        return run_is_definition_part(run, part) || part->across == ACROSS_FIRST_SHARD;
     }
     return strcmp(group, "function") == 0 || strcmp(group, "script") == 0 ||
            strcmp(group, "acl") == 0;

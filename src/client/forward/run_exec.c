@@ -63,7 +63,8 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         }
         survey.place = run_join_places(survey.place, place);
         survey.needs_lending |= place == PLACE_SEVERAL && part->across != ACROSS_SPLIT;
-        survey.has_definitions |= definitions_are_changed_by(part) || part->id == COMMAND_FT_LIST;
+        survey.has_definitions |=
+            definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD;
         run_catalog_survey(run, part, arguments);
         run->claims_all |= run_concerns_all_shards(part, arguments);
         run->planning.walks_keys |= part->across == ACROSS_ALL_SHARDS;

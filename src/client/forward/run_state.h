@@ -29,9 +29,11 @@ struct share {
     struct buf looks; /* commands that only read, which run once the lock is granted */
     struct buf commands;
     struct buf effects;
-    struct buf names;        /* of its first few keys, for call.reply of an exclusive lock */
-    struct open_call *first; /* its LOCK, or the first READ of a validated read */
+    struct buf names;          /* of its first few keys, for call.reply of an exclusive lock */
+    struct open_call *first;   /* its LOCK, or the first READ of a validated read */
+    struct open_call *renewed; /* the LOCK that first has taken over, or NULL */
     struct open_call *call;
+    int64_t expiry_ms; /* of the first key that its LOCK and steps have read; 0: never */
     const struct call_answer *answer; /* that has the replies; NULL: there is none */
     struct slice replies;             /* those that were not taken yet */
     struct large_replies large;
@@ -228,6 +230,7 @@ struct run {
     struct open_call *keeping; /* apart from decision, whose answer the home's share still uses */
     struct search_round *search;
     uint64_t token;
+    int64_t time_ms;           /* at which the last of its keys was locked */
     enum call_outcome refusal; /* CALL_DONE: there was none */
     uint32_t refusing_shard;
     struct run_reports reported;

@@ -28,7 +28,7 @@ static void send_step(struct run *run, struct share *share)
         const struct call call = {
             .kind = is_logged ? CALL_STEP : CALL_READ,
             .flags = (run_call(run, share, CALL_STEP).flags & (CALL_NO_TOUCH | CALL_IS_BOUNDED)) |
-                     CALL_HOLDS_LOCK | run->lent.call_flags,
+                     CALL_HOLDS_LOCK | CALL_HAS_CLOCK | run->lent.call_flags,
             .lock = calls_number(share->first),
             .token = question.hidden_count,
             .command_flags = question.hidden_count > 0 ? COMMAND_FLAG_DENYOOM : 0,

@@ -2,7 +2,7 @@
  * Rows of commands.h; no include guard on purpose. */
 /* clang-format off */
 COMMAND(FT_LIST, "ft._list", READ, handle_ft_list, 1, 0, 0, 0, RD,
-        .level = LEVEL_MODULE_TYPES, .across = ACROSS_ANY_SHARD,
+        .level = LEVEL_MODULE_TYPES, .across = ACROSS_FIRST_SHARD,
         .since = "2.0.0", .group = "search", .complexity = "O(N), N being the indexes.",
         .categories = "search",
         .summary = "Lists the names of all indexes.")

@@ -50,8 +50,9 @@ UNIT_TEST(forward_catalog, a_late_part_of_a_flush_spares_a_later_index)
 UNIT_TEST(forward_catalog, dd_follows_a_definition_that_changes_while_it_holds_its_locks)
 {
     open_with_documents();
-    forward_lab_lose_calls(1, 1 << CALL_RUN);
     lab_client_say(shard_lab_client(1), "FT.DROPINDEX i DD");
+    forward_lab_run_to_lock(0); /* the probes are RUN calls too */
+    forward_lab_lose_calls(1, 1 << CALL_RUN);
     forward_lab_run_to_lock(2);
     forward_lab_expect(shard_lab_client(0),
                        "FT.DROPINDEX i;FT.CREATE i PREFIX 1 a SCHEMA n NUMERIC", "+OK +OK");
