@@ -86,6 +86,7 @@ struct sim {
     bool has_several_versions; /* nodes are upgraded and downgraded in this run */
     bool has_old_shards;       /* not every node knows yet that all shards are upgraded */
     bool is_faultless;         /* with shards: no request may fail, except with MOVED */
+    bool has_popular_node;     /* most connections go there, so their scripts share runs */
     bool is_recovered;         /* the same, after the cluster has come to rest */
     uint64_t removal_ms;       /* when the removal of a shard was last asked for */
     uint64_t redirects;

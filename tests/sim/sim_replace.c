@@ -131,6 +131,7 @@ static void check_owners(void)
         for (uint32_t n = 0; n < site->lab.nodes_count; n++) {
             if (site->lab.nodes[n].replica != NULL) {
                 observe(site, site->lab.nodes[n].replica);
+                replace_writers_note_clock(&run.writers, site->lab.nodes[n].replica);
             }
         }
         if (!site->is_lost && slot_set_overlaps(&served, &site->served)) {

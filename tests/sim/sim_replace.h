@@ -47,6 +47,7 @@ struct replace_writers {
     struct replace_write *writes;
     uint32_t count;
     uint32_t capacity;
+    int64_t skew_ms; /* the most by which a leader's log clock has differed from its wall clock */
 };
 
 /* Which acknowledged writes a tag must have. */
@@ -57,6 +58,7 @@ struct replace_promise {
 };
 
 uint32_t replace_tag_slot(uint32_t tag);
+void replace_writers_note_clock(struct replace_writers *writers, const struct replica *replica);
 /* Lets an idle writer send a write, to this node if it has no connection. */
 void replace_writers_act(struct replace_writers *writers, struct lab_node *node);
 void replace_writers_leave(struct replace_writers *writers, const struct lab *lab);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "replica/replica_internal.h"
 
 #define TTL "999999999"
 #define SCRIPT                                                                                     \
@@ -14,7 +15,7 @@
 enum {
     WORDS_BYTES = 256,
     READ_MS = 2000,
-    SKEW_MS_MAX = 20, /* the wall clocks agree, but a new leader's log clock lags a little */
+    ROUNDING_MS = 2,
 };
 
 uint32_t replace_tag_slot(uint32_t tag)
@@ -28,8 +29,18 @@ static bool begins(struct slice reply, const char *text)
     return reply.size >= strlen(text) && memcmp(reply.bytes, text, strlen(text)) == 0;
 }
 
+/* The wall clocks agree, but a new leader continues from a late message, and catches up slowly. */
+void replace_writers_note_clock(struct replace_writers *writers, const struct replica *replica)
+{
+    if (replica->status.role == RAFT_LEADER) {
+        const int64_t skew_ms = llabs(log_clock_estimate(&replica->clock, replica->now_ms) -
+                                      keyspace_epoch(replica->keyspace) - replica->wall_ms);
+        writers->skew_ms = skew_ms > writers->skew_ms ? skew_ms : writers->skew_ms;
+    }
+}
+
 /* Both lists have got the same TTL, and the reply ends with their expiry times. */
-static void check_times(struct lab *lab, struct slice reply)
+static void check_times(struct lab *lab, struct slice reply, int64_t skew_ms)
 {
     long long times_ms[2] = {0, 0};
     for (size_t at = 0; at < reply.size; at++) {
@@ -38,7 +49,7 @@ static void check_times(struct lab *lab, struct slice reply)
             times_ms[1] = strtoll((const char *)reply.bytes + at + 1, NULL, 10);
         }
     }
-    if (llabs(times_ms[0] - times_ms[1]) > SKEW_MS_MAX) {
+    if (llabs(times_ms[0] - times_ms[1]) > skew_ms + ROUNDING_MS) {
         lab_fail(lab, "the shares of a transaction have run %lld ms apart",
                  llabs(times_ms[0] - times_ms[1]));
     }
@@ -47,8 +58,8 @@ static void check_times(struct lab *lab, struct slice reply)
 static void on_reply(struct lab_client *client, struct slice reply)
 {
     struct replace_writer *writer = (struct replace_writer *)client;
-    struct replace_write *write =
-        &((struct replace_writers *)client->context)->writes[writer->write];
+    const struct replace_writers *writers = client->context;
+    struct replace_write *write = &writers->writes[writer->write];
     if (--writer->replies > 0) {
         return;
     }
@@ -59,7 +70,7 @@ static void on_reply(struct lab_client *client, struct slice reply)
     } else if (!begins(reply, "-")) {
         write->outcome = WRITE_DONE;
         if (begins(reply, "*")) {
-            check_times(client->node->lab, reply);
+            check_times(client->node->lab, reply, writers->skew_ms);
         }
     } else if (!begins(reply, "-UNKNOWN")) {
         lab_fail(client->node->lab, "a write is answered %.*s", (int)reply.size,

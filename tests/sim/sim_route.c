@@ -140,6 +140,10 @@ struct lab_node *sim_route_draw(struct sim *sim, struct lab_node **moved_to)
     if (told != NULL && prng_below(&sim->prng, 2) == 0) {
         return told;
     }
+    if (sim->has_popular_node && told == NULL && lab_is_live(&lab->nodes[0]) &&
+        prng_below(&sim->prng, 8) > 0) {
+        return &lab->nodes[0];
+    }
     if (shards != NULL) {
         lab = told != NULL ? told->lab : shards->labs[prng_below(&sim->prng, shards->count)];
     }

@@ -21,6 +21,7 @@ enum {
     CALM_MS_MAX = 90000,
     FAULTLESS_ONE_IN = 8,
     REPLACED_ONE_IN = 2,
+    POPULAR_ONE_IN = 3,
     LARGE_ONE_IN = 6,
     ARCHIVED_ONE_IN = 8,
     UNSPREAD_ONE_IN = 2, /* its clients begin on a single shard */
@@ -150,6 +151,7 @@ static void draw(uint64_t seed)
     prng_init(&sim->prng, seed);
     sim->is_faultless = below(FAULTLESS_ONE_IN) == 0;
     sim->request_timeout_ms = sim->is_faultless ? 2000 : 500 + below(1500);
+    sim->has_popular_node = seed % POPULAR_ONE_IN == 1;
     run.world.has_large_values = below(LARGE_ONE_IN) == 0;
     run.world.has_upgrade = !sim->is_faultless && below(7) < UPGRADES_IN_SEVEN;
     sim->has_old_shards = run.world.has_upgrade;

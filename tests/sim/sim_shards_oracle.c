@@ -127,12 +127,12 @@ void sim_world_count(struct sim_world *world, const struct lab_node *node)
                                                ? (struct forward_figures){0}
                                                : executor_of(node->replica)->forwarder->figures;
     const uint64_t now[] = {
-        figures.transactions,      figures.conflicts,      figures.queued,
-        figures.escapes,           figures.script_rounds,  figures.script_restarts,
-        figures.shard_locks,       figures.cluster_locks,  figures.shared_commits,
-        figures.joined_commits,    figures.queued_commits, figures.rehomed_commits,
-        figures.merged_joints,     figures.lent_pipelines, figures.stale_reads,
-        figures_of(node).recovered};
+        figures.transactions,    figures.conflicts,      figures.queued,
+        figures.escapes,         figures.script_rounds,  figures.script_restarts,
+        figures.shard_locks,     figures.cluster_locks,  figures.shared_commits,
+        figures.joined_commits,  figures.queued_commits, figures.rehomed_commits,
+        figures.merged_joints,   figures.lent_pipelines, figures.stale_reads,
+        figures.grouped_commits, figures.idle_polls,     figures_of(node).recovered};
     uint64_t *counted = world->sites[node->lab->options.site].counted[node->number];
     for (size_t i = 0; i < sizeof(now) / sizeof(now[0]); i++) {
         world->counts[SIM_COMMITS + i] += minus_u64(now[i], counted[i]);

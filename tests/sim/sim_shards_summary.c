@@ -62,6 +62,8 @@ static const struct {
      {25, 3740, 58}},
     {SIM_MERGED_JOINTS, "joints of several clients", {100, 3930, 19}},
     {SIM_LENT_PIPELINES, "pipelines on lent values", {250, 3310, 11}},
+    {SIM_GROUPED_COMMITS, "scripts that committed in another client's run", {0, 1, 1}},
+    {SIM_IDLE_POLLS, "polls without locks", {0, 1, 1}},
     {SIM_MIXED_PIPELINES, "deep pipelines of split commands, MULTI and scripts", {250, 1060, 4.5}},
     {SIM_STALE_READS, "reads refused as stale", {250, 1700, 6.6}},
     {SIM_BLANK_READS, "reads of keys that were deleted together", {1000, 12600, 66}},
