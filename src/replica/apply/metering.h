@@ -24,6 +24,7 @@ struct metering {
     bool has_written;       /* an earlier command of the present transaction */
     bool has_asked_room;    /* a read has depended on this node's free memory */
     uint64_t unsaved_steps; /* work that a restart would repeat */
+    uint64_t lent_bytes;    /* that commands across shards need now: replica/lend/lend_memory.c */
     uint64_t saved_index;   /* of the snapshot since which they are counted */
 };
 

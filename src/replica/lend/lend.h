@@ -93,6 +93,7 @@ enum lend_kill {
  * the same ones. The caller sets command, database, arguments, reply and user, and may set what
  * script_calls_listen does, and a keyspace that has the code in place of the node's. It gets miss,
  * denial, repeats_error and needs_renewal back. This may pause (replica/apply/work.h).
+ * The reply obeys its bytes_max: once it is_cut, the commands still have their effects.
  * Returns whether SCRIPT KILL has stopped the script during this call. */
 bool lend_run(struct lend_scratch *scratch, struct command_context *context, enum lend_kill kill);
 
@@ -129,7 +130,17 @@ void lend_end_search(struct lend_scratch *scratch);
 struct slice lend_events(const struct lend_scratch *scratch);
 
 /* Appends what the commands have done to the keys of a shard, with their events. The home also gets
- * the published messages. Nothing is appended if there is nothing to apply. */
+ * the published messages. Nothing is appended if there is nothing to apply. Call it once for each
+ * shard: an empty out takes over the scratch's memory. */
 void lend_effects(struct lend_scratch *scratch, uint32_t shard, struct buf *out);
+
+/* How often a node may hold each byte of the effects from lend_effects on, until they are applied:
+ * as effects, decision, call, message, log entry and stored decision. */
+enum { LEND_EFFECT_COPIES = 6 };
+
+/* All scratches of a node share one memory budget. This keeps the effects charged to it beyond
+ * lend_end, and returns the amount. Give that to lend_release_charge when the command is over. */
+uint64_t lend_keep_charge(struct lend_scratch *scratch);
+void lend_release_charge(struct replica *replica, uint64_t bytes);
 
 #endif

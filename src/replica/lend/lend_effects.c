@@ -24,25 +24,17 @@ void lend_put_action(struct buf *out, const struct action *action)
     bytes_put_varint(out, 0);
     bytes_put_varint(out, action->kind);
     bytes_put_slice(out, action->head);
-    bytes_put_slice(out, action->body);
+    bytes_put_varint(out, action->body.size);
+    (void)buf_reserve_sparingly(out, action->body.size);
+    buf_append_slice(out, action->body);
 }
 
-void lend_put_header(const struct lender *lender, int64_t script_us, struct slice changes,
+void lend_put_header(const struct lender *lender, int64_t script_us, size_t changes_size,
                      struct buf *out)
 {
     bytes_put_u64(out, (uint64_t)-lender->shift_ms);
     bytes_put_varint(out, (uint64_t)script_us);
-    bytes_put_slice(out, changes);
-}
-
-/* The decision carries the effects of all shards. */
-static void count_bytes(struct lend_scratch *scratch, size_t bytes)
-{
-    enum { FRAME_BYTES = 16 };
-    scratch->written_bytes += bytes + FRAME_BYTES;
-    if (scratch->written_bytes > CALL_BYTES_MAX) {
-        lend_refuse(scratch, LEND_TOO_MUCH_DATA);
-    }
+    bytes_put_varint(out, changes_size);
 }
 
 /* ---- Events ---- */
@@ -57,24 +49,28 @@ static void hand_out_events(struct lend_scratch *scratch)
             event.class == NOTIFY_MESSAGE
                 ? NULL
                 : lent_keys_find(&scratch->lent, event.database, event.key);
+        if (!lend_afford_sending(scratch, event.name.size + event.key.size)) {
+            break;
+        }
         struct buf *out =
             &(key == NULL || key->lender == NULL ? scratch->lenders[0] : key->lender)->events;
         bytes_put_varint(out, event.class);
         bytes_put_varint(out, event.database);
         bytes_put_slice(out, event.name);
         bytes_put_slice(out, event.key);
-        count_bytes(scratch, event.name.size + event.key.size);
     }
     scratch->events_done = buf_size(&scratch->events.tape);
 }
 
-void lend_log(struct lend_scratch *scratch, struct lender *lender, const struct action *action)
+bool lend_log(struct lend_scratch *scratch, struct lender *lender, const struct action *action)
 {
     hand_out_events(scratch);
+    if (!lend_afford_sending(scratch, action->head.size + action->body.size)) {
+        return false;
+    }
     lend_put_action(&lender->events, action);
-    lend_put_action(&lender->trial, action);
-    lender->trial_writes = true;
-    count_bytes(scratch, action->head.size + action->body.size);
+    lender->has_actions = true;
+    return true;
 }
 
 /* ---- Values ---- */
@@ -184,7 +180,7 @@ void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
         put_earlier_changes(key, &bytes);
         if (buf_size(&bytes) > 0) {
             action.body = buf_slice(&bytes);
-            lend_log(scratch, key->lender, &action);
+            (void)lend_log(scratch, key->lender, &action);
             buf_clear(&bytes);
         }
         action = reveal(scratch, key, &bytes);
@@ -192,7 +188,7 @@ void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
         put_change(scratch, key, &bytes);
         action.body = buf_slice(&bytes);
     }
-    lend_log(scratch, key->lender, &action);
+    (void)lend_log(scratch, key->lender, &action);
     buf_deinit(&bytes);
     key->is_written = true;
     key->changer = NULL;
@@ -200,7 +196,7 @@ void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
 
 void lend_write_back_all(struct lend_scratch *scratch)
 {
-    for (uint32_t i = 0; i < scratch->changed.count; i++) {
+    for (uint32_t i = 0; i < scratch->changed.count && scratch->refusal == NULL; i++) {
         lend_write_back(scratch, scratch->changed.keys[i]);
     }
     scratch->changed.count = 0;
@@ -213,25 +209,44 @@ void lend_complete_effects(struct lend_scratch *scratch)
         return;
     }
     hand_out_events(scratch);
-    for (uint32_t i = 0; i < scratch->changed.count; i++) {
+    for (uint32_t i = 0; i < scratch->changed.count && scratch->refusal == NULL; i++) {
         struct lent_key *key = scratch->changed.keys[i];
         if (key->changer != NULL && !key->is_written && !lend_is_bulky(scratch, key)) {
             const size_t before = buf_size(&key->lender->changes);
             put_change(scratch, key, &key->lender->changes);
-            count_bytes(scratch, buf_size(&key->lender->changes) - before);
+            (void)lend_afford_sending(scratch, buf_size(&key->lender->changes) - before);
             key->changer = NULL;
         }
     }
     lend_write_back_all(scratch);
 }
 
+/* Moves the bytes of tail behind those of head, and copies only the shorter of the two. */
+static void join(struct buf *head, struct buf *tail)
+{
+    if (buf_size(head) >= buf_size(tail)) {
+        (void)buf_reserve_sparingly(head, buf_size(tail));
+        buf_append_slice(head, buf_slice(tail));
+        buf_deinit(tail);
+        return;
+    }
+    if (buf_size(head) > 0) {
+        (void)buf_reserve_sparingly(tail, buf_size(head));
+        buf_insert(tail, 0, buf_slice(head).bytes, buf_size(head));
+    }
+    buf_deinit(head);
+    *head = *tail;
+    buf_init(tail);
+}
+
 void lend_effects(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
 {
-    const struct lender *lender = lend_find_lender(scratch, shard);
+    struct lender *lender = lend_find_lender(scratch, shard);
     if (lender != NULL && lend_next(scratch) == LEND_DONE &&
         (buf_size(&lender->changes) + buf_size(&lender->events) > 0 || scratch->has_taken_time)) {
         lend_put_header(lender, scratch->has_taken_time ? scratch->script_us : 0,
-                        buf_slice(&lender->changes), out);
-        buf_append_slice(out, buf_slice(&lender->events));
+                        buf_size(&lender->changes), out);
+        join(out, &lender->changes);
+        join(out, &lender->events);
     }
 }

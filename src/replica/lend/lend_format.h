@@ -8,6 +8,7 @@
  *     u64 epoch, u64 how long expiry stays paused, u64 the last TIME of the shard's scripts
  *     u64 the earliest expiry time of a lent key or field
  *     conditions, room, slice stubs      except under LEND_ALL_OR_NONE
+ *     budget                             if the conditions have LENT_IS_EXACT
  *     a record for each key that exists
  *
  * A stub stands for a value that stays on its shard. Its entry is a struct call_key, the value's
@@ -35,6 +36,9 @@
  */
 #ifndef QUORUM_REPLICA_LEND_LEND_FORMAT_H
 #define QUORUM_REPLICA_LEND_LEND_FORMAT_H
+
+/* Beside BATCH_IS_FULL and its relatives, from LEVEL_EXACT_LENDING on. */
+enum { LENT_IS_EXACT = 1 << 0 };
 
 /* Append only. */
 enum lend_action {

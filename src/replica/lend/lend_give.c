@@ -9,6 +9,7 @@
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
+#include "replica/lend/lend_format.h"
 #include "replica/lend/lend_keys.h"
 
 enum {
@@ -64,8 +65,8 @@ static uint64_t copy_end(const struct container *list, bool is_tail, struct cont
 static void put_stub(struct lending *lending, const struct lent_key *key, const struct item *item)
 {
     const struct value whole = keyspace_item_value(item);
-    const bool has_ends = whole.type == VALUE_TYPE_LIST && !key->is_stub &&
-                          buf_size(&lending->records) < LEND_BYTES_MAX;
+    const bool has_ends = whole.type == VALUE_TYPE_LIST && !key->is_stub;
+    const bool has_room = buf_size(&lending->records) < LEND_BYTES_MAX; /* a push needs none */
     struct value value = value_of_integer(0);
     struct container *ends = NULL;
     call_key_put(&lending->stubs, &(struct call_key){key->database, false, key->name});
@@ -74,8 +75,8 @@ static void put_stub(struct lending *lending, const struct lent_key *key, const 
     if (has_ends) {
         ends = keyspace_create_container(lending->source->keyspace, VALUE_TYPE_LIST);
         list_value_push(list_value_of(ends), false, SLICE_LITERAL(""));
-        bytes_put_varint(&lending->stubs, copy_end(whole.container, false, ends));
-        bytes_put_varint(&lending->stubs, copy_end(whole.container, true, ends));
+        bytes_put_varint(&lending->stubs, has_room ? copy_end(whole.container, false, ends) : 0);
+        bytes_put_varint(&lending->stubs, has_room ? copy_end(whole.container, true, ends) : 0);
         value = (struct value){.type = ends->type, .encoding = ends->encoding, .container = ends};
     }
     transfer_put_key(&lending->records, key->database, key->name, &value,
@@ -157,9 +158,12 @@ bool lend_values(const struct lend_source *source, struct slice keys, struct buf
         bytes_put_u64(out, (uint64_t)source->script_us);
         bytes_put_u64(out, (uint64_t)lending.earliest_ms);
         if (source->rule != LEND_ALL_OR_NONE) {
-            bytes_put_varint(out, source->conditions);
+            bytes_put_varint(out, source->conditions | (source->is_exact ? LENT_IS_EXACT : 0));
             bytes_put_varint(out, source->room_bytes);
             bytes_put_slice(out, buf_slice(&lending.stubs));
+        }
+        if (source->rule != LEND_ALL_OR_NONE && source->is_exact) {
+            bytes_put_varint(out, source->budget_bytes);
         }
         buf_append_slice(out, buf_slice(&lending.records));
     }

@@ -2,6 +2,7 @@
  *
  *     lend_scratch.c   its life, and the values that it takes
  *     lend_time.c      its clock
+ *     lend_memory.c    its share of the node's memory
  *     lend_pass.c      a pass, its scripts and its budgets
  *     lend_route.c     where each command runs: here, in pieces, or on its shard
  *     lend_local.c     commands in the scratch, and what they change
@@ -41,6 +42,12 @@ struct asked_action {
     struct lent_key *fetched; /* NULL: it is no FETCH */
 };
 
+/* A place in a lender's events. */
+struct trial_end {
+    size_t size;
+    bool has_actions; /* before it */
+};
+
 struct lender {
     uint32_t shard;
     bool has_shift;
@@ -51,15 +58,27 @@ struct lender {
     /* Of the present pass. */
     struct buf changes; /* the two parts of its effects */
     struct buf events;
-    struct buf trial; /* the actions of events, and those that only read */
-    bool trial_writes;
-    struct buf asked;  /* struct asked_action, for those in trial */
-    size_t asked_size; /* of trial, up to the last of them */
-    bool asked_writes; /* trial_writes at that point */
-    struct buf sent;   /* struct asked_action, of the present round */
+    bool has_actions; /* among the events */
+    /* Its trial is made of those actions and of the reads. */
+    struct buf reads;        /* each the size of events before it, and an action */
+    struct buf asked;        /* struct asked_action */
+    struct trial_end ending; /* at the last of them */
+    struct buf sent;         /* struct asked_action, of the present round */
     struct key_list fetches;
     struct key_list hidings; /* their numbers end at hidden_count */
     uint32_t hidings_done;
+};
+
+/* Bytes of memory. */
+struct lend_memory {
+    uint64_t budget;        /* of this node, when the scratch began */
+    uint64_t shards_budget; /* the least that a lender has reported */
+    uint64_t charged;       /* to this node */
+    /* Of the present pass. */
+    uint64_t lent;    /* the data at its beginning */
+    uint64_t fetched; /* the values that it waits for */
+    uint64_t sent;    /* its effects and trials */
+    uint64_t replies;
 };
 
 /* The last SCAN of a pass. */
@@ -84,6 +103,7 @@ struct lend_scratch {
     uint64_t seed;
     uint32_t conditions; /* of all lenders together */
     uint64_t room_bytes; /* of the one with the least */
+    struct lend_memory memory;
 
     /* Time. */
     struct clock_offset home_offset;
@@ -117,7 +137,6 @@ struct lend_scratch {
     uint64_t history; /* of all keys together */
     int64_t script_us;
     bool has_taken_time;
-    uint64_t written_bytes;
     uint64_t whole_bytes;
     struct key_list changed;
     struct buf wanted; /* lend_wanted_keys */
@@ -161,6 +180,8 @@ struct routed {
 struct lender *lend_find_lender(const struct lend_scratch *scratch, uint32_t shard);
 /* Undoes the last pass, if that is still to be done. */
 void lend_rewind(struct lend_scratch *scratch);
+/* The same, and frees what the lenders have got from it. */
+void lend_discard_pass(struct lend_scratch *scratch);
 /* Applies records of a lender. They are no command's doing. */
 MUST_CHECK bool lend_apply_records(struct lend_scratch *scratch, const struct lender *lender,
                                    struct slice records);
@@ -182,12 +203,24 @@ void lend_remember(struct lend_scratch *scratch, uint64_t id, const struct lend_
 MUST_CHECK bool lend_recall(const struct lend_scratch *scratch, uint64_t id,
                             struct lend_answer *out);
 
+/* ---- lend_memory.c ---- */
+
+void lend_begin_memory(struct lend_scratch *scratch);
+/* Charges what the scratch needs now to the node. Returns NULL, or the error if that and so many
+ * further bytes do not fit. */
+const char *lend_charge(struct lend_scratch *scratch, uint64_t further_bytes);
+/* The same in a pass, which it refuses. Returns whether they fit. */
+bool lend_afford(struct lend_scratch *scratch, uint64_t further_bytes);
+/* The same for bytes that are about to be added to the effects or to a trial. */
+bool lend_afford_sending(struct lend_scratch *scratch, uint64_t bytes);
+
+#define LEND_SHARD_LACKS_MEMORY                                                                    \
+    "OOM a node of another shard has too little memory for this command across shards. Nothing "   \
+    "was changed: split the work, give the keys one hash tag, such as {user1}, or give that "      \
+    "shard more memory"
 #define LEND_NO_MEMORY                                                                             \
     "OOM this node has too little memory to copy these values between shards. Nothing was "        \
     "changed: give the keys one hash tag, such as {user1}, or use a node with more memory"
-#define LEND_TOO_MUCH_DATA                                                                         \
-    "ERR the changes are too many for one transaction across shards. Nothing was changed: split "  \
-    "the work, or give the keys one hash tag, such as {user1}"
 
 /* ---- lend_time.c ---- */
 
@@ -257,10 +290,10 @@ struct action {
     struct slice body;
 };
 void lend_put_action(struct buf *out, const struct action *action);
-void lend_put_header(const struct lender *lender, int64_t script_us, struct slice changes,
+void lend_put_header(const struct lender *lender, int64_t script_us, size_t changes_size,
                      struct buf *out);
-/* Adds an action to the effects, after the events so far. */
-void lend_log(struct lend_scratch *scratch, struct lender *lender, const struct action *action);
+/* Adds an action to the effects, after the events so far. False: the pass is refused instead. */
+bool lend_log(struct lend_scratch *scratch, struct lender *lender, const struct action *action);
 /* Whether a changed key would travel in pieces. */
 bool lend_is_bulky(struct lend_scratch *scratch, const struct lent_key *key);
 /* Hands the changes of a key, or of all keys, to the shard, so that later actions see them. This

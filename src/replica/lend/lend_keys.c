@@ -51,5 +51,6 @@ struct lent_key *lent_keys_add(struct lent_keys *table, uint32_t database, struc
                          slice_of(position, sizeof(position)), &container_limits_default);
     table->keys = mem_grow(table->keys, table->count, &table->capacity, sizeof(struct lent_key *));
     table->keys[table->count++] = key;
+    table->name_bytes += name.size;
     return key;
 }

@@ -57,6 +57,7 @@ struct lent_keys {
     struct lent_key **keys;          /* in the order in which they were added */
     uint32_t count;
     uint32_t capacity;
+    uint64_t name_bytes; /* of all keys */
     struct container *positions[LIMIT_DATABASES];
 };
 

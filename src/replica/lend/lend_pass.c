@@ -228,6 +228,7 @@ static bool run_handler(struct lend_scratch *scratch, struct command_context *ru
 bool lend_run(struct lend_scratch *scratch, struct command_context *context, enum lend_kill kill)
 {
     struct command_context run = *context;
+    const size_t reply_start = buf_size(context->reply->out);
     bool was_killed = false;
     run.keyspace = scratch->keyspace;
     scratch->parts++;
@@ -244,6 +245,10 @@ bool lend_run(struct lend_scratch *scratch, struct command_context *context, enu
         context->miss = run.miss;
         context->repeats_error = run.repeats_error;
     }
+    scratch->memory.replies += minus_u64(buf_size(context->reply->out), reply_start);
+    if (!scratch->is_stopped) {
+        (void)lend_afford(scratch, 0);
+    }
     return was_killed;
 }
 
@@ -259,26 +264,13 @@ static void reset_key(struct lent_key *key)
     buf_clear(&key->earlier);
 }
 
-static void reset_lender(struct lender *lender)
-{
-    buf_clear(&lender->changes);
-    buf_clear(&lender->events);
-    buf_clear(&lender->trial);
-    buf_clear(&lender->asked);
-    lender->asked_size = 0;
-    lender->trial_writes = lender->asked_writes = false;
-}
-
 void lend_begin_pass(struct lend_scratch *scratch)
 {
     static const struct meter_host host = {rest, find_room, pause_pass};
-    lend_rewind(scratch);
+    lend_discard_pass(scratch);
     lend_choose_time(scratch);
     for (uint32_t i = 0; i < scratch->lent.count; i++) {
         reset_key(scratch->lent.keys[i]);
-    }
-    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
-        reset_lender(scratch->lenders[i]);
     }
     scratch->passes++;
     scratch->base = scratch->history = hash_mix(scratch->seed, (uint64_t)scratch->now_ms);
@@ -289,7 +281,7 @@ void lend_begin_pass(struct lend_scratch *scratch)
     }
     scratch->is_guessing = scratch->has_guessed_keys = scratch->is_stopped = false;
     scratch->events_done = scratch->certain_bytes = 0;
-    scratch->written_bytes = scratch->whole_bytes = scratch->wanted_count = 0;
+    scratch->whole_bytes = scratch->wanted_count = 0;
     scratch->commands = scratch->script_steps = scratch->guessed_replies = 0;
     scratch->last_read = NULL;
     scratch->window.cursor = 0;

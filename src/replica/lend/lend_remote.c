@@ -9,6 +9,8 @@ enum {
     /* A round costs about as much as copying this many bytes. */
     ROUND_BYTES = 64 * 1024,
     TRIALS_MIN = 8,
+    /* Of a value that travels whole, on the shard and here. */
+    ONE_PIECE_COPIES = 3,
 };
 
 /* The last action of a lender's trial awaits an answer. */
@@ -16,8 +18,19 @@ static void ask(struct lend_scratch *scratch, struct lender *lender, struct aske
 {
     lend_miss(scratch);
     buf_append(&lender->asked, &asked, sizeof(asked));
-    lender->asked_size = buf_size(&lender->trial);
-    lender->asked_writes = lender->trial_writes;
+    lender->ending = (struct trial_end){buf_size(&lender->events), lender->has_actions};
+}
+
+/* False: the pass is refused instead. */
+static bool put_read(struct lend_scratch *scratch, struct lender *lender,
+                     const struct action *action)
+{
+    if (!lend_afford_sending(scratch, action->head.size + action->body.size)) {
+        return false;
+    }
+    bytes_put_varint(&lender->reads, buf_size(&lender->events));
+    lend_put_action(&lender->reads, action);
+    return true;
 }
 
 /* ---- Whole values ---- */
@@ -29,9 +42,13 @@ static void fetch(struct lend_scratch *scratch, struct lent_key *key)
         lend_refuse(scratch, LEND_NO_MEMORY);
         return;
     }
+    if (!key->is_fetching && !lend_afford(scratch, key->data_bytes)) {
+        return;
+    }
     lend_miss(scratch);
     if (!key->is_fetching) {
         key->is_fetching = true;
+        scratch->memory.fetched += key->data_bytes;
         key_list_add(&key->lender->fetches, key);
     }
 }
@@ -50,9 +67,15 @@ void lend_want_value(struct lend_scratch *scratch, struct lent_key *key)
         return;
     }
     const uint8_t database = (uint8_t)key->database;
-    lend_put_action(&key->lender->trial,
-                    &(struct action){ACTION_LEND, slice_of(&database, 1), key->name});
-    ask(scratch, key->lender, (struct asked_action){.id = lend_id_of_value(scratch, key)});
+    const uint64_t bytes = key->data_bytes * ONE_PIECE_COPIES;
+    if (bytes > scratch->memory.shards_budget) {
+        lend_refuse(scratch, LEND_SHARD_LACKS_MEMORY);
+    } else if (lend_afford(scratch, bytes) &&
+               put_read(scratch, key->lender,
+                        &(struct action){ACTION_LEND, slice_of(&database, 1), key->name})) {
+        scratch->memory.fetched += key->data_bytes;
+        ask(scratch, key->lender, (struct asked_action){.id = lend_id_of_value(scratch, key)});
+    }
 }
 
 static bool bring_if_known(struct lend_scratch *scratch, struct lent_key *key)
@@ -86,7 +109,8 @@ void lend_bring_known(struct lend_scratch *scratch)
 
 /* ---- Commands ---- */
 
-static void put_command(struct lend_scratch *scratch, struct lender *lender,
+/* False: the pass is refused instead. */
+static bool put_command(struct lend_scratch *scratch, struct lender *lender,
                         const struct routed *routed, bool is_asked)
 {
     const struct command_context *run = routed->run;
@@ -103,18 +127,15 @@ static void put_command(struct lend_scratch *scratch, struct lender *lender,
     const struct slice all = buf_slice(&bytes);
     const struct action action = {ACTION_COMMAND, slice_of(all.bytes, head_size),
                                   slice_of(all.bytes + head_size, all.size - head_size)};
-    if (routed->writes) {
-        lend_log(scratch, lender, &action);
-    } else {
-        lend_put_action(&lender->trial, &action);
-    }
+    const bool is_put = (routed->writes ? lend_log : put_read)(scratch, lender, &action);
     buf_deinit(&bytes);
+    return is_put;
 }
 
 void lend_log_command(struct lend_scratch *scratch, struct lender *lender,
                       const struct routed *routed)
 {
-    put_command(scratch, lender, routed, false);
+    (void)put_command(scratch, lender, routed, false);
 }
 
 static uint64_t find_likeness(const struct routed *routed)
@@ -170,7 +191,10 @@ bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
         return true;
     }
     if (!lend_recall(scratch, id, &answer)) {
-        put_command(scratch, lender, routed, true);
+        if (!put_command(scratch, lender, routed, true)) {
+            reply_null(run->reply);
+            return false;
+        }
         ask(scratch, lender, (struct asked_action){.id = id, .likeness = find_likeness(routed)});
         for (uint32_t i = 0; i < routed->keys.count; i++) {
             count_trial(scratch, routed->keys.keys[i]);

@@ -1,11 +1,10 @@
 /* lend_round.c -- the questions of a round, and their answers (lend.h). */
 #include "command/transfer/transfer.h"
-#include "kv/container.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
 #include "replica/lend/lend_shard.h"
 
-enum { ROUND_FETCHES_MAX = 16 * 1024, FREE_ANSWER_BYTES = 32 * 1024 * 1024 };
+enum { ROUND_FETCHES_MAX = 16 * 1024 };
 
 /* ---- Questions ---- */
 
@@ -51,25 +50,57 @@ static void put_fetches(struct lender *lender, struct buf *out)
     buf_deinit(&head);
 }
 
+/* Reads an event, and returns its bytes if it is an action. */
+static struct slice take_action(struct bytes_reader *reader)
+{
+    struct bytes_reader start = *reader;
+    const bool is_action = bytes_get_varint(reader) == 0;
+    (void)bytes_get_varint(reader);
+    (void)bytes_get_slice(reader);
+    (void)bytes_get_slice(reader);
+    return bytes_get_bytes(&start, is_action ? bytes_left(&start) - bytes_left(reader) : 0);
+}
+
+/* Puts each read at its place among the actions of the effects. */
+static void put_trial(const struct lender *lender, struct buf *out)
+{
+    const size_t size = lender->ending.size;
+    struct bytes_reader events = bytes_reader_of(slice_of(buf_slice(&lender->events).bytes, size));
+    struct bytes_reader reads = bytes_reader_of(buf_slice(&lender->reads));
+    (void)buf_reserve(out, size + bytes_left(&reads));
+    while (bytes_left(&events) + bytes_left(&reads) > 0) {
+        const size_t place = bytes_left(&reads) > 0 ? bytes_get_varint(&reads) : size;
+        while (bytes_left(&events) > 0 && size - bytes_left(&events) < place) {
+            buf_append_slice(out, take_action(&events));
+        }
+        if (bytes_left(&reads) > 0) {
+            buf_append_slice(out, take_action(&reads));
+        }
+    }
+}
+
 struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
 {
     struct lender *lender = lend_find_lender(scratch, shard);
-    if (lender == NULL || lender->hidings.count + lender->fetches.count + lender->asked_size == 0) {
+    if (lender == NULL ||
+        lender->hidings.count + lender->fetches.count + buf_size(&lender->asked) == 0) {
         return (struct lend_question){.is_logged = false};
     }
-    lend_put_header(lender, 0, slice_of(NULL, 0), out);
+    lend_put_header(lender, 0, 0, out);
     if (lender->hidings.count > 0) {
         put_hidings(scratch, lender, out);
         return (struct lend_question){.is_logged = true, .hidden_count = lender->hidden_count};
     }
-    const struct lend_question question = {.is_logged = lender->asked_writes};
     put_fetches(lender, out);
-    buf_append(out, buf_slice(&lender->trial).bytes, lender->asked_size);
+    if (buf_size(&lender->asked) == 0) {
+        return (struct lend_question){.is_logged = false};
+    }
+    put_trial(lender, out);
+    buf_deinit(&lender->events); /* the pass has guessed, so its effects are of no use */
+    buf_deinit(&lender->reads);
     buf_append_slice(&lender->sent, buf_slice(&lender->asked));
     buf_clear(&lender->asked);
-    lender->asked_size = 0;
-    lender->asked_writes = false;
-    return question;
+    return (struct lend_question){.is_logged = lender->ending.has_actions};
 }
 
 /* ---- Answers ---- */
@@ -142,8 +173,7 @@ static void drop_fetched(struct key_list *fetches)
 
 void lend_end_round(struct lend_scratch *scratch)
 {
-    const struct meter *node = &scratch->node_meter;
-    const uint64_t answer_bytes = container_memory(scratch->answers);
+    bool is_hiding = false;
     buf_clear(&scratch->wanted);
     scratch->certain_bytes = 0;
     scratch->wants_round = false;
@@ -153,10 +183,12 @@ void lend_end_round(struct lend_scratch *scratch)
         if (lender->hidings_done == lender->hidings.count) {
             lender->hidings.count = lender->hidings_done = 0;
         }
+        is_hiding |= lender->hidings.count > 0;
         scratch->wants_round |= lender->fetches.count + lender->hidings.count > 0;
     }
-    if (answer_bytes > FREE_ANSWER_BYTES &&
-        answer_bytes > node->host->find_room(node->host_context)) {
-        scratch->refusal = LEND_NO_MEMORY;
+    /* Hidden values are taken from the scratch as the pass has left it. */
+    if (!is_hiding && !scratch->is_complete) {
+        lend_discard_pass(scratch);
+        scratch->refusal = scratch->refusal == NULL ? lend_charge(scratch, 0) : scratch->refusal;
     }
 }

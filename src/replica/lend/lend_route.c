@@ -205,7 +205,8 @@ struct pieces {
     struct buf seen;
 };
 
-/* The budgets must not stop a write halfway, so only the pieces of a read are metered. */
+/* Neither a budget nor the limit of the reply may stop a write halfway, so they apply only to the
+ * pieces of a read. */
 static void run_piece(struct pieces *pieces, const struct slice *words, uint32_t count,
                       bool is_certain)
 {
@@ -213,12 +214,20 @@ static void run_piece(struct pieces *pieces, const struct slice *words, uint32_t
     struct command_context run = *pieces->whole;
     struct reply reply = {.out = is_certain ? &unread : &pieces->replies,
                           .protocol = run.reply->protocol};
+    if (run.command->class == COMMAND_CLASS_READ) {
+        reply.bytes_max = run.reply->bytes_max;
+        reply.is_cut = run.reply->is_cut;
+    }
     run.command = command_lookup_words(words, count);
     run.arguments = words;
     run.arguments_count = count;
     run.reply = &reply;
     run.meter = run.command->class == COMMAND_CLASS_WRITE ? NULL : run.meter;
     route(pieces->scratch, &run, is_certain);
+    pieces->whole->reply->is_cut |= reply.is_cut;
+    if (!pieces->scratch->is_stopped) {
+        (void)lend_afford(pieces->scratch, 2 * buf_size(&pieces->replies));
+    }
     pieces->count += !is_certain;
     buf_deinit(&unread);
 }
@@ -264,10 +273,11 @@ static void merge(struct pieces *pieces, enum merge rule, uint64_t seed)
                                       .prng = &prng,
                                       .cursor = rule == MERGE_SCAN ? across_find_cursor(whole) : 0,
                                       .keyspace = whole->keyspace};
-    for (size_t i = 0; i < all.count; i++) {
+    const bool is_wanted = !pieces->scratch->is_stopped && !whole->reply->is_cut;
+    for (size_t i = 0; i < all.count && is_wanted; i++) {
         all.replies[i] = reply_take_whole(&rest);
     }
-    if (all.count > 0 && !pieces->scratch->is_stopped) {
+    if (all.count > 0 && is_wanted) {
         across_merge(&all, whole->reply);
     } else if (all.count > 0) {
         reply_null(whole->reply);
@@ -525,10 +535,24 @@ static void route(struct lend_scratch *scratch, struct command_context *run, boo
     mem_free(routed.needed.keys);
 }
 
+/* Replies of shards and of pieces are appended whole, without a look at the limit. */
+static void limit_reply(struct reply *reply, size_t start)
+{
+    if (reply->bytes_max != 0 && buf_size(reply->out) > reply->bytes_max) {
+        reply->is_cut = true;
+        buf_truncate(reply->out, start);
+        reply_null(reply);
+    }
+}
+
 void lend_route(struct lend_scratch *scratch, struct command_context *run)
 {
     const size_t start = buf_size(run->reply->out);
     route(scratch, run, false);
+    limit_reply(run->reply, start);
+    if (!scratch->is_stopped) {
+        (void)lend_afford(scratch, 0);
+    }
     const struct slice out = buf_slice(run->reply->out);
     if (run->is_in_script && run->command->class == COMMAND_CLASS_READ && !scratch->is_guessing &&
         out.size - start <= LAST_REPLY_BYTES_MAX) {

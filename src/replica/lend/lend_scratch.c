@@ -43,6 +43,7 @@ struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup
     scratch->answers = keyspace_create_container(scratch->keyspace, VALUE_TYPE_HASH);
     scratch->seed = hash_mix(replica->hash_seed, prng_next(&replica->prng));
     scratch->room_bytes = UINT64_MAX;
+    lend_begin_memory(scratch);
     lend_begin_time(scratch);
     keyspace_set_settings(scratch->keyspace, keyspace_level(replica->keyspace), 0);
     keyspace_set_limits(scratch->keyspace, keyspace_limits(replica->keyspace));
@@ -56,7 +57,7 @@ struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup
 static void free_lender(struct lender *lender)
 {
     struct buf *bufs[] = {&lender->claims, &lender->changes, &lender->events,
-                          &lender->trial,  &lender->asked,   &lender->sent};
+                          &lender->reads,  &lender->asked,   &lender->sent};
     for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
         buf_deinit(bufs[i]);
     }
@@ -73,12 +74,15 @@ void lend_end(struct lend_scratch *scratch)
     if (scratch->is_journaled) {
         command_undo_keep(&scratch->section);
     }
+    lend_release_charge(scratch->replica, scratch->memory.charged);
     lent_keys_deinit(&scratch->lent);
     container_free(scratch->answers);
     struct keyspace_stats stats;
     keyspace_get_stats(scratch->keyspace, &stats);
     if (stats.memory_bytes > LEND_BYTES_MAX) {
         keyspace_destroy_gradually(scratch->replica->keyspace, scratch->keyspace);
+        /* The copies of the effects need that memory now. */
+        keyspace_reclaim(scratch->replica->keyspace, scratch->memory.sent);
     } else {
         keyspace_destroy(scratch->keyspace);
     }
@@ -100,6 +104,23 @@ void lend_rewind(struct lend_scratch *scratch)
         scratch->is_journaled = false;
         command_undo_revert(&scratch->section);
     }
+}
+
+void lend_discard_pass(struct lend_scratch *scratch)
+{
+    enum { KEEP_BYTES = 64 * 1024 };
+    struct lend_memory *memory = &scratch->memory;
+    lend_rewind(scratch);
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        struct lender *lender = scratch->lenders[i];
+        buf_clear_and_shrink(&lender->changes, KEEP_BYTES);
+        buf_clear_and_shrink(&lender->events, KEEP_BYTES);
+        buf_clear_and_shrink(&lender->reads, KEEP_BYTES);
+        buf_clear_and_shrink(&lender->asked, KEEP_BYTES);
+        lender->has_actions = false;
+    }
+    memory->lent = keyspace_data_bytes(scratch->keyspace);
+    memory->fetched = memory->sent = memory->replies = 0;
 }
 
 /* ---- Taking values ---- */
@@ -174,10 +195,16 @@ bool lend_take(struct lend_scratch *scratch, const struct lent_values *lent)
     struct bytes_reader reader = bytes_reader_of(lent->values);
     const struct slice times = bytes_get_bytes(&reader, LEND_TIMES_BYTES);
     struct slice stubs = slice_of(NULL, 0);
+    uint32_t conditions = 0;
     if (scratch->setup.has_rounds) {
-        scratch->conditions |= (uint32_t)bytes_get_varint(&reader);
+        conditions = (uint32_t)bytes_get_varint(&reader);
+        scratch->conditions |= conditions;
         scratch->room_bytes = min_u64(scratch->room_bytes, bytes_get_varint(&reader));
         stubs = bytes_get_slice(&reader);
+    }
+    if ((conditions & LENT_IS_EXACT) != 0) {
+        scratch->memory.shards_budget =
+            min_u64(scratch->memory.shards_budget, bytes_get_varint(&reader));
     }
     if (reader.bad) {
         return false;

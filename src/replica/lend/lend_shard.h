@@ -2,6 +2,7 @@
  *
  *     lend_give.c    lends values
  *     lend_apply.c   applies effects, and runs trials
+ *     lend_memory.c  its budget
  *
  * lend_format.h has the bytes.
  */
@@ -35,7 +36,13 @@ struct lend_source {
     int64_t access_ms;   /* for keyspace_lookup_read */
     uint32_t conditions; /* BATCH_IS_FULL and its relatives */
     uint64_t room_bytes; /* by which the shard's data may grow */
+    /* All shards are at LEVEL_EXACT_LENDING, so the origin understands what that level adds. */
+    bool is_exact;
+    uint64_t budget_bytes; /* lend_budget_bytes */
 };
+
+/* The memory that commands across shards may take for a moment on each node of this shard. */
+uint64_t lend_budget_bytes(const struct replica *replica);
 
 /* Appends the values of a list of struct call_key, and changes no replicated state. The work is
  * bounded by that list and LEND_BYTES_MAX. False: they do not fit, and out is as it was. */

@@ -145,7 +145,8 @@ static const char *run_all(struct lend_scratch *scratch, struct keyspace *keyspa
                            const char *commands)
 {
     struct slice words[WORDS_MAX];
-    struct reply reply = {.out = &replies, .protocol = lone->nowhere.protocol};
+    struct reply reply = {
+        .out = &replies, .protocol = lone->nowhere.protocol, .bytes_max = lend_lab.reply_bytes_max};
     uint32_t database = 0;
     buf_truncate(&replies, 0);
     buf_truncate(&heard.tape, 0);
@@ -167,6 +168,7 @@ static const char *run_all(struct lend_scratch *scratch, struct keyspace *keyspa
             run_directly(keyspace, &context);
         }
     }
+    lend_lab.is_cut = reply.is_cut;
     buf_append_byte(&replies, 0);
     return (const char *)buf_slice(&replies).bytes;
 }
@@ -219,16 +221,20 @@ static void take(struct lend_scratch *scratch, uint32_t shard, struct slice keys
     for (struct call_key key; call_key_next(&reader, &key);) {
         if (shard_of(key.name) == shard) {
             call_key_put(&list, &key);
+            lend_lab.lent_keys++;
         }
     }
+    const bool has_budget = shard == LEND_SHARDS - 1 && lend_lab.budget_bytes != 0;
     const uint64_t hash = keyspace_state_hash(lend_lab.keyspaces[shard]);
-    const struct lend_source source = {.keyspace = lend_lab.keyspaces[shard],
-                                       .rule =
-                                           lend_lab.lacks_rounds ? LEND_ALL_OR_NONE : LEND_SMALL,
-                                       .script_us = lone->script_clock.applied_us,
-                                       .access_ms = KEYSPACE_UNTOUCHED,
-                                       .conditions = lend_lab.is_full[shard] ? BATCH_IS_FULL : 0,
-                                       .room_bytes = UINT64_MAX};
+    const struct lend_source source = {
+        .keyspace = lend_lab.keyspaces[shard],
+        .rule = lend_lab.lacks_rounds ? LEND_ALL_OR_NONE : LEND_SMALL,
+        .script_us = lone->script_clock.applied_us,
+        .access_ms = KEYSPACE_UNTOUCHED,
+        .conditions = lend_lab.is_full[shard] ? BATCH_IS_FULL : 0,
+        .room_bytes = UINT64_MAX,
+        .is_exact = true,
+        .budget_bytes = has_budget ? lend_lab.budget_bytes : UINT64_MAX};
     const int64_t offset_ms = clock_of(shard) - (int64_t)lone->now_ms;
     CU_ASSERT(lend_values(&source, buf_slice(&list), &values));
     CU_ASSERT_EQUAL(keyspace_state_hash(lend_lab.keyspaces[shard]), hash);
@@ -289,6 +295,7 @@ static void apply(struct lend_scratch *scratch, uint32_t shard)
     struct buf effects = {0};
     lend_effects(scratch, shard, &effects);
     lend_lab.has_effects[shard] = buf_size(&effects) > 0;
+    lend_lab.effects_bytes += buf_size(&effects);
     buf_truncate(&heard.tape, 0);
     act_as(shard);
     (void)lend_apply(lone, buf_slice(&effects));
@@ -312,6 +319,7 @@ static struct lend_scratch *try_once(const struct lend_setup *setup, const char 
         if (state == LEND_ROUND) {
             run_round(scratch);
         } else {
+            lend_lab.passes++;
             lend_begin_pass(scratch);
             (void)run_all(scratch, NULL, commands);
             lend_end_pass(scratch);
@@ -325,7 +333,8 @@ const char *lend_lab_run(const char *keys, const char *commands)
     const uint64_t hash = keyspace_state_hash(lone->keyspace);
     const int64_t applied_us = lone->script_clock.applied_us;
     struct lend_setup setup = {.has_rounds = !lend_lab.lacks_rounds};
-    lend_lab.rounds = 0;
+    lend_lab.rounds = lend_lab.passes = 0;
+    lend_lab.lent_keys = lend_lab.effects_bytes = 0;
     struct lend_scratch *scratch = try_once(&setup, keys, commands);
     while (lend_next(scratch) == LEND_WIDER) {
         setup.width.has_all = true;

@@ -22,7 +22,14 @@ struct lend_lab {
     bool is_full[LEND_SHARDS];
     bool lacks_rounds; /* as below LEVEL_UNDO */
     int64_t slow_ms;   /* how long the answers of the second shard take */
+    /* What the last shard reports as its budget; 0: no limit. */
+    uint64_t budget_bytes;
+    size_t reply_bytes_max;
     /* Of the last lend_lab_run. */
+    bool is_cut;
+    uint64_t lent_keys;     /* that the shards were asked for */
+    uint64_t effects_bytes; /* of all shards */
+    uint32_t passes;
     bool has_effects[LEND_SHARDS];
     uint32_t rounds;
     bool has_locked_all;
