@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "base/number.h"
 #include "command/acl/acl_user.h"
+#include "command/across/across.h"
 #include "command/command_modules.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
@@ -277,6 +278,14 @@ static void stop(struct running *running, const char *error)
     script_engine_stop(running->context->scripts);
 }
 
+/* Whether KEYS or SCAN has a pattern with a hash tag, and all keys of that slot are at hand. */
+static bool lists_served_slot(const struct command_context *inner)
+{
+    const uint32_t slot = across_find_slot(inner);
+    return keyspace_level(inner->keyspace) >= LEVEL_EXACT_LENDING && slot < HASH_SLOTS &&
+           keyspace_serves_slot(inner->keyspace, slot) && !keyspace_has_guard(inner->keyspace);
+}
+
 /* Why the script has to stop before a command, or NULL. */
 static const char *find_obstacle(const struct command_context *inner)
 {
@@ -284,7 +293,7 @@ static const char *find_obstacle(const struct command_context *inner)
     uint32_t slot;
     if ((inner->may_escape && command_searches(inner->command)) ||
         (inner->is_forwarded && command_concerns_all_keys(inner->command) &&
-         !keyspace_serves_all(keyspace))) {
+         !keyspace_serves_all(keyspace) && !lists_served_slot(inner))) {
         return OTHER_SHARD;
     }
     /* Shard 0 removes the search indexes, even if this shard has all slots. */

@@ -332,8 +332,12 @@ bool dict_scan_is_past(uint64_t cursor, uint64_t hash)
 void dict_for_each(const struct dict *dict, dict_visitor *visit, void *context)
 {
     for (int i = 0; i < 2; i++) {
-        for (uint64_t bucket = 0; bucket < buckets_count(&dict->tables[i]); bucket++) {
-            (void)visit_bucket(dict->tables[i].buckets[bucket], visit, context);
+        const struct dict_table *table = &dict->tables[i];
+        for (uint64_t bucket = 0; bucket < buckets_count(table); bucket++) {
+            const struct item *soon = table->buckets[(bucket + MOVE_AHEAD_BUCKETS) & table->mask];
+            prefetch_item(table->buckets[(bucket + 2 * MOVE_AHEAD_BUCKETS) & table->mask]);
+            prefetch_item(soon == NULL ? NULL : soon->next);
+            (void)visit_bucket(table->buckets[bucket], visit, context);
         }
     }
 }

@@ -4,9 +4,11 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/hash_slot.h"
+#include "base/mem.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/keyspace/keyspace_limits.h"
+#include "kv/keyspace/keyspace_order.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/types/container_types.h"
 
@@ -99,6 +101,46 @@ uint64_t keyspace_scan_alike(struct keyspace *keyspace, uint32_t database, uint6
     }
     buf_deinit(&gathering.items);
     return next;
+}
+
+uint64_t keyspace_cells_count(const struct keyspace *keyspace, uint32_t database)
+{
+    return dict_cells_count(&keyspace->databases[database].dict);
+}
+
+struct placed_item {
+    uint64_t place;
+    struct item *item;
+};
+
+static int compare_placed(const void *a, const void *b)
+{
+    const struct placed_item *first = a;
+    const struct placed_item *second = b;
+    return first->place == second->place  ? compare_keys(&first->item, &second->item)
+           : first->place < second->place ? -1
+                                          : 1;
+}
+
+void keyspace_visit_alike(const struct keyspace *keyspace, uint32_t database, struct slice pointers,
+                          keyspace_visitor *visit, void *context)
+{
+    const struct dict *dict = &keyspace->databases[database].dict;
+    const size_t count = pointers.size / sizeof(struct item *);
+    if (count == 0) {
+        return;
+    }
+    struct placed_item *items = mem_alloc(count * sizeof(*items));
+    for (size_t i = 0; i < count; i++) {
+        memcpy(&items[i].item, pointers.bytes + i * sizeof(struct item *), sizeof(struct item *));
+        items[i].place = dict_scan_place(dict_hash(dict, item_key(items[i].item)) &
+                                         (dict_cells_count(dict) - 1));
+    }
+    qsort(items, count, sizeof(*items), compare_placed);
+    for (size_t i = 0; i < count; i++) {
+        visit(items[i].item, context);
+    }
+    mem_free(items);
 }
 
 void keyspace_for_each(struct keyspace *keyspace, uint32_t database, keyspace_visitor *visit,

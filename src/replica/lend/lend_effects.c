@@ -1,11 +1,13 @@
 /* lend_effects.c -- the scratch writes what each shard has to apply (lend_format.h). */
 #include "base/hash.h"
 #include "base/level.h"
+#include "base/mem.h"
 #include "command/transfer/transfer.h"
 #include "command/value_types.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
+#include "wire/entry_payload.h"
 
 enum {
     /* Larger values are hidden first, so that the commit is one short entry. */
@@ -13,6 +15,7 @@ enum {
     /* Once the effects have this much in whole values, only very small ones are added. */
     ALL_WHOLE_BYTES_MAX = 2 * 1024 * 1024,
     TINY_BYTES = 512,
+    DELETIONS_MAX = 1024, /* in one command */
 };
 
 #define TYPE_NEEDS_UPGRADE                                                                         \
@@ -39,6 +42,31 @@ void lend_put_header(const struct lender *lender, int64_t script_us, size_t chan
 
 /* ---- Events ---- */
 
+/* Turns the gathered deletions into one command. Whatever else is added to the events follows it.
+ */
+static void end_deletions(struct lender *lender)
+{
+    struct deletions *deletions = &lender->deletions;
+    if (deletions->count == 0) {
+        return;
+    }
+    struct buf body = {0};
+    struct slice *words = mem_alloc((deletions->count + 1) * sizeof(*words));
+    struct bytes_reader names = bytes_reader_of(buf_slice(&deletions->names));
+    words[0] = slice_of_string(deletions->command->name);
+    for (uint32_t i = 1; i <= deletions->count; i++) {
+        words[i] = bytes_get_slice(&names);
+    }
+    batch_put_command(&body, deletions->database, words, deletions->count + 1);
+    lend_put_action(&lender->events, &(struct action){ACTION_COMMAND, buf_slice(&deletions->head),
+                                                      buf_slice(&body)});
+    lender->has_actions = true;
+    deletions->count = 0;
+    buf_clear(&deletions->names);
+    buf_deinit(&body);
+    mem_free(words);
+}
+
 /* An event that concerns no lent key goes to the home. */
 static void hand_out_events(struct lend_scratch *scratch)
 {
@@ -52,8 +80,10 @@ static void hand_out_events(struct lend_scratch *scratch)
         if (!lend_afford_sending(scratch, event.name.size + event.key.size)) {
             break;
         }
-        struct buf *out =
-            &(key == NULL || key->lender == NULL ? scratch->lenders[0] : key->lender)->events;
+        struct lender *lender =
+            key == NULL || key->lender == NULL ? scratch->lenders[0] : key->lender;
+        struct buf *out = &lender->events;
+        end_deletions(lender);
         bytes_put_varint(out, event.class);
         bytes_put_varint(out, event.database);
         bytes_put_slice(out, event.name);
@@ -68,9 +98,33 @@ bool lend_log(struct lend_scratch *scratch, struct lender *lender, const struct 
     if (!lend_afford_sending(scratch, action->head.size + action->body.size)) {
         return false;
     }
+    end_deletions(lender);
     lend_put_action(&lender->events, action);
     lender->has_actions = true;
     return true;
+}
+
+void lend_log_deletion(struct lend_scratch *scratch, struct lender *lender,
+                       const struct routed *routed)
+{
+    const struct command_context *run = routed->run;
+    struct deletions *deletions = &lender->deletions;
+    hand_out_events(scratch);
+    if (deletions->command != run->command || deletions->database != run->database ||
+        deletions->count == DELETIONS_MAX) {
+        end_deletions(lender);
+    }
+    if (deletions->count == 0) {
+        buf_clear(&deletions->head);
+        lend_put_command_head(scratch, lender, routed, 0, &deletions->head);
+        deletions->command = run->command;
+        deletions->database = run->database;
+        (void)lend_afford_sending(scratch, buf_size(&deletions->head));
+    }
+    const size_t before = buf_size(&deletions->names);
+    bytes_put_slice(&deletions->names, run->arguments[1]);
+    deletions->count++;
+    scratch->memory.sent += buf_size(&deletions->names) - before;
 }
 
 /* ---- Values ---- */
@@ -200,6 +254,9 @@ void lend_write_back_all(struct lend_scratch *scratch)
         lend_write_back(scratch, scratch->changed.keys[i]);
     }
     scratch->changed.count = 0;
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        end_deletions(scratch->lenders[i]);
+    }
 }
 
 /* A key that no action has touched goes into the changes, which shards of any level understand. */

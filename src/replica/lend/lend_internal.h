@@ -5,9 +5,11 @@
  *     lend_memory.c    its share of the node's memory
  *     lend_pass.c      a pass, its scripts and its budgets
  *     lend_route.c     where each command runs: here, in pieces, or on its shard
+ *     lend_pieces.c    commands that run in pieces
  *     lend_local.c     commands in the scratch, and what they change
  *     lend_remote.c    commands on a shard: their trials, answers and guesses
  *     lend_scan.c      keys that are read ahead for a loop of SCAN
+ *     lend_listed.c    keys that KEYS or SCAN has listed, which need not be lent
  *     lend_effects.c   what each shard has to apply
  *     lend_round.c     the questions of a round, and their answers
  *
@@ -40,6 +42,7 @@ struct asked_action {
     uint64_t id;
     uint64_t likeness;        /* the answer is the guess for commands with this hash; or 0 */
     struct lent_key *fetched; /* NULL: it is no FETCH */
+    size_t queued_bytes;      /* its part of the lender's queued reads */
 };
 
 /* A place in a lender's events. */
@@ -48,17 +51,31 @@ struct trial_end {
     bool has_actions; /* before it */
 };
 
+/* Deletions of listed keys that are to become one command. */
+struct deletions {
+    struct buf head; /* of its action */
+    const struct command *command;
+    uint32_t database;
+    uint32_t count;
+    struct buf names; /* slices */
+};
+
 struct lender {
     uint32_t shard;
     bool has_shift;
     int64_t shift_ms; /* from its log clock to that of the scratch */
     struct buf claims;
     uint64_t hidden_count;
+    /* Reads of listed keys, each a u64 ID and an action. They do not depend on the
+     * effects, so rounds go on until all are answered. */
+    struct buf queued;
 
     /* Of the present pass. */
     struct buf changes; /* the two parts of its effects */
     struct buf events;
-    bool has_actions; /* among the events */
+    bool has_actions;            /* among the events */
+    struct deletions deletions;  /* that follow the events */
+    struct trial_end scan_begin; /* where the last iteration of SCAN has begun */
     /* Its trial is made of those actions and of the reads. */
     struct buf reads;        /* each the size of events before it, and an action */
     struct buf asked;        /* struct asked_action */
@@ -76,7 +93,7 @@ struct lend_memory {
     uint64_t charged;       /* to this node */
     /* Of the present pass. */
     uint64_t lent;    /* the data at its beginning */
-    uint64_t fetched; /* the values that it waits for */
+    uint64_t fetched; /* the values that it waits for, and its queued reads */
     uint64_t sent;    /* its effects and trials */
     uint64_t replies;
 };
@@ -85,11 +102,27 @@ struct lend_memory {
 struct scan_window {
     uint64_t iteration; /* a hash of its options */
     uint64_t cursor;    /* that it has returned */
-    uint64_t count;     /* of the last window */
+    uint64_t history;   /* of the scratch when it began */
+    uint64_t count;     /* that each shard was asked for so far */
+    uint64_t bytes;     /* of the replies to that */
     uint64_t end;       /* the cursor after the window */
     struct buf reply;   /* of the shards */
     struct buf keys;    /* those in reply, in the order of the cursors */
     size_t taken;
+};
+
+/* A hash table of the keys that a pass has listed. */
+struct listed_keys {
+    struct buf records;
+    uint64_t *places; /* 32 bits of the hash, and 1 + the offset of the record; 0: free */
+    uint32_t capacity;
+    uint32_t count;
+    bool is_off; /* a database was flushed or swapped */
+    /* The IDs of recent reads of such keys, whose answers serve as guesses. */
+    struct {
+        const struct command *command;
+        uint64_t id;
+    } samples[8];
 };
 
 struct lend_scratch {
@@ -155,6 +188,7 @@ struct lend_scratch {
     const struct command *last_read; /* in a script, before any guess; NULL: there was none */
     struct buf last_reply;
     struct scan_window window;
+    struct listed_keys listed;
 
     /* The command that runs in the scratch; NULL: what happens there is no command's doing. */
     const struct command *running;
@@ -172,6 +206,7 @@ struct routed {
     bool writes;
     bool is_spread;  /* over several shards */
     bool is_guessed; /* one of its keys is */
+    bool is_window;  /* it reads ahead for SCAN, and so goes to each lender's scan_begin */
     bool is_certain; /* to succeed, so its reply is not needed */
 };
 
@@ -238,6 +273,19 @@ void lend_choose_time(struct lend_scratch *scratch);
 
 /* Runs a data command that is no script. */
 void lend_route(struct lend_scratch *scratch, struct command_context *run);
+/* The same for a piece of one. */
+void lend_route_piece(struct lend_scratch *scratch, struct command_context *run, bool is_certain);
+/* Sets the likeness, and the ID as it is before any key counts. */
+void lend_identify(const struct lend_scratch *scratch, struct routed *routed);
+
+/* ---- lend_pieces.c ---- */
+
+/* Runs a command as across.h divides it. */
+void lend_run_in_pieces(struct lend_scratch *scratch, const struct command_context *whole);
+/* Whether a lender has locked a whole slot. */
+bool lend_has_slot(const struct lender *lender, uint32_t slot);
+/* Runs a command without keys on all lenders, or on the one that has locked the slot. */
+void lend_ask_lenders(struct lend_scratch *scratch, const struct routed *routed, uint32_t slot);
 
 /* ---- lend_local.c ---- */
 
@@ -259,6 +307,12 @@ bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
 /* Adds a write whose result is known to the effects. */
 void lend_log_command(struct lend_scratch *scratch, struct lender *lender,
                       const struct routed *routed);
+/* Runs a read of a listed key. */
+void lend_read_listed(struct lend_scratch *scratch, struct lender *lender,
+                      const struct routed *routed);
+/* Appends the head of a command's action. */
+void lend_put_command_head(const struct lend_scratch *scratch, const struct lender *lender,
+                           const struct routed *routed, uint64_t bits, struct buf *out);
 /* A hash that stands for the present value of a key. */
 uint64_t lend_id_of_value(const struct lend_scratch *scratch, const struct lent_key *key);
 /* Appends a guess at the reply to a command on stubs. */
@@ -272,15 +326,21 @@ void lend_bring_known(struct lend_scratch *scratch);
 
 /* ---- lend_scan.c ---- */
 
-/* Notes the reply to a SCAN that does not continue the last one. */
-void lend_scan_begin(struct lend_scratch *scratch, const struct command_context *run,
-                     struct slice reply);
-bool lend_scan_continues(const struct lend_scratch *scratch, const struct command_context *run);
-/* For one that does. Returns 0, or the COUNT with which the shards have to fill window.reply. */
-uint64_t lend_scan_widen(struct lend_scratch *scratch, const struct command_context *run);
-void lend_scan_fill(struct lend_scratch *scratch);
-/* Replies with the next keys of the window. */
-void lend_scan_reply(struct lend_scratch *scratch, const struct command_context *run);
+/* Notes a SCAN that does not continue the last one. Its reply begins at start. */
+void lend_scan_begin(struct lend_scratch *scratch, const struct command_context *run, size_t start);
+/* Runs a SCAN that does. False: it does not. */
+bool lend_scan_continue(struct lend_scratch *scratch, const struct command_context *run);
+
+/* ---- lend_listed.c ---- */
+
+/* Notes the keys in a lender's reply, which begins at start, if that is to KEYS or SCAN. */
+void lend_note_listed(struct lend_scratch *scratch, const struct lender *lender,
+                      const struct command_context *run, size_t start);
+void lend_forget_listed(struct lend_scratch *scratch);
+/* Runs a command that reads or deletes listed keys, without lending them. False: it is none. */
+bool lend_run_on_listed(struct lend_scratch *scratch, struct routed *routed);
+/* Whether the pass has deleted a key, as far as it knows. */
+bool lend_has_deleted(const struct lend_scratch *scratch, uint32_t database, struct slice name);
 
 /* ---- lend_effects.c ---- */
 
@@ -294,6 +354,9 @@ void lend_put_header(const struct lender *lender, int64_t script_us, size_t chan
                      struct buf *out);
 /* Adds an action to the effects, after the events so far. False: the pass is refused instead. */
 bool lend_log(struct lend_scratch *scratch, struct lender *lender, const struct action *action);
+/* Adds the deletion of a listed key, by DEL or UNLINK, to the effects. */
+void lend_log_deletion(struct lend_scratch *scratch, struct lender *lender,
+                       const struct routed *routed);
 /* Whether a changed key would travel in pieces. */
 bool lend_is_bulky(struct lend_scratch *scratch, const struct lent_key *key);
 /* Hands the changes of a key, or of all keys, to the shard, so that later actions see them. This

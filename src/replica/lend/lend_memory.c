@@ -62,6 +62,7 @@ static uint64_t count_needed_bytes(const struct lend_scratch *scratch)
            (uint64_t)scratch->lent.count * KEY_BYTES + scratch->lent.name_bytes * NAME_COPIES +
            container_memory(scratch->answers) + buf_size(&scratch->events.tape) +
            buf_size(&scratch->window.reply) + buf_size(&scratch->window.keys) +
+           buf_size(&scratch->listed.records) + scratch->listed.capacity * sizeof(uint64_t) +
            memory->replies * REPLY_COPIES + memory->sent * LEND_EFFECT_COPIES;
 }
 

@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "replica/lend/lend_internal.h"
 #include "wire/entry_payload.h"
+#include "wire/reply_reader.h"
 
 enum {
     /* A pass guesses this many replies of trials, and as many again as it has had commands. */
@@ -9,6 +10,7 @@ enum {
     /* A round costs about as much as copying this many bytes. */
     ROUND_BYTES = 64 * 1024,
     TRIALS_MIN = 8,
+    SAMPLE_BYTES_MAX = 64 * 1024,
     /* Of a value that travels whole, on the shard and here. */
     ONE_PIECE_COPIES = 3,
 };
@@ -21,14 +23,14 @@ static void ask(struct lend_scratch *scratch, struct lender *lender, struct aske
     lender->ending = (struct trial_end){buf_size(&lender->events), lender->has_actions};
 }
 
-/* False: the pass is refused instead. */
+/* Adds a read to the trial, at a place in the events. False: the pass is refused instead. */
 static bool put_read(struct lend_scratch *scratch, struct lender *lender,
-                     const struct action *action)
+                     const struct action *action, size_t place)
 {
     if (!lend_afford_sending(scratch, action->head.size + action->body.size)) {
         return false;
     }
-    bytes_put_varint(&lender->reads, buf_size(&lender->events));
+    bytes_put_varint(&lender->reads, place);
     lend_put_action(&lender->reads, action);
     return true;
 }
@@ -72,7 +74,8 @@ void lend_want_value(struct lend_scratch *scratch, struct lent_key *key)
         lend_refuse(scratch, LEND_SHARD_LACKS_MEMORY);
     } else if (lend_afford(scratch, bytes) &&
                put_read(scratch, key->lender,
-                        &(struct action){ACTION_LEND, slice_of(&database, 1), key->name})) {
+                        &(struct action){ACTION_LEND, slice_of(&database, 1), key->name},
+                        buf_size(&key->lender->events))) {
         scratch->memory.fetched += key->data_bytes;
         ask(scratch, key->lender, (struct asked_action){.id = lend_id_of_value(scratch, key)});
     }
@@ -109,25 +112,40 @@ void lend_bring_known(struct lend_scratch *scratch)
 
 /* ---- Commands ---- */
 
+void lend_put_command_head(const struct lend_scratch *scratch, const struct lender *lender,
+                           const struct routed *routed, uint64_t bits, struct buf *out)
+{
+    const struct command_context *run = routed->run;
+    bytes_put_varint(out, bits | (run->reply->protocol == REPLY_RESP3 ? ACTION_IS_RESP3 : 0) |
+                              (run->is_in_script ? ACTION_IS_IN_SCRIPT : 0) |
+                              (run->meter == NULL ? ACTION_IS_UNMETERED : 0));
+    bytes_put_u64(out, routed->id);
+    bytes_put_u64(out, (uint64_t)(scratch->now_ms - lender->shift_ms));
+}
+
+/* The action borrows bytes, which must be empty. */
+static struct action make_action(const struct lend_scratch *scratch, const struct lender *lender,
+                                 const struct routed *routed, bool is_asked, struct buf *bytes)
+{
+    const struct command_context *run = routed->run;
+    lend_put_command_head(scratch, lender, routed, is_asked ? ACTION_IS_ASKED : 0, bytes);
+    const size_t head_size = buf_size(bytes);
+    batch_put_command(bytes, run->database | (run->is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0),
+                      run->arguments, run->arguments_count);
+    const struct slice all = buf_slice(bytes);
+    return (struct action){ACTION_COMMAND, slice_of(all.bytes, head_size),
+                           slice_of(all.bytes + head_size, all.size - head_size)};
+}
+
 /* False: the pass is refused instead. */
 static bool put_command(struct lend_scratch *scratch, struct lender *lender,
                         const struct routed *routed, bool is_asked)
 {
-    const struct command_context *run = routed->run;
     struct buf bytes = {0};
-    bytes_put_varint(&bytes, (is_asked ? ACTION_IS_ASKED : 0) |
-                                 (run->reply->protocol == REPLY_RESP3 ? ACTION_IS_RESP3 : 0) |
-                                 (run->is_in_script ? ACTION_IS_IN_SCRIPT : 0) |
-                                 (run->meter == NULL ? ACTION_IS_UNMETERED : 0));
-    bytes_put_u64(&bytes, routed->id);
-    bytes_put_u64(&bytes, (uint64_t)(scratch->now_ms - lender->shift_ms));
-    const size_t head_size = buf_size(&bytes);
-    batch_put_command(&bytes, run->database | (run->is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0),
-                      run->arguments, run->arguments_count);
-    const struct slice all = buf_slice(&bytes);
-    const struct action action = {ACTION_COMMAND, slice_of(all.bytes, head_size),
-                                  slice_of(all.bytes + head_size, all.size - head_size)};
-    const bool is_put = (routed->writes ? lend_log : put_read)(scratch, lender, &action);
+    const struct action action = make_action(scratch, lender, routed, is_asked, &bytes);
+    const size_t place = routed->is_window ? lender->scan_begin.size : buf_size(&lender->events);
+    const bool is_put = routed->writes ? lend_log(scratch, lender, &action)
+                                       : put_read(scratch, lender, &action, place);
     buf_deinit(&bytes);
     return is_put;
 }
@@ -180,11 +198,28 @@ static void count_trial(struct lend_scratch *scratch, struct lent_key *key)
     }
 }
 
+/* Returns false if a budget has refused the command. */
+static bool take_answer(const struct command_context *run, const struct lend_answer *answer)
+{
+    const bool is_refused = (answer->bits & ANSWER_IS_REFUSAL) != 0;
+    put_reply(run, answer->bytes);
+    command_charge(run, answer->steps);
+    if (is_refused && run->meter != NULL) {
+        run->meter->has_refused = true;
+    }
+    return !is_refused;
+}
+
+static uint64_t find_answer_id(const struct lender *lender, const struct routed *routed)
+{
+    return hash_mix(hash_mix(routed->id, routed->run->reply->protocol), lender->shard);
+}
+
 bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
                        const struct routed *routed)
 {
     const struct command_context *run = routed->run;
-    const uint64_t id = hash_mix(hash_mix(routed->id, run->reply->protocol), lender->shard);
+    const uint64_t id = find_answer_id(lender, routed);
     struct lend_answer answer;
     if (routed->is_certain) {
         lend_log_command(scratch, lender, routed);
@@ -196,20 +231,57 @@ bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
             return false;
         }
         ask(scratch, lender, (struct asked_action){.id = id, .likeness = find_likeness(routed)});
+        lender->ending = routed->is_window ? lender->scan_begin : lender->ending;
         for (uint32_t i = 0; i < routed->keys.count; i++) {
             count_trial(scratch, routed->keys.keys[i]);
         }
         lend_guess(scratch, routed);
         return true;
     }
-    const bool is_refused = (answer.bits & ANSWER_IS_REFUSAL) != 0;
-    put_reply(run, answer.bytes);
-    command_charge(run, answer.steps);
-    if (is_refused && run->meter != NULL) {
-        run->meter->has_refused = true;
-    }
+    const bool is_refused = !take_answer(run, &answer);
     if (!is_refused && routed->writes) {
         lend_log_command(scratch, lender, routed);
     }
     return !is_refused;
+}
+
+static void queue_read(struct lend_scratch *scratch, struct lender *lender,
+                       const struct routed *routed)
+{
+    struct buf bytes = {0};
+    const struct action action = make_action(scratch, lender, routed, true, &bytes);
+    if (lend_afford(scratch, buf_size(&bytes) * LEND_EFFECT_COPIES)) {
+        const size_t before = buf_size(&lender->queued);
+        bytes_put_u64(&lender->queued, find_answer_id(lender, routed));
+        lend_put_action(&lender->queued, &action);
+        scratch->memory.fetched += buf_size(&lender->queued) - before;
+        lend_miss(scratch);
+    }
+    buf_deinit(&bytes);
+}
+
+/* The key exists, so the best guess is what that command has replied for another listed key. */
+void lend_read_listed(struct lend_scratch *scratch, struct lender *lender,
+                      const struct routed *routed)
+{
+    const struct command_context *run = routed->run;
+    struct listed_keys *listed = &scratch->listed;
+    const size_t at = run->command->id % (sizeof(listed->samples) / sizeof(listed->samples[0]));
+    const uint64_t id = find_answer_id(lender, routed);
+    struct lend_answer answer;
+    if (lend_recall(scratch, id, &answer)) {
+        if (take_answer(run, &answer) && !reply_is_error(answer.bytes, "") &&
+            answer.bytes.size <= SAMPLE_BYTES_MAX) {
+            listed->samples[at].command = run->command;
+            listed->samples[at].id = id;
+        }
+        return;
+    }
+    queue_read(scratch, lender, routed);
+    if (listed->samples[at].command == run->command &&
+        lend_recall(scratch, listed->samples[at].id, &answer)) {
+        put_reply(run, answer.bytes);
+    } else {
+        lend_run_without_stubs(scratch, routed);
+    }
 }

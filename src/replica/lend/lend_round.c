@@ -4,7 +4,7 @@
 #include "replica/lend/lend_internal.h"
 #include "replica/lend/lend_shard.h"
 
-enum { ROUND_FETCHES_MAX = 16 * 1024 };
+enum { ROUND_FETCHES_MAX = 16 * 1024, COSTLY_STEPS = 100 * 1000 };
 
 /* ---- Questions ---- */
 
@@ -79,11 +79,30 @@ static void put_trial(const struct lender *lender, struct buf *out)
     }
 }
 
+/* A shard answers about LEND_BYTES_MAX at a time. What it leaves out is sent again. */
+static void put_queued(struct lender *lender, struct buf *out)
+{
+    struct bytes_reader queued = bytes_reader_of(buf_slice(&lender->queued));
+    const size_t end = buf_size(out) + LEND_BYTES_MAX / 2;
+    while (bytes_left(&queued) > 0 && buf_size(out) < end) {
+        const size_t before = bytes_left(&queued);
+        struct asked_action asked = {.id = bytes_get_u64(&queued)};
+        buf_append_slice(out, take_action(&queued));
+        asked.queued_bytes = before - bytes_left(&queued);
+        buf_append(&lender->sent, &asked, sizeof(asked));
+    }
+}
+
+/* Whether a round has something to ask without a pass before it. */
+static bool has_backlog(const struct lender *lender)
+{
+    return lender->hidings.count + lender->fetches.count + buf_size(&lender->queued) > 0;
+}
+
 struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
 {
     struct lender *lender = lend_find_lender(scratch, shard);
-    if (lender == NULL ||
-        lender->hidings.count + lender->fetches.count + buf_size(&lender->asked) == 0) {
+    if (lender == NULL || (!has_backlog(lender) && buf_size(&lender->asked) == 0)) {
         return (struct lend_question){.is_logged = false};
     }
     lend_put_header(lender, 0, 0, out);
@@ -93,6 +112,7 @@ struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, stru
     }
     put_fetches(lender, out);
     if (buf_size(&lender->asked) == 0) {
+        put_queued(lender, out);
         return (struct lend_question){.is_logged = false};
     }
     put_trial(lender, out);
@@ -144,6 +164,10 @@ bool lend_hear(struct lend_scratch *scratch, uint32_t shard, struct slice answer
             (asked.fetched != NULL && !take_piece(scratch, asked.fetched, &answer, cursor))) {
             return false;
         }
+        if (answer.steps > COSTLY_STEPS) {
+            scratch->renewals = UINT32_MAX; /* another time would make the answer useless */
+        }
+        buf_consume(&lender->queued, asked.queued_bytes);
         if (asked.fetched == NULL) {
             lend_remember(scratch, asked.id, &answer);
         }
@@ -184,7 +208,10 @@ void lend_end_round(struct lend_scratch *scratch)
             lender->hidings.count = lender->hidings_done = 0;
         }
         is_hiding |= lender->hidings.count > 0;
-        scratch->wants_round |= lender->fetches.count + lender->hidings.count > 0;
+        scratch->wants_round |= has_backlog(lender);
+        if (buf_size(&lender->queued) == 0) {
+            buf_deinit(&lender->queued);
+        }
     }
     /* Hidden values are taken from the scratch as the pass has left it. */
     if (!is_hiding && !scratch->is_complete) {

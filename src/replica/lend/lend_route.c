@@ -9,15 +9,12 @@
 #include "command/across/across.h"
 #include "command/command_slots.h"
 #include "replica/lend/lend_internal.h"
-#include "wire/reply_reader.h"
 
 enum { LIKE_LAST_PASS = 4, LAST_REPLY_BYTES_MAX = 1024 };
 
 #define NOT_ACROSS_SHARDS                                                                          \
     "ERR This command cannot be part of a transaction that combines keys of several shards. "      \
     "Nothing was changed: send it separately"
-
-static void route(struct lend_scratch *scratch, struct command_context *run, bool is_certain);
 
 /* ---- Keys ---- */
 
@@ -65,16 +62,22 @@ void lend_list_keys(const struct command_context *given, struct buf *out)
     }
 }
 
-static void gather_keys(struct lend_scratch *scratch, struct routed *routed)
+void lend_identify(const struct lend_scratch *scratch, struct routed *routed)
 {
     const struct command_context *run = routed->run;
-    const bool was_guessing = scratch->is_guessing;
-    struct buf list = {0};
     routed->likeness = hash_mix(scratch->seed, run->database);
     for (uint32_t i = 0; i < run->arguments_count; i++) {
         routed->likeness = hash_bytes(routed->likeness, run->arguments[i]);
     }
     routed->id = hash_mix(scratch->base, routed->likeness);
+}
+
+static void gather_keys(struct lend_scratch *scratch, struct routed *routed)
+{
+    const struct command_context *run = routed->run;
+    const bool was_guessing = scratch->is_guessing;
+    struct buf list = {0};
+    lend_identify(scratch, routed);
     lend_list_keys(run, &list);
     struct bytes_reader reader = bytes_reader_of(buf_slice(&list));
     for (struct call_key listed; call_key_next(&reader, &listed);) {
@@ -194,145 +197,6 @@ static void run_on_shard(struct lend_scratch *scratch, const struct routed *rout
     }
 }
 
-/* ---- Pieces ---- */
-
-struct pieces {
-    struct lend_scratch *scratch;
-    const struct command_context *whole;
-    struct buf replies; /* one after the other */
-    size_t count;
-    struct slice unseen; /* of the replies to looks, which are then in seen */
-    struct buf seen;
-};
-
-/* Neither a budget nor the limit of the reply may stop a write halfway, so they apply only to the
- * pieces of a read. */
-static void run_piece(struct pieces *pieces, const struct slice *words, uint32_t count,
-                      bool is_certain)
-{
-    struct buf unread = {0};
-    struct command_context run = *pieces->whole;
-    struct reply reply = {.out = is_certain ? &unread : &pieces->replies,
-                          .protocol = run.reply->protocol};
-    if (run.command->class == COMMAND_CLASS_READ) {
-        reply.bytes_max = run.reply->bytes_max;
-        reply.is_cut = run.reply->is_cut;
-    }
-    run.command = command_lookup_words(words, count);
-    run.arguments = words;
-    run.arguments_count = count;
-    run.reply = &reply;
-    run.meter = run.command->class == COMMAND_CLASS_WRITE ? NULL : run.meter;
-    route(pieces->scratch, &run, is_certain);
-    pieces->whole->reply->is_cut |= reply.is_cut;
-    if (!pieces->scratch->is_stopped) {
-        (void)lend_afford(pieces->scratch, 2 * buf_size(&pieces->replies));
-    }
-    pieces->count += !is_certain;
-    buf_deinit(&unread);
-}
-
-static void look(void *context, const struct slice *words, uint32_t count)
-{
-    run_piece(context, words, count, false);
-}
-
-static struct slice seen(void *context, uint32_t position)
-{
-    (void)position;
-    return reply_take_whole(&((struct pieces *)context)->unseen);
-}
-
-static void write_to(void *context, uint32_t position, const struct slice *words, uint32_t count)
-{
-    (void)position;
-    run_piece(context, words, count, true);
-}
-
-static void reply_with(void *context, struct slice reply)
-{
-    buf_append_slice(((struct pieces *)context)->whole->reply->out, reply);
-}
-
-static void add_piece(void *context, uint32_t position, const struct slice *words, uint32_t count)
-{
-    (void)position;
-    run_piece(context, words, count, false);
-}
-
-/* Appends the reply of the whole command if there are pieces, and frees them. */
-static void merge(struct pieces *pieces, enum merge rule, uint64_t seed)
-{
-    const struct command_context *whole = pieces->whole;
-    struct slice rest = buf_slice(&pieces->replies);
-    struct prng prng;
-    prng_init(&prng, seed);
-    const struct across_pieces all = {.merge = rule,
-                                      .replies = mem_alloc(pieces->count * sizeof(struct slice)),
-                                      .count = pieces->count,
-                                      .prng = &prng,
-                                      .cursor = rule == MERGE_SCAN ? across_find_cursor(whole) : 0,
-                                      .keyspace = whole->keyspace};
-    const bool is_wanted = !pieces->scratch->is_stopped && !whole->reply->is_cut;
-    for (size_t i = 0; i < all.count && is_wanted; i++) {
-        all.replies[i] = reply_take_whole(&rest);
-    }
-    if (all.count > 0 && is_wanted) {
-        across_merge(&all, whole->reply);
-    } else if (all.count > 0) {
-        reply_null(whole->reply);
-    }
-    mem_free(all.replies);
-    buf_deinit(&pieces->replies);
-    buf_deinit(&pieces->seen);
-}
-
-/* A pop ends at the first key that has elements. */
-static void run_key_by_key(struct pieces *pieces, const struct across_layout *layout)
-{
-    const struct command_context *whole = pieces->whole;
-    const bool is_pop = whole->command->across == ACROSS_POP;
-    struct slice *words = mem_alloc(whole->arguments_count * sizeof(*words));
-    for (uint32_t i = 0; i < layout->count; i++) {
-        if (is_pop && i > 0 && !reply_is_null(buf_slice(&pieces->replies))) {
-            break;
-        }
-        if (is_pop) {
-            buf_clear(&pieces->replies);
-            pieces->count = 0;
-        }
-        run_piece(pieces, words, across_cut(whole, layout, i, i + 1, words), false);
-    }
-    mem_free(words);
-    merge(pieces, is_pop ? MERGE_FIRST : whole->command->merge, 0);
-}
-
-static void run_in_pieces(struct lend_scratch *scratch, const struct command_context *whole)
-{
-    struct pieces pieces = {.scratch = scratch, .whole = whole};
-    const struct across_host host = {&pieces, look, seen, write_to, reply_with, add_piece};
-    const enum across across = whole->command->across;
-    struct across_layout layout;
-    if (!across_find_layout(whole, &layout)) {
-        return;
-    }
-    if (across == ACROSS_SPLIT || across == ACROSS_POP) {
-        run_key_by_key(&pieces, &layout);
-        return;
-    }
-    across_look(&host, whole);
-    pieces = (struct pieces){.scratch = scratch,
-                             .whole = whole,
-                             .unseen = buf_slice(&pieces.replies),
-                             .seen = pieces.replies};
-    if (scratch->is_stopped) {
-        reply_null(whole->reply);
-    } else {
-        across_compute(&host, whole);
-    }
-    merge(&pieces, MERGE_STREAMS, 0);
-}
-
 /* Within one shard too, the pieces of LMOVE need only the ends of the lists. */
 static bool has_pieces(const struct routed *routed)
 {
@@ -342,37 +206,6 @@ static bool has_pieces(const struct routed *routed)
 }
 
 /* ---- Commands without keys ---- */
-
-static bool has_slot(const struct lender *lender, uint32_t slot)
-{
-    const struct slice claims = buf_slice(&lender->claims);
-    for (size_t at = 0; slot < HASH_SLOTS && at < claims.size; at += CLAIM_BYTES) {
-        if (bytes_read_u32(claims.bytes + at) == claim_of_slot(slot)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void ask_lender(struct pieces *pieces, struct lender *lender, const struct routed *routed)
-{
-    struct command_context run = *routed->run;
-    struct reply reply = {.out = &pieces->replies, .protocol = run.reply->protocol};
-    struct routed piece = *routed;
-    piece.run = &run;
-    run.reply = &reply;
-    run.meter = routed->writes ? NULL : run.meter;
-    (void)lend_run_remotely(pieces->scratch, lender, &piece);
-    pieces->count++;
-    if (run.command->merge == MERGE_RANDOM) {
-        run.arguments = &SLICE_LITERAL("dbsize");
-        run.command = command_by_id(COMMAND_DBSIZE);
-        piece.id = hash_mix(piece.id, COMMAND_DBSIZE);
-        piece.likeness = hash_mix(piece.likeness, COMMAND_DBSIZE);
-        (void)lend_run_remotely(pieces->scratch, lender, &piece);
-        pieces->count++;
-    }
-}
 
 /* A guess must not lock the cluster for a path that the script never takes. */
 static void want_width(struct lend_scratch *scratch, const struct routed *routed, uint32_t slot)
@@ -391,10 +224,9 @@ static void run_on_all(struct lend_scratch *scratch, struct routed *routed)
 {
     const struct lend_width *width = &scratch->setup.width;
     const uint32_t slot = across_find_slot(routed->run);
-    struct pieces pieces = {.scratch = scratch, .whole = routed->run};
     bool is_locked = width->has_all && (width->may_replace || !routed->writes);
     for (uint32_t i = 0; i < scratch->lenders_count; i++) {
-        is_locked |= has_slot(scratch->lenders[i], slot);
+        is_locked |= lend_has_slot(scratch->lenders[i], slot);
     }
     if (!is_locked || !scratch->setup.has_rounds) {
         want_width(scratch, routed, slot);
@@ -410,63 +242,26 @@ static void run_on_all(struct lend_scratch *scratch, struct routed *routed)
         return;
     }
     routed->id = hash_mix(routed->id, scratch->history);
-    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
-        if (width->has_all || has_slot(scratch->lenders[i], slot)) {
-            ask_lender(&pieces, scratch->lenders[i], routed);
-        }
-    }
-    merge(&pieces, routed->run->command->merge, routed->id);
+    lend_ask_lenders(scratch, routed, slot);
     note_history(scratch, routed);
     for (uint32_t i = 0; i < scratch->lent.count && routed->writes; i++) {
         if (scratch->lent.keys[i]->lender != NULL) {
             leave_to_shard(scratch->lent.keys[i]);
         }
     }
-    scratch->base = routed->writes ? hash_mix(scratch->base, routed->id) : scratch->base;
-}
-
-/* Returns false if the pass cannot go on, or the shards have refused. The reply is then complete.
- */
-static bool fill_window(struct lend_scratch *scratch, const struct routed *routed, uint64_t count)
-{
-    struct command_context run = *routed->run;
-    struct reply reply = {.out = &scratch->window.reply, .protocol = run.reply->protocol};
-    struct slice *words = mem_alloc((run.arguments_count + 2) * sizeof(*words));
-    char number[NUMBER_INT64_BYTES];
-    memcpy(words, run.arguments, run.arguments_count * sizeof(*words));
-    words[run.arguments_count++] = SLICE_LITERAL("count");
-    words[run.arguments_count++] = slice_of(number, number_format_uint64(count, number));
-    run.arguments = words;
-    run.reply = &reply;
-    if (!scratch->is_guessing) {
-        run_on_all(scratch, &(struct routed){.run = &run, .id = hash_mix(routed->id, count)});
+    if (routed->writes) {
+        scratch->base = hash_mix(scratch->base, routed->id);
+        lend_forget_listed(scratch);
+        scratch->listed.is_off = true;
     }
-    mem_free(words);
-    scratch->is_stopped |= scratch->is_guessing;
-    if (scratch->is_stopped) {
-        reply_null(routed->run->reply);
-    } else if (reply_is_error(buf_slice(reply.out), "")) {
-        buf_append_slice(routed->run->reply->out, buf_slice(reply.out));
-    } else {
-        lend_scan_fill(scratch);
-        return true;
-    }
-    return false;
 }
 
 static void scan(struct lend_scratch *scratch, struct routed *routed)
 {
-    const struct command_context *run = routed->run;
-    const size_t start = buf_size(run->reply->out);
-    if (!lend_scan_continues(scratch, run)) {
+    const size_t start = buf_size(routed->run->reply->out);
+    if (!lend_scan_continue(scratch, routed->run)) {
         run_on_all(scratch, routed);
-        const struct slice out = buf_slice(run->reply->out);
-        lend_scan_begin(scratch, run, slice_of(out.bytes + start, out.size - start));
-        return;
-    }
-    const uint64_t count = lend_scan_widen(scratch, run);
-    if (count == 0 || fill_window(scratch, routed, count)) {
-        lend_scan_reply(scratch, run);
+        lend_scan_begin(scratch, routed->run, start);
     }
 }
 
@@ -500,7 +295,7 @@ static bool may_run_on_shard(struct lend_scratch *scratch, const struct routed *
     return may;
 }
 
-static void route(struct lend_scratch *scratch, struct command_context *run, bool is_certain)
+void lend_route_piece(struct lend_scratch *scratch, struct command_context *run, bool is_certain)
 {
     const struct command *form =
         command_read_form(run->command, run->arguments, run->arguments_count);
@@ -513,6 +308,10 @@ static void route(struct lend_scratch *scratch, struct command_context *run, boo
         reply_null(run->reply);
         return;
     }
+    if (!sorts(run->command) && !picks_at_random(run->command->id) &&
+        lend_run_on_listed(scratch, &routed)) {
+        return;
+    }
     gather_keys(scratch, &routed);
     if (run->command->id == COMMAND_SCAN && run->is_in_script) {
         scan(scratch, &routed);
@@ -521,7 +320,7 @@ static void route(struct lend_scratch *scratch, struct command_context *run, boo
     } else if (uses_library(run->command)) {
         run_on_library(scratch, &routed);
     } else if (routed.needed.count > 0 && has_pieces(&routed)) {
-        run_in_pieces(scratch, run);
+        lend_run_in_pieces(scratch, run);
     } else if (routed.is_guessed) {
         run_as_guess(scratch, &routed);
     } else if (routed.needed.count > 0 && lend_fits_ends(&routed)) {
@@ -548,7 +347,7 @@ static void limit_reply(struct reply *reply, size_t start)
 void lend_route(struct lend_scratch *scratch, struct command_context *run)
 {
     const size_t start = buf_size(run->reply->out);
-    route(scratch, run, false);
+    lend_route_piece(scratch, run, false);
     limit_reply(run->reply, start);
     if (!scratch->is_stopped) {
         (void)lend_afford(scratch, 0);

@@ -2,21 +2,31 @@
  *
  * A round for each call would lock the cluster for minutes. So a call that continues the last one
  * asks the shards for many keys, and the next calls take them from that window. SCAN allows this,
- * because it need not report a key that was added after the iteration began.
+ * because it need not report a key that was added after the iteration began. For the same reason,
+ * the shards answer as of that beginning, and need not try the writes of the loop.
  */
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "base/mem.h"
 #include "base/min_max.h"
 #include "base/number.h"
 #include "command/across/across.h"
 #include "kv/keyspace/dict.h"
-#include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/lend/lend_internal.h"
 #include "wire/reply_reader.h"
 
-enum { WINDOW_MIN = 1024, WINDOW_GROWTH = 4, WINDOW_MAX = 16 * 1024 };
+enum {
+    WINDOW_MIN = 1024,
+    WINDOW_GROWTH = 8,
+    /* One window may take this part of the budgets for memory and steps. */
+    BUDGET_DIVISOR = 16,
+    WINDOW_BYTES_MAX = 32 * 1024 * 1024,
+    KEY_STEPS = 40,
+    /* The steps of this many keys are always allowed. */
+    SMALL_WINDOW = 16 * 1024,
+};
 
 struct found_key {
     uint64_t place;
@@ -53,32 +63,38 @@ static uint64_t take_cursor(struct slice *reply)
     return is_scan ? cursor : 0;
 }
 
-void lend_scan_begin(struct lend_scratch *scratch, const struct command_context *run,
-                     struct slice reply)
+void lend_scan_begin(struct lend_scratch *scratch, const struct command_context *run, size_t start)
 {
     struct scan_window *window = &scratch->window;
+    const struct slice out = buf_slice(run->reply->out);
+    struct slice reply = slice_of(out.bytes + start, out.size - start);
     window->iteration = find_iteration(scratch, run);
+    window->history = scratch->history;
+    window->bytes = reply.size;
     window->cursor = take_cursor(&reply);
-    window->count = window->taken = 0;
+    window->count = min_u64(max_u64(across_find_count(run), 1), INT32_MAX);
+    window->taken = 0;
     buf_clear(&window->keys);
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        struct lender *lender = scratch->lenders[i];
+        lender->scan_begin = (struct trial_end){buf_size(&lender->events), lender->has_actions};
+    }
 }
 
-bool lend_scan_continues(const struct lend_scratch *scratch, const struct command_context *run)
+/* Each window costs another run of the script so far. So windows grow fast, and the one that would
+ * come near the end takes all the rest. The cursor shows which part of the keys is done. */
+static uint64_t choose_count(const struct lend_scratch *scratch)
 {
     const struct scan_window *window = &scratch->window;
-    return window->cursor != 0 && window->cursor == across_find_cursor(run) &&
-           window->iteration == find_iteration(scratch, run);
-}
-
-uint64_t lend_scan_widen(struct lend_scratch *scratch, const struct command_context *run)
-{
-    struct scan_window *window = &scratch->window;
-    if (window->taken < keys_count(window)) {
-        return 0;
-    }
-    window->count = min_u64(max_u64(window->count * WINDOW_GROWTH, WINDOW_MIN), WINDOW_MAX);
-    buf_clear(&window->reply);
-    return max_u64(window->count, across_find_count(run));
+    const uint64_t all = (window->count << 32) / max_u64(dict_scan_place(window->cursor) >> 32, 1);
+    const uint64_t next = max_u64(window->count * WINDOW_GROWTH, WINDOW_MIN);
+    const uint64_t bytes = min_u64(scratch->memory.budget / BUDGET_DIVISOR, WINDOW_BYTES_MAX);
+    const uint64_t by_bytes = max_u64(bytes * window->count / window->bytes, WINDOW_MIN);
+    const uint64_t by_steps =
+        max_u64(scratch->meter.steps_max / BUDGET_DIVISOR / KEY_STEPS / scratch->lenders_count,
+                SMALL_WINDOW);
+    return min_u64(all / WINDOW_GROWTH <= next ? max_u64(next, 2 * all) : next,
+                   min_u64(by_bytes, by_steps));
 }
 
 static int compare_places(const void *a, const void *b)
@@ -89,7 +105,7 @@ static int compare_places(const void *a, const void *b)
                                          : slice_compare(first->name, second->name);
 }
 
-void lend_scan_fill(struct lend_scratch *scratch)
+static void list_window(struct lend_scratch *scratch)
 {
     struct scan_window *window = &scratch->window;
     struct slice reply = buf_slice(&window->reply);
@@ -107,15 +123,8 @@ void lend_scan_fill(struct lend_scratch *scratch)
     }
 }
 
-static bool is_deleted(const struct lend_scratch *scratch, uint32_t database, struct slice name)
-{
-    const struct lent_key *key = lent_keys_find(&scratch->lent, database, name);
-    return key != NULL && key->history != 0 && !key->is_stub && !key->is_guessed &&
-           keyspace_peek(scratch->keyspace, database, name) == NULL;
-}
-
 /* A cursor cannot divide the keys of one place. */
-void lend_scan_reply(struct lend_scratch *scratch, const struct command_context *run)
+static void reply_from_window(struct lend_scratch *scratch, const struct command_context *run)
 {
     struct scan_window *window = &scratch->window;
     const struct found_key *keys = keys_of(window);
@@ -130,10 +139,61 @@ void lend_scan_reply(struct lend_scratch *scratch, const struct command_context 
     const size_t begin = reply_deferred_begin(run->reply);
     uint64_t count = 0;
     for (; window->taken < end; window->taken++) {
-        if (!is_deleted(scratch, run->database, keys[window->taken].name)) {
+        if (!lend_has_deleted(scratch, run->database, keys[window->taken].name)) {
             reply_bulk(run->reply, keys[window->taken].name);
             count++;
         }
     }
     reply_deferred_array(run->reply, begin, count);
+}
+
+/* Returns false if the pass cannot go on, or the shards have refused. It has then replied. */
+static bool fill_window(struct lend_scratch *scratch, const struct command_context *given)
+{
+    struct scan_window *window = &scratch->window;
+    struct command_context run = *given;
+    struct reply reply = {.out = &window->reply, .protocol = run.reply->protocol};
+    struct routed routed = {.run = &run, .is_window = true};
+    const uint64_t count = max_u64(choose_count(scratch), across_find_count(given));
+    struct slice *words = mem_alloc((run.arguments_count + 2) * sizeof(*words));
+    char number[NUMBER_INT64_BYTES];
+    memcpy(words, run.arguments, run.arguments_count * sizeof(*words));
+    words[run.arguments_count++] = SLICE_LITERAL("count");
+    words[run.arguments_count++] = slice_of(number, number_format_uint64(count, number));
+    run.arguments = words;
+    run.reply = &reply;
+    buf_clear(reply.out);
+    lend_identify(scratch, &routed);
+    routed.id = hash_mix(routed.id, window->history);
+    lend_ask_lenders(scratch, &routed, across_find_slot(given));
+    mem_free(words);
+    scratch->is_stopped |= scratch->is_guessing;
+    if (scratch->is_stopped) {
+        reply_null(given->reply);
+    } else if (reply_is_error(buf_slice(reply.out), "")) {
+        buf_append_slice(given->reply->out, buf_slice(reply.out));
+    } else {
+        window->count = min_u64(window->count + count, INT32_MAX);
+        window->bytes += buf_size(reply.out);
+        list_window(scratch);
+        return true;
+    }
+    return false;
+}
+
+bool lend_scan_continue(struct lend_scratch *scratch, const struct command_context *run)
+{
+    const struct scan_window *window = &scratch->window;
+    if (window->cursor == 0 || window->cursor != across_find_cursor(run) ||
+        window->iteration != find_iteration(scratch, run)) {
+        return false;
+    }
+    const bool is_used_up = window->taken == keys_count(window);
+    if (is_used_up && scratch->is_guessing) {
+        scratch->is_stopped = true;
+        reply_null(run->reply);
+    } else if (!is_used_up || fill_window(scratch, run)) {
+        reply_from_window(scratch, run);
+    }
+    return true;
 }

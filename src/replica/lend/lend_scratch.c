@@ -56,8 +56,9 @@ struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup
 
 static void free_lender(struct lender *lender)
 {
-    struct buf *bufs[] = {&lender->claims, &lender->changes, &lender->events,
-                          &lender->reads,  &lender->asked,   &lender->sent};
+    struct buf *bufs[] = {&lender->claims, &lender->changes,        &lender->events,
+                          &lender->reads,  &lender->asked,          &lender->sent,
+                          &lender->queued, &lender->deletions.head, &lender->deletions.names};
     for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
         buf_deinit(bufs[i]);
     }
@@ -75,6 +76,7 @@ void lend_end(struct lend_scratch *scratch)
         command_undo_keep(&scratch->section);
     }
     lend_release_charge(scratch->replica, scratch->memory.charged);
+    lend_forget_listed(scratch);
     lent_keys_deinit(&scratch->lent);
     container_free(scratch->answers);
     struct keyspace_stats stats;
@@ -117,8 +119,13 @@ void lend_discard_pass(struct lend_scratch *scratch)
         buf_clear_and_shrink(&lender->events, KEEP_BYTES);
         buf_clear_and_shrink(&lender->reads, KEEP_BYTES);
         buf_clear_and_shrink(&lender->asked, KEEP_BYTES);
+        buf_clear_and_shrink(&lender->deletions.names, KEEP_BYTES);
+        lender->deletions.count = 0;
         lender->has_actions = false;
     }
+    lend_forget_listed(scratch);
+    buf_clear_and_shrink(&scratch->window.reply, KEEP_BYTES);
+    buf_clear_and_shrink(&scratch->window.keys, KEEP_BYTES);
     memory->lent = keyspace_data_bytes(scratch->keyspace);
     memory->fetched = memory->sent = memory->replies = 0;
 }

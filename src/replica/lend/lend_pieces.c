@@ -1,0 +1,192 @@
+/* lend_pieces.c -- commands that run as several pieces, and the merging of their replies. */
+#include "base/hash.h"
+#include "base/mem.h"
+#include "command/across/across.h"
+#include "replica/lend/lend_internal.h"
+#include "wire/reply_reader.h"
+
+/* ---- A piece for each key ---- */
+
+struct pieces {
+    struct lend_scratch *scratch;
+    const struct command_context *whole;
+    struct buf replies; /* one after the other */
+    size_t count;
+    struct slice unseen; /* of the replies to looks, which are then in seen */
+    struct buf seen;
+};
+
+/* Neither a budget nor the limit of the reply may stop a write halfway, so they apply only to the
+ * pieces of a read. */
+static void run_piece(struct pieces *pieces, const struct slice *words, uint32_t count,
+                      bool is_certain)
+{
+    struct buf unread = {0};
+    struct command_context run = *pieces->whole;
+    struct reply reply = {.out = is_certain ? &unread : &pieces->replies,
+                          .protocol = run.reply->protocol};
+    if (run.command->class == COMMAND_CLASS_READ) {
+        reply.bytes_max = run.reply->bytes_max;
+        reply.is_cut = run.reply->is_cut;
+    }
+    run.command = command_lookup_words(words, count);
+    run.arguments = words;
+    run.arguments_count = count;
+    run.reply = &reply;
+    run.meter = run.command->class == COMMAND_CLASS_WRITE ? NULL : run.meter;
+    lend_route_piece(pieces->scratch, &run, is_certain);
+    pieces->whole->reply->is_cut |= reply.is_cut;
+    if (!pieces->scratch->is_stopped) {
+        (void)lend_afford(pieces->scratch, 2 * buf_size(&pieces->replies));
+    }
+    pieces->count += !is_certain;
+    buf_deinit(&unread);
+}
+
+static void look(void *context, const struct slice *words, uint32_t count)
+{
+    run_piece(context, words, count, false);
+}
+
+static struct slice seen(void *context, uint32_t position)
+{
+    (void)position;
+    return reply_take_whole(&((struct pieces *)context)->unseen);
+}
+
+static void write_to(void *context, uint32_t position, const struct slice *words, uint32_t count)
+{
+    (void)position;
+    run_piece(context, words, count, true);
+}
+
+static void reply_with(void *context, struct slice reply)
+{
+    buf_append_slice(((struct pieces *)context)->whole->reply->out, reply);
+}
+
+static void add_piece(void *context, uint32_t position, const struct slice *words, uint32_t count)
+{
+    (void)position;
+    run_piece(context, words, count, false);
+}
+
+/* Appends the reply of the whole command if there are pieces, and frees them. */
+static void merge(struct pieces *pieces, enum merge rule, uint64_t seed)
+{
+    const struct command_context *whole = pieces->whole;
+    struct slice rest = buf_slice(&pieces->replies);
+    struct prng prng;
+    prng_init(&prng, seed);
+    const struct across_pieces all = {.merge = rule,
+                                      .replies = mem_alloc(pieces->count * sizeof(struct slice)),
+                                      .count = pieces->count,
+                                      .prng = &prng,
+                                      .cursor = rule == MERGE_SCAN ? across_find_cursor(whole) : 0,
+                                      .keyspace = whole->keyspace};
+    const bool is_wanted = !pieces->scratch->is_stopped && !whole->reply->is_cut;
+    for (size_t i = 0; i < all.count && is_wanted; i++) {
+        all.replies[i] = reply_take_whole(&rest);
+    }
+    if (all.count > 0 && is_wanted) {
+        across_merge(&all, whole->reply);
+    } else if (all.count > 0) {
+        reply_null(whole->reply);
+    }
+    mem_free(all.replies);
+    buf_deinit(&pieces->replies);
+    buf_deinit(&pieces->seen);
+}
+
+/* A pop ends at the first key that has elements. */
+static void run_key_by_key(struct pieces *pieces, const struct across_layout *layout)
+{
+    const struct command_context *whole = pieces->whole;
+    const bool is_pop = whole->command->across == ACROSS_POP;
+    struct slice *words = mem_alloc(whole->arguments_count * sizeof(*words));
+    for (uint32_t i = 0; i < layout->count; i++) {
+        if (is_pop && i > 0 && !reply_is_null(buf_slice(&pieces->replies))) {
+            break;
+        }
+        if (is_pop) {
+            buf_clear(&pieces->replies);
+            pieces->count = 0;
+        }
+        run_piece(pieces, words, across_cut(whole, layout, i, i + 1, words), false);
+    }
+    mem_free(words);
+    merge(pieces, is_pop ? MERGE_FIRST : whole->command->merge, 0);
+}
+
+void lend_run_in_pieces(struct lend_scratch *scratch, const struct command_context *whole)
+{
+    struct pieces pieces = {.scratch = scratch, .whole = whole};
+    const struct across_host host = {&pieces, look, seen, write_to, reply_with, add_piece};
+    const enum across across = whole->command->across;
+    struct across_layout layout;
+    if (!across_find_layout(whole, &layout)) {
+        return;
+    }
+    if (across == ACROSS_SPLIT || across == ACROSS_POP) {
+        run_key_by_key(&pieces, &layout);
+        return;
+    }
+    across_look(&host, whole);
+    pieces = (struct pieces){.scratch = scratch,
+                             .whole = whole,
+                             .unseen = buf_slice(&pieces.replies),
+                             .seen = pieces.replies};
+    if (scratch->is_stopped) {
+        reply_null(whole->reply);
+    } else {
+        across_compute(&host, whole);
+    }
+    merge(&pieces, MERGE_STREAMS, 0);
+}
+
+/* ---- A piece for each shard ---- */
+
+bool lend_has_slot(const struct lender *lender, uint32_t slot)
+{
+    const struct slice claims = buf_slice(&lender->claims);
+    for (size_t at = 0; slot < HASH_SLOTS && at < claims.size; at += CLAIM_BYTES) {
+        if (bytes_read_u32(claims.bytes + at) == claim_of_slot(slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void ask_lender(struct pieces *pieces, struct lender *lender, const struct routed *routed)
+{
+    struct command_context run = *routed->run;
+    struct reply reply = {.out = &pieces->replies, .protocol = run.reply->protocol};
+    struct routed piece = *routed;
+    piece.run = &run;
+    run.reply = &reply;
+    run.meter = routed->writes ? NULL : run.meter;
+    const size_t start = buf_size(reply.out);
+    (void)lend_run_remotely(pieces->scratch, lender, &piece);
+    lend_note_listed(pieces->scratch, lender, &run, start);
+    pieces->count++;
+    if (run.command->merge == MERGE_RANDOM) {
+        run.arguments = &SLICE_LITERAL("dbsize");
+        run.command = command_by_id(COMMAND_DBSIZE);
+        piece.id = hash_mix(piece.id, COMMAND_DBSIZE);
+        piece.likeness = hash_mix(piece.likeness, COMMAND_DBSIZE);
+        (void)lend_run_remotely(pieces->scratch, lender, &piece);
+        pieces->count++;
+    }
+}
+
+void lend_ask_lenders(struct lend_scratch *scratch, const struct routed *routed, uint32_t slot)
+{
+    struct pieces pieces = {.scratch = scratch, .whole = routed->run};
+    for (uint32_t i = 0; i < scratch->lenders_count && !scratch->is_stopped; i++) {
+        if (scratch->setup.width.has_all || lend_has_slot(scratch->lenders[i], slot)) {
+            ask_lender(&pieces, scratch->lenders[i], routed);
+            (void)lend_afford(scratch, 2 * buf_size(&pieces.replies));
+        }
+    }
+    merge(&pieces, routed->run->command->merge, routed->id);
+}
