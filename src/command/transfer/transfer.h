@@ -25,6 +25,7 @@
 #include "base/result.h"
 #include "base/slot_set.h"
 
+struct item;
 struct keyspace;
 struct transfer_sender;
 struct value;
@@ -83,6 +84,11 @@ void transfer_put_living(struct buf *out, uint32_t database, struct slice key,
  * value, as after the removal of fields. The value must not change in any other way. */
 bool transfer_put_piece(struct buf *out, uint32_t database, struct slice key,
                         const struct value *value, struct buf *cursor);
+
+/* Appends a record with a key's LRU or LFU data as of now_ms. The target must be at
+ * LEVEL_SHARED_RECENCY. */
+void transfer_put_use(struct buf *out, const struct keyspace *keyspace, uint32_t database,
+                      const struct item *item, int64_t now_ms);
 
 /* Appends a record that reports the stored replies which the keyspace has dropped early, if there
  * are any. The target must be at LEVEL_DROPPED_REPLIES. */

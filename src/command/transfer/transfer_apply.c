@@ -329,6 +329,11 @@ static bool apply_record(const struct transfer_target *target, struct transfer_r
     if (target->is_visible) {
         (void)keyspace_lookup_write(target->keyspace, record->database, record->key);
     }
+    /* The new value lacks the due fields, and clients must still hear of their expiry. */
+    if (target->is_visible && record->kind == RECORD_CONTAINER &&
+        keyspace_level(target->keyspace) >= LEVEL_EXACT_LENDING) {
+        keyspace_remove_due_at(target->keyspace, record->database, record->key);
+    }
     switch (record->kind) {
     case RECORD_STRING:
         return set_string(target, record, &reader);

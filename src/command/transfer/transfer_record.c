@@ -34,6 +34,26 @@ void transfer_put_key(struct buf *out, uint32_t database, struct slice key,
     buf_deinit(&body);
 }
 
+void record_put_use(struct buf *body, const struct keyspace *keyspace, const struct item *item,
+                    int64_t now_ms)
+{
+    const bool is_counting = keyspace_counts_access(keyspace);
+    const int64_t use = is_counting ? keyspace_item_frequency(keyspace, item, now_ms)
+                                    : keyspace_item_idle_ms(keyspace, item, now_ms) / 1000;
+    buf_append_byte(body, is_counting);
+    bytes_put_varint(body, (uint64_t)use);
+}
+
+void transfer_put_use(struct buf *out, const struct keyspace *keyspace, uint32_t database,
+                      const struct item *item, int64_t now_ms)
+{
+    struct buf body = {0};
+    record_put_use(&body, keyspace, item, now_ms);
+    record_put(out, &(struct transfer_record){RECORD_USE, (uint8_t)database,
+                                              keyspace_item_key(item), buf_slice(&body)});
+    buf_deinit(&body);
+}
+
 void transfer_put_drops(struct buf *out, struct keyspace *keyspace)
 {
     int64_t until_ms = retry_store_dropped_until(keyspace);

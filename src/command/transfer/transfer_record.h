@@ -132,6 +132,10 @@ static inline int64_t record_get_time(struct bytes_reader *reader, int64_t shift
 /* Appends the body of a STRING or CONTAINER record, and returns which of them it is. */
 enum record_kind record_put_value(struct buf *body, const struct value *value, int64_t expiry_ms);
 
+/* Appends the body of a USE record. */
+void record_put_use(struct buf *body, const struct keyspace *keyspace, const struct item *item,
+                    int64_t now_ms);
+
 static inline void record_put_id(struct buf *out, struct stream_id id)
 {
     bytes_put_varint(out, id.ms);

@@ -323,11 +323,7 @@ static void send_use(struct transfer_sender *sender, uint32_t database, const st
     if (sender->uses_ms == 0 || database >= LIMIT_DATABASES) {
         return;
     }
-    bool is_counting = keyspace_counts_access(keyspace);
-    int64_t use = is_counting ? keyspace_item_frequency(keyspace, item, sender->uses_ms)
-                              : keyspace_item_idle_ms(keyspace, item, sender->uses_ms) / 1000;
-    buf_append_byte(&sender->queue.body, is_counting);
-    bytes_put_varint(&sender->queue.body, (uint64_t)use);
+    record_put_use(&sender->queue.body, keyspace, item, sender->uses_ms);
     record_queue_add(&sender->queue, RECORD_USE, database, keyspace_item_key(item));
 }
 

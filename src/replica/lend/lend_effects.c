@@ -160,6 +160,20 @@ static void put_earlier_changes(struct lent_key *key, struct buf *out)
     buf_clear(&key->earlier);
 }
 
+/* Follows the new value of a key. */
+static void put_counter(struct lend_scratch *scratch, const struct lent_key *key, struct buf *out)
+{
+    if (key->is_renamed && key->lender->is_exact && keyspace_counts_access(scratch->keyspace)) {
+        struct buf record = {0};
+        transfer_put_use(&record, scratch->keyspace, key->database,
+                         keyspace_peek(scratch->keyspace, key->database, key->name),
+                         scratch->now_ms);
+        bytes_put_slice(out, slice_of_string(key->changer->name));
+        bytes_put_slice(out, buf_slice(&record));
+        buf_deinit(&record);
+    }
+}
+
 static void put_change(struct lend_scratch *scratch, struct lent_key *key, struct buf *out)
 {
     const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
@@ -173,6 +187,7 @@ static void put_change(struct lend_scratch *scratch, struct lent_key *key, struc
         lend_refuse(scratch, TYPE_NEEDS_UPGRADE);
     }
     put_record(key->changer, key, &value, find_expiry_ms(scratch, key, item), out);
+    put_counter(scratch, key, out);
     scratch->whole_bytes += keyspace_item_data_bytes(item);
 }
 
@@ -219,30 +234,37 @@ static struct action reveal(struct lend_scratch *scratch, struct lent_key *key, 
     return (struct action){ACTION_REVEAL, buf_slice(head), key->name};
 }
 
+/* Adds changes to the effects if there are any, and empties them. */
+static void log_changes(struct lend_scratch *scratch, struct lender *lender, struct buf *changes)
+{
+    if (buf_size(changes) > 0) {
+        (void)lend_log(scratch, lender,
+                       &(struct action){.kind = ACTION_CHANGES, .body = buf_slice(changes)});
+    }
+    buf_clear(changes);
+}
+
 void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
 {
     if (key->changer == NULL) {
         return;
     }
     struct buf bytes = {0};
-    struct action action = {.kind = ACTION_CHANGES};
     /* A due key that the shard still has must expire before the events of the new one. */
     if (key->was_absent && !key->is_written) {
         put_record(key->changer, key, NULL, KEYSPACE_NEVER, &key->lender->changes);
     }
     if (lend_is_bulky(scratch, key)) {
         put_earlier_changes(key, &bytes);
-        if (buf_size(&bytes) > 0) {
-            action.body = buf_slice(&bytes);
-            (void)lend_log(scratch, key->lender, &action);
-            buf_clear(&bytes);
-        }
-        action = reveal(scratch, key, &bytes);
+        log_changes(scratch, key->lender, &bytes);
+        const struct action action = reveal(scratch, key, &bytes);
+        (void)lend_log(scratch, key->lender, &action);
+        buf_clear(&bytes);
+        put_counter(scratch, key, &bytes);
     } else {
         put_change(scratch, key, &bytes);
-        action.body = buf_slice(&bytes);
     }
-    (void)lend_log(scratch, key->lender, &action);
+    log_changes(scratch, key->lender, &bytes);
     buf_deinit(&bytes);
     key->is_written = true;
     key->changer = NULL;

@@ -10,6 +10,7 @@
  *     conditions, room, slice stubs      except under LEND_ALL_OR_NONE
  *     budget                             if the conditions have LENT_IS_EXACT
  *     a record for each key that exists
+ *     a USE record for each of them      if the conditions have LENT_IS_EXACT
  *
  * A stub stands for a value that stays on its shard. Its entry is a struct call_key, the value's
  * data bytes, and for a list its length and how many elements of each end are lent. Its record has

@@ -26,6 +26,7 @@ struct lending {
     const struct lend_source *source;
     struct buf records;
     struct buf stubs;
+    struct buf uses;
     uint64_t data_bytes;
     int64_t earliest_ms;
 };
@@ -120,6 +121,12 @@ static bool put_values(struct lending *lending, const struct lent_keys *table)
             continue;
         }
         note_times(lending, item);
+        if (source->is_exact && source->rule != LEND_ALL_OR_NONE) {
+            transfer_put_use(&lending->uses, source->keyspace, key->database, item,
+                             source->access_ms == KEYSPACE_UNTOUCHED
+                                 ? keyspace_clock(source->keyspace)
+                                 : source->access_ms);
+        }
         if (!key->is_stub) { /* eviction must not take it for unused */
             (void)keyspace_lookup_read(source->keyspace, key->database, key->name,
                                        source->access_ms);
@@ -166,9 +173,11 @@ bool lend_values(const struct lend_source *source, struct slice keys, struct buf
             bytes_put_varint(out, source->budget_bytes);
         }
         buf_append_slice(out, buf_slice(&lending.records));
+        buf_append_slice(out, buf_slice(&lending.uses));
     }
     lent_keys_deinit(&table);
     buf_deinit(&lending.records);
     buf_deinit(&lending.stubs);
+    buf_deinit(&lending.uses);
     return fits;
 }

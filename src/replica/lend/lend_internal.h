@@ -62,6 +62,7 @@ struct deletions {
 
 struct lender {
     uint32_t shard;
+    bool is_exact; /* LENT_IS_EXACT */
     bool has_shift;
     int64_t shift_ms; /* from its log clock to that of the scratch */
     struct buf claims;
@@ -294,6 +295,9 @@ void lend_listen(struct lend_scratch *scratch);
 bool lend_run_locally(struct lend_scratch *scratch, const struct routed *routed);
 /* Appends the reply that the command would have if its stubs did not exist, and changes nothing. */
 void lend_run_without_stubs(struct lend_scratch *scratch, const struct routed *routed);
+/* Runs a command without noting its changes or events, because its shard will run it too. Returns
+ * whether it has changed anything. */
+bool lend_run_unnoted(struct lend_scratch *scratch, const struct routed *routed);
 /* Whether a command needs only the known ends of its list. */
 bool lend_fits_ends(const struct routed *routed);
 /* Runs such a command on those ends. Returns whether it has changed the list. */

@@ -48,7 +48,8 @@ struct lent_key {
     uint64_t history;              /* a hash of the commands that have made its value */
     const struct command *changer; /* of a change that the shard has yet to get, or NULL */
     bool is_removed;               /* by that change */
-    struct buf earlier;            /* struct earlier_change, for those before it */
+    bool is_renamed;    /* it has got another key's value, and so that key's LFU counter */
+    struct buf earlier; /* struct earlier_change, for those before it */
 };
 
 /* Set keyspace, and zero the rest. */

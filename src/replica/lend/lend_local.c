@@ -13,8 +13,9 @@ static void on_element(void *context, const struct element_change *change)
     (void)change;
 }
 
-/* A quiet mutation only notes when a consumer was seen. Writing the whole stream back for that
- * would wake its other blocked consumers, whose tries would then do the same. */
+/* A quiet mutation only notes when a consumer was seen. Its command usually goes to the shard.
+ * Writing the whole stream back instead would wake the other blocked consumers, whose tries would
+ * then do the same. */
 static void on_mutation(void *context, const struct mutation *mutation)
 {
     struct lend_scratch *scratch = context;
@@ -33,6 +34,7 @@ static void on_mutation(void *context, const struct mutation *mutation)
         buf_append(&key->earlier, &earlier, sizeof(earlier));
     }
     key->is_removed = is_removal;
+    key->is_renamed |= mutation->kind == MUTATION_MOVE_TO;
     key->is_stub = key->ends.is_known = false;
     key->changer = scratch->running;
 }
@@ -121,6 +123,13 @@ bool lend_run_locally(struct lend_scratch *scratch, const struct routed *routed)
     const bool has_run = run_seeded(routed, &scratch->events);
     scratch->running = NULL;
     return has_run;
+}
+
+bool lend_run_unnoted(struct lend_scratch *scratch, const struct routed *routed)
+{
+    const uint64_t hash = keyspace_state_hash(scratch->keyspace);
+    (void)run_seeded(routed, NULL);
+    return keyspace_state_hash(scratch->keyspace) != hash;
 }
 
 void lend_run_without_stubs(struct lend_scratch *scratch, const struct routed *routed)

@@ -257,7 +257,7 @@ bool lend_run(struct lend_scratch *scratch, struct command_context *context, enu
 static void reset_key(struct lent_key *key)
 {
     key->is_stub = key->was_stub;
-    key->is_written = key->is_uncertain = key->is_guessed = false;
+    key->is_written = key->is_uncertain = key->is_guessed = key->is_renamed = false;
     key->ends = key->was_stub ? key->lent_ends : (struct list_ends){.is_known = false};
     key->history = 0;
     key->changer = NULL;

@@ -125,12 +125,28 @@ struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, stru
 
 /* ---- Answers ---- */
 
+/* The first piece replaces the stub, which has the key's LFU counter. */
+static bool apply_piece(struct lend_scratch *scratch, const struct lent_key *key,
+                        struct slice piece)
+{
+    const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
+    struct buf use = {0};
+    if (item != NULL && key->lender->is_exact) {
+        transfer_put_use(&use, scratch->keyspace, key->database, item,
+                         keyspace_clock(scratch->keyspace));
+    }
+    const bool is_sound = lend_apply_records(scratch, key->lender, piece) &&
+                          lend_apply_records(scratch, key->lender, buf_slice(&use));
+    buf_deinit(&use);
+    return is_sound;
+}
+
 static bool take_piece(struct lend_scratch *scratch, struct lent_key *key,
                        const struct lend_answer *answer, struct slice cursor)
 {
     lend_rewind(scratch);
     buf_clear(&key->cursor);
-    if (!lend_apply_records(scratch, key->lender, answer->bytes)) {
+    if (!apply_piece(scratch, key, answer->bytes)) {
         return false;
     }
     if ((answer->bits & ANSWER_IS_LAST) == 0) {

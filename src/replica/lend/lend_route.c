@@ -8,6 +8,7 @@
 #include "base/number.h"
 #include "command/across/across.h"
 #include "command/command_slots.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
 
 enum { LIKE_LAST_PASS = 4, LAST_REPLY_BYTES_MAX = 1024 };
@@ -76,6 +77,9 @@ static void gather_keys(struct lend_scratch *scratch, struct routed *routed)
 {
     const struct command_context *run = routed->run;
     const bool was_guessing = scratch->is_guessing;
+    /* A stub has the LRU or LFU data from before it was lent, which counts as a use. */
+    const bool asks_use =
+        run->command->id == COMMAND_OBJECT_FREQ || run->command->id == COMMAND_OBJECT_IDLETIME;
     struct buf list = {0};
     lend_identify(scratch, routed);
     lend_list_keys(run, &list);
@@ -84,7 +88,8 @@ static void gather_keys(struct lend_scratch *scratch, struct routed *routed)
         struct lent_key *key = lend_use_key(scratch, listed.database, listed.name);
         key_list_add(&routed->keys, key);
         if (key->is_stub && run->command->id != COMMAND_SPUBLISH &&
-            (!listed.is_overwritten || key->is_uncertain)) {
+            (!(listed.is_overwritten || (asks_use && key->lender->is_exact)) ||
+             key->is_uncertain)) {
             key_list_add(&routed->needed, key);
         }
         routed->id = hash_mix(routed->id, key->history);
@@ -196,6 +201,57 @@ static void run_on_shard(struct lend_scratch *scratch, const struct routed *rout
         note_history(scratch, routed);
     }
 }
+
+/* ---- Consumer groups ----
+ *
+ * WATCH and blocked readers ignore a change to a stream's groups, but not a stream that is written
+ * back whole. So the shard gets these commands themselves.
+ */
+
+static bool is_claim(enum command_id id)
+{
+    return id == COMMAND_XCLAIM || id == COMMAND_XAUTOCLAIM;
+}
+
+/* False if its streams are to be written back anyway. */
+static bool changes_groups(const struct lend_scratch *scratch, const struct routed *routed)
+{
+    const enum command_id id = routed->run->command->id;
+    const bool is_such = is_claim(id) || id == COMMAND_XREADGROUP || id == COMMAND_XACK ||
+                         id == COMMAND_XACKDEL || id == COMMAND_XDELEX || id == COMMAND_XSETID ||
+                         id == COMMAND_XGROUP_CREATE || id == COMMAND_XGROUP_SETID ||
+                         id == COMMAND_XGROUP_DESTROY || id == COMMAND_XGROUP_CREATECONSUMER ||
+                         id == COMMAND_XGROUP_DELCONSUMER;
+    for (uint32_t i = 0; is_such && scratch->setup.has_rounds && i < routed->keys.count; i++) {
+        const struct lent_key *key = routed->keys.keys[i];
+        if (key->changer == NULL &&
+            keyspace_peek(scratch->keyspace, key->database, key->name) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The result of a claim depends on the shard's clock, so it needs a trial. */
+static void run_on_groups(struct lend_scratch *scratch, const struct routed *routed)
+{
+    if (is_claim(routed->run->command->id)) {
+        run_on_shard(scratch, routed);
+        return;
+    }
+    for (uint32_t i = 0; i < routed->keys.count; i++) {
+        lend_write_back(scratch, routed->keys.keys[i]);
+    }
+    if (lend_run_unnoted(scratch, routed)) {
+        lend_log_command(scratch, routed->keys.keys[0]->lender, routed);
+        for (uint32_t i = 0; i < routed->keys.count; i++) {
+            routed->keys.keys[i]->is_written = true;
+        }
+        note_history(scratch, routed);
+    }
+}
+
+/* ---- Pieces ---- */
 
 /* Within one shard too, the pieces of LMOVE need only the ends of the lists. */
 static bool has_pieces(const struct routed *routed)
@@ -319,7 +375,8 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
         run_on_all(scratch, &routed);
     } else if (uses_library(run->command)) {
         run_on_library(scratch, &routed);
-    } else if (routed.needed.count > 0 && has_pieces(&routed)) {
+    } else if (has_pieces(&routed) &&
+               (routed.needed.count > 0 || changes_groups(scratch, &routed))) {
         lend_run_in_pieces(scratch, run);
     } else if (routed.is_guessed) {
         run_as_guess(scratch, &routed);
@@ -327,6 +384,8 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
         run_on_ends(scratch, &routed);
     } else if (routed.needed.count > 0 && may_run_on_shard(scratch, &routed)) {
         run_on_shard(scratch, &routed);
+    } else if (changes_groups(scratch, &routed) && may_run_on_shard(scratch, &routed)) {
+        run_on_groups(scratch, &routed);
     } else {
         run_here(scratch, &routed);
     }

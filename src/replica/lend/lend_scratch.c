@@ -49,6 +49,10 @@ struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup
     keyspace_set_limits(scratch->keyspace, keyspace_limits(replica->keyspace));
     keyspace_set_budgets(scratch->keyspace, keyspace_budgets(replica->keyspace));
     keyspace_set_json_choice(scratch->keyspace, keyspace_json_choice(replica->keyspace));
+    keyspace_set_access(scratch->keyspace,
+                        &(struct keyspace_access){keyspace_counts_access(replica->keyspace),
+                                                  replica->options.memory.lfu_log_factor,
+                                                  replica->options.memory.lfu_decay_minutes});
     keyspace_set_applied_index(scratch->keyspace, 1);
     lend_listen(scratch);
     return scratch;
@@ -219,6 +223,7 @@ bool lend_take(struct lend_scratch *scratch, const struct lent_values *lent)
     lend_rewind(scratch);
     struct lender *lender = lend_find_lender(scratch, lent->shard);
     lender = lender == NULL ? add_lender(scratch, lent) : lender;
+    lender->is_exact = (conditions & LENT_IS_EXACT) != 0;
     if (!lend_take_times(scratch, lender, lent, times)) {
         return false;
     }

@@ -48,6 +48,8 @@ static void on_event(void *context, enum keyspace_event event, uint32_t database
         command_events_put(&heard, NOTIFY_NEW, database, SLICE_LITERAL("new"), key);
     } else if (event == KEYSPACE_EXPIRED) {
         command_events_put(&heard, NOTIFY_EXPIRED, database, SLICE_LITERAL("expired"), key);
+    } else if (event == KEYSPACE_FIELDS_EXPIRED) {
+        command_events_put(&heard, NOTIFY_HASH, database, SLICE_LITERAL("hexpired"), key);
     }
 }
 
