@@ -283,6 +283,9 @@ void lend_identify(const struct lend_scratch *scratch, struct routed *routed);
 
 /* Runs a command as across.h divides it. */
 void lend_run_in_pieces(struct lend_scratch *scratch, const struct command_context *whole);
+/* Runs JSON.MSET as one such command on each shard, or on none if one would fail. Returns whether
+ * it has run. */
+bool lend_run_all_or_none(struct lend_scratch *scratch, const struct routed *routed);
 /* Whether a lender has locked a whole slot. */
 bool lend_has_slot(const struct lender *lender, uint32_t slot);
 /* Runs a command without keys on all lenders, or on the one that has locked the slot. */
@@ -311,6 +314,10 @@ bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
 /* Adds a write whose result is known to the effects. */
 void lend_log_command(struct lend_scratch *scratch, struct lender *lender,
                       const struct routed *routed);
+/* If a trial has shown that a command does not reply OK there, appends its reply and returns true.
+ */
+bool lend_reply_failure(struct lend_scratch *scratch, const struct lender *lender,
+                        const struct routed *routed);
 /* Runs a read of a listed key. */
 void lend_read_listed(struct lend_scratch *scratch, struct lender *lender,
                       const struct routed *routed);

@@ -190,3 +190,50 @@ void lend_ask_lenders(struct lend_scratch *scratch, const struct routed *routed,
     }
     merge(&pieces, routed->run->command->merge, routed->id);
 }
+
+/* Runs the keys, paths and values that belong to one lender, if there are any. */
+static void run_triples(struct lend_scratch *scratch, struct lender *lender,
+                        const struct routed *whole)
+{
+    struct command_context run = *whole->run;
+    struct buf unread = {0};
+    struct reply reply = {.out = &unread, .protocol = run.reply->protocol};
+    struct routed piece = *whole;
+    struct slice *words = mem_alloc(run.arguments_count * sizeof(*words));
+    words[0] = run.arguments[0];
+    run.arguments_count = 1;
+    for (size_t i = 0; i < whole->keys.count; i++) {
+        if (whole->keys.keys[i]->lender == lender) {
+            memcpy(words + run.arguments_count, run.arguments + 1 + 3 * i, 3 * sizeof(*words));
+            run.arguments_count += 3;
+        }
+    }
+    run.arguments = words;
+    run.reply = &reply;
+    piece.run = &run;
+    if (run.arguments_count > 1) {
+        (void)lend_run_remotely(scratch, lender, &piece);
+    }
+    buf_deinit(&unread);
+    mem_free(words);
+}
+
+/* Each piece is atomic by itself. The pass that asks for their trials guesses that all succeed, and
+ * the next one knows. */
+bool lend_run_all_or_none(struct lend_scratch *scratch, const struct routed *routed)
+{
+    if (routed->run->arguments_count % 3 != 1) {
+        lend_run_without_stubs(scratch, routed);
+        return false;
+    }
+    for (uint32_t i = 0; i < routed->keys.count; i++) {
+        if (lend_reply_failure(scratch, routed->keys.keys[i]->lender, routed)) {
+            return false;
+        }
+    }
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        run_triples(scratch, scratch->lenders[i], routed);
+    }
+    reply_ok(routed->run->reply);
+    return true;
+}

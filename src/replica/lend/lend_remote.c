@@ -245,6 +245,18 @@ bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
     return !is_refused;
 }
 
+bool lend_reply_failure(struct lend_scratch *scratch, const struct lender *lender,
+                        const struct routed *routed)
+{
+    struct lend_answer answer;
+    if (!lend_recall(scratch, find_answer_id(lender, routed), &answer) ||
+        slice_equals(answer.bytes, SLICE_LITERAL("+OK\r\n"))) {
+        return false;
+    }
+    (void)take_answer(routed->run, &answer);
+    return true;
+}
+
 static void queue_read(struct lend_scratch *scratch, struct lender *lender,
                        const struct routed *routed)
 {

@@ -194,7 +194,9 @@ static void run_on_shard(struct lend_scratch *scratch, const struct routed *rout
     }
     if (scratch->is_stopped) {
         reply_null(routed->run->reply);
-    } else if (lend_run_remotely(scratch, routed->keys.keys[0]->lender, routed)) {
+    } else if (routed->is_spread
+                   ? lend_run_all_or_none(scratch, routed)
+                   : lend_run_remotely(scratch, routed->keys.keys[0]->lender, routed)) {
         for (uint32_t i = 0; i < routed->keys.count && routed->writes; i++) {
             leave_to_shard(routed->keys.keys[i]);
         }
@@ -344,7 +346,9 @@ static void run_on_library(struct lend_scratch *scratch, const struct routed *ro
 
 static bool may_run_on_shard(struct lend_scratch *scratch, const struct routed *routed)
 {
-    bool may = !routed->is_spread && !sorts(routed->run->command) && scratch->setup.has_rounds;
+    const struct command *command = routed->run->command;
+    bool may = (!routed->is_spread || command->id == COMMAND_JSON_MSET) && !sorts(command) &&
+               scratch->setup.has_rounds;
     for (uint32_t i = 0; may && i < routed->keys.count; i++) {
         may = !lend_is_bulky(scratch, routed->keys.keys[i]);
     }
