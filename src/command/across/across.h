@@ -13,6 +13,9 @@
 
 /* The only slot that KEYS or SCAN concerns, if its pattern has a hash tag; else HASH_SLOTS. */
 uint32_t across_find_slot(const struct command_context *given);
+/* Whether a script may run such a command on given->keyspace alone, because that has all keys of
+ * the slot, and no locks. */
+bool across_lists_served_slot(const struct command_context *given);
 /* The cursor and the COUNT of SCAN; 0 if its arguments are invalid. */
 uint64_t across_find_cursor(const struct command_context *given);
 uint64_t across_find_count(const struct command_context *given);

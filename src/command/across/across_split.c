@@ -3,11 +3,13 @@
 
 #include "base/assert.h"
 #include "base/hash_slot.h"
+#include "base/level.h"
 #include "command/collection/list_support.h"
 #include "command/command_keys.h"
 #include "command/command_support.h"
 #include "command/scan_options.h"
 #include "command/stream/stream_read.h"
+#include "kv/keyspace/keyspace_slots.h"
 
 /* Invalid arguments are left to the shards, which reply with the error. */
 static struct scan_options read_scan(const struct command_context *given)
@@ -33,6 +35,13 @@ uint32_t across_find_slot(const struct command_context *given)
     }
     return given->command->id == COMMAND_KEYS ? hash_slot_of_pattern(given->arguments[1])
                                               : HASH_SLOTS;
+}
+
+bool across_lists_served_slot(const struct command_context *given)
+{
+    const uint32_t slot = across_find_slot(given);
+    return keyspace_level(given->keyspace) >= LEVEL_EXACT_LENDING && slot < HASH_SLOTS &&
+           keyspace_serves_slot(given->keyspace, slot) && !keyspace_has_guard(given->keyspace);
 }
 
 uint64_t across_find_cursor(const struct command_context *given)

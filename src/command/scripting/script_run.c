@@ -278,14 +278,6 @@ static void stop(struct running *running, const char *error)
     script_engine_stop(running->context->scripts);
 }
 
-/* Whether KEYS or SCAN has a pattern with a hash tag, and all keys of that slot are at hand. */
-static bool lists_served_slot(const struct command_context *inner)
-{
-    const uint32_t slot = across_find_slot(inner);
-    return keyspace_level(inner->keyspace) >= LEVEL_EXACT_LENDING && slot < HASH_SLOTS &&
-           keyspace_serves_slot(inner->keyspace, slot) && !keyspace_has_guard(inner->keyspace);
-}
-
 /* Why the script has to stop before a command, or NULL. */
 static const char *find_obstacle(const struct command_context *inner)
 {
@@ -293,7 +285,7 @@ static const char *find_obstacle(const struct command_context *inner)
     uint32_t slot;
     if ((inner->may_escape && command_searches(inner->command)) ||
         (inner->is_forwarded && command_concerns_all_keys(inner->command) &&
-         !keyspace_serves_all(keyspace) && !lists_served_slot(inner))) {
+         !keyspace_serves_all(keyspace) && !across_lists_served_slot(inner))) {
         return OTHER_SHARD;
     }
     /* Shard 0 removes the search indexes, even if this shard has all slots. */
