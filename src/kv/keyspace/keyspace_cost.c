@@ -45,3 +45,10 @@ void keyspace_reclaim(struct keyspace *keyspace, uint64_t bytes)
         pause_after(PAUSE_EVERY_BYTES);
     }
 }
+
+void keyspace_free_garbage(struct keyspace *keyspace, uint32_t steps_max)
+{
+    for (uint32_t i = 0; i < steps_max && garbage_has_some(&keyspace->garbage); i++) {
+        (void)garbage_free_some(&keyspace->garbage, &keyspace->item_bytes);
+    }
+}

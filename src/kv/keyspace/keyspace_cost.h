@@ -29,5 +29,7 @@ uint64_t keyspace_expiry_work(const struct keyspace *keyspace);
 /* Call this before allocating bytes in the middle of an entry. If much removed data still waits for
  * housekeeping, some is freed now, so that a loop of writes and deletes cannot pile it up. */
 void keyspace_reclaim(struct keyspace *keyspace, uint64_t bytes);
+/* Frees removed data, however little waits, in at most so many small steps. */
+void keyspace_free_garbage(struct keyspace *keyspace, uint32_t steps_max);
 
 #endif

@@ -242,6 +242,8 @@ MUST_CHECK bool lend_recall(const struct lend_scratch *scratch, uint64_t id,
 /* ---- lend_memory.c ---- */
 
 void lend_begin_memory(struct lend_scratch *scratch);
+/* Frees removed values, which are not charged. The scratch has no other housekeeping. */
+void lend_free_garbage(struct lend_scratch *scratch);
 /* Charges what the scratch needs now to the node. Returns NULL, or the error if that and so many
  * further bytes do not fit. */
 const char *lend_charge(struct lend_scratch *scratch, uint64_t further_bytes);

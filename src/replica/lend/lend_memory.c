@@ -22,6 +22,7 @@ enum {
     NAME_COPIES = 4,
     REPLY_COPIES = 2,
     FRAME_BYTES = 16,
+    GARBAGE_STEPS_MAX = 512,
 };
 
 #define TOO_MUCH_DATA                                                                              \
@@ -52,6 +53,12 @@ void lend_begin_memory(struct lend_scratch *scratch)
 {
     scratch->memory = (struct lend_memory){.budget = lend_budget_bytes(scratch->replica),
                                            .shards_budget = UINT64_MAX};
+}
+
+/* What a very large pass leaves is freed as the next one grows. */
+void lend_free_garbage(struct lend_scratch *scratch)
+{
+    keyspace_free_garbage(scratch->keyspace, GARBAGE_STEPS_MAX);
 }
 
 /* The undo journal still has the values that the pass has removed. */

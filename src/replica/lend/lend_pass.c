@@ -305,6 +305,7 @@ void lend_renew_budget(struct lend_scratch *scratch)
 
 void lend_end_pass(struct lend_scratch *scratch)
 {
+    lend_free_garbage(scratch);
     if (scratch->passes > FREE_PASSES) {
         scratch->repeated_steps +=
             scratch->script_steps + scratch->commands * REPEATED_COMMAND_STEPS;

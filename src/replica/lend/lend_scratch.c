@@ -87,8 +87,9 @@ void lend_end(struct lend_scratch *scratch)
     keyspace_get_stats(scratch->keyspace, &stats);
     if (stats.memory_bytes > LEND_BYTES_MAX) {
         keyspace_destroy_gradually(scratch->replica->keyspace, scratch->keyspace);
-        /* The copies of the effects need that memory now. */
-        keyspace_reclaim(scratch->replica->keyspace, scratch->memory.sent);
+        /* The copies of the effects, or the next scratch, need that memory now. */
+        keyspace_reclaim(scratch->replica->keyspace,
+                         scratch->memory.sent + UINT64_C(2) * LEND_BYTES_MAX);
     } else {
         keyspace_destroy(scratch->keyspace);
     }
@@ -117,6 +118,7 @@ void lend_discard_pass(struct lend_scratch *scratch)
     enum { KEEP_BYTES = 64 * 1024 };
     struct lend_memory *memory = &scratch->memory;
     lend_rewind(scratch);
+    lend_free_garbage(scratch);
     for (uint32_t i = 0; i < scratch->lenders_count; i++) {
         struct lender *lender = scratch->lenders[i];
         buf_clear_and_shrink(&lender->changes, KEEP_BYTES);
