@@ -21,7 +21,8 @@ enum {
     KEY_BYTES = sizeof(struct lent_key) + 160,
     NAME_COPIES = 4,
     REPLY_COPIES = 2,
-    FRAME_BYTES = 16,
+    /* The numbers around an event or action take this much, and a byte more for 64 of its own. */
+    FRAME_BYTES = 8,
     GARBAGE_STEPS_MAX = 512,
 };
 
@@ -104,7 +105,7 @@ bool lend_afford(struct lend_scratch *scratch, uint64_t further_bytes)
 /* The decision carries the effects of all shards, so each of them must be able to hold the sum. */
 bool lend_afford_sending(struct lend_scratch *scratch, uint64_t bytes)
 {
-    scratch->memory.sent += bytes + FRAME_BYTES;
+    scratch->memory.sent += bytes + bytes / 64 + FRAME_BYTES;
     return lend_afford(scratch, 0);
 }
 
