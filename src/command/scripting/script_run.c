@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "base/number.h"
 #include "command/acl/acl_user.h"
+#include "command/across/across.h"
 #include "command/command_modules.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
@@ -284,7 +285,7 @@ static const char *find_obstacle(const struct command_context *inner)
     uint32_t slot;
     if ((inner->may_escape && command_searches(inner->command)) ||
         (inner->is_forwarded && command_concerns_all_keys(inner->command) &&
-         !keyspace_serves_all(keyspace))) {
+         !keyspace_serves_all(keyspace) && !across_lists_served_slot(inner))) {
         return OTHER_SHARD;
     }
     /* Shard 0 removes the search indexes, even if this shard has all slots. */

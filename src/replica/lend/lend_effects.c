@@ -1,11 +1,13 @@
 /* lend_effects.c -- the scratch writes what each shard has to apply (lend_format.h). */
 #include "base/hash.h"
 #include "base/level.h"
+#include "base/mem.h"
 #include "command/transfer/transfer.h"
 #include "command/value_types.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
+#include "wire/entry_payload.h"
 
 enum {
     /* Larger values are hidden first, so that the commit is one short entry. */
@@ -13,6 +15,7 @@ enum {
     /* Once the effects have this much in whole values, only very small ones are added. */
     ALL_WHOLE_BYTES_MAX = 2 * 1024 * 1024,
     TINY_BYTES = 512,
+    DELETIONS_MAX = 1024, /* in one command */
 };
 
 #define TYPE_NEEDS_UPGRADE                                                                         \
@@ -24,28 +27,45 @@ void lend_put_action(struct buf *out, const struct action *action)
     bytes_put_varint(out, 0);
     bytes_put_varint(out, action->kind);
     bytes_put_slice(out, action->head);
-    bytes_put_slice(out, action->body);
+    bytes_put_varint(out, action->body.size);
+    (void)buf_reserve_sparingly(out, action->body.size);
+    buf_append_slice(out, action->body);
 }
 
-void lend_put_header(const struct lender *lender, int64_t script_us, struct slice changes,
+void lend_put_header(const struct lender *lender, int64_t script_us, size_t changes_size,
                      struct buf *out)
 {
     bytes_put_u64(out, (uint64_t)-lender->shift_ms);
     bytes_put_varint(out, (uint64_t)script_us);
-    bytes_put_slice(out, changes);
-}
-
-/* The decision carries the effects of all shards. */
-static void count_bytes(struct lend_scratch *scratch, size_t bytes)
-{
-    enum { FRAME_BYTES = 16 };
-    scratch->written_bytes += bytes + FRAME_BYTES;
-    if (scratch->written_bytes > CALL_BYTES_MAX) {
-        lend_refuse(scratch, LEND_TOO_MUCH_DATA);
-    }
+    bytes_put_varint(out, changes_size);
 }
 
 /* ---- Events ---- */
+
+/* Turns the gathered deletions into one command. Whatever else is added to the events follows it.
+ */
+static void end_deletions(struct lender *lender)
+{
+    struct deletions *deletions = &lender->deletions;
+    if (deletions->count == 0) {
+        return;
+    }
+    struct buf body = {0};
+    struct slice *words = mem_alloc((deletions->count + 1) * sizeof(*words));
+    struct bytes_reader names = bytes_reader_of(buf_slice(&deletions->names));
+    words[0] = slice_of_string(deletions->command->name);
+    for (uint32_t i = 1; i <= deletions->count; i++) {
+        words[i] = bytes_get_slice(&names);
+    }
+    batch_put_command(&body, deletions->database, words, deletions->count + 1);
+    lend_put_action(&lender->events, &(struct action){ACTION_COMMAND, buf_slice(&deletions->head),
+                                                      buf_slice(&body)});
+    lender->has_actions = true;
+    deletions->count = 0;
+    buf_clear(&deletions->names);
+    buf_deinit(&body);
+    mem_free(words);
+}
 
 /* An event that concerns no lent key goes to the home. */
 static void hand_out_events(struct lend_scratch *scratch)
@@ -57,24 +77,54 @@ static void hand_out_events(struct lend_scratch *scratch)
             event.class == NOTIFY_MESSAGE
                 ? NULL
                 : lent_keys_find(&scratch->lent, event.database, event.key);
-        struct buf *out =
-            &(key == NULL || key->lender == NULL ? scratch->lenders[0] : key->lender)->events;
+        if (!lend_afford_sending(scratch, event.name.size + event.key.size)) {
+            break;
+        }
+        struct lender *lender =
+            key == NULL || key->lender == NULL ? scratch->lenders[0] : key->lender;
+        struct buf *out = &lender->events;
+        end_deletions(lender);
         bytes_put_varint(out, event.class);
         bytes_put_varint(out, event.database);
         bytes_put_slice(out, event.name);
         bytes_put_slice(out, event.key);
-        count_bytes(scratch, event.name.size + event.key.size);
     }
     scratch->events_done = buf_size(&scratch->events.tape);
 }
 
-void lend_log(struct lend_scratch *scratch, struct lender *lender, const struct action *action)
+bool lend_log(struct lend_scratch *scratch, struct lender *lender, const struct action *action)
 {
     hand_out_events(scratch);
+    if (!lend_afford_sending(scratch, action->head.size + action->body.size)) {
+        return false;
+    }
+    end_deletions(lender);
     lend_put_action(&lender->events, action);
-    lend_put_action(&lender->trial, action);
-    lender->trial_writes = true;
-    count_bytes(scratch, action->head.size + action->body.size);
+    lender->has_actions = true;
+    return true;
+}
+
+void lend_log_deletion(struct lend_scratch *scratch, struct lender *lender,
+                       const struct routed *routed)
+{
+    const struct command_context *run = routed->run;
+    struct deletions *deletions = &lender->deletions;
+    hand_out_events(scratch);
+    if (deletions->command != run->command || deletions->database != run->database ||
+        deletions->count == DELETIONS_MAX) {
+        end_deletions(lender);
+    }
+    if (deletions->count == 0) {
+        buf_clear(&deletions->head);
+        lend_put_command_head(scratch, lender, routed, 0, &deletions->head);
+        deletions->command = run->command;
+        deletions->database = run->database;
+        (void)lend_afford_sending(scratch, buf_size(&deletions->head));
+    }
+    const size_t before = buf_size(&deletions->names);
+    bytes_put_slice(&deletions->names, run->arguments[1]);
+    deletions->count++;
+    scratch->memory.sent += buf_size(&deletions->names) - before;
 }
 
 /* ---- Values ---- */
@@ -110,6 +160,20 @@ static void put_earlier_changes(struct lent_key *key, struct buf *out)
     buf_clear(&key->earlier);
 }
 
+/* Follows the new value of a key. */
+static void put_counter(struct lend_scratch *scratch, const struct lent_key *key, struct buf *out)
+{
+    if (key->is_renamed && key->lender->is_exact && keyspace_counts_access(scratch->keyspace)) {
+        struct buf record = {0};
+        transfer_put_use(&record, scratch->keyspace, key->database,
+                         keyspace_peek(scratch->keyspace, key->database, key->name),
+                         scratch->now_ms);
+        bytes_put_slice(out, slice_of_string(key->changer->name));
+        bytes_put_slice(out, buf_slice(&record));
+        buf_deinit(&record);
+    }
+}
+
 static void put_change(struct lend_scratch *scratch, struct lent_key *key, struct buf *out)
 {
     const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
@@ -123,6 +187,7 @@ static void put_change(struct lend_scratch *scratch, struct lent_key *key, struc
         lend_refuse(scratch, TYPE_NEEDS_UPGRADE);
     }
     put_record(key->changer, key, &value, find_expiry_ms(scratch, key, item), out);
+    put_counter(scratch, key, out);
     scratch->whole_bytes += keyspace_item_data_bytes(item);
 }
 
@@ -169,30 +234,37 @@ static struct action reveal(struct lend_scratch *scratch, struct lent_key *key, 
     return (struct action){ACTION_REVEAL, buf_slice(head), key->name};
 }
 
+/* Adds changes to the effects if there are any, and empties them. */
+static void log_changes(struct lend_scratch *scratch, struct lender *lender, struct buf *changes)
+{
+    if (buf_size(changes) > 0) {
+        (void)lend_log(scratch, lender,
+                       &(struct action){.kind = ACTION_CHANGES, .body = buf_slice(changes)});
+    }
+    buf_clear(changes);
+}
+
 void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
 {
     if (key->changer == NULL) {
         return;
     }
     struct buf bytes = {0};
-    struct action action = {.kind = ACTION_CHANGES};
     /* A due key that the shard still has must expire before the events of the new one. */
     if (key->was_absent && !key->is_written) {
         put_record(key->changer, key, NULL, KEYSPACE_NEVER, &key->lender->changes);
     }
     if (lend_is_bulky(scratch, key)) {
         put_earlier_changes(key, &bytes);
-        if (buf_size(&bytes) > 0) {
-            action.body = buf_slice(&bytes);
-            lend_log(scratch, key->lender, &action);
-            buf_clear(&bytes);
-        }
-        action = reveal(scratch, key, &bytes);
+        log_changes(scratch, key->lender, &bytes);
+        const struct action action = reveal(scratch, key, &bytes);
+        (void)lend_log(scratch, key->lender, &action);
+        buf_clear(&bytes);
+        put_counter(scratch, key, &bytes);
     } else {
         put_change(scratch, key, &bytes);
-        action.body = buf_slice(&bytes);
     }
-    lend_log(scratch, key->lender, &action);
+    log_changes(scratch, key->lender, &bytes);
     buf_deinit(&bytes);
     key->is_written = true;
     key->changer = NULL;
@@ -200,10 +272,13 @@ void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
 
 void lend_write_back_all(struct lend_scratch *scratch)
 {
-    for (uint32_t i = 0; i < scratch->changed.count; i++) {
+    for (uint32_t i = 0; i < scratch->changed.count && scratch->refusal == NULL; i++) {
         lend_write_back(scratch, scratch->changed.keys[i]);
     }
     scratch->changed.count = 0;
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        end_deletions(scratch->lenders[i]);
+    }
 }
 
 /* A key that no action has touched goes into the changes, which shards of any level understand. */
@@ -213,25 +288,44 @@ void lend_complete_effects(struct lend_scratch *scratch)
         return;
     }
     hand_out_events(scratch);
-    for (uint32_t i = 0; i < scratch->changed.count; i++) {
+    for (uint32_t i = 0; i < scratch->changed.count && scratch->refusal == NULL; i++) {
         struct lent_key *key = scratch->changed.keys[i];
         if (key->changer != NULL && !key->is_written && !lend_is_bulky(scratch, key)) {
             const size_t before = buf_size(&key->lender->changes);
             put_change(scratch, key, &key->lender->changes);
-            count_bytes(scratch, buf_size(&key->lender->changes) - before);
+            (void)lend_afford_sending(scratch, buf_size(&key->lender->changes) - before);
             key->changer = NULL;
         }
     }
     lend_write_back_all(scratch);
 }
 
+/* Moves the bytes of tail behind those of head, and copies only the shorter of the two. */
+static void join(struct buf *head, struct buf *tail)
+{
+    if (buf_size(head) >= buf_size(tail)) {
+        (void)buf_reserve_sparingly(head, buf_size(tail));
+        buf_append_slice(head, buf_slice(tail));
+        buf_deinit(tail);
+        return;
+    }
+    if (buf_size(head) > 0) {
+        (void)buf_reserve_sparingly(tail, buf_size(head));
+        buf_insert(tail, 0, buf_slice(head).bytes, buf_size(head));
+    }
+    buf_deinit(head);
+    *head = *tail;
+    buf_init(tail);
+}
+
 void lend_effects(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
 {
-    const struct lender *lender = lend_find_lender(scratch, shard);
+    struct lender *lender = lend_find_lender(scratch, shard);
     if (lender != NULL && lend_next(scratch) == LEND_DONE &&
         (buf_size(&lender->changes) + buf_size(&lender->events) > 0 || scratch->has_taken_time)) {
         lend_put_header(lender, scratch->has_taken_time ? scratch->script_us : 0,
-                        buf_slice(&lender->changes), out);
-        buf_append_slice(out, buf_slice(&lender->events));
+                        buf_size(&lender->changes), out);
+        join(out, &lender->changes);
+        join(out, &lender->events);
     }
 }

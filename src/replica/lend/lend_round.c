@@ -1,11 +1,10 @@
 /* lend_round.c -- the questions of a round, and their answers (lend.h). */
 #include "command/transfer/transfer.h"
-#include "kv/container.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
 #include "replica/lend/lend_shard.h"
 
-enum { ROUND_FETCHES_MAX = 16 * 1024, FREE_ANSWER_BYTES = 32 * 1024 * 1024 };
+enum { ROUND_FETCHES_MAX = 16 * 1024, COSTLY_STEPS = 100 * 1000 };
 
 /* ---- Questions ---- */
 
@@ -51,35 +50,103 @@ static void put_fetches(struct lender *lender, struct buf *out)
     buf_deinit(&head);
 }
 
+/* Reads an event, and returns its bytes if it is an action. */
+static struct slice take_action(struct bytes_reader *reader)
+{
+    struct bytes_reader start = *reader;
+    const bool is_action = bytes_get_varint(reader) == 0;
+    (void)bytes_get_varint(reader);
+    (void)bytes_get_slice(reader);
+    (void)bytes_get_slice(reader);
+    return bytes_get_bytes(&start, is_action ? bytes_left(&start) - bytes_left(reader) : 0);
+}
+
+/* Puts each read at its place among the actions of the effects. */
+static void put_trial(const struct lender *lender, struct buf *out)
+{
+    const size_t size = lender->ending.size;
+    struct bytes_reader events = bytes_reader_of(slice_of(buf_slice(&lender->events).bytes, size));
+    struct bytes_reader reads = bytes_reader_of(buf_slice(&lender->reads));
+    (void)buf_reserve(out, size + bytes_left(&reads));
+    while (bytes_left(&events) + bytes_left(&reads) > 0) {
+        const size_t place = bytes_left(&reads) > 0 ? bytes_get_varint(&reads) : size;
+        while (bytes_left(&events) > 0 && size - bytes_left(&events) < place) {
+            buf_append_slice(out, take_action(&events));
+        }
+        if (bytes_left(&reads) > 0) {
+            buf_append_slice(out, take_action(&reads));
+        }
+    }
+}
+
+/* A shard answers about LEND_BYTES_MAX at a time. What it leaves out is sent again. */
+static void put_queued(struct lender *lender, struct buf *out)
+{
+    struct bytes_reader queued = bytes_reader_of(buf_slice(&lender->queued));
+    const size_t end = buf_size(out) + LEND_BYTES_MAX / 2;
+    while (bytes_left(&queued) > 0 && buf_size(out) < end) {
+        const size_t before = bytes_left(&queued);
+        struct asked_action asked = {.id = bytes_get_u64(&queued)};
+        buf_append_slice(out, take_action(&queued));
+        asked.queued_bytes = before - bytes_left(&queued);
+        buf_append(&lender->sent, &asked, sizeof(asked));
+    }
+}
+
+/* Whether a round has something to ask without a pass before it. */
+static bool has_backlog(const struct lender *lender)
+{
+    return lender->hidings.count + lender->fetches.count + buf_size(&lender->queued) > 0;
+}
+
 struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
 {
     struct lender *lender = lend_find_lender(scratch, shard);
-    if (lender == NULL || lender->hidings.count + lender->fetches.count + lender->asked_size == 0) {
+    if (lender == NULL || (!has_backlog(lender) && buf_size(&lender->asked) == 0)) {
         return (struct lend_question){.is_logged = false};
     }
-    lend_put_header(lender, 0, slice_of(NULL, 0), out);
+    lend_put_header(lender, 0, 0, out);
     if (lender->hidings.count > 0) {
         put_hidings(scratch, lender, out);
         return (struct lend_question){.is_logged = true, .hidden_count = lender->hidden_count};
     }
-    const struct lend_question question = {.is_logged = lender->asked_writes};
     put_fetches(lender, out);
-    buf_append(out, buf_slice(&lender->trial).bytes, lender->asked_size);
+    if (buf_size(&lender->asked) == 0) {
+        put_queued(lender, out);
+        return (struct lend_question){.is_logged = false};
+    }
+    put_trial(lender, out);
+    buf_deinit(&lender->events); /* the pass has guessed, so its effects are of no use */
+    buf_deinit(&lender->reads);
     buf_append_slice(&lender->sent, buf_slice(&lender->asked));
     buf_clear(&lender->asked);
-    lender->asked_size = 0;
-    lender->asked_writes = false;
-    return question;
+    return (struct lend_question){.is_logged = lender->ending.has_actions};
 }
 
 /* ---- Answers ---- */
+
+/* The first piece replaces the stub, which has the key's LFU counter. */
+static bool apply_piece(struct lend_scratch *scratch, const struct lent_key *key,
+                        struct slice piece)
+{
+    const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
+    struct buf use = {0};
+    if (item != NULL && key->lender->is_exact) {
+        transfer_put_use(&use, scratch->keyspace, key->database, item,
+                         keyspace_clock(scratch->keyspace));
+    }
+    const bool is_sound = lend_apply_records(scratch, key->lender, piece) &&
+                          lend_apply_records(scratch, key->lender, buf_slice(&use));
+    buf_deinit(&use);
+    return is_sound;
+}
 
 static bool take_piece(struct lend_scratch *scratch, struct lent_key *key,
                        const struct lend_answer *answer, struct slice cursor)
 {
     lend_rewind(scratch);
     buf_clear(&key->cursor);
-    if (!lend_apply_records(scratch, key->lender, answer->bytes)) {
+    if (!apply_piece(scratch, key, answer->bytes)) {
         return false;
     }
     if ((answer->bits & ANSWER_IS_LAST) == 0) {
@@ -113,6 +180,10 @@ bool lend_hear(struct lend_scratch *scratch, uint32_t shard, struct slice answer
             (asked.fetched != NULL && !take_piece(scratch, asked.fetched, &answer, cursor))) {
             return false;
         }
+        if (answer.steps > COSTLY_STEPS) {
+            scratch->renewals = UINT32_MAX; /* another time would make the answer useless */
+        }
+        buf_consume(&lender->queued, asked.queued_bytes);
         if (asked.fetched == NULL) {
             lend_remember(scratch, asked.id, &answer);
         }
@@ -142,8 +213,7 @@ static void drop_fetched(struct key_list *fetches)
 
 void lend_end_round(struct lend_scratch *scratch)
 {
-    const struct meter *node = &scratch->node_meter;
-    const uint64_t answer_bytes = container_memory(scratch->answers);
+    bool is_hiding = false;
     buf_clear(&scratch->wanted);
     scratch->certain_bytes = 0;
     scratch->wants_round = false;
@@ -153,10 +223,15 @@ void lend_end_round(struct lend_scratch *scratch)
         if (lender->hidings_done == lender->hidings.count) {
             lender->hidings.count = lender->hidings_done = 0;
         }
-        scratch->wants_round |= lender->fetches.count + lender->hidings.count > 0;
+        is_hiding |= lender->hidings.count > 0;
+        scratch->wants_round |= has_backlog(lender);
+        if (buf_size(&lender->queued) == 0) {
+            buf_deinit(&lender->queued);
+        }
     }
-    if (answer_bytes > FREE_ANSWER_BYTES &&
-        answer_bytes > node->host->find_room(node->host_context)) {
-        scratch->refusal = LEND_NO_MEMORY;
+    /* Hidden values are taken from the scratch as the pass has left it. */
+    if (!is_hiding && !scratch->is_complete) {
+        lend_discard_pass(scratch);
+        scratch->refusal = scratch->refusal == NULL ? lend_charge(scratch, 0) : scratch->refusal;
     }
 }
