@@ -127,7 +127,7 @@ void run_enter(struct run *run, enum run_phase phase)
         [PHASE_PLAN] = TO(DIRECT) | TO(READ) | TO(PROBE) | TO(LOCK) | TO(RECORD) | TO(SEARCH) |
                        TO(JOINT) | TO(GUEST),
         [PHASE_DIRECT] = TO(RECORD) | TO(KEEP),
-        [PHASE_READ] = TO(RECHECK) | TO(SEARCH),
+        [PHASE_READ] = TO(RECHECK) | TO(STEP) | TO(SEARCH),
         [PHASE_RECHECK] = TO(SEARCH),
         [PHASE_PROBE] = TO(LOCK),
         [PHASE_LOCK] = TO(STEP) | TO(SEARCH) | TO(DECIDE) | TO(RECORD),

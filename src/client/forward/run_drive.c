@@ -1,7 +1,7 @@
 /* run_drive.c -- the calls of a run, phase by phase.
  *
  *     RUN_DIRECT      DIRECT
- *     RUN_VALIDATED   READ, and below feature level 5 RECHECK
+ *     RUN_VALIDATED   READ, below feature level 5 RECHECK, and for a lent command any STEP
  *     RUN_LOCKED      PROBE if it locks whole shards, LOCK, for a lent command any number of STEP,
  * then DECIDE, FINISH RUN_SHARED      forward_joint.h
  *
@@ -175,8 +175,20 @@ static void use_values(struct run *run)
         complete(run);
     } else if (progress == RUN_NEEDS_SEARCH) {
         run_search_send(run);
+    } else if (progress == RUN_NEEDS_ROUND) {
+        run_step_send(run);
     } else {
         run_enter(run, PHASE_OVER);
+    }
+}
+
+static void after_unlocked_steps(struct run *run)
+{
+    const struct share *failed = run_step_take(run);
+    if (failed != NULL) {
+        fail(run, failed->answer, failed->shard);
+    } else {
+        use_values(run);
     }
 }
 
@@ -441,7 +453,7 @@ void run_note_answer(struct run *run)
         after_locks(run);
         return;
     case PHASE_STEP:
-        after_steps(run);
+        (run->form == RUN_LOCKED ? after_steps : after_unlocked_steps)(run);
         return;
     case PHASE_DECIDE:
         after_decision(run);

@@ -33,6 +33,10 @@ void run_lend_note_restart(struct run *run, enum call_outcome outcome)
 {
     struct forward_tries *tries = run_tries(run);
     run_lend_discard_pass(run);
+    if (run->form != RUN_LOCKED) {
+        tries->needs_locks = true;
+        return;
+    }
     run->session->executor->forwarder->figures.script_restarts++;
     tries->restarts++;
     tries->must_queue |= outcome == CALL_LOCKED;
@@ -112,11 +116,13 @@ static bool take_effects(struct run *run)
 
 static enum run_progress take_result(struct run *run)
 {
+    run->lent.charge += lend_keep_charge(run->lent.scratch);
     const bool has_effects = (!run->is_read || run->lent.is_poll) && take_effects(run);
     for (struct run *each = run; each != NULL; each = run_group_next(run, each)) {
         if (!each->is_read || each->lent.is_poll) {
             run_note_idle(each, !has_effects);
         }
+        each->reported.is_cut |= each->lent.is_cut;
     }
     if (run->lent.is_poll && has_effects) {
         return begin_again_with_locks(run);
@@ -128,7 +134,7 @@ static enum run_progress take_result(struct run *run)
             trace_miss(&run->trace, event.database, event.key);
         }
     }
-    if (run->is_pipeline || (run->is_exec && run->definitions.are_changed)) {
+    if (run->is_pipeline || (run->is_exec && run->definitions.are_changed && !run->lent.is_cut)) {
         run_lend_keep_replies(run);
     }
     if (run->shares_count == 1 && !run->claims_all) {
@@ -186,10 +192,21 @@ static bool avoids_restriction(struct run *run)
     return true;
 }
 
+/* Other commands hold the node's memory, and will release it soon. */
+static bool waits_for_memory(struct run *run)
+{
+    const bool waits = !has_several(run) && lend_is_crowded_out(run->lent.scratch) &&
+                       replica_now_ms(run->replica) < run_deadline_ms(run);
+    if (waits) {
+        run_refuse(run, CALL_LATER, run->shares[0]->shard);
+    }
+    return waits;
+}
+
 /* A read without locks begins again with the keys that it has lacked. */
 static enum run_progress ask_for_round(struct run *run)
 {
-    if (run->form == RUN_LOCKED) {
+    if (run->form == RUN_LOCKED || lend_round_only_reads(run->lent.scratch)) {
         return RUN_NEEDS_ROUND;
     }
     if (run_lend_note_keys(run).size == 0 || run_tries(run)->rereads++ >= REREADS_MAX) {
@@ -226,7 +243,7 @@ enum run_progress run_lend_advance(struct run *run)
     case LEND_SEARCH:
         return ask_for_search(run);
     case LEND_REFUSED:
-        if (run_waits_for_rounds(run)) {
+        if (run_waits_for_rounds(run) || waits_for_memory(run)) {
             run_lend_discard_pass(run);
             return RUN_BEGINS_AGAIN;
         }
@@ -245,5 +262,6 @@ enum run_progress run_lend_advance(struct run *run)
 void run_lend_end(struct run *run)
 {
     run_group_end(run);
+    lend_release_charge(run->replica, run->lent.charge);
     lend_end(run->lent.scratch);
 }

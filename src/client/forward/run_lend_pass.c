@@ -110,6 +110,7 @@ static void run_items(struct pass *pass)
 {
     struct run *run = pass->run;
     pass->reply = run_begin_reply(run);
+    pass->reply.bytes_max = run->is_pipeline ? 0 : run->session->reply.bytes_max;
     buf_clear(&run->trace);
     for (run->lent.passed_count = 0;
          run->lent.passed_count < run->items_count &&
@@ -118,6 +119,11 @@ static void run_items(struct pass *pass)
          run->lent.passed_count++) {
         lend_renew_budget(pass->host->lent.scratch);
         run_item(pass, run->is_pipeline ? run_step_at(run, run->lent.passed_count)->item : 0);
+    }
+    run->lent.is_cut = pass->reply.is_cut;
+    if (run->lent.is_cut) {
+        buf_clear_and_shrink(&run->reply, FORWARD_KEEP_BYTES);
+        reply_error(&pass->reply, CALL_ERROR_CUT);
     }
     pass->earlier_bytes += buf_size(&run->reply);
 }

@@ -207,8 +207,10 @@ void run_lend_widen(struct run *run)
         }
     }
     add_reach(run);
+    const bool wants_values =
+        needs_all && forward_item_at(forwarding, 0)->command->id != COMMAND_JSON_MSET;
     run->lent.call_flags = CALL_LENDS_KEYS | (run->has_rounds ? CALL_LENDS_STUBS : 0) |
-                           (run->has_rounds && !needs_all ? CALL_LENDS_SMALL : 0) |
+                           (run->has_rounds && !wants_values ? CALL_LENDS_SMALL : 0) |
                            (run->has_rounds && !tries->may_replace ? CALL_SPARES_MOVES : 0);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         run->shares[i]->command_flags |= run->lent.command_flags;

@@ -31,7 +31,7 @@ static void send_step(struct run *run, struct share *share)
                      CALL_HOLDS_LOCK | CALL_HAS_CLOCK | run->lent.call_flags,
             .lock = calls_number(share->first),
             .token = question.hidden_count,
-            .command_flags = question.hidden_count > 0 ? COMMAND_FLAG_DENYOOM : 0,
+            .command_flags = question.needs_room ? COMMAND_FLAG_DENYOOM : 0,
             .request = is_logged && (adds_keys || question.hidden_count > 0),
             .claims = buf_slice(&share->claims),
             .keys = buf_slice(&share->keys),
@@ -42,12 +42,33 @@ static void send_step(struct run *run, struct share *share)
     buf_clear(&share->effects);
 }
 
+/* Without a lock, the shard refuses the trial unless the keys are as it has lent them. */
+static void send_read(struct run *run, struct share *share)
+{
+    (void)lend_ask(run->lent.scratch, share->shard, &share->effects);
+    share->is_stepping = buf_size(&share->effects) > 0;
+    if (share->is_stepping) {
+        const struct call call = {
+            .kind = CALL_READ,
+            .flags = (run_call(run, share, CALL_READ).flags & (CALL_NO_TOUCH | CALL_IS_BOUNDED)) |
+                     CALL_CHECKS_INDEX,
+            .token = share->answer->index,
+            .claims = buf_slice(&share->claims),
+            .keys = buf_slice(&share->keys),
+            .effects = buf_slice(&share->effects)};
+        share->call = run_send(run, share->shard, &call);
+    }
+    buf_clear(&share->effects);
+}
+
 void run_step_send(struct run *run)
 {
     run_enter(run, PHASE_STEP);
     run->session->executor->forwarder->figures.script_rounds++;
     run_allow_time(run, 2);
-    want_keys(run);
+    if (run->form == RUN_LOCKED) {
+        want_keys(run);
+    }
     for (uint32_t i = 0; i < run->shares_count; i++) {
         if (run->shares[i]->first == NULL && !run_can_use(run, run->shares[i]->shard)) {
             run_lend_note_restart(run, CALL_UNSENT);
@@ -65,7 +86,7 @@ void run_step_send(struct run *run)
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (share->first != NULL) {
-            send_step(run, share);
+            (run->form == RUN_LOCKED ? send_step : send_read)(run, share);
         } else {
             share->is_stepping = true;
             run_lock(run, share);
@@ -79,7 +100,7 @@ static bool take_answer(struct run *run, struct share *share)
     const struct call_answer *answer =
         calls_answer(share->call == NULL ? share->first : share->call);
     return run_take_replies(run, share, answer) &&
-           (buf_size(&share->keys) == 0 || run_lend_take(run, share)) &&
+           (buf_size(&share->keys) == 0 || run->form != RUN_LOCKED || run_lend_take(run, share)) &&
            (share->call == NULL || lend_hear(run->lent.scratch, share->shard, share->replies));
 }
 

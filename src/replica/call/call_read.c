@@ -18,6 +18,7 @@
 #include "replica/apply/work.h"
 #include "replica/call/call_query.h"
 #include "replica/call/call_time.h"
+#include "replica/lend/lend_shard.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/read/due_reads.h"
 #include "replica/resources/disk_stall.h"
@@ -203,6 +204,9 @@ static void look(struct replica *replica, const struct call *call, struct call_a
     buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
     answer->is_over_budget = (call->flags & CALL_IS_WEIGHED) == 0 &&
                              run_commands(replica, call, &reply, begin_us, answer);
+    if (call->kind == CALL_READ && call->effects.size > 0) {
+        (void)lend_try(replica, call->effects, false, &reply);
+    }
     answer->trace = buf_slice(&replica->calls->trace);
     answer->took_us = replica_monotonic_us(replica) - begin_us;
     answer->is_cut = reply.is_cut || buf_size(out) > reply.bytes_max;

@@ -5,10 +5,12 @@
  */
 #include "replica/call/calls_internal.h"
 
+#include "base/level.h"
 #include "replica/apply/metering.h"
 #include "replica/call/call_time.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
+#include "replica/shard/shards.h"
 
 enum { HIDDEN_VALUES_MAX = 16 * 1024 * 1024 };
 
@@ -24,7 +26,9 @@ bool call_step_lend(struct replica *replica, const struct call *call, struct buf
         .script_us = replica->script_clock.applied_us,
         .access_ms = (call->flags & CALL_NO_TOUCH) != 0 ? KEYSPACE_UNTOUCHED : read.estimate_ms,
         .conditions = replica_conditions(replica),
-        .room_bytes = metering_entry_room(replica)};
+        .room_bytes = metering_entry_room(replica),
+        .is_exact = shards_are_at_level(replica, LEVEL_EXACT_LENDING),
+        .budget_bytes = lend_budget_bytes(replica)};
     return lend_values(&source, call->keys, out);
 }
 

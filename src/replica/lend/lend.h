@@ -8,7 +8,8 @@
  *   - further keys are locked and lent;
  *   - commands on a large value get a TRIAL on its shard, which answers and undoes them;
  *   - a large value is fetched in pieces, if a command needs all of it beside other shards' keys;
- *   - a large result is sent in pieces, and its shard keeps it HIDDEN under the lock.
+ *   - a large result is sent in pieces, and its shard keeps it HIDDEN under the lock;
+ *   - after the last pass, large effects are STAGED in the same way.
  *
  * The first pass without a guess has the replies and the EFFECTS, which the shards apply when the
  * transaction commits: whole small values, the tried commands, and the revealing of hidden values.
@@ -74,6 +75,8 @@ enum lend_state {
 enum lend_state lend_next(const struct lend_scratch *scratch);
 
 const char *lend_refusal(const struct lend_scratch *scratch);
+/* Whether that refusal is only due to the memory that other commands are using. */
+bool lend_is_crowded_out(const struct lend_scratch *scratch);
 /* Whether one of the shards refuses writes, as when it is full. */
 bool lend_is_restricted(const struct lend_scratch *scratch);
 struct lend_width lend_wanted_width(const struct lend_scratch *scratch);
@@ -110,9 +113,13 @@ void lend_list_keys(const struct command_context *given, struct buf *out);
  * it do not rest on a guess. */
 struct slice lend_wanted_keys(const struct lend_scratch *scratch, size_t *certain_bytes);
 
+/* Whether the round only tries reads on keys that are lent already, so that it needs no locks. */
+bool lend_round_only_reads(const struct lend_scratch *scratch);
+
 struct lend_question {
     bool is_logged;        /* its trial writes, or it hides values */
     uint64_t hidden_count; /* if not 0, the shard applies it, and the lock owns this many values */
+    bool needs_room;       /* a shard that is out of memory has to refuse it */
 };
 
 /* Appends what a shard is to try or hide in this round, if anything. */
@@ -134,8 +141,8 @@ struct slice lend_events(const struct lend_scratch *scratch);
  * shard: an empty out takes over the scratch's memory. */
 void lend_effects(struct lend_scratch *scratch, uint32_t shard, struct buf *out);
 
-/* How often a node may hold each byte of the effects from lend_effects on, until they are applied:
- * as effects, decision, call, message, log entry and stored decision. */
+/* How often a node may hold each byte that one call carries, until it is applied: as effects,
+ * decision, call, message, log entry and stored decision. */
 enum { LEND_EFFECT_COPIES = 6 };
 
 /* All scratches of a node share one memory budget. This keeps the effects charged to it beyond

@@ -10,6 +10,7 @@
 #include "command/command_undo.h"
 #include "command/meter.h"
 #include "command/transfer/transfer.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/value.h"
@@ -28,6 +29,7 @@ struct acting {
     struct command_events *events;
     int64_t shift_ms;
     bool may_write;
+    bool is_in_stage;
     uint64_t steps; /* of writes */
     struct command_arguments arguments;
     struct buf reply;
@@ -265,6 +267,32 @@ static bool change_values(struct acting *acting, uint64_t kind, struct bytes_rea
     return is_sound;
 }
 
+static bool follow_events(struct acting *acting, struct bytes_reader *reader);
+
+/* The piece is deleted first, so that the shard never holds all of them beside their results. */
+static bool follow_staged(struct acting *acting, struct bytes_reader *head)
+{
+    struct keyspace *keyspace = acting->replica->keyspace;
+    uint8_t name[CALL_HIDDEN_KEY_BYTES];
+    const struct slice row = locks_find_hidden(acting->replica, bytes_get_varint(head), name);
+    const struct item *item = row.size == 0 ? NULL : keyspace_peek(keyspace, KEYSPACE_LIBRARY, row);
+    if (item == NULL || keyspace_item_value(item).type != VALUE_TYPE_STRING ||
+        acting->answers != NULL || acting->is_in_stage ||
+        keyspace_level(keyspace) < LEVEL_EXACT_LENDING) {
+        return false;
+    }
+    struct buf piece = {0};
+    buf_append_slice(&piece, keyspace_item_value(item).string);
+    (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY, row);
+    keyspace_reclaim(keyspace, buf_size(&piece));
+    struct bytes_reader events = bytes_reader_of(buf_slice(&piece));
+    acting->is_in_stage = true;
+    const bool is_sound = follow_events(acting, &events);
+    acting->is_in_stage = false;
+    buf_deinit(&piece);
+    return is_sound;
+}
+
 static bool act(struct acting *acting, uint64_t kind, struct slice head, struct slice body)
 {
     struct bytes_reader reader = bytes_reader_of(head);
@@ -279,6 +307,8 @@ static bool act(struct acting *acting, uint64_t kind, struct slice head, struct 
     case ACTION_LEND:
     case ACTION_FETCH:
         return give(acting, &reader, body, kind == ACTION_FETCH);
+    case ACTION_STAGED:
+        return follow_staged(acting, &reader);
     default:
         return false;
     }

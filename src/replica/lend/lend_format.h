@@ -32,8 +32,10 @@
  *     REVEAL    number, database, u64 expiry, slice name  the key that gets the hidden value
  *     LEND      database                                  a key, whose record is the answer
  *     FETCH     database, slice cursor                    a key, whose next piece is the answer
+ *     STAGED    number                                    none: that hidden value has events
  *
- * The answer to an action of a trial is ANSWER_* bits, steps, a slice and a slice cursor.
+ * STAGED exists from LEVEL_EXACT_LENDING on. The answer to an action of a trial is ANSWER_* bits,
+ * steps, a slice and a slice cursor.
  */
 #ifndef QUORUM_REPLICA_LEND_LEND_FORMAT_H
 #define QUORUM_REPLICA_LEND_LEND_FORMAT_H
@@ -49,6 +51,7 @@ enum lend_action {
     ACTION_REVEAL,
     ACTION_LEND,
     ACTION_FETCH,
+    ACTION_STAGED,
 };
 
 enum {

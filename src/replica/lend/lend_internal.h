@@ -11,6 +11,7 @@
  *     lend_scan.c      keys that are read ahead for a loop of SCAN
  *     lend_listed.c    keys that KEYS or SCAN has listed, which need not be lent
  *     lend_effects.c   what each shard has to apply
+ *     lend_stage.c     how large effects get there before the commit
  *     lend_round.c     the questions of a round, and their answers
  *
  * Every command of a pass has an ID: a hash of its arguments, the clock, and the histories of its
@@ -85,6 +86,8 @@ struct lender {
     struct key_list fetches;
     struct key_list hidings; /* their numbers end at hidden_count */
     uint32_t hidings_done;
+    bool is_staging;   /* some of the changes and events have yet to be sent */
+    struct buf staged; /* the actions that stand for the others */
 };
 
 /* Bytes of memory. */
@@ -96,6 +99,8 @@ struct lend_memory {
     uint64_t lent;    /* the data at its beginning */
     uint64_t fetched; /* the values that it waits for, and its queued reads */
     uint64_t sent;    /* its effects and trials */
+    uint64_t largest; /* of the actions among them */
+    uint64_t tried;   /* its trials alone */
     uint64_t replies;
 };
 
@@ -259,6 +264,18 @@ bool lend_afford_sending(struct lend_scratch *scratch, uint64_t bytes);
 #define LEND_NO_MEMORY                                                                             \
     "OOM this node has too little memory to copy these values between shards. Nothing was "        \
     "changed: give the keys one hash tag, such as {user1}, or use a node with more memory"
+
+/* ---- lend_stage.c ---- */
+
+/* Of the effects for all shards together. */
+enum { LEND_UNSTAGED_BYTES_MAX = 1024 * 1024 };
+
+/* Whether all lenders know ACTION_STAGED. */
+bool lend_may_stage(const struct lend_scratch *scratch);
+/* After a complete pass: asks for rounds if its effects are large. */
+void lend_begin_staging(struct lend_scratch *scratch);
+/* Appends the action that hides the next piece. */
+void lend_put_stage(struct lender *lender, struct buf *out);
 
 /* ---- lend_time.c ---- */
 

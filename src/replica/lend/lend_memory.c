@@ -21,6 +21,7 @@ enum {
     KEY_BYTES = sizeof(struct lent_key) + 160,
     NAME_COPIES = 4,
     REPLY_COPIES = 2,
+    STAGED_COPIES = 2,
     /* The numbers around an event or action take this much, and a byte more for 64 of its own. */
     FRAME_BYTES = 8,
     GARBAGE_STEPS_MAX = 512,
@@ -33,9 +34,9 @@ enum {
     "OOM this node has too little memory for the keys, changes and replies of this command "       \
     "across shards. Nothing was changed: split the work, give the keys one hash tag, such as "     \
     "{user1}, or use a node with more memory"
-#define MEMORY_IS_IN_USE                                                                           \
-    "TRYAGAIN Other large commands across shards are using this node's memory. Nothing was "       \
-    "changed: try again, or send fewer of them at once"
+static const char memory_is_in_use[] =
+    "TRYAGAIN Other large commands across shards are using this node's memory. Nothing was "
+    "changed: try again, or send fewer of them at once";
 
 /* A full cache has little unused capacity, however large it is. So half of the memory that is
  * really free counts too. */
@@ -62,6 +63,18 @@ void lend_free_garbage(struct lend_scratch *scratch)
     keyspace_free_garbage(scratch->keyspace, GARBAGE_STEPS_MAX);
 }
 
+/* Staged effects exist once at the origin, and once in their shard, which may be the origin's. */
+static uint64_t count_sent_bytes(const struct lend_scratch *scratch)
+{
+    const struct lend_memory *memory = &scratch->memory;
+    const uint64_t whole_bytes = memory->sent * LEND_EFFECT_COPIES;
+    if (memory->sent <= LEND_UNSTAGED_BYTES_MAX || !lend_may_stage(scratch)) {
+        return whole_bytes;
+    }
+    const uint64_t call_bytes = max_u64(memory->tried, memory->largest + LEND_UNSTAGED_BYTES_MAX);
+    return min_u64(whole_bytes, memory->sent * STAGED_COPIES + call_bytes * LEND_EFFECT_COPIES);
+}
+
 /* The undo journal still has the values that the pass has removed. */
 static uint64_t count_needed_bytes(const struct lend_scratch *scratch)
 {
@@ -71,7 +84,7 @@ static uint64_t count_needed_bytes(const struct lend_scratch *scratch)
            container_memory(scratch->answers) + buf_size(&scratch->events.tape) +
            buf_size(&scratch->window.reply) + buf_size(&scratch->window.keys) +
            buf_size(&scratch->listed.records) + scratch->listed.capacity * sizeof(uint64_t) +
-           memory->replies * REPLY_COPIES + memory->sent * LEND_EFFECT_COPIES;
+           memory->replies * REPLY_COPIES + count_sent_bytes(scratch);
 }
 
 const char *lend_charge(struct lend_scratch *scratch, uint64_t further_bytes)
@@ -81,16 +94,21 @@ const char *lend_charge(struct lend_scratch *scratch, uint64_t further_bytes)
     const uint64_t others = *node_bytes - memory->charged;
     const uint64_t needed = count_needed_bytes(scratch) + further_bytes;
     const char *error =
-        memory->sent > CALL_BYTES_MAX                               ? TOO_MUCH_DATA
-        : needed > memory->budget                                   ? NODE_LACKS_MEMORY
-        : memory->sent * LEND_EFFECT_COPIES > memory->shards_budget ? LEND_SHARD_LACKS_MEMORY
-        : needed > SMALL_BYTES && others > memory->budget - needed  ? MEMORY_IS_IN_USE
-                                                                    : NULL;
+        memory->sent > CALL_BYTES_MAX                              ? TOO_MUCH_DATA
+        : needed > memory->budget                                  ? NODE_LACKS_MEMORY
+        : count_sent_bytes(scratch) > memory->shards_budget        ? LEND_SHARD_LACKS_MEMORY
+        : needed > SMALL_BYTES && others > memory->budget - needed ? memory_is_in_use
+                                                                   : NULL;
     if (error == NULL) {
         memory->charged = needed - further_bytes;
         *node_bytes = others + memory->charged;
     }
     return error;
+}
+
+bool lend_is_crowded_out(const struct lend_scratch *scratch)
+{
+    return scratch->refusal == memory_is_in_use;
 }
 
 bool lend_afford(struct lend_scratch *scratch, uint64_t further_bytes)
@@ -102,17 +120,18 @@ bool lend_afford(struct lend_scratch *scratch, uint64_t further_bytes)
     return error == NULL;
 }
 
-/* The decision carries the effects of all shards, so each of them must be able to hold the sum. */
+/* Each shard must be able to hold the sum, because a decision may carry the effects of all. */
 bool lend_afford_sending(struct lend_scratch *scratch, uint64_t bytes)
 {
     scratch->memory.sent += bytes + bytes / 64 + FRAME_BYTES;
+    scratch->memory.largest = max_u64(scratch->memory.largest, bytes);
     return lend_afford(scratch, 0);
 }
 
 uint64_t lend_keep_charge(struct lend_scratch *scratch)
 {
     struct lend_memory *memory = &scratch->memory;
-    const uint64_t bytes = min_u64(memory->charged, memory->sent * LEND_EFFECT_COPIES);
+    const uint64_t bytes = min_u64(memory->charged, count_sent_bytes(scratch));
     memory->charged -= bytes;
     return bytes;
 }

@@ -314,6 +314,7 @@ void lend_end_pass(struct lend_scratch *scratch)
         scratch->refusal = ABANDONED;
     } else if (!scratch->is_guessing && !scratch->is_stopped) {
         lend_complete_effects(scratch);
+        lend_begin_staging(scratch);
         scratch->is_complete = true;
     } else if (scratch->repeated_steps > scratch->meter.steps_max) {
         scratch->refusal = TOO_MANY_ROUNDS;

@@ -1,5 +1,6 @@
 /* lend_remote.c -- commands that run on their shard: their trials, answers and guesses. */
 #include "base/hash.h"
+#include "base/min_max.h"
 #include "replica/lend/lend_internal.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
@@ -15,18 +16,28 @@ enum {
     ONE_PIECE_COPIES = 3,
 };
 
-/* The last action of a lender's trial awaits an answer. */
-static void ask(struct lend_scratch *scratch, struct lender *lender, struct asked_action asked)
+/* The last action of a lender's trial awaits an answer. The trial has the events up to ending. */
+static void ask(struct lend_scratch *scratch, struct lender *lender, struct asked_action asked,
+                struct trial_end ending)
 {
-    lend_miss(scratch);
-    buf_append(&lender->asked, &asked, sizeof(asked));
-    lender->ending = (struct trial_end){buf_size(&lender->events), lender->has_actions};
+    scratch->memory.tried += minus_u64(ending.size, lender->ending.size);
+    if (lend_afford(scratch, 0)) {
+        lend_miss(scratch);
+        buf_append(&lender->asked, &asked, sizeof(asked));
+        lender->ending = ending;
+    }
+}
+
+static struct trial_end end_of_events(const struct lender *lender)
+{
+    return (struct trial_end){buf_size(&lender->events), lender->has_actions};
 }
 
 /* Adds a read to the trial, at a place in the events. False: the pass is refused instead. */
 static bool put_read(struct lend_scratch *scratch, struct lender *lender,
                      const struct action *action, size_t place)
 {
+    scratch->memory.tried += action->head.size + action->body.size;
     if (!lend_afford_sending(scratch, action->head.size + action->body.size)) {
         return false;
     }
@@ -77,7 +88,8 @@ void lend_want_value(struct lend_scratch *scratch, struct lent_key *key)
                         &(struct action){ACTION_LEND, slice_of(&database, 1), key->name},
                         buf_size(&key->lender->events))) {
         scratch->memory.fetched += key->data_bytes;
-        ask(scratch, key->lender, (struct asked_action){.id = lend_id_of_value(scratch, key)});
+        ask(scratch, key->lender, (struct asked_action){.id = lend_id_of_value(scratch, key)},
+            end_of_events(key->lender));
     }
 }
 
@@ -230,8 +242,8 @@ bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
             reply_null(run->reply);
             return false;
         }
-        ask(scratch, lender, (struct asked_action){.id = id, .likeness = find_likeness(routed)});
-        lender->ending = routed->is_window ? lender->scan_begin : lender->ending;
+        ask(scratch, lender, (struct asked_action){.id = id, .likeness = find_likeness(routed)},
+            routed->is_window ? lender->scan_begin : end_of_events(lender));
         for (uint32_t i = 0; i < routed->keys.count; i++) {
             count_trial(scratch, routed->keys.keys[i]);
         }

@@ -96,7 +96,19 @@ static void put_queued(struct lender *lender, struct buf *out)
 /* Whether a round has something to ask without a pass before it. */
 static bool has_backlog(const struct lender *lender)
 {
-    return lender->hidings.count + lender->fetches.count + buf_size(&lender->queued) > 0;
+    return lender->hidings.count + lender->fetches.count + buf_size(&lender->queued) > 0 ||
+           lender->is_staging;
+}
+
+bool lend_round_only_reads(const struct lend_scratch *scratch)
+{
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        const struct lender *lender = scratch->lenders[i];
+        if (!lender->is_exact || has_backlog(lender) || lender->ending.has_actions) {
+            return false;
+        }
+    }
+    return buf_size(&scratch->wanted) == 0;
 }
 
 struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
@@ -108,6 +120,11 @@ struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, stru
     lend_put_header(lender, 0, 0, out);
     if (lender->hidings.count > 0) {
         put_hidings(scratch, lender, out);
+        return (struct lend_question){
+            .is_logged = true, .hidden_count = lender->hidden_count, .needs_room = true};
+    }
+    if (lender->is_staging) { /* a full shard takes it too, because it may hold deletions */
+        lend_put_stage(lender, out);
         return (struct lend_question){.is_logged = true, .hidden_count = lender->hidden_count};
     }
     put_fetches(lender, out);

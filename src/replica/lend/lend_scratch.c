@@ -62,7 +62,8 @@ static void free_lender(struct lender *lender)
 {
     struct buf *bufs[] = {&lender->claims, &lender->changes,        &lender->events,
                           &lender->reads,  &lender->asked,          &lender->sent,
-                          &lender->queued, &lender->deletions.head, &lender->deletions.names};
+                          &lender->queued, &lender->deletions.head, &lender->deletions.names,
+                          &lender->staged};
     for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
         buf_deinit(bufs[i]);
     }
@@ -128,12 +129,13 @@ void lend_discard_pass(struct lend_scratch *scratch)
         buf_clear_and_shrink(&lender->deletions.names, KEEP_BYTES);
         lender->deletions.count = 0;
         lender->has_actions = false;
+        lender->ending = (struct trial_end){.size = 0};
     }
     lend_forget_listed(scratch);
     buf_clear_and_shrink(&scratch->window.reply, KEEP_BYTES);
     buf_clear_and_shrink(&scratch->window.keys, KEEP_BYTES);
     memory->lent = keyspace_data_bytes(scratch->keyspace);
-    memory->fetched = memory->sent = memory->replies = 0;
+    memory->fetched = memory->sent = memory->largest = memory->tried = memory->replies = 0;
 }
 
 /* ---- Taking values ---- */

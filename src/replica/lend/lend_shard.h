@@ -48,8 +48,7 @@ uint64_t lend_budget_bytes(const struct replica *replica);
  * bounded by that list and LEND_BYTES_MAX. False: they do not fit, and out is as it was. */
 MUST_CHECK bool lend_values(const struct lend_source *source, struct slice keys, struct buf *out);
 
-/* The following two run between locks_enter and locks_leave, and return the steps of their writes.
- */
+/* The following two return the steps of their writes, which need locks_enter. */
 
 /* Applies effects as part of a log entry, alike on every node. The audience hears the events, and
  * the leader sends the messages to the other shards. */

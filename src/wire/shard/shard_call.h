@@ -92,7 +92,8 @@ static inline bool call_origin_equals(const struct call_origin *a, const struct 
 
 /* Append only. */
 enum call_kind {
-    /* Runs commands that only read, after a read round. It is not logged. */
+    /* Runs commands that only read, after a read round. It is not logged. From LEVEL_EXACT_LENDING
+     * on, it may have a trial in their place. */
     CALL_READ,
     /* Runs commands in one log entry. With participants, this commits a transaction. */
     CALL_RUN,

@@ -217,6 +217,31 @@ UNIT_TEST(forward_groups, a_poll_follows_keys_without_locks)
     forward_lab_close();
 }
 
+#define POLL_LARGE "EVAL return({redis.call('GETRANGE','a',0,0),redis.call('GET','b')}) 2 a b"
+
+UNIT_TEST(forward_groups, a_poll_reads_a_large_value_without_locks_and_at_one_instant)
+{
+    for (uint32_t delay_ms = 0; delay_ms < 8; delay_ms++) {
+        forward_lab_open(1);
+        struct lab_client *client = shard_lab_client(0);
+        forward_lab_expect(client, "MSET a 1 b 1;SETRANGE a 99999 x", "+OK :100000");
+        forward_lab_expect(client, POLL_LARGE, "*2 $1 1 $1 1");
+        forward_lab_expect_idle();
+        forward_lab_heal();
+        forward_lab_expect(client, POLL_LARGE, "*2 $1 1 $1 1");
+        CU_ASSERT_EQUAL(forward_lab_count(CALL_LOCK), 0);
+        (void)forward_lab_say(client, POLL_LARGE);
+        shard_lab_run(delay_ms);
+        forward_lab_lose_calls(0, 1 << CALL_READ);
+        forward_lab_expect(shard_lab_client(1), "MULTI;SETRANGE a 0 2;SET b 2;EXEC",
+                           "+OK +QUEUED +QUEUED *2 :100000 +OK");
+        forward_lab_heal();
+        const char *reply = lab_client_hear(client, 2000);
+        CU_ASSERT(strlen(reply) == 18 && reply[8] == reply[15]);
+        forward_lab_close();
+    }
+}
+
 /* ---- Without shard 0 ---- */
 
 UNIT_TEST(forward_groups, scripts_of_other_shards_work_while_shard_0_is_down)

@@ -40,12 +40,13 @@ static void expect_refusal(const char *reply, const char *error)
 
 UNIT_TEST(replica_lend_memory, effects_and_messages_must_fit_the_origin)
 {
-    const uint32_t too_many = 340 / LEND_EFFECT_COPIES;
+    const uint32_t too_many = 120;
     open_small();
-    expect_refusal(repeat("'RPUSH','aL'", too_many), "OOM this node");
+    expect_refusal(repeat("'SETRANGE','bT',0", too_many), "OOM this node");
     expect_refusal(repeat("'PUBLISH','news'", too_many), "OOM this node");
-    CU_ASSERT_STRING_EQUAL(repeat("'RPUSH','aL'", 20), "$-1\r\n");
-    CU_ASSERT_STRING_EQUAL(lend_lab_ask(0, "LLEN aL"), ":22\r\n");
+    CU_ASSERT_STRING_EQUAL(repeat("'RPUSH','aL'", 50), "$-1\r\n");
+    CU_ASSERT(lend_lab.effects_bytes < 1000);
+    CU_ASSERT_STRING_EQUAL(lend_lab_ask(0, "LLEN aL"), ":52\r\n");
     lend_lab_close();
 }
 
@@ -100,6 +101,6 @@ UNIT_TEST(replica_lend_memory, pushes_onto_many_long_lists_need_no_trial)
     lend_lab_open();
     lend_lab_compare("", push);
     lend_lab_compare("", push);
-    CU_ASSERT_EQUAL(lend_lab.rounds, 1);
+    CU_ASSERT_EQUAL(lend_lab.passes, 2);
     lend_lab_close();
 }
