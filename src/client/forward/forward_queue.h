@@ -54,6 +54,15 @@ static inline uint64_t forward_waiting_since_ms(const struct forwarding *forward
     return max_u64(forward_item_at(forwarding, 0)->taken_ms, forwarding->progress_ms);
 }
 
+/* The oldest command's request-timeout begins again at this time, if that is later. What was
+ * excused before it is not excused a second time. */
+static inline void forward_restart_timeout(struct forwarding *forwarding, uint64_t at_ms)
+{
+    const uint64_t gained_ms = minus_u64(at_ms, forward_waiting_since_ms(forwarding));
+    forwarding->tries.excused_ms = minus_u64(forwarding->tries.excused_ms, gained_ms);
+    forwarding->progress_ms = max_u64(forwarding->progress_ms, at_ms);
+}
+
 /* The command that a try of an item sends. */
 struct slice forward_item_command(const struct forwarding *forwarding, size_t at);
 

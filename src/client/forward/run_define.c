@@ -54,9 +54,14 @@ struct keyspace *run_define_library(const struct run *run, const struct command 
                                     const struct command_arguments *arguments)
 {
     const struct command_context given = run_context(part, arguments, NULL, NULL);
-    return run->definitions.preview == NULL
-               ? replica_keyspace(run->replica)
-               : definitions_preview_library(run->definitions.preview, &given);
+    if (run->definitions.preview != NULL) {
+        return definitions_preview_library(run->definitions.preview, &given);
+    }
+    const bool is_by_digest = part->id == COMMAND_EVALSHA || part->id == COMMAND_EVALSHA_RO;
+    struct keyspace *evaluated =
+        is_by_digest ? definitions_find_evaluated_library(run->replica, arguments->slices[1])
+                     : NULL;
+    return evaluated != NULL ? evaluated : replica_keyspace(run->replica);
 }
 
 bool run_define_needs_first(const struct run *run, const struct command *part)

@@ -237,7 +237,7 @@ enum run_progress run_lend_advance(struct run *run)
             return RUN_BEGINS_AGAIN;
         }
         run_lend_note_width(run);
-        run->session->forwarding->progress_ms = replica_now_ms(run->replica);
+        forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
         run_lend_note_restart(run, CALL_DONE);
         return RUN_BEGINS_AGAIN;
     case LEND_SEARCH:

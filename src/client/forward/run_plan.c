@@ -106,7 +106,7 @@ static void meet_long_script(struct run *run, uint32_t shard)
                    shard);
         buf_deinit(&error);
     } else { /* the last report may be lost, so only the time up to a report is excused */
-        forwarding->progress_ms = max_u64(forwarding->progress_ms, script->heard_ms);
+        forward_restart_timeout(forwarding, script->heard_ms);
         forwarding->tries.is_alone = true;
         run_refuse(run, CALL_UNSENT, shard);
     }

@@ -338,7 +338,7 @@ static bool keep_reply(struct run *run, const struct search_question *question)
     }
     search_memo_add(&forwarding->searches, question, reply);
     forwarding->tries.has_searched = true;
-    forwarding->progress_ms = replica_now_ms(run->replica);
+    forward_restart_timeout(forwarding, replica_now_ms(run->replica));
     run->deadline_ms = max_u64(run->deadline_ms, run_deadline_ms(run));
     return true;
 }

@@ -14,11 +14,13 @@
 
 struct search {
     const struct replica *replica;
+    bool wants_one_slot; /* routing.c has to refuse a command with keys in several */
     bool has_any;
     bool has_shared;
     bool needs_confinement; /* it could not be forwarded below LEVEL_CONFINED_CALLS */
     bool must_wait;         /* a call could not do what the command does in this shard */
-    uint32_t slot;          /* of the previous key; HASH_SLOTS: there was none */
+    bool has_keys;
+    bool was_locked; /* one of the slots, lately */
 };
 
 static void note_key(struct search *search, struct slice key)
@@ -28,24 +30,29 @@ static void note_key(struct search *search, struct slice key)
         search->has_any |= calls_is_locked(search->replica, key);
         search->has_shared |= calls_is_locked_shared(search->replica, key);
     }
-    search->must_wait |= (search->slot != HASH_SLOTS && slot != search->slot) ||
-                         shards_route(search->replica, slot) != SLOT_SERVED;
-    search->slot = slot;
+    search->has_keys = true;
+    search->was_locked |= calls_was_locked(search->replica, slot);
+    search->must_wait |= shards_route(search->replica, slot) != SLOT_SERVED;
 }
 
 static void note_command(struct search *search, const struct command *command,
                          const struct slice *arguments, uint32_t arguments_count)
 {
     struct command_slots walk;
-    bool has_keys = false;
+    uint32_t slot = HASH_SLOTS;
+    if (command->class == COMMAND_CLASS_NODE) { /* it runs on this node in either case */
+        search->needs_confinement = true;
+        return;
+    }
     command_slots_begin(&walk, command, arguments, arguments_count);
-    for (struct slice key; command->class != COMMAND_CLASS_NODE && command_slots_next(&walk, &key);
-         has_keys = true) {
+    for (struct slice key; command_slots_next(&walk, &key); slot = hash_slot(key)) {
         note_key(search, key);
+        search->must_wait |= search->wants_one_slot && slot != HASH_SLOTS && slot != hash_slot(key);
     }
     search->has_any |= (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&
                        calls_is_locked(search->replica, slice_of(NULL, 0));
-    search->must_wait |= !has_keys;
+    search->must_wait |=
+        slot == HASH_SLOTS && command->across != ACROSS_ANY_SHARD && !command_runs_script(command);
     search->needs_confinement |= (command->flags & COMMAND_FLAG_BLOCKING) != 0;
 }
 
@@ -72,7 +79,7 @@ static void note_transaction(struct search *search, const struct transaction *tr
 static bool is_contended(const struct session *session, const struct command *command,
                          const struct search *search)
 {
-    return !session->is_local_reader && calls_was_locked(search->replica, search->slot) &&
+    return !session->is_local_reader && search->was_locked &&
            (!command_uses_other_keys(command) || met_locks_confine(session)) &&
            shard_identity_heard_at_level_5(search->replica);
 }
@@ -86,7 +93,8 @@ struct met_locks met_locks_find(const struct session *session, const struct comm
                                 const struct slice *arguments, uint32_t arguments_count)
 {
     const struct transaction *transaction = session->transaction;
-    struct search search = {.replica = session->executor->replica, .slot = HASH_SLOTS};
+    struct search search = {.replica = session->executor->replica,
+                            .wants_one_slot = node_is_in_cluster_mode(session)};
     if ((!calls_is_locked(search.replica, slice_of(NULL, 0)) &&
          !calls_was_locked(search.replica, HASH_SLOTS)) ||
         command->id == COMMAND_WATCH) {
@@ -98,7 +106,7 @@ struct met_locks met_locks_find(const struct session *session, const struct comm
         note_transaction(&search, transaction);
     }
     const bool needs_level = search.needs_confinement || session->numbering->is_on;
-    const bool may_queue = search.slot != HASH_SLOTS && !search.must_wait &&
+    const bool may_queue = search.has_keys && !search.must_wait &&
                            calls_are_needed(search.replica) &&
                            (!needs_level || met_locks_confine(session));
     const bool queues = may_queue && (search.has_shared || is_contended(session, command, &search));

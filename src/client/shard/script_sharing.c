@@ -201,10 +201,14 @@ static bool is_unshared(const struct session *session, const struct slice *argum
                         uint32_t arguments_count)
 {
     struct replica *replica = session->executor->replica;
-    if (!forward_is_on(session) || !definitions_is_offered(replica, arguments[1])) {
+    struct slice text;
+    if (!forward_is_on(session) ||
+        (!definitions_is_offered(replica, arguments[1]) &&
+         definitions_find_evaluated(replica, arguments[1], &text) != SCRIPT_IS_HERE)) {
         return false;
     }
     return session->transaction->is_open ||
+           definitions_find_evaluated_library(replica, arguments[1]) != NULL ||
            (arguments_count > 3 && !slice_is_word(arguments[2], "0") &&
             calls_find_owner(replica, hash_slot(arguments[3])) != shards_state(replica)->number);
 }

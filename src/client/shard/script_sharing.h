@@ -14,7 +14,7 @@
 struct session;
 
 /* For every command that has passed the checks, also within MULTI. True: it has to stall. If the
- * script cannot be loaded, the command continues, and runs with the copy of this node's shard. */
+ * script cannot be loaded, the command continues, and runs with this node's copy. */
 bool script_sharing_holds(struct session *session, const struct command *command,
                           const struct slice *arguments, uint32_t arguments_count);
 

@@ -131,6 +131,14 @@ struct listed_keys {
     } samples[8];
 };
 
+enum { LAST_REPLIES = 16 };
+
+/* What a command has last replied to a script in this pass, before any guess. */
+struct last_reply {
+    const struct command *command; /* NULL: there is none */
+    struct buf bytes;
+};
+
 struct lend_scratch {
     struct replica *replica;
     struct lend_setup setup;
@@ -190,9 +198,8 @@ struct lend_scratch {
     uint64_t guess_steps_end;
     uint64_t guessed_replies;
     bool is_stopped;
-    bool has_written;                /* the present request, which then may not search */
-    const struct command *last_read; /* in a script, before any guess; NULL: there was none */
-    struct buf last_reply;
+    bool has_written; /* the present request, which then may not search */
+    struct last_reply last_replies[LAST_REPLIES]; /* by the ID of their command */
     struct scan_window window;
     struct listed_keys listed;
 
@@ -337,6 +344,8 @@ void lend_log_command(struct lend_scratch *scratch, struct lender *lender,
  */
 bool lend_reply_failure(struct lend_scratch *scratch, const struct lender *lender,
                         const struct routed *routed);
+/* The number of shards on which the trial of their piece of that command has failed. */
+uint32_t lend_count_failures(const struct lend_scratch *scratch, const struct routed *routed);
 /* Runs a read of a listed key. */
 void lend_read_listed(struct lend_scratch *scratch, struct lender *lender,
                       const struct routed *routed);

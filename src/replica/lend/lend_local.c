@@ -128,8 +128,11 @@ bool lend_run_locally(struct lend_scratch *scratch, const struct routed *routed)
 bool lend_run_unnoted(struct lend_scratch *scratch, const struct routed *routed)
 {
     const uint64_t hash = keyspace_state_hash(scratch->keyspace);
-    (void)run_seeded(routed, NULL);
-    return keyspace_state_hash(scratch->keyspace) != hash;
+    struct command_events events = {.wanted = NOTIFY_ALL};
+    (void)run_seeded(routed, &events);
+    const bool has_events = buf_size(&events.tape) > 0;
+    command_events_deinit(&events);
+    return has_events || keyspace_state_hash(scratch->keyspace) != hash;
 }
 
 void lend_run_without_stubs(struct lend_scratch *scratch, const struct routed *routed)

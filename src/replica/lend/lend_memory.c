@@ -19,7 +19,7 @@ enum {
     SMALL_BYTES = 2 * 1024 * 1024,
     /* A key is also in an index, in the undo journal, and in the lists of the calls. */
     KEY_BYTES = sizeof(struct lent_key) + 160,
-    NAME_COPIES = 4,
+    NAME_COPIES = 4, /* without those of the call that locks it */
     REPLY_COPIES = 2,
     STAGED_COPIES = 2,
     /* The numbers around an event or action take this much, and a byte more for 64 of its own. */
@@ -75,16 +75,22 @@ static uint64_t count_sent_bytes(const struct lend_scratch *scratch)
     return min_u64(whole_bytes, memory->sent * STAGED_COPIES + call_bytes * LEND_EFFECT_COPIES);
 }
 
+/* What the calls cost any node that they pass. One LOCK may name all keys. */
+static uint64_t count_called_bytes(const struct lend_scratch *scratch)
+{
+    return count_sent_bytes(scratch) + scratch->lent.name_bytes * LEND_EFFECT_COPIES;
+}
+
 /* The undo journal still has the values that the pass has removed. */
 static uint64_t count_needed_bytes(const struct lend_scratch *scratch)
 {
     const struct lend_memory *memory = &scratch->memory;
     return max_u64(memory->lent, keyspace_data_bytes(scratch->keyspace)) + memory->fetched +
            (uint64_t)scratch->lent.count * KEY_BYTES + scratch->lent.name_bytes * NAME_COPIES +
-           container_memory(scratch->answers) + buf_size(&scratch->events.tape) +
-           buf_size(&scratch->window.reply) + buf_size(&scratch->window.keys) +
-           buf_size(&scratch->listed.records) + scratch->listed.capacity * sizeof(uint64_t) +
-           memory->replies * REPLY_COPIES + count_sent_bytes(scratch);
+           count_called_bytes(scratch) + container_memory(scratch->answers) +
+           buf_size(&scratch->events.tape) + buf_size(&scratch->window.reply) +
+           buf_size(&scratch->window.keys) + buf_size(&scratch->listed.records) +
+           scratch->listed.capacity * sizeof(uint64_t) + memory->replies * REPLY_COPIES;
 }
 
 const char *lend_charge(struct lend_scratch *scratch, uint64_t further_bytes)
@@ -96,7 +102,7 @@ const char *lend_charge(struct lend_scratch *scratch, uint64_t further_bytes)
     const char *error =
         memory->sent > CALL_BYTES_MAX                              ? TOO_MUCH_DATA
         : needed > memory->budget                                  ? NODE_LACKS_MEMORY
-        : count_sent_bytes(scratch) > memory->shards_budget        ? LEND_SHARD_LACKS_MEMORY
+        : count_called_bytes(scratch) > memory->shards_budget      ? LEND_SHARD_LACKS_MEMORY
         : needed > SMALL_BYTES && others > memory->budget - needed ? memory_is_in_use
                                                                    : NULL;
     if (error == NULL) {

@@ -32,8 +32,7 @@ static uint64_t find_room(void *context)
 {
     const struct lend_scratch *scratch = context;
     const struct meter *node = &scratch->node_meter;
-    const uint64_t growth =
-        minus_u64(keyspace_data_bytes(scratch->keyspace), scratch->meter.data_bytes_begin);
+    const uint64_t growth = minus_u64(keyspace_data_bytes(scratch->keyspace), scratch->memory.lent);
     return minus_u64(min_u64(scratch->room_bytes, node->host->find_room(node->host_context)),
                      growth);
 }
@@ -283,7 +282,9 @@ void lend_begin_pass(struct lend_scratch *scratch)
     scratch->events_done = scratch->certain_bytes = 0;
     scratch->whole_bytes = scratch->wanted_count = 0;
     scratch->commands = scratch->script_steps = scratch->guessed_replies = 0;
-    scratch->last_read = NULL;
+    for (uint32_t i = 0; i < LAST_REPLIES; i++) {
+        scratch->last_replies[i].command = NULL;
+    }
     scratch->window.cursor = 0;
     scratch->parts = scratch->changed.count = 0;
     buf_clear(&scratch->wanted);
@@ -299,7 +300,6 @@ void lend_renew_budget(struct lend_scratch *scratch)
     const struct meter spent = scratch->meter;
     meter_init(&scratch->meter, scratch->keyspace, spent.host, scratch);
     scratch->meter.string_bytes_max = spent.string_bytes_max;
-    scratch->meter.data_bytes_begin = spent.data_bytes_begin;
     scratch->has_written = false;
 }
 

@@ -257,12 +257,27 @@ bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
     return !is_refused;
 }
 
+static bool has_failed(const struct lend_scratch *scratch, const struct lender *lender,
+                       const struct routed *routed, struct lend_answer *out)
+{
+    return lend_recall(scratch, find_answer_id(lender, routed), out) &&
+           !slice_equals(out->bytes, SLICE_LITERAL("+OK\r\n"));
+}
+
+uint32_t lend_count_failures(const struct lend_scratch *scratch, const struct routed *routed)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        count += has_failed(scratch, scratch->lenders[i], routed, &(struct lend_answer){0});
+    }
+    return count;
+}
+
 bool lend_reply_failure(struct lend_scratch *scratch, const struct lender *lender,
                         const struct routed *routed)
 {
     struct lend_answer answer;
-    if (!lend_recall(scratch, find_answer_id(lender, routed), &answer) ||
-        slice_equals(answer.bytes, SLICE_LITERAL("+OK\r\n"))) {
+    if (!has_failed(scratch, lender, routed, &answer)) {
         return false;
     }
     (void)take_answer(routed->run, &answer);

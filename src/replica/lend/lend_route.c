@@ -127,16 +127,23 @@ static void note_guessed(struct lend_scratch *scratch, const struct routed *rout
     }
 }
 
-/* A key that is not lent counts as absent. That ends a loop over numbered keys at once, so later
- * passes take turns with another guess: that the key is like the last one. */
+static struct last_reply *find_last_reply(struct lend_scratch *scratch,
+                                          const struct command *command)
+{
+    return &scratch->last_replies[command->id % LAST_REPLIES];
+}
+
+/* A key that is not lent counts as absent. That ends many loops at once, such as one that renames
+ * keys, so later passes take turns with another guess: that the key is like the last one. */
 static void run_as_guess(struct lend_scratch *scratch, const struct routed *routed)
 {
+    const struct last_reply *last = find_last_reply(scratch, routed->run->command);
     note_guessed(scratch, routed);
     if (routed->needed.count > 0) {
         lend_guess(scratch, routed);
-    } else if (scratch->last_read == routed->run->command && scratch->passes >= LIKE_LAST_PASS &&
+    } else if (last->command == routed->run->command && scratch->passes >= LIKE_LAST_PASS &&
                scratch->passes % 2 == 0) {
-        buf_append_slice(routed->run->reply->out, buf_slice(&scratch->last_reply));
+        buf_append_slice(routed->run->reply->out, buf_slice(&last->bytes));
     } else {
         (void)lend_run_locally(scratch, routed);
     }
@@ -347,8 +354,10 @@ static void run_on_library(struct lend_scratch *scratch, const struct routed *ro
 static bool may_run_on_shard(struct lend_scratch *scratch, const struct routed *routed)
 {
     const struct command *command = routed->run->command;
-    bool may = (!routed->is_spread || command->id == COMMAND_JSON_MSET) && !sorts(command) &&
-               scratch->setup.has_rounds;
+    /* If several pieces fail, only the whole command shows which error comes first. */
+    const bool is_divisible =
+        command->id == COMMAND_JSON_MSET && lend_count_failures(scratch, routed) < 2;
+    bool may = (!routed->is_spread || is_divisible) && !sorts(command) && scratch->setup.has_rounds;
     for (uint32_t i = 0; may && i < routed->keys.count; i++) {
         may = !lend_is_bulky(scratch, routed->keys.keys[i]);
     }
@@ -416,10 +425,11 @@ void lend_route(struct lend_scratch *scratch, struct command_context *run)
         (void)lend_afford(scratch, 0);
     }
     const struct slice out = buf_slice(run->reply->out);
-    if (run->is_in_script && run->command->class == COMMAND_CLASS_READ && !scratch->is_guessing &&
+    if (run->is_in_script && !scratch->is_guessing && scratch->passes >= LIKE_LAST_PASS &&
         out.size - start <= LAST_REPLY_BYTES_MAX) {
-        scratch->last_read = run->command;
-        buf_clear(&scratch->last_reply);
-        buf_append(&scratch->last_reply, out.bytes + start, out.size - start);
+        struct last_reply *last = find_last_reply(scratch, run->command);
+        last->command = run->command;
+        buf_clear(&last->bytes);
+        buf_append(&last->bytes, out.bytes + start, out.size - start);
     }
 }

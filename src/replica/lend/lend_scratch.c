@@ -99,7 +99,9 @@ void lend_end(struct lend_scratch *scratch)
     }
     mem_free(scratch->changed.keys);
     buf_deinit(&scratch->wanted);
-    buf_deinit(&scratch->last_reply);
+    for (uint32_t i = 0; i < LAST_REPLIES; i++) {
+        buf_deinit(&scratch->last_replies[i].bytes);
+    }
     buf_deinit(&scratch->window.reply);
     buf_deinit(&scratch->window.keys);
     command_events_deinit(&scratch->events);

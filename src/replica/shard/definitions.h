@@ -71,6 +71,9 @@ enum script_presence {
 /* Sets the text for SCRIPT_IS_HERE. It is borrowed until the next command. */
 enum script_presence definitions_find_evaluated(struct replica *replica, struct slice digest,
                                                 struct slice *text);
+/* The keyspace with the text of such a script, if this shard lacks it and cannot load it now; else
+ * NULL. */
+struct keyspace *definitions_find_evaluated_library(struct replica *replica, struct slice digest);
 /* Whether this shard has loaded the script, and shard 0 has yet to pass it on to the others. */
 bool definitions_is_offered(const struct replica *replica, struct slice digest);
 

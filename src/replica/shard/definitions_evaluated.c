@@ -61,6 +61,17 @@ enum script_presence definitions_find_evaluated(struct replica *replica, struct 
     return is_here ? SCRIPT_IS_HERE : SCRIPT_IS_UNKNOWN;
 }
 
+struct keyspace *definitions_find_evaluated_library(struct replica *replica, struct slice digest)
+{
+    struct keyspace *evaluated = replica->shards->definitions->evaluated;
+    struct slice text;
+    return evaluated != NULL && !script_store_find(replica->keyspace, digest, &text) &&
+                   script_store_find(evaluated, digest, &text) &&
+                   !definitions_want_script(replica, text)
+               ? evaluated
+               : NULL;
+}
+
 bool definitions_is_offered(const struct replica *replica, struct slice digest)
 {
     const struct slice offers = definitions_read(replica, DEFINITIONS_OFFERS_ROW);

@@ -22,6 +22,8 @@ UNIT_TEST(forward_confined, no_kind_of_command_is_refused_for_a_short_lock)
                                         "MULTI;EVAL return(redis.call('INCR',KEYS[1])) 1 c;EXEC",
                                         "WATCH {c}other;PING;MULTI;INCR c;EXEC",
                                         "WATCH c;UNWATCH",
+                                        "WATCH g;MULTI;INCR c;PUBLISH news 1;PING;EXEC",
+                                        "DEL g {c}absent c",
                                         "BLPOP {c}list 0",
                                         "CLIENT SESSION me;INCR c;MULTI;INCR c;EXEC"};
     for (size_t load = 0; load < sizeof(loads) / sizeof(loads[0]); load++) {

@@ -93,6 +93,22 @@ UNIT_TEST(forward_groups, each_member_keeps_its_user_protocol_and_database)
     forward_lab_close();
 }
 
+UNIT_TEST(forward_groups, each_member_has_its_own_budget_for_growth)
+{
+    open_clients();
+    forward_lab_expect(&clients[0], "CONFIG SET command-max-growth 1mb", "+OK");
+    shard_lab_run(200);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        (void)forward_lab_say(&clients[i],
+                              "EVAL local\tn=redis.call('INCR','a')"
+                              "redis.call('SETRANGE','{b}'..n,300000,'x')return(n) 2 a b");
+    }
+    expect_numbers(CLIENTS, 1000);
+    CU_ASSERT_EQUAL(figures()->grouped_commits, CLIENTS - 1);
+    close_clients();
+    forward_lab_close();
+}
+
 UNIT_TEST(forward_groups, a_script_that_needs_a_dead_shard_fails_alone)
 {
     for (uint32_t odd_one = 0; odd_one < CLIENTS; odd_one += 5) {
@@ -253,6 +269,8 @@ UNIT_TEST(forward_groups, scripts_of_other_shards_work_while_shard_0_is_down)
     forward_lab_expect(client,
                        "MULTI;EVAL redis.call('INCR','a')return(redis.call('INCR','c')) 0;EXEC",
                        "+OK +QUEUED *1 :1");
+    forward_lab_expect(client, "EVAL return(7) 2 a c", ":7");
+    forward_lab_expect(client, "EVALSHA bc70ae583496ef68242126e5f723b4224435af02 1 c", ":7");
     forward_lab_expect(client, "SCRIPT LOAD return(7)",
                        "$40 bc70ae583496ef68242126e5f723b4224435af02");
     forward_lab_expect(client, "EVALSHA bc70ae583496ef68242126e5f723b4224435af02 1 a", ":7");

@@ -36,6 +36,9 @@ UNIT_TEST(replica_lend_json, mset_stores_nothing_if_one_shard_would_fail)
     static const char *const commands[] = {"JSON.MSET a $.n 1 b $.n 1 c $.n nonsense",
                                            "JSON.MSET b $.n 1 c $.x.y 1",
                                            "JSON.MSET b $.n 1 atext $.n 1",
+                                           "JSON.MSET b $.x.y 1 c $.n nonsense",
+                                           "JSON.MSET c $.x.y 1 b $.n nonsense",
+                                           "JSON.MSET c $.n nonsense b $.x.y 1",
                                            "JSON.MSET anew $.n 1 b $.n 1",
                                            "JSON.MSET a $.n 1 b $.n 1 c",
                                            "JSON.MSET a $.n 1 b $.n"};

@@ -56,6 +56,20 @@ UNIT_TEST(replica_lend_listed, a_loop_reads_many_keys_in_few_passes_and_lends_no
     lend_lab_close();
 }
 
+UNIT_TEST(replica_lend_listed, a_loop_that_fails_for_an_absent_key_takes_few_passes)
+{
+    static const char *const loops[][2] = {
+        {"n=n+r('GETDEL',k)", ":1501500\r\n"},
+        {"n=n+r('GETSET',k,0)", ":1501500\r\n"},
+        {"if\tk:sub(2,2)==':'then\tr('RENAME',k,'n'..k)n=n+1\tend", ":3000\r\n"}};
+    for (size_t i = 0; i < sizeof(loops) / sizeof(loops[0]); i++) {
+        open_filled(1000);
+        EXPECT(for_each_key("", loops[i][0]), loops[i][1]);
+        CU_ASSERT(lend_lab.passes <= 40);
+        lend_lab_close();
+    }
+}
+
 UNIT_TEST(replica_lend_listed, a_loop_sees_the_writes_before_it_and_the_deletions_in_it)
 {
     open_filled(1000);

@@ -44,6 +44,7 @@ UNIT_TEST(replica_lend_memory, effects_and_messages_must_fit_the_origin)
     open_small();
     expect_refusal(repeat("'SETRANGE','bT',0", too_many), "OOM this node");
     expect_refusal(repeat("'PUBLISH','news'", too_many), "OOM this node");
+    expect_refusal(repeat("'EXISTS'", too_many), "OOM this node"); /* the names of absent keys */
     CU_ASSERT_STRING_EQUAL(repeat("'RPUSH','aL'", 50), "$-1\r\n");
     CU_ASSERT(lend_lab.effects_bytes < 1000);
     CU_ASSERT_STRING_EQUAL(lend_lab_ask(0, "LLEN aL"), ":52\r\n");

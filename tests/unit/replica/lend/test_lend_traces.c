@@ -33,6 +33,7 @@ UNIT_TEST(replica_lend_traces, commands_on_groups_are_seen_by_no_watch_and_lose_
                                            "XGROUP CREATECONSUMER bx g f",
                                            "XGROUP DELCONSUMER bx g f",
                                            "XGROUP SETID bx g 0",
+                                           "XGROUP SETID bx g 0",
                                            "XGROUP CREATE bx h 0 ; XGROUP DESTROY bx h",
                                            "XSETID bx 5-5"};
     lend_lab_open();
