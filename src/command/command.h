@@ -103,7 +103,7 @@ struct command_context {
     bool is_redis_7_0;   /* redis-version is below 7.2 on the node that took the command */
     bool is_forwarded;   /* its client expects one server, and not just this shard */
     bool may_escape;     /* its origin takes over if it needs a key that is not served here */
-    bool has_escaped;    /* set by a script or SORT that needed one, and has changed nothing */
+    bool has_escaped;    /* set by a command that needed one, and has changed nothing */
     bool was_undone;     /* set by a script whose writes were taken back */
     bool locks_all_shards; /* it is part of a transaction that has locked all keys of a cluster */
     bool wants_part;       /* its origin merges what the shards have found: search/search_node.h */

@@ -16,6 +16,7 @@
 #include "replica/apply/watches.h"
 #include "replica/shard/definitions.h"
 #include "replica/shard/shard_identity.h"
+#include "wire/reply_reader.h"
 
 enum { QUEUE_BYTES_MAX = 16 * 1024 * 1024 };
 
@@ -192,6 +193,25 @@ void forward_push(struct session *session, const struct admitted *given,
     session_push_write(session);
     session->is_unsettled |=
         given->may_block || command->id == COMMAND_WATCH || command->id == COMMAND_CLIENT_SESSION;
+}
+
+bool forward_takes_over(struct session *session, const struct command_context *run,
+                        const struct waiter *waiter, size_t reply_start)
+{
+    if (!run->has_escaped || session->requests_count != 1 || run->reply != &session->reply ||
+        forward_is_on(session) || waiter->may_block || waiter->selects ||
+        session->numbering->is_on || session->debug_mode != SESSION_DEBUG_NO ||
+        !reply_is_error(request_reply(&(struct completion){.run = run, .reply_start = reply_start}),
+                        "TRYAGAIN") ||
+        !met_locks_may_queue_again(session, run)) {
+        return false;
+    }
+    buf_truncate(&session->output, reply_start);
+    forward_push(session,
+                 &(struct admitted){run->command, waiter->flags, run->arguments,
+                                    run->arguments_count, false},
+                 waiter);
+    return true;
 }
 
 void forward_push_own(struct session *session, const struct slice *arguments,

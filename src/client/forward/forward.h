@@ -209,6 +209,12 @@ bool forward_holds(struct session *session, bool is_forwarded);
 void forward_push(struct session *session, const struct admitted *given,
                   const struct waiter *waiter);
 
+/* For a command that has just run without calls. If a lock has kept it from changing anything, and
+ * no later command has been taken, this removes its error and queues it again. The caller then
+ * removes the request without completing it. */
+bool forward_takes_over(struct session *session, const struct command_context *run,
+                        const struct waiter *waiter, size_t reply_start);
+
 /* Queues WATCH, EXEC or EVAL for a node command that stalls meanwhile, and that has checked
  * permissions. The reply goes to forwarding.own_reply, and the client sees nothing. That of WATCH
  * is followed by the watches, which do not become the connection's. EVAL changes nothing, and

@@ -286,7 +286,7 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
     struct survey survey = survey_parts(run, arguments->slices[2]);
     bool is_watchable = add_watches(run, arguments->slices[1], &survey.place);
     /* A script can be undone only while no other shard has run the rest of its transaction. */
-    const bool may_leave = run->planning.has_scripts && run->expects_rounds &&
+    const bool may_leave = run->planning.has_scripts && run->expects_rounds && !item->is_confined &&
                            (item->has_escaped || run->claims_all || survey.has_definitions);
     bool is_lent = survey.needs_lending || survey.uses_new_definitions || may_leave;
     if (run->claims_all || survey.home == PLACE_ANY) {

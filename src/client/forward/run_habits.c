@@ -32,8 +32,11 @@ void run_note_escape(struct run *run, size_t at)
         run_refuse(run, CALL_LATER, run->shares[0]->shard);
         return;
     }
-    run->session->executor->forwarder->figures.escapes++;
     forward_item_at(run->session->forwarding, at)->has_escaped = true;
+    if (run_is_confined(run)) {
+        return;
+    }
+    run->session->executor->forwarder->figures.escapes++;
     if (habit != NULL) {
         *habit = habit->hash == hash ? *habit : (struct script_habit){.hash = hash};
         habit->escapes = habit->escapes > 0 ? USUAL_ESCAPES : 1;

@@ -37,7 +37,7 @@ static void add_whole(struct run *run, const struct cut_item *item, uint32_t cla
                    item->claims_end - claims_at);
     }
     share->flags |= item->has_script ? CALL_HAS_SCRIPT : 0;
-    share->flags |= item->has_script && !queued->is_confined ? CALL_MAY_ESCAPE : 0;
+    share->flags |= item->has_script && !run_locks_own_shard(run) ? CALL_MAY_ESCAPE : 0;
     share->flags |= command_needs_conditions(queued->command) ? CALL_HAS_SCRIPT : 0;
     share->command_flags |= queued->waiter.flags;
     run->definitions.are_changed |= run_is_definition(queued->command);

@@ -48,14 +48,14 @@ void run_claim_keys(struct run *run, struct share *share, const struct command *
         }
     }
     share->flags |= command_needs_conditions(command) ? CALL_HAS_SCRIPT : 0;
-    if (is_wide && (run->is_pipeline || run->expects_rounds) && !run_is_confined(run)) {
-        share->flags |= CALL_MAY_ESCAPE;
+    if (is_wide && (run->is_pipeline || run->expects_rounds)) {
+        share->flags |= run_locks_own_shard(run) ? CALL_CLAIMS_ALL : CALL_MAY_ESCAPE;
     }
 }
 
 void run_choose_form(struct run *run, bool is_spread)
 {
-    run->queues = run->session->forwarding->tries.must_queue ||
+    run->queues = run->session->forwarding->tries.must_queue || run_locks_own_shard(run) ||
                   (run->claims_all && !run->is_read) ||
                   (run->planning.walks_keys && (run->claims_all || is_spread));
     if (run->queues || (is_spread && !run->is_read)) {

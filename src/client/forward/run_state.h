@@ -258,6 +258,13 @@ static inline bool run_is_confined(const struct run *run)
     return forward_item_at(run->session->forwarding, 0)->is_confined;
 }
 
+/* A confined script that has escaped runs again with its whole shard locked. It then meets no other
+ * lock, and a key of another shard is its error. */
+static inline bool run_locks_own_shard(const struct run *run)
+{
+    return run_is_confined(run) && forward_item_at(run->session->forwarding, 0)->has_escaped;
+}
+
 static inline struct forward_tries *run_tries(const struct run *run)
 {
     return &run->session->forwarding->tries;

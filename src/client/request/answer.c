@@ -15,6 +15,7 @@
 #include "client/blocking/blocked.h"
 #include "client/blocking/followers.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/pubsub/notify.h"
 #include "client/pubsub/tracking.h"
 #include "client/request/long_reads.h"
@@ -99,6 +100,17 @@ static bool try_query(struct session *session, const struct request *request,
     return is_valid && queries->job == NULL;
 }
 
+static bool is_taken_over(struct session *session, const struct request *request,
+                          const struct completion *done)
+{
+    struct waiter waiter = *done->waiter;
+    waiter.client = session;
+    waiter.sender = session->id;
+    waiter.flags = request->command->flags;
+    waiter.has_caching = request->has_caching;
+    return forward_takes_over(session, done->run, &waiter, done->reply_start);
+}
+
 static enum progress run_read(struct session *session, const struct request *request,
                               enum drain_mode mode)
 {
@@ -138,6 +150,9 @@ static enum progress run_read(struct session *session, const struct request *req
         buf_truncate(&session->output, done.reply_start);
         buf_truncate(&executor->events.tape, events_before);
         return PROGRESS_REPEATS;
+    }
+    if (context.has_escaped && may_wait(mode) && is_taken_over(session, request, &done)) {
+        return PROGRESS_ANSWERED;
     }
     if (request->notes_keys && !transaction_watch(session, request->database, context.arguments,
                                                   context.arguments_count)) {

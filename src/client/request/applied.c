@@ -15,6 +15,7 @@
 #include "client/blocking/followers.h"
 #include "client/discovery/sentinel.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/forward/forward_events.h"
 #include "client/log_gap.h"
 #include "client/node_commands.h"
@@ -166,7 +167,9 @@ static void end_command(void *context, struct applied_command *command)
         executor->ended_us = 0; /* telling others takes time that is not the next command's */
     }
     blocked_hear(executor);
-    bool is_answered = complete(executor, command, is_again, took_us);
+    bool is_answered = (session != NULL &&
+                        forward_takes_over(session, run, command->waiter, command->reply_start)) ||
+                       complete(executor, command, is_again, took_us);
     if (session != NULL && session->is_open && command->waiter->may_block) {
         followers_note_tried(session, is_answered);
     }
@@ -244,6 +247,7 @@ static void redirect(void *context, struct applied_command *command, uint32_t sl
     char error[ROUTING_ERROR_BYTES];
     routing_describe(context, session_of(command), slot, error);
     reply_error(command->run.reply, error);
+    command->run.has_escaped = true;
 }
 
 static struct command_events *begin_changes(void *context)

@@ -56,23 +56,25 @@ static void note_command(struct search *search, const struct command *command,
     search->needs_confinement |= (command->flags & COMMAND_FLAG_BLOCKING) != 0;
 }
 
-static void note_transaction(struct search *search, const struct transaction *transaction)
+static void note_transaction(struct search *search, struct slice watches, struct slice commands)
 {
     struct command_arguments part = {0};
-    struct bytes_reader reader = bytes_reader_of(buf_slice(&transaction->commands));
+    struct bytes_reader reader = bytes_reader_of(commands);
     while (bytes_left(&reader) > 0) {
         const enum result result = batch_get_command(&reader, &part);
         ASSERT(result == RESULT_OK);
         const struct command *command = command_lookup_words(part.slices, part.count);
         note_command(search, command, part.slices, part.count);
-        search->needs_confinement |= command_uses_other_keys(command);
+        if (command_uses_other_keys(command)) { /* if it met a lock, the other parts would stay */
+            search->needs_confinement = search->has_keys = true;
+            search->was_locked |= calls_was_locked(search->replica, HASH_SLOTS);
+        }
     }
     command_arguments_deinit(&part);
-    reader = bytes_reader_of(buf_slice(&transaction->watches));
+    reader = bytes_reader_of(watches);
     for (struct slice key; watches_next_key(&reader, replica_keyspace(search->replica), &key);) {
         note_key(search, key);
     }
-    search->needs_confinement |= transaction->watches_count + transaction->queued_watches > 0;
 }
 
 /* A lock that reaches the log just before the command would have it refused. */
@@ -89,6 +91,18 @@ bool met_locks_confine(const struct session *session)
     return shards_are_at_level(session->executor->replica, LEVEL_CONFINED_CALLS);
 }
 
+bool met_locks_may_queue_again(const struct session *session, const struct command_context *run)
+{
+    struct search search = {.replica = session->executor->replica};
+    if (run->command->id == COMMAND_EXEC) {
+        note_transaction(&search, run->arguments[1], run->arguments[2]);
+    } else {
+        note_command(&search, run->command, run->arguments, run->arguments_count);
+    }
+    return !search.must_wait && !session->is_local_reader && calls_are_needed(search.replica) &&
+           met_locks_confine(session);
+}
+
 struct met_locks met_locks_find(const struct session *session, const struct command *command,
                                 const struct slice *arguments, uint32_t arguments_count)
 {
@@ -103,7 +117,9 @@ struct met_locks met_locks_find(const struct session *session, const struct comm
     if (!transaction->is_open) {
         note_command(&search, command, arguments, arguments_count);
     } else if (command->id == COMMAND_EXEC && !transaction->is_aborted) {
-        note_transaction(&search, transaction);
+        note_transaction(&search, buf_slice(&transaction->watches),
+                         buf_slice(&transaction->commands));
+        search.needs_confinement |= transaction->watches_count + transaction->queued_watches > 0;
     }
     const bool needs_level = search.needs_confinement || session->numbering->is_on;
     const bool may_queue = search.has_keys && !search.must_wait &&

@@ -23,6 +23,9 @@ struct met_locks {
  * have without a call. */
 bool met_locks_confine(const struct session *session);
 
+/* Whether a command that has met a lock where it ran can wait for it as a call. */
+bool met_locks_may_queue_again(const struct session *session, const struct command_context *run);
+
 /* WATCH meets none, nor does a command that an open transaction only queues. */
 struct met_locks met_locks_find(const struct session *session, const struct command *command,
                                 const struct slice *arguments, uint32_t arguments_count);

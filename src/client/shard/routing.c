@@ -121,6 +121,7 @@ bool routing_refuses_read(const struct executor *executor, struct command_contex
     char error[ROUTING_ERROR_BYTES];
     routing_describe(executor, session, slot, error);
     reply_error(read->reply, error);
+    read->has_escaped = true;
     return true;
 }
 

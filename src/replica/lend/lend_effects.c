@@ -213,6 +213,8 @@ static uint64_t hide(struct lend_scratch *scratch, struct lent_key *key)
     if (!scratch->is_guessing) {
         lend_remember(scratch, id, &(struct lend_answer){.steps = lender->hidden_count});
         key_list_add(&lender->hidings, key);
+        lender->hidden_bytes +=
+            keyspace_item_data_bytes(keyspace_peek(scratch->keyspace, key->database, key->name));
         scratch->wants_round = true;
         return lender->hidden_count++;
     }

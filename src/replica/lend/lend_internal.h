@@ -86,8 +86,9 @@ struct lender {
     struct key_list fetches;
     struct key_list hidings; /* their numbers end at hidden_count */
     uint32_t hidings_done;
-    bool is_staging;   /* some of the changes and events have yet to be sent */
-    struct buf staged; /* the actions that stand for the others */
+    uint64_t hidden_bytes; /* of the values that it has hidden, or is hiding */
+    bool is_staging;       /* some of the changes and events have yet to be sent */
+    struct buf staged;     /* the actions that stand for the others */
 };
 
 /* Bytes of memory. */

@@ -120,8 +120,9 @@ struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, stru
     lend_put_header(lender, 0, 0, out);
     if (lender->hidings.count > 0) {
         put_hidings(scratch, lender, out);
-        return (struct lend_question){
-            .is_logged = true, .hidden_count = lender->hidden_count, .needs_room = true};
+        return (struct lend_question){.is_logged = true,
+                                      .hidden_count = lender->hidden_count,
+                                      .needs_room = lender->hidden_bytes > scratch->room_bytes};
     }
     if (lender->is_staging) { /* a full shard takes it too, because it may hold deletions */
         lend_put_stage(lender, out);

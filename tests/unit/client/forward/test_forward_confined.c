@@ -21,6 +21,8 @@ UNIT_TEST(forward_confined, no_kind_of_command_is_refused_for_a_short_lock)
                                         "EVAL_RO return(redis.call('GET',KEYS[1])) 1 c",
                                         "MULTI;EVAL return(redis.call('INCR',KEYS[1])) 1 c;EXEC",
                                         "WATCH {c}other;PING;MULTI;INCR c;EXEC",
+                                        "MULTI;EVAL return(redis.call('INCR','c')) 0;EXEC",
+                                        "EVAL return(redis.call('INCR','c')) 1 g",
                                         "WATCH c;UNWATCH",
                                         "WATCH g;MULTI;INCR c;PUBLISH news 1;PING;EXEC",
                                         "DEL g {c}absent c",
@@ -39,6 +41,34 @@ UNIT_TEST(forward_confined, no_kind_of_command_is_refused_for_a_short_lock)
             }
         }
         forward_lab_close();
+    }
+}
+
+UNIT_TEST(forward_confined, a_command_that_meets_an_unforeseen_lock_waits_and_runs_once)
+{
+    static const char *const cases[][2] = {
+        {"INCR c", ":3"},
+        {"MULTI;INCR c;EXEC", "+OK\r\n+QUEUED\r\n*1\r\n:3"},
+        {"EVAL redis.call('INCR','g')return(redis.call('INCR','c')) 0", ":3"},
+        {"EVAL_RO return(redis.call('GET','c')) 1 g", "$1\r\n2"},
+        {"GET c", "$1\r\n2"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        uint32_t waits = 0;
+        for (uint32_t delay_ms = 0; delay_ms < 8; delay_ms++) {
+            forward_lab_open(3);
+            struct lab_client *local = shard_lab_client(1);
+            forward_lab_expect(local, "CLIENT ROUTING SHARD;SET c 1", "+OK +OK");
+            (void)forward_lab_say(shard_lab_client(2), "MULTI;INCR a;INCR c;EXEC");
+            shard_lab_run(delay_ms);
+            const char *replies = forward_lab_ask(local, cases[i][0]);
+            EXPECT_TEXT(strchr(replies, '-') == NULL && replies[0] != '\0' ? "" : replies, "");
+            waits += unit_begins(replies, cases[i][1]);
+            shard_lab_run(40);
+            forward_lab_expect(local, "MGET c", i < 3 ? "*1 $1 3" : "*1 $1 2");
+            forward_lab_expect(local, "GET g", i == 2 ? "$1 1" : "$-1");
+            forward_lab_close();
+        }
+        CU_ASSERT(waits > 0);
     }
 }
 
