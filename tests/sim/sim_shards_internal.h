@@ -130,7 +130,7 @@ void sim_world_observe(struct sim_world *world, const struct lab_node *node);
 void sim_world_count(struct sim_world *world, const struct lab_node *node);
 /* Whether its leader has a lock. */
 bool sim_site_has_locks(struct sim_site *site);
-/* Whether each shard of the catalog has a leader. */
+/* Whether each shard of the catalog has a leader, and no leader's disk hangs. */
 bool sim_world_has_leaders(struct sim_world *world);
 /* Whether every node of those shards is running, and knows that all have the latest level. */
 bool sim_world_is_upgraded(struct sim_world *world);

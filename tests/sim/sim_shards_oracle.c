@@ -14,6 +14,7 @@
 #include "replica/call/calls.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/disk_full.h"
+#include "replica/resources/disk_stall.h"
 #include "replica/shard/shard_identity.h"
 
 const struct shard_catalog *sim_world_catalog(struct sim_world *world)
@@ -150,11 +151,13 @@ bool sim_site_has_locks(struct sim_site *site)
 
 bool sim_world_has_leaders(struct sim_world *world)
 {
+    enum { HUNG_MS = 1000 };
     const struct shard_catalog *catalog = sim_world_catalog(world);
     bool has_all = catalog != NULL;
     for (uint32_t i = 0; has_all && i < world->labs.count; i++) {
-        has_all = lab_leader(world->labs.labs[i]) != NULL ||
-                  sim_site_number(&world->sites[i], catalog) == SHARD_NONE;
+        const struct lab_node *leader = lab_leader(world->labs.labs[i]);
+        has_all = leader != NULL ? leader->replica->stall->log.waited_ms < HUNG_MS
+                                 : sim_site_number(&world->sites[i], catalog) == SHARD_NONE;
     }
     return has_all;
 }

@@ -6,9 +6,13 @@
 #include "command/scripting/script_demands.h"
 #include "replica/apply/run.h"
 
-/* After this many restarts, a command locks whole shards. It only ever adds shards, so its
- * conflicts end. */
-enum { RESTARTS_MAX = 3 };
+enum {
+    /* After this many restarts, a command locks whole shards. It only ever adds shards, so its
+     * conflicts end. */
+    RESTARTS_MAX = 3,
+    /* Each slot that a script lists makes it begin again. After this many, it locks all shards. */
+    SLOTS_MAX = 16,
+};
 
 /* ---- What the command is known to need ---- */
 
@@ -25,7 +29,8 @@ static void begin_reach(const struct run *run)
 void run_lend_note_width(const struct run *run)
 {
     const struct lend_width width = lend_wanted_width(run->lent.scratch);
-    run_tries(run)->locks_all |= width.has_all;
+    run_tries(run)->locks_all |=
+        width.has_all || buf_size(&run->session->forwarding->slots) >= SLOTS_MAX * CLAIM_BYTES;
     run_tries(run)->may_replace |= width.may_replace;
     if (!width.has_all) {
         bytes_put_u32(&run->session->forwarding->slots, claim_of_slot(width.slot));

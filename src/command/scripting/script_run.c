@@ -279,7 +279,7 @@ static void stop(struct running *running, const char *error)
 }
 
 /* Why the script has to stop before a command, or NULL. */
-static const char *find_obstacle(const struct command_context *inner)
+static const char *find_obstacle(const struct command_context *inner, bool has_whole_shard)
 {
     const struct keyspace *keyspace = inner->keyspace;
     uint32_t slot;
@@ -295,7 +295,7 @@ static const char *find_obstacle(const struct command_context *inner)
     }
     if ((command_replaces_database(inner->command) ||
          (inner->may_escape && command_concerns_all_keys(inner->command))) &&
-        keyspace_has_guard(keyspace)) {
+        keyspace_has_guard(keyspace) && !has_whole_shard) {
         return KEY_IS_HELD;
     }
     if (!command_slots_find_unserved(inner, &slot)) {
@@ -331,7 +331,7 @@ static const char *find_foreign_key(const struct command_context *inner, bool is
 static const char *find_missing_key(const struct command_context *inner)
 {
     if (script_engine_has_debugger(inner->scripts) && inner->is_forwarded) {
-        return find_obstacle(inner) == NULL ? NULL : NOT_IN_DEBUGGER;
+        return find_obstacle(inner, false) == NULL ? NULL : NOT_IN_DEBUGGER;
     }
     return can_undo(inner) ? NULL : find_foreign_key(inner, inner->is_forwarded);
 }
@@ -378,6 +378,10 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     inner.reply = reply;
     inner.miss = COMMAND_MISS_NONE;
     inner.is_in_script = true;
+    /* A cluster client's script that has waited for a lock has locked only its own shard. */
+    const bool has_whole_shard = inner.locks_all_shards && !inner.is_forwarded &&
+                                 keyspace_level(inner.keyspace) >= LEVEL_CONFINED_CALLS;
+    inner.locks_all_shards &= !has_whole_shard;
     const bool may_stop = !script_engine_has_written(inner.scripts);
     inner.is_full &= may_stop && (running->flags & SCRIPT_FLAG_ALLOW_OOM) == 0;
     inner.is_disk_low &= may_stop;
@@ -400,7 +404,7 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
         refuse(running, &inner, refusal);
         return false;
     }
-    const char *obstacle = can_undo(&inner) ? find_obstacle(&inner) : NULL;
+    const char *obstacle = can_undo(&inner) ? find_obstacle(&inner, has_whole_shard) : NULL;
     if (obstacle != NULL) {
         reply_error(reply, obstacle);
         stop(running, obstacle);

@@ -42,6 +42,9 @@ static void on_mutation(void *context, const struct mutation *mutation)
 /* BY and GET make up names. */
 static void note_pattern_key(struct lend_scratch *scratch, uint32_t database, struct slice name)
 {
+    if (scratch->is_stopped || !lend_afford(scratch, name.size)) {
+        return;
+    }
     struct lent_key *key = lend_use_key(scratch, database, name);
     if (key->is_stub && !key->is_guessed) {
         lend_want_value(scratch, key);

@@ -63,8 +63,8 @@ static enum shard_obstacle find_own_obstacle(const struct replica *replica)
 
 enum shard_obstacle shards_obstacle(const struct replica *replica, uint32_t shard)
 {
-    if (shard == replica->shards->state.number && replica->status.role == RAFT_LEADER) {
-        return find_own_obstacle(replica);
+    if (shard == replica->shards->state.number) { /* a former leader's last report is out of date */
+        return replica->status.role == RAFT_LEADER ? find_own_obstacle(replica) : OBSTACLE_NONE;
     }
     const struct shard_status *status = shards_status(replica, shard);
     return status == NULL || status->obstacle == OBSTACLE_NONE ||

@@ -1,6 +1,8 @@
 /* test_forward_commands.c -- three shards answer as one Redis does. */
 #include <stdio.h>
 
+#include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "lib/unit.h"
 #include "unit/client/forward/forward_lab.h"
 
@@ -131,6 +133,18 @@ UNIT_TEST(forward_commands, a_pattern_with_a_hash_tag_needs_only_its_shard)
                        "+OK +QUEUED +QUEUED *2 *1 $5 x{c}1 $-1");
     shard_lab_expect(0, "KEYS *{c}*", "-CLUSTERDOWN");
     shard_lab_close();
+}
+
+UNIT_TEST(forward_commands, a_script_that_lists_many_hash_tags_seldom_begins_again)
+{
+    struct lab_client *client = open_lab();
+    forward_lab_expect(client, "SET {u7}x 1;SET {u70}x 1", "+OK +OK");
+    forward_lab_expect(
+        client,
+        "EVAL local\tn=0\tfor\ti=1,100\tdo\tn=n+#redis.call('KEYS','{u'..i..'}*')end\treturn\tn 0",
+        ":2");
+    CU_ASSERT(client->session->executor->forwarder->figures.script_restarts <= 20);
+    forward_lab_close();
 }
 
 static void scan_while_slots_move(const char *pattern, bool matches_all)

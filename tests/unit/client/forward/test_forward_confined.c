@@ -23,6 +23,7 @@ UNIT_TEST(forward_confined, no_kind_of_command_is_refused_for_a_short_lock)
                                         "WATCH {c}other;PING;MULTI;INCR c;EXEC",
                                         "MULTI;EVAL return(redis.call('INCR','c')) 0;EXEC",
                                         "EVAL return(redis.call('INCR','c')) 1 g",
+                                        "EVAL redis.call('SELECT',5)redis.call('FLUSHDB') 1 c",
                                         "WATCH c;UNWATCH",
                                         "WATCH g;MULTI;INCR c;PUBLISH news 1;PING;EXEC",
                                         "DEL g {c}absent c",
@@ -82,6 +83,8 @@ UNIT_TEST(forward_confined, a_script_that_queues_still_sees_only_its_shard)
     EXPECT_TEXT(forward_lab_ask(local, "MULTI;EVAL " FOREIGN ";EXEC"),
                 "...-ERR ...non local key...");
     EXPECT_TEXT(forward_lab_ask(local, "EVAL_RO return(redis.call('GET','a')) 1 c"),
+                "-ERR ...non local key...");
+    EXPECT_TEXT(forward_lab_ask(local, "EVAL redis.pcall('SWAPDB',0,1)redis.call('GET','a') 1 c"),
                 "-ERR ...non local key...");
     forward_lab_expect(local, "EVAL return(redis.call('KEYS','*')) 1 c", "*1 $1 c");
     forward_lab_expect(shard_lab_client(2), "MGET a c", "*2 $1 1 $1 1");

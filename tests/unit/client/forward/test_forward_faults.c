@@ -196,6 +196,19 @@ UNIT_TEST(forward_faults, a_full_shard_refuses_the_whole_transaction)
     forward_lab_close();
 }
 
+UNIT_TEST(forward_faults, a_shard_above_maxmemory_takes_a_large_value_that_only_moves)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_expect(client, "SETRANGE a 299999 x;SETRANGE {c}filler 2999999 x",
+                       ":300000 :3000000");
+    forward_lab_expect(client, "CONFIG SET maxmemory 2mb", "+OK");
+    shard_lab_run(500);
+    shard_lab_expect(0, "SET c 1", "-OOM");
+    forward_lab_expect(client, "RENAME a c;STRLEN c", "+OK :300000");
+    forward_lab_close();
+}
+
 static struct buf copies;
 
 static bool copy_message(struct lab_node *from, struct lab_node *to, struct slice message)

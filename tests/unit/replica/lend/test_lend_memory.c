@@ -51,6 +51,16 @@ UNIT_TEST(replica_lend_memory, effects_and_messages_must_fit_the_origin)
     lend_lab_close();
 }
 
+UNIT_TEST(replica_lend_memory, the_keys_that_sort_makes_up_must_fit_the_origin)
+{
+    open_small();
+    expect_refusal(lend_lab_run("aL bT", "EVAL for\ti=1,200\tdo\tredis.call('RPUSH','c',i)end\t"
+                                         "redis.call('SORT','c','BY',('k'):rep(1e5)..'*') 0"),
+                   "OOM this node");
+    CU_ASSERT(lend_lab.passes <= 2);
+    lend_lab_close();
+}
+
 UNIT_TEST(replica_lend_memory, effects_must_fit_every_shard)
 {
     open_small();
