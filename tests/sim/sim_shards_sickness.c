@@ -84,6 +84,17 @@ bool sim_sickness_begin(struct sim_world *world)
     return true;
 }
 
+/* A node that was behind has seen a lock later than its shard granted it. */
+static uint64_t find_age_ms(const struct replica *replica, const struct call_table *table,
+                            const struct call_record *record)
+{
+    const int64_t granted_ms =
+        table == &replica->calls->locks.table ? ((const struct lock *)record)->granted_ms : 0;
+    const int64_t held_ms = granted_ms == 0 ? 0 : keyspace_clock(replica->keyspace) - granted_ms;
+    return max_u64(minus_u64(replica->now_ms, record->seen_ms),
+                   held_ms < 0 ? 0 : (uint64_t)held_ms);
+}
+
 static void check_ages(struct sim_world *world, struct lab_node *leader,
                        const struct call_table *table, const char *name)
 {
@@ -93,7 +104,8 @@ static void check_ages(struct sim_world *world, struct lab_node *leader,
          (record = call_table_next(table, record)) != NULL;) {
         const uint64_t age_ms = minus_u64(leader->replica->now_ms, record->seen_ms);
         if (min_u64(age_ms, known_for_ms) > find_age_ms_max(world) &&
-            (world->sickness.is_cut || age_ms < known_for_ms)) {
+            (world->sickness.is_cut ||
+             find_age_ms(leader->replica, table, record) < known_for_ms)) {
             lab_fail(leader->lab, "a healthy shard keeps a %s for %" PRIu64 " ms during a %s", name,
                      age_ms, world->sickness.is_cut ? "cut" : "hang");
             sim_world_print(world);

@@ -17,18 +17,19 @@ UNIT_TEST(forward_confined, no_kind_of_command_is_refused_for_a_short_lock)
 {
     static const char *const loads[] = {"MULTI;INCR a;INCR c;RPUSH {c}list 1;EXEC",
                                         "EVAL return(redis.call('RPUSH',KEYS[3],1)) 3 a c {c}list"};
-    static const char *const cases[] = {"EVAL return(redis.call('INCR',KEYS[1])) 1 c",
-                                        "EVAL_RO return(redis.call('GET',KEYS[1])) 1 c",
-                                        "MULTI;EVAL return(redis.call('INCR',KEYS[1])) 1 c;EXEC",
-                                        "WATCH {c}other;PING;MULTI;INCR c;EXEC",
-                                        "MULTI;EVAL return(redis.call('INCR','c')) 0;EXEC",
-                                        "EVAL return(redis.call('INCR','c')) 1 g",
-                                        "EVAL redis.call('SELECT',5)redis.call('FLUSHDB') 1 c",
-                                        "WATCH c;UNWATCH",
-                                        "WATCH g;MULTI;INCR c;PUBLISH news 1;PING;EXEC",
-                                        "DEL g {c}absent c",
-                                        "BLPOP {c}list 0",
-                                        "CLIENT SESSION me;INCR c;MULTI;INCR c;EXEC"};
+    static const char *const cases[] = {
+        "EVAL return(redis.call('INCR',KEYS[1])) 1 c",
+        "EVAL_RO return(redis.call('GET',KEYS[1])) 1 c",
+        "MULTI;EVAL return(redis.call('INCR',KEYS[1])) 1 c;EXEC",
+        "WATCH {c}other;PING;MULTI;INCR c;EXEC",
+        "MULTI;EVAL return(redis.call('INCR','c')) 0;EXEC",
+        "EVAL return(redis.call('INCR','c')) 1 g",
+        "EVAL redis.call('SELECT',5)return(redis.call('FLUSHDB')) 1 c",
+        "WATCH c;UNWATCH",
+        "WATCH g;MULTI;INCR c;PUBLISH news 1;PING;EXEC",
+        "DEL g {c}absent c",
+        "BLPOP {c}list 0",
+        "CLIENT SESSION me;INCR c;MULTI;INCR c;EXEC"};
     for (size_t load = 0; load < sizeof(loads) / sizeof(loads[0]); load++) {
         struct lab_client *local = open_contended(3);
         (void)forward_lab_ask(shard_lab_client(2), loads[load]);
