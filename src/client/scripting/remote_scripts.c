@@ -53,7 +53,9 @@ static struct remote_script describe_own(const struct executor *executor)
             .run = resting->runs,
             .kind = kind,
             .running_ms = executor_now_ms(executor) - resting->begun_ms,
-            .is_leader = replica_raft_status(executor->replica)->role == RAFT_LEADER,
+            /* Commands do not wait for a script that itself waits for a hung disk. */
+            .is_leader = replica_raft_status(executor->replica)->role == RAFT_LEADER &&
+                         !replica_is_cut_off(executor->replica),
             .is_unkillable = kind >= RESTING_SCRIPT && !replica_may_kill_script(executor->replica)};
     }
     const struct lent_script lent = resting->lent;

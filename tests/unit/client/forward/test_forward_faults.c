@@ -202,7 +202,7 @@ UNIT_TEST(forward_faults, a_shard_above_maxmemory_takes_a_large_value_that_only_
     struct lab_client *client = shard_lab_client(0);
     forward_lab_expect(client, "SETRANGE a 299999 x;SETRANGE {c}filler 2999999 x",
                        ":300000 :3000000");
-    forward_lab_expect(client, "CONFIG SET maxmemory 2mb", "+OK");
+    forward_lab_expect(client, "QUORUM SET maxmemory 2000000", "+OK");
     shard_lab_run(500);
     shard_lab_expect(0, "SET c 1", "-OOM");
     forward_lab_expect(client, "RENAME a c;STRLEN c", "+OK :300000");
