@@ -44,6 +44,14 @@ static bool is_given_up(const struct sim *sim, const char *error)
     return has_cause && strstr(error, "-UNKNOWN The outcome of this write is not known") == error;
 }
 
+/* A follower can fall behind without a fault. A very small node then drops its data to load the
+ * leader's snapshot. */
+static bool has_dropped_data(const struct lab_node *node, const char *error)
+{
+    return node->replica->options.snapshot.node_bytes != 0 &&
+           strstr(error, "-CLUSTERDOWN This node has lost its state") == error;
+}
+
 /* Whether the command went into its node's log before the cluster had a second shard. */
 static bool has_met_second_shard(const struct lab_client *client, const char *error)
 {
@@ -79,7 +87,8 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         bool is_of_fault = strstr(text, "-CLUSTERDOWN ") == text ||
                            strstr(text, "-UNKNOWN ") == text || (is_busy && client->is_plain);
         if ((sim->is_faultless || sim->is_recovered) && is_of_fault &&
-            !is_removed(sim, client->node) && !is_given_up(sim, text)) {
+            !is_removed(sim, client->node) && !is_given_up(sim, text) &&
+            !has_dropped_data(client->node, text)) {
             lab_fail(&sim->lab, "without any fault, a client of shard %u (%s) gets %s",
                      shards_state(client->node->replica)->number,
                      shards_standing_name(client->node->replica), text);
