@@ -100,6 +100,7 @@ static void offer(struct lab_client *client)
         }
         buf_consume(&client->waiting, before - bytes_left(&reader));
         client->has_forwarded = client->session->forwarding->count > 0;
+        client->has_second_run = false;
         if (client->hooks.on_taken != NULL) {
             client->hooks.on_taken(client);
         }
@@ -193,6 +194,7 @@ void lab_clients_serve(struct lab_node *node)
     for (struct list *link = node->lab->clients.next; link != &node->lab->clients;
          link = link->next) {
         struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
+        client->has_second_run |= !client->has_forwarded && client->session->forwarding->count > 0;
         if (client->node == node && client->is_slow) {
             session_refill(client->session);
         }

@@ -33,7 +33,8 @@ struct lab_client {
     struct lab_client_hooks hooks;
     void *context; /* the test's own */
     bool is_plain; /* for lab_client_reopen: it uses the plain port, and knows nothing of shards */
-    bool has_forwarded; /* some command was being forwarded when its newest one was taken */
+    bool has_forwarded;  /* some command was being forwarded when its newest one was taken */
+    bool has_second_run; /* that was not so, but the command has met a lock and become a call */
 };
 
 /* Connects to a node that is up. hooks may be NULL. The lab closes what is left at its end. */

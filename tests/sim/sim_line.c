@@ -6,8 +6,6 @@
 #include <stdio.h>
 
 #include "base/assert.h"
-#include "client/executor_internal.h"
-#include "client/forward/forward.h"
 #include "command/command.h"
 #include "replica/replica_internal.h"
 #include "replica/service.h"
@@ -185,17 +183,6 @@ static void note_postponed(struct sim_line *line)
     }
 }
 
-/* A cluster client's command that has met a lock runs again as a call, with a new timeout. */
-static void note_second_run(struct sim_line *line)
-{
-    struct lab_client *client = &line->client;
-    if (!sim_route_is_forwarded(client) && client->session->forwarding->count > 0) {
-        client->has_forwarded = true;
-        line->commands[0].taken_ms = line->sim->lab.now_ms;
-        line->commands[0].paused_ms = client->node->paused_ms;
-    }
-}
-
 void sim_line_check_waits(struct sim_line *line)
 {
     const uint64_t elapsed_ms = line->sim->lab.now_ms - line->checked_ms;
@@ -204,7 +191,6 @@ void sim_line_check_waits(struct sim_line *line)
         return;
     }
     note_postponed(line);
-    note_second_run(line);
     for (uint32_t i = 0; i < line->commands_count; i++) {
         if (line->commands[i].is_taken) {
             line->commands[i].running_ms += sim_route_is_running(&line->client) ? elapsed_ms : 0;

@@ -106,13 +106,15 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
 
 bool sim_route_is_forwarded(const struct lab_client *client)
 {
-    return client->is_plain || client->has_forwarded;
+    return client->is_plain || client->has_forwarded || client->has_second_run;
 }
 
 uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *client)
 {
     enum { TICK_MS = 50 }; /* at which calls are given up */
-    return sim_route_is_forwarded(client) ? 2 * (sim->request_timeout_ms + TICK_MS)
+    const uint64_t first_run_ms =
+        client->has_second_run && !client->is_plain ? sim->request_timeout_ms : 0;
+    return sim_route_is_forwarded(client) ? first_run_ms + 2 * (sim->request_timeout_ms + TICK_MS)
                                           : sim->request_timeout_ms;
 }
 

@@ -4,17 +4,15 @@
 #include "base/level.h"
 #include "base/number.h"
 #include "command/acl/acl_user.h"
-#include "command/across/across.h"
 #include "command/command_modules.h"
 #include "command/command_search.h"
-#include "command/command_slots.h"
 #include "command/command_support.h"
 #include "command/command_undo.h"
 #include "command/command_wait.h"
 #include "command/debug_protocol.h"
 #include "command/meter.h"
 #include "command/scripting/script_clock.h"
-#include "command/search/catalog.h"
+#include "command/scripting/script_reach.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "wire/reply_reader.h"
 
@@ -63,18 +61,6 @@ struct running {
 #define SEARCH_OF_ONE_SHARD                                                                        \
     "ERR This script sees only one shard, but a query needs all of them. Send the script to the "  \
     "plain port without the debugger, or send the query by itself"
-#define NON_LOCAL_KEY                                                                              \
-    "ERR Script attempted to access a non local key in a cluster node. It has changed nothing: "   \
-    "give all its keys one hash tag, or send it to the plain port"
-#define OTHER_SHARD                                                                                \
-    "TRYAGAIN The script needs a key of another shard, which this node could not reach for it. "   \
-    "It has changed nothing: try again, after any upgrade has finished"
-#define KEY_IS_HELD                                                                                \
-    "TRYAGAIN A transaction across shards holds a key that the script needs. The script has "      \
-    "changed nothing: try again"
-#define NOT_IN_DEBUGGER                                                                            \
-    "ERR Of the keys of other shards, the debugger has only those that the script declares. "      \
-    "Declare each key that the script uses, or debug it on a cluster with one shard"
 /* A script can store an error, so entries below LEVEL_NO_LOCAL_FACTS keep their text. */
 #define FORMER_FACT_AND_WRITE                                                                      \
     "ERR This command tells of one node alone, and all nodes run a script that may write: use "    \
@@ -165,7 +151,7 @@ static const char *find_refusal_of_search(struct running *running, const struct 
 {
     const struct command_context *context = running->context;
     if (context->may_escape) {
-        return NULL; /* find_obstacle hands the script over to its origin */
+        return NULL; /* script_reach.c hands the script over to its origin */
     }
     running->has_searched = true;
     if (find_refusal_of_fact(running, command) != NULL || context->search == NULL) {
@@ -278,64 +264,6 @@ static void stop(struct running *running, const char *error)
     script_engine_stop(running->context->scripts);
 }
 
-/* Why the script has to stop before a command, or NULL. */
-static const char *find_obstacle(const struct command_context *inner, bool has_whole_shard)
-{
-    const struct keyspace *keyspace = inner->keyspace;
-    uint32_t slot;
-    if ((inner->may_escape && command_searches(inner->command)) ||
-        (inner->is_forwarded && command_concerns_all_keys(inner->command) &&
-         !keyspace_serves_all(keyspace) && !across_lists_served_slot(inner))) {
-        return OTHER_SHARD;
-    }
-    /* Shard 0 removes the search indexes, even if this shard has all slots. */
-    if (inner->may_escape && command_replaces_database(inner->command) &&
-        catalog_count_indexes(inner->keyspace) > 0) {
-        return OTHER_SHARD;
-    }
-    if ((command_replaces_database(inner->command) ||
-         (inner->may_escape && command_concerns_all_keys(inner->command))) &&
-        keyspace_has_guard(keyspace) && !has_whole_shard) {
-        return KEY_IS_HELD;
-    }
-    if (!command_slots_find_unserved(inner, &slot)) {
-        return NULL;
-    }
-    return keyspace_serves_slot(keyspace, slot) ? KEY_IS_HELD
-           : inner->is_forwarded                ? OTHER_SHARD
-                                                : NON_LOCAL_KEY;
-}
-
-/* Below LEVEL_UNDO, the command gets an error and the script goes on. */
-static const char *find_foreign_key(const struct command_context *inner, bool is_forwarded)
-{
-    uint32_t slot;
-    if (is_forwarded && command_concerns_all_keys(inner->command) &&
-        !keyspace_serves_all(inner->keyspace)) {
-        return "CROSSSLOT A script cannot use a command that concerns the keys of all shards: send "
-               "that command outside of the script";
-    }
-    if (command_replaces_database(inner->command) && keyspace_has_guard(inner->keyspace)) {
-        return "TRYAGAIN A script cannot flush or swap databases while a transaction across shards "
-               "holds keys: try again, or send that command outside of the script";
-    }
-    if (!command_slots_find_unserved(inner, &slot)) {
-        return NULL;
-    }
-    return is_forwarded ? "ERR Script attempted to access a non local key in a cluster node: "
-                          "declare the key, or give it the hash tag of a declared key"
-                        : "ERR Script attempted to access a non local key in a cluster node";
-}
-
-/* The debugger's copy of the process cannot fetch keys. Its session goes on after the error. */
-static const char *find_missing_key(const struct command_context *inner)
-{
-    if (script_engine_has_debugger(inner->scripts) && inner->is_forwarded) {
-        return find_obstacle(inner, false) == NULL ? NULL : NOT_IN_DEBUGGER;
-    }
-    return can_undo(inner) ? NULL : find_foreign_key(inner, inner->is_forwarded);
-}
-
 /* A command of a later feature level is unknown, as it is to nodes of an earlier version. */
 static const struct command *find_command(const struct running *running,
                                           const struct slice *arguments, uint32_t arguments_count)
@@ -397,14 +325,15 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
         refusal = command_find_shortage(&inner);
     }
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
-    refusal = refusal == NULL ? find_missing_key(&inner) : refusal;
+    refusal = refusal == NULL ? script_reach_find_refusal(&inner, can_undo(&inner)) : refusal;
     if (refusal != NULL) {
         running->was_refused =
             strcmp(refusal, FACT_AND_WRITE) == 0 || strcmp(refusal, SEARCH_AND_WRITE) == 0;
         refuse(running, &inner, refusal);
         return false;
     }
-    const char *obstacle = can_undo(&inner) ? find_obstacle(&inner, has_whole_shard) : NULL;
+    const char *obstacle =
+        can_undo(&inner) ? script_reach_find_obstacle(&inner, has_whole_shard) : NULL;
     if (obstacle != NULL) {
         reply_error(reply, obstacle);
         stop(running, obstacle);
@@ -419,7 +348,7 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
         running->meter.has_refused = false;
     }
     if (inner.has_escaped) { /* SORT */
-        stop(running, KEY_IS_HELD);
+        stop(running, SCRIPT_KEY_IS_HELD);
     } else if (reply->is_cut) {
         running->has_cut_reply = true;
         (void)script_engine_spend(inner.scripts, UINT64_MAX);
