@@ -8,6 +8,7 @@
 
 #include "base/limits.h"
 #include "base/result.h"
+#include "base/slice.h"
 #include "cli/ctl_tls.h"
 
 /* What quorumctl exits with. */
@@ -50,6 +51,30 @@ enum ctl_exit ctl_complain(const struct ctl_target *target, const char *error);
  * freeReplyObject. */
 redisReply *ctl_call(redisContext *context, int timeout_seconds, int argc, const char **argv,
                      char *error);
+
+/* The two halves of ctl_call, for binary arguments. ctl_receive first sends what was appended.
+ * After a failure, context->err is 0 only if the node has answered with an error. */
+enum { CTL_WORDS_MAX = 8 };
+void ctl_append(redisContext *context, const struct slice *words, int count);
+redisReply *ctl_receive(redisContext *context, int timeout_ms, char *error);
+
+/* The outcome of a request, from best to worst. */
+enum link_result {
+    LINK_OK,
+    LINK_RETRY,   /* no answer, or a temporary error; the request may have taken effect */
+    LINK_BUSY,    /* another program holds the rebalance lock */
+    LINK_REFUSED, /* asking again will not help */
+};
+
+/* Classifies the error of a connection or of a QUORUM command. A failed login is LINK_RETRY,
+ * because another node may accept it. */
+enum link_result ctl_error_classify(const char *error);
+
+/* Whether the login has failed, or the user lacks a permission. */
+bool ctl_error_is_denial(const char *error);
+
+/* Whether an error begins with this code or text. */
+bool ctl_error_is(const char *error, const char *start);
 
 /* Prints a question on standard error and reads a line from standard input: whether it is word. */
 bool ctl_confirm(const char *question, const char *word);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/address.h"
+#include "base/assert.h"
 #include "cli/ctl.h"
 
 enum { TIMEOUT_SECONDS = 2 };
@@ -71,10 +72,34 @@ redisContext *ctl_connect(const struct ctl_target *target, char *error, size_t e
     return context;
 }
 
+bool ctl_error_is(const char *error, const char *start)
+{
+    return strncmp(error, start, strlen(start)) == 0;
+}
+
+static bool is_failed_login(const char *error)
+{
+    return ctl_error_is(error, "NOAUTH") || ctl_error_is(error, "WRONGPASS");
+}
+
+bool ctl_error_is_denial(const char *error)
+{
+    return is_failed_login(error) || ctl_error_is(error, "NOPERM");
+}
+
+enum link_result ctl_error_classify(const char *error)
+{
+    if (ctl_error_is(error, "BUSY another")) {
+        return LINK_BUSY;
+    }
+    const bool is_refused = ctl_error_is(error, "ERR") || ctl_error_is(error, "NOPERM");
+    return is_refused && !ctl_error_is(error, "ERR max number of clients") ? LINK_REFUSED
+                                                                           : LINK_RETRY;
+}
+
 const char *ctl_remedy(const char *error)
 {
-    bool is_refused = strncmp(error, "NOAUTH", 6) == 0 || strncmp(error, "WRONGPASS", 9) == 0;
-    return is_refused
+    return is_failed_login(error)
                ? "the password is taken from -a, or from REDISCLI_AUTH or "
                  "QUORUM_REQUIREPASS of the environment, and the user from --user or QUORUM_USER"
                : "";
@@ -88,12 +113,23 @@ enum ctl_exit ctl_complain(const struct ctl_target *target, const char *error)
     return CTL_NO;
 }
 
-redisReply *ctl_call(redisContext *context, int timeout_seconds, int argc, const char **argv,
-                     char *error)
+void ctl_append(redisContext *context, const struct slice *words, int count)
 {
-    struct timeval timeout = {timeout_seconds, 0};
-    (void)redisSetTimeout(context, timeout);
-    redisReply *reply = redisCommandArgv(context, argc, argv, NULL);
+    const char *texts[CTL_WORDS_MAX];
+    size_t sizes[CTL_WORDS_MAX];
+    ASSERT(count <= CTL_WORDS_MAX);
+    for (int i = 0; i < count; i++) {
+        texts[i] = (const char *)words[i].bytes;
+        sizes[i] = words[i].size;
+    }
+    (void)redisAppendCommandArgv(context, count, texts, sizes);
+}
+
+redisReply *ctl_receive(redisContext *context, int timeout_ms, char *error)
+{
+    void *taken = NULL;
+    (void)redisSetTimeout(context, (struct timeval){timeout_ms / 1000, timeout_ms % 1000 * 1000L});
+    redisReply *reply = redisGetReply(context, &taken) == REDIS_OK ? taken : NULL;
     if (reply == NULL) {
         bool is_timeout = context->err == REDIS_ERR_IO && (errno == EAGAIN || errno == EWOULDBLOCK);
         (void)snprintf(error, CTL_ERROR_BYTES, "%s",
@@ -104,6 +140,13 @@ redisReply *ctl_call(redisContext *context, int timeout_seconds, int argc, const
         reply = NULL;
     }
     return reply;
+}
+
+redisReply *ctl_call(redisContext *context, int timeout_seconds, int argc, const char **argv,
+                     char *error)
+{
+    (void)redisAppendCommandArgv(context, argc, argv, NULL);
+    return ctl_receive(context, timeout_seconds * 1000, error);
 }
 
 bool ctl_confirm(const char *question, const char *word)

@@ -168,8 +168,7 @@ bool ctl_shards_ask(redisContext *context, const struct ctl_target *asked, struc
     bool is_read = false;
     if (reply != NULL) {
         is_read = ctl_shards_parse(reply, out, error);
-    } else if (context->err == 0 &&
-               (strncmp(error, "ERR", 3) == 0 || strncmp(error, "NOPERM", 6) == 0)) {
+    } else if (context->err == 0 && ctl_error_classify(error) == LINK_REFUSED) {
         assume_one_shard(error, out);
         is_read = true;
     }
@@ -188,6 +187,23 @@ bool ctl_shards_read(const struct ctl_target *asked, struct ctl_shards *out, cha
     bool is_read = ctl_shards_ask(context, asked, out, error);
     redisFree(context);
     return is_read;
+}
+
+static void *duplicate(const void *items, size_t count, size_t size)
+{
+    void *copy = mem_alloc_zeroed(count + 1, size);
+    return count == 0 ? copy : memcpy(copy, items, count * size);
+}
+
+struct ctl_shards ctl_shards_copy(const struct ctl_shards *shards)
+{
+    struct ctl_shards copy = *shards;
+    copy.shards = duplicate(copy.shards, copy.count, sizeof(*copy.shards));
+    copy.moves = duplicate(copy.moves, copy.moves_count, sizeof(*copy.moves));
+    for (struct ctl_shard *shard = copy.shards; shard < copy.shards + copy.count; shard++) {
+        shard->nodes = duplicate(shard->nodes, shard->nodes_count, sizeof(*shard->nodes));
+    }
+    return copy;
 }
 
 void ctl_shards_release(struct ctl_shards *shards)

@@ -95,6 +95,7 @@ bool ctl_shards_ask(redisContext *context, const struct ctl_target *asked, struc
 /* Connects, asks and disconnects. */
 bool ctl_shards_read(const struct ctl_target *asked, struct ctl_shards *out, char *error);
 
+struct ctl_shards ctl_shards_copy(const struct ctl_shards *shards);
 void ctl_shards_release(struct ctl_shards *shards);
 
 /* Whether the asked node belongs to a cluster of several shards. */

@@ -1,7 +1,6 @@
 /* archiver_link.c -- see archiver_link.h. */
 #include "cli/archive/archiver_link.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -30,12 +29,12 @@ bool link_fail(struct archiver_link *link, const char *error)
 
 bool link_error_is(const struct archiver_link *link, const char *code)
 {
-    return strncmp(link->error, code, strlen(code)) == 0;
+    return ctl_error_is(link->error, code);
 }
 
 bool link_is_refused(const struct archiver_link *link)
 {
-    return link_error_is(link, "NOPERM") || link_error_is(link, "ERR");
+    return ctl_error_classify(link->error) == LINK_REFUSED;
 }
 
 void link_explain(const struct archiver_link *link, char *out, size_t size)
@@ -92,12 +91,6 @@ bool link_open(struct archiver_link *link, const struct ctl_target *target, stru
     return is_open;
 }
 
-static void set_timeout(const struct archiver_link *link, int timeout_ms)
-{
-    (void)redisSetTimeout(link->context,
-                          (struct timeval){timeout_ms / 1000, timeout_ms % 1000 * 1000L});
-}
-
 bool link_send(struct archiver_link *link, const char *step, const uint64_t *numbers, int count)
 {
     char texts[NUMBERS_MAX][24];
@@ -126,18 +119,9 @@ bool link_await(const struct archiver_link *link, int timeout_ms)
 
 redisReply *link_receive(struct archiver_link *link, int timeout_ms)
 {
-    void *taken = NULL;
-    set_timeout(link, timeout_ms);
-    if (redisGetReply(link->context, &taken) != REDIS_OK) {
-        bool is_late = link->context->err == REDIS_ERR_IO && errno == EAGAIN;
-        (void)link_fail(link, is_late ? "timed out waiting for a reply" : link->context->errstr);
-        return NULL;
-    }
-    redisReply *reply = taken;
-    if (reply->type == REDIS_REPLY_ERROR) {
-        (void)snprintf(link->error, sizeof(link->error), "%s", reply->str);
-        freeReplyObject(reply);
-        return NULL;
+    redisReply *reply = ctl_receive(link->context, timeout_ms, link->error);
+    if (link->context->err != 0) {
+        link_close(link);
     }
     return reply;
 }

@@ -3,18 +3,13 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/number.h"
 #include "cli/ctl_info.h"
 
-enum { RENEW_MS = 5000, PROBE_KEYS = 64, STACK_BYTES = 1 << 20 };
-
-/* If an import is killed, it keeps a rebalance or another import out for at most this time. */
-static const char lock_ms[] = "30000";
+enum { LOCK_ANSWER_SECONDS = 10, PROBE_KEYS = 64, STACK_BYTES = 1 << 20 };
 
 const char import_slots_moved[] =
     "slots were moved between shards during the import; let the moves end, and import again";
@@ -39,39 +34,22 @@ static bool has_same_slots(const struct ctl_shards *now, const struct ctl_shard 
     return shard != NULL && memcmp(&shard->slots, &before->slots, sizeof(shard->slots)) == 0;
 }
 
-/* Asks a connected shard whether its own slots, or those of all shards, are still the same. */
-static enum outcome check_map(struct import_shard *shard, bool checks_all, char *error)
+static enum outcome report_moved_slots(char *error)
 {
-    struct ctl_shards now;
-    bool is_read = ctl_shards_ask(shard->target.context, shard->target.node, &now, error);
-    if (is_read && now.standing == CTL_STANDING_UNKNOWN) {
-        (void)snprintf(error, CTL_ERROR_BYTES, "%.255s", now.problem);
-        is_read = false;
-    }
-    bool is_same = !is_read || has_same_slots(&now, shard->view);
-    for (uint32_t i = 0; is_read && checks_all && i < shard->all->count; i++) {
-        is_same = is_same && has_same_slots(&now, shard->all->each[i].view);
-    }
-    ctl_shards_release(&now);
-    if (!is_same) {
-        (void)snprintf(error, CTL_ERROR_BYTES, "%s", import_slots_moved);
-        return OUTCOME_END;
-    }
-    return is_read ? OUTCOME_DONE : OUTCOME_AGAIN;
+    (void)snprintf(error, CTL_ERROR_BYTES, "%s", import_slots_moved);
+    return OUTCOME_END;
 }
 
 enum outcome import_shard_connect(struct import_shard *shard, char *error)
 {
     struct import_target *target = &shard->target;
-    const struct ctl_shards *view = &shard->all->view;
-    target->context = ctl_shards_connect_leader(view, shard->view, &target->leader, error);
-    if (target->context == NULL) {
-        target->context = ctl_shards_connect(view, shard->view, &target->leader, error);
-    }
-    target->is_redirected = target->context != NULL;
-    if (target->context == NULL) {
+    const enum link_result result = ctl_link_refresh(&shard->link);
+    if (result != LINK_OK) {
+        (void)snprintf(error, CTL_ERROR_BYTES, "cannot reach shard %u: %.200s", shard->view->number,
+                       shard->link.error);
         return target->limits.part_max == 0 ? OUTCOME_END : OUTCOME_AGAIN; /* never reached yet */
     }
+    target->context = ctl_link_detach(&shard->link);
     /* Otherwise each shard's FLUSHALL would also remove what the others have imported. */
     if (!ctl_shards_stop_forwarding(target->context, error)) {
         bool is_refused = strncmp(error, "NOPERM", 6) == 0;
@@ -79,38 +57,34 @@ enum outcome import_shard_connect(struct import_shard *shard, char *error)
         target->context = NULL;
         return is_refused ? OUTCOME_END : OUTCOME_AGAIN;
     }
-    return check_map(shard, false, error);
+    return has_same_slots(&shard->link.view, shard->view) ? OUTCOME_DONE
+                                                          : report_moved_slots(error);
 }
 
 /* ---- The lock ---- */
 
-static enum outcome set_lock(struct import_shards *shards, redisContext *node, const char *time_ms,
-                             char *error)
-{
-    const char *words[] = {"QUORUM", "REBALANCE-LOCK", shards->holder, time_ms};
-    shards->locked_ms = import_now_ms();
-    redisReply *reply = ctl_call(node, ANSWER_MS / 1000, 4, words, error);
-    if (reply == NULL) {
-        bool passes = import_error_is_temporary(error) && strstr(error, "rebalance") == NULL;
-        return passes || node->err != 0 ? OUTCOME_AGAIN : OUTCOME_END;
-    }
-    freeReplyObject(reply);
-    shards->is_locked = true;
-    return OUTCOME_DONE;
-}
-
 static enum outcome try_renewal(struct import_target *first, bool is_first, char *error)
 {
     (void)is_first;
-    enum outcome outcome = set_lock(first->shard->all, first->context, lock_ms, error);
-    return outcome == OUTCOME_DONE ? check_map(first->shard, true, error) : outcome;
+    struct import_shards *shards = first->shard->all;
+    const enum link_result result = shard_lock_refresh(&shards->lock);
+    if (result != LINK_OK) {
+        memcpy(error, shards->link.error, CTL_ERROR_BYTES);
+        return result == LINK_RETRY ? OUTCOME_AGAIN : OUTCOME_END;
+    }
+    for (uint32_t i = 0; i < shards->count; i++) {
+        if (!has_same_slots(&shards->link.view, shards->each[i].view)) {
+            return report_moved_slots(error);
+        }
+    }
+    return OUTCOME_DONE;
 }
 
 enum ctl_exit import_shards_keep_locked(struct import_shards *shards)
 {
-    return import_now_ms() - shards->locked_ms < RENEW_MS
-               ? CTL_OK
-               : import_target_persist(&shards->each[0].target, try_renewal);
+    return shard_lock_is_due(&shards->lock)
+               ? import_target_persist(&shards->each[0].target, try_renewal)
+               : CTL_OK;
 }
 
 /* ---- Opening ---- */
@@ -134,7 +108,6 @@ static bool refuses_foreign_keys(redisContext *node)
 /* Why no import can begin with this view; NULL: it can. */
 static const char *find_obstacle(const struct import_target *target, const struct ctl_shards *view)
 {
-    uint32_t slots = 0;
     if (view->standing == CTL_STANDING_JOINING || view->standing == CTL_STANDING_REMOVED) {
         return "its shard has not joined the cluster yet, or was removed; name a node of another "
                "shard with -h and -p";
@@ -145,9 +118,12 @@ static const char *find_obstacle(const struct import_target *target, const struc
                      "QUORUM REBALANCE-LOCK"
                    : NULL;
     }
-    if (!target->shards->is_locked) {
-        return NULL;
-    }
+    return NULL;
+}
+
+static bool has_moving_slots(const struct ctl_shards *view)
+{
+    uint32_t slots = 0;
     bool is_moving = false;
     for (uint32_t i = 0; i < view->moves_count; i++) {
         is_moving = is_moving || ctl_move_is_running(&view->moves[i]);
@@ -155,13 +131,12 @@ static const char *find_obstacle(const struct import_target *target, const struc
     for (uint32_t i = 0; i < view->count; i++) {
         slots += slot_set_count(&view->shards[i].slots);
     }
-    return is_moving || slots != HASH_SLOTS
-               ? "slots are moving between shards; wait until quorumctl shards shows no move"
-               : NULL;
+    return is_moving || slots != HASH_SLOTS;
 }
 
-static enum outcome read_view(struct import_target *target, char *error)
+static enum outcome try_view(struct import_target *target, bool is_first, char *error)
 {
+    (void)is_first;
     struct ctl_shards *view = &target->shards->view;
     ctl_shards_release(view);
     if (!ctl_shards_ask(target->context, target->node, view, error)) {
@@ -175,25 +150,32 @@ static enum outcome read_view(struct import_target *target, char *error)
     return obstacle == NULL ? OUTCOME_DONE : OUTCOME_END;
 }
 
-/* The reply to the lock brings the node's map up to date, so the map is read again after it. */
-static enum outcome try_view(struct import_target *target, bool is_first, char *error)
+/* Replaces the view with the one that was read under the lock. */
+static enum ctl_exit lock_slots(struct import_target *target)
 {
-    (void)is_first;
-    enum outcome outcome = read_view(target, error);
-    if (outcome != OUTCOME_DONE || !ctl_shards_are_several(&target->shards->view)) {
-        return outcome;
+    struct import_shards *shards = target->shards;
+    shards->link = ctl_link_begin(&shards->view, CTL_REACH_CLUSTER, 0, LOCK_ANSWER_SECONDS);
+    shards->lock =
+        (struct shard_lock){.link = &shards->link, .lease_ms = SHARD_LOCK_IMPORT_LEASE_MS};
+    if (!shard_lock_take(&shards->lock, "import", false)) {
+        return CTL_NO;
     }
-    outcome = set_lock(target->shards, target->context, lock_ms, error);
-    return outcome == OUTCOME_DONE ? read_view(target, error) : outcome;
+    ctl_shards_release(&shards->view);
+    shards->view = ctl_shards_copy(&shards->link.view);
+    return has_moving_slots(&shards->view)
+               ? ctl_complain(target->node, "slots are moving between shards; wait until quorumctl "
+                                            "shards shows no move")
+               : CTL_OK;
 }
 
 static void add_shard(struct import_target *target, const struct ctl_shard *view)
 {
     struct import_shards *shards = target->shards;
     struct import_shard *shard = &shards->each[shards->count];
-    *shard = (struct import_shard){.all = shards, .view = view, .address = *target->node};
+    *shard = (struct import_shard){.all = shards, .view = view};
+    shard->link = ctl_link_begin(&shards->view, CTL_REACH_SHARD, view->number, ANSWER_MS / 1000);
     shard->target = (struct import_target){
-        .node = &shard->address, .report = target->report, .other = target->other, .shard = shard};
+        .node = &shard->link.at, .report = target->report, .other = target->other, .shard = shard};
     shard->fiber = fiber_create(STACK_BYTES);
     for (uint32_t slot = 0; slot < HASH_SLOTS; slot++) {
         if (slot_set_has(&view->slots, slot)) {
@@ -214,7 +196,6 @@ static enum outcome try_mode(struct import_target *target, bool is_first, char *
     redisReply *info = ctl_call(target->context, ANSWER_MS / 1000, 2, words, error);
     target->shard->refuses_cross_slot =
         info == NULL || info->str == NULL || ctl_info_number(info->str, "cluster_enabled", 1) != 0;
-    target->shard->address = target->leader;
     freeReplyObject(info);
     return target->context->err == 0 ? OUTCOME_DONE : OUTCOME_AGAIN;
 }
@@ -233,10 +214,11 @@ static void narrow_limits(struct import_target *target, const struct import_targ
 enum ctl_exit import_shards_open(struct import_target *target)
 {
     struct import_shards *shards = mem_alloc_zeroed(1, sizeof(*shards));
-    (void)snprintf(shards->holder, sizeof(shards->holder), "import-%lld-%ld", (long long)time(NULL),
-                   (long)getpid());
     target->shards = shards;
     enum ctl_exit answer = import_target_persist(target, try_view);
+    if (answer == CTL_OK && ctl_shards_are_several(&shards->view)) {
+        answer = lock_slots(target);
+    }
     if (answer != CTL_OK || !ctl_shards_are_several(&shards->view)) {
         import_shards_close(target);
         return answer;
@@ -261,25 +243,14 @@ enum ctl_exit import_shards_open(struct import_target *target)
 void import_shards_close(struct import_target *target)
 {
     struct import_shards *shards = target->shards;
-    char error[CTL_ERROR_BYTES];
     for (uint32_t i = 0; i < shards->count; i++) {
         shards->each[i].target.other = target->other;
         import_one_close(&shards->each[i].target);
+        ctl_link_close(&shards->each[i].link);
         fiber_destroy(shards->each[i].fiber);
     }
-    bool is_locked = shards->is_locked;
-    if (is_locked && target->context != NULL) {
-        is_locked = set_lock(shards, target->context, "0", error) != OUTCOME_DONE;
-    }
-    if (is_locked && shards->count > 0) { /* The node that the user named may be down by now. */
-        struct ctl_target unused;
-        redisContext *node =
-            ctl_shards_connect(&shards->view, shards->each[0].view, &unused, error);
-        if (node != NULL) {
-            (void)set_lock(shards, node, "0", error);
-        }
-        redisFree(node);
-    }
+    shard_lock_release(&shards->lock);
+    ctl_link_close(&shards->link);
     ctl_shards_release(&shards->view);
     mem_free(shards->each);
     mem_free(shards);

@@ -11,14 +11,14 @@
 #include <poll.h>
 
 #include "base/fiber.h"
-#include "cli/ctl_shards.h"
 #include "cli/import/import_target_internal.h"
+#include "cli/shard/shard_lock.h"
 
 struct import_shard {
     struct import_target target;
     struct import_shards *all;
     const struct ctl_shard *view;
-    struct ctl_target address; /* of the node that was reached first */
+    struct ctl_link link; /* opens the target's connections */
     bool refuses_cross_slot;
     struct fiber *fiber; /* sends its batch while other shards send theirs */
     bool is_sending;     /* in the fiber */
@@ -32,9 +32,8 @@ struct import_shards {
     uint32_t count;
     uint8_t owners[HASH_SLOTS];       /* indexes into each */
     struct import_target *sole_owner; /* of all slots; NULL: they are spread */
-    char holder[48];                  /* the import's name in the lock */
-    bool is_locked;
-    int64_t locked_ms;
+    struct ctl_link link;             /* for the lock */
+    struct shard_lock lock;
 };
 
 /* What the import prints when it finds that slots have moved. */

@@ -9,32 +9,9 @@
 #include "cli/ctl_info.h"
 #include "cli/ctl_interrupt.h"
 #include "cli/ctl_text.h"
-#include "cli/shard/shard_link.h"
+#include "cli/shard/shard_complain.h"
 
 enum { ANSWER_SECONDS = 20, INFO_SECONDS = 2 };
-
-static bool begins(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
-static bool is_denial(const char *error)
-{
-    return begins(error, "NOAUTH") || begins(error, "WRONGPASS") || begins(error, "NOPERM");
-}
-
-static redisContext *connect_new_node(struct ctl_target target, bool *has_own_login, char *error)
-{
-    redisContext *context = ctl_connect(&target, error, CTL_ERROR_BYTES);
-    *has_own_login = false;
-    while (context == NULL && target.password != NULL && is_denial(error)) {
-        target.password = target.user == NULL ? NULL : target.password;
-        target.user = NULL;
-        *has_own_login = true;
-        context = ctl_connect(&target, error, CTL_ERROR_BYTES);
-    }
-    return context;
-}
 
 bool replace_link_open(struct replace_link *link, const struct ctl_target *survivor,
                        const struct ctl_target *new_node)
@@ -54,12 +31,16 @@ bool replace_link_open(struct replace_link *link, const struct ctl_target *survi
                              is_current ? "the node is not part of a sharded cluster" : why);
         return false;
     }
-    redisContext *context = connect_new_node(*new_node, &link->group.has_own_login, error);
-    const bool is_read =
-        context != NULL && ctl_shards_ask(context, new_node, &link->group_view, error);
-    redisFree(context);
-    if (!is_read || link->group_view.standing == CTL_STANDING_UNKNOWN) {
-        (void)ctl_complain(new_node, is_read ? link->group_view.problem : error);
+    struct ctl_link *group = &link->group;
+    *group = (struct ctl_link){.named = *new_node,
+                               .answer_seconds = ANSWER_SECONDS,
+                               .reach = CTL_REACH_NEW_GROUP,
+                               .shard = link->lost_shard,
+                               .trusts_addresses = true};
+    const bool is_read = ctl_link_refresh(group) == LINK_OK;
+    ctl_link_disconnect(group);
+    if (!is_read || group->view.standing == CTL_STANDING_UNKNOWN) {
+        (void)ctl_complain(new_node, is_read ? group->view.problem : group->error);
         (void)shard_complain(
             "--with must name the Redis port of one of the new nodes, or with --tls "
             "its TLS port");
@@ -71,11 +52,10 @@ bool replace_link_open(struct replace_link *link, const struct ctl_target *survi
 void replace_link_close(struct replace_link *link)
 {
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
-        redisFree(link->shards[i].context);
+        ctl_link_close(&link->shards[i]);
     }
-    redisFree(link->group.context);
+    ctl_link_close(&link->group);
     ctl_shards_release(&link->view);
-    ctl_shards_release(&link->group_view);
 }
 
 /* ---- The former nodes ---- */
@@ -83,7 +63,7 @@ void replace_link_close(struct replace_link *link)
 bool replace_link_finds_leader(const struct replace_link *link)
 {
     const struct ctl_shard *lost = ctl_shards_find(&link->view, link->lost_shard);
-    const struct ctl_shards *group = &link->group_view;
+    const struct ctl_shards *group = &link->group.view;
     if (lost == NULL || !lost->is_online ||
         (group->standing != CTL_STANDING_ALONE && group->own == link->lost_shard)) {
         return false;
@@ -136,107 +116,48 @@ bool replace_link_find_remnant(const struct replace_link *link, const struct sha
 
 /* ---- Requests ---- */
 
-/* The named node may have learned of other nodes meanwhile. */
-static void refresh_view(struct ctl_shards *view, bool is_new_group)
-{
-    char error[CTL_ERROR_BYTES];
-    struct ctl_shards fresh = {.count = 0};
-    redisContext *context = is_new_group ? connect_new_node(view->asked, &(bool){false}, error)
-                                         : ctl_connect(&view->asked, error, sizeof(error));
-    const bool is_read = context != NULL && ctl_shards_ask(context, &view->asked, &fresh, error) &&
-                         (fresh.standing == CTL_STANDING_MEMBER ||
-                          (is_new_group && fresh.standing != CTL_STANDING_UNKNOWN));
-    redisFree(context);
-    ctl_shards_release(is_read ? view : &fresh);
-    *view = is_read ? fresh : *view;
-}
-
-/* New nodes that had registered as a further shard are removed by the fence. Their catalog then
- * lists them under the lost shard's number, and leaves out the named node. */
-static int find_targets(const struct replace_link *link, uint32_t shard,
-                        struct ctl_target targets[1 + CTL_SHARD_TARGETS_MAX])
-{
-    const bool is_new_group = shard == REPLACE_NEW_GROUP;
-    const struct ctl_shards *view = is_new_group ? &link->group_view : &link->view;
-    const bool is_removed = view->standing == CTL_STANDING_REMOVED;
-    const struct ctl_shard *listed = ctl_shards_find(view, is_removed     ? link->lost_shard
-                                                           : is_new_group ? view->own
-                                                                          : shard);
-    targets[0] = view->asked;
-    return is_removed +
-           (listed == NULL ? 0 : ctl_shards_targets(view, listed, targets + is_removed));
-}
-
-/* Sets error, and returns NULL, unless the node answers without an error. */
-static redisReply *call(redisContext *context, const struct slice *words, char *error)
-{
-    const char *texts[REPLACE_WORDS];
-    size_t sizes[REPLACE_WORDS];
-    for (int i = 0; i < REPLACE_WORDS; i++) {
-        texts[i] = (const char *)words[i].bytes;
-        sizes[i] = words[i].size;
-    }
-    (void)redisSetTimeout(context, (struct timeval){ANSWER_SECONDS, 0});
-    redisReply *reply = redisCommandArgv(context, REPLACE_WORDS, texts, sizes);
-    if (reply != NULL && reply->type == REDIS_REPLY_STRING) {
-        return reply;
-    }
-    (void)snprintf(error, CTL_ERROR_BYTES, "%s",
-                   reply == NULL        ? context->errstr
-                   : reply->str != NULL ? reply->str
-                                        : "ERR unexpected reply");
-    freeReplyObject(reply);
-    return NULL;
-}
-
-static bool is_final(const struct leader_link *leader, const char *error)
-{
-    /* A login of the new nodes' own ends when they receive the cluster's users. */
-    return begins(error, "ERR") || begins(error, "OOM") || begins(error, "DISKFULL") ||
-           (is_denial(error) && !(leader->has_own_login && leader->context != NULL));
-}
-
 static void put_cause(const char *error, struct buf *reply)
 {
-    const char *remedy = begins(error, "ERR unknown")
+    const char *remedy = ctl_error_is(error, "ERR unknown")
                              ? "replacing a shard needs feature level 5, so upgrade all nodes first"
                              : ctl_remedy(error);
     buf_append_format(reply, "%s%s%s", error, remedy[0] == '\0' ? "" : "; ", remedy);
 }
 
+static struct ctl_link *link_to(struct replace_link *link, uint32_t shard)
+{
+    if (shard == REPLACE_NEW_GROUP) {
+        return &link->group;
+    }
+    if (link->shards[shard].view.count == 0) {
+        link->shards[shard] = ctl_link_begin(&link->view, CTL_REACH_SHARD, shard, ANSWER_SECONDS);
+        link->shards[shard].trusts_addresses = true;
+    }
+    return &link->shards[shard];
+}
+
 enum replace_answer replace_link_ask(struct replace_link *link, uint32_t shard,
                                      const struct slice *words, struct buf *reply)
 {
-    const bool is_new_group = shard == REPLACE_NEW_GROUP;
-    struct leader_link *leader = is_new_group ? &link->group : &link->shards[shard];
-    const double until_ms = ctl_clock_ms(CLOCK_MONOTONIC) + (double)link->patience_ms;
-    char error[CTL_ERROR_BYTES] = "no address of its nodes is known";
-    while (!ctl_is_interrupted() && ctl_clock_ms(CLOCK_MONOTONIC) < until_ms) {
-        struct ctl_target targets[1 + CTL_SHARD_TARGETS_MAX];
-        const uint32_t count = (uint32_t)find_targets(link, shard, targets);
-        if (leader->context == NULL && count > 0) {
-            const struct ctl_target *target = &targets[leader->next_node % count];
-            leader->context = is_new_group
-                                  ? connect_new_node(*target, &leader->has_own_login, error)
-                                  : ctl_connect(target, error, sizeof(error));
-        }
-        redisReply *answer = leader->context == NULL ? NULL : call(leader->context, words, error);
-        if (answer != NULL) {
-            buf_append(reply, answer->str, answer->len);
+    struct ctl_link *leader = link_to(link, shard);
+    const double begun_ms = ctl_clock_ms(CLOCK_MONOTONIC);
+    for (bool may_try = !ctl_is_interrupted(); may_try;
+         may_try = ctl_link_may_retry(begun_ms, (double)link->patience_ms)) {
+        redisReply *answer = NULL;
+        const enum link_result result = ctl_link_call(leader, words, REPLACE_WORDS, &answer);
+        if (result == LINK_OK) {
+            const bool is_valid = answer->type == REDIS_REPLY_STRING;
+            buf_append_slice(reply, is_valid ? slice_of(answer->str, answer->len)
+                                             : SLICE_LITERAL("ERR unexpected reply"));
             freeReplyObject(answer);
-            return REPLACE_ANSWERED;
+            return is_valid ? REPLACE_ANSWERED : REPLACE_REFUSED;
         }
-        if (is_final(leader, error)) {
-            put_cause(error, reply);
+        if (result != LINK_RETRY || ctl_error_is(leader->error, "OOM") ||
+            ctl_error_is(leader->error, "DISKFULL")) {
+            put_cause(leader->error, reply);
             return REPLACE_REFUSED;
         }
-        redisFree(leader->context);
-        leader->context = NULL;
-        if (count == 0 || ++leader->next_node % count == 0) {
-            shard_link_pause();
-            refresh_view(is_new_group ? &link->group_view : &link->view, is_new_group);
-        }
     }
-    put_cause(error, reply);
+    put_cause(ctl_is_interrupted() ? "interrupted" : leader->error, reply);
     return REPLACE_NO_LEADER;
 }

@@ -1,27 +1,16 @@
-/* replace_link.h -- quorumctl's connections to the leaders of the survivors and of the new nodes.
- *
- * The new nodes have their own default user until they receive the cluster's users. The link
- * therefore tries the given login there first, then the password alone, and then none.
- */
+/* replace_link.h -- the links of shard replace, to the survivors and to the new nodes. */
 #ifndef QUORUM_CLI_REPLACE_REPLACE_LINK_H
 #define QUORUM_CLI_REPLACE_REPLACE_LINK_H
 
-#include "cli/ctl_shards.h"
+#include "cli/ctl_link.h"
 #include "replica/replace/replace.h"
 
-struct leader_link {
-    redisContext *context; /* NULL: the next request connects */
-    uint32_t next_node;
-    bool has_own_login; /* the connection lacks the given user or password */
-};
-
 struct replace_link {
-    struct ctl_shards view;       /* of the node that -h and -p name */
-    struct ctl_shards group_view; /* of the node that --with names */
+    struct ctl_shards view; /* of the node that -h and -p name */
     uint32_t lost_shard;
-    uint64_t patience_ms; /* with a shard that has no leader */
-    struct leader_link shards[LIMIT_SHARDS];
-    struct leader_link group;
+    uint64_t patience_ms;                 /* with a shard that has no leader */
+    struct ctl_link shards[LIMIT_SHARDS]; /* each begins with its first request */
+    struct ctl_link group;                /* of the node that --with names */
 };
 
 /* The link must be zeroed, apart from lost_shard. False: it has printed the cause. Close it in both

@@ -8,6 +8,7 @@
 #include "cli/ctl_commands.h"
 #include "cli/ctl_interrupt.h"
 #include "cli/shard/shard_admit.h"
+#include "cli/shard/shard_complain.h"
 #include "cli/shard/shard_measure.h"
 #include "cli/shard/shard_mover.h"
 #include "cli/shard/shard_review.h"
@@ -32,7 +33,8 @@ struct job {
     struct slot_set slots; /* to move */
     uint64_t named;        /* a bit for each shard that the command line names */
     uint64_t excluded;
-    struct shard_link link;
+    struct ctl_link link;
+    struct shard_lock lock;
     struct shard_weights *weights;
     struct shard_plan plan;
 };
@@ -43,7 +45,7 @@ struct job {
 static bool has_shards(struct job *job, char why[CTL_SHARD_TEXT_BYTES])
 {
     const struct ctl_shards *view = &job->link.view;
-    if (shard_link_refresh(&job->link) != LINK_OK) {
+    if (shard_lock_refresh(&job->lock) != LINK_OK) {
         (void)snprintf(why, CTL_SHARD_TEXT_BYTES, "no node responds (%s)", job->link.error);
         return false;
     }
@@ -69,7 +71,7 @@ static void await_shards(struct job *job)
             (void)fflush(stdout);
             memcpy(said, why, sizeof(said));
         }
-        shard_link_pause();
+        ctl_link_pause();
     }
 }
 
@@ -102,7 +104,7 @@ static enum ctl_exit reach_cluster(struct job *job)
     if (ctl_is_interrupted()) {
         return CTL_NO;
     }
-    if (shard_link_refresh(&job->link) != LINK_OK) {
+    if (shard_lock_refresh(&job->lock) != LINK_OK) {
         return ctl_complain(&job->link.at, job->link.error);
     }
     char why[CTL_SHARD_COMPLAINT_BYTES];
@@ -143,7 +145,7 @@ static bool make_plan(struct job *job)
          move != job->plan.moves + job->plan.count; move++) {
         wanted |= UINT64_C(1) << move->from | UINT64_C(1) << move->to;
     }
-    bool is_measured = wanted == 0 || shard_measure_data(&job->link, wanted, job->weights, error);
+    bool is_measured = wanted == 0 || shard_measure_data(&job->lock, wanted, job->weights, error);
     if (ctl_is_interrupted()) {
         return false;
     }
@@ -178,7 +180,7 @@ static bool review(struct job *job)
 {
     const struct ctl_shards *view = &job->link.view;
     /* The operator may take longer than the lease. After this, the link locks again. */
-    shard_link_disconnect(&job->link);
+    ctl_link_disconnect(&job->link);
     shard_review_print(view, &job->plan);
     if (job->goal != GOAL_MOVE && !ctl_options_has(job->options, CTL_OPTION_TO)) {
         shard_review_print_drains(view, &job->plan, ~job->excluded, job->goal == GOAL_DRAIN);
@@ -210,7 +212,7 @@ static bool record_drain(struct job *job)
     }
     enum link_result result = LINK_RETRY;
     for (int i = 0; i < TRIES_MAX && result == LINK_RETRY; i++) {
-        result = shard_link_request(&job->link, "MARK-DRAINED", NULL, job->shard, NULL);
+        result = ctl_link_request(&job->link, "MARK-DRAINED", NULL, job->shard, NULL);
     }
     return result == LINK_OK;
 }
@@ -228,7 +230,7 @@ static bool execute(struct job *job)
         return false;
     }
     (void)record_drain(job); /* it is tried again, and reported, when the shard is empty */
-    if (!shard_mover_run(&job->link, &job->plan)) {
+    if (!shard_mover_run(&job->lock, &job->plan)) {
         return false;
     }
     printf("Finished the plan in %.1f s.\n", (ctl_clock_ms(CLOCK_MONOTONIC) - begun_ms) / 1000);
@@ -239,7 +241,7 @@ static bool execute(struct job *job)
 static bool prepare(struct job *job)
 {
     if (!ctl_options_has(job->options, CTL_OPTION_DRY_RUN)) {
-        return shard_mover_await_others(&job->link) && check_shards(job) == CTL_OK;
+        return shard_mover_await_others(&job->lock) && check_shards(job) == CTL_OK;
     }
     for (uint32_t i = 0; i < job->link.view.moves_count; i++) {
         if (ctl_move_is_running(&job->link.view.moves[i])) {
@@ -286,8 +288,8 @@ static bool measure(struct job *job)
     char error[CTL_ERROR_BYTES];
     shard_weights_estimate(&job->link.view, job->weights);
     bool is_measured =
-        shard_measure_data(&job->link, ~job->excluded, job->weights, error) &&
-        (job->by == BY_SIZE || shard_measure_load(&job->link, ~job->excluded, job->weights, error));
+        shard_measure_data(&job->lock, ~job->excluded, job->weights, error) &&
+        (job->by == BY_SIZE || shard_measure_load(&job->lock, ~job->excluded, job->weights, error));
     if (!is_measured && !ctl_is_interrupted()) {
         (void)shard_complain("cannot measure the slots (%s), so nothing was moved. --by %s needs "
                              "online shards of version 0.4.0 or later, and a user who may run "
@@ -339,7 +341,7 @@ static enum ctl_exit reach_goal(struct job *job)
         return CTL_OK;
     }
     if (!ctl_options_has(job->options, CTL_OPTION_DRY_RUN) &&
-        !shard_link_lock(&job->link, goal_commands[job->goal], is_unattended)) {
+        !shard_lock_take(&job->lock, goal_commands[job->goal], is_unattended)) {
         return CTL_NO;
     }
     job->weights = mem_alloc(sizeof(*job->weights));
@@ -358,8 +360,7 @@ static enum ctl_exit remove_shard(struct job *job)
         buf_append_format(&nodes, "  %s at %s\n", shard->nodes[i].id, shard->nodes[i].raft);
     }
     buf_append_byte(&nodes, '\0');
-    enum link_result result =
-        shard_link_request(&job->link, "REMOVE-SHARD", NULL, job->shard, NULL);
+    enum link_result result = ctl_link_request(&job->link, "REMOVE-SHARD", NULL, job->shard, NULL);
     if (result == LINK_OK) {
         printf("Shard %u was removed. Stop its nodes, and delete their data directories:\n%s",
                job->shard, (const char *)buf_slice(&nodes).bytes);
@@ -372,7 +373,9 @@ static enum ctl_exit remove_shard(struct job *job)
 
 static enum ctl_exit run_job(struct job *job)
 {
-    job->link.named = job->options->target;
+    enum { ANSWER_SECONDS = 4 }; /* leaves time to renew the lease through another node */
+    job->link = (struct ctl_link){.named = job->options->target, .answer_seconds = ANSWER_SECONDS};
+    job->lock = (struct shard_lock){.link = &job->link, .lease_ms = SHARD_LOCK_LEASE_MS};
     job->named |= job->options->excluded_shards;
     job->excluded |= job->options->excluded_shards;
     ctl_interrupt_catch();
@@ -385,7 +388,8 @@ static enum ctl_exit run_job(struct job *job)
             shard_review_print_scripts(&job->link.view);
         }
     }
-    shard_link_close(&job->link);
+    shard_lock_release(&job->lock);
+    ctl_link_close(&job->link);
     shard_plan_release(&job->plan);
     if (status != CTL_OK && ctl_is_interrupted()) {
         (void)shard_complain(

@@ -3,7 +3,8 @@
 
 #include <stdio.h>
 
-#include "cli/shard/shard_link.h"
+#include "cli/ctl_shards.h"
+#include "cli/shard/shard_complain.h"
 
 enum { ANSWER_SECONDS = 60 };
 

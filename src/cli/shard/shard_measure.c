@@ -59,7 +59,7 @@ static redisContext *request_data(const struct ctl_shards *view, const struct ct
     return context;
 }
 
-static bool receive_data(struct shard_link *link, redisContext *context,
+static bool receive_data(struct shard_lock *lock, redisContext *context,
                          struct shard_weights *weights, char *cause)
 {
     const double end_ms = ctl_clock_ms(CLOCK_MONOTONIC) + WALK_PATIENCE_MS;
@@ -69,7 +69,7 @@ static bool receive_data(struct shard_link *link, redisContext *context,
             (void)snprintf(cause, CTL_ERROR_BYTES, "no reply");
             return false;
         }
-        (void)shard_link_refresh(link); /* a lost lock stops the first move */
+        (void)shard_lock_refresh(lock); /* a lost lock stops the first move */
     }
     void *answer = NULL;
     if (redisGetReply(context, &answer) != REDIS_OK) {
@@ -85,19 +85,19 @@ static bool receive_data(struct shard_link *link, redisContext *context,
     return is_read;
 }
 
-bool shard_measure_data(struct shard_link *link, uint64_t wanted, struct shard_weights *weights,
+bool shard_measure_data(struct shard_lock *lock, uint64_t wanted, struct shard_weights *weights,
                         char *error)
 {
     redisContext *contexts[LIMIT_SHARDS] = {NULL};
     char cause[CTL_ERROR_BYTES];
     error[0] = '\0';
-    shard_link_disconnect(link); /* its next use renews the lock */
-    for (uint32_t i = 0; i < link->view.count; i++) {
-        const struct ctl_shard *shard = &link->view.shards[i];
+    ctl_link_disconnect(lock->link); /* its next use renews the lock */
+    for (uint32_t i = 0; i < lock->link->view.count; i++) {
+        const struct ctl_shard *shard = &lock->link->view.shards[i];
         if (!is_wanted(wanted, shard)) {
             continue;
         }
-        contexts[shard->number] = request_data(&link->view, shard, cause);
+        contexts[shard->number] = request_data(&lock->link->view, shard, cause);
         if (contexts[shard->number] == NULL) {
             blame(shard->number, cause, error);
         }
@@ -106,7 +106,7 @@ bool shard_measure_data(struct shard_link *link, uint64_t wanted, struct shard_w
         if (contexts[number] == NULL) {
             continue;
         }
-        if (receive_data(link, contexts[number], weights, cause)) {
+        if (receive_data(lock, contexts[number], weights, cause)) {
             weights->measured |= UINT64_C(1) << number;
         } else {
             blame(number, cause, error);
@@ -221,29 +221,29 @@ static bool end_probes(const struct ctl_shard *shard, const struct probes *probe
     return nodes > 0;
 }
 
-bool shard_measure_load(struct shard_link *link, uint64_t wanted, struct shard_weights *weights,
+bool shard_measure_load(struct shard_lock *lock, uint64_t wanted, struct shard_weights *weights,
                         char *error)
 {
     struct probes probes = {0};
     char cause[CTL_ERROR_BYTES] = "no node responds";
     error[0] = '\0';
-    for (uint32_t i = 0; i < link->view.count; i++) {
-        if (is_wanted(wanted, &link->view.shards[i])) {
-            begin_probes(&link->view, &link->view.shards[i], &probes, cause);
-            (void)shard_link_refresh(link);
+    for (uint32_t i = 0; i < lock->link->view.count; i++) {
+        if (is_wanted(wanted, &lock->link->view.shards[i])) {
+            begin_probes(&lock->link->view, &lock->link->view.shards[i], &probes, cause);
+            (void)shard_lock_refresh(lock);
         }
     }
     const double end_ms = ctl_clock_ms(CLOCK_MONOTONIC) + 1000 * SHARD_MEASURE_LOAD_SECONDS;
     while (probes.count > 0 && ctl_clock_ms(CLOCK_MONOTONIC) < end_ms && !ctl_is_interrupted()) {
-        shard_link_pause();
+        ctl_link_pause();
     }
-    for (uint32_t i = 0; i < link->view.count; i++) {
-        const struct ctl_shard *shard = &link->view.shards[i];
+    for (uint32_t i = 0; i < lock->link->view.count; i++) {
+        const struct ctl_shard *shard = &lock->link->view.shards[i];
         weights->nodes[shard->number] = shard->nodes_count; /* if it has no slots to watch */
         if (is_wanted(wanted, shard) && !end_probes(shard, &probes, weights, cause)) {
             blame(shard->number, cause, error);
         }
-        (void)shard_link_refresh(link);
+        (void)shard_lock_refresh(lock);
     }
     for (uint32_t i = 0; i < probes.count; i++) {
         mem_free(probes.items[i].before);

@@ -12,6 +12,7 @@
 #include "cli/ctl_clock.h"
 #include "cli/ctl_interrupt.h"
 #include "cli/ctl_text.h"
+#include "cli/shard/shard_complain.h"
 #include "cli/shard/shard_progress.h"
 
 enum {
@@ -29,7 +30,8 @@ struct task {
 };
 
 struct mover {
-    struct shard_link *link;
+    struct shard_lock *lock;
+    struct ctl_link *link; /* the lock's */
     struct task *tasks;
     uint32_t count;
     struct shard_plan_totals totals;
@@ -171,8 +173,8 @@ static bool request_move(struct mover *mover, struct task *task, const struct sl
     buf_append_byte(&text, '\0');
     task->begun_ms = now_ms();
     enum link_result result =
-        shard_link_request(mover->link, "MOVE-SLOTS", (const char *)buf_slice(&text).bytes,
-                           task->planned->to, &task->number);
+        ctl_link_request(mover->link, "MOVE-SLOTS", (const char *)buf_slice(&text).bytes,
+                         task->planned->to, &task->number);
     buf_deinit(&text);
     if (result == LINK_RETRY) {
         memcpy(mover->obstacle, mover->link->error, sizeof(mover->obstacle));
@@ -222,20 +224,20 @@ static bool start_moves(struct mover *mover)
 static void cancel_moves(struct mover *mover)
 {
     const double end_ms = now_ms() + CANCEL_PATIENCE_MS;
-    struct shard_link *link = mover->link;
+    struct ctl_link *link = mover->link;
     for (enum link_result result = LINK_OK; result <= LINK_RETRY && now_ms() < end_ms;) {
-        result = shard_link_refresh(link);
+        result = shard_lock_refresh(mover->lock);
         if (result == LINK_OK && follow(mover) == 0) {
             return;
         }
         for (uint32_t i = 0; i < mover->count && result == LINK_OK; i++) {
             struct task *task = &mover->tasks[i];
             if (task->number != task->cancelled && task->number != 0 &&
-                shard_link_request(link, "CANCEL-MOVE", NULL, task->number, NULL) != LINK_RETRY) {
+                ctl_link_request(link, "CANCEL-MOVE", NULL, task->number, NULL) != LINK_RETRY) {
                 task->cancelled = task->number;
             }
         }
-        shard_link_pause();
+        ctl_link_pause();
     }
     (void)shard_complain("a move may still be running. It completes or rolls back by itself; "
                          "quorumctl shards shows it");
@@ -245,7 +247,7 @@ static void cancel_moves(struct mover *mover)
  * long. is_read: the view is new. */
 static bool may_go_on(struct mover *mover, bool *is_read)
 {
-    enum link_result result = shard_link_refresh(mover->link);
+    enum link_result result = shard_lock_refresh(mover->lock);
     *is_read = result == LINK_OK;
     if (result == LINK_RETRY) {
         memcpy(mover->obstacle, mover->link->error, sizeof(mover->obstacle));
@@ -254,7 +256,7 @@ static bool may_go_on(struct mover *mover, bool *is_read)
         (void)shard_complain("cannot renew the rebalance lock: %s", mover->link->error);
         return false;
     }
-    if (now_ms() - mover->active_ms > SHARD_LINK_PATIENCE_MS) {
+    if (now_ms() - mover->active_ms > CTL_LINK_PATIENCE_MS) {
         shard_progress_hide();
         (void)shard_complain(
             "no progress for a minute: %s. Check the cluster with quorumctl doctor",
@@ -266,7 +268,7 @@ static bool may_go_on(struct mover *mover, bool *is_read)
 
 static bool run_tasks(struct mover *mover)
 {
-    for (bool is_read; !ctl_is_interrupted() && may_go_on(mover, &is_read); shard_link_pause()) {
+    for (bool is_read; !ctl_is_interrupted() && may_go_on(mover, &is_read); ctl_link_pause()) {
         if (!is_read) {
             continue;
         }
@@ -284,9 +286,10 @@ static bool run_tasks(struct mover *mover)
     return false;
 }
 
-bool shard_mover_run(struct shard_link *link, const struct shard_plan *plan)
+bool shard_mover_run(struct shard_lock *lock, const struct shard_plan *plan)
 {
-    struct mover mover = {.link = link,
+    struct mover mover = {.lock = lock,
+                          .link = lock->link,
                           .tasks = mem_alloc_zeroed(plan->count + 1, sizeof(*mover.tasks)),
                           .count = plan->count,
                           .totals = shard_plan_totals(plan),
@@ -303,9 +306,10 @@ bool shard_mover_run(struct shard_link *link, const struct shard_plan *plan)
     return is_done;
 }
 
-bool shard_mover_await_others(struct shard_link *link)
+bool shard_mover_await_others(struct shard_lock *lock)
 {
-    struct mover mover = {.link = link, .active_ms = now_ms()};
+    struct ctl_link *link = lock->link;
+    struct mover mover = {.lock = lock, .link = link, .active_ms = now_ms()};
     uint64_t announced = 0;
     for (bool is_read = true; !ctl_is_interrupted();) {
         bool is_idle = is_read;
@@ -328,7 +332,7 @@ bool shard_mover_await_others(struct shard_link *link)
         if (is_idle) {
             return true;
         }
-        shard_link_pause();
+        ctl_link_pause();
         if (!may_go_on(&mover, &is_read)) {
             break;
         }

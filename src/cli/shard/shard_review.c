@@ -11,8 +11,8 @@
 #include "cli/ctl_reply.h"
 #include "cli/ctl_table.h"
 #include "cli/ctl_text.h"
+#include "cli/shard/shard_complain.h"
 #include "cli/shard/shard_drains.h"
-#include "cli/shard/shard_link.h"
 
 static const struct ctl_column columns[] = {{"FROM", true}, {"TO", true},     {"SLOTS", true},
                                             {"KEYS", true}, {"MEMORY", true}, {"RANGES", false}};

@@ -1,6 +1,7 @@
 /* test_import_shards.c -- files go into two shards. The lab's cluster is shard 0, with the keys b
  * and c. Its source plays shard 1, with the keys a and d. */
 #include <stdio.h>
+#include <unistd.h>
 
 #include "cli/import/import_shards.h"
 #include "unit/cli/import/import_lab.h"
@@ -82,8 +83,9 @@ static void check(const struct row *row)
 static const struct row routes[] = {
     {DUMP(KEY("a") KEY("b") LIBRARY "\xfe\2" KEY("d")),
      .first_log =
-         "...QUORUM REBALANCE-LOCK import-... 30000;...SELECT 0;RESTORE b 0 {13} REPLACE "
-         "ABSTTL;FUNCTION LOAD...TYPE b;PEXPIRETIME b;...QUORUM REBALANCE-LOCK import-... 0;",
+         "...QUORUM REBALANCE-LOCK quorumctl import... 30000;...SELECT 0;RESTORE b 0 {13} REPLACE "
+         "ABSTTL;FUNCTION LOAD...TYPE b;PEXPIRETIME b;...QUORUM REBALANCE-LOCK quorumctl import... "
+         "0;",
      .second_log = "...SELECT 0;RESTORE a 0 {13} REPLACE ABSTTL;SELECT 2;RESTORE d 0 {13} REPLACE "
                    "ABSTTL;SELECT 0;TYPE a;PEXPIRETIME a;SELECT 2;TYPE d;PEXPIRETIME d;...",
      .out = "taken: 3 keys, 1 libraries..."},
@@ -143,10 +145,10 @@ static const struct row refusals[] = {
      .errors = "quorumctl: shard 1: the data will not fit...unchanged..."},
     {DUMP(KEY("a")),
      {ON(FIRST, "QUORUM REBALANCE-LOCK...", "-BUSY another rebalance is running (x)")},
-     .errors = "...another rebalance is running (x)\n",
+     .errors = "...another rebalance is running (x). If it was killed...",
      .second_log = ""},
     {DUMP(KEY("a")), .slots = {"0-5", "7-16383"}, .errors = "...slots are moving...",
-     .first_log = "...QUORUM REBALANCE-LOCK import-... 0;"},
+     .first_log = "...QUORUM REBALANCE-LOCK quorumctl import... 0;"},
     {DUMP(KEY("a")),
      {ON(FIRST, "QUORUM SHARDS", "-NOPERM no"), ON(FIRST, "EXISTS...", "-WRONGSHARD slot 1")},
      .errors = "...its user must be allowed to run QUORUM SHARDS..."},
@@ -169,10 +171,27 @@ UNIT_TEST(import_shards, what_the_shards_cannot_take_ends_the_import)
 
 UNIT_TEST(import_shards, the_lock_is_renewed)
 {
+    check(&(struct row){
+        DUMP(KEY("a")),
+        {ON(SECOND, "RESTORE a...", .takes_ms = 5000)},
+        .first_log = "...LOCK quorumctl import... 30000;...LOCK quorumctl import... 30000;QUORUM "
+                     "SHARDS;...LOCK quorumctl import... 0;"});
+}
+
+UNIT_TEST(import_shards, the_lock_of_a_killed_import_is_waited_for)
+{
+    char host[48] = "";
+    char refusal[200];
+    CU_ASSERT_EQUAL(gethostname(host, sizeof(host) - 1), 0);
+    (void)snprintf(
+        refusal, sizeof(refusal),
+        "-BUSY another rebalance is running (quorumctl import, process %d on %s since x)",
+        INT32_MAX, host);
+    /* These refusals take 30 seconds. */
     check(&(struct row){DUMP(KEY("a")),
-                        {ON(SECOND, "RESTORE a...", .takes_ms = 5000)},
-                        .first_log = "...LOCK import-... 30000;...LOCK import-... 30000;QUORUM "
-                                     "SHARDS;...LOCK import-... 0;"});
+                        {ON(FIRST, "QUORUM REBALANCE-LOCK...", refusal, .times = 60)},
+                        .errors = "quorumctl: waiting for the rebalance lock...",
+                        .out = "taken: 1 keys..."});
 }
 
 UNIT_TEST(import_shards, a_temporary_name_can_be_put_into_a_slot)

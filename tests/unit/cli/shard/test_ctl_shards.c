@@ -51,6 +51,15 @@ UNIT_TEST(ctl_shards, an_older_version_is_one_shard_with_all_slots)
     fake_close();
 }
 
+UNIT_TEST(ctl_shards, a_node_with_too_many_clients_is_not_taken_for_an_older_version)
+{
+    open_even();
+    fake.nodes[0].replies[0] =
+        (struct canned_reply){"QUORUM SHARDS", "-ERR max number of clients reached\r\n"};
+    fake_run("shards", CTL_NO, "", "...: ERR max number of clients reached\n");
+    fake_close();
+}
+
 UNIT_TEST(ctl_shards, with_tls_a_node_is_sought_at_its_tls_port_and_the_leader_first)
 {
     const struct ctl_tls tls = {.is_insecure = false};
