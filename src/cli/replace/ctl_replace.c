@@ -12,7 +12,7 @@
 #include "cli/ctl_text.h"
 #include "cli/replace/replace_link.h"
 #include "cli/replace/replace_text.h"
-#include "cli/shard/shard_link.h"
+#include "cli/shard/shard_complain.h"
 #include "cli/shard/shard_progress.h"
 
 enum {
@@ -41,7 +41,7 @@ static enum replace_answer ask(void *context, uint32_t shard, const struct slice
 static uint64_t pause_briefly(void *context)
 {
     (void)context;
-    shard_link_pause();
+    ctl_link_pause();
     return (uint64_t)ctl_clock_ms(CLOCK_MONOTONIC);
 }
 
@@ -195,7 +195,7 @@ static enum ctl_exit run_job(struct job *job)
         return answer;
     }
     const struct slot_set planned = replace->plan.slots;
-    job->link.patience_ms = SHARD_LINK_PATIENCE_MS;
+    job->link.patience_ms = CTL_LINK_PATIENCE_MS;
     ctl_interrupt_catch();
     if (!replace_run(replace)) {
         return fail(job);

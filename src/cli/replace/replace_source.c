@@ -15,7 +15,7 @@
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_reshard.h"
 #include "cli/replay/backup_time.h"
-#include "cli/shard/shard_link.h"
+#include "cli/shard/shard_complain.h"
 #include "storage/offline/backup_file.h"
 #include "storage/offline/backup_series.h"
 
