@@ -2,20 +2,10 @@
 #ifndef QUORUM_CLI_IMPORT_IMPORT_ELEMENTS_H
 #define QUORUM_CLI_IMPORT_IMPORT_ELEMENTS_H
 
-#include "cli/import/import_entries.h"
-
-/* Slices are borrowed until the visitor returns. */
-struct import_element {
-    /* The bytes of a string, a member, a field and its value, or all those of a stream entry. */
-    const struct slice *texts;
-    uint32_t texts_count;
-    double score;        /* in a sorted set */
-    int64_t expiry_ms;   /* of a hash field, as Unix time; 0: never */
-    struct import_id id; /* of a stream entry */
-};
+#include "command/rdb/dump_walk.h"
 
 /* Returns false to stop. */
-typedef bool import_element_visitor(void *context, const struct import_element *element);
+typedef bool import_element_visitor(void *context, const struct dump_element *element);
 
 /* Visits the elements of a value of an enum rdb_type. False: stopped, or the value is malformed. */
 bool import_elements_visit(uint8_t type, struct slice value, import_element_visitor *visit,
@@ -28,7 +18,7 @@ static inline uint64_t import_text_weight(size_t size)
     return size + TEXT_OVERHEAD;
 }
 
-uint64_t import_element_weight(const struct import_element *element);
+uint64_t import_element_weight(const struct dump_element *element);
 
 struct import_size {
     uint64_t elements;

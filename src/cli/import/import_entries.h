@@ -1,36 +1,23 @@
-/* import_entries.h -- a stream value of an RDB file, in any of its five versions: its layout, and
- * its consumer groups. The format is described in command/rdb/dump_stream_write.c.
+/* import_entries.h -- a stream value of an RDB file, in any of its five versions, and its
+ * conversion to the version that RESTORE reads. command/rdb/dump_groups.h decodes what the versions
+ * share.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_ENTRIES_H
 #define QUORUM_CLI_IMPORT_IMPORT_ENTRIES_H
 
-#include <stdbool.h>
-
-#include "base/bytes.h"
 #include "base/number.h"
-
-struct import_id {
-    uint64_t ms;
-    uint64_t seq;
-};
+#include "command/rdb/dump_groups.h"
 
 enum { IMPORT_ID_TEXT_BYTES = 2 * NUMBER_INT64_BYTES + 2 };
 
-/* Reads an ID of 16 bytes. */
-struct import_id import_id_read(struct bytes_reader *reader);
-
 /* Writes "ms-seq" into out, and returns it. */
-struct slice import_id_format(struct import_id id, char out[IMPORT_ID_TEXT_BYTES]);
+struct slice import_id_format(struct stream_id id, char out[IMPORT_ID_TEXT_BYTES]);
 
 /* Slices are borrowed from the value, and begin with the number of their items. */
 struct import_entries {
     uint32_t type;
     struct slice nodes;
-    uint64_t length;
-    struct import_id last;
-    struct import_id first;
-    struct import_id max_deleted;
-    uint64_t added;
+    struct dump_counters counters;
     struct slice groups;
     bool has_producers; /* of XADD IDMP */
     bool has_released;  /* pending entries that no consumer owns, after XNACK */
@@ -54,7 +41,7 @@ struct import_group_counts import_entries_count_groups(const struct import_entri
 
 /* IDs in ascending order. */
 struct import_ids {
-    struct import_id *all;
+    struct stream_id *all;
     uint32_t count;
     uint32_t capacity;
 };
@@ -65,11 +52,9 @@ void import_entries_put(struct buf *out, const struct import_entries *stream,
                         const struct import_ids *omitted);
 
 struct import_pending {
-    struct import_id id; /* first, so that it is the key of a search */
     struct slice group;
     struct slice consumer;
-    int64_t delivered_ms;
-    uint64_t deliveries;
+    struct dump_pending entry;
 };
 
 /* Returns false to stop. */

@@ -7,6 +7,7 @@
 #include "base/min_max.h"
 #include "base/rdb.h"
 #include "cli/import/import_elements.h"
+#include "cli/import/import_entries.h"
 #include "kv/container.h"
 
 /* All figures are bytes, except the counts. Those of tables and trees are averages. */
@@ -100,7 +101,7 @@ static uint64_t score_token(double score)
     return 1 + sizeof(bits) - (uint64_t)__builtin_ctzll(bits) / 8;
 }
 
-static void add(struct sums *sums, const struct import_element *element)
+static void add(struct sums *sums, const struct dump_element *element)
 {
     uint64_t bytes = 0;
     uint64_t names = 0;
@@ -128,14 +129,14 @@ static void add(struct sums *sums, const struct import_element *element)
     sums->entries += cell_size(ENTRY + bytes);
 }
 
-static bool visit_element(void *context, const struct import_element *element)
+static bool visit_element(void *context, const struct dump_element *element)
 {
     struct value_sums *sums = context;
     add(&sums->elements, element);
     if (element->expiry_ms != 0) {
-        add(&sums->times, &(struct import_element){.texts = element->texts,
-                                                   .texts_count = 1,
-                                                   .score = (double)element->expiry_ms});
+        add(&sums->times, &(struct dump_element){.texts = element->texts,
+                                                 .texts_count = 1,
+                                                 .score = (double)element->expiry_ms});
     }
     return true;
 }

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/rdb.h"
+#include "cli/import/import_entries.h"
 #include "cli/import/import_load.h"
 #include "cli/import/import_shards.h"
 #include "cli/import/import_split.h"
@@ -47,7 +48,7 @@ static void push_number(struct arguments *arguments, int64_t number)
     push(arguments, slice_of(digits, number_format_int64(number, digits)));
 }
 
-static void push_id(struct arguments *arguments, struct import_id id)
+static void push_id(struct arguments *arguments, struct stream_id id)
 {
     char text[IMPORT_ID_TEXT_BYTES];
     push(arguments, import_id_format(id, text));
@@ -168,7 +169,7 @@ static void add_gathered(struct builder *builder)
     }
 }
 
-static bool take_element(void *context, const struct import_element *element)
+static bool take_element(void *context, const struct dump_element *element)
 {
     struct builder *builder = context;
     if (builder->kind == RDB_KIND_STRING) {
@@ -213,7 +214,7 @@ static bool send_elements(struct builder *builder, const struct import_rdb_item 
 
 /* ---- Streams ---- */
 
-static bool note_id(void *context, const struct import_element *element)
+static bool note_id(void *context, const struct dump_element *element)
 {
     struct import_ids *ids = context;
     ids->all = mem_grow(ids->all, ids->count, &ids->capacity, sizeof(*ids->all));
@@ -251,11 +252,11 @@ static bool claim(void *context, const struct import_pending *pending)
     push(&arguments, pending->group);
     push(&arguments, pending->consumer);
     push_word(&arguments, "0");
-    push_id(&arguments, pending->id);
+    push_id(&arguments, pending->entry.id);
     push_word(&arguments, "TIME");
-    push_number(&arguments, pending->delivered_ms);
+    push_number(&arguments, pending->entry.delivered_ms);
     push_word(&arguments, "RETRYCOUNT");
-    push_number(&arguments, (int64_t)pending->deliveries);
+    push_number(&arguments, (int64_t)pending->entry.deliveries);
     push_word(&arguments, "FORCE");
     push_word(&arguments, "JUSTID");
     add(sender, SLICE_LITERAL("XCLAIM"), &arguments, NULL);
@@ -276,11 +277,11 @@ static bool send_stream(struct builder *builder, const struct import_rdb_item *i
         return false;
     }
     struct arguments arguments = {.count = 0};
-    push_id(&arguments, stream.last);
+    push_id(&arguments, stream.counters.last);
     push_word(&arguments, "ENTRIESADDED");
-    push_number(&arguments, (int64_t)stream.added);
+    push_number(&arguments, (int64_t)stream.counters.added);
     push_word(&arguments, "MAXDELETEDID");
-    push_id(&arguments, stream.max_deleted);
+    push_id(&arguments, stream.counters.max_deleted);
     add(sender, SLICE_LITERAL("XSETID"), &arguments, NULL);
     return flush(sender);
 }

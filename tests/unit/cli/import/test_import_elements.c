@@ -2,6 +2,7 @@
 #include "cli/import/import_elements.h"
 
 #include "base/rdb.h"
+#include "cli/import/import_entries.h"
 #include "lib/unit.h"
 
 #define TIME "\x10\x27\0\0\0\0\0\0"
@@ -50,7 +51,7 @@ static const struct row {
 };
 enum { ROWS = sizeof(rows) / sizeof(rows[0]) };
 
-static bool describe(void *context, const struct import_element *element)
+static bool describe(void *context, const struct dump_element *element)
 {
     struct buf *out = context;
     for (uint32_t i = 0; i < element->texts_count; i++) {

@@ -1,0 +1,82 @@
+/* dump_groups.h -- decodes what follows the entries of a stream in an RDB value: its counters and
+ * its consumer groups. dump_stream_write.c describes the format.
+ *
+ * As in dump_walk.h, the input is untrusted, and what is accepted is replicated behaviour. Reading
+ * allocates nothing and borrows the input. Later versions of the format than RDB_STREAM_3 only
+ * append to a group and to the stream, so their readers use these functions too.
+ */
+#ifndef QUORUM_COMMAND_RDB_DUMP_GROUPS_H
+#define QUORUM_COMMAND_RDB_DUMP_GROUPS_H
+
+#include "base/bytes.h"
+#include "kv/stream/stream_id.h"
+
+/* All dump_get functions set reader->bad if the input is malformed. type is an enum rdb_type. */
+
+/* An ID of 16 bytes, and an ID of two lengths. */
+struct stream_id dump_get_raw_id(struct bytes_reader *reader);
+struct stream_id dump_get_id(struct bytes_reader *reader);
+
+/* RDB_STREAM has only the first two fields. added is then the length. */
+struct dump_counters {
+    uint64_t length;
+    struct stream_id last;
+    struct stream_id first;
+    struct stream_id max_deleted;
+    uint64_t added;
+};
+
+struct dump_counters dump_get_counters(struct bytes_reader *reader, uint32_t type);
+
+struct dump_pending {
+    struct stream_id id; /* first, so that it is the key of a search */
+    int64_t delivered_ms;
+    uint64_t deliveries;
+};
+
+/* A list of pending entries. That of a group has details; any other has only the IDs. */
+struct dump_pending_list {
+    uint64_t count;
+    struct slice items; /* for dump_get_pending */
+    bool has_details;
+};
+
+struct dump_pending dump_get_pending(struct bytes_reader *reader, bool has_details);
+struct dump_pending_list dump_get_pending_list(struct bytes_reader *reader, bool has_details);
+
+struct dump_consumer {
+    struct slice name; /* still encoded as an RDB string */
+    int64_t seen_ms;
+    int64_t active_ms;
+    struct dump_pending_list pending;
+};
+
+struct dump_consumer dump_get_consumer(struct bytes_reader *reader, uint32_t type);
+
+struct dump_group {
+    uint32_t type;
+    struct slice name; /* still encoded as an RDB string */
+    struct stream_id last;
+    uint64_t entries_read; /* UINT64_MAX in RDB_STREAM, which lacks it */
+    struct dump_pending_list pending;
+    uint64_t consumers_count;
+    struct slice consumers; /* for dump_get_consumer */
+};
+
+struct dump_group dump_get_group(struct bytes_reader *reader, uint32_t type);
+
+/* Each consumer is visited before its pending entries. Returning false ends the walk. */
+struct dump_group_visitor {
+    bool (*consumer)(void *context, const struct dump_consumer *consumer);
+    bool (*pending)(void *context, const struct dump_pending *pending);
+    void *context;
+};
+
+/* Walks a group that was read without an error. False: the visitor has ended the walk, or the
+ * pending entries are out of order, or one of them does not have exactly one owner. */
+bool dump_walk_group(const struct dump_group *group, const struct dump_group_visitor *visitor);
+
+/* Compares two struct stream_id, for bsearch. */
+int dump_compare_ids(const void *one, const void *other);
+
+#endif
