@@ -230,13 +230,13 @@ static uint32_t prepare(struct replay *replay, uint32_t first, uint32_t end)
             import_search_is_command(command.arguments[0])) {
             continue;
         }
-        const struct import_keys keys = import_keys_find(&command);
-        bool is_needed = replay->roles[i] == ROLE_REPLAYED || keys.count == 0;
-        for (uint32_t k = 0; k < keys.count && !is_needed; k++) {
-            const struct slice key = import_keys_at(&keys, &command, k);
+        const bool has_keys = import_keys_count(&command) > 0;
+        struct command_keys keys = import_keys_begin(&command);
+        bool is_needed = replay->roles[i] == ROLE_REPLAYED || !has_keys;
+        for (struct slice key; !is_needed && import_keys_next(&keys, &key);) {
             is_needed = keyspace_lookup_write(replay->names, NAMES_NEEDED, key) != NULL;
         }
-        if (is_needed && keys.count > 0 && !can_follow(row)) {
+        if (is_needed && has_keys && !can_follow(row)) {
             end = i + 1;
             databases = 0;
             buf_clear(&needed);
@@ -249,8 +249,8 @@ static uint32_t prepare(struct replay *replay, uint32_t first, uint32_t end)
         const bool crosses = row->id == COMMAND_MOVE || row->id == COMMAND_SWAPDB ||
                              (row->id == COMMAND_COPY && command.arguments_count > 4);
         databases |= crosses ? UINT32_MAX : 1U << replay->old.commands[i].database;
-        for (uint32_t k = 0; k < keys.count && row->handler != handle_del; k++) {
-            const struct slice key = import_keys_at(&keys, &command, k);
+        keys = import_keys_begin(&command);
+        for (struct slice key; row->handler != handle_del && import_keys_next(&keys, &key);) {
             if (add_name(replay->names, NAMES_NEEDED, key)) {
                 bytes_put_slice(&needed, key);
             }
@@ -268,18 +268,17 @@ static uint32_t prepare(struct replay *replay, uint32_t first, uint32_t end)
 /* Replaces the effects with whole documents if they are incomplete, or longer than that. */
 static void complete(struct replay *replay, uint32_t database, const struct resp_command *command)
 {
-    const struct import_keys keys = import_keys_find(command);
+    struct command_keys keys = import_keys_begin(command);
     const struct item *item =
         keyspace_lookup_write(replay->scratch, database, command->arguments[1]);
     if (!replay->needs_whole &&
-        (keys.count > 1 ||
+        (import_keys_count(command) > 1 ||
          buf_size(&replay->effects) <=
              SMALL_EFFECTS_BYTES + container_text_bytes(keyspace_item_container(item)))) {
         return;
     }
     buf_clear(&replay->effects);
-    for (uint32_t i = 0; i < keys.count; i++) {
-        const struct slice key = import_keys_at(&keys, command, i);
+    for (struct slice key; import_keys_next(&keys, &key);) {
         const struct import_splitter splitter = {key, replay->shard->limits.whole_max / 2,
                                                  put_effect, replay};
         item = keyspace_lookup_write(replay->scratch, database, key);

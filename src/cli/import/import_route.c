@@ -15,8 +15,8 @@ enum { NAME_BYTES_SHOWN = 64 };
 struct route {
     enum { TO_ONE, TO_ALL, BY_KEY, NOWHERE } way;
     struct import_target *shard; /* for TO_ONE */
-    struct import_keys keys;
-    const char *why_not; /* for NOWHERE */
+    uint32_t step;               /* for BY_KEY: the arguments of each key, with itself */
+    const char *why_not;         /* for NOWHERE */
 };
 
 static bool is_one_of(struct slice verb, const char *const *names)
@@ -29,15 +29,13 @@ static bool is_one_of(struct slice verb, const char *const *names)
 
 /* Why the keys cannot be in one command; NULL: they can. */
 static const char *find_separation(struct import_target *target, const struct route *route,
-                                   const struct resp_command *command)
+                                   struct slice first, struct command_keys *others)
 {
-    uint32_t slot = hash_slot(import_keys_at(&route->keys, command, 0));
-    for (uint32_t i = 1; i < route->keys.count; i++) {
-        struct slice key = import_keys_at(&route->keys, command, i);
+    for (struct slice key; import_keys_next(others, &key);) {
         if (import_target_for(target, key) != route->shard) {
             return "its keys belong to different shards";
         }
-        if (route->shard->shard->refuses_cross_slot && hash_slot(key) != slot) {
+        if (route->shard->shard->refuses_cross_slot && hash_slot(key) != hash_slot(first)) {
             return "its keys are in different hash slots, and the nodes have cluster-enabled";
         }
     }
@@ -80,17 +78,19 @@ static struct route find_route(struct import_target *target, const struct resp_c
         route.shard = target->shards->sole_owner;
         return route;
     }
-    route.keys = import_keys_find(command);
+    struct command_keys keys = import_keys_begin(command);
+    struct slice first;
+    const bool has_keys = import_keys_next(&keys, &first);
+    route.step = (uint32_t)keys.step;
     route.why_not = find_wide_reach(command);
-    if (route.why_not == NULL && route.keys.count > 0) {
-        route.shard = import_target_for(target, import_keys_at(&route.keys, command, 0));
-        route.why_not = route.keys.count > 1 ? find_separation(target, &route, command) : NULL;
+    if (route.why_not == NULL && has_keys) {
+        route.shard = import_target_for(target, first);
+        route.why_not = find_separation(target, &route, first, &keys);
     }
     if (route.why_not != NULL) {
-        bool is_whole =
-            is_one_of(verb, assignments) && command->arguments_count % route.keys.step == 1;
+        bool is_whole = is_one_of(verb, assignments) && command->arguments_count % route.step == 1;
         route.way = is_whole || is_one_of(verb, removals) ? BY_KEY : NOWHERE;
-    } else if (route.keys.count == 0 && is_one_of(verb, flushes)) {
+    } else if (!has_keys && is_one_of(verb, flushes)) {
         route.way = TO_ALL;
     }
     return route;
@@ -177,14 +177,13 @@ bool import_route_add(struct import_target *target, uint64_t database,
         }
         break;
     case BY_KEY:
-        if (route.keys.step == 3) {
+        if (route.step == 3) {
             split_by_document(target, database, command);
             break;
         }
-        for (uint32_t i = 1; i < command->arguments_count; i += route.keys.step, taken = NULL) {
+        for (uint32_t i = 1; i < command->arguments_count; i += route.step, taken = NULL) {
             put(import_target_add(import_target_for(target, words[i]), database, taken),
-                route.keys.step == 2 ? SLICE_LITERAL("MSET") : words[0], words + i,
-                route.keys.step);
+                route.step == 2 ? SLICE_LITERAL("MSET") : words[0], words + i, route.step);
         }
         break;
     case NOWHERE:

@@ -172,10 +172,13 @@ static bool withhold(struct import_stream *stream, const struct import_target *t
     if (slice_is_word(words[0], "script")) { /* Other masters may still run the scripts. */
         return command->arguments_count > 1 && slice_is_word(words[1], "flush");
     }
-    struct import_keys keys = import_keys_find(command);
-    bool has_slot = keys.count == 0;
-    for (uint32_t i = 0; i < keys.count && !has_slot; i++) {
-        has_slot = slot_set_has(stream->slots, hash_slot(import_keys_at(&keys, command, i)));
+    struct command_keys keys = import_keys_begin(command);
+    bool has_slot = true; /* for a command without keys */
+    for (struct slice key; import_keys_next(&keys, &key);) {
+        has_slot = slot_set_has(stream->slots, hash_slot(key));
+        if (has_slot) {
+            break;
+        }
     }
     stream->has_foreign_key |= !has_slot && !is_message(words[0]);
     return !has_slot;

@@ -105,12 +105,13 @@ static void split(struct import_target *target, const struct import_pipeline *qu
          i < query->count && resp_parse(parser, rest, &limits, &command, &unused) == PARSE_DONE;
          i++) {
         struct slice bytes = slice_of(rest.bytes, command.consumed);
-        struct import_keys keys = import_keys_find(&command);
+        struct command_keys keys = import_keys_begin(&command);
+        struct slice key;
         uint32_t shard = 0;
         if (slice_is_word(command.arguments[0], "select")) {
             select = bytes;
-        } else if (keys.count > 0) {
-            shard = import_target_index(target, import_keys_at(&keys, &command, 0));
+        } else if (import_keys_next(&keys, &key)) {
+            shard = import_target_index(target, key);
         }
         if (shard != 0 && !slice_equals(selected[shard], select)) {
             selected[shard] = select;
