@@ -110,7 +110,10 @@ static bool dial(struct ctl_link *link)
 static bool read_view(struct ctl_link *link, uint32_t expected)
 {
     struct ctl_shards view;
-    if (!ctl_shards_ask(link->context, &link->at, &view, link->error)) {
+    if ((link->cluster_id[0] != '\0' &&
+         !ctl_shards_confirm(link->context, "raft_cluster_id", link->cluster_id,
+                             "the node is not part of the cluster", link->error)) ||
+        !ctl_shards_ask(link->context, &link->at, &view, link->error)) {
         return false;
     }
     bool is_expected =

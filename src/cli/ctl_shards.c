@@ -352,19 +352,20 @@ static bool belongs_to(redisContext *context, const struct ctl_shards *shards, u
     return belongs;
 }
 
-static bool leads(redisContext *context, char *error)
+bool ctl_shards_confirm(redisContext *context, const char *field, const char *value,
+                        const char *otherwise, char *error)
 {
     static const char *arguments[] = {"INFO", "raft"};
-    char role[CTL_SHARD_WORD_BYTES] = "";
+    char found[CTL_SHARD_TEXT_BYTES] = "";
     redisReply *info = ctl_call(context, ANSWER_SECONDS, 2, arguments, error);
     if (info != NULL && info->type == REDIS_REPLY_STRING) {
-        (void)ctl_info_value(info->str, "raft_role", role, sizeof(role));
+        (void)ctl_info_value(info->str, field, found, sizeof(found));
     }
     if (info != NULL) {
-        (void)snprintf(error, CTL_ERROR_BYTES, "the node is not the leader");
+        (void)snprintf(error, CTL_ERROR_BYTES, "%s", otherwise);
     }
     freeReplyObject(info);
-    return strcmp(role, "leader") == 0;
+    return strcmp(found, value) == 0;
 }
 
 static redisContext *connect_first(const struct ctl_shards *shards, const struct ctl_shard *shard,
@@ -380,7 +381,9 @@ static redisContext *connect_first(const struct ctl_shards *shards, const struct
         if (context != NULL &&
             (shards->standing != CTL_STANDING_MEMBER ||
              belongs_to(context, shards, shard->number, cause)) &&
-            (!needs_leader || shards->standing == CTL_STANDING_UNKNOWN || leads(context, cause))) {
+            (!needs_leader || shards->standing == CTL_STANDING_UNKNOWN ||
+             ctl_shards_confirm(context, "raft_role", "leader", "the node is not the leader",
+                                cause))) {
             *at = targets[i];
             return context;
         }

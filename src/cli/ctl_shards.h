@@ -143,6 +143,10 @@ redisContext *ctl_shards_connect_leader(const struct ctl_shards *shards,
                                         const struct ctl_shard *shard, struct ctl_target *at,
                                         char *error);
 
+/* Whether a field of the node's INFO raft has this value. If it has another, error is otherwise. */
+bool ctl_shards_confirm(redisContext *context, const char *field, const char *value,
+                        const char *otherwise, char *error);
+
 /* Keeps a connection's commands on the shard of its node, also those without keys. A server that
  * does not know the request forwards nothing, which counts as success. */
 bool ctl_shards_stop_forwarding(redisContext *context, char *error);

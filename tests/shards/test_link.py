@@ -54,7 +54,8 @@ def import_file(cluster: Cluster, directory: Path) -> Victim:
     victim = Victim(cluster.leader(), b"INCR")
     assert "6 changes" in control(cluster, "import", file, "-p", victim.port)
     assert cluster.running().ask("MGET", *keys) == [b"3", b"3"]
-    assert_unlocked(cluster)
+    if len(cluster.shards) > 1:
+        assert_unlocked(cluster)
     return victim
 
 
@@ -93,10 +94,10 @@ def follow(cluster: Cluster, directory: Path) -> Victim:
     return victim
 
 
-@pytest.mark.parametrize("command", [
-    rebalance, import_file, follow,
-    pytest.param(replace_without_survivor, marks=pytest.mark.long),
-    pytest.param(replace_without_new_node, marks=pytest.mark.long)])
-def test_a_command_survives_the_loss_of_its_node(build, tmp_path, command: Callable[[Cluster, Path], Victim]):
-    with Cluster(build, 2, [3, 1], ["--disk-reserve=0"]) as cluster:
+@pytest.mark.parametrize("command, count", [
+    (rebalance, 2), (import_file, 1), (import_file, 2), (follow, 2),
+    pytest.param(replace_without_survivor, 2, marks=pytest.mark.long),
+    pytest.param(replace_without_new_node, 2, marks=pytest.mark.long)])
+def test_a_command_survives_the_loss_of_its_node(build, tmp_path, command: Callable[[Cluster, Path], Victim], count):
+    with Cluster(build, count, [3, 1], ["--disk-reserve=0"]) as cluster:
         command(cluster, tmp_path).assert_killed()

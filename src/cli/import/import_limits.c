@@ -76,6 +76,7 @@ bool import_limits_read(redisContext *node, uint64_t bulk_max, struct import_lim
     bool is_alone = ctl_info_number(info, "raft_nodes", 0) == 1;
     read_memory(info, out);
     out->has_info = reply != NULL;
+    (void)ctl_info_value(info, "raft_cluster_id", out->cluster_id, sizeof(out->cluster_id));
     out->level = ctl_info_number(info, "raft_level", LEVEL_LATEST);
     out->may_be_sharded = reply == NULL || ctl_info_number(info, "raft_level", 0) >= LEVEL_SHARDS;
     out->has_libraries = ctl_info_number(info, "number_of_libraries", 0) > 0;

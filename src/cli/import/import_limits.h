@@ -17,6 +17,7 @@ struct import_limits {
     uint64_t data_max;   /* memory_max without what a node takes when it is empty */
     uint64_t data_used;  /* of data_max */
     uint64_t level;      /* the cluster's feature level */
+    char cluster_id[40]; /* raft_cluster_id; "": unknown */
     bool has_info;       /* the node answered INFO */
     bool is_maxmemory;   /* maxmemory sets data_max, and not the safe limit */
     bool has_libraries;

@@ -43,13 +43,13 @@ static enum outcome report_moved_slots(char *error)
 enum outcome import_shard_connect(struct import_shard *shard, char *error)
 {
     struct import_target *target = &shard->target;
-    const enum link_result result = ctl_link_refresh(&shard->link);
+    const enum link_result result = ctl_link_refresh(&target->link);
     if (result != LINK_OK) {
         (void)snprintf(error, CTL_ERROR_BYTES, "cannot reach shard %u: %.200s", shard->view->number,
-                       shard->link.error);
+                       target->link.error);
         return target->limits.part_max == 0 ? OUTCOME_END : OUTCOME_AGAIN; /* never reached yet */
     }
-    target->context = ctl_link_detach(&shard->link);
+    target->context = ctl_link_detach(&target->link);
     /* Otherwise each shard's FLUSHALL would also remove what the others have imported. */
     if (!ctl_shards_stop_forwarding(target->context, error)) {
         bool is_refused = strncmp(error, "NOPERM", 6) == 0;
@@ -57,8 +57,8 @@ enum outcome import_shard_connect(struct import_shard *shard, char *error)
         target->context = NULL;
         return is_refused ? OUTCOME_END : OUTCOME_AGAIN;
     }
-    return has_same_slots(&shard->link.view, shard->view) ? OUTCOME_DONE
-                                                          : report_moved_slots(error);
+    return has_same_slots(&target->link.view, shard->view) ? OUTCOME_DONE
+                                                           : report_moved_slots(error);
 }
 
 /* ---- The lock ---- */
@@ -173,9 +173,12 @@ static void add_shard(struct import_target *target, const struct ctl_shard *view
     struct import_shards *shards = target->shards;
     struct import_shard *shard = &shards->each[shards->count];
     *shard = (struct import_shard){.all = shards, .view = view};
-    shard->link = ctl_link_begin(&shards->view, CTL_REACH_SHARD, view->number, ANSWER_MS / 1000);
     shard->target = (struct import_target){
-        .node = &shard->link.at, .report = target->report, .other = target->other, .shard = shard};
+        .node = &shard->target.link.at,
+        .link = ctl_link_begin(&shards->view, CTL_REACH_SHARD, view->number, ANSWER_MS / 1000),
+        .report = target->report,
+        .other = target->other,
+        .shard = shard};
     shard->fiber = fiber_create(STACK_BYTES);
     for (uint32_t slot = 0; slot < HASH_SLOTS; slot++) {
         if (slot_set_has(&view->slots, slot)) {
@@ -218,6 +221,12 @@ enum ctl_exit import_shards_open(struct import_target *target)
     enum ctl_exit answer = import_target_persist(target, try_view);
     if (answer == CTL_OK && ctl_shards_are_several(&shards->view)) {
         answer = lock_slots(target);
+    } else if (answer == CTL_OK && target->limits.cluster_id[0] != '\0') {
+        /* Seen from here, an address that a node announces may belong to another cluster. */
+        target->link =
+            ctl_link_begin(&shards->view, CTL_REACH_SHARD, shards->view.own, ANSWER_MS / 1000);
+        (void)snprintf(target->link.cluster_id, sizeof(target->link.cluster_id), "%s",
+                       target->limits.cluster_id);
     }
     if (answer != CTL_OK || !ctl_shards_are_several(&shards->view)) {
         import_shards_close(target);
@@ -246,7 +255,6 @@ void import_shards_close(struct import_target *target)
     for (uint32_t i = 0; i < shards->count; i++) {
         shards->each[i].target.other = target->other;
         import_one_close(&shards->each[i].target);
-        ctl_link_close(&shards->each[i].link);
         fiber_destroy(shards->each[i].fiber);
     }
     shard_lock_release(&shards->lock);

@@ -18,7 +18,6 @@ struct import_shard {
     struct import_target target;
     struct import_shards *all;
     const struct ctl_shard *view;
-    struct ctl_link link; /* opens the target's connections */
     bool refuses_cross_slot;
     struct fiber *fiber; /* sends its batch while other shards send theirs */
     bool is_sending;     /* in the fiber */

@@ -74,6 +74,12 @@ static enum outcome connect_if_needed(struct import_target *target, char *error)
         return import_shard_connect(target->shard, error);
     }
     target->context = ctl_connect(import_target_node(target), error, CTL_ERROR_BYTES);
+    if (target->context == NULL && target->link.view.count > 0 &&
+        ctl_link_refresh(&target->link) == LINK_OK) {
+        target->context = ctl_link_detach(&target->link);
+        target->leader = target->link.at;
+        target->is_redirected = true;
+    }
     return target->context != NULL ? OUTCOME_DONE : OUTCOME_AGAIN;
 }
 
@@ -142,6 +148,7 @@ void import_one_close(struct import_target *target)
         import_pipeline_clear(&query);
     }
     disconnect(target);
+    ctl_link_close(&target->link);
     buf_deinit(&target->batch);
     mem_free(target->commands);
     target->commands = NULL;

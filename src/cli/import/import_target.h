@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "cli/ctl.h"
+#include "cli/ctl_link.h"
 #include "cli/import/import_limits.h"
 #include "cli/import/import_pipeline.h"
 #include "cli/import/import_report.h"
@@ -48,12 +48,13 @@ struct import_target {
     bool has_only;                /* one database alone is wanted */
     uint64_t only;
     struct import_limits limits;
-    bool ignores_memory;           /* the import goes on although the data may not fit */
-    uint32_t json_version;         /* of the source's RedisJSON, if the user has named it */
-    bool is_once;                  /* commands may not be done twice; flush before changing it */
-    bool is_redirected;            /* connections go to leader instead of node */
-    struct ctl_target leader;      /* the node that the last MOVED named; port 0: none */
-    redisContext *context;         /* NULL: not connected */
+    bool ignores_memory;      /* the import goes on although the data may not fit */
+    uint32_t json_version;    /* of the source's RedisJSON, if the user has named it */
+    bool is_once;             /* commands may not be done twice; flush before changing it */
+    bool is_redirected;       /* connections go to leader instead of node */
+    struct ctl_target leader; /* that MOVED named, or that the link found; port 0: none */
+    struct ctl_link link;  /* to a shard; or, without shards, to the nodes that stand in for node */
+    redisContext *context; /* NULL: not connected */
     struct import_pipeline *query; /* during import_target_query */
     struct buf batch;
     struct import_command *commands;

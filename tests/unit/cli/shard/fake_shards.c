@@ -163,11 +163,11 @@ static void answer(uint32_t own, const char *words, struct buf *out)
     const char *arguments = unit_begins(words, "QUORUM ") ? strchr(words + 7, ' ') + 1 : "";
     if (fake.is_down[own]) {
         buf_append_format(out, "-LOADING down\r\n");
-    } else if (unit_begins(words, "INFO")) {
-        put_info(own, out);
     } else if (fake.nodes[own].replies[0].command != NULL &&
                unit_begins(words, fake.nodes[own].replies[0].command)) {
         buf_append_format(out, "%s", fake.nodes[own].replies[0].resp);
+    } else if (unit_begins(words, "INFO")) {
+        put_info(own, out);
     } else if (unit_begins(words, "QUORUM SHARDS")) {
         list(own, out);
     } else if (unit_begins(words, "QUORUM MOVE-SLOTS")) {
