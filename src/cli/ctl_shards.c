@@ -168,8 +168,7 @@ bool ctl_shards_ask(redisContext *context, const struct ctl_target *asked, struc
     bool is_read = false;
     if (reply != NULL) {
         is_read = ctl_shards_parse(reply, out, error);
-    } else if (context->err == 0 &&
-               (strncmp(error, "ERR", 3) == 0 || strncmp(error, "NOPERM", 6) == 0)) {
+    } else if (context->err == 0 && ctl_error_classify(error) == LINK_REFUSED) {
         assume_one_shard(error, out);
         is_read = true;
     }
@@ -188,6 +187,23 @@ bool ctl_shards_read(const struct ctl_target *asked, struct ctl_shards *out, cha
     bool is_read = ctl_shards_ask(context, asked, out, error);
     redisFree(context);
     return is_read;
+}
+
+static void *duplicate(const void *items, size_t count, size_t size)
+{
+    void *copy = mem_alloc_zeroed(count + 1, size);
+    return count == 0 ? copy : memcpy(copy, items, count * size);
+}
+
+struct ctl_shards ctl_shards_copy(const struct ctl_shards *shards)
+{
+    struct ctl_shards copy = *shards;
+    copy.shards = duplicate(copy.shards, copy.count, sizeof(*copy.shards));
+    copy.moves = duplicate(copy.moves, copy.moves_count, sizeof(*copy.moves));
+    for (struct ctl_shard *shard = copy.shards; shard < copy.shards + copy.count; shard++) {
+        shard->nodes = duplicate(shard->nodes, shard->nodes_count, sizeof(*shard->nodes));
+    }
+    return copy;
 }
 
 void ctl_shards_release(struct ctl_shards *shards)
@@ -336,19 +352,20 @@ static bool belongs_to(redisContext *context, const struct ctl_shards *shards, u
     return belongs;
 }
 
-static bool leads(redisContext *context, char *error)
+bool ctl_shards_confirm(redisContext *context, const char *field, const char *value,
+                        const char *otherwise, char *error)
 {
     static const char *arguments[] = {"INFO", "raft"};
-    char role[CTL_SHARD_WORD_BYTES] = "";
+    char found[CTL_SHARD_TEXT_BYTES] = "";
     redisReply *info = ctl_call(context, ANSWER_SECONDS, 2, arguments, error);
     if (info != NULL && info->type == REDIS_REPLY_STRING) {
-        (void)ctl_info_value(info->str, "raft_role", role, sizeof(role));
+        (void)ctl_info_value(info->str, field, found, sizeof(found));
     }
     if (info != NULL) {
-        (void)snprintf(error, CTL_ERROR_BYTES, "the node is not the leader");
+        (void)snprintf(error, CTL_ERROR_BYTES, "%s", otherwise);
     }
     freeReplyObject(info);
-    return strcmp(role, "leader") == 0;
+    return strcmp(found, value) == 0;
 }
 
 static redisContext *connect_first(const struct ctl_shards *shards, const struct ctl_shard *shard,
@@ -364,7 +381,9 @@ static redisContext *connect_first(const struct ctl_shards *shards, const struct
         if (context != NULL &&
             (shards->standing != CTL_STANDING_MEMBER ||
              belongs_to(context, shards, shard->number, cause)) &&
-            (!needs_leader || shards->standing == CTL_STANDING_UNKNOWN || leads(context, cause))) {
+            (!needs_leader || shards->standing == CTL_STANDING_UNKNOWN ||
+             ctl_shards_confirm(context, "raft_role", "leader", "the node is not the leader",
+                                cause))) {
             *at = targets[i];
             return context;
         }

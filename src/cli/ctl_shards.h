@@ -95,6 +95,7 @@ bool ctl_shards_ask(redisContext *context, const struct ctl_target *asked, struc
 /* Connects, asks and disconnects. */
 bool ctl_shards_read(const struct ctl_target *asked, struct ctl_shards *out, char *error);
 
+struct ctl_shards ctl_shards_copy(const struct ctl_shards *shards);
 void ctl_shards_release(struct ctl_shards *shards);
 
 /* Whether the asked node belongs to a cluster of several shards. */
@@ -141,6 +142,10 @@ redisContext *ctl_shards_connect(const struct ctl_shards *shards, const struct c
 redisContext *ctl_shards_connect_leader(const struct ctl_shards *shards,
                                         const struct ctl_shard *shard, struct ctl_target *at,
                                         char *error);
+
+/* Whether a field of the node's INFO raft has this value. If it has another, error is otherwise. */
+bool ctl_shards_confirm(redisContext *context, const char *field, const char *value,
+                        const char *otherwise, char *error);
 
 /* Keeps a connection's commands on the shard of its node, also those without keys. A server that
  * does not know the request forwards nothing, which counts as success. */
