@@ -11,22 +11,42 @@
  *     purge FOLDER              deletes each child while it lists them
  *     delete NAME...
  *     abort FOLDER SECONDS
+ *     crowd FOLDER              lists it from eight threads, each with its own store
+ *     skip SECONDS              advances the time by which credentials expire
  *
  * It prints the outcome and the error of opening the store, and then of each command. After
- * SIGUSR1, is_stopping is true.
+ * SIGUSR1, is_stopping is true. With the variable NO_IS_STOPPING, the store has no such callback,
+ * and the driver catches SIGINT as long commands do.
  */
 #include <limits.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "cli/ctl_interrupt.h"
 #include "cli/store/object_store.h"
 #include "storage/file/file_copy.h"
 
+enum { CROWD_THREADS = 8 };
+
+static struct object_store_options options;
 static struct object_store *store;
 static volatile sig_atomic_t is_signalled;
+static time_t skipped_seconds;
+
+/* Replaces the C library's function. Signatures use time(), and stay right. */
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): libc's are reserved */
+int clock_gettime(clockid_t clock, struct timespec *now)
+{
+    int result = (int)syscall(SYS_clock_gettime, clock, now);
+    now->tv_sec += clock == CLOCK_REALTIME ? skipped_seconds : 0;
+    return result;
+}
 
 static void on_signal(int number)
 {
@@ -80,6 +100,32 @@ static bool delete_child(void *context, const char *child, uint64_t bytes)
     return object_store_delete(store, names, 1) == STORE_OK;
 }
 
+static void *list_alone(void *listing)
+{
+    struct object_store *own;
+    struct object_store_options stoppable = options;
+    stoppable.is_stopping = is_stopping;
+    if (object_store_open(&stoppable, &own) != STORE_OK ||
+        object_store_list(own, listing) != STORE_OK) {
+        (void)printf("- %s\n", object_store_error(own));
+    }
+    object_store_close(own);
+    return NULL;
+}
+
+static void list_in_threads(const char *folder)
+{
+    struct object_listing listing = {.folder = folder, .visit = print_child};
+    pthread_t threads[CROWD_THREADS];
+    for (size_t i = 0; i < CROWD_THREADS; i++) {
+        int error = pthread_create(&threads[i], NULL, list_alone, &listing);
+        ASSERT(error == 0);
+    }
+    for (size_t i = 0; i < CROWD_THREADS; i++) {
+        (void)pthread_join(threads[i], NULL);
+    }
+}
+
 static enum store_outcome transfer_file(const char *const *words, uint32_t count)
 {
     bool is_put = strcmp(words[0], "put") == 0;
@@ -99,6 +145,14 @@ static enum store_outcome run(const char *const *words, uint32_t count)
         return object_store_delete(store, words + 1, count - 1);
     }
     ASSERT(count >= 2);
+    if (strcmp(words[0], "crowd") == 0) {
+        list_in_threads(words[1]);
+        return STORE_OK;
+    }
+    if (strcmp(words[0], "skip") == 0) {
+        skipped_seconds += strtol(words[1], NULL, 10);
+        return STORE_OK;
+    }
     if (strcmp(words[0], "list") == 0 || strcmp(words[0], "purge") == 0) {
         struct object_listing listing = {words[1], count > 2 ? words[2] : NULL,
                                          words[0][0] == 'l' ? print_child : delete_child, &listing};
@@ -132,7 +186,11 @@ int main(int argc, char **argv)
 {
     ASSERT(argc >= 2);
     (void)signal(SIGUSR1, on_signal);
-    struct object_store_options options = {argv[1], argv[2], is_stopping};
+    options = (struct object_store_options){argv[1], argv[2], is_stopping};
+    if (getenv("NO_IS_STOPPING") != NULL) {
+        options.is_stopping = NULL;
+        ctl_interrupt_catch();
+    }
     bool is_open = report(object_store_open(&options, &store));
     char *line = NULL;
     size_t line_capacity = 0;

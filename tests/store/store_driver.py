@@ -16,6 +16,7 @@ from lib.s3 import SECRET
 MIB = 1024 * 1024
 PART = 8 * MIB
 NO_CLUSTER = pytest.mark.one_topology(1, "no cluster takes part")
+NO_KEYS = {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""}
 _numbers = itertools.count()
 
 

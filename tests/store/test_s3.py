@@ -11,11 +11,10 @@ import pytest
 from lib import s3 as faults
 from lib.cluster import free_port, wait_until
 from lib.s3 import ALWAYS, BUCKET, KEY_ID, LISTING, REGION, S3, SECRET, Exchange, Reply, error, rewrite
-from store_driver import MIB, NO_CLUSTER, PART, Opener, noise
+from store_driver import MIB, NO_CLUSTER, NO_KEYS, PART, Opener, noise
 
 pytestmark = NO_CLUSTER
 LARGE = noise(PART + 100)
-NO_KEYS = {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""}
 COMPLETE = r"POST .*\?uploadId"
 absent = error(404, "NoSuchKey")
 
@@ -239,7 +238,7 @@ def test_memory_does_not_grow_with_the_object(open_store: Opener, s3: S3, prefix
 
 def test_refusals_name_cause_and_remedy(open_store: Opener, s3: S3):
     def redirect(exchange: Exchange) -> None:
-        exchange.answer(Reply(301, {"x-amz-bucket-region": "ap-south-1"}))
+        exchange.answer(Reply(301, {"x-amz-bucket-region": REGION}))
 
     def check(expected: str, *location: str, **variables: str) -> None:
         store, before = open_store(*location, **variables), len(s3.requests)
@@ -250,10 +249,9 @@ def test_refusals_name_cause_and_remedy(open_store: Opener, s3: S3):
     check("does not know the access key; .*AWS_ACCESS_KEY_ID in the environment", AWS_ACCESS_KEY_ID="other")
     check("secret key is wrong; correct AWS_SECRET_ACCESS_KEY", AWS_SECRET_ACCESS_KEY=SECRET + "x")
     check("token is expired or invalid; renew", AWS_SESSION_TOKEN="old")
-    check(f"set AWS_REGION to {REGION}$", AWS_REGION="")
     check("bucket does not exist; create it", "s3://absent/x")
     for fault, expected in [
-            (redirect, "set AWS_REGION to ap-south-1"),
+            (redirect, f"the region or the endpoint is wrong; set AWS_REGION to {REGION}$"),
             (error(403, "RequestTimeTooSkewed"), "clock differs.*NTP"),
             (faults.access_denied, "permission is denied; allow s3:ListBucket"),
             (error(400, "Odd", Message="two\nlines"), r"HTTP 400 Odd \(two\\nlines\)"),
@@ -274,6 +272,10 @@ def test_bad_settings_are_refused_without_a_request(open_store: Opener, s3: S3, 
             ({"AWS_REGION": "EU (Ireland)"}, "set AWS_REGION"),
             ({"AWS_SECRET_ACCESS_KEY": ""}, "the environment lacks AWS_SECRET_ACCESS_KEY"),
             ({"AWS_SESSION_TOKEN": "a\nb"}, "AWS_SESSION_TOKEN in the environment has a line break"),
+            ({"AWS_S3_ADDRESSING_STYLE": "host"}, "auto, path or virtual"),
+            ({"AWS_SERVER_SIDE_ENCRYPTION": "yes"}, "set it to AES256, aws:kms"),
+            ({"AWS_SERVER_SIDE_ENCRYPTION": "AES256", "AWS_SSE_KMS_KEY_ID": "k"}, "AWS_SSE_KMS_KEY_ID is invalid"),
+            ({"AWS_SSE_KMS_KEY_ID": "a\nb"}, "AWS_SSE_KMS_KEY_ID is invalid"),
             ({"AWS_PROFILE": "absent"}, "correct AWS_PROFILE"),
             ({"AWS_CONFIG_FILE": tmp_path}, "Is a directory"),
             (NO_KEYS, "no credentials for S3; set AWS_ACCESS_KEY_ID")]:

@@ -59,17 +59,11 @@ enum store_outcome s3_address_parse(struct store_status *status, const char *url
     return outcome;
 }
 
-/* Amazon's certificates do not cover a bucket name with dots. */
-static void locate_at_amazon(struct s3_address *address)
+static void locate_at_amazon(struct s3_address *address, const char *service)
 {
-    size_t size = strlen(address->bucket);
-    bool is_label = size <= DNS_LABEL_BYTES_MAX &&
-                    strspn(address->bucket, "abcdefghijklmnopqrstuvwxyz0123456789-") == size;
-    (void)snprintf(address->host, sizeof(address->host), "%s%ss3.%s.amazonaws.com%s",
-                   is_label ? address->bucket : "", is_label ? "." : "", address->region,
-                   strncmp(address->region, "cn-", 3) == 0 ? ".cn" : "");
-    (void)snprintf(address->bucket_path, sizeof(address->bucket_path), "%s%s", is_label ? "" : "/",
-                   is_label ? "" : address->bucket);
+    (void)snprintf(address->host, sizeof(address->host), "%s.%s.amazonaws.com%s", service,
+                   address->region, strncmp(address->region, "cn-", 3) == 0 ? ".cn" : "");
+    address->base_path[0] = '\0';
     address->is_https = true;
 }
 
@@ -101,30 +95,101 @@ static bool locate_at_endpoint(struct s3_address *address, const char *endpoint)
     }
     (void)snprintf(address->host, sizeof(address->host), "%s%s%s", host, port[0] == '\0' ? "" : ":",
                    port);
-    (void)snprintf(address->bucket_path, sizeof(address->bucket_path), "%s/%s", path,
-                   address->bucket);
+    (void)snprintf(address->base_path, sizeof(address->base_path), "%s", path);
     address->is_https = strcmp(scheme, "https") == 0;
     return is_url && (address->is_https || strcmp(scheme, "http") == 0);
+}
+
+static bool is_region(const char *text)
+{
+    size_t size = strspn(text, STORE_ALPHANUMERIC "-_");
+    return size > 0 && size <= DNS_LABEL_BYTES_MAX && text[size] == '\0';
+}
+
+/* Sets the address of a service without a bucket. The region must be set. */
+static bool locate_service(struct s3_address *address, const char *service, const char *endpoint)
+{
+    address->is_amazon = endpoint == NULL;
+    if (address->is_amazon) {
+        locate_at_amazon(address, service);
+    }
+    return address->is_amazon || locate_at_endpoint(address, endpoint);
+}
+
+/* Amazon's certificates do not cover a bucket name with dots, and an IP address has no subdomains.
+ */
+static bool is_bucket_in_host(const struct s3_address *address, const char *style)
+{
+    bool is_asked = style != NULL && strcasecmp(style, "virtual") == 0;
+    bool is_auto = style == NULL || strcasecmp(style, "auto") == 0;
+    size_t size = strspn(address->bucket, "abcdefghijklmnopqrstuvwxyz0123456789-.");
+    bool is_name = size <= DNS_LABEL_BYTES_MAX && address->bucket[size] == '\0' &&
+                   !(address->is_amazon && strchr(address->bucket, '.') != NULL);
+    bool is_ip =
+        address->host[0] == '[' || address->host[strspn(address->host, "0123456789.:")] == '\0';
+    return is_name && !is_ip && (is_asked || (is_auto && address->is_amazon));
+}
+
+static bool locate_bucket(const struct s3_profile *profile, struct s3_address *address)
+{
+    if (!locate_service(address, "s3", profile->values[S3_ENDPOINT])) {
+        return false;
+    }
+    const struct s3_address server = *address;
+    if (is_bucket_in_host(address, profile->values[S3_ADDRESSING])) {
+        (void)snprintf(address->host, sizeof(address->host), "%s.%.*s", server.bucket,
+                       2 * S3_NAME_BYTES, server.host);
+    } else {
+        (void)snprintf(address->base_path, sizeof(address->base_path), "%.*s/%s", S3_NAME_BYTES,
+                       server.base_path, server.bucket);
+    }
+    return true;
+}
+
+static const char *region_of(const struct s3_profile *profile)
+{
+    return profile->values[S3_REGION] == NULL ? "us-east-1" : profile->values[S3_REGION];
 }
 
 enum store_outcome s3_address_locate(struct store_status *status, const struct s3_profile *profile,
                                      struct s3_address *address)
 {
-    const char *region =
-        profile->values[S3_REGION] == NULL ? "us-east-1" : profile->values[S3_REGION];
-    size_t size = strspn(region, STORE_ALPHANUMERIC "-_");
-    if (region[size] != '\0' || size > DNS_LABEL_BYTES_MAX) {
+    const char *style = profile->values[S3_ADDRESSING];
+    if (style != NULL && strcasecmp(style, "auto") != 0 && strcasecmp(style, "path") != 0 &&
+        strcasecmp(style, "virtual") != 0) {
+        return store_fail(status, STORE_REFUSED,
+                          "the addressing style is invalid; set AWS_S3_ADDRESSING_STYLE or "
+                          "addressing_style to auto, path or virtual");
+    }
+    if (!is_region(region_of(profile))) {
         return store_fail(status, STORE_REFUSED,
                           "the region is no valid name; set AWS_REGION to one such as eu-west-1");
     }
-    (void)snprintf(address->region, sizeof(address->region), "%s", region);
-    address->is_amazon = profile->values[S3_ENDPOINT] == NULL;
-    if (address->is_amazon) {
-        locate_at_amazon(address);
-    } else if (!locate_at_endpoint(address, profile->values[S3_ENDPOINT])) {
+    (void)snprintf(address->region, sizeof(address->region), "%s", region_of(profile));
+    if (!locate_bucket(profile, address)) {
         return store_fail(status, STORE_REFUSED,
                           "the endpoint of S3 is no valid URL; set AWS_ENDPOINT_URL to "
                           "https://HOST[:PORT] or http://HOST[:PORT], without credentials");
     }
     return STORE_OK;
+}
+
+bool s3_address_correct_region(const struct s3_profile *profile, const char *region,
+                               struct s3_address *address)
+{
+    if (!is_region(region) || strcmp(region, address->region) == 0) {
+        return false;
+    }
+    (void)snprintf(address->region, sizeof(address->region), "%s", region);
+    return locate_bucket(profile, address);
+}
+
+enum store_outcome s3_address_locate_sts(struct store_status *status,
+                                         const struct s3_profile *profile,
+                                         struct s3_address *address)
+{
+    (void)snprintf(address->region, sizeof(address->region), "%s", region_of(profile));
+    return locate_service(address, "sts", profile->values[S3_STS_ENDPOINT])
+               ? STORE_OK
+               : store_fail(status, STORE_REFUSED, "the endpoint of STS is no valid URL");
 }

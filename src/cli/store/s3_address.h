@@ -14,8 +14,8 @@ struct s3_address {
     char prefix[S3_TEXT_BYTES]; /* "", or with "/" at its end; no part is empty */
 
     char region[S3_NAME_BYTES];
-    char host[S3_TEXT_BYTES];        /* with the port, unless that is the default */
-    char bucket_path[S3_TEXT_BYTES]; /* encoded; "" if the host names the bucket */
+    char host[S3_TEXT_BYTES];      /* with the port, unless that is the default */
+    char base_path[S3_TEXT_BYTES]; /* encoded; ends in the bucket, unless the host names that */
     bool is_https;
     bool is_amazon; /* no endpoint is set */
 };
@@ -28,5 +28,15 @@ MUST_CHECK enum store_outcome s3_address_parse(struct store_status *status, cons
 MUST_CHECK enum store_outcome s3_address_locate(struct store_status *status,
                                                 const struct s3_profile *profile,
                                                 struct s3_address *address);
+
+/* Moves the address to the region that a server has named. False: the region is the same, or is no
+ * valid name. */
+bool s3_address_correct_region(const struct s3_profile *profile, const char *region,
+                               struct s3_address *address);
+
+/* Sets the region, the host and the path of STS. */
+MUST_CHECK enum store_outcome s3_address_locate_sts(struct store_status *status,
+                                                    const struct s3_profile *profile,
+                                                    struct s3_address *address);
 
 #endif

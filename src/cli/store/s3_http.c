@@ -132,34 +132,37 @@ static int on_progress(void *context, curl_off_t to_receive, curl_off_t received
            !end_with(attempt, S3_BROKEN, "the connection has stalled");
 }
 
-static struct curl_slist *make_headers(const struct s3_client *client,
-                                       const struct s3_request *request, const char *path)
+static void sign(const struct s3_client *client, const struct s3_request *request, const char *path,
+                 struct buf *lines)
 {
     char range[RANGE_BYTES];
     struct s3_signing signing = {
-        .profile = &client->profile,
+        .keys = &client->keys,
+        .service = "s3",
         .region = client->address.region,
         .time = time(NULL),
         .method = request->method,
         .host = client->address.host,
         .path = path,
         .query = request->query == NULL ? "" : request->query,
-        .header = request->header,
         .body = request->body,
     };
+    memcpy(signing.headers, request->headers, sizeof(signing.headers));
     if (request->download != NULL && request->download->delivered > 0) {
         (void)snprintf(range, sizeof(range), "bytes=%" PRIu64 "-", request->download->delivered);
-        signing.header = (struct s3_header){"range", range};
+        signing.headers[S3_HEADERS_MAX - 1] = (struct s3_header){"range", range};
     }
-    struct buf lines = {0};
-    s3_sign(&signing, &lines);
+    s3_sign(&signing, lines);
+}
+
+static struct curl_slist *make_headers(struct slice lines)
+{
     /* This removes libcurl's default, which would declare the body a form. */
     struct curl_slist *headers = curl_slist_append(NULL, "Content-Type:");
-    for (size_t at = 0; at < buf_size(&lines); at += strlen((char *)lines.bytes + at) + 1) {
-        headers = curl_slist_append(headers, (char *)lines.bytes + at);
+    for (size_t at = 0; at < lines.size; at += strlen((const char *)lines.bytes + at) + 1) {
+        headers = curl_slist_append(headers, (const char *)lines.bytes + at);
         ASSERT(headers != NULL);
     }
-    buf_deinit(&lines);
     return headers;
 }
 
@@ -173,6 +176,10 @@ static void set_options(struct attempt *attempt)
     (void)curl_easy_setopt(curl, CURLOPT_USERAGENT, "quorumctl");
     (void)curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, (long)RECEIVE_BYTES);
     (void)curl_easy_setopt(curl, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+    (void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+    if (request->avoids_proxy) {
+        (void)curl_easy_setopt(curl, CURLOPT_PROXY, "");
+    }
     if (ca_bundle != NULL) {
         (void)curl_easy_setopt(curl, CURLOPT_CAINFO, ca_bundle);
         (void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
@@ -213,15 +220,32 @@ static void perform(struct attempt *attempt, const char *url, struct curl_slist 
     }
 }
 
+void s3_http_send(struct s3_client *client, const struct s3_request *request, const char *url,
+                  struct slice headers, struct s3_reply *reply)
+{
+    struct attempt attempt = {.client = client, .request = request, .reply = reply};
+    struct curl_slist *list = make_headers(headers);
+    *reply = (struct s3_reply){.transfer = S3_COMPLETE};
+    perform(&attempt, url, list);
+    curl_slist_free_all(list);
+    if (request->reply_body != NULL) {
+        *request->reply_body = attempt.body;
+        return;
+    }
+    if (reply->transfer == S3_COMPLETE) {
+        reply->xml = s3_xml_parse(buf_slice(&attempt.body));
+    }
+    buf_deinit(&attempt.body);
+}
+
 void s3_http_attempt(struct s3_client *client, const struct s3_request *request,
                      struct s3_reply *reply)
 {
     const struct s3_address *address = &client->address;
-    struct attempt attempt = {.client = client, .request = request, .reply = reply};
     struct buf path = {0};
     struct buf url = {0};
-    *reply = (struct s3_reply){.transfer = S3_COMPLETE};
-    buf_append_format(&path, "%s", address->bucket_path);
+    struct buf headers = {0};
+    buf_append_format(&path, "%s", address->base_path);
     if (!request->is_for_bucket || buf_size(&path) == 0) {
         buf_append_byte(&path, '/');
     }
@@ -234,13 +258,16 @@ void s3_http_attempt(struct s3_client *client, const struct s3_request *request,
     if (request->query != NULL) {
         buf_append_format(&url, "?%s", request->query);
     }
-    struct curl_slist *headers = make_headers(client, request, store_text_string(&path));
-    perform(&attempt, store_text_string(&url), headers);
-    if (reply->transfer == S3_COMPLETE) {
-        reply->xml = s3_xml_parse(buf_slice(&attempt.body));
-    }
-    curl_slist_free_all(headers);
-    buf_deinit(&attempt.body);
+    sign(client, request, store_text_string(&path), &headers);
+    s3_http_send(client, request, store_text_string(&url), buf_slice(&headers), reply);
+    buf_deinit(&headers);
     buf_deinit(&path);
     buf_deinit(&url);
+}
+
+void s3_http_describe(char out[S3_TEXT_BYTES], long status, const char *code, const char *message)
+{
+    (void)snprintf(out, S3_TEXT_BYTES, "HTTP %ld%s%.64s%s%.500s%s", status,
+                   code[0] == '\0' ? "" : " ", code, message[0] == '\0' ? "" : " (", message,
+                   message[0] == '\0' ? "" : ")");
 }

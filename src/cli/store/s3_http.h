@@ -1,4 +1,4 @@
-/* s3_http.h -- one attempt at a signed request, on a connection that stays open (private to the
+/* s3_http.h -- one attempt at a request, on a connection that stays open (private to the
  * store). Redirects are not followed.
  */
 #ifndef QUORUM_CLI_STORE_S3_HTTP_H
@@ -14,7 +14,10 @@ struct s3_client {
     struct store_status *status;
     struct s3_profile profile;
     struct s3_address address;
+    struct s3_keys keys;    /* set by s3_credentials.h */
+    bool are_keys_rejected; /* by S3, since the last s3_credentials_update */
     CURL *curl;
+    bool is_patient;       /* the caller gives up after a failed call, so retries last longer */
     bool lacks_conditions; /* the server has refused If-None-Match as unsupported */
 };
 
@@ -28,19 +31,23 @@ struct s3_download {
 
 struct s3_request {
     const char *method;
-    const char *name;   /* an object, or a folder that messages name */
-    bool is_for_bucket; /* the name is not in the URL */
-    const char *query;  /* encoded and sorted; may be NULL */
-    struct s3_header header;
+    const char *name;                         /* an object, or a folder that messages name */
+    bool is_for_bucket;                       /* the name is not in the URL */
+    const char *query;                        /* encoded and sorted; may be NULL */
+    struct s3_header headers[S3_HEADERS_MAX]; /* a download leaves the last one free */
     struct slice body;
     struct s3_download *download; /* takes the body of a successful reply; may be NULL */
     int silence_seconds;          /* how long the connection may stall; 0: the default */
     bool ignores_stop;
+    bool avoids_proxy;
+    struct buf *reply_body; /* takes the body in place of the reply's xml; may be NULL */
 
     /* For s3_request.h. */
     const char *verb; /* for "cannot VERB NAME" */
     const char *root; /* the element that a successful reply must consist of; may be NULL */
     bool needs_etag;
+    /* It belongs to an upload in parts. Giving up loses all parts, and so does a conflict. */
+    bool continues_upload;
 };
 
 enum s3_transfer {
@@ -60,8 +67,16 @@ struct s3_reply {
     struct s3_xml *xml;         /* NULL: the body is no XML */
 };
 
-/* Overwrites the reply. The caller frees its xml. */
+/* Signs a request to the bucket with the client's keys, and sends it. Overwrites the reply. The
+ * caller frees its xml. */
 void s3_http_attempt(struct s3_client *client, const struct s3_request *request,
                      struct s3_reply *reply);
+
+/* Sends a request to any URL, without signing it. The headers are in the format of s3_sign. */
+void s3_http_send(struct s3_client *client, const struct s3_request *request, const char *url,
+                  struct slice headers, struct s3_reply *reply);
+
+/* Writes "HTTP 403 CODE (MESSAGE)". The code and the message may be "". */
+void s3_http_describe(char out[S3_TEXT_BYTES], long status, const char *code, const char *message);
 
 #endif

@@ -1,20 +1,14 @@
 /* s3_request.c -- see s3_request.h. Source: "Amazon S3 API Reference", "Error responses". */
 #include "cli/store/s3_request.h"
 
+#include <openssl/evp.h>
+#include <stdatomic.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "base/hash.h"
-#include "cli/ctl_clock.h"
-
-enum {
-    /* The pauses double, and add up to between 1.6 and 3.2 s. */
-    RETRIES_MAX = 6,
-    FIRST_PAUSE_MS = 50,
-    /* No attempt begins later than this after the first failure. */
-    RETRY_MS_MAX = 10000,
-    STOP_CHECK_MS = 20,
-};
+#include "base/base64.h"
+#include "cli/store/s3_credentials.h"
+#include "cli/store/s3_retry.h"
+#include "cli/store/store_text.h"
 
 #define CHECK_SERVER "check AWS_ENDPOINT_URL, AWS_REGION and the network, or try again later"
 
@@ -22,17 +16,21 @@ enum cause {
     CAUSE_OTHER,
     CAUSE_TEMPORARY,
     CAUSE_MISSING,
+    CAUSE_CONFLICT,
     CAUSE_EXISTS,
     CAUSE_BUCKET,
     CAUSE_REGION,
     CAUSE_CLOCK,
     CAUSE_ARCHIVED,
     CAUSE_NOT_S3,
+    CAUSE_ADDRESSING,
+    CAUSE_LOCKED,
     /* New credentials may help with these. */
     CAUSE_KEY_ID,
     CAUSE_SECRET,
     CAUSE_TOKEN,
     CAUSE_PERMISSION,
+    CAUSE_KMS,
 };
 
 static const struct {
@@ -41,6 +39,7 @@ static const struct {
 } CODES[] = {
     {"NoSuchKey", CAUSE_MISSING},
     {"NoSuchUpload", CAUSE_MISSING},
+    {"ConditionalRequestConflict", CAUSE_CONFLICT},
     {"PreconditionFailed", CAUSE_EXISTS},
     {"NoSuchBucket", CAUSE_BUCKET},
     {"InvalidBucketName", CAUSE_BUCKET},
@@ -63,12 +62,27 @@ static const struct {
     {"BadDigest", CAUSE_TEMPORARY},
     {"XAmzContentSHA256Mismatch", CAUSE_TEMPORARY},
     {"QuotaExceeded", CAUSE_TEMPORARY},
+    {"SlowDown", CAUSE_TEMPORARY},
+    {"Throttling", CAUSE_TEMPORARY},
+    {"ThrottlingException", CAUSE_TEMPORARY},
+    {"KMS.ThrottlingException", CAUSE_TEMPORARY},
+    {"KMS.KMSInternalException", CAUSE_TEMPORARY},
+    {"RequestLimitExceeded", CAUSE_TEMPORARY},
+    /* Codes of other providers. */
+    {"SecondLevelDomainForbidden", CAUSE_ADDRESSING},
+    {"PathStyleDomainForbidden", CAUSE_ADDRESSING},
+    {"VirtualHostDomainRequired", CAUSE_ADDRESSING},
+    {"ObjectLocked", CAUSE_LOCKED},
+    {"ObjectLockedByBucketPolicy", CAUSE_LOCKED},
+    {"RetentionPolicyNotMet", CAUSE_LOCKED},
+    {"FileImmutable", CAUSE_LOCKED},
 };
 
 static const char *const REMEDIES[] = {
     [CAUSE_OTHER] = "check the bucket's settings and the server's log",
     [CAUSE_TEMPORARY] = "the server is overloaded, full or failing; try again later",
     [CAUSE_MISSING] = "the object or its upload was removed; try again",
+    [CAUSE_CONFLICT] = "another request has changed the object at the same time; try again",
     [CAUSE_EXISTS] = "the object exists",
     [CAUSE_BUCKET] = "the bucket does not exist; create it, or correct its name",
     [CAUSE_REGION] = "the region or the endpoint is wrong; set AWS_REGION to",
@@ -76,6 +90,9 @@ static const char *const REMEDIES[] = {
                     "with NTP",
     [CAUSE_ARCHIVED] = "the object is in an archival storage class; restore it in S3 first",
     [CAUSE_NOT_S3] = "this is no reply of S3; check AWS_ENDPOINT_URL",
+    [CAUSE_ADDRESSING] = "the bucket must be in the host name; set AWS_S3_ADDRESSING_STYLE=virtual",
+    [CAUSE_LOCKED] = "the bucket locks the object, which stays until its retention period or legal "
+                     "hold ends; keep backups for longer than the bucket locks them",
     [CAUSE_KEY_ID] = "the server does not know the access key; correct AWS_ENDPOINT_URL, or "
                      "AWS_ACCESS_KEY_ID in",
     [CAUSE_SECRET] = "the secret key is wrong; correct AWS_SECRET_ACCESS_KEY in",
@@ -83,7 +100,23 @@ static const char *const REMEDIES[] = {
     [CAUSE_PERMISSION] = "permission is denied; allow s3:ListBucket, s3:GetObject, s3:PutObject, "
                          "s3:DeleteObject, s3:ListBucketMultipartUploads and "
                          "s3:AbortMultipartUpload for the credentials in",
+    [CAUSE_KMS] = "the KMS key is not usable; check that it is enabled, and allow "
+                  "kms:GenerateDataKey and kms:Decrypt for the credentials in",
 };
+
+/* Whether S3 has accepted a request of this process, which proves that the endpoint is right. */
+static atomic_bool has_reached_s3;
+
+struct s3_header s3_request_checksum(struct slice body, struct buf *text)
+{
+    uint8_t md5[EVP_MAX_MD_SIZE];
+    unsigned size = 0;
+    if (EVP_Digest(body.bytes, body.size, md5, &size, EVP_md5(), NULL) != 1) {
+        return (struct s3_header){"content-md5", NULL};
+    }
+    base64_encode(text, slice_of(md5, size));
+    return (struct s3_header){"content-md5", store_text_string(text)};
+}
 
 bool s3_reply_is_unsupported(const struct s3_reply *reply)
 {
@@ -94,6 +127,15 @@ bool s3_reply_is_unsupported(const struct s3_reply *reply)
 static enum cause find_cause(const struct s3_reply *reply)
 {
     const char *code = s3_xml_text(reply->xml, "Code");
+    const char *message = s3_xml_text(reply->xml, "Message");
+    /* Amazon and MinIO have no codes of their own for these causes. */
+    if (strcasestr(message, "protected by object lock") != NULL ||
+        strstr(message, "WORM protected") != NULL) {
+        return CAUSE_LOCKED;
+    }
+    if (strcmp(code, "AccessDenied") == 0 && strstr(message, "kms:") != NULL) {
+        return CAUSE_KMS;
+    }
     for (size_t i = 0; i < sizeof(CODES) / sizeof(CODES[0]); i++) {
         if (strcmp(code, CODES[i].code) == 0) {
             return CODES[i].cause;
@@ -103,6 +145,9 @@ static enum cause find_cause(const struct s3_reply *reply)
     if (status / 100 == 2 || (status >= 500 && status != 501) || status == 408 || status == 409 ||
         status == 429) {
         return CAUSE_TEMPORARY;
+    }
+    if (strncmp(code, "KMS.", strlen("KMS.")) == 0) {
+        return CAUSE_KMS;
     }
     if (status == 412) {
         return CAUSE_EXISTS;
@@ -116,15 +161,15 @@ static enum cause find_cause(const struct s3_reply *reply)
     return code[0] == '\0' ? CAUSE_NOT_S3 : CAUSE_OTHER;
 }
 
-/* The server's text, unless it repeats a secret. */
-static const char *safe_text(const struct s3_client *client, const char *text)
+bool s3_reply_is_conflict(const struct s3_reply *reply)
 {
-    for (enum s3_setting i = S3_KEY_ID; i <= S3_TOKEN; i++) {
-        if (client->profile.values[i] != NULL && strstr(text, client->profile.values[i]) != NULL) {
-            return "";
-        }
-    }
-    return text;
+    return find_cause(reply) == CAUSE_CONFLICT;
+}
+
+/* The bucket's region, or "". */
+static const char *region_in(const struct s3_reply *reply)
+{
+    return reply->region[0] != '\0' ? reply->region : s3_xml_text(reply->xml, "Region");
 }
 
 static enum store_outcome fail(struct s3_client *client, const struct s3_request *request,
@@ -144,22 +189,25 @@ static enum store_outcome explain_error(struct s3_client *client, const struct s
                                         const struct s3_reply *reply)
 {
     enum cause cause = find_cause(reply);
-    const char *detail = cause >= CAUSE_KEY_ID ? client->profile.origin : "";
+    const char *detail = cause >= CAUSE_KEY_ID ? s3_source_origin(&client->profile.source) : "";
     if (cause == CAUSE_REGION) {
-        detail = safe_text(client, reply->region[0] != '\0' ? reply->region
-                                                            : s3_xml_text(reply->xml, "Region"));
+        detail = s3_keys_censor(&client->keys, region_in(reply));
         detail = detail[0] == '\0' ? "the bucket's region" : detail;
     }
-    const char *code = safe_text(client, s3_xml_text(reply->xml, "Code"));
-    const char *message = safe_text(client, s3_xml_text(reply->xml, "Message"));
+    bool may_need_encryption = cause == CAUSE_PERMISSION && strcmp(request->verb, "upload") == 0 &&
+                               strcmp(request->method, "GET") != 0;
     char what[S3_TEXT_BYTES];
     char remedy[S3_TEXT_BYTES];
-    (void)snprintf(what, sizeof(what), "HTTP %ld%s%.64s%s%.300s%s", reply->status,
-                   code[0] == '\0' ? "" : " ", code, message[0] == '\0' ? "" : " (", message,
-                   message[0] == '\0' ? "" : ")");
-    (void)snprintf(remedy, sizeof(remedy), "%s%s%s", REMEDIES[cause], detail[0] == '\0' ? "" : " ",
-                   detail);
-    enum store_outcome outcome = cause == CAUSE_TEMPORARY ? STORE_UNAVAILABLE
+    s3_http_describe(what, reply->status,
+                     s3_keys_censor(&client->keys, s3_xml_text(reply->xml, "Code")),
+                     s3_keys_censor(&client->keys, s3_xml_text(reply->xml, "Message")));
+    (void)snprintf(remedy, sizeof(remedy), "%s%s%s%s", REMEDIES[cause],
+                   detail[0] == '\0' ? "" : " ", detail,
+                   may_need_encryption ? ". If the bucket's policy demands encryption, set "
+                                         "AWS_SERVER_SIDE_ENCRYPTION or AWS_SSE_KMS_KEY_ID"
+                                       : "");
+    bool is_temporary = cause == CAUSE_TEMPORARY || cause == CAUSE_CONFLICT;
+    enum store_outcome outcome = is_temporary             ? STORE_UNAVAILABLE
                                  : cause == CAUSE_MISSING ? STORE_MISSING
                                  : cause == CAUSE_EXISTS  ? STORE_DIFFERENT
                                                           : STORE_REFUSED;
@@ -191,45 +239,75 @@ static enum store_outcome explain(struct s3_client *client, const struct s3_requ
     return is_whole ? STORE_OK : s3_request_malformed(client, request);
 }
 
-/* Waits for a random time between half and all of the pause. False: the program is stopping. */
-static bool pause_before_retry(const struct s3_client *client, int retry)
+/* Whether the failure is an overload or outage that is worth minutes of waiting. A server that has
+ * never answered like S3 is more likely to be a wrong endpoint. */
+static bool deserves_patience(const struct s3_client *client, const struct s3_request *request,
+                              const struct s3_reply *reply)
 {
-    double start_ms = ctl_clock_ms(CLOCK_MONOTONIC);
-    uint64_t half_ms = ((uint64_t)FIRST_PAUSE_MS << retry) / 2;
-    uint64_t jitter_ms = hash_mix((uint64_t)getpid(), (uint64_t)(start_ms * 1e6)) % half_ms;
-    while (ctl_clock_ms(CLOCK_MONOTONIC) < start_ms + (double)(half_ms + jitter_ms)) {
-        if (store_is_stopping(client->status)) {
-            return false;
-        }
-        (void)usleep(STOP_CHECK_MS * 1000);
+    bool is_error_of_s3 = s3_xml_is(reply->xml, "Error") || reply->status == 429;
+    return client->is_patient ? is_error_of_s3 || has_reached_s3
+                              : is_error_of_s3 && request->continues_upload;
+}
+
+/* The remedies that a request has used up. */
+struct recovery {
+    struct s3_retry retry;
+    bool has_renewed;
+    bool has_moved;
+};
+
+/* Changes the region or the credentials, if that may help. */
+static bool correct(struct s3_client *client, const struct s3_reply *reply,
+                    struct recovery *recovery)
+{
+    enum cause cause = reply->transfer == S3_COMPLETE ? find_cause(reply) : CAUSE_OTHER;
+    if (cause == CAUSE_REGION && !recovery->has_moved) {
+        recovery->has_moved = true;
+        return s3_address_correct_region(&client->profile, region_in(reply), &client->address);
     }
-    return true;
+    if (cause >= CAUSE_KEY_ID && !recovery->has_renewed) {
+        recovery->has_renewed = true;
+        return s3_credentials_reject(client, cause == CAUSE_TOKEN);
+    }
+    return false;
+}
+
+static enum store_outcome attempt(struct s3_client *client, const struct s3_request *request,
+                                  struct s3_reply *reply)
+{
+    enum store_outcome outcome = s3_credentials_update(client);
+    if (outcome != STORE_OK) {
+        *reply = (struct s3_reply){.transfer = S3_BROKEN};
+        return outcome;
+    }
+    s3_http_attempt(client, request, reply);
+    outcome = explain(client, request, reply);
+    if (outcome == STORE_OK || outcome == STORE_MISSING) {
+        has_reached_s3 = true;
+    }
+    return outcome;
 }
 
 enum store_outcome s3_request_send(struct s3_client *client, const struct s3_request *request,
                                    struct s3_reply *reply)
 {
-    int retries = 0;
-    double first_failure_ms = 0;
-    bool has_refreshed = false;
+    struct recovery recovery = {0};
     for (;;) {
         uint64_t delivered = request->download == NULL ? 0 : request->download->delivered;
-        s3_http_attempt(client, request, reply);
-        enum store_outcome outcome = explain(client, request, reply);
+        enum store_outcome outcome = attempt(client, request, reply);
         if (request->download != NULL && request->download->delivered > delivered) {
-            retries = 0;
-            has_refreshed = false;
+            recovery = (struct recovery){0};
         }
-        double now_ms = ctl_clock_ms(CLOCK_MONOTONIC);
-        first_failure_ms = retries == 0 ? now_ms : first_failure_ms;
-        if (outcome == STORE_REFUSED && find_cause(reply) >= CAUSE_KEY_ID && !has_refreshed &&
-            s3_profile_refresh(&client->profile)) {
-            has_refreshed = true;
-        } else if (outcome != STORE_UNAVAILABLE || reply->transfer == S3_REPLACED ||
-                   retries == RETRIES_MAX || now_ms - first_failure_ms > RETRY_MS_MAX) {
+        bool is_final = reply->transfer == S3_REPLACED ||
+                        (request->continues_upload && s3_reply_is_conflict(reply));
+        if (outcome == STORE_UNAVAILABLE && !is_final) {
+            outcome = s3_retry_wait(&recovery.retry, client->status,
+                                    deserves_patience(client, request, reply));
+            if (outcome != STORE_OK) {
+                return outcome;
+            }
+        } else if (outcome != STORE_REFUSED || !correct(client, reply, &recovery)) {
             return outcome;
-        } else if (!pause_before_retry(client, retries++)) {
-            return STORE_STOPPED;
         }
         s3_xml_free(reply->xml);
     }

@@ -8,7 +8,7 @@
 #include "cli/store/store_text.h"
 #include "tls/shared_secret.h"
 
-enum { HEADERS_MAX = 5, DATE_BYTES = 8, TIME_BYTES = 32 };
+enum { HEADERS_MAX = 4 + S3_HEADERS_MAX, DATE_BYTES = 8, TIME_BYTES = 32 };
 
 static void append_encoded(struct buf *out, const char *text, const char *kept)
 {
@@ -50,13 +50,14 @@ static void sign_request(const struct s3_signing *signing, const char *time, str
 {
     struct buf text = {0};
     struct buf key = {0};
-    buf_append_format(scope, "%.*s/%s/s3/aws4_request", DATE_BYTES, time, signing->region);
+    buf_append_format(scope, "%.*s/%s/%s/aws4_request", DATE_BYTES, time, signing->region,
+                      signing->service);
     buf_append_format(&text, "AWS4-HMAC-SHA256\n%s\n%s\n", time, store_text_string(scope));
     append_sha256(&text, request);
     const struct slice steps[] = {slice_of(time, DATE_BYTES), slice_of_string(signing->region),
-                                  SLICE_LITERAL("s3"), SLICE_LITERAL("aws4_request"),
+                                  slice_of_string(signing->service), SLICE_LITERAL("aws4_request"),
                                   buf_slice(&text)};
-    buf_append_format(&key, "AWS4%s", signing->profile->values[S3_SECRET]);
+    buf_append_format(&key, "AWS4%s", signing->keys->parts[S3_SECRET]);
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         uint8_t hmac[SHARED_SECRET_PROOF_BYTES];
         shared_secret_prove(buf_slice(&key), steps[i], hmac);
@@ -80,18 +81,19 @@ void s3_sign(const struct s3_signing *signing, struct buf *out)
     (void)strftime(time, sizeof(time), "%Y%m%dT%H%M%SZ", gmtime_r(&signing->time, &utc));
     append_sha256(&body_hash, signing->body);
 
+    bool is_s3 = strcmp(signing->service, "s3") == 0;
     struct s3_header headers[HEADERS_MAX] = {
-        {"host", signing->host},
-        {"x-amz-content-sha256", store_text_string(&body_hash)},
+        [S3_HEADERS_MAX] = {"host", signing->host},
+        {"x-amz-content-sha256", is_s3 ? store_text_string(&body_hash) : NULL},
         {"x-amz-date", time},
+        {"x-amz-security-token", signing->keys->parts[S3_TOKEN]},
     };
-    size_t count = 3;
-    if (signing->profile->values[S3_TOKEN] != NULL) {
-        headers[count++] =
-            (struct s3_header){"x-amz-security-token", signing->profile->values[S3_TOKEN]};
-    }
-    if (signing->header.name != NULL) {
-        headers[count++] = signing->header;
+    memcpy(headers, signing->headers, sizeof(signing->headers));
+    size_t count = 0;
+    for (size_t i = 0; i < HEADERS_MAX; i++) {
+        if (headers[i].value != NULL) {
+            headers[count++] = headers[i];
+        }
     }
     qsort(headers, count, sizeof(headers[0]), compare_headers);
 
@@ -108,7 +110,7 @@ void s3_sign(const struct s3_signing *signing, struct buf *out)
     buf_append_format(out,
                       "authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, "
                       "Signature=%s",
-                      signing->profile->values[S3_KEY_ID], store_text_string(&scope),
+                      signing->keys->parts[S3_KEY_ID], store_text_string(&scope),
                       store_text_string(&names), store_text_string(&signature));
     buf_append_byte(out, '\0');
     buf_deinit(&body_hash);

@@ -1,4 +1,4 @@
-/* s3_sign.h -- AWS Signature Version 4 for S3 (private to the store).
+/* s3_sign.h -- AWS Signature Version 4 for S3 and STS (private to the store).
  *
  * libcurl 7.88 can sign too, but gets payload hashes, queries and paths wrong (curl issues 8810,
  * 9717 and 13754). Source: "Amazon S3 API Reference", "Signature Calculations for the Authorization
@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "base/buf.h"
-#include "cli/store/s3_profile.h"
+#include "cli/store/s3_keys.h"
 
 /* Appends text in the canonical percent-encoding of a path, which keeps "/". */
 void s3_append_path(struct buf *out, const char *text);
@@ -20,19 +20,22 @@ void s3_append_path(struct buf *out, const char *text);
 void s3_append_parameter(struct buf *query, const char *name, const char *value);
 
 struct s3_header {
-    const char *name; /* in lower case; NULL: no header */
-    const char *value;
+    const char *name;  /* in lower case */
+    const char *value; /* NULL: no header */
 };
 
+enum { S3_HEADERS_MAX = 4 };
+
 struct s3_signing {
-    const struct s3_profile *profile;
+    const struct s3_keys *keys;
+    const char *service; /* "s3" or "sts" */
     const char *region;
     time_t time;
     const char *method;
     const char *host;
     const char *path;  /* encoded */
     const char *query; /* encoded and sorted */
-    struct s3_header header;
+    struct s3_header headers[S3_HEADERS_MAX];
     struct slice body;
 };
 

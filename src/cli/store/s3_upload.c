@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/number.h"
+#include "cli/store/s3_spool.h"
 #include "cli/store/store_text.h"
 
 enum {
@@ -15,7 +16,11 @@ enum {
     /* A server may be silent while it joins the parts. */
     COMPLETE_SECONDS = 300,
     ABORT_SECONDS = 2,
+    UPLOAD_TRIES = 3,
 };
+
+/* The positions in a request's headers. */
+enum { HEADER_CONDITION, HEADER_CHECKSUM, HEADER_ENCRYPTION, HEADER_KMS_KEY };
 
 uint64_t s3_upload_part_bytes(uint64_t object_bytes)
 {
@@ -56,23 +61,55 @@ static enum store_outcome check_absent(struct s3_client *client, const char *nam
     return outcome == STORE_MISSING ? STORE_OK : outcome;
 }
 
+/* S3 takes these headers at the start of an upload, and refuses them in its later requests. */
+static void ask_for_encryption(const struct s3_client *client, struct s3_request *request)
+{
+    char *const *values = client->profile.values;
+    request->headers[HEADER_ENCRYPTION] =
+        (struct s3_header){"x-amz-server-side-encryption", values[S3_ENCRYPTION]};
+    request->headers[HEADER_KMS_KEY] =
+        (struct s3_header){"x-amz-server-side-encryption-aws-kms-key-id", values[S3_KMS_KEY]};
+}
+
 /* Sends the request that creates the object. */
-static enum store_outcome publish(struct s3_client *client, struct s3_request request)
+static enum store_outcome publish(struct s3_client *client, struct s3_request request,
+                                  bool *has_conflict)
 {
     struct s3_reply reply;
-    if (!client->lacks_conditions) {
-        request.header = (struct s3_header){"if-none-match", "*"};
-    }
+    request.headers[HEADER_CONDITION] =
+        (struct s3_header){"if-none-match", client->lacks_conditions ? NULL : "*"};
     enum store_outcome outcome = s3_request_send(client, &request, &reply);
     if (outcome == STORE_REFUSED && !client->lacks_conditions && s3_reply_is_unsupported(&reply)) {
-        client->lacks_conditions = true;
-        request.header.name = NULL;
+        request.headers[HEADER_CONDITION].value = NULL;
         outcome = s3_request_run(client, &request);
+        /* The unsupported header may have been another one. */
+        client->lacks_conditions = outcome == STORE_OK;
     }
+    *has_conflict = outcome == STORE_UNAVAILABLE && s3_reply_is_conflict(&reply);
     s3_xml_free(reply.xml);
     /* An upload is missing if an attempt whose reply was lost has completed it. The caller then
      * compares the object. */
     return outcome == STORE_MISSING ? STORE_DIFFERENT : outcome;
+}
+
+/* A bucket with Object Lock refuses data without a checksum. */
+static enum store_outcome upload_at_once(struct s3_client *client, const char *name,
+                                         struct slice body)
+{
+    struct buf checksum = {0};
+    bool has_conflict;
+    struct s3_request request = {
+        .method = "PUT",
+        .verb = "upload",
+        .name = name,
+        .headers = {[HEADER_CHECKSUM] = s3_request_checksum(body, &checksum)},
+        .body = body,
+        .needs_etag = true,
+    };
+    ask_for_encryption(client, &request);
+    enum store_outcome outcome = publish(client, request, &has_conflict);
+    buf_deinit(&checksum);
+    return outcome;
 }
 
 /* ---- Uploads in parts ---- */
@@ -83,6 +120,7 @@ struct multipart {
     uint8_t *part;
     const char *id;
     struct buf manifest; /* the body of CompleteMultipartUpload */
+    bool has_conflict;
 };
 
 static enum store_outcome send_part(struct multipart *multipart, uint64_t number, uint64_t size)
@@ -92,6 +130,8 @@ static enum store_outcome send_part(struct multipart *multipart, uint64_t number
     }
     char number_text[NUMBER_INT64_BYTES] = "";
     (void)number_format_uint64(number, number_text);
+    struct slice body = slice_of(multipart->part, size);
+    struct buf checksum = {0};
     struct buf query = {0};
     s3_append_parameter(&query, "partNumber", number_text);
     s3_append_parameter(&query, "uploadId", multipart->id);
@@ -100,8 +140,10 @@ static enum store_outcome send_part(struct multipart *multipart, uint64_t number
         .verb = "upload",
         .name = multipart->upload->name,
         .query = store_text_string(&query),
-        .body = slice_of(multipart->part, size),
+        .headers = {s3_request_checksum(body, &checksum)},
+        .body = body,
         .needs_etag = true,
+        .continues_upload = true,
     };
     struct s3_reply reply;
     enum store_outcome outcome = s3_request_send(multipart->client, &request, &reply);
@@ -110,6 +152,7 @@ static enum store_outcome send_part(struct multipart *multipart, uint64_t number
     buf_append_format(&multipart->manifest, "</Part>");
     s3_xml_free(reply.xml);
     buf_deinit(&query);
+    buf_deinit(&checksum);
     return outcome == STORE_MISSING ? STORE_UNAVAILABLE : outcome;
 }
 
@@ -149,9 +192,10 @@ static enum store_outcome send_parts(struct multipart *multipart)
         .body = buf_slice(&multipart->manifest),
         .root = "CompleteMultipartUploadResult",
         .silence_seconds = COMPLETE_SECONDS,
+        .continues_upload = true,
     };
     if (outcome == STORE_OK) {
-        outcome = publish(multipart->client, complete);
+        outcome = publish(multipart->client, complete, &multipart->has_conflict);
     }
     if (outcome != STORE_OK) {
         abandon(multipart->client, upload->name, complete.query);
@@ -170,6 +214,7 @@ static enum store_outcome upload_in_parts(struct multipart *multipart)
         .query = "uploads=",
         .root = "InitiateMultipartUploadResult",
     };
+    ask_for_encryption(multipart->client, &request);
     struct s3_reply reply;
     enum store_outcome outcome = s3_request_send(multipart->client, &request, &reply);
     multipart->id = s3_xml_text(reply.xml, "UploadId");
@@ -178,6 +223,23 @@ static enum store_outcome upload_in_parts(struct multipart *multipart)
                                            : send_parts(multipart);
     }
     s3_xml_free(reply.xml);
+    return outcome;
+}
+
+/* After a conflict, S3 demands a new upload with all parts. Without a copy of the parts the put
+ * fails, and the caller must repeat it. */
+static enum store_outcome upload_despite_conflicts(struct multipart multipart)
+{
+    struct s3_spool spool;
+    s3_spool_open(&spool, multipart.upload, multipart.client->is_patient);
+    multipart.upload = &spool.upload;
+    enum store_outcome outcome = upload_in_parts(&multipart);
+    for (int tries = 1; tries < UPLOAD_TRIES && multipart.has_conflict && s3_spool_rewind(&spool);
+         tries++) {
+        multipart.has_conflict = false;
+        outcome = upload_in_parts(&multipart);
+    }
+    s3_spool_close(&spool);
     return outcome;
 }
 
@@ -193,14 +255,10 @@ enum store_outcome s3_upload(struct s3_client *client, const struct store_upload
     }
     uint8_t *part = mem_alloc(part_bytes);
     if (has_parts) {
-        outcome =
-            upload_in_parts(&(struct multipart){.client = client, .upload = upload, .part = part});
+        outcome = upload_despite_conflicts(
+            (struct multipart){.client = client, .upload = upload, .part = part});
     } else if (read_part(client, upload, part, part_bytes)) {
-        outcome = publish(client, (struct s3_request){.method = "PUT",
-                                                      .verb = "upload",
-                                                      .name = upload->name,
-                                                      .body = slice_of(part, part_bytes),
-                                                      .needs_etag = true});
+        outcome = upload_at_once(client, upload->name, slice_of(part, part_bytes));
     } else {
         outcome = STORE_STOPPED;
     }

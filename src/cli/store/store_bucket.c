@@ -1,10 +1,9 @@
 /* store_bucket.c -- see store_bucket.h. */
 #include "cli/store/store_bucket.h"
 
-#include <openssl/evp.h>
+#include <stdatomic.h>
 
 #include "base/assert.h"
-#include "base/base64.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/store/s3_list.h"
@@ -77,20 +76,17 @@ static enum store_outcome delete_batch(struct s3_client *client, const char *con
 {
     struct buf body = {0};
     struct buf checksum = {0};
-    uint8_t md5[EVP_MAX_MD_SIZE];
-    unsigned md5_size = 0;
     enum store_outcome outcome = STORE_REFUSED;
     append_delete_body(&body, client->address.prefix, names, count);
-    /* OpenSSL has no MD5 in FIPS mode. */
-    if (EVP_Digest(body.bytes, buf_size(&body), md5, &md5_size, EVP_md5(), NULL) == 1) {
-        base64_encode(&checksum, slice_of(md5, md5_size));
+    struct s3_header md5 = s3_request_checksum(buf_slice(&body), &checksum);
+    if (md5.value != NULL) {
         struct s3_request request = {
             .method = "POST",
             .verb = "delete objects in",
             .name = "",
             .is_for_bucket = true,
             .query = "delete=",
-            .header = {"content-md5", store_text_string(&checksum)},
+            .headers = {md5},
             .body = buf_slice(&body),
             .root = "DeleteResult",
         };
@@ -132,8 +128,20 @@ static enum store_outcome abort_uploads(struct store_backend *backend, const cha
 static void close_bucket(struct store_backend *backend)
 {
     curl_easy_cleanup(client_of(backend)->curl);
+    s3_keys_clear(&client_of(backend)->keys);
     s3_profile_deinit(&client_of(backend)->profile);
     mem_free(backend);
+}
+
+/* The archiver retries by itself, and must report an outage at once. It is the only command whose
+ * handles all have is_stopping. Other commands give it only to the handles of helper threads. */
+static bool is_patient(const struct store_status *status)
+{
+    static atomic_bool is_other_command;
+    if (status->is_stopping == NULL) {
+        is_other_command = true;
+    }
+    return is_other_command;
 }
 
 enum store_outcome store_bucket_open(struct store_status *status, const char *url,
@@ -146,6 +154,7 @@ enum store_outcome store_bucket_open(struct store_status *status, const char *ur
     };
     *out = &bucket->backend;
     client->status = status;
+    client->is_patient = is_patient(status);
     client->curl = curl_easy_init(); /* initializes libcurl, which is thread-safe since 7.84 */
     ASSERT(client->curl != NULL);
     if (s3_address_parse(status, url, &client->address) != STORE_OK ||

@@ -48,6 +48,14 @@ struct slice store_text_trim(struct slice text)
     return text;
 }
 
+bool store_text_has_control(const char *text)
+{
+    while (*text != '\0' && !iscntrl((unsigned char)*text)) {
+        text++;
+    }
+    return *text != '\0';
+}
+
 const char *store_text_string(struct buf *text)
 {
     *buf_reserve(text, 1) = '\0';

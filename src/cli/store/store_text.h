@@ -15,6 +15,8 @@ void store_text_normalize(struct buf *text);
 
 struct slice store_text_trim(struct slice text);
 
+bool store_text_has_control(const char *text);
+
 /* The buffer's contents as a string, which is valid until the buffer changes. */
 const char *store_text_string(struct buf *text);
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cli/store/s3_retry.h"
 #include "cli/store/s3_upload.h"
 #include "cli/store/store_key.h"
 #include "lib/unit.h"
@@ -16,16 +17,17 @@ UNIT_TEST(s3, the_signature_is_that_of_amazons_example)
 {
     char id[] = "AKIAIOSFODNN7EXAMPLE";
     char secret[] = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
-    struct s3_profile profile = {.values = {[S3_KEY_ID] = id, [S3_SECRET] = secret}};
+    struct s3_keys keys = {.parts = {[S3_KEY_ID] = id, [S3_SECRET] = secret}};
     struct s3_signing signing = {
-        .profile = &profile,
+        .keys = &keys,
+        .service = "s3",
         .region = "us-east-1",
         .time = 1369353600,
         .method = "GET",
         .host = "examplebucket.s3.amazonaws.com",
         .path = "/test.txt",
         .query = "",
-        .header = {"range", "bytes=0-9"},
+        .headers = {{"range", "bytes=0-9"}},
     };
     struct buf headers = {0};
     s3_sign(&signing, &headers);
@@ -36,18 +38,30 @@ UNIT_TEST(s3, the_signature_is_that_of_amazons_example)
     buf_deinit(&headers);
 }
 
-static const char *bucket_url(const char *location, const char *region, const char *endpoint)
+static const char *url_of_address(void)
 {
     static char url[3 * S3_TEXT_BYTES];
+    (void)snprintf(url, sizeof(url), "%s://%s%s", address.is_https ? "https" : "http", address.host,
+                   address.base_path);
+    return url;
+}
+
+static const char *styled_url(const char *location, const char *region, const char *endpoint,
+                              const char *style)
+{
     struct s3_profile profile = {0};
     profile.values[S3_REGION] = region == NULL ? NULL : strdup(region);
     profile.values[S3_ENDPOINT] = endpoint == NULL ? NULL : strdup(endpoint);
+    profile.values[S3_ADDRESSING] = style == NULL ? NULL : strdup(style);
     CU_ASSERT_EQUAL(s3_address_parse(&status, location, &address), STORE_OK);
     CU_ASSERT_EQUAL(s3_address_locate(&status, &profile, &address), STORE_OK);
     s3_profile_deinit(&profile);
-    (void)snprintf(url, sizeof(url), "%s://%s%s", address.is_https ? "https" : "http", address.host,
-                   address.bucket_path);
-    return url;
+    return url_of_address();
+}
+
+static const char *bucket_url(const char *location, const char *region, const char *endpoint)
+{
+    return styled_url(location, region, endpoint, NULL);
 }
 
 UNIT_TEST(s3, amazon_gets_the_bucket_in_the_host_if_a_certificate_covers_it)
@@ -68,6 +82,56 @@ UNIT_TEST(s3, an_endpoint_gets_the_bucket_in_the_path)
                            "https://s3.example/b");
     CU_ASSERT_STRING_EQUAL(bucket_url("s3://b", "auto", "http://[::1]:9000/storage/"),
                            "http://[::1]:9000/storage/b");
+}
+
+UNIT_TEST(s3, the_addressing_style_applies_where_a_host_name_is_possible)
+{
+    CU_ASSERT_STRING_EQUAL(styled_url("s3://b", NULL, "https://s3.example:9000/x", "virtual"),
+                           "https://b.s3.example:9000/x");
+    CU_ASSERT_STRING_EQUAL(styled_url("s3://b", NULL, "http://127.0.0.1:9000", "virtual"),
+                           "http://127.0.0.1:9000/b");
+    CU_ASSERT_STRING_EQUAL(styled_url("s3://b", NULL, "http://[::1]", "virtual"), "http://[::1]/b");
+    CU_ASSERT_STRING_EQUAL(styled_url("s3://B_", NULL, "http://s3.example", "virtual"),
+                           "http://s3.example/B_");
+    CU_ASSERT_STRING_EQUAL(styled_url("s3://b", NULL, NULL, "path"),
+                           "https://s3.us-east-1.amazonaws.com/b");
+}
+
+UNIT_TEST(s3, a_corrected_region_changes_the_host_of_the_bucket_but_not_of_sts)
+{
+    const struct s3_profile profile = {0};
+    (void)bucket_url("s3://b", NULL, NULL);
+    CU_ASSERT_FALSE(s3_address_correct_region(&profile, "us-east-1", &address));
+    CU_ASSERT_FALSE(s3_address_correct_region(&profile, "other.example/", &address));
+    CU_ASSERT_FALSE(s3_address_correct_region(&profile, "", &address));
+    CU_ASSERT_TRUE(s3_address_correct_region(&profile, "eu-west-1", &address));
+    CU_ASSERT_STRING_EQUAL(url_of_address(), "https://b.s3.eu-west-1.amazonaws.com");
+    CU_ASSERT_EQUAL(s3_address_locate_sts(&status, &profile, &address), STORE_OK);
+    CU_ASSERT_STRING_EQUAL(url_of_address(), "https://sts.us-east-1.amazonaws.com");
+}
+
+/* Returns the time of the last attempt, if all fail at once. */
+static double last_attempt_ms(bool is_patient, uint64_t seed)
+{
+    struct s3_retry retry = {0};
+    for (double now_ms = 0;;) {
+        double pause_ms = s3_retry_plan(&retry, now_ms, is_patient, seed);
+        if (pause_ms < 0) {
+            CU_ASSERT_TRUE(retry.count <= 32);
+            return now_ms;
+        }
+        CU_ASSERT_TRUE(pause_ms >= 25 && pause_ms <= 10000);
+        now_ms += pause_ms;
+    }
+}
+
+UNIT_TEST(s3, retries_last_seconds_or_with_patience_two_minutes)
+{
+    for (uint64_t seed = 0; seed < 5000; seed += 199) {
+        CU_ASSERT_TRUE(last_attempt_ms(false, seed) > 1500 && last_attempt_ms(false, seed) < 3200);
+        CU_ASSERT_TRUE(last_attempt_ms(true, seed) > 120e3 && last_attempt_ms(true, seed) < 130e3);
+    }
+    CU_ASSERT_TRUE(last_attempt_ms(false, 1) != last_attempt_ms(false, 2));
 }
 
 UNIT_TEST(s3, parts_are_within_the_limits_of_s3)
@@ -123,6 +187,61 @@ UNIT_TEST(s3, the_config_file_names_an_endpoint_in_three_ways)
                    "http://c");
     check_endpoint("[default]\nsts =\n endpoint_url = http://d\n[other]\nendpoint_url = http://e",
                    "");
+}
+
+/* Returns the URL that the source would ask, or "refused". The settings are separated by spaces. */
+static const char *service_url(const char *settings)
+{
+    static char url[S3_TEXT_BYTES];
+    char *copy = strdup(settings);
+    char home[] = "HOME=/dev/null";
+    char *variables[4] = {home};
+    char **original = environ;
+    char *rest = copy;
+    for (size_t i = 1; rest != NULL; i++) {
+        variables[i] = strsep(&rest, " ");
+    }
+    struct s3_profile profile;
+    environ = variables;
+    bool is_read = s3_profile_read(&status, &profile) == STORE_OK;
+    environ = original;
+    (void)snprintf(url, sizeof(url), "%s",
+                   is_read ? profile.source.steps[0].values[S3_STEP_TARGET] : "refused");
+    s3_profile_deinit(&profile);
+    free(copy);
+    return url;
+}
+
+UNIT_TEST(s3, instance_metadata_is_chosen_only_on_request)
+{
+    CU_ASSERT_STRING_EQUAL(service_url("AWS_REGION=eu-west-1"), "refused");
+    CU_ASSERT_STRING_EQUAL(service_url("AWS_EC2_METADATA_DISABLED=true"), "refused");
+    CU_ASSERT_STRING_EQUAL(service_url("AWS_EC2_METADATA_DISABLED=false"),
+                           "http://169.254.169.254");
+    CU_ASSERT_STRING_EQUAL(
+        service_url("AWS_EC2_METADATA_DISABLED=False AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE=IPv6"),
+        "http://[fd00:ec2::254]");
+}
+
+#define RELATIVE "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI="
+#define FULL "AWS_CONTAINER_CREDENTIALS_FULL_URI="
+
+UNIT_TEST(s3, container_credentials_need_tls_or_a_local_agent)
+{
+    const char *const allowed[] = {FULL "http://169.254.170.23/v1/credentials",
+                                   FULL "http://[fd00:ec2::23]/v1", FULL "http://127.1.2.3:80/",
+                                   FULL "http://localhost/", FULL "https://agent.example/"};
+    const char *const refused[] = {FULL "http://agent.example/", FULL "http://127.0.0.1.example/",
+                                   FULL "http://localhost@agent.example/",
+                                   FULL "file:///etc/passwd", RELATIVE "@agent.example/"};
+    for (size_t i = 0; i < sizeof(allowed) / sizeof(allowed[0]); i++) {
+        CU_ASSERT_STRING_EQUAL(service_url(allowed[i]), allowed[i] + strlen(FULL));
+    }
+    for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+        CU_ASSERT_STRING_EQUAL(service_url(refused[i]), "refused");
+    }
+    CU_ASSERT_STRING_EQUAL(service_url(RELATIVE "/v2/credentials/1 " FULL "http://localhost/"),
+                           "http://169.254.170.2/v2/credentials/1");
 }
 
 UNIT_TEST(s3, a_key_from_a_pipe_serves_several_handles)
