@@ -85,6 +85,9 @@ archive:
   # keys of that Secret are also files in /credentials, for example for AWS_CA_BUNDLE.
   url: ""
   credentialsSecret: ""
+  # A ServiceAccount that you have created, whose IAM role (IRSA or EKS Pod Identity) replaces the
+  # keys. The Secret is then optional. 'backup' and 'restore' take this value too.
+  # serviceAccountName: quorum-archive
   # Or a PersistentVolumeClaim that you have created, and a directory in it.
   claimName: ""
   path: archive

@@ -32,6 +32,7 @@ CHART = ROOT / "conf/helm"
 Objects = dict[tuple[str, str], dict[str, Any]]
 WORKLOADS = ("StatefulSet", "Job", "CronJob", "Deployment")
 S3 = {"url": "s3://bucket/a prefix/", "credentialsSecret": "aws", "encryptionSecret": "key"}
+ROLE = {"url": "s3://bucket", "serviceAccountName": "archive"}
 
 VALUES: dict[str, dict[str, Any]] = {
     "default": {},
@@ -57,6 +58,8 @@ VALUES: dict[str, dict[str, Any]] = {
         "restore": S3 | {"until": "2026-12-21 17:00:00+01:00", "cluster": "0a1b"},
     },
     "volumes": {"archive": {"claimName": "archive"}, "backup": S3, "restore": {"claimName": "archive"}},
+    "roles": {"shards": 1, "archive": ROLE, "backup": S3 | {"serviceAccountName": "backup"},
+              "restore": ROLE | {"serviceAccountName": "123"}},
 }
 
 
@@ -271,6 +274,13 @@ class Backups(unittest.TestCase):
         self.assertEqual(selected(objects, spec["selector"]["matchLabels"]), {"quorum-archiver"})
         self.assertEqual((spec["strategy"]["type"], spec["template"]["spec"]["restartPolicy"]), ("Recreate", "Always"))
 
+    def test_only_the_pods_of_a_store_get_its_service_account(self) -> None:
+        pods = {name: template_of(spec)["spec"] for name, spec in of_kind(rendered("roles"), *WORKLOADS).items()}
+        self.assertEqual({name: pod["serviceAccountName"] for name, pod in pods.items() if "serviceAccountName" in pod},
+                         {"quorum-archiver": "archive", "quorum-backup": "backup", "quorum-restore-0": "123"})
+        self.assertNotIn("envFrom", pods["quorum-archiver"]["containers"][0])
+        self.assertIn("envFrom", pods["quorum-backup"]["containers"][0])
+
     def test_the_nodes_know_nothing_of_a_restore(self) -> None:
         self.assertEqual(of_kind(rendered("volumes"), "StatefulSet"), of_kind(rendered("default"), "StatefulSet"))
 
@@ -379,6 +389,8 @@ class BadInput(unittest.TestCase):
             ({"options": {"MAX_MEMORY": "1"}}, "MAX_MEMORY"), ({"options": {"bind": ["a"]}}, "bind"),
             ({"archive": {"url": "bucket"}}, "url"), ({"archive": {"url": "s3://b"}}, "archive.credentialsSecret"),
             ({"archive": S3 | {"claimName": "a"}}, "both set"), ({"archive": S3 | {"every": "daily"}}, "every"),
+            ({"archive": {"serviceAccountName": "a"}}, "archive.url"),
+            ({"backup": ROLE | {"serviceAccountName": "arn:aws:iam::1:role/a"}}, "serviceAccountName"),
             ({"archive": S3 | {"keep": -1}}, "keep"), ({"backup": S3 | {"schedule": "3 * *"}}, "schedule"),
             ({"backup": {"claimName": "a", "encryptionSecret": "key"}}, "cannot be encrypted"),
             ({"restore": S3 | {"until": "yesterday"}}, "until"), ({"restore": {"until": "@1"}}, "restore.url"),

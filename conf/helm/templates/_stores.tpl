@@ -31,9 +31,9 @@
 {{- with get $.Values $name -}}
 {{- if and .url .claimName -}}
 {{- fail (printf "%s.url and %s.claimName are both set. Choose either S3 or a volume" $name $name) -}}
-{{- else if and .url (not .credentialsSecret) -}}
-{{- fail (printf "%s.url needs %s.credentialsSecret, a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" $name $name) -}}
-{{- else if and (not (include "quorum.hasStore" .)) (or .credentialsSecret .encryptionSecret .until .cluster) -}}
+{{- else if and .url (not (or .credentialsSecret .serviceAccountName)) -}}
+{{- fail (printf "%s.url needs %s.credentialsSecret, a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or %s.serviceAccountName, a ServiceAccount with a role" $name $name $name) -}}
+{{- else if and (not (include "quorum.hasStore" .)) (or .credentialsSecret .serviceAccountName .encryptionSecret .until .cluster) -}}
 {{- fail (printf "the values of %s have no effect without a location. Set %s.url or %s.claimName" $name $name $name) -}}
 {{- end -}}
 {{- end -}}

@@ -24,6 +24,10 @@ spec:
     {{- with .data }}
     - {name: data, persistentVolumeClaim: {claimName: {{ . }}}}
     {{- end }}
+  {{- /* EKS mounts a token of its own for the role, so the pod still needs none for the API. */}}
+  {{- with $store.serviceAccountName }}
+  serviceAccountName: {{ quote . }}
+  {{- end }}
   restartPolicy: {{ if .isPermanent }}Always{{ else }}Never{{ end }}
   containers:
     - name: quorumctl
