@@ -1,6 +1,6 @@
 /* entry_decision.h -- log entries that decide the outcome of an earlier entry.
  *
- * A log that is cut after an entry (quorumctl restore --until) must keep these later entries, or
+ * A replay that stops after an entry (replica/replay/replay.h) must keep these later entries, or
  * the earlier entry would not do what it did in the cluster. They are moved to lower indexes, so
  * such an entry must not depend on its own index, and must change nothing else.
  */

@@ -391,10 +391,11 @@ def test_a_new_shard_0_knows_which_shards_were_drained(build):
     ("replace 1 --empty", "needs --with"),
     ("replace 1 --with a:1", "either --from"),
     ("replace 1 --with a:1 --empty --from file", "either --from"),
-    ("replace 1 --with a:1 --from file --cluster 1", "belong to --from ARCHIVE"),
+    ("replace 1 --with a:1 --from file --cluster 1", "takes no --cluster"),
     ("replace 1 --with a:1 --from file --until @5", "an archive or a series"),
     ("replace 1 --with a:1 --empty --until @5", "an archive or a series"),
     ("replace 1 --with a:1 --from . --until 5", "--until takes a time"),
+    ("replace 1 --with a:1 --from -", "add --dry-run or --yes"),
     ("replace 1 --with a:1 --empty --exclude 0", "replace it first"),
     ("drain 1 --empty", "only replace takes")])
 def test_a_mistaken_command_line_is_explained(build, words, mistake):

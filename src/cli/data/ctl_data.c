@@ -56,21 +56,17 @@ bool ctl_data_is_directory(const char *path)
     return true;
 }
 
-enum ctl_exit ctl_data_refuse_archive_options(const char *command, const char *location)
-{
-    char why[PATH_BYTES];
-    (void)snprintf(why, sizeof(why),
-                   "%.2000s is not an archive, and one of the options applies only to archives",
-                   location);
-    return ctl_usage(command, why);
-}
-
 static bool has_file(const char *directory, const char *name)
 {
     char path[PATH_BYTES];
     struct stat status;
     int size = snprintf(path, sizeof(path), "%s/%s", directory, name);
     return size > 0 && (size_t)size < sizeof(path) && stat(path, &status) == 0;
+}
+
+bool ctl_data_is_of_node(const char *directory)
+{
+    return has_file(directory, "raft.db") || has_file(directory, "state.db");
 }
 
 static enum result on_entry(const struct raft_entry *entry, void *context)
@@ -128,7 +124,7 @@ static enum result read_state(const char *directory, struct ctl_data *data)
 enum result ctl_data_read(const char *directory, struct ctl_data *data)
 {
     *data = (struct ctl_data){.has_state = false};
-    if (!has_file(directory, "raft.db") && !has_file(directory, "state.db")) {
+    if (!ctl_data_is_of_node(directory)) {
         (void)fprintf(stderr, "quorumctl: %s is not a data directory: it has no raft.db\n",
                       directory);
         return RESULT_NOT_FOUND;

@@ -27,8 +27,8 @@ static inline struct archive_source ctl_data_archive(const struct ctl_options *o
     return (struct archive_source){location, options->encryption_key, options->cluster};
 }
 
-/* For a command that got such an option without an archive. Returns CTL_USAGE. */
-enum ctl_exit ctl_data_refuse_archive_options(const char *command, const char *location);
+/* Whether a directory has the files of a node. */
+bool ctl_data_is_of_node(const char *directory);
 
 /* All that is in a data directory, verified. */
 struct ctl_data {

@@ -7,28 +7,25 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/archive/archive_fetch.h"
 #include "cli/ctl_commands.h"
-#include "cli/ctl_scratch.h"
 #include "cli/data/ctl_copy.h"
 #include "cli/data/ctl_data.h"
-#include "cli/data/ctl_input.h"
 #include "cli/data/export_rdb.h"
+#include "cli/data/source.h"
 #include "command/rdb/rdb_file.h"
-#include "storage/offline/backup_file.h"
 
 typedef unsigned long long u64;
 
 /* The temporary files; an empty name means none. They are global for the signal handler. */
 static struct {
-    struct ctl_input input;
-    char backup[CTL_INPUT_PATH_BYTES]; /* a new backup, or a delta made whole */
+    struct source source;
+    char backup[CTL_INPUT_PATH_BYTES]; /* of the running cluster */
     char output[PATH_MAX];
 } temporary;
 
 static void remove_temporary(void)
 {
-    (void)unlink(temporary.input.copy);
+    (void)unlink(temporary.source.input.copy);
     (void)unlink(temporary.backup);
     (void)unlink(temporary.output);
 }
@@ -55,41 +52,20 @@ static void handle_signals(void)
 
 /* ---- The backup ---- */
 
-/* Opens a temporary backup: the delta made whole, or that of the cluster if delta is NULL. */
-static enum ctl_exit open_temporary(const struct ctl_options *options, const char *delta,
-                                    struct ctl_parts **parts)
+static enum ctl_exit open_cluster(const struct ctl_options *options, struct ctl_parts **parts)
 {
     struct ctl_copy copy = {.context = NULL};
     enum ctl_exit answer = CTL_FAILED;
     int descriptor = ctl_input_create(temporary.backup);
     if (descriptor >= 0) {
         (void)close(descriptor);
-        answer = delta == NULL ? ctl_copy_save(&copy, &options->target, temporary.backup)
-                               : ctl_data_exit(backup_file_copy(delta, temporary.backup));
+        answer = ctl_copy_save(&copy, &options->target, temporary.backup);
     }
     if (answer == CTL_FAILED) {
         (void)fprintf(stderr, "quorumctl: the export needs space for a temporary backup; set "
                               "TMPDIR to use another directory\n");
     }
     return answer == CTL_OK ? ctl_data_exit(ctl_parts_open(temporary.backup, parts)) : answer;
-}
-
-static enum ctl_exit find_newest(const char *directory, char path[PATH_MAX])
-{
-    struct backup_series series;
-    enum ctl_exit answer = ctl_data_exit(backup_series_open(&series, directory));
-    if (answer == CTL_OK && series.count == 0) {
-        (void)fprintf(stderr,
-                      "quorumctl: %s has no series of backups; name a backup file, or a directory "
-                      "that quorumctl backup --to has written\n",
-                      directory);
-        answer = CTL_FAILED;
-    }
-    if (answer == CTL_OK) {
-        backup_series_path(&series, &series.names[series.count - 1], path);
-    }
-    backup_series_close(&series);
-    return answer;
 }
 
 static bool is_same_file(const char *a, const char *b)
@@ -100,89 +76,38 @@ static bool is_same_file(const char *a, const char *b)
            left.st_ino == right.st_ino;
 }
 
-/* Opens the backup that --from names. The result borrows newest. */
-static enum ctl_exit open_given(const struct ctl_options *options, char newest[PATH_MAX],
-                                struct ctl_parts **parts)
-{
-    struct stat status;
-    if (!ctl_input_open(&temporary.input, options->backup)) {
-        return CTL_FAILED;
-    }
-    const char *path = temporary.input.path;
-    if (stat(path, &status) == 0 && S_ISDIR(status.st_mode)) {
-        enum ctl_exit answer = find_newest(path, newest);
-        if (answer != CTL_OK) {
-            return answer;
-        }
-        path = newest;
-    }
-    if (is_same_file(path, options->arguments[0])) {
-        return ctl_usage("export", "the RDB file would replace the backup; choose another name");
-    }
-    enum result result = ctl_parts_open(path, parts);
-    if (result != RESULT_OK || !(*parts)->dbs[0].holds_changes) {
-        return ctl_data_exit(result);
-    }
-    ctl_parts_close(*parts);
-    *parts = NULL;
-    return open_temporary(options, path, parts);
-}
-
 /* ---- The RDB file ---- */
 
-static enum ctl_exit write_from_archive(const struct ctl_options *options, struct export_rdb *rdb)
+/* from is NULL for the running cluster. */
+static enum ctl_exit write_rdb(const struct ctl_options *options, const struct source_request *from,
+                               struct export_rdb *rdb)
 {
-    const struct archive_source source = ctl_data_archive(options, options->backup);
-    struct archive_choice choice;
-    struct ctl_parts *parts = NULL;
-    char path[PATH_MAX];
-    if (!ctl_scratch_create(NULL, NULL)) {
-        return CTL_FAILED;
+    struct source *source = &temporary.source;
+    enum ctl_exit answer =
+        from == NULL ? open_cluster(options, &source->parts) : source_open(source, from);
+    if (answer == CTL_OK && from != NULL && is_same_file(source->name, options->arguments[0])) {
+        answer = ctl_usage("export", "the RDB file would replace the backup; choose another name");
     }
-    enum ctl_exit answer = archive_choose(&source, options->until, &choice);
     if (answer == CTL_OK) {
-        archive_choice_print(&choice, rdb->descriptor == STDOUT_FILENO ? stderr : stdout);
-        answer = archive_fetch_backup(&choice, path);
-        answer = answer == CTL_OK ? ctl_data_exit(ctl_parts_open(path, &parts)) : answer;
-        answer = answer == CTL_OK ? ctl_data_exit(export_rdb_write(parts, rdb)) : answer;
-        ctl_parts_close(parts);
+        answer = ctl_data_exit(export_rdb_write(source->parts, rdb));
     }
-    ctl_scratch_remove();
-    archive_close(&choice.archive);
-    return answer;
-}
-
-static bool is_from_archive(const struct ctl_options *options)
-{
-    return options->backup != NULL && archive_is_at(options->backup);
-}
-
-static enum ctl_exit write_rdb(const struct ctl_options *options, struct export_rdb *rdb)
-{
-    if (is_from_archive(options)) {
-        return write_from_archive(options, rdb);
-    }
-    char newest[PATH_MAX];
-    struct ctl_parts *parts = NULL;
-    enum ctl_exit answer = options->backup == NULL ? open_temporary(options, NULL, &parts)
-                                                   : open_given(options, newest, &parts);
-    if (answer == CTL_OK) {
-        answer = ctl_data_exit(export_rdb_write(parts, rdb));
-    }
-    if (answer == CTL_NO && options->backup != NULL) {
+    /* Data that --until or an archive selects can also be refused for other reasons. */
+    if (answer == CTL_NO && from != NULL &&
+        (source->parts != NULL || (from->until == NULL && from->kind != SOURCE_ARCHIVE))) {
         (void)fprintf(stderr,
                       "quorumctl: cannot export %s: the backup is damaged or incomplete; use "
                       "another backup, or omit --from to export the running cluster\n",
-                      options->backup);
-    } else if (answer == CTL_NO && parts != NULL) {
+                      source->name);
+    } else if (answer == CTL_NO && source->parts != NULL) {
         (void)fprintf(stderr, "quorumctl: the cluster's backup is damaged; try again\n");
     }
-    ctl_parts_close(parts);
+    source_close(source);
     return answer;
 }
 
 /* The temporary name is unique, so two exports never rename each other's unfinished file. */
-static enum ctl_exit save(const struct ctl_options *options, struct export_rdb *rdb)
+static enum ctl_exit save(const struct ctl_options *options, const struct source_request *from,
+                          struct export_rdb *rdb)
 {
     bool may_replace = ctl_options_has(options, CTL_OPTION_FORCE);
     if (strlen(rdb->name) + sizeof(".part-XXXXXX") > sizeof(temporary.output)) {
@@ -199,7 +124,7 @@ static enum ctl_exit save(const struct ctl_options *options, struct export_rdb *
         temporary.output[0] = '\0';
         return CTL_FAILED;
     }
-    enum ctl_exit answer = write_rdb(options, rdb);
+    enum ctl_exit answer = write_rdb(options, from, rdb);
     if (answer == CTL_OK && fsync(rdb->descriptor) != 0) {
         (void)fprintf(
             stderr, "quorumctl: cannot flush %s: %s; free disk space, or export to another disk\n",
@@ -253,17 +178,24 @@ static enum ctl_exit run(const struct ctl_options *options)
     if (options->backup != NULL && (options->given & CTL_OPTIONS_NODE) != 0) {
         return ctl_usage("export", "--from reads a backup, so it takes no connection options");
     }
-    if ((options->given & (CTL_OPTIONS_ARCHIVE | CTL_BIT(CTL_OPTION_UNTIL))) != 0 &&
-        !is_from_archive(options)) {
-        return ctl_data_refuse_archive_options(
-            "export", options->backup != NULL ? options->backup : "a running cluster");
+    if (options->backup == NULL && (options->given & SOURCE_OPTIONS) != 0) {
+        return ctl_usage("export", "--until, --log, --cluster and --encryption-key select saved "
+                                   "data, so they need --from");
     }
+    struct source_request request;
+    const struct source_request *from = options->backup == NULL ? NULL : &request;
+    if (from != NULL &&
+        source_request_read(&request, "export", options->backup, options) != CTL_OK) {
+        return CTL_USAGE;
+    }
+    request.notes = is_pipe ? stderr : stdout;
+    request.may_guess_cluster = true; /* as in version 0.4.0 */
     if (is_pipe && isatty(STDOUT_FILENO) == 1) {
         return ctl_usage("export",
                          "standard output is a terminal; redirect it to a file or a pipe");
     }
     handle_signals();
-    enum ctl_exit answer = is_pipe ? write_rdb(options, &rdb) : save(options, &rdb);
+    enum ctl_exit answer = is_pipe ? write_rdb(options, from, &rdb) : save(options, from, &rdb);
     remove_temporary();
     if (answer == CTL_OK) {
         print_done(&rdb, is_pipe ? stderr : stdout);
@@ -274,30 +206,27 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_export = {
     .name = "export",
     .summary = "write the data of all shards to one RDB file for Redis",
-    .usage = "FILE|- [--from BACKUP] [--rdb-version 10|12] [--force]\n"
-             "       [--from ARCHIVE [--until POINT] [--cluster ID] [--encryption-key FILE]]\n"
+    .usage = "FILE|- [--rdb-version 10|12] [--force] [--from SOURCE]\n"
+             "       " SOURCE_USAGE "\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Writes the keys, expiry times and functions of all shards, as of one instant, to\n"
             "an RDB file that redis-server loads. Users and options are not exported.\n"
             "JSON documents, sketches and search indexes need Redis's modules there.\n\n"
             "Without --from, it first backs up the running cluster to a temporary file in\n"
-            "$TMPDIR or /tmp. An archive, a delta or a piped backup needs space there too.\n\n"
+            "$TMPDIR or /tmp. A replay, a delta or a piped backup needs space there too.\n\n"
             "FILE appears only when it is complete, and only its owner can read it. Use '-'\n"
             "to write to standard output; the exit status then reports whether the output is\n"
             "complete. See docs/migrate.md.\n\n"
-            "  --from BACKUP    read a backup file, the newest backup in the directory of a\n"
-            "                   series, or standard input ('-')\n"
-            "  --from ARCHIVE   read a point of an archive. --until, --cluster and\n"
-            "                   --encryption-key are those of quorumctl restore\n"
+            "  --from SOURCE    read saved data instead of the running cluster\n"
             "  --rdb-version N  10 needs Redis 7.0, and drops the TTLs of hash fields. 12\n"
             "                   needs Redis 7.4, and keeps them. Default: 12 if a hash\n"
             "                   field has a TTL, otherwise 10\n"
-            "  -f, --force      replace FILE if it exists\n",
+            "  -f, --force      replace FILE if it exists\n\n" SOURCE_HELP,
     .exits = "0 success; 1 the node refused or is unreachable, or the backup is\n"
              "damaged; 2 invalid command line; 4 FILE exists, or a file cannot be read or\n"
              "written.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE) | CTL_BIT(CTL_OPTION_FROM_BACKUP) |
-               CTL_BIT(CTL_OPTION_RDB_VERSION) | CTL_BIT(CTL_OPTION_UNTIL) | CTL_OPTIONS_ARCHIVE,
+               CTL_BIT(CTL_OPTION_RDB_VERSION) | SOURCE_OPTIONS,
     .arguments_min = 1,
     .arguments_max = 1,
     .run = run,

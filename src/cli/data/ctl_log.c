@@ -1,5 +1,8 @@
 /* ctl_log.c -- quorumctl log: the entries of a stopped node's log, readable. */
+#include <errno.h>
 #include <stdio.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "cli/ctl_commands.h"
@@ -8,6 +11,7 @@
 #include "cli/data/ctl_writers.h"
 #include "cli/data/log_archive.h"
 #include "cli/data/log_epochs.h"
+#include "cli/data/source.h"
 
 enum { SHOWN_MAX = 64, FLUSH_BYTES = 1 << 16 };
 
@@ -74,20 +78,32 @@ static void choose(const struct ctl_options *options, const struct offline_summa
     }
 }
 
+static enum ctl_exit refuse_without_log(const char *location)
+{
+    (void)fprintf(stderr,
+                  "quorumctl: %s: %s; name the data directory of a stopped node, or an archive. "
+                  "Backups have no log\n",
+                  location,
+                  access(location, F_OK) == 0 ? "there is no raft.db and no archive"
+                                              : strerror(errno));
+    return CTL_FAILED;
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
     const char *directory = options->arguments[0];
     size_t shown_max = ctl_options_has(options, CTL_OPTION_FULL) ? 0 : SHOWN_MAX;
-    if (archive_is_at(directory)) {
+    struct source_request request;
+    if (source_request_read(&request, "log", directory, options) != CTL_OK) {
+        return CTL_USAGE;
+    }
+    if (request.kind == SOURCE_ARCHIVE) {
         return ctl_options_has(options, CTL_OPTION_COUNT)
                    ? ctl_usage("log", "-n does not apply to an archive; use --from and --to")
                    : log_archive_print(options, shown_max);
     }
-    if ((options->given & CTL_OPTIONS_ARCHIVE) != 0) {
-        return ctl_data_refuse_archive_options("log", directory);
-    }
-    if (!ctl_data_is_directory(directory)) {
-        return CTL_FAILED;
+    if (request.kind != SOURCE_NODE) {
+        return refuse_without_log(directory);
     }
     if (options->key != NULL) {
         return ctl_options_has(options, CTL_OPTION_COUNT)

@@ -5,18 +5,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "base/node_id.h"
-#include "cli/archive/archive_fetch.h"
 #include "cli/archive/archive_progress.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
-#include "cli/data/ctl_input.h"
 #include "cli/data/ctl_reshard.h"
-#include "cli/data/ctl_until.h"
 #include "cli/data/restore_claim.h"
 #include "cli/data/restore_memory.h"
+#include "cli/data/source.h"
 #include "cli/replay/backup_time.h"
 #include "storage/offline/backup_file.h"
 
@@ -103,20 +100,13 @@ static bool prepare(const struct ctl_options *options, const char *state_path,
            ctl_data_draw(out->cluster_id, sizeof(out->cluster_id));
 }
 
-/* until: NULL, or what was added from a log. */
-static void print_done(const struct offline_restore *restore, const char *file,
-                       const struct state_meta *meta, const struct ctl_until *until)
+static void print_done(const struct offline_restore *restore, const char *from,
+                       const struct state_meta *meta, int64_t time_ms)
 {
-    const char *from = strcmp(file, "-") == 0 ? "standard input" : file;
     struct buf out = {0};
-    buf_append_format(&out, "Restored %s ", until == NULL ? from : until->backup);
-    if (until != NULL) {
-        buf_append_format(&out, "(index %llu) and the later log entries in %s ", (u64)meta->index,
-                          restore->log_directory);
-    }
-    buf_append_format(&out, "into %s: data as of index %llu, ", restore->directory,
-                      until == NULL ? (u64)meta->index : (u64)until->index);
-    ctl_text_time(&out, until == NULL ? backup_time_of_state(meta) : until->time_ms);
+    buf_append_format(&out, "Restored %s into %s: data as of index %llu, ", from,
+                      restore->directory, (u64)meta->index);
+    ctl_text_time(&out, time_ms);
     buf_append_format(&out, ".\nOld cluster ");
     ctl_text_hex(&out, slice_of(meta->configuration.cluster_id, RAFT_CLUSTER_ID_BYTES));
     buf_append_format(&out, ", new cluster ");
@@ -168,13 +158,12 @@ static void put_other_shards(const struct offline_restore *restore, struct resha
     }
 }
 
-static void print_resharded(const struct offline_restore *restore, const char *file,
+static void print_resharded(const struct offline_restore *restore, const char *from,
                             const struct reshard *reshard, const struct state_meta *meta)
 {
     struct reshard_place place = reshard->place;
     struct buf out = {0};
-    buf_append_format(&out, "Restored %s into %s: data as of ",
-                      strcmp(file, "-") == 0 ? "standard input" : file, restore->directory);
+    buf_append_format(&out, "Restored %s into %s: data as of ", from, restore->directory);
     ctl_text_time(&out, backup_time_of_state(meta));
     if (place.count == 1) {
         buf_append_format(&out, ".\nIt has %s, as an unsharded cluster",
@@ -200,7 +189,8 @@ static void print_resharded(const struct offline_restore *restore, const char *f
     buf_deinit(&out);
 }
 
-static enum ctl_exit restore_resharded(const struct ctl_options *options, struct reshard *reshard)
+static enum ctl_exit restore_resharded(const struct ctl_options *options, const char *from,
+                                       struct reshard *reshard)
 {
     struct offline_restore restore;
     struct state_meta meta = {0};
@@ -211,7 +201,7 @@ static enum ctl_exit restore_resharded(const struct ctl_options *options, struct
         result = offline_restore(&restore, &meta);
     }
     if (result == RESULT_OK) {
-        print_resharded(&restore, options->arguments[0], reshard, &meta);
+        print_resharded(&restore, from, reshard, &meta);
     }
     ctl_parts_close(reshard->parts);
     return ctl_data_exit(result);
@@ -224,12 +214,11 @@ static enum result move_state(void *context, const char *path)
     return state_file_put_in_place(((const struct offline_restore *)context)->state_path, path);
 }
 
-/* The file first: a bad one must not leave half a directory. is_spare: the file is whole, lies in
- * the new directory, and may be used up. */
-static enum ctl_exit restore(const struct ctl_options *options, const char *state_path,
-                             struct reshard_place place, const struct ctl_until *until,
-                             bool is_spare)
+/* from describes the source in messages. */
+static enum ctl_exit restore(const struct ctl_options *options, const struct source *source,
+                             const char *from, struct reshard_place place)
 {
+    const char *state_path = source->path;
     uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
     struct reshard reshard = {.backup = state_path, .place = place};
     struct offline_restore restore;
@@ -244,85 +233,74 @@ static enum ctl_exit restore(const struct ctl_options *options, const char *stat
         return ctl_data_exit(result);
     }
     if (is_sharded || place.count > 1) {
-        return restore_resharded(options, &reshard);
+        return restore_resharded(options, from, &reshard);
     }
     if (!prepare(options, state_path, &restore)) {
         return CTL_FAILED;
     }
-    if (is_spare) {
+    if (source->is_replayed) {
         restore.write_state = move_state;
         restore.context = &restore;
     }
-    if (until != NULL) {
-        restore.log_directory = options->log;
-        restore.until_index = until->index;
-        restore.later_indexes = until->later_indexes;
-        restore.later_count = until->later_count;
-    }
+    const int64_t time_ms = backup_time_of_state(&meta);
     result = offline_restore(&restore, &meta);
     if (result == RESULT_OK) {
-        print_done(&restore, options->arguments[0], &meta, until);
+        print_done(&restore, from, &meta, time_ms);
     }
     return ctl_data_exit(result);
 }
 
-static enum ctl_exit restore_until(const struct ctl_options *options, const char *backup)
+static enum ctl_exit restore_source(const struct ctl_options *options,
+                                    const struct source_request *request,
+                                    struct reshard_place place)
 {
-    struct ctl_until until;
-    enum ctl_exit answer = ctl_until_find(options, backup, &until);
-    answer = answer == CTL_OK
-                 ? restore(options, until.backup, (struct reshard_place){0, 1}, &until, false)
-                 : answer;
-    mem_free(until.later_indexes);
-    return answer;
-}
-
-static void print_same_point(const struct archive_choice *choice)
-{
-    (void)printf("\nRestore the other shards from the same point, with:\n"
-                 "    --until %s --cluster %s\n",
-                 choice->until.text, archive_id_text(&choice->archive.cluster).text);
-}
-
-static enum ctl_exit restore_choice(const struct ctl_options *options,
-                                    struct archive_choice *choice, struct reshard_place place)
-{
-    char path[PATH_MAX];
-    archive_choice_print(choice, stdout);
-    enum ctl_exit answer = archive_fetch_backup(choice, path);
-    if (answer == CTL_OK) {
+    const bool is_archive = request->kind == SOURCE_ARCHIVE;
+    struct source source;
+    struct buf from = {0};
+    enum ctl_exit answer = source_find(&source, request);
+    buf_append_format(&from, "%s", source.name);
+    if (request->log != NULL) {
+        buf_append_format(&from, " (index %llu) and the later log entries in %s",
+                          (u64)source.base_index, request->log);
+    }
+    buf_append_byte(&from, '\0');
+    if (answer == CTL_OK && is_archive) {
         archive_progress_announce("verifying the rows, and writing the data directory");
-        answer = restore(options, path, place, NULL, choice->backup.object.key == 0);
     }
-    if (answer == CTL_OK && place.count > 1) {
-        print_same_point(choice);
+    if (answer == CTL_OK) {
+        answer = restore(options, &source, (const char *)buf_slice(&from).bytes, place);
     }
+    if (answer == CTL_OK && is_archive && place.count > 1) {
+        (void)printf("\nRestore the other shards from the same point, with:\n"
+                     "    --until %s --cluster %s\n",
+                     source.until.text, source.cluster.text);
+    }
+    buf_deinit(&from);
+    source_close(&source);
     return answer;
 }
 
-static enum ctl_exit restore_archive(const struct ctl_options *options, struct reshard_place place)
+static enum ctl_exit restore_claimed(const struct ctl_options *options,
+                                     const struct source_request *request,
+                                     struct reshard_place place)
 {
-    const struct archive_source source = ctl_data_archive(options, options->arguments[0]);
-    struct archive_choice choice;
-    enum ctl_exit answer = restore_claim_clean(options->arguments[1]);
-    if (answer != CTL_OK || !is_free(options->arguments[1])) {
+    const char *directory = options->arguments[1];
+    enum ctl_exit answer = restore_claim_clean(directory);
+    if (answer != CTL_OK || !is_free(directory)) {
         return answer == CTL_OK ? CTL_FAILED : answer;
     }
-    const bool is_new = access(options->arguments[1], F_OK) != 0;
-    if ((answer = restore_claim_take(options->arguments[1])) != CTL_OK) {
+    const bool is_new = access(directory, F_OK) != 0;
+    if ((answer = restore_claim_take(directory)) != CTL_OK) {
         return answer;
     }
-    answer = archive_choose(&source, options->until, &choice);
-    const bool is_chosen = answer == CTL_OK;
-    answer = is_chosen ? restore_choice(options, &choice, place) : answer;
+    answer = restore_source(options, request, place);
     restore_claim_release();
-    if (is_new && !is_chosen) {
+    if (is_new && answer != CTL_OK) {
         char lock[PATH_MAX];
-        (void)snprintf(lock, sizeof(lock), "%s/lock", options->arguments[1]);
+        (void)snprintf(lock, sizeof(lock), "%s/lock", directory);
         (void)unlink(lock);
-        (void)rmdir(options->arguments[1]);
+        (void)rmdir(directory);
     }
-    archive_close(&choice.archive);
     return answer;
 }
 
@@ -339,49 +317,26 @@ static enum ctl_exit run(const struct ctl_options *options)
         return ctl_usage("restore", "--shard takes I/N, such as 0/3: N is the number of shards, at "
                                     "most 64, and I is one of 0 to N-1");
     }
-    const char *source = options->arguments[0];
-    /* A directory may hold both an archive and a series. */
-    if ((options->log == NULL || object_store_is_url(source)) && archive_is_at(source)) {
-        return options->log == NULL ? restore_archive(options, place)
-                                    : ctl_usage("restore", "an archive has its log; omit --log");
+    struct source_request request;
+    if (source_request_read(&request, "restore", options->arguments[0], options) != CTL_OK) {
+        return CTL_USAGE;
     }
-    if ((options->given & CTL_OPTIONS_ARCHIVE) != 0) {
-        return ctl_data_refuse_archive_options("restore", source);
-    }
-    if ((options->until == NULL) != (options->log == NULL)) {
-        return ctl_usage(
-            "restore", "--until and --log must be used together: --until is the point to restore "
-                       "to, and --log is the data directory whose log reaches it. Only an archive "
-                       "needs no --log, and this source is not an archive");
-    }
-    if (place.count > 1 && options->until != NULL) {
-        return ctl_usage("restore", "--until cannot be combined with --shard. Restore to one node "
-                                    "first, back that up, and restore the new backup into shards");
-    }
-    struct ctl_input input;
-    if (!is_free(options->arguments[1]) || !ctl_input_open(&input, options->arguments[0])) {
-        return CTL_FAILED;
-    }
-    enum ctl_exit answer = options->until == NULL ? restore(options, input.path, place, NULL, false)
-                                                  : restore_until(options, input.path);
-    ctl_input_close(&input);
-    return answer;
+    request.notes = stdout;
+    request.has_scratch = true;
+    return restore_claimed(options, &request, place);
 }
 
 const struct ctl_command ctl_command_restore = {
     .name = "restore",
     .summary = "create a single-node cluster from a backup or an archive",
-    .usage = "FILE|- DIR --id NAME [--raft ADDRESS] [--http ADDRESS] [--redis ADDRESS]\n"
-             "                         [--shard I/N | --until TIME|INDEX --log DATA]\n"
-             "                       | ARCHIVE DIR --id NAME [--until TIME|INDEX|SHARD:INDEX]\n"
-             "                         [--shard I/N] [--cluster ID] [--encryption-key FILE]",
-    .help = "Verifies the backup FILE (made by quorumctl backup) row by row and creates the\n"
-            "data directory DIR for a new single-node cluster. The cluster gets a new ID, so\n"
-            "nodes of the old cluster cannot join it by accident. FILE is not modified. DIR\n"
-            "must be empty or not exist. The command prints how to start the node, and how to\n"
-            "add more nodes with --join.\n\n"
-            "Use '-' to read the backup from standard input. It is first copied to a file in\n"
-            "$TMPDIR or /tmp.\n\n"
+    .usage = "SOURCE DIR --id NAME [--shard I/N]\n"
+             "       [--raft ADDRESS] [--http ADDRESS] [--redis ADDRESS]\n"
+             "       " SOURCE_USAGE,
+    .help = "Verifies what quorumctl backup has saved, with or without --follow, row by row\n"
+            "and creates the data directory DIR for a new single-node cluster. The cluster\n"
+            "gets a new ID, so nodes of the old cluster cannot join it by accident. DIR must\n"
+            "be empty or not exist. The command prints how to start the node, and how to add\n"
+            "more nodes with --join. A restore that fails can be run again.\n\n"
             "  --id NAME        name of the new node; start the node with the same --id\n"
             "  --raft ADDRESS   host:port at which other nodes reach the new node; default:\n"
             "                   localhost:9001\n"
@@ -389,41 +344,20 @@ const struct ctl_command ctl_command_restore = {
             "  --redis ADDRESS  host:port for Redis clients; default: localhost:6379\n"
             "  --shard I/N      make shard I (from 0) of a new cluster of N shards\n\n"
             "Any backup can be restored into any number of shards. Run the command once for\n"
-            "each shard, with the same FILE and N; each gets an even share of the slots.\n"
-            "Without --shard, DIR gets all data, as an unsharded cluster.\n\n"
-            "ARCHIVE is a directory or s3://BUCKET/PREFIX that quorumctl backup --follow has\n"
-            "written. The newest point is restored, or the newest that is not after --until.\n"
-            "SHARD:INDEX is an entry of one shard's log, as quorumctl log offers it. A time\n"
-            "that a clock step has made ambiguous is refused. Temporary files go into DIR. A\n"
-            "restore from an archive that fails can be run again. See docs/archive.md.\n\n"
-            "  --cluster ID           the cluster to restore, if ARCHIVE holds several\n"
-            "  --encryption-key FILE  the key of an encrypted archive\n\n"
-            "Without an archive, --until and --log restore the backup and replay a node's\n"
-            "log up to a chosen point, such as just before an accident. FILE may then be a\n"
-            "directory with a series of backups; the newest backup that is old enough is\n"
-            "used. This is not available for sharded clusters.\n\n"
-            "  --until TIME   replay the entries up to TIME, according to the times that\n"
-            "                 quorumctl log prints. TIME is 2026-12-21T17:00:00Z,\n"
-            "                 '2026-12-21 17:00:00' (local time) or @SECONDS (Unix time)\n"
-            "  --until INDEX  replay the entries up to and including INDEX; use quorumctl log\n"
-            "                 to find the index\n"
-            "  --log DATA     read the log from DATA, the data directory of a stopped node or\n"
-            "                 a copy of it. The server option keep-log sets how far back that\n"
-            "                 log reaches\n\n"
-            "The node replays these entries when it starts, and needs memory for them until\n"
-            "it has done so. A long script has the same outcome as in the original cluster,\n"
-            "even if SCRIPT KILL stopped it after the chosen point. If the log ends before\n"
-            "the outcome was decided, the script is aborted as by SCRIPT KILL.\n"
-            "Keys that have expired in the meantime are gone once the node runs.\n\n"
-            "If the restore of FILE fails partway, empty DIR and try again. See\n"
-            "docs/backup.md and, for point-in-time recovery, docs/recovery.md.\n",
-    .exits = "0 success; 1 FILE, ARCHIVE or the log is damaged (the message names\n"
+            "each shard, with the same data and N; each gets an even share of the slots.\n"
+            "Without --shard, DIR gets all data, as an unsharded cluster.\n\n" SOURCE_HELP
+            "\nA pipe is first copied to $TMPDIR or /tmp. Other temporary files go into DIR.\n"
+            "Replaying a log takes the memory of one shard's data. A long script has the same\n"
+            "outcome as in the original cluster, even if SCRIPT KILL stopped it after the\n"
+            "chosen point. If the log ends before the outcome was decided, the script is\n"
+            "aborted as by SCRIPT KILL. Keys that have expired in the meantime are gone once\n"
+            "the node runs.\n",
+    .exits = "0 success; 1 SOURCE or the log is damaged (the message names\n"
              "the place), or the chosen point is not known to be committed; 2 invalid command\n"
              "line; 3 a node is running on DIR or DATA; 4 DIR is not empty, a file cannot be\n"
              "read or written, or the source does not reach the chosen point.",
     .options = CTL_BIT(CTL_OPTION_ID) | CTL_BIT(CTL_OPTION_RAFT) | CTL_BIT(CTL_OPTION_HTTP) |
-               CTL_BIT(CTL_OPTION_REDIS) | CTL_BIT(CTL_OPTION_UNTIL) | CTL_BIT(CTL_OPTION_LOG) |
-               CTL_BIT(CTL_OPTION_NEW_SHARD) | CTL_OPTIONS_ARCHIVE,
+               CTL_BIT(CTL_OPTION_REDIS) | CTL_BIT(CTL_OPTION_NEW_SHARD) | SOURCE_OPTIONS,
     .arguments_min = 2,
     .arguments_max = 2,
     .run = run,

@@ -4,18 +4,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/ctl_moment.h"
+#include "cli/ctl_scratch.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_parts.h"
 #include "cli/data/log_epochs.h"
+#include "cli/data/retained_log.h"
+#include "cli/data/source_series.h"
 #include "cli/replay/backup_time.h"
 #include "storage/offline/backup_file.h"
 #include "storage/offline/offline_past.h"
-#include "wire/entry_decision.h"
 #include "wire/entry_payload.h"
 #include "wire/entry_skip.h"
 #include "wire/shard/shard_mark.h"
@@ -258,66 +261,6 @@ static enum ctl_exit find_backup_and_entry(struct finding *finding, const char *
     }
 }
 
-/* ---- Later entries that decide earlier ones ---- */
-
-static enum result on_later_entry(const struct offline_past_entry *past, void *context)
-{
-    struct finding *finding = context;
-    struct ctl_until *out = finding->out;
-    /* After a gap, the first decision about a script may be among the missing entries. */
-    if (!past->follows || past->entry.index > finding->seen_index + 1) {
-        return RESULT_CLOSED;
-    }
-    note_undone(finding, &past->entry);
-    finding->seen_index = past->entry.index;
-    uint64_t decided = entry_decided_index(&past->entry);
-    if (past->entry.index > out->index && decided > finding->meta.index && decided <= out->index) {
-        out->later_indexes = mem_grow(out->later_indexes, out->later_count, &out->later_capacity,
-                                      sizeof(*out->later_indexes));
-        out->later_indexes[out->later_count++] = past->entry.index;
-    }
-    return RESULT_OK;
-}
-
-static enum ctl_exit find_decisions(struct finding *finding)
-{
-    const struct ctl_until *out = finding->out;
-    struct offline_summary summary;
-    finding->seen_index = out->index;
-    enum result result =
-        offline_read_past(finding->log, out->index, &summary, on_later_entry, finding);
-    if (result == RESULT_CORRUPT) {
-        (void)fprintf(
-            stderr,
-            "quorumctl: the log is used only up to entry %llu; the damage comes after the "
-            "restored entries\n",
-            (u64)finding->seen_index);
-    } else if (result != RESULT_OK && result != RESULT_CLOSED) {
-        return ctl_data_exit(result);
-    }
-    if (finding->undone.index != 0) {
-        (void)fprintf(stderr,
-                      "quorumctl: the restored data includes a command of entry %llu, which QUORUM "
-                      "SKIP undid later, in entry %llu; to leave the command out, restore a backup "
-                      "from before it\n",
-                      (u64)finding->undone.index, (u64)finding->undone.skip_index);
-    }
-    if (out->later_count == 0) {
-        return CTL_OK;
-    }
-    struct offline_span span = {.directory = finding->log,
-                                .meta = &finding->meta,
-                                .until_index = out->later_indexes[out->later_count - 1]};
-    result = offline_check_span(&span);
-    if (result != RESULT_OK) {
-        (void)fprintf(stderr,
-                      "quorumctl: entry %llu is needed because it decides the outcome of an entry "
-                      "up to %llu\n",
-                      (u64)span.until_index, (u64)out->index);
-    }
-    return ctl_data_exit(result);
-}
-
 /* ---- From a time of day to the log's clock ---- */
 
 static void learn_epoch(const struct finding *finding, const char *path, struct log_epochs *epochs)
@@ -402,39 +345,57 @@ static enum ctl_exit find_stamp(struct finding *finding, const char *path)
     return answer;
 }
 
-static void say_moment(const struct ctl_moment *moment)
+static void print_moment(const struct ctl_moment *moment, FILE *to)
 {
     struct buf text = {0};
     if (moment->is_time) {
-        buf_append_format(&text, "Restoring up to ");
         ctl_text_time(&text, moment->unix_ms);
     } else {
-        buf_append_format(&text, "Restoring up to log entry %llu", (u64)moment->index);
+        buf_append_format(&text, "log entry %llu", (u64)moment->index);
     }
-    buf_append_byte(&text, '\n');
-    ctl_text_flush(&text);
-    (void)fflush(stdout); /* Before whatever is complained of. */
+    (void)fprintf(to, "Restoring up to %.*s\n", (int)buf_size(&text),
+                  (const char *)buf_slice(&text).bytes);
+    (void)fflush(to); /* It should precede any error. */
     buf_deinit(&text);
 }
 
-enum ctl_exit ctl_until_find(const struct ctl_options *options, const char *backup,
-                             struct ctl_until *out)
+/* The replay opens its base several times, and a new backup of the series may turn that file into a
+ * delta meanwhile. So even a whole backup is copied. */
+static enum ctl_exit replay(const struct finding *finding, const char *path)
+{
+    char base[PATH_MAX];
+    const struct offline_span span = {finding->log, &finding->meta, finding->out->index};
+    enum result result = backup_file_copy(finding->out->backup, ctl_scratch_path("base", base));
+    result = result == RESULT_OK ? retained_log_replay(&span, base, path) : result;
+    (void)unlink(base);
+    finding->out->backup_index = finding->meta.index;
+    return ctl_data_exit(result);
+}
+
+enum ctl_exit ctl_until_replay(const struct source_request *request, const char *backups,
+                               struct ctl_until *out, const char *path)
 {
     *out = (struct ctl_until){.index = 0};
-    struct finding finding = {.log = options->log, .out = out, .backup_index_max = UINT64_MAX};
+    struct finding finding = {.log = request->log, .out = out, .backup_index_max = UINT64_MAX};
     struct offline_summary summary;
-    enum result result = offline_read_summary(options->log, &summary);
+    enum result result = offline_read_summary(request->log, &summary);
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
     }
-    if (!ctl_moment_parse(options->until, summary.last_index, &finding.moment)) {
-        return ctl_usage("restore", "--until takes a time, such as 2026-12-21T17:00:00Z or "
-                                    "@SECONDS of Unix time, or a log index");
+    if (!ctl_moment_parse(request->until, summary.last_index, &finding.moment)) {
+        return ctl_usage(request->command, "--until takes a time, such as 2026-12-21T17:00:00Z or "
+                                           "@SECONDS of Unix time, or a log index");
+    }
+    if (!source_series_allows(request, summary.cluster_id)) {
+        return complain("--cluster does not name the cluster of the log in ", request->log,
+                        "omit it, or use the log of a node of that cluster");
     }
     finding.cluster_id = summary.cluster_id;
-    say_moment(&finding.moment);
+    if (request->notes != NULL) {
+        print_moment(&finding.moment, request->notes);
+    }
     finding.index_max = finding.moment.is_time ? UINT64_MAX : finding.moment.index;
-    enum ctl_exit answer = finding.moment.is_time ? find_stamp(&finding, backup) : CTL_OK;
-    answer = answer == CTL_OK ? find_backup_and_entry(&finding, backup) : answer;
-    return answer == CTL_OK ? find_decisions(&finding) : answer;
+    enum ctl_exit answer = finding.moment.is_time ? find_stamp(&finding, backups) : CTL_OK;
+    answer = answer == CTL_OK ? find_backup_and_entry(&finding, backups) : answer;
+    return answer == CTL_OK ? replay(&finding, path) : answer;
 }

@@ -1,26 +1,20 @@
-/* ctl_until.h -- from a backup and a log to the state of a moment (quorumctl restore --until). */
+/* ctl_until.h -- what --until selects in a node's log and its backups (for cli/data/source.c). */
 #ifndef QUORUM_CLI_DATA_CTL_UNTIL_H
 #define QUORUM_CLI_DATA_CTL_UNTIL_H
 
-#include <limits.h>
-
-#include "cli/ctl_options.h"
+#include "cli/data/source.h"
 
 struct ctl_until {
-    char backup[PATH_MAX]; /* to begin with */
-    uint64_t index;        /* the last entry that counts */
-    int64_t time_ms;       /* of it, or of the last one before it that has a time */
-    /* Later entries that decide the outcome of entries that count (wire/entry_decision.h). The
-     * caller frees the array, also after a failure. */
-    uint64_t *later_indexes;
-    uint32_t later_count;
-    uint32_t later_capacity;
+    char backup[PATH_MAX]; /* on which the log is replayed */
+    uint64_t backup_index;
+    uint64_t index;  /* the last entry that counts */
+    int64_t time_ms; /* of it, or of the last one before it that has a time */
 };
 
-/* Finds both for the moment that --until names, in the log that --log names; backup: a file, or a
- * directory with a series of them. Says on standard error why there is no way to it, and what may
- * help. */
-enum ctl_exit ctl_until_find(const struct ctl_options *options, const char *backup,
-                             struct ctl_until *out);
+/* Finds the backup and the last entry, and writes the state after that entry to path. backups is a
+ * file, or the directory of a series. It needs the directory of cli/ctl_scratch.h. Failures are
+ * reported on standard error. */
+enum ctl_exit ctl_until_replay(const struct source_request *request, const char *backups,
+                               struct ctl_until *out, const char *path);
 
 #endif

@@ -1,15 +1,15 @@
 /* ctl_verify.c -- quorumctl verify: is every row of a data directory, or of a backup, sound? */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "cli/archive/archive_verify.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
-#include "cli/data/ctl_input.h"
-#include "cli/data/ctl_parts.h"
+#include "cli/data/source_series.h"
 #include "cli/replay/backup_time.h"
 #include "storage/offline/backup_file.h"
 #include "storage/state/state_db.h"
@@ -152,55 +152,94 @@ static enum ctl_exit check_restored(const char *path)
     return ctl_data_exit(result);
 }
 
+/* It continues after a damaged file, so that one run shows which backups are still usable. */
+static enum ctl_exit verify_series(const struct source_request *request)
+{
+    struct backup_series series;
+    enum ctl_exit answer = source_series_list(request, &series);
+    const uint32_t count = answer == CTL_OK ? series.count : 0;
+    uint32_t sound_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        char path[PATH_MAX];
+        backup_series_path(&series, &series.names[i], path);
+        const enum ctl_exit verdict = verify_file(path, path);
+        (void)fflush(stdout);
+        if (verdict != CTL_OK) {
+            (void)fprintf(stderr, "quorumctl: %s cannot be restored\n", path);
+            answer = answer == CTL_NO ? answer : verdict;
+        }
+        sound_count += verdict == CTL_OK;
+    }
+    if (count > 0) {
+        (void)printf("%u of %u backups in %s are sound\n", sound_count, count, series.directory);
+    }
+    backup_series_close(&series);
+    return answer;
+}
+
+/* Verifies the data that restore would use. */
+static enum ctl_exit verify_choice(const struct source_request *request)
+{
+    struct source source;
+    enum ctl_exit answer = source_find(&source, request);
+    char name[sizeof(source.name) + 32];
+    (void)snprintf(name, sizeof(name), "%s%s", source.is_replayed ? "this point of " : "",
+                   source.name);
+    answer = answer == CTL_OK ? verify_file(source.path, name) : answer;
+    source_close(&source);
+    return answer;
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
-    const char *path = options->arguments[0];
-    if (archive_is_at(path)) {
-        const struct archive_source source = ctl_data_archive(options, path);
-        return archive_verify(&source,
-                              ctl_options_has(options, CTL_OPTION_FULL) ? check_restored : NULL);
+    const bool is_full = ctl_options_has(options, CTL_OPTION_FULL);
+    struct source_request request;
+    if (source_request_read(&request, "verify", options->arguments[0], options) != CTL_OK) {
+        return CTL_USAGE;
     }
-    if (options->given != 0) {
-        return ctl_data_refuse_archive_options("verify", path);
+    if (is_full && (request.kind != SOURCE_ARCHIVE || request.until != NULL)) {
+        return ctl_usage("verify", "--full applies only to a whole archive; other data is always "
+                                   "verified in full");
     }
-    struct stat status;
-    bool is_standard_input = strcmp(path, "-") == 0;
-    if (is_standard_input ||
-        (stat(path, &status) == 0 && (S_ISREG(status.st_mode) || S_ISFIFO(status.st_mode)))) {
-        struct ctl_input input;
-        if (!ctl_input_open(&input, path)) {
-            return CTL_FAILED;
-        }
-        enum ctl_exit answer = verify_file(input.path, is_standard_input ? "standard input" : path);
-        ctl_input_close(&input);
-        return answer;
+    const char *location = request.place.location;
+    if (request.kind == SOURCE_FILE && strcmp(location, "-") != 0 && access(location, F_OK) != 0) {
+        (void)fprintf(stderr, "quorumctl: %s: %s\n", location, strerror(errno));
+        return CTL_FAILED;
     }
-    return ctl_data_is_directory(path) ? verify_directory(path) : CTL_FAILED;
+    request.notes = stdout;
+    if (request.until != NULL || request.kind == SOURCE_FILE) {
+        return verify_choice(&request);
+    }
+    if (request.kind == SOURCE_ARCHIVE) {
+        return archive_verify(&request.place, is_full ? check_restored : NULL);
+    }
+    return request.kind == SOURCE_NODE ? verify_directory(location) : verify_series(&request);
 }
 
 const struct ctl_command ctl_command_verify = {
     .name = "verify",
-    .summary = "check a backup, an archive, or a stopped node's data for damage",
-    .usage = "DIR|FILE|- | ARCHIVE [--full] [--cluster ID]\n"
-             "       [--encryption-key FILE]",
-    .help = "Checks a data directory or a backup for damage. Nothing is modified. See\n"
+    .summary = "check backups, an archive, or a stopped node's data for damage",
+    .usage = "DIR | SOURCE [--full]\n"
+             "       " SOURCE_USAGE,
+    .help = "Checks a data directory or saved data for damage. Nothing is modified. See\n"
             "docs/backup.md.\n\n"
-            "  DIR   a data directory: checks the checksum and chain of every row of raft.db,\n"
-            "        that its entries can be decoded, every row of state.db and their\n"
-            "        combined checksum, and that the two files belong together\n"
-            "  FILE  a backup: checks every row and their combined checksum, and that no\n"
-            "        shard is missing\n"
-            "  -     a backup that is read from standard input\n\n"
-            "For an archive (docs/archive.md), it reads every object, checks hashes and\n"
-            "chains, and prints the restorable times and the gaps of each cluster. A gap that\n"
-            "the archiver has recorded is not damage.\n\n"
-            "  --full                 also replay both ends of each range, in $TMPDIR or /tmp\n"
-            "  --cluster ID           check only this cluster\n"
-            "  --encryption-key FILE  the key of an encrypted archive\n",
+            "  DIR      a data directory: checks the checksum and chain of every row of\n"
+            "           raft.db, that its entries can be decoded, every row of state.db and\n"
+            "           their combined checksum, and that the two files belong together\n"
+            "  backup   checks every row and their combined checksum, and that no shard is\n"
+            "           missing. After backup --exclude, all shards have one state hash, which\n"
+            "           identifies the file\n"
+            "  series   checks every backup, and prints its time and its cluster\n"
+            "  archive  reads every object, checks hashes and chains, and prints the\n"
+            "           restorable times and the gaps of each cluster. A gap that the\n"
+            "           archiver has recorded is not damage\n\n"
+            "  --full   also replay both ends of each range of an archive\n\n"
+            "With --until, it checks only the data that quorumctl restore would use. Pipes and\n"
+            "replays need space in $TMPDIR or /tmp.\n\n" SOURCE_HELP,
     .exits = "0 no damage found; 1 damaged (the message names the row or object),\n"
              "or the archive has no point; 2 invalid command line; 3 a node is running on DIR;\n"
              "4 the data cannot be read, or has an unsupported format version.",
-    .options = CTL_BIT(CTL_OPTION_FULL) | CTL_OPTIONS_ARCHIVE,
+    .options = CTL_BIT(CTL_OPTION_FULL) | SOURCE_OPTIONS,
     .arguments_min = 1,
     .arguments_max = 1,
     .run = run,

@@ -1,4 +1,4 @@
-/* restore_claim.h -- the new data directory, while a restore from an archive works in it.
+/* restore_claim.h -- the new data directory, while a restore works in it.
  *
  * The directory has the mark DATA_DIR_RESTORING, so no node starts on it, and holds the temporary
  * files (cli/ctl_scratch.h). A failure or a signal leaves it empty. After a crash, the next restore

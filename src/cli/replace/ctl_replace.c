@@ -1,7 +1,6 @@
 /* ctl_replace.c -- quorumctl shard replace: shows the plan, asks, and runs it. */
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/mem.h"
 #include "base/number.h"
@@ -144,9 +143,8 @@ static enum ctl_exit propose(struct job *job)
     if (!replace_check_contact(replace)) {
         return fail(job);
     }
-    const enum ctl_exit answer = job->options->backup == NULL
-                                     ? CTL_OK
-                                     : replace_source_open(&job->source, job->options, replace);
+    const enum ctl_exit answer =
+        job->options->backup == NULL ? CTL_OK : replace_source_open(&job->source, replace);
     if (answer != CTL_OK) {
         return answer;
     }
@@ -224,9 +222,14 @@ static const char *read_line(const struct ctl_options *options, struct ctl_targe
     if ((options->backup != NULL) == ctl_options_has(options, CTL_OPTION_EMPTY)) {
         return "replace needs either --from with an archive or a backup, or --empty";
     }
-    if ((options->cluster != NULL || options->encryption_key != NULL) &&
-        (options->backup == NULL || !archive_is_at(options->backup))) {
-        return "--cluster and --encryption-key belong to --from ARCHIVE";
+    if (options->backup == NULL && (options->given & SOURCE_OPTIONS) != 0) {
+        return "--until, --log, --cluster and --encryption-key need --from, such as with an "
+               "archive "
+               "or a series of backups";
+    }
+    if (options->backup != NULL && strcmp(options->backup, "-") == 0 &&
+        (options->given & (CTL_BIT(CTL_OPTION_YES) | CTL_BIT(CTL_OPTION_DRY_RUN))) == 0) {
+        return "--from - leaves no input for the confirmation; add --dry-run or --yes";
     }
     if (*shard != SHARD_FIRST && (options->excluded_shards >> SHARD_FIRST & 1) != 0) {
         return "if shard 0 is lost too, replace it first, and name the other lost shards with "
@@ -235,19 +238,14 @@ static const char *read_line(const struct ctl_options *options, struct ctl_targe
     return ctl_options_has(options, CTL_OPTION_TO) ? "only drain takes --to" : NULL;
 }
 
+/* For the lost shard's log in an archive. */
 static const char *read_until(const struct ctl_options *options, uint64_t shard,
                               struct ctl_moment *out, struct archive_group *group)
 {
-    struct stat status;
     if (options->until == NULL) {
         return NULL;
     }
-    if (options->backup == NULL ||
-        !(archive_is_at(options->backup) ||
-          (stat(options->backup, &status) == 0 && S_ISDIR(status.st_mode)))) {
-        return "--until needs --from with an archive or a series of backups";
-    }
-    if (archive_is_at(options->backup) && archive_parse_entry(options->until, group, &out->index)) {
+    if (archive_parse_entry(options->until, group, &out->index)) {
         return out->index != 0 && (group->number == SHARD_NONE || group->number == shard)
                    ? NULL
                    : "--until must name an entry of the lost shard";
@@ -266,12 +264,21 @@ enum ctl_exit ctl_shard_replace(const struct ctl_options *options)
     struct ctl_moment until = {.is_time = false};
     struct archive_group group = {.number = SHARD_NONE};
     const char *mistake = read_line(options, &new_node, &shard);
-    mistake = mistake != NULL ? mistake : read_until(options, shard, &until, &group);
+    struct source_request request = {.kind = SOURCE_FILE};
+    if (mistake == NULL && options->backup != NULL &&
+        source_request_read(&request, "shard", options->backup, options) != CTL_OK) {
+        return CTL_USAGE;
+    }
+    request.may_guess_cluster = true; /* The data of another cluster is refused in any case. */
+    if (request.kind == SOURCE_ARCHIVE) {
+        mistake = read_until(options, shard, &until, &group);
+    }
     if (mistake != NULL) {
         return ctl_usage("shard", mistake);
     }
     struct job *job = mem_alloc_zeroed(1, sizeof(*job));
     job->options = options;
+    job->source.request = request;
     job->source.until = until;
     job->source.until_group = group.id;
     job->replace.host = (struct replace_host){job, ask, pause_briefly, show_progress};

@@ -2,22 +2,15 @@
 #include "cli/replace/replace_source.h"
 
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/level.h"
 #include "base/mem.h"
-#include "cli/archive/archive_fetch.h"
 #include "cli/archive/archive_moment.h"
 #include "cli/archive/archive_shard.h"
-#include "cli/ctl_scratch.h"
 #include "cli/data/ctl_data.h"
-#include "cli/data/ctl_input.h"
 #include "cli/data/ctl_reshard.h"
-#include "cli/replay/backup_time.h"
 #include "cli/shard/shard_link.h"
-#include "storage/offline/backup_file.h"
-#include "storage/offline/backup_series.h"
 
 static enum result read_rows(void *db, saved_on_row *on_row, void *row_context)
 {
@@ -148,105 +141,17 @@ static bool is_of_cluster(struct ctl_parts *parts, const struct replace *replace
     return shard_id_equals(&id, &replace->cluster);
 }
 
-/* A name has the time of the machine that took the backup, so it counts only for unreadable files.
- */
-static enum ctl_exit find_by_time(const struct backup_series *series, int64_t until_ms,
-                                  char path[PATH_MAX])
-{
-    int64_t *times_ms = mem_alloc_zeroed(series->count, sizeof(*times_ms));
-    uint32_t *positions = mem_alloc_zeroed(series->count, sizeof(*positions));
-    for (uint32_t i = 0; i < series->count; i++) {
-        struct backup_time time;
-        backup_series_path(series, &series->names[i], path);
-        times_ms[i] = backup_time_read(path, &time) == RESULT_OK ? time.time_ms
-                                                                 : 1000 * series->names[i].seconds;
-    }
-    const uint32_t count = backup_time_choose(times_ms, series->count, until_ms, positions);
-    if (count == 0) {
-        (void)shard_complain("%s has no backup that early; its oldest is --until %s",
-                             series->directory, archive_time_text(times_ms[0]).text);
-    } else if (count > 1) {
-        (void)shard_complain("%s " LOG_TIME_AMBIGUOUS ". Choose one of these backups:",
-                             archive_time_text(until_ms).text);
-    } else {
-        backup_time_warn(times_ms, positions[0], until_ms);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        backup_series_path(series, &series->names[positions[i]], path);
-        if (count > 1) {
-            (void)fprintf(stderr, "    --from %s\n", path);
-        }
-    }
-    mem_free(positions);
-    mem_free(times_ms);
-    return count == 1 ? CTL_OK : CTL_NO;
-}
-
-static enum ctl_exit find_backup(const char *given, const struct ctl_moment *until,
-                                 char path[PATH_MAX])
-{
-    struct stat status;
-    struct backup_series series;
-    (void)snprintf(path, PATH_MAX, "%s", given);
-    if (stat(given, &status) != 0 || !S_ISDIR(status.st_mode)) {
-        return CTL_OK;
-    }
-    enum ctl_exit answer = ctl_data_exit(backup_series_open(&series, given));
-    if (answer == CTL_OK && series.count == 0) {
-        answer =
-            shard_complain("%s has no archive and no series of backups; name a backup file, or "
-                           "what quorumctl backup --to has written",
-                           given);
-    } else if (answer == CTL_OK && until->is_time) {
-        answer = find_by_time(&series, until->unix_ms, path);
-    } else if (answer == CTL_OK) {
-        backup_series_path(&series, &series.names[series.count - 1], path);
-    }
-    backup_series_close(&series);
-    return answer;
-}
-
-/* A delta is made whole in a temporary file, which needs no name once it is open. */
-static enum ctl_exit open_backup(struct replace_source *source, const char *given)
-{
-    char whole[CTL_INPUT_PATH_BYTES];
-    enum ctl_exit answer = find_backup(given, &source->until, source->path);
-    answer =
-        answer == CTL_OK ? ctl_data_exit(ctl_parts_open(source->path, &source->parts)) : answer;
-    if (answer != CTL_OK || !source->parts->dbs[0].holds_changes) {
-        return answer;
-    }
-    ctl_parts_close(source->parts);
-    source->parts = NULL;
-    const int descriptor = ctl_input_create(whole);
-    if (descriptor < 0) {
-        return CTL_FAILED;
-    }
-    (void)close(descriptor);
-    answer = ctl_data_exit(backup_file_copy(source->path, whole));
-    (void)snprintf(source->path, sizeof(source->path), "%s", whole);
-    answer =
-        answer == CTL_OK ? ctl_data_exit(ctl_parts_open(source->path, &source->parts)) : answer;
-    (void)unlink(whole);
-    return answer;
-}
-
-static enum ctl_exit add_parts(struct replace_source *source, const char *given,
-                               const struct replace *replace)
-{
-    enum ctl_exit answer = is_of_cluster(source->parts, replace) ? CTL_OK : refuse_foreign(given);
-    for (uint32_t i = 0; answer == CTL_OK && i < source->parts->count; i++) {
-        answer =
-            add_saved(source, given, &source->parts->dbs[i], &source->parts->states[i], replace);
-    }
-    return answer;
-}
-
-static enum ctl_exit use_backup(struct replace_source *source, const char *given,
+static enum ctl_exit use_backup(struct replace_source *source, const struct source_request *request,
                                 const struct replace *replace)
 {
-    const enum ctl_exit answer = open_backup(source, given);
-    return answer == CTL_OK ? add_parts(source, given, replace) : answer;
+    const char *given = request->place.location;
+    enum ctl_exit answer = source_open(&source->backup, request);
+    struct ctl_parts *parts = source->backup.parts;
+    answer = answer != CTL_OK || is_of_cluster(parts, replace) ? answer : refuse_foreign(given);
+    for (uint32_t i = 0; answer == CTL_OK && i < parts->count; i++) {
+        answer = add_saved(source, given, &parts->dbs[i], &parts->states[i], replace);
+    }
+    return answer;
 }
 
 /* ---- Archives ---- */
@@ -308,23 +213,6 @@ static enum ctl_exit use_log(struct replace_source *source, const struct archive
     return answer;
 }
 
-/* Uses what quorumctl restore would: a point, or else a backup that was uploaded. */
-static enum ctl_exit use_point(struct replace_source *source, const struct archive_source *archive,
-                               const char *until, const struct replace *replace)
-{
-    struct archive_choice choice;
-    if (!ctl_scratch_create(NULL, NULL)) {
-        return CTL_FAILED;
-    }
-    enum ctl_exit answer = archive_choose(archive, until, &choice);
-    answer = answer == CTL_OK ? archive_fetch_backup(&choice, source->path) : answer;
-    answer =
-        answer == CTL_OK ? ctl_data_exit(ctl_parts_open(source->path, &source->parts)) : answer;
-    ctl_scratch_remove();
-    archive_close(&choice.archive);
-    return answer == CTL_OK ? add_parts(source, archive->location, replace) : answer;
-}
-
 static bool lacks_slots(struct replace_source *source, struct replace *replace)
 {
     struct slot_set slots;
@@ -334,16 +222,15 @@ static bool lacks_slots(struct replace_source *source, struct replace *replace)
     return source->count == 0 || slot_set_count(&slots) > 0;
 }
 
-static enum ctl_exit use_archive(struct replace_source *source, const struct ctl_options *options,
-                                 struct replace *replace)
+static enum ctl_exit use_archive(struct replace_source *source, struct replace *replace)
 {
-    struct archive_source archive = ctl_data_archive(options, options->backup);
+    struct source_request request = source->request;
     struct archived_shard shard = {.number = replace->shard,
                                    .group = shard_id_is_zero(&source->until_group)
                                                 ? replace_lost_group(replace)
                                                 : source->until_group,
                                    .until = source->until};
-    const enum ctl_exit answer = use_log(source, &archive, replace, &shard);
+    const enum ctl_exit answer = use_log(source, &request.place, replace, &shard);
     if (answer != CTL_OK || !lacks_slots(source, replace)) {
         return answer;
     }
@@ -351,36 +238,37 @@ static enum ctl_exit use_archive(struct replace_source *source, const struct ctl
     const struct archive_text entry =
         archive_entry_name(&(struct archive_group){shard.number, shard.found}, shard.index, NULL);
     const struct archive_text cluster = archive_id_text(&shard.cluster);
-    archive.cluster = shard.index != 0 ? cluster.text : archive.cluster;
-    return use_point(source, &archive,
-                     shard.index != 0 && options->until != NULL ? entry.text : options->until,
-                     replace);
+    if (shard.index != 0) {
+        request.place.cluster = cluster.text;
+        request.until = request.until == NULL ? NULL : entry.text;
+    }
+    return use_backup(source, &request, replace);
 }
 
-enum ctl_exit replace_source_open(struct replace_source *source, const struct ctl_options *options,
-                                  struct replace *replace)
+enum ctl_exit replace_source_open(struct replace_source *source, struct replace *replace)
 {
+    const char *given = source->request.place.location;
     replace->saved = source->saved;
-    const enum ctl_exit answer = archive_is_at(options->backup)
-                                     ? use_archive(source, options, replace)
-                                     : use_backup(source, options->backup, replace);
+    const enum ctl_exit answer = source->request.kind == SOURCE_ARCHIVE
+                                     ? use_archive(source, replace)
+                                     : use_backup(source, &source->request, replace);
     replace->saved_count = source->count;
     if (answer == CTL_OK && source->origin == REPLACE_ORIGIN_UNKNOWN) {
         (void)shard_complain("warning: %s has a generation of a lost shard that no surviving shard "
                              "remembers. Check that the data is not from a copy of this cluster",
-                             options->backup);
+                             given);
     } else if (answer == CTL_OK && source->origin == REPLACE_ORIGIN_BEFORE_ADMISSION) {
         (void)shard_complain("warning: a shard of this cluster was admitted, and %s does not know "
                              "of that. If this cluster is a copy of another, check that the data "
                              "is from before the copy was made. Later data is the original's",
-                             options->backup);
+                             given);
     }
     return answer;
 }
 
 void replace_source_close(struct replace_source *source)
 {
-    ctl_parts_close(source->parts);
+    source_close(&source->backup);
     if (source->has_archived) {
         state_db_close(&source->archived, false);
     }

@@ -2,18 +2,13 @@
 #ifndef QUORUM_CLI_REPLACE_REPLACE_SOURCE_H
 #define QUORUM_CLI_REPLACE_REPLACE_SOURCE_H
 
-#include <limits.h>
-
 #include "cli/ctl_moment.h"
-#include "cli/ctl_options.h"
-#include "cli/data/ctl_input.h"
-#include "cli/data/ctl_parts.h"
+#include "cli/data/source.h"
 #include "replica/replace/replace.h"
 
 /* Begins zeroed. */
 struct replace_source {
-    char path[PATH_MAX];     /* of the backup */
-    struct ctl_parts *parts; /* NULL: there is none */
+    struct source backup; /* its parts are NULL if the archived log is enough */
     char archived_path[CTL_INPUT_PATH_BYTES];
     bool has_archived;
     struct state_db archived; /* the lost shard, as far as its log is archived */
@@ -21,16 +16,16 @@ struct replace_source {
     int64_t times_ms[1 + LIMIT_SHARDS]; /* of each, as Unix time */
     uint32_t count;
     enum replace_origin origin; /* the gravest among them */
-    /* The caller sets these. Neither a time nor an index: the newest data is wanted. */
-    struct ctl_moment until;
+    /* The caller sets these three. */
+    struct source_request request;
+    struct ctl_moment until;     /* in an archive. Neither a time nor an index: the newest data */
     struct shard_id until_group; /* of the index; zero: the lost one */
     int64_t earlier_ms; /* where the archive's data of earlier nodes ends; 0: it has none */
 };
 
 /* After replace_survey: sets the replacement's saved shards, which borrow from the source. It
  * reports failures on standard error. Close the source in any case. */
-enum ctl_exit replace_source_open(struct replace_source *source, const struct ctl_options *options,
-                                  struct replace *replace);
+enum ctl_exit replace_source_open(struct replace_source *source, struct replace *replace);
 void replace_source_close(struct replace_source *source);
 
 #endif

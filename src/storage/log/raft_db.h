@@ -288,10 +288,6 @@ MUST_CHECK enum result raft_db_compact(struct raft_db *db, uint64_t upto_index);
 MUST_CHECK enum result raft_db_rename_cluster(struct raft_db *db,
                                               const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]);
 
-/* The same in one configuration entry, whose payload is replaced. */
-MUST_CHECK enum result raft_db_rename_in(struct raft_db *db, struct raft_entry *entry,
-                                         const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]);
-
 /* In a transaction: drops all rows; the log is empty and continues after (index, term), which is
  * committed. index must not be below the commit index. */
 MUST_CHECK enum result raft_db_reset(struct raft_db *db, uint64_t index, uint64_t term);

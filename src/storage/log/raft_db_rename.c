@@ -11,8 +11,9 @@
 #include "storage/log/log_checksum.h"
 #include "storage/log/raft_db.h"
 
-enum result raft_db_rename_in(struct raft_db *db, struct raft_entry *entry,
-                              const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])
+/* Replaces the payload of a configuration entry. */
+static enum result rename_in(struct raft_db *db, struct raft_entry *entry,
+                             const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])
 {
     struct raft_configuration configuration;
     enum result result = raft_configuration_decode(blob_slice(entry->payload), &configuration);
@@ -64,7 +65,7 @@ enum result raft_db_rename_cluster(struct raft_db *db,
         struct raft_entry entry = {.payload = NULL};
         result = raft_db_read_entry(db, index, &entry);
         if (result == RESULT_OK && entry.type == RAFT_ENTRY_CONFIGURATION) {
-            result = raft_db_rename_in(db, &entry, cluster_id);
+            result = rename_in(db, &entry, cluster_id);
         }
         if (result == RESULT_OK) {
             result = rewrite_entry(db, &entry, &chain);

@@ -120,11 +120,21 @@ bool backup_file_is_same(const char *a, const char *b)
 
 /* ---- Which cluster it belongs to ---- */
 
-bool backup_file_is_foreign(const char *path, const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])
+enum result backup_file_read_cluster(const char *path, uint8_t out[RAFT_CLUSTER_ID_BYTES])
 {
     struct head head;
-    return read_head(path, &head) == RESULT_OK &&
-           memcmp(head.groups[0].id, cluster_id, RAFT_CLUSTER_ID_BYTES) != 0;
+    const enum result result = read_head(path, &head);
+    if (result == RESULT_OK) {
+        memcpy(out, head.groups[0].id, RAFT_CLUSTER_ID_BYTES);
+    }
+    return result;
+}
+
+bool backup_file_is_foreign(const char *path, const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])
+{
+    uint8_t id[RAFT_CLUSTER_ID_BYTES];
+    return backup_file_read_cluster(path, id) == RESULT_OK &&
+           memcmp(id, cluster_id, sizeof(id)) != 0;
 }
 
 /* Shards come and go, so only those in both backups are compared. Shard 0 is in all. */

@@ -37,6 +37,10 @@ MUST_CHECK enum result backup_file_find_row(const char *path, const struct state
  */
 bool backup_file_is_same(const char *a, const char *b);
 
+/* Reads the ID of the file's cluster, or of its shard 0. */
+MUST_CHECK enum result backup_file_read_cluster(const char *path,
+                                                uint8_t out[RAFT_CLUSTER_ID_BYTES]);
+
 /* Whether the file is readable, and its cluster (or its shard 0) has another ID. */
 bool backup_file_is_foreign(const char *path, const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]);
 

@@ -168,11 +168,15 @@ static uint64_t end_of_kept(const struct log_history *history, uint32_t at)
 
 static enum result read_kept(struct log_history *history, struct reading *reading, uint32_t at)
 {
+    const uint64_t end = end_of_kept(history, at);
+    if (end < reading->from_index) {
+        return RESULT_OK;
+    }
     struct raft_db db;
     enum result result = open_kept(history, history->files[at].number, &db);
     if (result == RESULT_OK) {
         reading->commit_index = history->files[at].commit_index;
-        result = read_file(reading, &db.full[0].file, end_of_kept(history, at));
+        result = read_file(reading, &db.full[0].file, end);
     }
     raft_db_close(&db, false);
     return result;

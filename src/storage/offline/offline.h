@@ -88,21 +88,12 @@ struct offline_restore {
     void *context;
     struct raft_member member; /* this node: id, name, addresses, and the disk_id it is to have */
     uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]; /* new, not all zero */
-    /* What happened since the backup, up to a later moment: offline_check_span (offline_past.h) has
-     * found all of it in that directory's log. NULL: nothing is added. */
-    const char *log_directory;
-    uint64_t until_index;
-    /* Later entries that are added as well, in ascending order, because they decide the outcome of
-     * earlier ones. They get the indexes after until_index. */
-    const uint64_t *later_indexes;
-    uint32_t later_count;
 };
 
 /*
  * Makes the data directory of a new cluster of one from a state file: verifies a copy of the file,
  * writes the one-member configuration into it, and makes a raft.db whose log begins behind the
- * file's index. meta is what the backup said. What is added from another log is applied when the
- * node starts; behind it comes the one-member configuration.
+ * file's index. meta is what the backup said.
  *
  * RESULT_EXISTS when the directory holds a raft.db or state.db already; RESULT_INVALID when the
  * file holds no snapshot. A failure half-way leaves files behind, which the next try refuses.

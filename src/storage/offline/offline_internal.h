@@ -16,10 +16,4 @@ MUST_CHECK enum result offline_check_state(const char *directory, struct state_m
 /* What an open log says of itself. */
 MUST_CHECK enum result offline_summarize(struct raft_db *db, struct offline_summary *out);
 
-/* In a transaction: appends a configuration that is committed, of a new term, behind the log's last
- * entry. */
-MUST_CHECK enum result offline_append_configuration(struct raft_db *db,
-                                                    const struct raft_configuration *configuration,
-                                                    uint64_t term);
-
 #endif

@@ -4,35 +4,63 @@
 #include <string.h>
 
 #include "base/logger.h"
+#include "base/mem.h"
 #include "storage/offline/log_history.h"
 #include "storage/offline/offline_internal.h"
 
 typedef unsigned long long u64;
 
-/* Opens the past of a directory whose lock is held, and says whose it is. */
-static enum result open_past(struct log_history *history, const char *directory,
-                             uint64_t from_index, struct offline_summary *summary)
+struct offline_past {
+    struct data_dir_lock lock;
+    struct log_history history;
+    struct offline_summary summary;
+};
+
+enum result offline_past_open(const char *directory, uint64_t from_index, struct offline_past **out)
 {
-    enum result result = log_history_open(history, directory, from_index);
-    return result == RESULT_OK ? offline_summarize(&history->db, summary) : result;
+    struct offline_past *past = mem_alloc_zeroed(1, sizeof(*past));
+    enum result result = offline_lock(directory, &past->lock);
+    *out = NULL;
+    if (result != RESULT_OK) {
+        mem_free(past);
+        return result;
+    }
+    result = log_history_open(&past->history, directory, from_index);
+    result = result == RESULT_OK ? offline_summarize(&past->history.db, &past->summary) : result;
+    if (result != RESULT_OK) {
+        offline_past_close(past);
+        return result;
+    }
+    *out = past;
+    return RESULT_OK;
+}
+
+enum result offline_past_read(struct offline_past *past, uint64_t from_index,
+                              offline_on_past_entry *on_entry, void *context)
+{
+    return log_history_read(&past->history, from_index, on_entry, context);
+}
+
+void offline_past_close(struct offline_past *past)
+{
+    if (past != NULL) {
+        log_history_close(&past->history);
+        data_dir_unlock(&past->lock);
+        mem_free(past);
+    }
 }
 
 enum result offline_read_past(const char *directory, uint64_t from_index,
                               struct offline_summary *summary, offline_on_past_entry *on_entry,
                               void *context)
 {
-    struct data_dir_lock lock;
-    enum result result = offline_lock(directory, &lock);
-    if (result != RESULT_OK) {
-        return result;
-    }
-    struct log_history history;
-    result = open_past(&history, directory, from_index, summary);
+    struct offline_past *past;
+    enum result result = offline_past_open(directory, from_index, &past);
     if (result == RESULT_OK) {
-        result = log_history_read(&history, from_index, on_entry, context);
+        *summary = past->summary;
+        result = offline_past_read(past, from_index, on_entry, context);
     }
-    log_history_close(&history);
-    data_dir_unlock(&lock);
+    offline_past_close(past);
     return result;
 }
 
@@ -150,28 +178,22 @@ static enum result check_cluster(const struct offline_span *span,
 
 enum result offline_check_span(const struct offline_span *span)
 {
-    struct data_dir_lock lock;
     if (span->until_index == span->meta->index) {
         return RESULT_OK;
     }
-    enum result result = offline_lock(span->directory, &lock);
+    struct offline_past *past;
+    struct checking checking = {.span = span, .configuration = span->meta->configuration};
+    enum result result = offline_past_open(span->directory, span->meta->index, &past);
     if (result != RESULT_OK) {
         return result;
     }
-    struct log_history history;
-    struct offline_summary summary;
-    struct checking checking = {.span = span, .configuration = span->meta->configuration};
-    result = open_past(&history, span->directory, span->meta->index, &summary);
+    result = check_cluster(span, &past->summary);
     if (result == RESULT_OK) {
-        result = check_cluster(span, &summary);
-    }
-    if (result == RESULT_OK) {
-        result = log_history_read(&history, span->meta->index, check_entry, &checking);
+        result = offline_past_read(past, span->meta->index, check_entry, &checking);
     }
     if (result == RESULT_OK || result == RESULT_CLOSED) {
-        result = judge(&checking, &summary);
+        result = judge(&checking, &past->summary);
     }
-    log_history_close(&history);
-    data_dir_unlock(&lock);
+    offline_past_close(past);
     return result;
 }

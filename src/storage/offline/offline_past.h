@@ -28,6 +28,18 @@ MUST_CHECK enum result offline_read_past(const char *directory, uint64_t from_in
                                          struct offline_summary *summary,
                                          offline_on_past_entry *on_entry, void *context);
 
+/* For reading in several steps. It holds the directory's lock until it is closed. */
+struct offline_past;
+
+/* Opens the files that have the entries from an index on. *out is NULL after a failure. */
+MUST_CHECK enum result offline_past_open(const char *directory, uint64_t from_index,
+                                         struct offline_past **out);
+/* As offline_read_past, but of the files that were opened. */
+MUST_CHECK enum result offline_past_read(struct offline_past *past, uint64_t from_index,
+                                         offline_on_past_entry *on_entry, void *context);
+/* NULL is allowed. */
+void offline_past_close(struct offline_past *past);
+
 /* The entries between a backup and a later moment. */
 struct offline_span {
     const char *directory;         /* whose log has them */

@@ -125,9 +125,10 @@ static enum result configure_alone(const struct recovery *recovery,
     return raft_configuration_put(out, &member);
 }
 
-enum result offline_append_configuration(struct raft_db *db,
-                                         const struct raft_configuration *configuration,
-                                         uint64_t term)
+/* In a transaction: appends a committed configuration of a new term to the log. */
+static enum result append_configuration(struct raft_db *db,
+                                        const struct raft_configuration *configuration,
+                                        uint64_t term)
 {
     struct buf encoded;
     buf_init(&encoded);
@@ -199,7 +200,7 @@ static enum result write_all(struct recovery *recovery, const struct raft_config
         result = raft_db_put_bootstrap(db, &bootstrap);
     }
     if (result == RESULT_OK) {
-        result = offline_append_configuration(db, alone, recovered->term);
+        result = append_configuration(db, alone, recovered->term);
         ASSERT(db->state.last_index == recovered->index);
     }
     if (result == RESULT_OK) {

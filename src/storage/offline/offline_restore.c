@@ -1,11 +1,6 @@
-/* offline_restore.c -- a new cluster of one out of a backup, and perhaps of the log behind it.
+/* offline_restore.c -- a new single-node cluster from a backup.
  *
- * The directory is marked until all is in place, so a crash half-way cannot start an empty node, or
- * one that has a part of its past.
- *
- * Entries that are added must do what they once did. So the old members stay in them and in the
- * snapshot, under the new cluster's name: nodes pass over what comes from others (sequences.h). The
- * last entry makes the new node the only member.
+ * The directory is marked until all files are in place, so that no node starts on a half-made one.
  */
 #include <errno.h>
 #include <limits.h>
@@ -18,7 +13,6 @@
 #include "base/logger.h"
 #include "storage/log/raft_db.h"
 #include "storage/offline/backup_file.h"
-#include "storage/offline/log_history.h"
 #include "storage/offline/offline_internal.h"
 #include "storage/state/state_db.h"
 
@@ -82,13 +76,8 @@ static enum result install_state(const struct offline_restore *options,
         logger_log(LOGGER_ERROR, "%s holds no snapshot", options->state_path);
         result = RESULT_INVALID;
     }
-    struct raft_configuration configuration = *alone;
-    if (options->log_directory != NULL) {
-        configuration = meta->configuration;
-        memcpy(configuration.cluster_id, options->cluster_id, RAFT_CLUSTER_ID_BYTES);
-    }
     if (result == RESULT_OK) {
-        result = put_configuration(path, &configuration);
+        result = put_configuration(path, alone);
     }
     if (result == RESULT_OK) {
         result = state_file_install(&owner, path);
@@ -101,77 +90,11 @@ static enum result install_state(const struct offline_restore *options,
 
 /* ---- The log ---- */
 
-struct adding {
-    const struct offline_restore *options;
-    struct raft_db *db;
-    uint32_t later_added;
-};
-
-static enum result add_entry(const struct offline_past_entry *past, void *context)
-{
-    struct adding *adding = context;
-    const struct offline_restore *options = adding->options;
-    struct raft_entry entry = past->entry;
-    if (entry.index > options->until_index) {
-        if (adding->later_added == options->later_count) {
-            return RESULT_CLOSED;
-        }
-        if (entry.index != options->later_indexes[adding->later_added]) {
-            return RESULT_OK;
-        }
-        entry.index = options->until_index + ++adding->later_added;
-    }
-    (void)blob_retain(entry.payload);
-    enum result result = entry.type == RAFT_ENTRY_CONFIGURATION
-                             ? raft_db_rename_in(adding->db, &entry, options->cluster_id)
-                             : RESULT_OK;
-    struct raft_persist persist = {
-        .hard_state_changed = true,
-        .hard_state = {.term = entry.term},
-        .entries = &entry,
-        .entries_count = 1,
-    };
-    if (result == RESULT_OK) {
-        result = raft_db_put_unit(adding->db, &persist);
-    }
-    blob_release(entry.payload);
-    bool is_last = entry.index == options->until_index + options->later_count;
-    return result == RESULT_OK && is_last ? RESULT_CLOSED : result;
-}
-
-static enum result add_log(const struct offline_restore *options, struct raft_db *db,
-                           const struct raft_configuration *alone)
-{
-    struct adding adding = {.options = options, .db = db};
-    struct data_dir_lock lock;
-    struct log_history history;
-    uint64_t from_index = db->state.last_index + 1;
-    enum result result = offline_lock(options->log_directory, &lock);
-    if (result != RESULT_OK) {
-        return result;
-    }
-    result = log_history_open(&history, options->log_directory, from_index);
-    if (result == RESULT_OK) {
-        result = log_history_read(&history, from_index, add_entry, &adding);
-    }
-    log_history_close(&history);
-    data_dir_unlock(&lock);
-    if (result != RESULT_OK && result != RESULT_CLOSED) {
-        return result;
-    }
-    ASSERT(db->state.last_index == options->until_index + options->later_count);
-    return offline_append_configuration(db, alone, db->state.hard_state.term + 1);
-}
-
-static enum result fill_log(const struct offline_restore *options, struct raft_db *db,
-                            const struct raft_configuration *alone, const struct state_meta *meta)
+static enum result fill_log(struct raft_db *db, const struct state_meta *meta)
 {
     enum result result = raft_db_begin(db);
     if (result == RESULT_OK) {
         result = raft_db_reset(db, meta->index, meta->term);
-    }
-    if (result == RESULT_OK && options->log_directory != NULL) {
-        result = add_log(options, db, alone);
     }
     if (result == RESULT_OK) {
         result = raft_db_commit(db);
@@ -213,7 +136,7 @@ static enum result make_log(const struct offline_restore *options,
     bool created;
     enum result result = raft_db_open(&db, &log_options, &created);
     if (result == RESULT_OK) {
-        result = fill_log(options, &db, alone, meta);
+        result = fill_log(&db, meta);
     }
     raft_db_close(&db, result == RESULT_OK);
     return result == RESULT_OK ? put_in_place(directory, options->directory) : result;

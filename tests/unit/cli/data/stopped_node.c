@@ -2,12 +2,16 @@
 #include "unit/cli/data/stopped_node.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/level.h"
 #include "lib/unit.h"
 #include "lib/unit_log.h"
+#include "replica/snapshot/replicated_state.h"
 #include "storage/file/file_copy.h"
+#include "storage/state/state_db.h"
 #include "unit/storage/state/state_fixture.h"
 #include "wire/entry_skip.h"
 
@@ -16,6 +20,7 @@ enum { TERM = 3 };
 static struct fixture node;
 static struct raft_configuration members;
 static uint64_t commit_index_max;
+static uint64_t incarnation; /* each batch has a new one, so that it can follow any backup */
 static int former_directory;
 
 void stopped_create(uint32_t voters_count)
@@ -28,6 +33,7 @@ void stopped_create(uint32_t voters_count)
     node.options.directory = "data";
     CU_ASSERT_EQUAL_FATAL(fixture_open(&node), RESULT_OK);
     commit_index_max = UINT64_MAX;
+    incarnation = 0;
     members = node.bootstrap;
     members.cluster_id[0] = 0xab;
     for (uint32_t i = voters_count; i < members.members_count; i++) {
@@ -86,8 +92,8 @@ void stopped_append_batch(int64_t ms, uint64_t origin, const struct buf *command
     struct entry_header header = {.batches_count = 1, .stamp_ms = STOPPED_BEGIN_MS + ms};
     entry_payload_set_header(buf_reserve(&payload, ENTRY_PAYLOAD_HEADER_BYTES), &header);
     buf_commit(&payload, ENTRY_PAYLOAD_HEADER_BYTES);
-    batch_put_header(&payload,
-                     &(struct batch_header){origin, 1, 1, count, (uint32_t)buf_size(commands)});
+    batch_put_header(&payload, &(struct batch_header){origin, ++incarnation, 1, count,
+                                                      (uint32_t)buf_size(commands)});
     buf_append_slice(&payload, buf_slice(commands));
     stopped_append(RAFT_ENTRY_COMMAND, &payload);
 }
@@ -137,6 +143,10 @@ void stopped_back_up(const char *path, const struct state_meta *meta)
     static struct state_fixture state;
     state_fixture_init(&state);
     CU_ASSERT_EQUAL_FATAL(state_fixture_open(&state), RESULT_OK);
+    struct buf replica_state = {0};
+    replicated_state_encode(&(struct replicated_state){.settings.level = LEVEL_FIRST},
+                            &replica_state);
+    state.meta.replica_state = buf_slice(&replica_state);
     state.meta.term = meta->term;
     state.meta.clock_ms = meta->clock_ms;
     state.meta.configuration = meta->configuration;
@@ -145,4 +155,20 @@ void stopped_back_up(const char *path, const struct state_meta *meta)
     CU_ASSERT_EQUAL(state_fixture_copy(&state, "copy"), RESULT_OK);
     CU_ASSERT_EQUAL(file_copy(fixture_path(&state.base, "copy"), path), RESULT_OK);
     state_fixture_deinit(&state);
+    buf_deinit(&replica_state);
+}
+
+bool stopped_has_key(const char *directory, const char *key)
+{
+    char path[FIXTURE_PATH_BYTES];
+    struct state_db db;
+    struct buf value = {0};
+    (void)snprintf(path, sizeof(path), "%s/state.db", directory);
+    CU_ASSERT_EQUAL_FATAL(state_db_open_still(&db, path), RESULT_OK);
+    const struct state_row wanted = {.slot = db.meta.slots[0], .key = slice_of_string(key)};
+    const enum result result = state_db_find_row(&db, &wanted, &value);
+    CU_ASSERT(result == RESULT_OK || result == RESULT_NOT_FOUND);
+    state_db_close(&db, false);
+    buf_deinit(&value);
+    return result == RESULT_OK;
 }

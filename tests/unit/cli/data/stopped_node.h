@@ -38,4 +38,7 @@ void stopped_reset(uint64_t index);
 struct state_meta stopped_meta(uint64_t index, int64_t ms);
 void stopped_back_up(const char *path, const struct state_meta *meta);
 
+/* Whether the snapshot in a data directory has the key in database 0. */
+bool stopped_has_key(const char *directory, const char *key);
+
 #endif

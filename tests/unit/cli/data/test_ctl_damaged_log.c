@@ -41,13 +41,14 @@ UNIT_TEST(ctl_damaged_log, restore_uses_no_entry_after_a_break_in_the_chain)
 {
     static const struct command_line lines[] = {
         {"restore backup a" UNTIL "4", CTL_OK, "...as of index 4, ...", ""},
-        {"log a --from 5", CTL_OK, "...\n5 term 4 configuration...", ""},
+        {"restore backup c" UNTIL "3", CTL_OK, "...as of index 3, ...", ""},
         {"restore backup b" UNTIL "2026-12-21T17:00:07Z", CTL_OK, "...as of index 5, ...", ""},
         {"restore backup x" UNTIL "7", CTL_FAILED, "...", "...entries 6 to 6..."},
     };
     write_log_and_backup();
     stopped_run_sql("UPDATE log SET chain = 1 WHERE idx = 6");
     COMMAND_LINES_CHECK(lines);
+    CU_ASSERT(stopped_has_key("c", "k")); /* The SKIP after the break would have undone it. */
     stopped_remove();
 }
 

@@ -2,9 +2,11 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "base/mem.h"
 #include "storage/offline/backup_series.h"
 #include "unit/cli/command_line.h"
 #include "unit/cli/data/stopped_node.h"
+#include "wire/shard/shard_mark.h"
 
 #define UNTIL " --id a --log data --until "
 #define AT UNTIL "2026-12-21T17:00:"
@@ -43,8 +45,6 @@ UNIT_TEST(ctl_restore, until_a_time_keeps_the_writes_of_exactly_that_time)
          "entries in data ...as of "
          "index 6, 2026-12-21 17:00:04.000Z...",
          ""},
-        {"log at", CTL_OK, "...\"k4\"...\"also-4\"...\n7 term 4 configuration...", ""},
-        {"log at --key later", CTL_OK, "# node a, entries from 3 on\n", ""},
         {"restore backup of-backup" AT "02Z", CTL_OK, "...as of index 2, ...17:00:02.000Z...", ""},
         {"restore backup x" AT "01.999Z", CTL_FAILED, "...",
          "...backup was taken at entry 2...after the requested point..."},
@@ -59,6 +59,8 @@ UNIT_TEST(ctl_restore, until_a_time_keeps_the_writes_of_exactly_that_time)
     stopped_close();
     back_up("backup", 2, 2000);
     COMMAND_LINES_CHECK(lines);
+    CU_ASSERT(stopped_has_key("at", "k4") && stopped_has_key("at", "also-4"));
+    CU_ASSERT(!stopped_has_key("at", "later") && !stopped_has_key("before", "k4"));
     stopped_remove();
 }
 
@@ -151,19 +153,11 @@ UNIT_TEST(ctl_restore, refuses_a_log_that_does_not_continue_the_backup)
     stopped_remove();
 }
 
-UNIT_TEST(ctl_restore, keeps_later_entries_that_decide_restored_ones)
+UNIT_TEST(ctl_restore, obeys_later_entries_that_decide_restored_ones)
 {
     static const struct command_line lines[] = {
         {"restore backup a" UNTIL "4", CTL_OK, "...as of index 4, ...", ""},
-        {"log a --from 5", CTL_OK,
-         "...\n5 term 3 command...script in entry 4 ends...\n6 term 3 command...of entry 3\n"
-         "7 term 4 configuration...",
-         ""},
         {"restore backup b" UNTIL "7", CTL_OK, "...as of index 7, ...", ""},
-        {"log b --from 8", CTL_OK,
-         "...\n8 term 3 command...entry 5 ends...\n9 term 3 command...of entry 3\n"
-         "10 term 4 configuration...",
-         ""},
         {"restore backup x" UNTIL "10", CTL_NO, "...", "...entry 11 is needed...up to 10\n"},
     };
     stopped_create(3);
@@ -178,6 +172,9 @@ UNIT_TEST(ctl_restore, keeps_later_entries_that_decide_restored_ones)
     stopped_close();
     back_up("backup", 2, 2000);
     COMMAND_LINES_CHECK(lines);
+    CU_ASSERT(!stopped_has_key("a", "k3") && stopped_has_key("a", "k4"));
+    CU_ASSERT(!stopped_has_key("a", "k5"));
+    CU_ASSERT(!stopped_has_key("b", "k3") && stopped_has_key("b", "k5"));
     stopped_remove();
 }
 
@@ -208,6 +205,48 @@ UNIT_TEST(ctl_restore, avoids_a_backup_that_contains_a_skipped_command)
     back_up("at-6", 6, 6000);
     COMMAND_LINES_CHECK(lines);
     stopped_remove();
+}
+
+/* A mark lets the replay apply the entries before it, once it has read 256 entries. */
+static void append_mark(int64_t ms, uint64_t applied_index)
+{
+    struct buf bytes = {0};
+    struct buf payload = {0};
+    const struct entry_header header = {.kind = ENTRY_SHARD, .stamp_ms = STOPPED_BEGIN_MS + ms};
+    const struct shard_step step = shard_mark_encode(
+        &(struct shard_mark){.number = 1, .applied_index = applied_index}, &bytes);
+    entry_payload_set_header(buf_reserve(&payload, ENTRY_PAYLOAD_HEADER_BYTES), &header);
+    buf_commit(&payload, ENTRY_PAYLOAD_HEADER_BYTES);
+    shard_step_encode(&step, &payload);
+    stopped_append(RAFT_ENTRY_COMMAND, &payload);
+    buf_deinit(&bytes);
+}
+
+/* The large value ends a batch of the reader, and the SKIP comes after its command has run. */
+UNIT_TEST(ctl_restore, reads_a_log_in_batches_and_again_for_a_late_skip)
+{
+    enum { VALUE_BYTES = 8 << 20 };
+    struct buf commands = {0};
+    uint8_t *value = mem_alloc_zeroed(1, VALUE_BYTES);
+    const struct slice words[] = {SLICE_LITERAL("SET"), SLICE_LITERAL("large"),
+                                  slice_of(value, VALUE_BYTES)};
+    batch_put_command(&commands, 0, words, 3);
+    stopped_create(3);
+    write_each_second(2, 4);
+    append_mark(4000, 4);
+    stopped_append_batch(5000, 12, &commands, 1);
+    write_each_second(7, 260);
+    stopped_append_skip(261000, 3);
+    write_each_second(262, 262);
+    stopped_close();
+    back_up("backup", 2, 2000);
+    (void)command_line_check(
+        &(struct command_line){"restore backup a" UNTIL "262", CTL_OK, "...index 262,...", ""});
+    CU_ASSERT(!stopped_has_key("a", "k3") && stopped_has_key("a", "k4"));
+    CU_ASSERT(stopped_has_key("a", "large") && stopped_has_key("a", "k262"));
+    stopped_remove();
+    buf_deinit(&commands);
+    mem_free(value);
 }
 
 #define NAME_63 "n23456789012345678901234567890123456789012345678901234567890123"

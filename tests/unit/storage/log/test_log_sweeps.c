@@ -219,9 +219,8 @@ UNIT_TEST(log_sweeps, an_unreadable_past_is_not_taken_for_a_gap)
     sweep_calls(&sweep, "flock", EIO);
 }
 
-static void make_backup_and_log(struct fixture *fixture)
+static void make_backup(struct fixture *fixture)
 {
-    small_log(fixture, "a#bc!");
     small_state(fixture, "backup", 1, "a1", 0);
 }
 
@@ -233,9 +232,7 @@ static enum result restore(struct fixture *fixture)
     struct offline_restore options = {.directory = directory,
                                       .state_path = small_path(fixture, "backup"),
                                       .member = fixture->bootstrap.members[0],
-                                      .cluster_id = {9},
-                                      .log_directory = fixture->directory,
-                                      .until_index = 3};
+                                      .cluster_id = {9}};
     options.member.disk_id = 5;
     return offline_restore(&options, &meta);
 }
@@ -246,13 +243,13 @@ static bool is_restored_or_cannot_start(struct fixture *fixture, bool has_succee
     if (!has_succeeded && (is_marked || !small_exists(fixture, "new/raft.db"))) {
         return true;
     }
-    return !is_marked && small_log_is(small_path(fixture, "new"), "#b#") &&
+    return !is_marked && small_log_is(small_path(fixture, "new"), "") &&
            small_state_is(fixture, "new/state.db", "1:a1");
 }
 
 UNIT_TEST(log_sweeps, a_restore_is_complete_or_leaves_no_log_to_start_from)
 {
-    struct sweep sweep = {.prepare = make_backup_and_log,
+    struct sweep sweep = {.prepare = make_backup,
                           .run = restore,
                           .is_right = is_restored_or_cannot_start,
                           .later_calls_max = LATER_CALLS};

@@ -334,63 +334,6 @@ UNIT_TEST(offline, restore_makes_a_cluster_of_one_from_a_copy)
     state_fixture_deinit(&fixture);
 }
 
-/* Whether an entry is a configuration of the new cluster with so many members. */
-static bool configures(const struct raft_entry *entry, uint32_t members_count)
-{
-    struct raft_configuration configuration;
-    return entry->type == RAFT_ENTRY_CONFIGURATION &&
-           raft_configuration_decode(blob_slice(entry->payload), &configuration) == RESULT_OK &&
-           configuration.members_count == members_count &&
-           memcmp(configuration.cluster_id, new_cluster_id, sizeof(new_cluster_id)) == 0;
-}
-
-UNIT_TEST(offline, restore_adds_the_log_up_to_a_moment)
-{
-    struct state_fixture fixture;
-    state_fixture_init(&fixture);
-    fixture_reopen(&fixture.base);
-    fixture_append_configuration(&fixture.base, 0xab);
-    fixture_append_many(&fixture.base, 9);
-    fixture_append_configuration(&fixture.base, 0xab);
-    fixture_append_many(&fixture.base, 9);
-    fixture_close(&fixture.base);
-    CU_ASSERT_EQUAL_FATAL(state_fixture_open(&fixture), RESULT_OK);
-    fixture.meta.term = 1;
-    fixture.meta.configuration.cluster_id[0] = 0xab;
-    state_fixture_commit(&fixture, 5);
-    CU_ASSERT_EQUAL_FATAL(state_fixture_copy(&fixture, "backup"), RESULT_OK);
-    char backup[FIXTURE_PATH_BYTES + 64];
-    (void)snprintf(backup, sizeof(backup), "%s", fixture_path(&fixture.base, "backup"));
-
-    struct state_fixture restored;
-    state_fixture_init(&restored);
-    struct offline_restore options = restore_of(restored.base.directory, backup);
-    struct state_meta meta;
-    options.log_directory = fixture.base.directory;
-    options.until_index = 13;
-    CU_ASSERT_EQUAL_FATAL(offline_restore(&options, &meta), RESULT_OK);
-    restored.options.node_name = "again";
-    restored.options.node_id = 21;
-    state_fixture_reload(&restored);
-    /* What the old members did counts only while they are members. */
-    CU_ASSERT_EQUAL(restored.found.configuration.members_count, 3);
-    CU_ASSERT_EQUAL(memcmp(restored.found.configuration.cluster_id, new_cluster_id, 16), 0);
-    restored.base.options.node_name = "again";
-    restored.base.options.node_id = 21;
-    CU_ASSERT_EQUAL_FATAL(fixture_open(&restored.base), RESULT_OK);
-    const struct log_recovery *recovery = &restored.base.recovery;
-    CU_ASSERT_EQUAL(recovery->base_index, 5);
-    CU_ASSERT_EQUAL_FATAL(recovery->entries_count, 9);
-    CU_ASSERT_EQUAL(recovery->commit_index, 14);
-    CU_ASSERT_EQUAL(recovery->hard_state.term, 2);
-    CU_ASSERT(slice_equals(blob_slice(recovery->entries[0].payload), slice_of_string("entry 6")));
-    CU_ASSERT(configures(&recovery->entries[5], 3));
-    CU_ASSERT(configures(&recovery->entries[8], 1));
-    CU_ASSERT_EQUAL(recovery->entries[8].term, 2);
-    state_fixture_deinit(&restored);
-    state_fixture_deinit(&fixture);
-}
-
 UNIT_TEST(offline, restore_refuses_a_damaged_backup_and_leaves_the_directory_empty)
 {
     struct state_fixture fixture;

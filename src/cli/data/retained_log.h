@@ -1,0 +1,15 @@
+/* retained_log.h -- replays the log of a stopped node on a backup, with cli/replay. */
+#ifndef QUORUM_CLI_DATA_RETAINED_LOG_H
+#define QUORUM_CLI_DATA_RETAINED_LOG_H
+
+#include "storage/offline/offline_past.h"
+
+/* Writes the state after the span's last entry as a whole state file at path. base is the span's
+ * backup as a whole file, and offline_check_span has accepted the span. Failures and warnings go to
+ * standard error.
+ *
+ * RESULT_CONFLICT: the outcome of an entry depends on a later one that may not be committed. */
+MUST_CHECK enum result retained_log_replay(const struct offline_span *span, const char *base,
+                                           const char *path);
+
+#endif

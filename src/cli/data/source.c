@@ -1,0 +1,201 @@
+/* source.c -- see source.h. */
+#include "cli/data/source.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cli/archive/archive_fetch.h"
+#include "cli/ctl_moment.h"
+#include "cli/ctl_scratch.h"
+#include "cli/data/ctl_data.h"
+#include "cli/data/ctl_until.h"
+#include "cli/data/source_series.h"
+#include "storage/offline/backup_file.h"
+
+/* ---- The request ---- */
+
+static enum source_kind kind_of(const char *location, bool has_log)
+{
+    struct stat status;
+    if (strcmp(location, "-") == 0) {
+        return SOURCE_FILE;
+    }
+    /* A directory may hold both an archive and a series, and only the series takes a log. */
+    if ((!has_log || object_store_is_url(location)) && archive_is_at(location)) {
+        return SOURCE_ARCHIVE;
+    }
+    if (stat(location, &status) != 0 || !S_ISDIR(status.st_mode)) {
+        return SOURCE_FILE;
+    }
+    return ctl_data_is_of_node(location) ? SOURCE_NODE : SOURCE_SERIES;
+}
+
+/* Returns what is wrong with the options for a location that is no archive, or NULL. */
+static const char *find_mistake(const struct source_request *request)
+{
+    struct ctl_moment moment;
+    if (request->place.key_file != NULL) {
+        return "is not an archive, so it takes no --encryption-key";
+    }
+    if (request->place.cluster != NULL && request->kind != SOURCE_SERIES) {
+        return "is not an archive or a series of backups, so it takes no --cluster";
+    }
+    if (request->log != NULL) {
+        return request->until != NULL ? NULL
+                                      : "needs --until with --log: they must be used together, and "
+                                        "--until is the point up to which the log is replayed";
+    }
+    if (request->until == NULL) {
+        return NULL;
+    }
+    if (request->kind == SOURCE_FILE) {
+        return "is not an archive or a series of backups, so --until and --log must be used "
+               "together: --log is the data directory whose log reaches that point";
+    }
+    return ctl_moment_parse(request->until, 0, &moment) && moment.is_time
+               ? NULL
+               : "is not an archive, so --until takes a time, such as 2026-12-21T17:00:00Z. A log "
+                 "index needs --log";
+}
+
+enum ctl_exit source_request_read(struct source_request *out, const char *command,
+                                  const char *location, const struct ctl_options *options)
+{
+    *out = (struct source_request){.command = command,
+                                   .kind = kind_of(location, options->log != NULL),
+                                   .place = ctl_data_archive(options, location),
+                                   .until = options->until,
+                                   .log = options->log};
+    const char *mistake = out->kind != SOURCE_ARCHIVE ? find_mistake(out)
+                          : out->log != NULL ? "is an archive, which has its log; omit --log"
+                                             : NULL;
+    if (mistake == NULL) {
+        return CTL_OK;
+    }
+    char why[PATH_MAX];
+    (void)snprintf(why, sizeof(why), "%.2000s %s", location, mistake);
+    return ctl_usage(command, why);
+}
+
+/* ---- The backup ---- */
+
+static bool need_scratch(struct source *source, const struct source_request *request)
+{
+    if (!request->has_scratch && !source->owns_scratch) {
+        source->owns_scratch = ctl_scratch_create(NULL, NULL);
+    }
+    return request->has_scratch || source->owns_scratch;
+}
+
+static void remove_temporary(struct source *source)
+{
+    if (source->owns_scratch) {
+        ctl_scratch_remove();
+        source->owns_scratch = false;
+    }
+    ctl_input_close(&source->input);
+}
+
+static enum ctl_exit find_in_archive(struct source *source, const struct source_request *request)
+{
+    struct archive_choice choice;
+    enum ctl_exit answer = archive_choose(&request->place, request->until, &choice);
+    if (answer == CTL_OK) {
+        if (request->notes != NULL) {
+            archive_choice_print(&choice, request->notes);
+        }
+        source->is_replayed = choice.backup.object.key == 0;
+        source->until = choice.until;
+        source->cluster = archive_id_text(&choice.archive.cluster);
+        answer = archive_fetch_backup(&choice, source->path);
+    }
+    archive_close(&choice.archive);
+    return answer;
+}
+
+static enum ctl_exit find_with_log(struct source *source, const struct source_request *request)
+{
+    struct ctl_until until;
+    const enum ctl_exit answer = ctl_until_replay(request, source->input.path, &until,
+                                                  ctl_scratch_path("replayed", source->path));
+    if (answer == CTL_OK && request->kind != SOURCE_FILE) {
+        (void)snprintf(source->name, sizeof(source->name), "%s", until.backup);
+    }
+    source->is_replayed = true;
+    source->base_index = until.backup_index;
+    return answer;
+}
+
+static enum ctl_exit find_in_series(struct source *source, const struct source_request *request)
+{
+    const enum ctl_exit answer = source_series_choose(request, source->path);
+    if (answer == CTL_OK) {
+        (void)snprintf(source->name, sizeof(source->name), "%s", source->path);
+    }
+    if (answer == CTL_OK && request->notes != NULL) {
+        (void)fprintf(request->notes, "Using the backup %s\n", source->path);
+    }
+    return answer;
+}
+
+enum ctl_exit source_find(struct source *source, const struct source_request *request)
+{
+    const char *location = request->place.location;
+    *source = (struct source){.parts = NULL};
+    (void)snprintf(source->name, sizeof(source->name), "%s",
+                   strcmp(location, "-") == 0 ? "standard input" : location);
+    if (request->kind == SOURCE_ARCHIVE) {
+        return need_scratch(source, request) ? find_in_archive(source, request) : CTL_FAILED;
+    }
+    if (!ctl_input_open(&source->input, location)) {
+        return CTL_FAILED;
+    }
+    if (request->log != NULL) {
+        return need_scratch(source, request) ? find_with_log(source, request) : CTL_FAILED;
+    }
+    if (request->kind != SOURCE_FILE) {
+        return find_in_series(source, request);
+    }
+    (void)snprintf(source->path, sizeof(source->path), "%s", source->input.path);
+    return CTL_OK;
+}
+
+static enum ctl_exit open_whole(struct source *source, const struct source_request *request)
+{
+    char delta[PATH_MAX];
+    ctl_parts_close(source->parts);
+    source->parts = NULL;
+    if (!need_scratch(source, request)) {
+        return CTL_FAILED;
+    }
+    memcpy(delta, source->path, sizeof(delta));
+    const enum result result = backup_file_copy(delta, ctl_scratch_path("whole", source->path));
+    if (result == RESULT_FULL || result == RESULT_IO) {
+        (void)fprintf(stderr,
+                      "quorumctl: %s is a delta, and needs space for a temporary full backup; set "
+                      "TMPDIR to use another directory\n",
+                      delta);
+    }
+    return ctl_data_exit(result == RESULT_OK ? ctl_parts_open(source->path, &source->parts)
+                                             : result);
+}
+
+enum ctl_exit source_open(struct source *source, const struct source_request *request)
+{
+    enum ctl_exit answer = source_find(source, request);
+    if (answer == CTL_OK) {
+        answer = ctl_data_exit(ctl_parts_open(source->path, &source->parts));
+    }
+    if (answer == CTL_OK && source->parts->dbs[0].holds_changes) {
+        answer = open_whole(source, request);
+    }
+    remove_temporary(source);
+    return answer;
+}
+
+void source_close(struct source *source)
+{
+    ctl_parts_close(source->parts);
+    source->parts = NULL;
+    remove_temporary(source);
+}
