@@ -11,6 +11,7 @@
 #include "cli/shard/shard_measure.h"
 #include "cli/shard/shard_mover.h"
 #include "cli/shard/shard_review.h"
+#include "cli/source_options.h"
 
 enum goal { GOAL_EVEN, GOAL_DRAIN, GOAL_MOVE, GOAL_REMOVE };
 
@@ -413,7 +414,7 @@ static enum ctl_exit run_rebalance(const struct ctl_options *options)
 #define OPTIONS_OF_DRAIN (CTL_BIT(CTL_OPTION_TO) | CTL_BIT(CTL_OPTION_EXCLUDE))
 #define OPTIONS_OF_REPLACE                                                                         \
     (CTL_BIT(CTL_OPTION_WITH) | CTL_BIT(CTL_OPTION_FROM_BACKUP) | CTL_BIT(CTL_OPTION_EMPTY) |      \
-     CTL_BIT(CTL_OPTION_CLUSTER) | CTL_BIT(CTL_OPTION_ENCRYPTION_KEY) | CTL_BIT(CTL_OPTION_UNTIL))
+     SOURCE_OPTIONS)
 
 /* These return what is wrong with the command line, or NULL. */
 
@@ -531,7 +532,7 @@ const struct ctl_command ctl_command_shard = {
     .summary = "drain, fill, remove, replace or admit a shard",
     .usage = "drain N | move SLOTS N | remove N | admit [--force]\n"
              "       | replace N --with HOST:PORT (--from SOURCE | --empty) [--force]\n"
-             "       [--until TIME] [--cluster ID] [--encryption-key FILE]\n"
+             "       " SOURCE_USAGE "\n"
              "       [--to N] [--exclude N] [--dry-run] [--ignore-memory] [--yes]\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "  drain N       move all slots of shard N to the shards that have the fewest.\n"
@@ -549,20 +550,15 @@ const struct ctl_command ctl_command_shard = {
             "the running moves, and running the command again continues. See\n"
             "docs/sharding.md.\n\n"
             "  --with HOST:PORT     the Redis or TLS address of one of the new nodes\n"
-            "  --from SOURCE        take the data from an archive, a backup file, or the\n"
-            "                       newest backup of a series. It may need space in $TMPDIR\n"
-            "  --until TIME         take the newest data that is not after TIME, such as\n"
-            "                       2026-12-21T17:00:00Z, from an archive or a series. An\n"
-            "                       archive also takes SHARD:INDEX, as 'quorumctl log' prints it\n"
+            "  --from SOURCE        take the data from SOURCE. It may need space in $TMPDIR\n"
             "  --empty              give the new nodes no data\n"
-            "  --cluster ID         the cluster to read, if the archive has several\n"
-            "  --encryption-key FILE  the key of an encrypted archive\n"
             "  -f, --force          admit even if the shard is running on other nodes.\n"
             "                       Replace even if other new nodes have begun to, or if\n"
             "                       these took keys before they were rejected\n"
             "  --to N               drain to shard N only\n"
             "  --exclude N          do not drain to shard N, which may be a list: 0,4-5.\n"
-            "                       For replace: shard N is lost for good too\n" HELP_OF_MOVES,
+            "                       For replace: shard N is lost for good too\n" HELP_OF_MOVES
+            "\n" SOURCE_HELP,
     .exits = EXITS "; 4 replace cannot read its source,\nor write a temporary file.",
     .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | OPTIONS_OF_DRAIN | OPTIONS_OF_REPLACE |
                CTL_BIT(CTL_OPTION_FORCE),
