@@ -59,6 +59,7 @@ static const struct row {
     [CTL_OPTION_FROM_BACKUP] = {"--from", 0, TEXT, offsetof(struct ctl_options, backup)},
     [CTL_OPTION_RDB_VERSION] = {"--rdb-version", 0, NUMBER,
                                 offsetof(struct ctl_options, rdb_version)},
+    [CTL_OPTION_OMIT] = {"--omit", 0, TEXT, offsetof(struct ctl_options, omit)},
     [CTL_OPTION_OF_KEY] = {"--key", 0, TEXT, offsetof(struct ctl_options, key)},
     [CTL_OPTION_CUT_OVER] = {"--cut-over", 0, NOTHING, 0},
     [CTL_OPTION_VERIFY] = {"--verify", 0, TEXT, offsetof(struct ctl_options, verify)},

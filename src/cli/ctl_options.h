@@ -45,6 +45,7 @@ enum ctl_option {
     CTL_OPTION_NEW_SHARD,
     CTL_OPTION_FROM_BACKUP, /* --from, too */
     CTL_OPTION_RDB_VERSION,
+    CTL_OPTION_OMIT,
     CTL_OPTION_OF_KEY, /* --key, too */
     CTL_OPTION_CUT_OVER,
     CTL_OPTION_VERIFY,
@@ -101,6 +102,7 @@ struct ctl_options {
     const char *new_shard;
     const char *backup;
     uint64_t rdb_version;
+    const char *omit;
     const char *key;
     const char *verify;
     const char *json_version;
