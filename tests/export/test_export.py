@@ -239,6 +239,41 @@ def test_documents_and_sketches_return_through_an_import(exporter, build):
         assert {name: (ask("DUMP", name), ask("PEXPIRETIME", name)) for name in names} == wanted
 
 
+def test_plain_redis_loads_an_export_that_omits_what_needs_modules(exporter):
+    client, series = exporter.cluster.client(), exporter.directory / "series"
+    plain = contents(exporter.cluster.client())
+    wide = "[" + ",".join(f'"{number}{PADDING}"' for number in range(LARGE)) + "]"
+    lines = ["JSON.SET {a}small $ 1", "JSON.SET {b}wide $ " + wide, "JSON.SET {c}small $ 2", "BF.ADD {c}bloom a",
+             "CF.RESERVE {a}cuckoo 400000", "CMS.INITBYDIM {b}counts 9 2", "TOPK.RESERVE {c}top 2",
+             "TDIGEST.CREATE {a}digest"]
+    for line in [*lines, "FT.CREATE found PREFIX 1 none: SCHEMA f TAG"]:
+        client.ask(*line.split())
+    exporter.live("backup", "--to", series)
+    live, _ = exporter.live("export", exporter.file, "--omit", "modules")
+    client.ask("DEL", *(line.split()[1] for line in lines))  # other tests share the cluster
+    client.ask("FT.DROPINDEX", "found")
+
+    sketches = b"1 Bloom filter, 1 cuckoo filter, 1 count-min sketch, 1 top-k list, 1 t-digest"
+    everything = b"Left out: 1 search index, 3 JSON documents, " + sketches + b".\n"
+    assert live.endswith(everything) and f" {len(plain) - 1} keys".encode() in live
+    with exporter.redis() as redis:
+        assert contents(redis) == plain
+    saved, errors = exporter.run("export", "-", "--from", series, "--omit", "sketches,indexes,json")
+    assert errors.endswith(everything)
+    exporter.file.write_bytes(saved)
+    with exporter.redis() as redis:
+        assert contents(redis) == plain
+
+    output, _ = exporter.run("export", exporter.file, "--force", "--from", series, "--omit", "json,cuckoo")
+    assert b"Left out: 3 JSON documents, 1 cuckoo filter.\nThe file has 1 search index, 1 Bloom filter," in output
+    assert b"use --omit indexes,json,bloom,cuckoo,cms,topk,tdigest." in output
+    written = exporter.file.read_bytes()
+    assert b"{c}bloom" in written and b"found" in written
+    assert not any(name in written for name in (b"{a}small", b"{b}wide", b"{a}cuckoo"))
+    for mistake in ("hash", "json,", "json,,cms"):
+        assert b"--omit takes" in exporter.run("export", "-", "--omit", mistake, status=2)[1]
+
+
 def test_version_10_leaves_out_fields_that_expired_since_the_backup(exporter):
     client, backup = exporter.cluster.client(), exporter.directory / "backup.db"
     names = [f"{field}{PADDING}" for field in range(LARGE)]

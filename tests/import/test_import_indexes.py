@@ -65,7 +65,7 @@ def load(cluster, tmp_path):
 def export(cluster, tmp_path):
     def run() -> bytes:
         done = cluster.control("export", tmp_path / "output", "--force")
-        assert done.returncode == 0 and "search indexes, so it needs Redis Stack" in done.stdout, done.stderr
+        assert done.returncode == 0 and "Redis Stack" in done.stdout and "--omit indexes" in done.stdout, done.stderr
         return (tmp_path / "output").read_bytes()
     return run
 

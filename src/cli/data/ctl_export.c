@@ -146,12 +146,7 @@ static void print_done(const struct export_rdb *rdb, FILE *to)
                   "libraries, %llu bytes\n",
                   rdb->name, (u64)rdb->version, is_plain ? "7.0" : "7.4", (u64)rdb->keys_count,
                   (u64)rdb->libraries_count, (u64)rdb->bytes);
-    if (rdb->indexes_count > 0) {
-        (void)fprintf(to,
-                      "The file defines %llu search indexes, so it needs Redis Stack 7.4 or Redis "
-                      "8. For a server without search, drop the indexes before the export.\n",
-                      (u64)rdb->indexes_count);
-    }
+    export_omit_report(&rdb->omit, &rdb->found, to);
     if (rdb->timed_count > 0 && is_plain) {
         (void)fprintf(stderr,
                       "quorumctl: dropped the TTLs of %llu hash fields, which will never expire; "
@@ -174,6 +169,10 @@ static enum ctl_exit run(const struct ctl_options *options)
     if (ctl_options_has(options, CTL_OPTION_RDB_VERSION) && rdb.version != RDB_FILE_PLAIN &&
         rdb.version != RDB_FILE_TIMED) {
         return ctl_usage("export", "--rdb-version takes 10 (Redis 7.0) or 12 (Redis 7.4)");
+    }
+    if (options->omit != NULL && !export_omit_parse(options->omit, &rdb.omit)) {
+        return ctl_usage("export", "--omit takes modules, or a list such as indexes,json of these: "
+                                   "indexes, json, sketches, bloom, cuckoo, cms, topk, tdigest");
     }
     if (options->backup != NULL && (options->given & CTL_OPTIONS_NODE) != 0) {
         return ctl_usage("export", "--from reads a backup, so it takes no connection options");
@@ -206,7 +205,7 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_export = {
     .name = "export",
     .summary = "write the data of all shards to one RDB file for Redis",
-    .usage = "FILE|- [--rdb-version 10|12] [--force] [--from SOURCE]\n"
+    .usage = "FILE|- [--rdb-version 10|12] [--omit LIST] [--force] [--from SOURCE]\n"
              "       " SOURCE_USAGE "\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Writes the keys, expiry times and functions of all shards, as of one instant, to\n"
@@ -221,12 +220,16 @@ const struct ctl_command ctl_command_export = {
             "  --rdb-version N  10 needs Redis 7.0, and drops the TTLs of hash fields. 12\n"
             "                   needs Redis 7.4, and keeps them. Default: 12 if a hash\n"
             "                   field has a TTL, otherwise 10\n"
+            "  --omit LIST      leave out what the target Redis lacks, and print the counts.\n"
+            "                   LIST has commas between any of: indexes, json, bloom,\n"
+            "                   cuckoo, cms, topk and tdigest. 'sketches' means the last\n"
+            "                   five, and 'modules' all, for a Redis without modules\n"
             "  -f, --force      replace FILE if it exists\n\n" SOURCE_HELP,
     .exits = "0 success; 1 the node refused or is unreachable, or the backup is\n"
              "damaged; 2 invalid command line; 4 FILE exists, or a file cannot be read or\n"
              "written.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE) | CTL_BIT(CTL_OPTION_FROM_BACKUP) |
-               CTL_BIT(CTL_OPTION_RDB_VERSION) | SOURCE_OPTIONS,
+               CTL_BIT(CTL_OPTION_RDB_VERSION) | CTL_BIT(CTL_OPTION_OMIT) | SOURCE_OPTIONS,
     .arguments_min = 1,
     .arguments_max = 1,
     .run = run,

@@ -100,6 +100,8 @@ enum result export_rdb_write(struct ctl_parts *parts, struct export_rdb *rdb)
     for (uint32_t i = 0; i < parts->count && result == RESULT_OK; i++) {
         result = describe(parts, i, &sources[i]);
         if (result == RESULT_OK) {
+            sources[i].omitted_types = rdb->omit.types;
+            sources[i].omits_indexes = rdb->omit.has_indexes;
             result = rdb_convert_count_timed(&sources[i], &rdb->timed_count);
         }
     }
@@ -117,7 +119,8 @@ enum result export_rdb_write(struct ctl_parts *parts, struct export_rdb *rdb)
     result = result == RESULT_OK ? rdb_convert_end(&output) : result;
     rdb->keys_count = output.file.keys_count;
     rdb->libraries_count = output.file.libraries_count;
-    rdb->indexes_count = output.file.indexes_count;
+    rdb->found.indexes_count = output.indexes_count;
+    memcpy(rdb->found.keys_counts, output.keys_counts, sizeof(rdb->found.keys_counts));
     buf_deinit(&output.file.out);
     return result;
 }

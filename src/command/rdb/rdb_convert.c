@@ -68,6 +68,12 @@ static enum result flush(struct rdb_output *output)
 
 /* ---- Rows ---- */
 
+static bool is_key_of_source(const struct rdb_source *source, const struct state_row *row)
+{
+    return row->slot < STATE_ROW_FIXED_SLOT_MIN &&
+           (source->slots == NULL || slot_set_has(source->slots, hash_slot(row->key)));
+}
+
 static bool is_wanted(const struct writer *writer, const struct state_row *row)
 {
     const struct rdb_source *source = writer->source;
@@ -75,8 +81,9 @@ static bool is_wanted(const struct writer *writer, const struct state_row *row)
         row->type != STATE_ROW_LARGE_HASH) {
         return false;
     }
-    return row->slot >= STATE_ROW_FIXED_SLOT_MIN || source->slots == NULL ||
-           slot_set_has(source->slots, hash_slot(row->key));
+    return row->slot >= STATE_ROW_FIXED_SLOT_MIN ||
+           (is_key_of_source(source, row) &&
+            (source->omitted_types >> container_type_of_row(row->type) & 1) == 0);
 }
 
 /* Turns the gathered rows into a keyspace, which the caller destroys, also after a failure. */
@@ -341,6 +348,10 @@ static enum result on_row(const struct state_row *row, void *context)
     if (row->slot >= STATE_ROW_PARTS_SLOT_MIN) {
         return on_part(writer, row);
     }
+    if (writer->output != NULL && row->expiry_ms > writer->source->meta.clock_ms &&
+        is_key_of_source(writer->source, row)) {
+        writer->output->keys_counts[container_type_of_row(row->type)]++;
+    }
     if (container_row_is_large(row->type)) {
         return keep_head(writer, row);
     }
@@ -379,7 +390,9 @@ static enum result write_indexes(const struct rdb_source *source, struct rdb_out
     if (result == RESULT_OK && buf_size(&writer.rows) > 0) {
         struct keyspace *keyspace = NULL;
         result = restore_rows(&writer, &keyspace);
-        if (result == RESULT_OK && !rdb_file_put_indexes(&output->file, keyspace)) {
+        output->indexes_count = result == RESULT_OK ? catalog_count_indexes(keyspace) : 0;
+        if (result == RESULT_OK && !source->omits_indexes &&
+            !rdb_file_put_indexes(&output->file, keyspace)) {
             result = RESULT_CORRUPT;
         }
         keyspace_destroy(keyspace);

@@ -10,6 +10,7 @@
 #include "base/state_row.h"
 #include "command/rdb/rdb_file.h"
 #include "kv/keyspace/keyspace_snapshot.h"
+#include "kv/value.h"
 
 /* Any result but RESULT_OK ends the reading with that result. */
 typedef enum result rdb_on_row(const struct state_row *row, void *context);
@@ -32,13 +33,18 @@ struct rdb_source {
     const struct slot_set *slots; /* the hash slots whose keys are taken; NULL: all */
     bool has_keys;
     bool has_functions;
-    uint64_t free_bytes; /* of memory; a value that would need more is refused */
+    uint32_t omitted_types; /* a bit for each enum value_type whose keys are only counted */
+    bool omits_indexes;     /* those that read_library passes are only counted */
+    uint64_t free_bytes;    /* of memory; a value that would need more is refused */
 };
 
 struct rdb_output {
     struct rdb_file file; /* the caller begins it, and frees file.out */
     enum result (*write)(void *context, struct slice bytes);
     void *context;
+    /* What the sources have, whether it is written or omitted. Keys count until they expire. */
+    uint64_t keys_counts[VALUE_TYPE_COUNT];
+    uint64_t indexes_count;
 };
 
 /* Appends a snapshot to the file. Several snapshots must have different keys. Returns the errors

@@ -193,8 +193,7 @@ void rdb_file_put_functions(struct rdb_file *file, struct keyspace *keyspace)
 
 bool rdb_file_put_indexes(struct rdb_file *file, struct keyspace *keyspace)
 {
-    file->indexes_count = catalog_count_indexes(keyspace);
-    if (file->indexes_count == 0) {
+    if (catalog_count_indexes(keyspace) == 0) {
         return true;
     }
     bytes_put_u8(&file->out, RDB_MARK_MODULE);

@@ -21,7 +21,6 @@ struct rdb_file {
     uint32_t database;
     uint64_t keys_count; /* written so far */
     uint64_t libraries_count;
-    uint64_t indexes_count;
 };
 
 /* The unexpired elements of some values. */
