@@ -379,7 +379,7 @@ const struct ctl_command ctl_command_skip = {
             "apply that log entry, and it serves no data. quorumctl status reports the\n"
             "entry's index. This command makes the quarantined command of entry INDEX fail on\n"
             "every node. The other commands of the entry still run. You can send it to any\n"
-            "node. See docs/quarantine.md.\n\n"
+            "node. See docs/recovery.md.\n\n"
             "  -f, --force  skip the command even if a member has applied it. That member\n"
             "               discards its state and fetches a snapshot, and the command's\n"
             "               effects are lost. If the command is part of a transaction across\n"

@@ -545,7 +545,7 @@ const struct ctl_command ctl_command_shard = {
             "                and -p name a node of another shard. Run it again to\n"
             "                continue. See docs/recovery.md\n"
             "  admit         let the nodes at HOST:PORT serve as their shard, although they\n"
-            "                were rejected as a copy. See docs/generations.md\n\n"
+            "                were rejected as a copy. See docs/recovery.md\n\n"
             "Slots move as with quorumctl rebalance: the cluster keeps serving, Ctrl-C cancels\n"
             "the running moves, and running the command again continues. See\n"
             "docs/sharding.md.\n\n"
