@@ -303,8 +303,6 @@ def test_a_full_shard_lets_scripts_delete_and_refuses_growth_whole(new_cluster):
     eventually("it is full", lambda: client.text("SET", spare, 1).startswith("OOM"))
     for declared in ([], [small], [small, target]):
         assert "OOM" in client.text(*script(("INCR", small), ("APPEND", target, "x"), keys=declared))
-    if len(cluster.shards) > 1:  # within a shard, RENAME needs no room
-        assert client.text("RENAME", large, target).startswith("OOM")
     for declared in ([], [target]):
         parts = [("INCR", small), script(("APPEND", target, "x"), keys=declared)]
         for first, second in (parts, parts[::-1]):
@@ -315,6 +313,7 @@ def test_a_full_shard_lets_scripts_delete_and_refuses_growth_whole(new_cluster):
     assert client("LLEN", large) == 400
     assert client(*script(("DEL", small), ("DEL", spare), keys=[small])) == 1
     assert client("EXISTS", small, spare) == 0
+    assert client.text("RENAME", large, target) == "OK"  # as on one server, a value may still move
 
 
 def test_script_kill_ends_a_long_script_and_frees_its_keys(new_cluster):

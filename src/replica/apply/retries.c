@@ -209,8 +209,11 @@ static void run_new(struct replica *replica, struct applied_command *command, st
         answer.protocol = number->protocol;
         answer.reply = buf_slice(&retries->text);
     }
-    if (command->run.denial.reason == ACL_ALLOWED && !replica->work->is_ending &&
-        !(command->run.may_escape && command->run.has_escaped)) {
+    /* A script that has met a lock has changed nothing, and its number may be sent again. */
+    const bool is_void =
+        command->run.has_escaped &&
+        (command->run.may_escape || keyspace_level(replica->keyspace) >= LEVEL_CONFINED_CALLS);
+    if (command->run.denial.reason == ACL_ALLOWED && !replica->work->is_ending && !is_void) {
         retry_store_keep(replica->keyspace, &id, &answer);
         command->new_number = number->number;
     }

@@ -112,7 +112,7 @@ static const struct {
                            "has too little disk space to accept writes: free up space there"},
     /* A move outlasts a short stall, and times out after a long one. */
     [OBSTACLE_DISK_HANGS] =
-        {MOVE_DONE, "cannot commit, because the disks of its leader or of its followers do not "
+        {MOVE_DONE, "cannot commit, because a disk of its leader or of its followers does not "
                     "complete writes: check the disks of its nodes"},
     [OBSTACLE_FEW_REPLICAS] =
         {MOVE_NO_REPLICAS, "has fewer nodes up than min-replicas-to-write requires: start them"},

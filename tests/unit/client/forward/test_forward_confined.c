@@ -74,6 +74,19 @@ UNIT_TEST(forward_confined, a_command_that_meets_an_unforeseen_lock_waits_and_ru
     }
 }
 
+UNIT_TEST(forward_confined, a_numbered_script_that_met_a_lock_can_be_sent_again)
+{
+    static const char script[] = "CLIENT SESSION me 1;EVAL return(redis.call('INCR','c')) 1 g";
+    forward_lab_open(3);
+    struct lab_client *local = shard_lab_client(1);
+    forward_lab_expect(local, "CLIENT ROUTING SHARD", "+OK");
+    (void)forward_lab_say(shard_lab_client(2), "MULTI;INCR a;INCR c;EXEC");
+    EXPECT_TEXT(forward_lab_ask(local, script), "...-TRYAGAIN ...");
+    shard_lab_run(100);
+    EXPECT_TEXT(forward_lab_ask(local, script), "...:2...");
+    forward_lab_close();
+}
+
 UNIT_TEST(forward_confined, a_script_that_queues_still_sees_only_its_shard)
 {
     struct lab_client *local = open_contended(1);
