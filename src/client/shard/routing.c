@@ -114,8 +114,12 @@ bool routing_refuses_read(const struct executor *executor, struct command_contex
     bool is_partial =
         forwards && !keyspace_serves_all(read->keyspace) &&
         (command_concerns_all_keys(read->command) || read->command->id == COMMAND_CLIENT_SESSION);
-    if (!is_partial && shard_identity_rejection(executor->replica) == REJECTION_NONE &&
-        !find_unserved(read, &slot)) {
+    /* A node that was behind has learned only since that its shard was removed. */
+    if (session != NULL && command_runs_script(read->command) &&
+        shards_state(executor->replica)->standing == SHARD_REMOVED) {
+        slot = 0;
+    } else if (!is_partial && shard_identity_rejection(executor->replica) == REJECTION_NONE &&
+               !find_unserved(read, &slot)) {
         return false;
     }
     char error[ROUTING_ERROR_BYTES];
