@@ -234,7 +234,7 @@ static void take(struct lend_scratch *scratch, uint32_t shard, struct slice keys
         .script_us = lone->script_clock.applied_us,
         .access_ms = KEYSPACE_UNTOUCHED,
         .conditions = lend_lab.is_full[shard] ? BATCH_IS_FULL : 0,
-        .room_bytes = UINT64_MAX,
+        .room_bytes = lend_lab.room_bytes == 0 ? UINT64_MAX : lend_lab.room_bytes,
         .is_exact = true,
         .budget_bytes = has_budget ? lend_lab.budget_bytes : UINT64_MAX};
     const int64_t offset_ms = clock_of(shard) - (int64_t)lone->now_ms;
@@ -264,6 +264,7 @@ static void answer(struct lend_scratch *scratch, uint32_t shard)
     struct buf answers = {0};
     const struct lend_question question = lend_ask(scratch, shard, &asked);
     const uint64_t hash = keyspace_state_hash(lend_lab.keyspaces[shard]);
+    lend_lab.needs_room |= question.needs_room;
     act_as(shard);
     if (question.hidden_count > 0) {
         (void)lend_apply(lone, buf_slice(&asked));

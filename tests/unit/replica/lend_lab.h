@@ -24,6 +24,8 @@ struct lend_lab {
     int64_t slow_ms;   /* how long the answers of the second shard take */
     /* What the last shard reports as its budget; 0: no limit. */
     uint64_t budget_bytes;
+    uint64_t room_bytes; /* by which the data of each shard may grow; 0: without a limit */
+    bool needs_room;     /* a question had to be refused by a full shard */
     size_t reply_bytes_max;
     /* Of the last lend_lab_run. */
     bool is_cut;

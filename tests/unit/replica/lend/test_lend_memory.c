@@ -61,6 +61,18 @@ UNIT_TEST(replica_lend_memory, the_keys_that_sort_makes_up_must_fit_the_origin)
     lend_lab_close();
 }
 
+UNIT_TEST(replica_lend_memory, a_full_shard_refuses_only_a_value_beyond_its_room)
+{
+    open_small();
+    lend_lab.room_bytes = 2 * MB;
+    CU_ASSERT_STRING_EQUAL(lend_lab_run("bT c", "RENAME bT c"), "+OK\r\n");
+    CU_ASSERT_FALSE(lend_lab.needs_room);
+    lend_lab.room_bytes = MB / 2;
+    (void)lend_lab_run("bT c", "RENAME c bT");
+    CU_ASSERT(lend_lab.needs_room);
+    lend_lab_close();
+}
+
 UNIT_TEST(replica_lend_memory, effects_must_fit_every_shard)
 {
     open_small();
