@@ -61,7 +61,7 @@ CFLAGS   += $(if $(IS_GCC),-fstack-reuse=none)
 # libxxhash is used from its header alone and needs no linking.
 LDLIBS     := -levent_extra -levent_core -luring -lsqlite3 -ljansson -lstemmer -lutf8proc -lssl -lcrypto \
               -lpthread -lm
-LDLIBS_cli := -lhiredis -lcurl -lexpat
+LDLIBS_cli := -lhiredis -lcurl -lexpat -lzstd
 
 # The C files of a directory and of all its subdirectories.
 sources   = $(sort $(if $(wildcard $(1)),$(shell find $(1) -name '*.c')))

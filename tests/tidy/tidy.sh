@@ -130,6 +130,7 @@ rule_libraries_stay_in_their_layers() {
         else if (/<hiredis/ && layer != "cli") bad = "hiredis"
         else if (/<curl\// && layer != "cli") bad = "libcurl"
         else if (/<expat/ && layer != "cli") bad = "expat"
+        else if (/<zstd/ && layer != "cli") bad = "libzstd"
         else if (/<jansson/ && layer != "cli") bad = "jansson"
         else if (/<lua/ && layer != "script") bad = "Lua"
         else if (/<(libstemmer|utf8proc)/ && layer != "search") bad = "the text libraries"
