@@ -19,6 +19,11 @@ from lib.cluster import (DIES_WITH_PARENT, PATIENCE_SECONDS, Cluster, Node, envi
 from lib.s3 import BUCKET, S3
 
 TIME = r"\d{4}-\S+Z"
+COMPRESSED = b"QARC\2z"
+
+
+def zstd(data: bytes, *options: str) -> bytes:
+    return subprocess.run(["zstd", "-c", *options], input=data, capture_output=True, check=True).stdout
 
 
 def time_text(seconds: float) -> str:
@@ -146,6 +151,14 @@ class Archive(ExitStack):
 
     def read(self, name: str) -> bytes:
         return self.s3.read(self.prefix + name) if self.s3 else Path(self.location, name).read_bytes()
+
+    def contents(self, name: str) -> bytes:
+        """Returns the object without its compression."""
+        stored = self.read(name)
+        return zstd(stored.removeprefix(COMPRESSED), "-d") if stored.startswith(COMPRESSED) else stored
+
+    def holders(self, value: bytes, part: str = "") -> list[str]:
+        return [name for name in self.names(part) if value in self.contents(name)]
 
     def write(self, name: str, contents: bytes | None) -> None:
         """None deletes the object."""

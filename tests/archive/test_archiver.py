@@ -10,7 +10,7 @@ import pytest
 
 from archives import Clock, data_of, ranges, release_0_4, seconds_of, time_text, write
 from lib import s3
-from lib.cluster import Cluster, eventually, wait_until
+from lib.cluster import Cluster, eventually, quorumctl, wait_until
 
 MB = 1 << 20
 # Log files of 256 KB, and little of the log in memory.
@@ -187,7 +187,7 @@ def test_the_log_of_a_shard_without_a_leader_comes_from_a_follower(new_cluster, 
         int(node.info("raft")["raft_applied_index"]) >= index for node in cluster.shards[1]))
     leader.kill()
     archive.follow(cluster)
-    wait_until("the write is archived", lambda: any(value in archive.read(name) for name in archive.names("/log/")))
+    wait_until("the write is archived", lambda: archive.holders(value, "/log/"))
 
 
 @NEEDS_SHARDS
@@ -222,7 +222,7 @@ def test_a_shard_that_is_down_leaves_a_gap(new_cluster, archive):
 
     def wait_for_upload(written):
         wait_until("the other logs are archived", lambda: any(
-            written in archive.read(name) for name in archive.names("shard-01") if "/log/" in name))
+            written in archive.contents(name) for name in archive.names("shard-01") if "/log/" in name))
     wait_for_upload(value)
     archiver.wait_for_log("cannot archive shard 0")
     time.sleep(max(0.0, changed + 5.5 - time.time()))  # A shorter wait for a point is no gap.
@@ -416,7 +416,7 @@ def test_retention(new_cluster, in_s3):
     fault = archive.s3.inject(s3.access_denied, "GET .*prefix=[^&]*" + folder + "%2F(&|$)", s3.ALWAYS)
     assert keeps_everything(), "a listing has failed"
     fault.times = 0
-    fault = archive.s3.inject(s3.rewrite(b"SQLite", b"sqlite"), "GET [^?]*/files/", s3.ALWAYS)
+    fault = archive.s3.inject(s3.rewrite(b"QARC", b"qarc"), "GET [^?]*/files/", s3.ALWAYS)
     assert keeps_everything(), "the set to keep is damaged"
     fault.times = 0
 
@@ -497,9 +497,14 @@ def test_archivers_and_nodes_of_0_4_0_work_with_the_present_ones(build, shards, 
             node.binary = build / "quorum"
             node.restart()
             note_state()
-        hand_over(old)
         wait_until("the archive has everything", lambda: has_no_lag(cluster))
         assert cluster.running().info("persistence")["archives"] == "1"
+        archivers[-1].stop()
+        names = archive.names()
+        assert archive.follow(cluster, build=old).wait() != 0 and archive.names() == names
+    for words in (["verify"], ["log"], ["export", archive.directory / "old.rdb", "--from"]):
+        done = quorumctl(old, *words, archive.location)
+        assert done.returncode == 4 and "has format version 2" in done.stderr, done
     assert len(archive.names("/sets/")) == 1 and "is sound" in archive.verify()
     for value, at in states:
         assert archive.export("--until", at).count(value) == 3

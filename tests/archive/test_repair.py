@@ -49,7 +49,7 @@ def truncate_newest_until_alarm(archive, archiver, kind, count):
 
 
 def segment_with(archive, value):
-    return [name for name in archive.names("/log/") if value in archive.read(name)][-1]
+    return archive.holders(value, "/log/")[-1]
 
 
 @ON_SHARDS

@@ -22,17 +22,22 @@
 #define ID_REMEDY "restore and export work without it, and quorumctl backup --to writes it again"
 
 enum { FORMAT = 1, KIND_ID = 'a', ID_OBJECT_BYTES_MAX = 4096, ID_DIGITS = 32, KEY_TESTS = 3 };
+enum { AHEAD_BYTES = 48 << 20 };
 
 bool archive_open(struct archive *archive, const struct archive_source *source,
                   bool (*is_stopping)(void))
 {
     const struct object_store_options options = {source->location, source->key_file, is_stopping};
-    *archive = (struct archive){.location = source->location};
-    return archive_check(archive, object_store_open(&options, &archive->store));
+    *archive = (struct archive){.location = source->location, .ahead_bytes = AHEAD_BYTES};
+    const enum store_outcome outcome = object_store_open(&options, &archive->store);
+    archive->prefetch = store_prefetch_create(archive->store, 2 * (uint64_t)AHEAD_BYTES);
+    return archive_check(archive, outcome);
 }
 
 void archive_close(struct archive *archive)
 {
+    store_prefetch_destroy(archive->prefetch);
+    archive->prefetch = NULL;
     object_store_close(archive->store);
     archive->store = NULL;
 }

@@ -18,6 +18,10 @@
  * State files and backups have formats of their own. Every other object begins with "QARC", the
  * format version 1, a letter for its kind, and the 16 bytes of the cluster's ID. In quorum-archive,
  * that ID is zero, and the archive's ID follows as a u64.
+ *
+ * Any object with a hash in its name may be stored compressed: "QARC", the format version 2, 'z',
+ * and a frame (cli/store/store_zstd.h) with the contents described above. Version 0.4.0 refuses
+ * that version. Only notes and backups are written without compression.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_H
@@ -27,10 +31,11 @@
 
 #include "base/bytes.h"
 #include "cli/ctl.h"
-#include "cli/store/object_store.h"
+#include "cli/store/store_prefetch.h"
 #include "wire/shard/shard_state.h"
 
 #define ARCHIVE_ID_NAME "quorum-archive"
+#define ARCHIVE_COMPRESSED SLICE_LITERAL("QARC\2z")
 #define ARCHIVE_MOVE_ADVICE "run quorumctl backup --forget, and archive to a new location"
 
 enum { ARCHIVE_NAME_BYTES = 256, ARCHIVE_ERROR_BYTES = 2048 };
@@ -45,6 +50,8 @@ struct archive_source {
  * print nothing, and leave the cause and the remedy in error. */
 struct archive {
     struct object_store *store;
+    struct store_prefetch *prefetch;
+    uint64_t ahead_bytes; /* how far a reader of consecutive objects may download ahead */
     const char *location;
     struct shard_id cluster;
     uint64_t listings;    /* of the folders of archive_tree.h, so far */

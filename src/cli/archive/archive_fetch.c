@@ -71,10 +71,8 @@ bool archive_download(const struct archive_tree *tree, const struct archive_obje
                       uint32_t count, const char *path)
 {
     struct output output = {.file = fopen(path, "we")};
-    bool is_read = output.file != NULL;
-    for (uint32_t i = 0; i < count && is_read; i++) {
-        is_read = archive_tree_get(tree, &objects[i], write_bytes, &output);
-    }
+    const bool is_read =
+        output.file != NULL && archive_tree_get_all(tree, objects, count, write_bytes, &output);
     if (output.file == NULL || fclose(output.file) != 0) {
         output.error = errno;
     }
@@ -137,6 +135,7 @@ static enum result rewind_log(void *context)
     archive_log_begin(&feeding->log, feeding->archive, &feeding->part->group,
                       feeding->snapshot_index);
     feeding->log.segment.keeps_large = true;
+    feeding->log.last_index = feeding->part->end;
     return RESULT_OK;
 }
 

@@ -203,7 +203,7 @@ void archive_log_begin(struct archive_log *log, struct archive *archive,
                        const struct archive_group *group, uint64_t after_index)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, group);
-    *log = (struct archive_log){.group = *group, .index = after_index};
+    *log = (struct archive_log){.group = *group, .index = after_index, .last_index = UINT64_MAX};
     archive_cursor_begin(&log->cursor, &tree, after_index + 1);
 }
 
@@ -285,6 +285,7 @@ static enum archive_log_step load_next(struct archive_log *log)
     if (!find_next(&log->cursor, log->index, &object)) {
         return explain_hole(log, &object);
     }
+    archive_cursor_prefetch(&log->cursor, log->last_index);
     bool is_loaded =
         archive_segment_load(log->cursor.tree.archive, &log->group, &object, &log->segment) &&
         (archive_segment_follows(&log->segment, log->index, checksum) ||

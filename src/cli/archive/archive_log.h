@@ -13,7 +13,7 @@
 #include "cli/replay/log_time.h"
 #include "wire/entry_run.h"
 
-enum { ARCHIVE_SEGMENT_BYTES = 8 << 20 };
+enum { ARCHIVE_SEGMENT_BYTES = ARCHIVE_CONTENTS_BYTES };
 
 struct archive_span {
     uint64_t first;
@@ -45,7 +45,7 @@ struct archive_segment {
     bool keeps_large; /* set before loading; otherwise a large payload is cut short */
     struct archive_span span;
     struct buf bytes;
-    uint64_t size; /* in the store */
+    uint64_t size; /* without compression */
     struct bytes_reader entries;
 };
 
@@ -105,7 +105,8 @@ struct archive_log {
     struct archive_group group;
     struct archive_cursor cursor;
     struct archive_segment segment;
-    uint64_t index; /* of the last entry that was read */
+    uint64_t index;      /* of the last entry that was read */
+    uint64_t last_index; /* nothing after it is downloaded ahead */
     struct archive_entry current;
 };
 
@@ -115,7 +116,7 @@ enum archive_log_step {
     ARCHIVE_LOG_FAILED,
 };
 
-/* Begins after an index. The caller may then set segment.keeps_large. */
+/* Begins after an index. The caller may then set segment.keeps_large and last_index. */
 void archive_log_begin(struct archive_log *log, struct archive *archive,
                        const struct archive_group *group, uint64_t after_index);
 enum archive_log_step archive_log_next(struct archive_log *log);

@@ -143,7 +143,7 @@ void archive_points_close(struct archive_points *points)
 static bool load_manifest(struct archive_points *points)
 {
     const struct archive_tree *tree = &points->cursor.tree;
-    buf_clear(&points->bytes);
+    archive_cursor_prefetch(&points->cursor, UINT64_MAX);
     if (!archive_tree_load(tree, &points->object, KIND, &points->bytes, &points->reader)) {
         return false;
     }

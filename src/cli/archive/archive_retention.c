@@ -84,6 +84,7 @@ static bool check_log(struct archive *archive, const struct archive_part *part, 
     struct archive_log log;
     bool is_sound = true;
     archive_log_begin(&log, archive, &part->group, after);
+    log.last_index = part->end;
     while (is_sound && log.index < part->end) {
         is_sound = archive_log_next(&log) == ARCHIVE_LOG_ENTRY &&
                    (log.index != part->cut + 1 ||
@@ -102,10 +103,8 @@ static bool check_part(struct archive *archive, const struct archive_part *part,
     bool is_sound =
         archive_snapshot_find(archive, &part->group, part->cut, set, &object) &&
         (object.key != 0 || archive_snapshot_lacks(archive, &part->group, part->snapshot)) &&
-        archive_snapshot_load(archive, &part->group, &object, &snapshot);
-    for (uint32_t i = 0; i < snapshot.count && is_sound; i++) {
-        is_sound = archive_tree_get(&files, &snapshot.files[i], NULL, NULL);
-    }
+        archive_snapshot_load(archive, &part->group, &object, &snapshot) &&
+        archive_tree_get_all(&files, snapshot.files, snapshot.count, NULL, NULL);
     mem_free(snapshot.files);
     return is_sound && check_log(archive, part, object.key);
 }

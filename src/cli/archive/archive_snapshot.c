@@ -5,16 +5,39 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 
 enum { KIND = 's' };
 
-void archive_snapshot_add_file(struct archive_snapshot *snapshot, uint64_t bytes, uint64_t hash)
+void archive_snapshot_add(struct archive_snapshot *snapshot, struct archive_object piece)
 {
     snapshot->files =
         mem_grow(snapshot->files, snapshot->count, &snapshot->capacity, sizeof(*snapshot->files));
-    snapshot->files[snapshot->count++] = (struct archive_object){snapshot->set, bytes, hash, bytes};
-    snapshot->bytes += bytes;
+    snapshot->files[snapshot->count++] = piece;
+}
+
+uint64_t archive_piece_detail(uint64_t file_hash, uint64_t offset)
+{
+    return hash_mix(file_hash, offset) >> 1;
+}
+
+bool archive_snapshot_share(struct archive_snapshot *snapshot,
+                            const struct archive_snapshot *earlier, uint64_t file_bytes,
+                            uint64_t file_hash)
+{
+    const uint32_t count = snapshot->count;
+    uint64_t offset = 0;
+    for (uint32_t i = 0; i < earlier->count && offset < file_bytes; i++) {
+        const struct archive_object *piece = &earlier->files[i];
+        const bool is_whole = offset == 0 && piece->size == file_bytes && piece->hash == file_hash;
+        if (is_whole || piece->detail == archive_piece_detail(file_hash, offset)) {
+            archive_snapshot_add(snapshot, *piece);
+            offset += is_whole ? file_bytes : ARCHIVE_PIECE_BYTES;
+        }
+    }
+    snapshot->count = offset < file_bytes ? count : snapshot->count;
+    return offset >= file_bytes;
 }
 
 bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
@@ -27,9 +50,12 @@ bool archive_snapshot_put(struct archive *archive, const struct archive_group *g
     shard_id_encode(&group->id, &bytes);
     bytes_put_u64(&bytes, snapshot->index);
     bytes_put_u64(&bytes, snapshot->set);
+    bytes_put_u64(&bytes, 0);
+    bytes_put_u64(&bytes, snapshot->bytes);
     for (uint32_t i = 0; i < snapshot->count; i++) {
         bytes_put_u64(&bytes, snapshot->files[i].detail);
         bytes_put_u64(&bytes, snapshot->files[i].hash);
+        bytes_put_u64(&bytes, snapshot->files[i].size);
     }
     bool is_put = archive_tree_put(&tree, &object, buf_slice(&bytes));
     buf_deinit(&bytes);
@@ -47,9 +73,18 @@ bool archive_snapshot_load(struct archive *archive, const struct archive_group *
     shard_id_decode(&reader, &id);
     *out = (struct archive_snapshot){.index = bytes_get_u64(&reader)};
     out->set = bytes_get_u64(&reader);
+    struct bytes_reader ahead = reader;
+    const bool has_pieces = bytes_get_u64(&ahead) == 0;
+    if (has_pieces) {
+        out->bytes = bytes_get_u64(&ahead);
+        reader = ahead;
+    }
     while (is_loaded && !reader.bad && bytes_left(&reader) > 0) {
-        uint64_t size = bytes_get_u64(&reader);
-        archive_snapshot_add_file(out, size, bytes_get_u64(&reader));
+        struct archive_object piece = {.key = out->set, .detail = bytes_get_u64(&reader)};
+        piece.hash = bytes_get_u64(&reader);
+        piece.size = has_pieces ? bytes_get_u64(&reader) : piece.detail;
+        out->bytes += has_pieces ? 0 : piece.size;
+        archive_snapshot_add(out, piece);
     }
     buf_deinit(&bytes);
     return is_loaded &&
@@ -108,11 +143,29 @@ static bool find_files(const struct archive_tree *tree, const struct archive_sna
     return !cursor.has_failed;
 }
 
-bool archive_snapshot_find_files(struct archive *archive, const struct archive_group *group,
-                                 const struct archive_snapshot *snapshot, bool *is_present)
+bool archive_snapshot_load_present(struct archive *archive, const struct archive_group *group,
+                                   uint64_t set, struct archive_snapshot *out)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_FILES, group);
-    return find_files(&tree, snapshot, false, is_present);
+    struct archive_object object;
+    *out = (struct archive_snapshot){.count = 0};
+    if (!archive_snapshot_find(archive, group, UINT64_MAX, set, &object)) {
+        return false;
+    }
+    if (object.detail != set || !archive_snapshot_load(archive, group, &object, out)) {
+        out->count = 0;
+        return object.detail != set || archive_is_damaged(archive);
+    }
+    bool *is_present = mem_alloc_zeroed(out->count, sizeof(*is_present));
+    const bool is_listed = find_files(&tree, out, false, is_present);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < out->count; i++) {
+        out->files[count] = out->files[i];
+        count += is_present[i];
+    }
+    out->count = count;
+    mem_free(is_present);
+    return is_listed;
 }
 
 bool archive_snapshot_check_listing(struct archive *archive, const struct archive_group *group,

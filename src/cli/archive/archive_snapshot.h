@@ -3,25 +3,37 @@
  * A snapshot is the state files of one node (storage/state/state_bundle.h). The snapshots of one
  * set share their files, so all but the first are incremental. Sets share nothing.
  *
+ * Files are stored in pieces, which are compressed and downloaded independently. The detail of a
+ * piece comes from the hash of its file and its offset. Version 0.4.0 stored each file whole and
+ * uncompressed, with its size as the detail.
+ *
  * A manifest has the header of archive.h with the kind 's', and the group's ID. The rest are u64:
- * the index, the set, and then the size and the hash of each file, the base first.
+ * the index, the set, 0, the size of all files, and then the detail, the hash and the size of each
+ * piece, the base first. After the set, version 0.4.0 wrote only the size and hash of each file.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_SNAPSHOT_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_SNAPSHOT_H
 
 #include "cli/archive/archive_tree.h"
 
+enum { ARCHIVE_PIECE_BYTES = 4 << 20 };
+
 /* The owner frees files, also after a failure. */
 struct archive_snapshot {
     uint64_t index;
     uint64_t set;
-    uint64_t bytes; /* of all files */
-    struct archive_object *files;
+    uint64_t bytes;               /* of all files */
+    struct archive_object *files; /* the pieces */
     uint32_t count;
     uint32_t capacity;
 };
 
-void archive_snapshot_add_file(struct archive_snapshot *snapshot, uint64_t bytes, uint64_t hash);
+void archive_snapshot_add(struct archive_snapshot *snapshot, struct archive_object piece);
+uint64_t archive_piece_detail(uint64_t file_hash, uint64_t offset);
+/* Adds the pieces of a file that the earlier snapshot has completely. False: it added nothing. */
+MUST_CHECK bool archive_snapshot_share(struct archive_snapshot *snapshot,
+                                       const struct archive_snapshot *earlier, uint64_t file_bytes,
+                                       uint64_t file_hash);
 
 MUST_CHECK bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
                                      const struct archive_snapshot *snapshot);
@@ -40,11 +52,11 @@ MUST_CHECK bool archive_snapshot_find_older(struct archive *archive,
                                             const struct archive_group *group, uint64_t set_min,
                                             struct archive_object *object);
 
-/* Sets is_present for each of the snapshot's files that the archive has. */
-MUST_CHECK bool archive_snapshot_find_files(struct archive *archive,
-                                            const struct archive_group *group,
-                                            const struct archive_snapshot *snapshot,
-                                            bool *is_present);
+/* Loads the newest snapshot of a set, without the pieces that the archive lacks. It has none if
+ * there is no such snapshot, or if its manifest is damaged. */
+MUST_CHECK bool archive_snapshot_load_present(struct archive *archive,
+                                              const struct archive_group *group, uint64_t set,
+                                              struct archive_snapshot *out);
 
 /* Checks that the archive lists each of the snapshot's files with its size. It reads none. */
 MUST_CHECK bool archive_snapshot_check_listing(struct archive *archive,

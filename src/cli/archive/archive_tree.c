@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hash.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 
 #define NUMBER "%020" PRIu64
 
@@ -15,7 +15,7 @@ enum {
     DIGITS = 20,
     HASH_DIGITS = 16,
     CHILD_BYTES = 3 * (DIGITS + 1) + HASH_DIGITS + 1,
-    MANIFEST_BYTES_MAX = 8 << 20,
+    FOLDERS_MAX = 500, /* in a folder of any layout */
     DELETE_OBJECTS = 500,
 };
 
@@ -132,7 +132,7 @@ static bool list_folder(struct folder *folder, const char *after)
     const struct object_listing listing = {name, after, visit_child, folder};
     (void)put_folder(folder->tree, folder->level, folder->key, name);
     archive->listings++;
-    enum store_outcome outcome = object_store_list(archive->store, &listing);
+    enum store_outcome outcome = store_prefetch_list(archive->prefetch, &listing);
     return !folder->has_failed &&
            ((outcome == STORE_STOPPED && folder->visit == NULL) || archive_check(archive, outcome));
 }
@@ -147,6 +147,10 @@ static bool end_listing(struct folder *folder)
 struct filling {
     struct archive_cursor *cursor;
     struct archive_object after; /* key 0: the cursor is at its beginning */
+    /* The keys of the lowest folders in one folder above them. */
+    uint64_t leaves[FOLDERS_MAX];
+    uint32_t leaves_count;
+    uint32_t leaves_listed; /* by this filling */
 };
 
 static bool fill(struct filling *filling, uint32_t level, uint64_t key);
@@ -161,8 +165,37 @@ static bool fill_with(struct folder *folder, const struct archive_object *child)
         cursor->objects[cursor->count++] = *child;
         return cursor->count < ARCHIVE_CURSOR_OBJECTS || end_listing(folder);
     }
+    if (folder->level + 1 == layouts[cursor->tree.kind].depth) {
+        filling->leaves[filling->leaves_count++] = child->key;
+        return filling->leaves_count < FOLDERS_MAX || end_listing(folder);
+    }
     folder->has_failed = !fill(filling, folder->level + 1, child->key);
     return !folder->has_failed && (cursor->count < cursor->wanted || end_listing(folder));
+}
+
+/* A busy shard has a folder every few seconds, so they are listed ahead, as far as the folders so
+ * far suggest that the cursor will take them. */
+static bool fill_leaves(struct filling *filling, uint32_t level)
+{
+    const struct archive_cursor *cursor = filling->cursor;
+    struct store_prefetch *prefetch = cursor->tree.archive->prefetch;
+    const uint32_t count = filling->leaves_count;
+    bool is_listed = true;
+    filling->leaves_count = 0;
+    for (uint32_t i = 0, announced = 0; i < count && is_listed && cursor->count < cursor->wanted;
+         i++) {
+        const uint64_t listed = filling->leaves_listed++;
+        const uint64_t needed = (cursor->wanted - cursor->count) * listed / (cursor->count + 1);
+        const uint64_t ahead = min_u64(min_u64(needed, 4 * listed), STORE_PREFETCH_THREADS);
+        for (announced = max_u32(announced, i + 1); announced < min_u64(count, i + ahead);) {
+            char name[ARCHIVE_NAME_BYTES];
+            (void)put_folder(&cursor->tree, level, filling->leaves[announced++], name);
+            store_prefetch_announce(prefetch, name, 0);
+        }
+        is_listed = fill(filling, level, filling->leaves[i]);
+    }
+    store_prefetch_forget_folders(prefetch);
+    return is_listed;
 }
 
 static bool fill(struct filling *filling, uint32_t level, uint64_t key)
@@ -175,7 +208,8 @@ static bool fill(struct filling *filling, uint32_t level, uint64_t key)
     if (is_leaf(&folder) && filling->after.key != 0) {
         put_child(&filling->after, after);
     }
-    return list_folder(&folder, after);
+    return list_folder(&folder, after) &&
+           (level + 1 != layouts[cursor->tree.kind].depth || fill_leaves(filling, level + 1));
 }
 
 void archive_cursor_begin(struct archive_cursor *cursor, const struct archive_tree *tree,
@@ -194,7 +228,7 @@ bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *o
         /* Most callers want one or two objects, and the others want very many. */
         bool is_flat = layouts[cursor->tree.kind].depth == 0;
         cursor->wanted = cursor->count == 0 && !is_flat ? 2 : ARCHIVE_CURSOR_OBJECTS;
-        cursor->count = cursor->taken = 0;
+        cursor->count = cursor->taken = cursor->announced = 0;
         cursor->has_failed = !fill(&filling, 0, 0);
         cursor->has_ended = cursor->has_failed || cursor->count < cursor->wanted;
     }
@@ -203,6 +237,20 @@ bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *o
     }
     *out = cursor->objects[cursor->taken++];
     return true;
+}
+
+void archive_cursor_prefetch(struct archive_cursor *cursor, uint64_t detail_max)
+{
+    /* Most readers stop after one or two objects. */
+    const uint64_t streak = cursor->streak = min_u32(cursor->streak + 1, STORE_PREFETCH_THREADS);
+    const uint64_t ahead = streak <= 2 ? 0 : 2 * streak * streak;
+    uint32_t end = cursor->taken;
+    while (end < min_u64(cursor->count, cursor->taken + ahead) &&
+           cursor->objects[end].detail <= detail_max) {
+        end++;
+    }
+    archive_tree_prefetch(&cursor->tree, cursor->objects, cursor->taken - 1, end,
+                          &cursor->announced);
 }
 
 bool archive_cursor_check_size(const struct archive_cursor *cursor)
@@ -253,109 +301,7 @@ bool archive_tree_find_last(const struct archive_tree *tree, uint64_t key_max,
     }
 }
 
-/* ---- Contents ---- */
-
-bool archive_tree_put_note(const struct archive_tree *tree, uint64_t key, uint64_t detail,
-                           const char *text)
-{
-    struct archive_object object = {.key = key, .detail = detail};
-    struct buf bytes = {0};
-    archive_put_header(tree->archive, 'n', &bytes);
-    buf_append_slice(&bytes, slice_of_string(text));
-    const bool is_put = archive_tree_put(tree, &object, buf_slice(&bytes));
-    buf_deinit(&bytes);
-    return is_put;
-}
-
-bool archive_tree_put(const struct archive_tree *tree, struct archive_object *object,
-                      struct slice bytes)
-{
-    char name[ARCHIVE_NAME_BYTES];
-    object->hash = hash_bytes(0, bytes);
-    object->size = bytes.size;
-    (void)archive_tree_name(tree, object, name);
-    return archive_check(tree->archive, object_store_put_bytes(tree->archive->store, name, bytes));
-}
-
-struct transfer {
-    struct hash_stream *hash;
-    object_source *source;
-    object_sink *sink;
-    void *context;
-    uint64_t bytes_left;
-    uint64_t expected_hash;
-};
-
-static bool read_checked(void *context, uint8_t *out, size_t size)
-{
-    struct transfer *transfer = context;
-    if (size == 0 || !transfer->source(transfer->context, out, size)) {
-        return size == 0;
-    }
-    hash_stream_add(transfer->hash, slice_of(out, size));
-    transfer->bytes_left -= size;
-    if (transfer->bytes_left > 0) {
-        return true;
-    }
-    uint64_t hash = hash_stream_finish(transfer->hash);
-    transfer->hash = NULL;
-    return hash == transfer->expected_hash;
-}
-
-bool archive_tree_put_stream(const struct archive_tree *tree, const struct archive_object *object,
-                             object_source *source, void *context)
-{
-    char name[ARCHIVE_NAME_BYTES];
-    struct transfer transfer = {hash_stream_create(0), source,      NULL, context,
-                                object->size,          object->hash};
-    enum store_outcome outcome =
-        object_store_put(tree->archive->store, archive_tree_name(tree, object, name), object->size,
-                         read_checked, &transfer);
-    if (transfer.hash != NULL) {
-        (void)hash_stream_finish(transfer.hash);
-    }
-    return archive_check(tree->archive, outcome);
-}
-
-static bool take_hashed(void *context, struct slice bytes)
-{
-    struct transfer *transfer = context;
-    hash_stream_add(transfer->hash, bytes);
-    return transfer->sink == NULL || transfer->sink(transfer->context, bytes);
-}
-
-static bool check_hash(const struct archive_tree *tree, const struct archive_object *object,
-                       uint64_t hash)
-{
-    return hash == object->hash ||
-           archive_tree_damaged(tree, object,
-                                "does not match the hash in its name, so it is truncated, altered "
-                                "or a foreign object");
-}
-
-bool archive_tree_get(const struct archive_tree *tree, const struct archive_object *object,
-                      object_sink *sink, void *context)
-{
-    char name[ARCHIVE_NAME_BYTES];
-    struct transfer transfer = {.hash = hash_stream_create(0), .sink = sink, .context = context};
-    enum store_outcome outcome = object_store_get(
-        tree->archive->store, archive_tree_name(tree, object, name), take_hashed, &transfer);
-    uint64_t hash = hash_stream_finish(transfer.hash);
-    return archive_check(tree->archive, outcome) && check_hash(tree, object, hash);
-}
-
-bool archive_tree_load(const struct archive_tree *tree, const struct archive_object *object,
-                       char kind, struct buf *bytes, struct bytes_reader *reader)
-{
-    char name[ARCHIVE_NAME_BYTES];
-    struct archive *archive = tree->archive;
-    enum store_outcome outcome = object_store_get_bytes(
-        archive->store, archive_tree_name(tree, object, name), MANIFEST_BYTES_MAX, bytes);
-    *reader = bytes_reader_of(buf_slice(bytes));
-    return archive_check(archive, outcome) &&
-           check_hash(tree, object, hash_bytes(0, buf_slice(bytes))) &&
-           archive_get_header(archive, name, kind, reader);
-}
+/* ---- Deleting ---- */
 
 bool archive_tree_delete(const struct archive_tree *tree, uint64_t key_end, uint64_t detail_end)
 {

@@ -1,14 +1,15 @@
 /* archive_tree.h -- the objects of one kind in an archive, in the order of their names.
  *
- * A name is KEY-DETAIL-HASH-SIZE: two decimal numbers of 20 digits, the XXH3 of the contents in 16
- * hexadecimal digits, and their size in decimal, so that a listing shows a truncated object. Times
- * are Unix milliseconds. A set is known by the time at which it was due, on a clock that never
+ * A name is KEY-DETAIL-HASH-SIZE: two decimal numbers of 20 digits, the XXH3 of the stored bytes in
+ * 16 hexadecimal digits, and their size in decimal, so that a listing shows a truncated object. The
+ * stored bytes are those after compression and before encryption. Times are
+ * Unix milliseconds. A set is known by the time at which it was due, on a clock that never
  * steps back (archiver_set_clock_ms).
  *
  *     kind       key                      detail
  *     log        the last index           the first index
  *     snapshots  the index                the set
- *     files      the set                  the size
+ *     files      the set                  the piece (archive_snapshot.h)
  *     points     the last point's key     the first point's key
  *     sets       the set                  its point's key
  *     backups    the time                 the index (archive_backups.h)
@@ -74,6 +75,8 @@ struct archive_cursor {
     uint32_t wanted; /* a listing ends with the folder in which it has found this many */
     uint32_t count;
     uint32_t taken;
+    uint32_t announced; /* the objects before this position are being prefetched */
+    uint32_t streak;    /* calls of archive_cursor_prefetch */
     struct archive_object objects[ARCHIVE_CURSOR_OBJECTS];
     bool has_wrong_size[ARCHIVE_CURSOR_OBJECTS];
 };
@@ -82,6 +85,9 @@ void archive_cursor_begin(struct archive_cursor *cursor, const struct archive_tr
                           uint64_t from_key);
 /* False: there are no more objects, or has_failed is set. */
 MUST_CHECK bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *out);
+/* For a caller that reads the objects in turn: call it before reading the one that the cursor gave
+ * last. Downloads then run further and further ahead, but not to a detail above detail_max. */
+void archive_cursor_prefetch(struct archive_cursor *cursor, uint64_t detail_max);
 /* Fails unless the object that the cursor gave last was listed with the size in its name. */
 MUST_CHECK bool archive_cursor_check_size(const struct archive_cursor *cursor);
 
@@ -89,28 +95,46 @@ MUST_CHECK bool archive_cursor_check_size(const struct archive_cursor *cursor);
 MUST_CHECK bool archive_tree_find_last(const struct archive_tree *tree, uint64_t key_max,
                                        struct archive_object *out);
 
-/* ---- Contents ---- */
+/* ---- Contents (archive_contents.c) ---- */
 
-/* Sets the object's hash and size. */
+/* A compressed object may expand to this size, or further if it has a single log entry. */
+enum { ARCHIVE_CONTENTS_BYTES = 8 << 20 };
+
+/* Compresses the bytes, and sets the object's hash and size. */
 MUST_CHECK bool archive_tree_put(const struct archive_tree *tree, struct archive_object *object,
                                  struct slice bytes);
+/* As archive_tree_put for object->size bytes that need not fit in memory. The name needs the hash,
+ * so the source is read twice, once with each context. STORE_STOPPED: the source has failed. */
+MUST_CHECK bool archive_tree_put_large(const struct archive_tree *tree,
+                                       struct archive_object *object, object_source *source,
+                                       void *const contexts[2]);
 /* Stores an object of the kind 'n', in which the text follows the header. */
 MUST_CHECK bool archive_tree_put_note(const struct archive_tree *tree, uint64_t key,
                                       uint64_t detail, const char *text);
-/* Stores nothing unless the bytes have the object's hash. If they do not, or if the source fails,
- * the outcome is STORE_STOPPED. */
+/* Stores the bytes without compression, and only if they have the object's hash. If they do not, or
+ * if the source fails, the outcome is STORE_STOPPED. */
 MUST_CHECK bool archive_tree_put_stream(const struct archive_tree *tree,
                                         const struct archive_object *object, object_source *source,
                                         void *context);
 
-/* Compares the hash at the end. sink may be NULL. */
+/* Expands a compressed object, and compares the hash at the end. sink may be NULL. */
 MUST_CHECK bool archive_tree_get(const struct archive_tree *tree,
                                  const struct archive_object *object, object_sink *sink,
                                  void *context);
-/* Appends a manifest to bytes, and checks its header. reader is then after the header. */
+/* Reads the objects in turn, and downloads ahead. */
+MUST_CHECK bool archive_tree_get_all(const struct archive_tree *tree,
+                                     const struct archive_object *objects, uint32_t count,
+                                     object_sink *sink, void *context);
+/* Begins to download the objects after position at, as far as the limits allow. announced is 0 at
+ * first, and remembers the progress. */
+void archive_tree_prefetch(const struct archive_tree *tree, const struct archive_object *objects,
+                           uint32_t at, uint32_t end, uint32_t *announced);
+/* Replaces bytes with a manifest, and checks its header. reader is then after the header. */
 MUST_CHECK bool archive_tree_load(const struct archive_tree *tree,
                                   const struct archive_object *object, char kind, struct buf *bytes,
                                   struct bytes_reader *reader);
+
+/* ---- Deleting ---- */
 
 /* Deletes the objects whose key and detail are both below those limits, the lowest keys first. */
 MUST_CHECK bool archive_tree_delete(const struct archive_tree *tree, uint64_t key_end,

@@ -99,16 +99,30 @@ static bool count_bytes(void *context, struct slice bytes)
 /* ---- Snapshots ---- */
 
 /* The snapshots of a set share files, each of which is read once. */
-static bool check_file(struct verifying *verifying, const struct archive_tree *tree,
-                       const struct archive_object *file, struct checked_list *files)
+static bool check_files(struct verifying *verifying, const struct archive_tree *tree,
+                        struct archive_snapshot *snapshot, struct checked_list *files)
 {
-    for (uint32_t i = files->count; i > 0 && files->items[i - 1].object.key == file->key; i--) {
-        if (memcmp(&files->items[i - 1].object, file, sizeof(*file)) == 0) {
-            return files->items[i - 1].is_sound;
+    bool is_sound = true;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < snapshot->count; i++) {
+        const struct archive_object *file = &snapshot->files[i];
+        uint32_t at = files->count;
+        while (at > 0 && files->items[at - 1].object.key == file->key &&
+               memcmp(&files->items[at - 1].object, file, sizeof(*file)) != 0) {
+            at--;
+        }
+        if (at > 0 && files->items[at - 1].object.key == file->key) {
+            is_sound &= files->items[at - 1].is_sound;
+        } else {
+            snapshot->files[count++] = *file;
         }
     }
-    bool is_sound = note(verifying, archive_tree_get(tree, file, count_bytes, NULL));
-    add_checked(files, file, is_sound);
+    for (uint32_t i = 0, announced = 0; i < count && !verifying->has_failed; i++) {
+        const struct archive_object *file = &snapshot->files[i];
+        archive_tree_prefetch(tree, snapshot->files, i, count, &announced);
+        add_checked(files, file, note(verifying, archive_tree_get(tree, file, count_bytes, NULL)));
+        is_sound &= files->items[files->count - 1].is_sound;
+    }
     return is_sound;
 }
 
@@ -127,12 +141,10 @@ static void check_snapshots(struct verifying *verifying, struct checked_group *c
         if (object.detail < verifying->oldest_set.key) {
             continue;
         }
-        const bool is_loaded =
-            note(verifying, archive_snapshot_load(archive, &checked->group, &object, &snapshot));
-        bool is_sound = is_loaded;
-        for (uint32_t i = 0; is_loaded && i < snapshot.count && !verifying->has_failed; i++) {
-            is_sound = check_file(verifying, &file_tree, &snapshot.files[i], &files) && is_sound;
-        }
+        archive_cursor_prefetch(&cursor, UINT64_MAX);
+        const bool is_sound =
+            note(verifying, archive_snapshot_load(archive, &checked->group, &object, &snapshot)) &&
+            check_files(verifying, &file_tree, &snapshot, &files);
         add_checked(&checked->snapshots, &object, is_sound);
         mem_free(snapshot.files);
     }
@@ -169,6 +181,7 @@ static void check_log(struct verifying *verifying, struct checked_group *checked
     archive_progress_begin(0, "shard %u: checking the log", checked->group.number);
     archive_cursor_begin(&cursor, &tree, 0);
     while (!verifying->has_failed && archive_cursor_next(&cursor, &object)) {
+        archive_cursor_prefetch(&cursor, UINT64_MAX);
         const bool has_hole = object.detail > before.last + 1;
         const bool is_sound = note(
             verifying,

@@ -101,9 +101,8 @@ static bool fetch_next_piece(struct reading *reading)
             link_fail(reading->link, ERROR_DISORDER));
 }
 
-/* Reads the rest of the first entry of the piece, and computes its checksum. A large entry is also
- * added to the stream, unless that is NULL. */
-static bool digest_entry(struct reading *reading, struct hash_stream *stream, uint64_t *checksum)
+/* Reads the rest of the first entry of the piece, and computes its checksum. */
+static bool digest_entry(struct reading *reading, uint64_t *checksum)
 {
     const struct log_piece *piece = &reading->piece;
     struct bytes_reader reader = bytes_reader_of(piece->entries);
@@ -118,9 +117,6 @@ static bool digest_entry(struct reading *reading, struct hash_stream *stream, ui
     bool is_read = true;
     for (bool has_more = true; is_read && has_more; bytes = piece->entries) {
         hash_stream_add(payload, bytes);
-        if (stream != NULL) {
-            hash_stream_add(stream, piece->entries);
-        }
         has_more = piece->more > 0;
         is_read = !has_more || fetch_next_piece(reading);
     }
@@ -138,7 +134,7 @@ enum follower_match follower_compare(struct follower *follower, struct archiver_
         match = link_error_is(link, "NOLOG") ? MATCH_LACKING : MATCH_FAILED;
     } else if (reading.piece.commit < durable) {
         match = MATCH_BEHIND;
-    } else if (follower->checksum == 0 || digest_entry(&reading, NULL, &checksum)) {
+    } else if (follower->checksum == 0 || digest_entry(&reading, &checksum)) {
         match = checksum == follower->checksum ? MATCH_SAME : MATCH_DIFFERENT;
     }
     log_piece_release(&reading.piece);
@@ -171,7 +167,7 @@ static enum follower_match compare_entry(struct reading *reading, uint64_t index
     if (reading->piece.commit < index) {
         return MATCH_BEHIND;
     }
-    if (!digest_entry(reading, NULL, &checksum)) {
+    if (!digest_entry(reading, &checksum)) {
         return MATCH_FAILED;
     }
     archive_log_begin(&log, follower->handle, &follower->track->group, index - 1);
@@ -228,9 +224,8 @@ static enum follower_shipment compare_segment(struct follower *follower,
     if (!is_loaded) {
         return archive_is_damaged(follower->handle) ? SHIPPED_ALL : SHIPPING_STORE_FAILED;
     }
-    const bool is_read =
-        fetch(&reading, object->key, 0) &&
-        (reading.piece.commit < object->key || digest_entry(&reading, NULL, &checksum));
+    const bool is_read = fetch(&reading, object->key, 0) &&
+                         (reading.piece.commit < object->key || digest_entry(&reading, &checksum));
     log_piece_release(&reading.piece);
     *forked = is_read && checksum != segment.span.last_checksum ? object->detail : 0;
     return is_read || link_error_is(reading.link, "NOLOG") ? SHIPPED_ALL : SHIPPING_NODE_FAILED;
@@ -455,7 +450,8 @@ static bool read_large(void *context, uint8_t *out, size_t size)
     return size == 0;
 }
 
-/* The name needs the hash, and the entry may not fit in memory, so the node sends it twice. */
+/* The entry may not fit in memory, so the node sends it once for its checksum, and twice for the
+ * upload. */
 static enum follower_shipment ship_large(struct shipment *shipment, const struct archive_tree *tree)
 {
     const struct log_piece *piece = &shipment->reading.piece;
@@ -465,20 +461,18 @@ static enum follower_shipment ship_large(struct shipment *shipment, const struct
         return checked;
     }
     struct large_upload upload = {.shipment = shipment};
-    struct hash_stream *stream = hash_stream_create(0);
     const uint64_t size =
         shipment->head_bytes + piece->entries.size + piece->more + sizeof(upload.trailer);
     span->last++;
     put_head(shipment);
-    hash_stream_add(stream, buf_slice(&shipment->bytes));
     buf_append_slice(&shipment->bytes, piece->entries);
-    bool is_read = digest_entry(&shipment->reading, stream, &span->last_checksum);
+    bool is_read = digest_entry(&shipment->reading, &span->last_checksum);
     bytes_set_u64(upload.trailer, span->last_checksum);
-    hash_stream_add(stream, slice_of(upload.trailer, sizeof(upload.trailer)));
-    const struct archive_object object = {span->last, span->first, hash_stream_finish(stream),
-                                          size};
+    struct archive_object object = {.key = span->last, .detail = span->first, .size = size};
     upload.rest = slice_of(shipment->bytes.bytes, shipment->head_bytes);
-    if (!is_read || !archive_tree_put_stream(tree, &object, read_large, &upload)) {
+    struct large_upload again = upload;
+    if (!is_read ||
+        !archive_tree_put_large(tree, &object, read_large, (void *const[]){&upload, &again})) {
         return is_read && tree->archive->outcome != STORE_STOPPED ? SHIPPING_STORE_FAILED
                                                                   : SHIPPING_NODE_FAILED;
     }

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_snapshot.h"
@@ -27,6 +28,7 @@ struct upload {
     struct track *track;
     struct archiver_link link;
     uint64_t index_min;
+    struct archive_snapshot files; /* as the node has them */
     struct archive_snapshot snapshot;
     uint64_t sent_bytes;
     /* The position in the node's files, and the piece that begins before it. */
@@ -98,7 +100,8 @@ static bool read_files(struct upload *upload, const redisReply *reply)
         uint64_t hash = 0;
         is_read = ctl_reply_number(files->element[i], "bytes", &bytes) && bytes > 0 &&
                   ctl_reply_hash(files->element[i], "hash", &hash);
-        archive_snapshot_add_file(&upload->snapshot, bytes, hash);
+        archive_snapshot_add(&upload->files, (struct archive_object){.hash = hash, .size = bytes});
+        upload->snapshot.bytes += bytes;
     }
     if (!is_read) {
         return link_fail(&upload->link,
@@ -136,9 +139,8 @@ static bool read_piece(struct upload *upload)
             link_fail(&upload->link, "the node sent a piece of an unexpected size"));
 }
 
-static bool read_file(void *context, uint8_t *out, size_t size)
+static bool read_file(struct upload *upload, uint8_t *out, size_t size)
 {
-    struct upload *upload = context;
     while (size > 0) {
         if ((upload->piece == NULL || upload->piece_taken == upload->piece->len) &&
             !read_piece(upload)) {
@@ -156,21 +158,47 @@ static bool read_file(void *context, uint8_t *out, size_t size)
 
 /* ---- The archive ---- */
 
+/* No manifest names the pieces unless the whole file has its hash. */
+static bool put_file(struct upload *upload, const struct archive_object *file)
+{
+    const struct archive_tree tree =
+        archive_tree_of(upload->archive, ARCHIVE_FILES, &upload->track->group);
+    struct hash_stream *hash = hash_stream_create(0);
+    uint8_t *bytes = mem_alloc(min_u64(file->size, ARCHIVE_PIECE_BYTES));
+    bool is_read = true;
+    bool is_put = true;
+    for (uint64_t at = 0; at < file->size && is_read && is_put; at += ARCHIVE_PIECE_BYTES) {
+        const size_t size = min_u64(file->size - at, ARCHIVE_PIECE_BYTES);
+        struct archive_object piece = {.key = upload->snapshot.set,
+                                       .detail = archive_piece_detail(file->hash, at)};
+        is_read = read_file(upload, bytes, size);
+        if (is_read) {
+            hash_stream_add(hash, slice_of(bytes, size));
+            is_put = archive_tree_put(&tree, &piece, slice_of(bytes, size));
+            archive_snapshot_add(&upload->snapshot, piece);
+            upload->sent_bytes += piece.size;
+        }
+    }
+    mem_free(bytes);
+    const bool is_same = hash_stream_finish(hash) == file->hash;
+    return is_put && (is_same ||
+                      archive_fail(upload->archive, STORE_STOPPED, "the node's file is not whole"));
+}
+
 static bool put_snapshot(struct upload *upload)
 {
-    const struct archive_snapshot *snapshot = &upload->snapshot;
+    struct archive_snapshot *snapshot = &upload->snapshot;
     const struct archive_group *group = &upload->track->group;
-    const struct archive_tree tree = archive_tree_of(upload->archive, ARCHIVE_FILES, group);
-    bool *is_present = mem_alloc_zeroed(snapshot->count, sizeof(*is_present));
-    bool is_put = archive_snapshot_find_files(upload->archive, group, snapshot, is_present);
-    for (uint32_t i = 0; i < snapshot->count && is_put; i++) {
-        const struct archive_object *file = &snapshot->files[i];
+    struct archive_snapshot earlier;
+    bool is_put = archive_snapshot_load_present(upload->archive, group, snapshot->set, &earlier);
+    for (uint32_t i = 0; i < upload->files.count && is_put; i++) {
+        const struct archive_object *file = &upload->files.files[i];
         upload->offset = upload->end;
-        upload->end += file->detail;
-        upload->sent_bytes += is_present[i] ? 0 : file->detail;
-        is_put = is_present[i] || archive_tree_put_stream(&tree, file, read_file, upload);
+        upload->end += file->size;
+        is_put = archive_snapshot_share(snapshot, &earlier, file->size, file->hash) ||
+                 put_file(upload, file);
     }
-    mem_free(is_present);
+    mem_free(earlier.files);
     return is_put && archive_snapshot_put(upload->archive, group, snapshot);
 }
 
@@ -253,6 +281,7 @@ void *archiver_take_snapshots(void *context)
         }
         take_snapshot(&upload, &complaint);
         freeReplyObject(upload.piece);
+        mem_free(upload.files.files);
         mem_free(upload.snapshot.files);
     }
     archiver_unlock(archiver);

@@ -84,6 +84,7 @@ static bool print_group(struct printing *printing, struct archive *archive,
     archive_cursor_begin(&cursor, &tree, printing->index + 1);
     bool is_first = true;
     while (is_read && printing->index < printing->to && archive_cursor_next(&cursor, &object)) {
+        archive_cursor_prefetch(&cursor, printing->to);
         is_read = archive_segment_load(archive, group, &object, &segment);
         if (!is_read && archive->outcome == STORE_MISSING) {
             is_read = true; /* Retention has deleted it since the listing. */

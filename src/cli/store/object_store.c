@@ -15,6 +15,7 @@
 struct object_store {
     struct store_status status;
     struct store_backend *backend;
+    char *location;
     bool has_key;
     struct store_key key;
 };
@@ -58,6 +59,7 @@ enum store_outcome object_store_open(const struct object_store_options *options,
     struct object_store *store = mem_alloc_zeroed(1, sizeof(*store));
     *out = store;
     store->status.is_stopping = options->is_stopping;
+    store->location = mem_copy_string(options->location);
     store->has_key = options->key_file != NULL;
     if (store->has_key &&
         store_key_read(&store->status, options->key_file, &store->key) != STORE_OK) {
@@ -74,6 +76,18 @@ enum store_outcome object_store_open(const struct object_store_options *options,
     return STORE_OK;
 }
 
+/* The key is copied, because its file may be a pipe. */
+enum store_outcome object_store_clone(const struct object_store *original,
+                                      bool (*is_stopping)(void), struct object_store **out)
+{
+    const struct object_store_options options = {.location = original->location,
+                                                 .is_stopping = is_stopping};
+    const enum store_outcome outcome = object_store_open(&options, out);
+    (*out)->has_key = original->has_key;
+    (*out)->key = original->key;
+    return outcome;
+}
+
 void object_store_close(struct object_store *store)
 {
     if (store == NULL) {
@@ -83,12 +97,23 @@ void object_store_close(struct object_store *store)
         store->backend->close(store->backend);
     }
     OPENSSL_cleanse(&store->key, sizeof(store->key));
+    mem_free(store->location);
     mem_free(store);
 }
 
 const char *object_store_error(const struct object_store *store)
 {
     return store->status.error;
+}
+
+void object_store_set_error(struct object_store *store, const char *error)
+{
+    (void)store_fail(&store->status, STORE_OK, "%s", error);
+}
+
+bool object_store_is_stopping(const struct object_store *store)
+{
+    return store_is_stopping(&store->status);
 }
 
 /* ---- Get ---- */

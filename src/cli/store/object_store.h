@@ -35,11 +35,19 @@ bool object_store_is_url(const char *location);
  * a failure. */
 MUST_CHECK enum store_outcome object_store_open(const struct object_store_options *options,
                                                 struct object_store **out);
+/* Opens another handle with the same location and key. Any thread may call it while the original is
+ * open. The caller closes the result, also after a failure. */
+MUST_CHECK enum store_outcome object_store_clone(const struct object_store *original,
+                                                 bool (*is_stopping)(void),
+                                                 struct object_store **out);
 void object_store_close(struct object_store *store);
 
 /* The cause and the remedy of the last failure, as one line that names the object or the location.
  */
 const char *object_store_error(const struct object_store *store);
+/* Adopts the error of a clone that has worked for this handle. */
+void object_store_set_error(struct object_store *store, const char *error);
+bool object_store_is_stopping(const struct object_store *store);
 
 /* It is no failure if the object exists with the same contents. */
 MUST_CHECK enum store_outcome object_store_put(struct object_store *store, const char *name,

@@ -177,9 +177,9 @@ UNIT_TEST(archive_snapshot, a_truncated_file_damages_only_the_snapshots_that_hav
     (void)snprintf(path, sizeof(path), "%.1000s/%s", fixture.directory,
                    archive_tree_name(&tree, &truncated, name));
     CU_ASSERT_EQUAL(truncate(path, 1), 0);
-    archive_snapshot_add_file(&snapshot, whole.size, whole.hash);
+    archive_snapshot_add(&snapshot, whole);
     CU_ASSERT(archive_snapshot_check_listing(&archive, &group, &snapshot));
-    archive_snapshot_add_file(&snapshot, truncated.size, truncated.hash);
+    archive_snapshot_add(&snapshot, truncated);
     CU_ASSERT_FALSE(archive_snapshot_check_listing(&archive, &group, &snapshot));
     CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, name));
     mem_free(snapshot.files);
@@ -233,7 +233,7 @@ static void put_set(uint64_t set, uint64_t index)
     struct archive_object file = {.key = set, .detail = 1};
     struct archive_snapshot snapshot = {.index = index, .set = set};
     CU_ASSERT(archive_tree_put(&files, &file, SLICE_LITERAL("x")));
-    archive_snapshot_add_file(&snapshot, 1, file.hash);
+    archive_snapshot_add(&snapshot, file);
     CU_ASSERT(archive_snapshot_put(&archive, &group, &snapshot));
     CU_ASSERT(archive_points_put(&archive, &point, 1) && archive_set_put(&archive, &point));
     mem_free(snapshot.files);

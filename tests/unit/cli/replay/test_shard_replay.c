@@ -224,7 +224,7 @@ static void put_archive(const struct made_log *log, const struct archive_source 
     struct archive_object object = {.key = 1, .detail = buf_size(&bytes)};
     struct archive_snapshot snapshot = {.index = MADE_SNAPSHOT_INDEX, .set = 1};
     CU_ASSERT(archive_tree_put(&tree, &object, buf_slice(&bytes)));
-    archive_snapshot_add_file(&snapshot, object.size, object.hash);
+    archive_snapshot_add(&snapshot, object);
     CU_ASSERT(archive_snapshot_put(&archive, group, &snapshot));
     mem_free(snapshot.files);
 

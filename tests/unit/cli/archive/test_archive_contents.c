@@ -1,0 +1,156 @@
+/* test_archive_contents.c -- compressed objects, sound and hostile, and downloading ahead. */
+#include "cli/archive/archive_tree.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "cli/archive/archive_snapshot.h"
+#include "cli/store/store_zstd.h"
+#include "lib/unit.h"
+#include "unit/storage/fixture.h"
+
+static struct fixture fixture;
+static struct archive archive;
+static struct archive_tree tree;
+static struct buf got;
+
+static void begin(void)
+{
+    fixture_init(&fixture);
+    CU_ASSERT_FATAL(
+        archive_open(&archive, &(struct archive_source){.location = fixture.directory}, NULL));
+    tree = archive_tree_of(&archive, ARCHIVE_LOG, &(struct archive_group){0, {{7}}});
+}
+
+static void end(void)
+{
+    buf_deinit(&got);
+    archive_close(&archive);
+    fixture_deinit(&fixture);
+}
+
+static bool keep(void *context, struct slice bytes)
+{
+    buf_append_slice(context, bytes);
+    return true;
+}
+
+static bool give(void *context, uint8_t *out, size_t size)
+{
+    memcpy(out, bytes_get_bytes(context, size).bytes, size);
+    return true;
+}
+
+/* Stores the bytes as they are, under their right hash, and reads them back. */
+static bool is_readable(struct slice stored, const char *error)
+{
+    const struct archive_object object = {2, 1, hash_bytes(0, stored), stored.size};
+    struct bytes_reader reader = bytes_reader_of(stored);
+    char name[ARCHIVE_NAME_BYTES];
+    buf_clear(&got);
+    CU_ASSERT(archive_tree_put_stream(&tree, &object, give, &reader));
+    const bool is_read = archive_tree_get(&tree, &object, keep, &got);
+    CU_ASSERT(is_read || (archive_is_damaged(&archive) && strstr(archive.error, error) != NULL &&
+                          strstr(archive.error, archive_tree_name(&tree, &object, name)) != NULL));
+    return is_read;
+}
+
+static void compress_zeros(size_t size, struct buf *out)
+{
+    uint8_t *zeros = mem_alloc_zeroed(size, 1);
+    buf_clear(out);
+    buf_append_slice(out, ARCHIVE_COMPRESSED);
+    store_zstd_compress(slice_of(zeros, size), out);
+    mem_free(zeros);
+}
+
+UNIT_TEST(archive_contents, a_bad_frame_is_named_and_expands_no_further_than_its_limit)
+{
+    /* A frame's magic and header, and a last block that repeats "x" 16 times. */
+#define FRAME(header) SLICE_LITERAL("QARC\2z\x28\xb5\x2f\xfd" header "\x83\0\0x")
+    struct buf stored = {0};
+    begin();
+    CU_ASSERT(is_readable(FRAME("\x20\x10"), "") && buf_size(&got) == 16);
+    CU_ASSERT(!is_readable(FRAME("\x20\x08"), "decompressed") && buf_size(&got) <= 8);
+    CU_ASSERT_FALSE(is_readable(FRAME("\x20\x11"), "decompressed"));
+    CU_ASSERT_FALSE(is_readable(FRAME("\0\0"), "decompressed"));               /* no size */
+    CU_ASSERT_FALSE(is_readable(FRAME("\x80\x88\0\0\x40\0"), "decompressed")); /* window: 128 MiB */
+    CU_ASSERT_FALSE(is_readable(FRAME("\xe0\0\0\0\0\0\1\0\0"), "would expand"));
+
+    compress_zeros(ARCHIVE_CONTENTS_BYTES + 1, &stored);
+    CU_ASSERT(!is_readable(buf_slice(&stored), "would expand") && buf_size(&got) == 0);
+    compress_zeros(ARCHIVE_CONTENTS_BYTES, &stored);
+    CU_ASSERT(is_readable(buf_slice(&stored), "") && buf_size(&got) == ARCHIVE_CONTENTS_BYTES);
+    compress_zeros(1000, &stored);
+    for (size_t size = ARCHIVE_COMPRESSED.size; size < buf_size(&stored); size++) {
+        CU_ASSERT_FALSE(is_readable(slice_of(stored.bytes, size), "decompressed"));
+    }
+    store_zstd_compress(SLICE_LITERAL("a second frame"), &stored);
+    CU_ASSERT_FALSE(is_readable(buf_slice(&stored), "decompressed"));
+
+    CU_ASSERT(is_readable(SLICE_LITERAL("QARC\1l of version 0.4.0"), ""));
+    CU_ASSERT(slice_equals(buf_slice(&got), SLICE_LITERAL("QARC\1l of version 0.4.0")));
+    buf_deinit(&stored);
+    end();
+}
+
+UNIT_TEST(archive_contents, a_large_entry_is_compressed_as_a_stream)
+{
+    struct buf contents = {0};
+    begin();
+    for (uint64_t i = 0; buf_size(&contents) <= ARCHIVE_CONTENTS_BYTES; i++) {
+        bytes_put_u64(&contents, i % 16 == 0 ? hash_mix(1, i) : 0);
+    }
+    struct bytes_reader first = bytes_reader_of(buf_slice(&contents));
+    struct bytes_reader second = first;
+    struct archive_object object = {.key = 5, .detail = 5, .size = buf_size(&contents)};
+    CU_ASSERT(archive_tree_put_large(&tree, &object, give, (void *const[]){&first, &second}));
+    CU_ASSERT(object.size < buf_size(&contents) / 4);
+    CU_ASSERT(archive_tree_get(&tree, &object, keep, &got));
+    CU_ASSERT(slice_equals(buf_slice(&got), buf_slice(&contents)));
+    buf_deinit(&contents);
+    end();
+}
+
+UNIT_TEST(archive_contents, objects_that_are_fetched_ahead_keep_their_order_and_their_errors)
+{
+    enum { COUNT = 100, MISSING = 70 };
+    struct archive_object objects[COUNT];
+    struct archive_cursor cursor;
+    struct archive_object object;
+    char name[ARCHIVE_NAME_BYTES];
+    begin();
+    for (uint8_t i = 0; i < COUNT; i++) {
+        objects[i] = (struct archive_object){.key = 9000 * (i + UINT64_C(1)), .detail = 1};
+        CU_ASSERT(archive_tree_put(&tree, &objects[i], slice_of(&i, 1)));
+    }
+    archive_cursor_begin(&cursor, &tree, 0);
+    while (archive_cursor_next(&cursor, &object)) {
+        archive_cursor_prefetch(&cursor, UINT64_MAX);
+        CU_ASSERT(archive_tree_get(&tree, &object, keep, &got));
+        CU_ASSERT_EQUAL(buf_slice(&got).bytes[buf_size(&got) - 1], buf_size(&got) - 1);
+    }
+    CU_ASSERT_EQUAL(buf_size(&got), COUNT);
+    buf_clear(&got);
+    objects[MISSING].hash++;
+    CU_ASSERT_FALSE(archive_tree_get_all(&tree, objects, COUNT, keep, &got));
+    CU_ASSERT(archive.outcome == STORE_MISSING && buf_size(&got) == MISSING);
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(archive.error, archive_tree_name(&tree, &objects[MISSING], name)));
+    end();
+}
+
+UNIT_TEST(archive_snapshot, shares_only_files_whose_pieces_are_all_there)
+{
+    struct archive_snapshot earlier = {.count = 0};
+    struct archive_snapshot snapshot = {.count = 0};
+    archive_snapshot_add(&earlier, (struct archive_object){1, 500, 6, 500}); /* of version 0.4.0 */
+    archive_snapshot_add(&earlier, (struct archive_object){1, archive_piece_detail(7, 0), 1, 1});
+    CU_ASSERT_FALSE(archive_snapshot_share(&snapshot, &earlier, ARCHIVE_PIECE_BYTES + 1, 7));
+    archive_snapshot_add(
+        &earlier, (struct archive_object){1, archive_piece_detail(7, ARCHIVE_PIECE_BYTES), 2, 1});
+    CU_ASSERT(archive_snapshot_share(&snapshot, &earlier, ARCHIVE_PIECE_BYTES + 1, 7));
+    CU_ASSERT_FALSE(archive_snapshot_share(&snapshot, &earlier, 500, 8));
+    CU_ASSERT(archive_snapshot_share(&snapshot, &earlier, 500, 6) && snapshot.count == 3);
+    mem_free(earlier.files);
+    mem_free(snapshot.files);
+}
