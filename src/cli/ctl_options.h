@@ -35,6 +35,8 @@ enum ctl_option {
     CTL_OPTION_EVERY,
     CTL_OPTION_KEEP,
     CTL_OPTION_FOLLOW,
+    CTL_OPTION_UPLOAD_EVERY,
+    CTL_OPTION_SINCE,
     CTL_OPTION_FORGET,
     CTL_OPTION_ENCRYPTION_KEY,
     CTL_OPTION_CLUSTER,
@@ -93,6 +95,8 @@ struct ctl_options {
     const char *directory;
     uint64_t every_seconds;
     uint64_t keep;
+    uint64_t upload_seconds;
+    const char *since;
     const char *encryption_key;
     const char *cluster;
     const char *with;
