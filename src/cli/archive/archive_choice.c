@@ -129,8 +129,8 @@ static bool refine(struct choosing *choosing, uint64_t index)
     const struct timed_point *chosen = &choosing->out->chosen;
     const struct archive_part *part = &chosen->point.parts[0];
     struct archive_log log;
-    struct log_time unused;
-    if (!chosen->has_marks && !archive_part_read_mark(choosing->archive, part, &unused, NULL)) {
+    struct archive_mark unused;
+    if (!chosen->has_marks && !archive_part_read_mark(choosing->archive, part, &unused)) {
         return false;
     }
     archive_log_begin(&log, choosing->archive, &part->group, part->cut);

@@ -315,7 +315,8 @@ static enum ctl_exit fetch_point(struct archive_choice *choice, const char *path
         char name[32];
         (void)snprintf(name, sizeof(name), "shard-%u", count);
         paths[count] = ctl_scratch_path(name, files[count]);
-        answer = fetch_part(&choice->archive, &point->parts[count], paths[count]);
+        const struct archive_part part = archive_part_stored(&point->parts[count]);
+        answer = fetch_part(&choice->archive, &part, paths[count]);
     }
     if (answer == CTL_OK && !check_clocks(choice, paths)) {
         answer = complain(&choice->archive);

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "wire/shard/shard_mark.h"
+
 enum { KIND = 'p' };
 
 const struct archive_part *archive_point_part(const struct archive_point *point, uint32_t number)
@@ -29,11 +31,53 @@ const char *archive_point_gap_cause(const struct archive_point *point)
                             "clocks of the shards differed";
 }
 
+struct archive_part archive_part_stored(const struct archive_part *part)
+{
+    return part->idle_from == 0 ? *part
+                                : (struct archive_part){.group = part->group,
+                                                        .snapshot = part->snapshot,
+                                                        .cut = part->idle_from,
+                                                        .end = part->idle_from};
+}
+
+bool archive_mark_read(const struct raft_entry *entry, struct archive_mark *out)
+{
+    struct shard_mark mark;
+    if (!shard_mark_read(entry, &mark)) {
+        return false;
+    }
+    *out = (struct archive_mark){.time_ms = mark.time_ms, .has_lead = mark.has_lead};
+    (void)log_time_follow(&out->time, entry);
+    return true;
+}
+
 /* ---- Bytes ---- */
+
+static void encode_mark(const struct archive_mark *mark, struct buf *out)
+{
+    bytes_put_varint(out, mark->time.mark);
+    bytes_put_varint(out, mark->time.term);
+    bytes_put_varint(out, (uint64_t)mark->time.stamp_ms);
+    bytes_put_varint(out, (uint64_t)mark->time.offset_ms);
+    bytes_put_varint(out, (uint64_t)mark->time_ms);
+    bytes_put_varint(out, mark->has_lead);
+}
+
+static void decode_mark(struct bytes_reader *reader, struct archive_mark *out)
+{
+    out->time.mark = bytes_get_varint(reader);
+    out->time.term = bytes_get_varint(reader);
+    out->time.stamp_ms = (int64_t)bytes_get_varint(reader);
+    out->time.offset_ms = (int64_t)bytes_get_varint(reader);
+    out->time.is_known = out->time.mark != 0;
+    out->time_ms = (int64_t)bytes_get_varint(reader);
+    out->has_lead = bytes_get_varint(reader) != 0;
+}
 
 static void encode(const struct archive_point *point, struct buf *out)
 {
-    const uint64_t numbers[] = {point->number,
+    const uint64_t numbers[] = {0,
+                                point->number,
                                 point->previous,
                                 (uint64_t)point->time_ms,
                                 (uint64_t)point->gap_ms,
@@ -51,12 +95,16 @@ static void encode(const struct archive_point *point, struct buf *out)
         bytes_put_varint(out, part->cut);
         bytes_put_varint(out, part->end);
         bytes_put_u64(out, part->mark_checksum);
+        bytes_put_varint(out, part->idle_from);
+        encode_mark(&part->mark, out);
     }
 }
 
 static bool decode(struct bytes_reader *reader, struct archive_point *out)
 {
     out->number = bytes_get_varint(reader);
+    const bool has_marks = out->number == 0;
+    out->number = has_marks ? bytes_get_varint(reader) : out->number;
     out->previous = bytes_get_varint(reader);
     out->clock_ms = out->time_ms = (int64_t)bytes_get_varint(reader);
     out->gap_ms = (int64_t)bytes_get_varint(reader);
@@ -64,12 +112,19 @@ static bool decode(struct bytes_reader *reader, struct archive_point *out)
     out->set = bytes_get_varint(reader);
     out->count = shard_number_decode(reader, LIMIT_SHARDS + 1);
     for (struct archive_part *part = out->parts; part < out->parts + out->count; part++) {
+        *part = (struct archive_part){.idle_from = 0};
         part->group.number = shard_number_decode(reader, LIMIT_SHARDS);
         shard_id_decode(reader, &part->group.id);
         part->snapshot = bytes_get_varint(reader);
         part->cut = bytes_get_varint(reader);
         part->end = bytes_get_varint(reader);
         part->mark_checksum = bytes_get_u64(reader);
+        if (has_marks) {
+            part->idle_from = bytes_get_varint(reader);
+            decode_mark(reader, &part->mark);
+        }
+        reader->bad |= part->idle_from != 0 &&
+                       (part->idle_from < part->snapshot || part->idle_from > part->cut);
         reader->bad |= part->snapshot > part->cut || part->cut >= part->end;
     }
     return !reader->bad && out->number > out->previous && out->count > 0 && out->time_ms > 0;
@@ -140,21 +195,27 @@ void archive_points_close(struct archive_points *points)
     buf_deinit(&points->bytes);
 }
 
-static bool load_manifest(struct archive_points *points)
+bool archive_points_load(const struct archive_tree *tree, const struct archive_object *object,
+                         struct buf *bytes, struct bytes_reader *reader)
 {
-    const struct archive_tree *tree = &points->cursor.tree;
-    archive_cursor_prefetch(&points->cursor, UINT64_MAX);
-    if (!archive_tree_load(tree, &points->object, KIND, &points->bytes, &points->reader)) {
+    if (!archive_tree_load(tree, object, KIND, bytes, reader)) {
         return false;
     }
-    struct bytes_reader reader = points->reader;
+    struct bytes_reader rest = *reader;
     struct archive_point point;
-    bool is_valid = decode(&reader, &point) && (uint64_t)point.time_ms == points->object.detail;
-    while (is_valid && bytes_left(&reader) > 0) {
-        is_valid = decode(&reader, &point);
+    bool is_valid = decode(&rest, &point) && (uint64_t)point.time_ms == object->detail;
+    while (is_valid && bytes_left(&rest) > 0) {
+        is_valid = decode(&rest, &point);
     }
-    return (is_valid && (uint64_t)point.time_ms == points->object.key) ||
-           archive_tree_damaged(tree, &points->object, "has other points than its name says");
+    return (is_valid && (uint64_t)point.time_ms == object->key) ||
+           archive_tree_damaged(tree, object, "has other points than its name says");
+}
+
+static bool load_manifest(struct archive_points *points)
+{
+    struct archive_cursor *cursor = &points->cursor;
+    archive_cursor_prefetch(cursor, UINT64_MAX);
+    return archive_points_load(&cursor->tree, &points->object, &points->bytes, &points->reader);
 }
 
 bool archive_points_next(struct archive_points *points)

@@ -1,8 +1,9 @@
 /* archive_point.h -- the manifests of restorable points (wire/shard/shard_mark.h).
  *
  * A manifest has the header of archive.h with the kind 'p', and then one or more points. A point is
- * the fields of struct archive_point in their order. IDs take 16 bytes, checksums are u64, and all
- * other numbers are varints. The manifest of a set has one point.
+ * a 0, and the fields of struct archive_point in their order. IDs take 16 bytes, checksums are u64,
+ * and all other numbers are varints. Version 0.4.0 wrote no 0, and ended each part after its
+ * mark_checksum. The manifest of a set has one point.
  *
  * Numbers and keys rise strictly from point to point. A point's key is its time, unless a clock was
  * set back. The first point after such a step then begins a manifest, and its key follows that of
@@ -15,9 +16,17 @@
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_POINT_H
 
 #include "cli/archive/archive_tree.h"
+#include "cli/replay/log_time.h"
 
 /* A change that waits longer than this for a point begins a gap. */
 enum { ARCHIVE_GAP_MS = 5000 };
+
+/* What the mark of a part says about the time (wire/shard/shard_mark.h). */
+struct archive_mark {
+    struct log_time time; /* its stamp, offset, number and term; unknown: only the log has them */
+    int64_t time_ms;
+    bool has_lead;
+};
 
 struct archive_part {
     struct archive_group group;
@@ -25,7 +34,15 @@ struct archive_part {
     uint64_t cut;      /* the last entry that counts; the mark follows it */
     uint64_t end;      /* no later entry decides the outcome of one that counts */
     uint64_t mark_checksum;
+    /* Not 0: the shard was idle after this entry, so the archived log may end there. */
+    uint64_t idle_from;
+    struct archive_mark mark;
 };
+
+/* The part as a restore reads it from the log. That of an idle shard ends early, without a mark. */
+struct archive_part archive_part_stored(const struct archive_part *part);
+/* False: the entry is no mark. */
+MUST_CHECK bool archive_mark_read(const struct raft_entry *entry, struct archive_mark *out);
 
 struct archive_point {
     uint64_t number;   /* 0: there is no such point */
@@ -55,6 +72,11 @@ MUST_CHECK bool archive_set_load(struct archive *archive, const struct archive_o
                                  struct archive_point *out);
 /* Its key is 0 if there is no set. Its detail is the time from which points are kept. */
 MUST_CHECK bool archive_set_find_oldest(struct archive *archive, struct archive_object *out);
+
+/* Downloads and checks a manifest. reader is then at its first point. */
+MUST_CHECK bool archive_points_load(const struct archive_tree *tree,
+                                    const struct archive_object *object, struct buf *bytes,
+                                    struct bytes_reader *reader);
 
 /* ---- Reading points in order ---- */
 

@@ -40,10 +40,10 @@ bool archive_set_read_stamp(struct archive *archive, const struct archive_object
                             int64_t *stamp_ms)
 {
     struct archive_point point;
-    struct log_time time = {.stamp_ms = 0};
+    struct archive_mark mark = {.time_ms = 0};
     const bool is_read = archive_set_load(archive, set, &point) &&
-                         archive_part_read_mark(archive, &point.parts[0], &time, NULL);
-    *stamp_ms = time.stamp_ms;
+                         archive_part_read_mark(archive, &point.parts[0], &mark);
+    *stamp_ms = mark.time.stamp_ms;
     return is_read || archive_is_damaged(archive);
 }
 
@@ -118,7 +118,8 @@ static bool check_point(struct archive *archive, const struct archive_point *poi
                      archive_fail(archive, STORE_UNAVAILABLE,
                                   "the point of the oldest set to keep is not published yet"));
     for (uint32_t i = 0; i < point->count && is_sound; i++) {
-        is_sound = check_part(archive, &point->parts[i], point->set);
+        const struct archive_part part = archive_part_stored(&point->parts[i]);
+        is_sound = check_part(archive, &part, point->set);
     }
     return is_sound;
 }

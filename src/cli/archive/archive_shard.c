@@ -309,10 +309,10 @@ static bool find_end(struct archive *archive, struct archive_part *part)
     }
     part->snapshot = snapshot.key;
     part->cut = part->end = max_u64(snapshot.key, end.span.last);
-    const struct archive_part *known = archive_point_part(&newest, part->group.number);
-    return known == NULL || !shard_id_equals(&known->group.id, &part->group.id) ||
-           known->end <= part->end ||
-           archive_log_lacks(archive, &part->group, part->end + 1, known->end);
+    const struct archive_part *known = archive_point_group_part(&newest, &part->group);
+    const uint64_t known_end = known == NULL ? 0 : archive_part_stored(known).end;
+    return known_end <= part->end ||
+           archive_log_lacks(archive, &part->group, part->end + 1, known_end);
 }
 
 /* Leaves the cut 0 if the archive lacks the state. */

@@ -15,20 +15,18 @@ enum { RUN_MANIFESTS = 32 };
 /* ---- One point ---- */
 
 bool archive_part_read_mark(struct archive *archive, const struct archive_part *part,
-                            struct log_time *time, struct shard_mark *mark)
+                            struct archive_mark *out)
 {
-    struct shard_mark unused;
-    mark = mark == NULL ? &unused : mark;
+    *out = part->mark;
+    if (out->time.is_known) {
+        return true;
+    }
     struct archive_log log;
     archive_log_begin(&log, archive, &part->group, part->cut);
     const bool is_read = archive_log_next(&log) == ARCHIVE_LOG_ENTRY &&
                          ((log_checksum_of(&log.current.entry) == part->mark_checksum &&
-                           shard_mark_read(&log.current.entry, mark)) ||
+                           archive_mark_read(&log.current.entry, out)) ||
                           archive_log_lacks_mark(&log));
-    *time = (struct log_time){.is_known = false};
-    if (is_read) {
-        (void)log_time_follow(time, &log.current.entry);
-    }
     archive_log_close(&log);
     return is_read;
 }
@@ -41,14 +39,15 @@ bool timed_point_read(struct archive *archive, struct timed_point *out)
     out->naming_part = 0;
     point->clock_ms = 0;
     for (uint32_t i = point->count; i-- > 0;) {
-        struct shard_mark mark = {.number = 0};
-        if (!archive_part_read_mark(archive, &point->parts[i], &out->marks[i], &mark)) {
+        struct archive_mark mark;
+        if (!archive_part_read_mark(archive, &point->parts[i], &mark)) {
             out->has_marks = false;
             out->earliest_ms = point->clock_ms = point->time_ms;
             return archive_is_damaged(archive);
         }
+        out->marks[i] = mark.time;
         out->has_leads &= mark.has_lead;
-        out->naming_part = mark.number == point->number ? i : out->naming_part;
+        out->naming_part = mark.time.mark == point->number ? i : out->naming_part;
         out->earliest_ms = mark.time_ms < out->earliest_ms ? mark.time_ms : out->earliest_ms;
         point->clock_ms = mark.time_ms > point->clock_ms ? mark.time_ms : point->clock_ms;
     }

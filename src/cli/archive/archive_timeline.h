@@ -10,12 +10,11 @@
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_TIMELINE_H
 
 #include "cli/archive/archive_point.h"
-#include "cli/replay/log_time.h"
 #include "wire/shard/shard_mark.h"
 
-/* Reads the mark that follows the cut. mark may be NULL. */
+/* Takes the mark that follows the cut from the manifest, or else from the log. */
 MUST_CHECK bool archive_part_read_mark(struct archive *archive, const struct archive_part *part,
-                                       struct log_time *time, struct shard_mark *mark);
+                                       struct archive_mark *out);
 
 /* A point with what its marks say. If a mark is damaged, its key stands in for its time. */
 struct timed_point {

@@ -12,6 +12,7 @@
 #include "cli/archive/archive_fetch.h"
 #include "cli/archive/archive_log.h"
 #include "cli/archive/archive_progress.h"
+#include "cli/archive/archive_ranges.h"
 #include "cli/archive/archive_snapshot.h"
 #include "cli/ctl_scratch.h"
 
@@ -61,12 +62,6 @@ struct verifying {
     int64_t newest_set_ms; /* the time of its point */
     struct checked_group *groups;
     uint32_t groups_count;
-    struct archive_steps steps;
-    uint32_t steps_passed;
-    /* The range of restorable points that is being read. */
-    struct archive_point first;
-    struct archive_point last;
-    int64_t broken_ms; /* the last restorable time before damage; 0: there is no damage now */
 };
 
 /* Takes the result of a check. */
@@ -287,8 +282,9 @@ static void restore_choice(struct verifying *verifying)
     }
 }
 
-static void replay_point(struct verifying *verifying, const struct archive_point *point)
+static void replay_point(void *context, const struct archive_point *point)
 {
+    struct verifying *verifying = context;
     const uint64_t damaged = verifying->damaged;
     verifying->choice.backup.object.key = 0;
     verifying->choice.chosen.point = *point;
@@ -299,122 +295,35 @@ static void replay_point(struct verifying *verifying, const struct archive_point
                  TIME(point->clock_ms));
 }
 
-/* The range reaches this far beyond its last point. */
-static void end_range(struct verifying *verifying, int64_t beyond_ms)
-{
-    if (verifying->first.number == 0) {
-        return;
-    }
-    archive_progress_hide();
-    verifying->first.clock_ms = archive_point_read_time(verifying->archive, &verifying->first);
-    verifying->last.clock_ms = archive_point_read_time(verifying->archive, &verifying->last);
-    (void)printf("  restorable %s to %s\n", TIME(verifying->first.clock_ms),
-                 TIME(verifying->last.clock_ms + beyond_ms));
-    if (verifying->check != NULL) {
-        replay_point(verifying, &verifying->first);
-    }
-    if (verifying->check != NULL && verifying->last.number != verifying->first.number) {
-        replay_point(verifying, &verifying->last);
-    }
-    verifying->has_any = true;
-    verifying->first.number = 0;
-}
-
-static void begin_damage(struct verifying *verifying, int64_t time_ms)
-{
-    const bool had_range = verifying->first.number != 0;
-    end_range(verifying, 0);
-    if (verifying->broken_ms == 0) {
-        verifying->broken_ms = had_range ? verifying->last.clock_ms : time_ms;
-    }
-}
-
-static void end_damage(struct verifying *verifying, int64_t time_ms)
-{
-    if (verifying->broken_ms != 0) {
-        (void)printf("  damaged    %s to %s\n", TIME(verifying->broken_ms), TIME(time_ms));
-        verifying->broken_ms = 0;
-    }
-}
-
-/* Ends the range if a clock was set just before the point. */
-static void check_step(struct verifying *verifying, const struct archive_point *point)
-{
-    for (; verifying->steps_passed < verifying->steps.count &&
-           verifying->steps.items[verifying->steps_passed].number <= point->number;
-         verifying->steps_passed++) {
-        struct buf text = {0};
-        end_range(verifying, 0);
-        log_time_put_step(&text, verifying->steps.items[verifying->steps_passed].ms);
-        (void)printf("  clock step: %.*s. restore refuses the times that this makes ambiguous\n",
-                     (int)buf_size(&text), (const char *)buf_slice(&text).bytes);
-        buf_deinit(&text);
-    }
-}
-
-static void check_point(struct verifying *verifying, const struct archive_point *point)
+static bool is_point_sound(void *context, const struct archive_point *point)
 {
     bool is_sound = true;
     for (uint32_t i = 0; i < point->count; i++) {
-        is_sound = is_part_sound(verifying, &point->parts[i]) && is_sound;
+        const struct archive_part part = archive_part_stored(&point->parts[i]);
+        is_sound = is_part_sound(context, &part) && is_sound;
     }
-    if (!is_sound) {
-        begin_damage(verifying, point->time_ms);
-        return;
-    }
-    if (point->gap_ms != 0 && verifying->first.number != 0) {
-        const int64_t beyond_ms = point->gap_ms - verifying->last.time_ms;
-        end_range(verifying, beyond_ms);
-        (void)printf("  gap        %s to %s: %s\n", TIME(verifying->last.clock_ms + beyond_ms),
-                     TIME(archive_point_read_time(verifying->archive, point)),
-                     archive_point_gap_cause(point));
-    }
-    check_step(verifying, point);
-    if (verifying->broken_ms != 0) {
-        end_damage(verifying, archive_point_read_time(verifying->archive, point));
-    }
-    verifying->first = verifying->first.number == 0 ? *point : verifying->first;
-    verifying->last = *point;
+    return is_sound;
+}
+
+static bool note_failure(void *context, bool has_failed)
+{
+    struct verifying *verifying = context;
+    (void)note(verifying, !has_failed);
+    return !verifying->has_failed;
 }
 
 static void check_points(struct verifying *verifying, int64_t newest_ms)
 {
-    struct archive *archive = verifying->archive;
-    const int64_t kept_from_ms = (int64_t)verifying->oldest_set.detail;
-    struct archive_points points;
-    struct archive_point before = {.time_ms = kept_from_ms};
-    bool is_chained = true; /* no damaged manifest explains missing points */
-    archive_progress_begin(0, "checking the points");
-    verifying->steps_passed = 0;
-    (void)note(verifying, archive_timeline_find_steps(archive, kept_from_ms, &verifying->steps));
-    archive_points_begin(&points, archive, kept_from_ms);
-    while (!verifying->has_failed && before.time_ms < newest_ms + (before.number == 0)) {
-        const struct archive_point *point = &points.current;
-        if (!archive_points_next(&points)) {
-            if (note(verifying, !points.has_failed)) {
-                break;
-            }
-            begin_damage(verifying, (int64_t)points.object.detail);
-            is_chained = false;
-            continue;
-        }
-        if (point->time_ms < kept_from_ms) {
-            continue;
-        }
-        /* Retention may be at work, or may have been interrupted. */
-        const bool has_expired = before.number == 0 && point->time_ms <= verifying->newest_set_ms;
-        if (is_chained && kept_from_ms != 0 && point->previous > before.number && !has_expired) {
-            (void)note(verifying, archive_points_lack(archive, before.time_ms, point->time_ms));
-            begin_damage(verifying, before.time_ms);
-        }
-        check_point(verifying, point);
-        before = *point;
-        is_chained = true;
-        archive_progress_add(0);
-    }
-    archive_points_close(&points);
-    end_range(verifying, 0);
-    end_damage(verifying, newest_ms);
+    const struct archive_ranges ranges = {.archive = verifying->archive,
+                                          .kept_from_ms = (int64_t)verifying->oldest_set.detail,
+                                          .newest_set_ms = verifying->newest_set_ms,
+                                          .newest_ms = newest_ms,
+                                          .goes_on = note_failure,
+                                          .is_sound = is_point_sound,
+                                          .visit_end =
+                                              verifying->check == NULL ? NULL : replay_point,
+                                          .context = verifying};
+    verifying->has_any |= archive_ranges_print(&ranges);
 }
 
 /* Retention deletes the points before a set sooner than the older sets. */
@@ -607,7 +516,6 @@ enum ctl_exit archive_verify(const struct archive_source *source, archive_check_
     archive_close(archive);
     mem_free(clusters.items);
     mem_free(verifying->groups);
-    mem_free(verifying->steps.items);
     mem_free(verifying);
     return answer;
 }

@@ -530,6 +530,9 @@ static enum ctl_exit watch_cluster(struct watch *watch)
 
 enum ctl_exit archiver_run(const struct ctl_options *options)
 {
+    if (options->upload_seconds > ARCHIVER_UPLOAD_SECONDS_MAX) {
+        return ctl_usage("backup", "--upload-every takes at most 10m");
+    }
     struct archiver *archiver = mem_alloc_zeroed(1, sizeof(*archiver));
     struct watch watch = {.archiver = archiver};
     archiver->options = options;

@@ -1,5 +1,5 @@
 /* archiver_follower.c -- the thread of one shard: it finds nodes whose log continues the archive,
- * ships that log once a second, and reports to the leader. */
+ * ships that log at each interval, and reports to the leader. */
 #include "cli/archive/archiver_internal.h"
 
 #include <inttypes.h>
@@ -90,7 +90,7 @@ static bool read_snapshots(struct archive *archive, struct track *track, uint64_
     archive_cursor_begin(&cursor, &log, newest->key + 1);
     for (int i = 0; is_read && i < COUNTED_SEGMENTS_MAX && archive_cursor_next(&cursor, &object);
          i++) {
-        track->replay_bytes += ARCHIVER_SEGMENT_COST;
+        track->replay_bytes += max_u64(object.size, ARCHIVER_SEGMENT_COST);
     }
     return is_read && !cursor.has_failed;
 }
@@ -445,6 +445,24 @@ static void wait_for_tick(struct follower *follower, bool is_current, bool was_d
     archiver_unlock(archiver);
 }
 
+/* Between the intervals, it uploads only what a new snapshot or the end of the program needs. */
+static enum follower_shipment ship_if_due(struct follower *follower)
+{
+    struct archiver *archiver = follower->archiver;
+    const struct archiver_session *session = &archiver->session;
+    const uint64_t interval = (uint64_t)archiver_now_ms() / archiver_upload_ms(archiver);
+    archiver_lock(archiver);
+    const bool is_due = interval != follower->shipped_interval ||
+                        archiver_upload_ms(archiver) == ARCHIVER_TICK_MS || session->is_draining ||
+                        session->set != session->complete_set || !archiver_has_point(session) ||
+                        archiver_now_ms() < session->hurry_until_ms || follower->unlisted_ms != 0 ||
+                        follower->track->stray_from != 0;
+    archiver_unlock(archiver);
+    const enum follower_shipment result = is_due ? follower_ship(follower) : SHIPPED_ALL;
+    follower->shipped_interval = result == SHIPPED_ALL ? interval : UINT64_MAX;
+    return result;
+}
+
 /* False: the shard has left the cluster, and its nodes have no more log to give. */
 static bool take_turn(struct follower *follower)
 {
@@ -455,7 +473,7 @@ static bool take_turn(struct follower *follower)
     const bool was_connected = follower->source != NULL;
     const bool is_connected = connect_nodes(follower);
     const enum follower_shipment result =
-        is_connected ? follower_ship(follower) : SHIPPING_NODE_FAILED;
+        is_connected ? ship_if_due(follower) : SHIPPING_NODE_FAILED;
     if (is_connected && result == SHIPPING_NODE_FAILED) {
         follower->problem[0] = '\0';
         note_problem(follower, follower->source, follower->source->error);

@@ -31,7 +31,8 @@ enum {
     /* Followers take turns at these store handles, which also bounds their buffers. */
     ARCHIVER_HANDLES = 8,
     /* What fetching one segment costs a restore, as bytes of log to replay. */
-    ARCHIVER_SEGMENT_COST = 128 << 10,
+    ARCHIVER_SEGMENT_COST = 16 << 10,
+    ARCHIVER_UPLOAD_SECONDS_MAX = 600,
 };
 
 /* A problem that is logged when it begins, now and then while it lasts, and when it ends. */
@@ -72,6 +73,8 @@ struct follower {
     bool has_matched;     /* some node's log has continued the track */
     bool has_proved_fork; /* a node's log does not continue the track, and the archive has a note */
     bool was_refused;     /* the leader has refused a report, and accepted none since */
+    bool has_uploaded;
+    uint64_t shipped_interval; /* the number of the last interval in which it caught up */
     double reported_ms;
     double checked_ms; /* of its last upload, or its last look at the archive's end */
     double unlisted_ms;
@@ -104,6 +107,8 @@ struct archiver {
         bool is_unreadable;    /* a restore would fail on the archive's ID */
         bool is_repairing;     /* this is that new session, and it has no point yet */
         bool awaits_check;     /* this is that new session, and no check has passed yet */
+        bool is_held_up;       /* changes have waited too long for a point */
+        uint64_t publications; /* of batches of points */
         double delayed_ms;     /* when the publisher last found that changes wait for a point */
         double hurry_until_ms; /* a new snapshot waits for its point */
         struct tracks tracks;
@@ -130,6 +135,13 @@ static inline uint64_t archiver_every_ms(const struct archiver *archiver)
     const struct ctl_options *options = archiver->options;
     return 1000 * (ctl_options_has(options, CTL_OPTION_EVERY) ? options->every_seconds
                                                               : ARCHIVER_EVERY_SECONDS);
+}
+
+/* The time between two uploads of a shard's log. */
+static inline uint64_t archiver_upload_ms(const struct archiver *archiver)
+{
+    const uint64_t seconds = archiver->options->upload_seconds;
+    return seconds == 0 ? ARCHIVER_TICK_MS : 1000 * seconds;
 }
 
 /* With the lock held. The clock that names sets. It starts at the time of day, but not before the
@@ -245,8 +257,8 @@ enum follower_match archiver_check_history(struct archiver *archiver, struct arc
 /* Zeroed memory is a probe that is due. */
 struct archiver_probe {
     double due_ms;
-    double marked_ms;    /* when the leader was asked for a mark; 0: not yet */
-    uint64_t last_index; /* of shard 0's log in this location before that */
+    double marked_ms;  /* when the leader was asked for a mark; 0: not yet */
+    uint64_t progress; /* of this location before that; see archiver_standby.c */
     struct complaint complaint;
 };
 
@@ -261,6 +273,10 @@ void *archiver_take_snapshots(void *archiver);
 void *archiver_publish(void *archiver);
 void *archiver_expire(void *archiver);
 void *archiver_check_presence(void *archiver);
+
+/* Whether a check of a bucket with that many listings may be repeated, after this time and these
+ * publications of points. */
+bool archiver_has_earned_check(uint64_t listings, double elapsed_ms, uint64_t publications);
 
 /* Raises the session's sets to those in the archive, to which another archiver may have added. */
 MUST_CHECK bool archiver_read_sets(struct archiver *archiver, struct archive *archive);

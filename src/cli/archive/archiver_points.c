@@ -151,7 +151,11 @@ static void note_delay(struct archiver *archiver)
             session->point_complaint.begun_ms = now_ms; /* Only this thread uses it. */
         }
         session->delayed_ms = now_ms;
-        archiver_complain(&session->point_complaint, ARCHIVE_GAP_MS,
+        /* The last changes of an upload wait for the next one, which has their mark. */
+        const double interval_ms = (double)archiver_upload_ms(archiver) - ARCHIVER_TICK_MS;
+        const double begun_ms = session->point_complaint.begun_ms;
+        session->is_held_up = begun_ms != 0 && now_ms > begun_ms + interval_ms + STALL_MS;
+        archiver_complain(&session->point_complaint, interval_ms + ARCHIVE_GAP_MS,
                           "changes have waited for a point for over %d s, because shard %u holds "
                           "it up. That shard may be running a long script, be down, or have no "
                           "snapshot in the archive yet",
@@ -269,7 +273,8 @@ static bool publish(struct archiver *archiver, struct archive *archive,
     archiver_relieve(&session->point_complaint, "points form again");
     say_news(&session->published, batch, count, completing, follows_damage);
     archiver_lock(archiver);
-    session->is_repairing = false;
+    session->is_repairing = session->is_held_up = false;
+    session->publications++;
     session->published = batch[count - 1];
     session->complete_set =
         max_u64(session->complete_set, completing == NULL ? 0 : completing->set);

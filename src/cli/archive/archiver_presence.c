@@ -12,6 +12,9 @@
 
 /* The pause after a check grows with its listings, which bounds their rate. */
 enum { PAUSE_MS_MIN = 2000, BUCKET_LISTING_MS = 1000, DIRECTORY_LISTING_MS = 50 };
+/* A bucket bills each listing. After the first checks of a session, one has to be earned by this
+ * much time, or by this many publications of points, each of which costs at least two uploads. */
+enum { EAGER_CHECKS = 2, IDLE_LISTING_MS = 60 * 1000, PUBLICATIONS_PER_LISTING = 4 };
 enum { OUTAGE_GRACE_MS = 60 * 1000 };
 
 /* The former ID is put back, because the nodes would report a lag for an abandoned one. */
@@ -112,7 +115,8 @@ static bool check_point(struct archiver *archiver, struct archive *archive,
 {
     bool is_there = check_manifest(archive, point);
     for (uint32_t i = 0; i < point->count && is_there; i++) {
-        is_there = check_part(archiver, archive, &point->parts[i], point->set);
+        const struct archive_part part = archive_part_stored(&point->parts[i]);
+        is_there = check_part(archiver, archive, &part, point->set);
     }
     if (is_there) {
         note_soundness(archiver);
@@ -134,7 +138,8 @@ static bool check_point(struct archiver *archiver, struct archive *archive,
     return true;
 }
 
-static void check(struct archiver *archiver, struct archive *archive,
+/* Returns whether the check could be made. */
+static bool check(struct archiver *archiver, struct archive *archive,
                   const struct archive_point *point, struct complaint *complaint)
 {
     const bool has_id = check_id(archiver, archive);
@@ -143,7 +148,9 @@ static void check(struct archiver *archiver, struct archive *archive,
     archiver_unlock(archiver);
     if (has_id && check_point(archiver, archive, point)) {
         archiver_relieve(complaint, "the archive can be checked again");
-    } else if (archive_is_damaged(archive)) {
+        return true;
+    }
+    if (archive_is_damaged(archive)) {
         archiver_complain(complaint, 0,
                           "cannot check the archive, and nothing can be restored from it: %s",
                           archive->error);
@@ -151,14 +158,24 @@ static void check(struct archiver *archiver, struct archive *archive,
         archiver_complain(complaint, archive->outcome == STORE_UNAVAILABLE ? OUTAGE_GRACE_MS : 0,
                           "cannot check the archive: %s", archive->error);
     }
+    return false;
+}
+
+bool archiver_has_earned_check(uint64_t listings, double elapsed_ms, uint64_t publications)
+{
+    return elapsed_ms / IDLE_LISTING_MS + (double)publications / PUBLICATIONS_PER_LISTING >=
+           (double)listings;
 }
 
 void *archiver_check_presence(void *context)
 {
     struct archiver *archiver = context;
     const struct archiver_session *session = &archiver->session;
-    const uint64_t listing_ms =
-        object_store_is_url(archiver->source.location) ? BUCKET_LISTING_MS : DIRECTORY_LISTING_MS;
+    const bool is_billed = object_store_is_url(archiver->source.location);
+    const uint64_t listing_ms = is_billed ? BUCKET_LISTING_MS : DIRECTORY_LISTING_MS;
+    uint64_t checks = 0; /* since the last failure */
+    uint64_t publications = 0;
+    double checked_ms = 0;
     struct complaint complaint = {0, 0};
     struct archive archive;
     if (!archiver_open(archiver, &archive)) {
@@ -166,14 +183,19 @@ void *archiver_check_presence(void *context)
     }
     archiver_lock(archiver);
     while (!archiver_is_stopping()) {
-        if (!session->is_loaded || !archiver_has_point(session) || session->is_damaged) {
+        if (!session->is_loaded || !archiver_has_point(session) || session->is_damaged ||
+            (is_billed && checks >= EAGER_CHECKS &&
+             !archiver_has_earned_check(archive.listings, archiver_now_ms() - checked_ms,
+                                        session->publications - publications))) {
             (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
             continue;
         }
         const struct archive_point point = session->published;
+        publications = session->publications;
         archiver_unlock(archiver);
         archive.listings = 0;
-        check(archiver, &archive, &point, &complaint);
+        checks = check(archiver, &archive, &point, &complaint) ? checks + 1 : 0;
+        checked_ms = archiver_now_ms();
         archiver_pause(archiver, (double)max_u64(PAUSE_MS_MIN, archive.listings * listing_ms));
         archiver_lock(archiver);
     }

@@ -18,8 +18,8 @@ enum {
     FILLER_BYTES_MAX = 256 << 10,
     TIMEOUT_MS_MAX = 60 * 1000,
     AWAIT_MS = 200,
-    /* After a pause this long, a copy of the cluster may have continued the archived log. */
-    QUIET_MS = 2500,
+    /* If an upload is this late, a copy of the cluster may have continued the archived log. */
+    QUIET_MS = 1500,
 };
 
 #define ERROR_DISORDER "the node sent other log entries than were requested"
@@ -298,7 +298,8 @@ static enum follower_shipment check_strays(struct follower *follower, uint64_t f
 
 static enum follower_shipment check_before_upload(struct follower *follower)
 {
-    return archiver_now_ms() < follower->checked_ms + QUIET_MS
+    return archiver_now_ms() <
+                   follower->checked_ms + (double)archiver_upload_ms(follower->archiver) + QUIET_MS
                ? SHIPPED_ALL
                : check_strays(follower, follower->track->durable + 1);
 }
@@ -314,7 +315,8 @@ struct shipment {
     uint64_t decided; /* as in struct track, once the segment is uploaded */
     bool has_skip;
     bool has_news;
-    bool is_last; /* the node had no further committed entry */
+    bool has_changes; /* an entry that track_is_idle does not accept */
+    bool is_last;     /* the node had no further committed entry */
 };
 
 static void put_head(struct shipment *shipment)
@@ -352,6 +354,7 @@ static bool add_piece(struct shipment *shipment)
         }
         shipment->has_skip |= head.type == RAFT_ENTRY_COMMAND && entry_skip_find(payload, &command);
         shipment->has_news |= !track_is_filler(&entry.entry);
+        shipment->has_changes |= !track_is_idle(&entry.entry);
         shipment->span.last++;
         if (bytes_left(&reader) == 0) {
             shipment->span.last_checksum = log_checksum_of(&entry.entry);
@@ -385,6 +388,42 @@ static bool collect(struct shipment *shipment, uint64_t full_bytes)
     return true;
 }
 
+/* With the lock held. */
+static void scan_entries(const struct shipment *shipment)
+{
+    struct follower *follower = shipment->reading.follower;
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&shipment->bytes));
+    struct entry_run_head head;
+    (void)bytes_get_bytes(&reader, shipment->head_bytes);
+    while (bytes_left(&reader) > 0 && entry_run_get_head(&reader, &head)) {
+        struct archive_entry entry;
+        archive_entry_set(
+            &entry, &head,
+            bytes_get_bytes(&reader, min_u64(head.payload_bytes, bytes_left(&reader))));
+        (void)track_scan(&follower->archiver->session.tracks, follower->track, &entry.entry);
+    }
+}
+
+/* Lets points form without an upload, if the shard is idle. The archived log has to pass a new
+ * snapshot, though, and while points are held up, its end shows that this shard is not to blame.
+ * The first upload is never left out, so that a standby of version 0.4.0 finds a format that it
+ * refuses, and does not take the location for an abandoned copy. */
+static bool scan_if_idle(const struct shipment *shipment)
+{
+    const struct follower *follower = shipment->reading.follower;
+    const struct archiver_session *session = &follower->archiver->session;
+    const struct track *track = follower->track;
+    archiver_lock(follower->archiver);
+    const bool is_idle = !shipment->has_changes && follower->has_uploaded &&
+                         follower->checksum != 0 && follower->unlisted_ms == 0 &&
+                         track->durable > track->unmarked_index && !session->is_held_up;
+    if (is_idle) {
+        scan_entries(shipment);
+    }
+    archiver_unlock(follower->archiver);
+    return is_idle;
+}
+
 static enum follower_shipment ship_run(struct shipment *shipment, const struct archive_tree *tree)
 {
     struct archiver *archiver = shipment->reading.follower->archiver;
@@ -396,7 +435,8 @@ static enum follower_shipment ship_run(struct shipment *shipment, const struct a
     }
     log_piece_release(&shipment->reading.piece);
     /* Uploading only filler would cause a report, which is filler again. */
-    if (shipment->is_last && !shipment->has_news && buf_size(&shipment->bytes) < FILLER_BYTES_MAX) {
+    if (shipment->is_last && buf_size(&shipment->bytes) < FILLER_BYTES_MAX &&
+        (!shipment->has_news || scan_if_idle(shipment))) {
         return SHIPPED_ALL;
     }
     const enum follower_shipment checked = check_before_upload(shipment->reading.follower);
@@ -487,16 +527,7 @@ static void note_upload(const struct shipment *shipment)
 {
     struct follower *follower = shipment->reading.follower;
     struct track *track = follower->track;
-    struct bytes_reader reader = bytes_reader_of(buf_slice(&shipment->bytes));
-    struct entry_run_head head;
-    (void)bytes_get_bytes(&reader, shipment->head_bytes);
-    while (bytes_left(&reader) > 0 && entry_run_get_head(&reader, &head)) {
-        struct archive_entry entry;
-        archive_entry_set(
-            &entry, &head,
-            bytes_get_bytes(&reader, min_u64(head.payload_bytes, bytes_left(&reader))));
-        (void)track_scan(&follower->archiver->session.tracks, track, &entry.entry);
-    }
+    scan_entries(shipment);
     const struct archive_object *snapshot = track_newest_snapshot(track);
     if (snapshot != NULL && shipment->span.last > snapshot->key) {
         track->replay_bytes += max_u64(shipment->size, ARCHIVER_SEGMENT_COST);
@@ -508,7 +539,7 @@ static void note_upload(const struct shipment *shipment)
     track->durable = shipment->span.last;
     follower->checksum = shipment->span.last_checksum;
     follower->checked_ms = archiver_now_ms();
-    follower->archiver->has_started = true;
+    follower->has_uploaded = follower->archiver->has_started = true;
 }
 
 enum follower_shipment follower_ship(struct follower *follower)

@@ -217,7 +217,7 @@ static void note_snapshot(const struct upload *upload)
     track_add_snapshot(track,
                        &(struct archive_object){.key = snapshot->index, .detail = snapshot->set});
     track->state_bytes = snapshot->bytes;
-    track->unmarked_index = max_u64(snapshot->index, track->durable);
+    track->unmarked_index = max_u64(snapshot->index, max_u64(track->durable, track->mark_index));
     archiver->session.hurry_until_ms = archiver_now_ms() + HURRY_MS;
     archiver->has_started = true;
 }

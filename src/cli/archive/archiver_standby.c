@@ -145,14 +145,19 @@ void archiver_probe_location(struct archiver *archiver, struct archive *archive,
     const struct archive_tree tree =
         archive_tree_of(archive, ARCHIVE_LOG, &(struct archive_group){SHARD_FIRST, leader->group});
     const uint64_t lag_ms = probe->marked_ms == 0 ? UINT64_MAX : read_lag_ms(leader);
-    bool is_done = archive_tree_find_last(&tree, UINT64_MAX, &last);
+    /* The mark of an idle shard reaches only the manifest of its point. */
+    const struct archive_tree points = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
+    struct archive_object newest = {.key = 0};
+    bool is_done = archive_tree_find_last(&tree, UINT64_MAX, &last) &&
+                   archive_tree_find_last(&points, UINT64_MAX, &newest);
+    const uint64_t progress = last.key + newest.key;
     if (is_done && probe->marked_ms == 0) {
         redisReply *reply = link_call(leader, "MARK", NULL, 0);
-        probe->last_index = last.key;
+        probe->progress = progress;
         probe->marked_ms = reply == NULL ? 0 : archiver_now_ms();
         probe->due_ms = now_ms + MARK_MS;
         freeReplyObject(reply);
-    } else if (is_done && last.key != probe->last_index) {
+    } else if (is_done && progress != probe->progress) {
         /* The writer may also be the archiver of the cluster that this one was copied from. */
         if (archiver_check_history(archiver, archive) != MATCH_DIFFERENT) {
             archiver_relieve(&probe->complaint, "the other archiver writes this location");
@@ -172,13 +177,16 @@ void archiver_probe_location(struct archiver *archiver, struct archive *archive,
                 archive->location);
         }
         probe->marked_ms = 0;
-    } else if (is_done && now_ms > probe->marked_ms + DOUBT_MS) {
+    } else if (is_done &&
+               now_ms > probe->marked_ms + DOUBT_MS + (double)archiver_upload_ms(archiver)) {
         archiver_complain(&probe->complaint, 0,
                           "the other archiver writes nothing to %s; see its output. If this is a "
                           "copy of its archive, delete the object " ARCHIVE_ID_NAME
                           " here, and restart this archiver",
                           archive->location);
         probe->due_ms = now_ms + DOUBTFUL_PAUSE_MS;
+    } else if (is_done) {
+        probe->due_ms = now_ms + (double)archiver_upload_ms(archiver) / 4;
     }
     if (!is_done) {
         archiver_complain(&probe->complaint, 0,

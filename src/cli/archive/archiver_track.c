@@ -16,6 +16,7 @@ struct queued_mark {
     uint64_t index;
     uint64_t checksum;
     struct shard_mark mark;
+    struct archive_mark timed;
 };
 
 /* ---- Tracks ---- */
@@ -87,6 +88,18 @@ bool track_is_filler(const struct raft_entry *entry)
             (shard_mark_is_for_archive(entry) && !shard_mark_read(entry, &mark)));
 }
 
+bool track_is_idle(const struct raft_entry *entry)
+{
+    struct entry_header header;
+    struct shard_mark mark;
+    if (shard_mark_read(entry, &mark)) {
+        /* The log of a single shard is restored to any entry, so a restore reads its marks. */
+        return mark.members != UINT64_C(1) << SHARD_FIRST;
+    }
+    return shard_mark_is_for_archive(entry) ||
+           (read_header(entry, &header) && header.kind == ENTRY_CHECK);
+}
+
 bool track_scan(struct tracks *tracks, struct track *track, const struct raft_entry *entry)
 {
     struct entry_header header = {.batches_count = 0};
@@ -135,7 +148,8 @@ static bool read_queued(struct bytes_reader *reader, struct queued_mark *out)
     archive_entry_set(&entry, &head, payload);
     out->index = head.index;
     out->checksum = log_checksum_of(&entry.entry);
-    return shard_mark_read(&entry.entry, &out->mark);
+    return shard_mark_read(&entry.entry, &out->mark) &&
+           archive_mark_read(&entry.entry, &out->timed);
 }
 
 static bool peek(const struct track *track, struct queued_mark *out)
@@ -203,17 +217,23 @@ static uint64_t find_end(const struct track *track, uint64_t cut)
 static void take_part(struct track *track, struct answer *answer)
 {
     const uint64_t cut = answer->queued.index - 1;
+    const uint64_t stored = min_u64(cut, track->durable);
     uint32_t count = track->snapshots_count;
-    while (count > 0 && track->snapshots[count - 1].key > cut) {
+    while (count > 0 && track->snapshots[count - 1].key > stored) {
         count--;
     }
-    const uint64_t end = count == 0 ? 0 : find_end(track, cut);
+    const uint64_t end = count == 0 ? 0 : find_end(track, stored);
     if (end != 0) {
         const struct archive_object *snapshot = &track->snapshots[count - 1];
         answer->track = track;
         answer->set = snapshot->detail;
-        answer->part =
-            (struct archive_part){track->group, snapshot->key, cut, end, answer->queued.checksum};
+        answer->part = (struct archive_part){.group = track->group,
+                                             .snapshot = snapshot->key,
+                                             .cut = cut,
+                                             .end = max_u64(min_u64(end, track->durable), cut + 1),
+                                             .mark_checksum = answer->queued.checksum,
+                                             .idle_from = cut < track->durable ? 0 : stored,
+                                             .mark = answer->queued.timed};
     }
     answer->waits |= !track->is_ended && (count > 0 || track->snapshots_count == 0);
 }

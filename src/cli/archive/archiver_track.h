@@ -4,6 +4,9 @@
  * or another group begins a new track. The marks of a track wait in a bounded queue until their
  * points are published. Marks that did not fit are read back from the archive later.
  *
+ * The log of an idle shard has only marks and filler. Those are scanned without an upload, and the
+ * manifests of the points have what a restore needs of them.
+ *
  * Nothing here does I/O or takes a lock.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVER_TRACK_H
@@ -65,8 +68,10 @@ const struct archive_object *track_newest_snapshot(const struct track *track);
 
 /* Whether the entry changes no data, decides nothing, and is not worth an upload by itself. */
 bool track_is_filler(const struct raft_entry *entry);
-/* Takes note of an entry that is in the archive, and queues it if it is the next mark. False: the
- * entry is not the next one to scan, or the queue is full. */
+/* Whether a point of several shards can do without the entry, although it may be its mark. */
+bool track_is_idle(const struct raft_entry *entry);
+/* Takes note of an entry, and queues it if it is the next mark. The entry is in the archive, or it
+ * and all others after durable are idle. False: it is not the next one, or the queue is full. */
 bool track_scan(struct tracks *tracks, struct track *track, const struct raft_entry *entry);
 
 /* A track whose next marks have to be read from the archive; NULL: there is none. */

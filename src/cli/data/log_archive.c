@@ -8,11 +8,21 @@
 #include "cli/archive/archive_choice.h"
 #include "cli/archive/archive_log.h"
 #include "cli/archive/archive_moment.h"
+#include "cli/ctl_moment.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_writers.h"
 
+/* The entries that --since and --until select. */
+struct period {
+    int64_t since_ms;
+    int64_t until_ms;
+    struct archive_point before; /* has only earlier entries; number 0: there is none */
+    int64_t end_ms;              /* a log with a later entry does not return to the period */
+};
+
 struct printing {
+    const struct period *period;
     const struct ctl_options *options;
     struct ctl_entry_reader reader;
     struct ctl_writers writers;
@@ -51,7 +61,13 @@ static bool print_entries(struct printing *printing, struct archive_segment *seg
         if (entry.entry.index > printing->index) {
             printing->index = entry.entry.index;
             log_time_put_remark(&printing->out, log_time_follow(&printing->time, &entry.entry));
+            const size_t size = buf_size(&printing->out);
+            const int64_t time_ms = log_time_now(&printing->time);
             result = print_entry(printing, &entry.entry);
+            if (time_ms < printing->period->since_ms || time_ms > printing->period->until_ms) {
+                buf_truncate(&printing->out, size);
+            }
+            printing->to = time_ms > printing->period->end_ms ? printing->index : printing->to;
         } else if (is_first) {
             (void)log_time_follow(&printing->time, &entry.entry);
         }
@@ -80,7 +96,9 @@ static bool print_group(struct printing *printing, struct archive *archive,
     struct archive_cursor cursor;
     struct archive_object object;
     bool is_read = true;
-    printing->index = minus_u64(printing->options->from, 1);
+    const struct archive_part *skipped = archive_point_group_part(&printing->period->before, group);
+    printing->index =
+        max_u64(minus_u64(printing->options->from, 1), skipped == NULL ? 0 : skipped->cut);
     archive_cursor_begin(&cursor, &tree, printing->index + 1);
     bool is_first = true;
     while (is_read && printing->index < printing->to && archive_cursor_next(&cursor, &object)) {
@@ -114,8 +132,41 @@ static bool print_group(struct printing *printing, struct archive *archive,
     return is_read && !cursor.has_failed;
 }
 
+static bool parse_time(const char *text, int64_t *out)
+{
+    struct ctl_moment moment = {.is_time = true, .unix_ms = *out};
+    const bool is_time = (text == NULL || ctl_moment_parse(text, 0, &moment)) && moment.is_time;
+    *out = moment.unix_ms;
+    return is_time;
+}
+
+/* The key of a point is never before the time of an earlier entry, whatever the clocks did. After a
+ * failure, more of the log is read. */
+static void narrow_period(struct archive *archive, struct period *period)
+{
+    struct archive_steps steps = {.count = 0};
+    struct archive_object oldest;
+    if (period->since_ms > 0 &&
+        !archive_points_find(archive, period->since_ms - ARCHIVE_GAP_MS, &period->before, NULL)) {
+        period->before.count = 0;
+    }
+    bool is_steady = period->until_ms != INT64_MAX && archive_set_find_oldest(archive, &oldest) &&
+                     archive_timeline_find_steps(archive, (int64_t)oldest.detail, &steps);
+    for (uint32_t i = 0; i < steps.count; i++) {
+        is_steady &= steps.items[i].ms > 0;
+    }
+    period->end_ms = is_steady ? period->until_ms + ARCHIVE_GAP_MS : INT64_MAX;
+    mem_free(steps.items);
+}
+
 enum ctl_exit log_archive_print(const struct ctl_options *options, size_t shown_max)
 {
+    struct period period = {.since_ms = INT64_MIN, .until_ms = INT64_MAX};
+    if (!parse_time(options->since, &period.since_ms) ||
+        !parse_time(options->until, &period.until_ms) || period.since_ms > period.until_ms) {
+        return ctl_usage("log", "--since and --until take times in that order, such as "
+                                "2026-12-21T17:00:00Z; for indexes, use --from and --to");
+    }
     const struct archive_source source = ctl_data_archive(options, options->arguments[0]);
     struct archive archive;
     struct archive_groups groups = {.items = NULL};
@@ -130,8 +181,12 @@ enum ctl_exit log_archive_print(const struct ctl_options *options, size_t shown_
     if (!is_read || !archive_points_find(&archive, INT64_MAX, &newest, NULL)) {
         newest.count = 0; /* Entries are then named by their groups. */
     }
+    if (is_read) {
+        narrow_period(&archive, &period);
+    }
     for (uint32_t i = 0; i < groups.count && is_read; i++) {
         struct printing printing = {
+            .period = &period,
             .options = options,
             .group = &groups.items[i],
             .newest = &newest,

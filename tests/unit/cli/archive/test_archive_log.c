@@ -229,7 +229,7 @@ static void put_set(uint64_t set, uint64_t index)
         .time_ms = (int64_t)set,
         .set = set,
         .count = 1,
-        .parts = {{group, index, index, index + 2, log_checksum_of(&mark)}}};
+        .parts = {{group, index, index, index + 2, .mark_checksum = log_checksum_of(&mark)}}};
     struct archive_object file = {.key = set, .detail = 1};
     struct archive_snapshot snapshot = {.index = index, .set = set};
     CU_ASSERT(archive_tree_put(&files, &file, SLICE_LITERAL("x")));
@@ -293,6 +293,7 @@ static uint64_t find_repair_start(uint64_t published)
     (void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     (void)pthread_cond_init(&archiver->changed, &monotonic);
     (void)pthread_mutex_init(&archiver->lock, NULL);
+    archiver->options = &(struct ctl_options){.given = 0};
     archiver->source.location = fixture.directory;
     session->is_repairing = true;
     session->published.number = published;
