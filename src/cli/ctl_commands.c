@@ -25,6 +25,7 @@ const struct ctl_command *const ctl_commands[] = {
     &ctl_command_restore,
     &ctl_command_recover,
     &ctl_command_verify,
+    &ctl_command_times,
     &ctl_command_log,
     NULL,
 };

@@ -35,6 +35,7 @@ extern const struct ctl_command ctl_command_export;
 extern const struct ctl_command ctl_command_restore;
 extern const struct ctl_command ctl_command_recover;
 extern const struct ctl_command ctl_command_verify;
+extern const struct ctl_command ctl_command_times;
 extern const struct ctl_command ctl_command_log;
 
 #endif

@@ -108,6 +108,9 @@ static enum ctl_exit run(const struct ctl_options *options)
                    ? archiver_forget(options)
                    : ctl_usage("backup", "--forget takes only the options of the connection");
     }
+    if (options->upload_seconds != 0 && !ctl_options_has(options, CTL_OPTION_FOLLOW)) {
+        return ctl_usage("backup", "--upload-every requires --follow");
+    }
     if (ctl_options_has(options, CTL_OPTION_TO_DIRECTORY)) {
         return path == NULL && !ctl_options_has(options, CTL_OPTION_FORCE)
                    ? run_to(options)
@@ -134,7 +137,7 @@ const struct ctl_command ctl_command_backup = {
     .usage = "FILE|- [--force] [--exclude N]\n"
              "       | --to DIR [--every TIME] [--keep COUNT]\n"
              "       | --to ARCHIVE [--follow] [--every TIME] [--keep COUNT]\n"
-             "         [--encryption-key FILE] | --forget\n"
+             "         [--upload-every TIME] [--encryption-key FILE] | --forget\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Copies the data of a running cluster from any node, while the cluster keeps\n"
             "serving. The backup is consistent as of one log index, which is printed. It\n"
@@ -166,6 +169,10 @@ const struct ctl_command ctl_command_backup = {
             "  --follow      archive continuously. --every is then the time between full\n"
             "                sets of snapshots (default: 1d), and --keep counts at most one\n"
             "                set for each such interval\n"
+            "  --upload-every TIME\n"
+            "                with --follow, the time between uploads of the log, from 1s\n"
+            "                (the default) to 10m. A longer time needs fewer requests, and\n"
+            "                loses that much more if all nodes are lost\n"
             "  --encryption-key FILE\n"
             "                encrypt the archive with the key in FILE\n"
             "  --forget      after the last archiver has stopped for good: the nodes keep\n"
@@ -178,7 +185,7 @@ const struct ctl_command ctl_command_backup = {
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE) | CTL_BIT(CTL_OPTION_TO_DIRECTORY) |
                CTL_BIT(CTL_OPTION_EVERY) | CTL_BIT(CTL_OPTION_KEEP) | CTL_BIT(CTL_OPTION_FOLLOW) |
                CTL_BIT(CTL_OPTION_EXCLUDE) | CTL_BIT(CTL_OPTION_FORGET) |
-               CTL_BIT(CTL_OPTION_ENCRYPTION_KEY),
+               CTL_BIT(CTL_OPTION_ENCRYPTION_KEY) | CTL_BIT(CTL_OPTION_UPLOAD_EVERY),
     .arguments_min = 0,
     .arguments_max = 1,
     .run = run,

@@ -83,7 +83,8 @@ static enum ctl_exit run(const struct ctl_options *options)
                    ? ctl_usage("log", "-n does not apply to an archive; use --from and --to")
                    : log_archive_print(options, shown_max);
     }
-    if ((options->given & CTL_OPTIONS_ARCHIVE) != 0) {
+    if ((options->given & CTL_OPTIONS_ARCHIVE) != 0 || options->since != NULL ||
+        options->until != NULL) {
         return ctl_data_refuse_archive_options("log", directory);
     }
     if (!ctl_data_is_directory(directory)) {
@@ -117,7 +118,7 @@ const struct ctl_command ctl_command_log = {
     .name = "log",
     .summary = "print the Raft log of a stopped node or of an archive",
     .usage = "DIR [--from INDEX] [--to INDEX] [-n COUNT] [--full] [--key KEY]\n"
-             "       [--cluster ID] [--encryption-key FILE]",
+             "       [--since TIME] [--until TIME] [--cluster ID] [--encryption-key FILE]",
     .help = "Prints the Raft log in the data directory DIR. Each entry is shown with its\n"
             "index, term, type and time. A batch shows the node that received its commands,\n"
             "and the commands quoted as in redis-cli. A configuration shows its members.\n"
@@ -141,12 +142,16 @@ const struct ctl_command ctl_command_log = {
             "6, it has no effect on a script that has written.\n\n"
             "DIR may also be an archive (docs/archive.md). The log of each shard is then\n"
             "printed in turn, and --key also prints the --until that restores the data from\n"
-            "before each command. --cluster and --encryption-key are those of restore.\n",
+            "before each command. --cluster and --encryption-key are those of restore.\n\n"
+            "  --since TIME   print only an archive's entries from TIME on, and skip the\n"
+            "                 download of older ones. TIME is written as for restore\n"
+            "  --until TIME   print only an archive's entries up to TIME\n",
     .exits = "0 success; 1 the log is damaged (the message names the row);\n"
              "2 invalid command line; 3 a node is running on DIR; 4 DIR cannot be read or has\n"
              "no raft.db.",
     .options = CTL_BIT(CTL_OPTION_FROM) | CTL_BIT(CTL_OPTION_TO) | CTL_BIT(CTL_OPTION_COUNT) |
-               CTL_BIT(CTL_OPTION_FULL) | CTL_BIT(CTL_OPTION_OF_KEY) | CTL_OPTIONS_ARCHIVE,
+               CTL_BIT(CTL_OPTION_FULL) | CTL_BIT(CTL_OPTION_OF_KEY) | CTL_OPTIONS_ARCHIVE |
+               CTL_BIT(CTL_OPTION_SINCE) | CTL_BIT(CTL_OPTION_UNTIL),
     .arguments_min = 1,
     .arguments_max = 1,
     .run = run,
