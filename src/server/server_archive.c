@@ -122,7 +122,8 @@ static bool start_lending(struct server *server)
     return archive->files_event != NULL && event_add(archive->files_event, NULL) == 0;
 }
 
-static enum result open_files(void *context, uint64_t client, struct archive_files *out)
+static enum result open_files(void *context, uint64_t client, bool merges,
+                              struct archive_files *out)
 {
     struct server *server = context;
     struct archive_reader *reader = add_reader(server, client);
@@ -130,7 +131,7 @@ static enum result open_files(void *context, uint64_t client, struct archive_fil
         if (!start_lending(server)) {
             return RESULT_IO;
         }
-        reader->bundle = lent_bundle_begin(server->archive.files, server->state);
+        reader->bundle = lent_bundle_begin(server->archive.files, server->state, merges);
     }
     if (reader == NULL || reader->bundle == NULL) {
         return RESULT_LIMIT;

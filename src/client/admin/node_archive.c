@@ -105,7 +105,10 @@ enum execute_result node_archive_step(struct session *session, const struct slic
         return node_archive_log(session, arguments + 1, arguments_count - 1);
     }
     if (arguments_count == 1 && slice_is_word(arguments[0], "files")) {
-        return node_archive_files(session);
+        return node_archive_files(session, false);
+    }
+    if (arguments_count == 1 && slice_is_word(arguments[0], "merged-files")) {
+        return node_archive_files(session, true);
     }
     if (arguments_count == 6 && slice_is_word(arguments[0], "archived")) {
         return take_report(session, arguments + 1);

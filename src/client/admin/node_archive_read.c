@@ -1,5 +1,6 @@
 /* node_archive_read.c -- the steps of QUORUM BACKUP by which an archiver reads any node: LOG,
- * FILES, and READ after FILES. They do not use the node's one ordinary backup (node_snapshot.c). */
+ * FILES, MERGED-FILES, and READ after either. They do not use the node's one ordinary backup
+ * (node_snapshot.c). */
 #include <stdio.h>
 
 #include "base/hash.h"
@@ -208,13 +209,14 @@ static enum execute_result fail_files(struct session *session, const char *error
     return fail(session, error);
 }
 
-static enum execute_result open_files(struct session *session)
+static enum execute_result open_files(struct session *session, bool merges)
 {
     const struct replica_host *host = replica_host(session->executor->replica);
     struct archive_files files;
-    enum result result = host->archive == NULL
-                             ? RESULT_IO
-                             : host->archive->open_files(host->context, session->id, &files);
+    enum result result =
+        host->archive == NULL
+            ? RESULT_IO
+            : host->archive->open_files(host->context, session->id, merges, &files);
     if (result == RESULT_BUSY) {
         return EXECUTE_STALLED;
     }
@@ -229,7 +231,7 @@ static enum execute_result open_files(struct session *session)
     return EXECUTE_TAKEN;
 }
 
-enum execute_result node_archive_files(struct session *session)
+enum execute_result node_archive_files(struct session *session, bool merges)
 {
     struct replica *replica = session->executor->replica;
     const struct snapshot_save *save = snapshot_save_state(replica);
@@ -246,7 +248,7 @@ enum execute_result node_archive_files(struct session *session)
         session->wait.snapshot.failures = save->failures;
     }
     if (save->index >= session->wait.snapshot.index) {
-        return open_files(session);
+        return open_files(session, merges);
     }
     if (save->failures != session->wait.snapshot.failures) {
         return fail(session, ERROR_SAVE_FAILED);

@@ -203,7 +203,8 @@ SUBCOMMAND(QUORUM_BACKUP, "quorum", "backup", NODE, ON_NODE(node_quorum_backup),
                       "N being the data. READ and LOG: O(N), N being the bytes read.",
         .tips = "nondeterministic_output",
         .syntax = "(step=BEGIN|(read=READ offset:integer count:integer)|END|PREPARE|SETTLE|HOLD|"
-                  "RESUME|FILES|(log=LOG index:integer [offset:integer])|(archived=ARCHIVED "
+                  "RESUME|FILES|MERGED-FILES|"
+                  "(log=LOG index:integer [offset:integer])|(archived=ARCHIVED "
                   "archive:integer archiver:integer index:integer point:integer "
                   "point-ms:integer)|(release=RELEASE archive:integer archiver:integer)|MARK|"
                   "FORGET)",

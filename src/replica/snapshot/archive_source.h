@@ -36,8 +36,9 @@ struct archive_source {
     /* Frees those entries. */
     void (*end_log)(void *context, uint64_t client);
     /* Holds the files of the newest durable snapshot until end_files, or until the client has been
-     * idle for too long. */
-    enum result (*open_files)(void *context, uint64_t client, struct archive_files *out);
+     * idle for too long. merges: it first tries to make one file of them, without deleted rows. */
+    enum result (*open_files)(void *context, uint64_t client, bool merges,
+                              struct archive_files *out);
     /* RESULT_NOT_FOUND: the client holds no files. */
     enum result (*read_files)(void *context, uint64_t client, uint64_t offset, uint32_t bytes,
                               struct slice *out);

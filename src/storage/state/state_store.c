@@ -167,9 +167,12 @@ void state_store_bundle(struct state_store *store, const char *path)
     submit_copy(store, path, true);
 }
 
-void state_store_visit(struct state_store *store, state_store_visitor *visit, void *context)
+void state_store_visit(struct state_store *store, bool merges, state_store_visitor *visit,
+                       void *context)
 {
-    submit(store, (struct state_job){.kind = JOB_VISIT, .visit = visit, .visit_context = context});
+    submit(store,
+           (struct state_job){
+               .kind = JOB_VISIT, .merges = merges, .visit = visit, .visit_context = context});
 }
 
 void state_store_install(struct state_store *store, const char *path)

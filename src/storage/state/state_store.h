@@ -102,7 +102,9 @@ void state_store_bundle(struct state_store *store, const char *path);
  * Closing the store does not skip it. */
 struct state_files;
 typedef void state_store_visitor(const struct state_files *files, void *context);
-void state_store_visit(struct state_store *store, state_store_visitor *visit, void *context);
+/* merges: it first makes one file of them, unless the disk has no space for that. */
+void state_store_visit(struct state_store *store, bool merges, state_store_visitor *visit,
+                       void *context);
 
 /* Puts a verified state file in the place of state.db, in the thread, and goes on with it: gives up
  * what was begun, closes, state_file_install, opens. The outcome comes with state_store_completed;

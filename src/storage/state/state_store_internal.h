@@ -27,6 +27,7 @@ struct state_job {
     struct state_meta *meta;    /* COMMIT; its replica_state lie behind it in the same memory */
     char *path;                 /* COPY, INSTALL */
     bool is_bundle;             /* COPY */
+    bool merges;                /* VISIT */
     state_store_visitor *visit; /* VISIT */
     void *visit_context;
 };

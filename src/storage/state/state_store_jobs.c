@@ -262,6 +262,9 @@ static void copy_if_waiting(struct state_store *store)
     while (store->waiting_visits != NULL && !store->save.is_begun) {
         struct state_job *visit = state_job_of(store->waiting_visits);
         store->waiting_visits = visit->job.next;
+        if (visit->merges) {
+            state_tidy_try_finish(&store->tidy);
+        }
         visit->visit(&store->files, visit->visit_context);
         hand_back(store, visit);
     }

@@ -290,3 +290,11 @@ enum result state_tidy_finish(struct state_tidy *tidy)
     }
     return result;
 }
+
+void state_tidy_try_finish(struct state_tidy *tidy)
+{
+    if (tidy->files->count > 1 && has_room(tidy, 0, tidy->files->count - 1)) {
+        const enum result logged = state_tidy_finish(tidy);
+        (void)logged;
+    }
+}

@@ -62,6 +62,10 @@ bool state_tidy_has_too_many_files(const struct state_tidy *tidy);
 /* Makes one base of everything, now. RESULT_FULL, RESULT_IO: logged; nothing has changed then. */
 MUST_CHECK enum result state_tidy_finish(struct state_tidy *tidy);
 
+/* As state_tidy_finish, but only if the disk has as much space to spare as a background merge
+ * needs. */
+void state_tidy_try_finish(struct state_tidy *tidy);
+
 /* Gives up what is under way. */
 void state_tidy_stop(struct state_tidy *tidy);
 

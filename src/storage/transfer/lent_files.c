@@ -276,14 +276,15 @@ void lent_files_close(struct lent_files *files)
     mem_free(files);
 }
 
-struct lent_bundle *lent_bundle_begin(struct lent_files *files, struct state_store *store)
+struct lent_bundle *lent_bundle_begin(struct lent_files *files, struct state_store *store,
+                                      bool merges)
 {
     for (uint32_t i = 0; i < LENT_BUNDLES_MAX; i++) {
         struct lent_bundle *bundle = &files->bundles[i];
         if (!bundle->is_away && bundle->step == STEP_UNUSED) {
             set_ended(bundle, false);
             send_away(bundle, STEP_DESCRIBE);
-            state_store_visit(store, link_files, bundle);
+            state_store_visit(store, merges, link_files, bundle);
             return bundle;
         }
     }

@@ -39,8 +39,10 @@ void lent_files_collect(struct lent_files *files);
 /* Ends all bundles. The state store must be closed. NULL is allowed. */
 void lent_files_close(struct lent_files *files);
 
-/* Begins a bundle of the store's newest snapshot. NULL: LENT_BUNDLES_MAX are in use. */
-struct lent_bundle *lent_bundle_begin(struct lent_files *files, struct state_store *store);
+/* Begins a bundle of the store's newest snapshot. NULL: LENT_BUNDLES_MAX are in use. merges is
+ * as for state_store_visit. */
+struct lent_bundle *lent_bundle_begin(struct lent_files *files, struct state_store *store,
+                                      bool merges);
 
 /* These two return RESULT_BUSY until the thread is done; call them again after the next
  * lent_files_collect. Other failures are logged, and final. The contents are borrowed until
