@@ -12,6 +12,8 @@
 #include "wire/shard/shard_mark.h"
 
 enum { MARK_EVERY_MS = 500, CLOCK_NOISE_MS = 500 };
+/* Longer than the time between two reports, and shorter than what an archive counts as a gap. */
+enum { ABSENT_MS = 3500 };
 
 /* ---- The replicated part ---- */
 
@@ -63,7 +65,41 @@ static bool knows_log(const struct replica *replica)
            !shard_join_is_pending(replica) && !shards_is_unopened(shards);
 }
 
-static void describe_shards(const struct shards *shards, struct shard_mark *mark)
+/* After a recovery of shard 0, the catalog may not know who owns a slot. */
+static bool confirms_slots(const struct replica *replica, uint32_t shard)
+{
+    const struct shards *shards = replica->shards;
+    const struct shard_status *status = shards_status(replica, shard);
+    return shard == SHARD_FIRST
+               ? slot_set_contains(&shards->state.owned, &shards->catalog->shards[shard].slots)
+               : status != NULL && !status->has_conflict &&
+                     status->catalog_version == shards->catalog->version;
+}
+
+/* Returns a bit for each shard that the next point does not wait for. */
+static uint64_t find_absent(const struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    uint64_t absent = 0;
+    if (shards->state.standing != SHARD_MEMBER || shards->state.number != SHARD_FIRST ||
+        replica->applied_index < shards->marks.plan_index) {
+        return 0;
+    }
+    for (uint32_t i = SHARD_FIRST + 1; i < LIMIT_SHARDS; i++) {
+        const struct catalog_shard *shard = &shards->catalog->shards[i];
+        const bool is_absent = shard->exists && shards_silent_ms(replica, i) > ABSENT_MS &&
+                               slot_set_count(&shard->slots) == 0 &&
+                               shard_catalog_move_of(shards->catalog, i) == NULL;
+        absent |= (uint64_t)is_absent << i;
+    }
+    for (uint32_t i = 0; absent != 0 && i < LIMIT_SHARDS; i++) {
+        const bool counts = shards->catalog->shards[i].exists && (absent >> i & 1) == 0;
+        absent = counts && !confirms_slots(replica, i) ? 0 : absent;
+    }
+    return absent;
+}
+
+static void describe_shards(const struct shards *shards, uint64_t absent, struct shard_mark *mark)
 {
     if (shards->state.standing == SHARD_ALONE) {
         mark->members = UINT64_C(1) << SHARD_FIRST;
@@ -72,7 +108,7 @@ static void describe_shards(const struct shards *shards, struct shard_mark *mark
     mark->shard = shards->state.number;
     mark->tag = shards_tag(shards->catalog, mark->shard);
     for (uint32_t i = 0; mark->shard == SHARD_FIRST && i < LIMIT_SHARDS; i++) {
-        if (shards->catalog->shards[i].exists) {
+        if (shards->catalog->shards[i].exists && (absent >> i & 1) == 0) {
             mark->members |= UINT64_C(1) << i;
             mark->tags[i] = shards_tag(shards->catalog, i);
         }
@@ -103,9 +139,10 @@ static bool append(struct replica *replica, uint64_t number)
     struct shard_mark mark = {.number = number,
                               .previous = is_point ? last_in_log(marks) : 0,
                               .applied_index = replica->applied_index};
+    const uint64_t absent = find_absent(replica);
     set_time(replica, &mark);
     if (mark.previous != 0) {
-        describe_shards(replica->shards, &mark);
+        describe_shards(replica->shards, absent, &mark);
     }
     struct buf bytes = {0};
     const struct shard_step step = shard_mark_encode(&mark, &bytes);
@@ -115,6 +152,7 @@ static bool append(struct replica *replica, uint64_t number)
         replica->highest_mark = marks->appended = number;
         marks->due_ms = replica->now_ms + MARK_EVERY_MS;
         marks->has_changes = mark.previous == 0;
+        marks->absent = absent;
     }
     return is_appended;
 }
@@ -143,6 +181,9 @@ void shard_marks_note_step(struct replica *replica, const struct shard_step *ste
     marks->has_changes |= !shard_step_is_for_archive(step->type);
     if (step->type == STEP_REGISTER || step->type == STEP_REMOVE) {
         marks->register_index = replica->status.last_index;
+    }
+    if (step->type == STEP_PLAN) {
+        marks->plan_index = replica->status.last_index;
     }
 }
 
@@ -179,7 +220,9 @@ void shard_marks_turn(struct replica *replica)
         keyspace_level(replica->keyspace) < LEVEL_ARCHIVE || !shard_marks_admit(replica)) {
         return;
     }
-    const struct shard_marks *marks = &replica->shards->marks;
+    struct shard_marks *marks = &replica->shards->marks;
+    /* The last changes may wait for a point that such a shard has not marked. */
+    marks->has_changes |= (find_absent(replica) & ~marks->absent) != 0;
     if (!marks->has_changes || !knows_log(replica) || !shard_archives_are_active(replica)) {
         return;
     }

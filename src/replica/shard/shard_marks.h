@@ -10,6 +10,10 @@
  * consequences also fall after the point. A point is thus what a simultaneous crash of all shards
  * could leave. Marks do not travel through clients.
  *
+ * Shard 0 leaves a silent shard out of the points if it could be removed: it has no slots, and no
+ * move. Such a shard has no data, and is the home of no transaction (move_source.c). It gets slots
+ * only after a later entry of shard 0, and so after the point.
+ *
  * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log.
  */
 #ifndef QUORUM_REPLICA_SHARD_SHARD_MARKS_H
@@ -28,6 +32,8 @@ struct shard_marks {
     uint64_t appended;
     uint64_t due_ms;         /* it begins no mark before */
     uint64_t register_index; /* of the last STEP_REGISTER or STEP_REMOVE */
+    uint64_t plan_index;     /* of the last STEP_PLAN */
+    uint64_t absent;         /* a bit for each shard that the last mark has left out */
     bool has_changes;        /* that no point contains yet */
 };
 
