@@ -1,14 +1,13 @@
 """test_cost.py -- what an archive uploads, keeps and downloads, and what it leaves out."""
 
 import json
-import re
-import threading
 import time
 
 import pytest
 
-from archives import Clock, data_of, ranges, seconds_of, time_text, write
-from lib.cluster import PATIENCE_SECONDS, Cluster, wait_until
+from archives import Clock, data_of, ranges, release_0_4, time_text, write
+from lib import s3
+from lib.cluster import Cluster, wait_until
 
 SAME_ON_SHARDS = pytest.mark.one_topology(1, "each shard is archived alike")
 
@@ -69,3 +68,85 @@ def test_the_interval_spaces_the_uploads_and_a_signal_loses_nothing(new_cluster,
         assert archive.data() == data_of(cluster.running())
     assert "at most 10m" in archive.run("backup", "--to", archive.location, "--follow", "--upload-every", "11m",
                                         status=2)
+
+
+@SAME_ON_SHARDS
+def test_objects_are_compressed_and_retention_erases(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    node = cluster.running()
+    values = {f"user:{i}": json.dumps({"id": i, "name": f"customer {i}", "plan": "basic"}) for i in range(5000)}
+    node.ask("MSET", *(word for item in values.items() for word in item), "old", "in a state file")
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    assert 0 < sum(len(archive.read(name)) for name in archive.names("/files/")) < sum(map(len, values.values())) / 2
+    archiver.kill()
+
+    # The first segment of the next archiver then reaches beyond its first snapshot, or ends there.
+    node.ask("SET", "new", "in the log")
+    node.ask("DEL", "old", "new")
+    assert archive.holders(b"in a state file")
+    archiver = archive.follow(cluster, "--every", "1s", "--keep", 1)
+    archiver.wait_for_log("deleted the archive before")
+    archiver.stop()
+    assert not archive.holders(b"in a state file") and not archive.holders(b"in the log")
+    assert archive.data() == data_of(node) and "may contain deleted values" not in archiver.log()
+
+
+@pytest.mark.long
+@pytest.mark.one_topology(1, "it adds the shard itself")
+def test_a_shard_without_slots_that_is_down_causes_no_gap(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    archiver = archive.follow(cluster, "--every", "3s", "--keep", 1)
+    archiver.wait_for_set()
+    [empty] = cluster.add_shard(1)
+    archiver.wait_for_log("shard 1: full snapshot")
+    empty.kill()
+    value = wait_for_point(archive, cluster, 0)
+    archiver.wait_for_log("deleted the archive before", archiver.log().count("deleted the archive before") + 2)
+    assert value in archive.data().values()
+
+    # Retention has deleted the shard's snapshot meanwhile.
+    empty.start()
+    cluster.move("0-8191", 1)
+    wait_until("a later set is complete", lambda: archive.names("shard-01"))
+    archiver.wait_for_set(archiver.log().count("is complete") + 2)
+    archiver.stop()
+    assert archive.data() == data_of(cluster.running()) and "DAMAGED" not in archiver.log()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("may_delete", [True, False], ids=["merged", "deletions-refused"])
+@pytest.mark.parametrize("is_old", [False, True], ids=["current", "0.4.0"])
+def test_old_objects_are_merged_without_changing_any_point(build, shards, in_s3, tmp_path, is_old, may_delete):
+    archive, clock = in_s3, Clock(build, tmp_path)
+    cluster = Cluster(build, shards, 1)
+    clock.drive(cluster.nodes)
+    with cluster:
+        archiver = archive.follow(cluster, build=release_0_4() if is_old else build)
+        archiver.wait_for_set()
+        states = []
+        for _ in range(4):
+            value = write(cluster)
+            wait_until("the write is archived", lambda: all(
+                node.info("persistence")["archive_lag_ms"] == "0" for node in cluster.nodes))
+            states.append((value, clock.now()))
+        archive.catch_up(cluster)
+        archiver.stop()
+        before = {*archive.names("/log/"), *archive.names("/points/")}
+        clock.set(3600)
+        write(cluster)
+        if not may_delete:
+            archive.s3.inject(s3.access_denied, r"POST .*\?delete|DELETE ", s3.ALWAYS)
+        for _ in range(1 if may_delete else 2):
+            archiver = archive.follow(cluster)
+            archive.catch_up(cluster)
+            if may_delete:
+                wait_until("they are merged", lambda: len(before & set(archive.names())) <= 2 * (shards + 1))
+            else:
+                archiver.wait_for_log("small objects are not merged")
+            archiver.stop()
+            assert "DAMAGED" not in archiver.log()
+    assert may_delete or before <= set(archive.names())
+    assert ranges(archive.run("times", archive.location)) == ranges(archive.verify("--full"))
+    for value, at in states:
+        assert archive.export("--until", at).count(value) == 3

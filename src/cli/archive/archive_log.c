@@ -128,6 +128,17 @@ bool archive_segment_load(struct archive *archive, const struct archive_group *g
            archive_damaged(archive, name, "holds another part of a log than its name says");
 }
 
+bool archive_segment_load_listed(struct archive_cursor *cursor, const struct archive_group *group,
+                                 struct archive_object *object, struct archive_segment *segment)
+{
+    while (!archive_segment_load(cursor->tree.archive, group, object, segment)) {
+        if (!archive_cursor_replace(cursor, object)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool archive_segment_follows(struct archive_segment *segment, uint64_t index, uint64_t checksum)
 {
     uint64_t found = segment->span.previous_checksum;
@@ -148,8 +159,12 @@ bool archive_log_find_end(struct archive *archive, const struct archive_group *g
     struct archive_segment segment = {.keeps_large = false};
     struct archive_object object;
     struct archive_entry entry;
-    bool is_read = archive_tree_find_last(&tree, index_max, &object) &&
-                   (object.key == 0 || archive_segment_load(archive, group, &object, &segment));
+    bool is_read = false;
+    /* A merge may replace the segment between the listing and the download. */
+    for (int i = 0; i < 2 && !is_read && (i == 0 || archive->outcome == STORE_MISSING); i++) {
+        is_read = archive_tree_find_last(&tree, index_max, &object) &&
+                  (object.key == 0 || archive_segment_load(archive, group, &object, &segment));
+    }
     *out = (struct archive_log_end){.span = segment.span};
     while (is_read && archive_segment_next(&segment, &entry)) {
         (void)log_time_follow(&out->time, &entry.entry);
@@ -219,12 +234,12 @@ bool archive_log_lacks_mark(struct archive_log *log)
 }
 
 /* next is the first segment after the hole, if there is one. */
-static enum archive_log_step explain_hole(struct archive_log *log,
-                                          const struct archive_object *next)
+static enum archive_log_step explain_hole(struct archive_log *log, struct archive_object *next)
 {
     struct archive *archive = log->cursor.tree.archive;
     if (log->cursor.has_failed ||
-        (next->key != 0 && !archive_segment_load(archive, &log->group, next, &log->segment))) {
+        (next->key != 0 &&
+         !archive_segment_load_listed(&log->cursor, &log->group, next, &log->segment))) {
         return ARCHIVE_LOG_FAILED;
     }
     (void)archive_log_lacks(archive, &log->group, log->index + 1, next->detail - 1);
@@ -287,7 +302,9 @@ static enum archive_log_step load_next(struct archive_log *log)
     }
     archive_cursor_prefetch(&log->cursor, log->last_index);
     bool is_loaded =
-        archive_segment_load(log->cursor.tree.archive, &log->group, &object, &log->segment) &&
+        archive_segment_load_listed(&log->cursor, &log->group, &object, &log->segment) &&
+        (object.detail <= log->index + 1 || archive_log_lacks(log->cursor.tree.archive, &log->group,
+                                                              log->index + 1, object.detail - 1)) &&
         (archive_segment_follows(&log->segment, log->index, checksum) ||
          archive_log_differs(&log->cursor.tree, &object));
     return is_loaded ? ARCHIVE_LOG_ENTRY : ARCHIVE_LOG_FAILED;

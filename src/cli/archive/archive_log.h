@@ -53,6 +53,11 @@ struct archive_segment {
 MUST_CHECK bool archive_segment_load(struct archive *archive, const struct archive_group *group,
                                      const struct archive_object *object,
                                      struct archive_segment *segment);
+/* Loads the object that the cursor gave last, or replaces it with the result of its merge. */
+MUST_CHECK bool archive_segment_load_listed(struct archive_cursor *cursor,
+                                            const struct archive_group *group,
+                                            struct archive_object *object,
+                                            struct archive_segment *segment);
 MUST_CHECK bool archive_segment_next(struct archive_segment *segment, struct archive_entry *out);
 
 /* Checks that a loaded segment continues the log that has this checksum at index, which is within

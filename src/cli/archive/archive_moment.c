@@ -292,7 +292,7 @@ static bool find_omission(const struct archive_moment *moment, const struct arch
     while (is_read && (time.mark <= mark || log_time_now(&time) <= moment->until_ms) &&
            archive_cursor_next(&cursor, &object)) {
         archive_cursor_prefetch(&cursor, UINT64_MAX);
-        const bool is_loaded = archive_segment_load(archive, group, &object, &segment);
+        const bool is_loaded = archive_segment_load_listed(&cursor, group, &object, &segment);
         is_read = is_loaded || archive_is_damaged(archive);
         archive_progress_add(object.size);
         while (is_loaded && archive_segment_next(&segment, &entry)) {

@@ -5,7 +5,7 @@
 
 #include "wire/shard/shard_mark.h"
 
-enum { KIND = 'p' };
+enum { KIND = ARCHIVE_POINTS_KIND };
 
 const struct archive_part *archive_point_part(const struct archive_point *point, uint32_t number)
 {
@@ -215,7 +215,12 @@ static bool load_manifest(struct archive_points *points)
 {
     struct archive_cursor *cursor = &points->cursor;
     archive_cursor_prefetch(cursor, UINT64_MAX);
-    return archive_points_load(&cursor->tree, &points->object, &points->bytes, &points->reader);
+    while (!archive_points_load(&cursor->tree, &points->object, &points->bytes, &points->reader)) {
+        if (!archive_cursor_replace(cursor, &points->object)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool archive_points_next(struct archive_points *points)

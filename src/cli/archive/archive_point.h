@@ -21,6 +21,8 @@
 /* A change that waits longer than this for a point begins a gap. */
 enum { ARCHIVE_GAP_MS = 5000 };
 
+enum { ARCHIVE_POINTS_KIND = 'p' };
+
 /* What the mark of a part says about the time (wire/shard/shard_mark.h). */
 struct archive_mark {
     struct log_time time; /* its stamp, offset, number and term; unknown: only the log has them */

@@ -5,6 +5,7 @@
 #include "base/min_max.h"
 #include "cli/archive/archive_backups.h"
 #include "cli/archive/archive_log.h"
+#include "cli/archive/archive_merge.h"
 #include "cli/archive/archive_point.h"
 #include "cli/archive/archive_snapshot.h"
 #include "cli/archive/archive_timeline.h"
@@ -181,7 +182,9 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
         const struct archive_group *group = &groups.items[i];
         is_done = delete_from(archive, ARCHIVE_SNAPSHOTS, group, UINT64_MAX, point->set) &&
                   delete_from(archive, ARCHIVE_FILES, group, point->set, UINT64_MAX) &&
-                  delete_from(archive, ARCHIVE_LOG, group, log_ends[i], UINT64_MAX);
+                  delete_from(archive, ARCHIVE_LOG, group, log_ends[i], UINT64_MAX) &&
+                  (log_ends[i] == 0 || log_ends[i] == UINT64_MAX ||
+                   archive_log_trim(archive, group, log_ends[i]));
     }
     mem_free(log_ends);
     mem_free(groups.items);

@@ -17,6 +17,7 @@ enum {
     CHILD_BYTES = 3 * (DIGITS + 1) + HASH_DIGITS + 1,
     FOLDERS_MAX = 500, /* in a folder of any layout */
     DELETE_OBJECTS = 500,
+    REPLACEMENTS_MAX = 3,
 };
 
 static const struct layout {
@@ -74,6 +75,12 @@ const char *archive_tree_name(const struct archive_tree *tree, const struct arch
 {
     put_child(object, out + put_folder(tree, layouts[tree->kind].depth, object->key, out));
     return out;
+}
+
+bool archive_tree_share_folder(const struct archive_tree *tree, uint64_t key, uint64_t other_key)
+{
+    const uint32_t depth = layouts[tree->kind].depth;
+    return depth == 0 || round_down(tree, depth - 1, key) == round_down(tree, depth - 1, other_key);
 }
 
 bool archive_tree_damaged(const struct archive_tree *tree, const struct archive_object *object,
@@ -236,6 +243,7 @@ bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *o
         return false;
     }
     *out = cursor->objects[cursor->taken++];
+    cursor->replacements = 0;
     return true;
 }
 
@@ -251,6 +259,30 @@ void archive_cursor_prefetch(struct archive_cursor *cursor, uint64_t detail_max)
     }
     archive_tree_prefetch(&cursor->tree, cursor->objects, cursor->taken - 1, end,
                           &cursor->announced);
+}
+
+bool archive_cursor_replace(struct archive_cursor *cursor, struct archive_object *object)
+{
+    if (cursor->tree.archive->outcome != STORE_MISSING ||
+        cursor->replacements++ >= REPLACEMENTS_MAX) {
+        return false;
+    }
+    struct archive_cursor *again = mem_alloc(sizeof(*again));
+    struct archive_object other;
+    bool is_found = false;
+    archive_cursor_begin(again, &cursor->tree, object->key);
+    while (!is_found && archive_cursor_next(again, &other) &&
+           archive_tree_share_folder(&cursor->tree, object->key, other.key)) {
+        is_found = other.detail <= object->key && memcmp(&other, object, sizeof(other)) != 0;
+    }
+    if (is_found) {
+        again->streak = cursor->streak;
+        again->replacements = cursor->replacements;
+        *cursor = *again;
+        *object = other;
+    }
+    mem_free(again);
+    return is_found;
 }
 
 bool archive_cursor_check_size(const struct archive_cursor *cursor)
@@ -303,28 +335,37 @@ bool archive_tree_find_last(const struct archive_tree *tree, uint64_t key_max,
 
 /* ---- Deleting ---- */
 
+bool archive_tree_delete_all(const struct archive_tree *tree, const struct archive_object *objects,
+                             uint32_t count)
+{
+    bool is_deleted = true;
+    for (uint32_t done = 0; is_deleted && done < count; done += DELETE_OBJECTS) {
+        const uint32_t size = min_u32(count - done, DELETE_OBJECTS);
+        char(*names)[ARCHIVE_NAME_BYTES] = mem_alloc(size * sizeof(*names));
+        const char *batch[DELETE_OBJECTS];
+        for (uint32_t i = 0; i < size; i++) {
+            batch[i] = archive_tree_name(tree, &objects[done + i], names[i]);
+        }
+        is_deleted =
+            archive_check(tree->archive, object_store_delete(tree->archive->store, batch, size));
+        mem_free(names);
+    }
+    return is_deleted;
+}
+
 bool archive_tree_delete(const struct archive_tree *tree, uint64_t key_end, uint64_t detail_end)
 {
-    char(*names)[ARCHIVE_NAME_BYTES] = mem_alloc(DELETE_OBJECTS * sizeof(*names));
-    const char *batch[DELETE_OBJECTS];
+    struct archive_object batch[DELETE_OBJECTS];
     struct archive_cursor cursor;
-    struct archive_object object;
     bool is_deleted = true;
     archive_cursor_begin(&cursor, tree, 0);
     for (uint32_t count = DELETE_OBJECTS; is_deleted && count == DELETE_OBJECTS;) {
         count = 0;
-        while (count < DELETE_OBJECTS && archive_cursor_next(&cursor, &object) &&
-               object.key < key_end) {
-            if (object.detail < detail_end) {
-                batch[count] = archive_tree_name(tree, &object, names[count]);
-                count++;
-            }
+        while (count < DELETE_OBJECTS && archive_cursor_next(&cursor, &batch[count]) &&
+               batch[count].key < key_end) {
+            count += batch[count].detail < detail_end;
         }
-        is_deleted =
-            !cursor.has_failed &&
-            (count == 0 ||
-             archive_check(tree->archive, object_store_delete(tree->archive->store, batch, count)));
+        is_deleted = !cursor.has_failed && archive_tree_delete_all(tree, batch, count);
     }
-    mem_free(names);
     return is_deleted;
 }

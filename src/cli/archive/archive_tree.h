@@ -59,6 +59,7 @@ struct archive_tree archive_tree_of(struct archive *archive, enum archive_kind k
 /* Returns out. */
 const char *archive_tree_name(const struct archive_tree *tree, const struct archive_object *object,
                               char out[ARCHIVE_NAME_BYTES]);
+bool archive_tree_share_folder(const struct archive_tree *tree, uint64_t key, uint64_t other_key);
 /* archive_damaged for an object. */
 bool archive_tree_damaged(const struct archive_tree *tree, const struct archive_object *object,
                           const char *what);
@@ -75,8 +76,9 @@ struct archive_cursor {
     uint32_t wanted; /* a listing ends with the folder in which it has found this many */
     uint32_t count;
     uint32_t taken;
-    uint32_t announced; /* the objects before this position are being prefetched */
-    uint32_t streak;    /* calls of archive_cursor_prefetch */
+    uint32_t announced;    /* the objects before this position are being prefetched */
+    uint32_t replacements; /* of the last object */
+    uint32_t streak;       /* calls of archive_cursor_prefetch */
     struct archive_object objects[ARCHIVE_CURSOR_OBJECTS];
     bool has_wrong_size[ARCHIVE_CURSOR_OBJECTS];
 };
@@ -88,6 +90,10 @@ MUST_CHECK bool archive_cursor_next(struct archive_cursor *cursor, struct archiv
 /* For a caller that reads the objects in turn: call it before reading the one that the cursor gave
  * last. Downloads then run further and further ahead, but not to a detail above detail_max. */
 void archive_cursor_prefetch(struct archive_cursor *cursor, uint64_t detail_max);
+/* Call this after a failure to read the object. If a merge has deleted it since the listing, this
+ * moves the cursor and the object on to the one that has its key now. False: there is none. */
+MUST_CHECK bool archive_cursor_replace(struct archive_cursor *cursor,
+                                       struct archive_object *object);
 /* Fails unless the object that the cursor gave last was listed with the size in its name. */
 MUST_CHECK bool archive_cursor_check_size(const struct archive_cursor *cursor);
 
@@ -136,6 +142,8 @@ MUST_CHECK bool archive_tree_load(const struct archive_tree *tree,
 
 /* ---- Deleting ---- */
 
+MUST_CHECK bool archive_tree_delete_all(const struct archive_tree *tree,
+                                        const struct archive_object *objects, uint32_t count);
 /* Deletes the objects whose key and detail are both below those limits, the lowest keys first. */
 MUST_CHECK bool archive_tree_delete(const struct archive_tree *tree, uint64_t key_end,
                                     uint64_t detail_end);

@@ -177,10 +177,12 @@ static void check_log(struct verifying *verifying, struct checked_group *checked
     archive_cursor_begin(&cursor, &tree, 0);
     while (!verifying->has_failed && archive_cursor_next(&cursor, &object)) {
         archive_cursor_prefetch(&cursor, UINT64_MAX);
+        const bool is_loaded =
+            archive_segment_load_listed(&cursor, &checked->group, &object, &segment);
         const bool has_hole = object.detail > before.last + 1;
         const bool is_sound = note(
             verifying,
-            archive_segment_load(archive, &checked->group, &object, &segment) &&
+            is_loaded &&
                 (has_hole || archive_segment_follows(&segment, before.last, before.last_checksum) ||
                  archive_log_differs(&tree, &object)));
         const uint64_t start = is_sound && before.last != 0 ? segment.span.start : 0;

@@ -70,7 +70,7 @@ static bool has_session(const struct watch *watch)
 static void start_session(struct watch *watch)
 {
     static void *(*const workers[WORKERS])(void *) = {archiver_publish, archiver_take_snapshots,
-                                                      archiver_expire, archiver_check_presence};
+                                                      archiver_keep_up, archiver_check_presence};
     struct archiver *archiver = watch->archiver;
     archiver->session.cluster = watch->cluster;
     watch->is_standby = false;
@@ -162,7 +162,7 @@ static bool is_drained(const struct archiver_session *session)
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         const struct follower *follower = session->followers[i];
         const struct archive_part *part = archive_point_part(&session->published, i);
-        if (follower != NULL && !follower->is_done &&
+        if (follower != NULL && !follower->is_done && !tracks_leave_out(&session->tracks, i) &&
             (!follower->is_drained || follower->final_index > (part == NULL ? 0 : part->cut))) {
             return false;
         }

@@ -143,10 +143,12 @@ static bool resume(struct follower *follower, const struct archiver_link *link)
     struct track read = {.group = {follower->number, link->group}, .holders = 1};
     struct archive_log_end end;
     archiver_lock(archiver);
-    const uint64_t oldest_set = archiver->session.oldest_set;
     const uint64_t point = archiver->session.published.number;
     const struct archive_part *part =
         archive_point_part(&archiver->session.published, follower->number);
+    /* Retention may delete the snapshots of a shard that the newest set has left out. */
+    const uint64_t oldest_set =
+        max_u64(archiver->session.oldest_set, part == NULL ? archiver->session.complete_set : 0);
     read.cut = part != NULL && shard_id_equals(&part->group.id, &link->group) ? part->cut : 0;
     archiver_unlock(archiver);
     if (!follower_take_handle(follower)) {
@@ -445,6 +447,16 @@ static void wait_for_tick(struct follower *follower, bool is_current, bool was_d
     archiver_unlock(archiver);
 }
 
+static bool has_slots(const struct follower *follower)
+{
+    archiver_lock(follower->archiver);
+    const struct ctl_shard *shard = ctl_shards_find(&follower->archiver->view, follower->number);
+    const bool has_slots =
+        follower->number == SHARD_FIRST || shard == NULL || slot_set_count(&shard->slots) > 0;
+    archiver_unlock(follower->archiver);
+    return has_slots;
+}
+
 /* Between the intervals, it uploads only what a new snapshot or the end of the program needs. */
 static enum follower_shipment ship_if_due(struct follower *follower)
 {
@@ -483,8 +495,9 @@ static bool take_turn(struct follower *follower)
         archiver_relieve(&follower->complaint, "shard %u is being archived again",
                          follower->number);
     } else if (follower->unlisted_ms == 0 && archiver_outage_ms(follower->archiver) == 0) {
-        archiver_complain(&follower->complaint, GRACE_MS,
-                          "cannot archive shard %u, so no new point forms: %s", follower->number,
+        archiver_complain(&follower->complaint, GRACE_MS, "cannot archive shard %u%s: %s",
+                          follower->number,
+                          has_slots(follower) ? ", so no new point forms" : ", which has no slots",
                           follower->problem[0] != '\0' ? follower->problem : "no node is known");
     }
     /* Only the leader is sure to get further entries. */

@@ -6,7 +6,8 @@
  *     archiver_follower.c   one for each shard: finds its nodes, and reports to its leader
  *     archiver_ship.c       that thread's uploads of the log
  *     archiver_snapshots.c  uploads snapshots, one at a time
- *     archiver_points.c     publishes points and sets, and has a second thread for retention
+ *     archiver_points.c     publishes points and sets
+ *     archiver_upkeep.c     applies retention, and merges old small objects
  *     archiver_presence.c   checks that the archive still has what its newest point needs
  *
  * Before it changes the location, it checks that this has the cluster's history. Without the lease,
@@ -271,7 +272,7 @@ void archiver_probe_location(struct archiver *archiver, struct archive *archive,
 void *archiver_follow(void *follower);
 void *archiver_take_snapshots(void *archiver);
 void *archiver_publish(void *archiver);
-void *archiver_expire(void *archiver);
+void *archiver_keep_up(void *archiver);
 void *archiver_check_presence(void *archiver);
 
 /* Whether a check of a bucket with that many listings may be repeated, after this time and these

@@ -1,4 +1,4 @@
-/* archiver_points.c -- the threads that publish points and sets, and that apply retention. */
+/* archiver_points.c -- the thread that publishes points and sets. */
 #include "cli/archive/archiver_internal.h"
 
 #include <inttypes.h>
@@ -12,7 +12,6 @@
 enum {
     BATCH_POINTS = 256,
     STALL_MS = 2 * ARCHIVER_TICK_MS,
-    EXPIRY_RETRY_MS = 60 * 1000,
 };
 
 bool archiver_read_sets(struct archiver *archiver, struct archive *archive)
@@ -262,6 +261,9 @@ static bool publish(struct archiver *archiver, struct archive *archive,
     for (uint32_t i = 0; i < count && completing == NULL; i++) {
         completing = batch[i].set > session->complete_set ? &batch[i] : NULL;
     }
+    if (completing != NULL) {
+        tracks_end_outdated(&session->tracks, completing);
+    }
     archiver_unlock(archiver);
     /* The set comes first, because no point before the oldest set counts. */
     if ((completing != NULL && !archive_set_put(archive, completing)) ||
@@ -300,57 +302,6 @@ void *archiver_publish(void *context)
         }
     }
     mem_free(batch);
-    archive_close(&archive);
-    return NULL;
-}
-
-/* ---- Retention ---- */
-
-/* False: it is to be tried again soon. Damage waits for the next set. */
-static bool expire(struct archiver *archiver, struct archive *archive, struct complaint *complaint)
-{
-    const struct ctl_options *options = archiver->options;
-    const struct archive_keep keep = {options->keep, archiver_every_ms(archiver)};
-    int64_t kept_from_ms = 0;
-    bool is_done = !ctl_options_has(options, CTL_OPTION_KEEP) ||
-                   archive_keep_sets(archive, keep, &kept_from_ms);
-    if (kept_from_ms != 0) {
-        archiver_say("deleted the archive before %s", archive_time_text(kept_from_ms).text);
-    }
-    is_done = is_done && archive_abort_uploads(archive);
-    if (is_done || archive->outcome == STORE_STOPPED) {
-        archiver_relieve(complaint, "old objects can be deleted again");
-    } else {
-        archiver_complain(complaint, 0, "old objects are kept for now: %s", archive->error);
-    }
-    return is_done || archive_is_damaged(archive);
-}
-
-void *archiver_expire(void *context)
-{
-    struct archiver *archiver = context;
-    struct complaint complaint = {0, 0};
-    struct archive archive;
-    uint64_t done_set = 0;
-    uint64_t tried_set = 0;
-    double retry_ms = 0;
-    if (!archiver_open(archiver, &archive)) {
-        return NULL;
-    }
-    archiver_lock(archiver);
-    while (!archiver_is_stopping()) {
-        const uint64_t set = archiver->session.is_loaded ? archiver->session.complete_set : 0;
-        if (set == done_set || (set == tried_set && archiver_now_ms() < retry_ms)) {
-            (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
-            continue;
-        }
-        archiver_unlock(archiver);
-        done_set = expire(archiver, &archive, &complaint) ? set : done_set;
-        tried_set = set;
-        retry_ms = archiver_now_ms() + EXPIRY_RETRY_MS;
-        archiver_lock(archiver);
-    }
-    archiver_unlock(archiver);
     archive_close(&archive);
     return NULL;
 }

@@ -11,6 +11,7 @@
 enum {
     REPEAT_MS = 300 * 1000,
     AHEAD_BYTES = 1 << 20, /* Only small objects gain much, and an archiver has to stay small. */
+    AHEAD_THREADS = 4,
     /* The longest pause before a repair, and the time without damage that ends the pauses. */
     REPAIR_PAUSE_SECONDS_MAX = 3600,
 };
@@ -92,6 +93,7 @@ bool archiver_open(struct archiver *archiver, struct archive *archive)
     }
     archive->cluster = archiver->session.cluster;
     archive->ahead_bytes = AHEAD_BYTES;
+    store_prefetch_limit_threads(archive->prefetch, AHEAD_THREADS);
     return true;
 }
 

@@ -114,15 +114,31 @@ static bool read_files(struct upload *upload, const redisReply *reply)
                      "the node's state is older than the archive, or not this shard's");
 }
 
-static bool open_files(struct upload *upload)
+static bool ask_for_files(struct upload *upload, const char *step)
 {
     if (!link_open(&upload->link, &upload->link.target, NULL) ||
-        !link_send(&upload->link, "FILES", NULL, 0)) {
+        !link_send(&upload->link, step, NULL, 0)) {
         return false;
     }
     redisReply *reply = await_reply(upload, FILES_MS);
     bool is_open = reply != NULL && read_files(upload, reply);
     freeReplyObject(reply);
+    return is_open;
+}
+
+/* A node's older files keep the rows that newer ones override, so a set begins with merged files.
+ * Otherwise deleted values would outlive retention. Nodes of version 0.4.0 cannot merge. */
+static bool open_files(struct upload *upload, bool begins_set)
+{
+    const bool is_open =
+        (begins_set && ask_for_files(upload, "MERGED-FILES")) ||
+        ((!begins_set || link_error_is(&upload->link, "ERR")) && ask_for_files(upload, "FILES"));
+    if (is_open && begins_set && upload->files.count > 1) {
+        archiver_warn("shard %u: the full snapshot may contain deleted values, because %s:%d did "
+                      "not merge its files. Upgrade that node, or free disk space there",
+                      upload->track->group.number, upload->link.target.host,
+                      upload->link.target.port);
+    }
     return is_open;
 }
 
@@ -239,8 +255,9 @@ static void take_snapshot(struct upload *upload, struct complaint *complaint)
         archiver->session.set = archiver_set_clock_ms(archiver);
     }
     upload->snapshot.set = archiver->session.set;
+    const bool begins_set = before == NULL || before->detail != upload->snapshot.set;
     archiver_unlock(archiver);
-    const bool is_open = is_stored && open_files(upload);
+    const bool is_open = is_stored && open_files(upload, begins_set);
     is_stored = is_stored && (!is_open || put_snapshot(upload));
     const bool is_done = archiver_note_store(archiver, upload->archive, is_stored) && is_open;
     if (is_done) {

@@ -238,12 +238,31 @@ static void take_part(struct track *track, struct answer *answer)
     answer->waits |= !track->is_ended && (count > 0 || track->snapshots_count == 0);
 }
 
+bool tracks_leave_out(const struct tracks *tracks, uint32_t shard)
+{
+    return tracks->roster.members != 0 && (tracks->roster.members >> shard & 1) == 0;
+}
+
+void tracks_end_outdated(struct tracks *tracks, const struct archive_point *completing)
+{
+    for (struct track *track = tracks->first; track != NULL; track = track->next) {
+        const struct archive_object *newest = track_newest_snapshot(track);
+        const uint32_t shard = track->group.number;
+        if (archive_point_part(completing, shard) == NULL &&
+            (newest == NULL ? tracks_leave_out(tracks, shard) : newest->detail < completing->set)) {
+            track->is_ended = true;
+            track->snapshots_count = 0;
+        }
+    }
+}
+
 static struct answer ask_shard(const struct tracks *tracks, const struct shard_mark *first,
                                uint32_t shard)
 {
     const uint64_t number = tracks->next_number;
     const struct shard_mark *roster = &tracks->roster;
     struct answer answer = {.skip_to = UINT64_MAX};
+    bool is_reachable = false;
     bool may_come =
         (roster->members >> shard & 1) != 0 && roster->tags[shard] == first->tags[shard];
     for (struct track *track = tracks->first; track != NULL && answer.track == NULL;
@@ -252,6 +271,7 @@ static struct answer ask_shard(const struct tracks *tracks, const struct shard_m
         if (track->group.number != shard) {
             continue;
         }
+        is_reachable |= track->node.port != 0;
         if (!peek(track, &answer.queued)) {
             may_come |= !track->is_ended;
             continue;
@@ -267,6 +287,7 @@ static struct answer ask_shard(const struct tracks *tracks, const struct shard_m
         answer.waits = may_come;
         answer.skip_to = first->number + 1;
     }
+    answer.waits &= is_reachable || !tracks_leave_out(tracks, shard);
     return answer;
 }
 

@@ -82,6 +82,12 @@ struct track *tracks_find_unscanned(const struct tracks *tracks);
  * place and key. */
 MUST_CHECK bool tracks_advance(struct tracks *tracks, bool may_replace);
 
+/* Whether the newest mark of shard 0 has left out the shard: it was removed, or is down and has no
+ * slots. */
+bool tracks_leave_out(const struct tracks *tracks, uint32_t shard);
+/* Ends the tracks that a set has been completed without. Retention may delete their objects. */
+void tracks_end_outdated(struct tracks *tracks, const struct archive_point *completing);
+
 /* After tracks_advance has failed: whether archived changes wait for a point, and for which shard.
  */
 MUST_CHECK bool tracks_find_delay(const struct tracks *tracks, uint32_t *shard);

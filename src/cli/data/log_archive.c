@@ -103,7 +103,7 @@ static bool print_group(struct printing *printing, struct archive *archive,
     bool is_first = true;
     while (is_read && printing->index < printing->to && archive_cursor_next(&cursor, &object)) {
         archive_cursor_prefetch(&cursor, printing->to);
-        is_read = archive_segment_load(archive, group, &object, &segment);
+        is_read = archive_segment_load_listed(&cursor, group, &object, &segment);
         if (!is_read && archive->outcome == STORE_MISSING) {
             is_read = true; /* Retention has deleted it since the listing. */
             continue;

@@ -319,6 +319,26 @@ static enum store_outcome read_batch(struct directory *directory, const char *pa
     return outcome;
 }
 
+/* readdir can miss both a new file and the files that are deleted in its favour, which a listing of
+ * a bucket cannot. So a folder that has changed meanwhile is read again. */
+static enum store_outcome read_steady_batch(struct directory *directory, const char *path,
+                                            const char *after, struct store_children *batch)
+{
+    enum { ATTEMPTS = 4 };
+    for (int attempt = 1;; attempt++) {
+        struct stat before;
+        struct stat later;
+        const bool exists = stat(path, &before) == 0;
+        const enum store_outcome outcome = read_batch(directory, path, after, batch);
+        if (outcome != STORE_OK || attempt == ATTEMPTS || !exists || stat(path, &later) != 0 ||
+            (later.st_mtim.tv_sec == before.st_mtim.tv_sec &&
+             later.st_mtim.tv_nsec == before.st_mtim.tv_nsec)) {
+            return outcome;
+        }
+        store_children_truncate(batch, 0);
+    }
+}
+
 static uint64_t size_of(const char *folder, const char *child)
 {
     char path[PATH_MAX];
@@ -339,7 +359,7 @@ static enum store_outcome list(struct store_backend *backend, const struct objec
     enum store_outcome outcome = STORE_OK;
     for (bool has_more = true; outcome == STORE_OK && has_more;) {
         struct store_children batch = {0};
-        outcome = read_batch(directory, path, after, &batch);
+        outcome = read_steady_batch(directory, path, after, &batch);
         for (uint32_t i = 0; outcome == STORE_OK && i < batch.count; i++) {
             const char *child = batch.items[i].name;
             outcome = listing->visit(listing->context, child, size_of(path, child)) ? STORE_OK

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 
 enum { JOBS_MAX = 256, LISTING_BYTES_MAX = 256 << 10 };
 
@@ -29,6 +30,7 @@ struct store_prefetch {
     uint64_t bytes_max;
     pthread_t threads[STORE_PREFETCH_THREADS];
     uint32_t threads_count;
+    uint32_t threads_max;
     pthread_mutex_t lock; /* for all that follows, and for the states of the jobs */
     pthread_cond_t announced;
     pthread_cond_t finished;
@@ -131,10 +133,16 @@ struct store_prefetch *store_prefetch_create(struct object_store *store, uint64_
     struct store_prefetch *prefetch = mem_alloc_zeroed(1, sizeof(*prefetch));
     prefetch->store = store;
     prefetch->bytes_max = bytes_max;
+    prefetch->threads_max = STORE_PREFETCH_THREADS;
     (void)pthread_mutex_init(&prefetch->lock, NULL);
     (void)pthread_cond_init(&prefetch->announced, NULL);
     (void)pthread_cond_init(&prefetch->finished, NULL);
     return prefetch;
+}
+
+void store_prefetch_limit_threads(struct store_prefetch *prefetch, uint32_t count)
+{
+    prefetch->threads_max = min_u32(count, STORE_PREFETCH_THREADS);
 }
 
 /* The next three need the lock. */
@@ -216,7 +224,7 @@ void store_prefetch_announce(struct store_prefetch *prefetch, const char *name, 
         prefetch->count++;
         prefetch->bytes += size;
         if (++prefetch->unfinished > prefetch->threads_count &&
-            prefetch->threads_count < STORE_PREFETCH_THREADS) {
+            prefetch->threads_count < prefetch->threads_max) {
             start_thread(prefetch);
         }
         (void)pthread_cond_signal(&prefetch->announced);

@@ -15,6 +15,8 @@ struct store_prefetch;
 
 /* Borrows the store. bytes_max limits the sizes of the announced objects together. */
 struct store_prefetch *store_prefetch_create(struct object_store *store, uint64_t bytes_max);
+/* Call it before the first announcement. With TLS, each thread takes a few megabytes. */
+void store_prefetch_limit_threads(struct store_prefetch *prefetch, uint32_t count);
 /* Interrupts the downloads. NULL is allowed. */
 void store_prefetch_destroy(struct store_prefetch *prefetch);
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/archive/archive_merge.h"
 #include "cli/archive/archive_point.h"
 #include "cli/archive/archive_retention.h"
 #include "cli/archive/archive_snapshot.h"
@@ -126,6 +127,115 @@ UNIT_TEST(archive_log, joins_overlaps_and_distinguishes_gaps_from_damage)
     put_segment(0, 51, 60, 3);
     expect_stop(45, 50, ARCHIVE_LOG_FAILED);
     CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "does not continue"));
+    end();
+}
+
+UNIT_TEST(archive_merge, joins_only_what_continues_within_a_folder)
+{
+    begin();
+    for (uint64_t first = 19901; first < 20100; first += 10) {
+        put_segment(0, first, first + 9, 1);
+    }
+    put_segment(0, 20101, 20110, 2);     /* another history */
+    put_segment(20110, 20111, 20120, 2); /* after a gap */
+    CU_ASSERT(archive_merge(&archive, &group, 0, 20050));
+    CU_ASSERT_EQUAL(count_from(0), 9);
+    CU_ASSERT(archive_merge(&archive, &group, 20050, UINT64_MAX - 1));
+    CU_ASSERT(count_from(0) == 5 && last_key(19999) == 19990 && last_key(20109) == 20100);
+    expect_stop(19905, 20100, ARCHIVE_LOG_FAILED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "does not continue"));
+    end();
+}
+
+UNIT_TEST(archive_merge, a_reader_with_an_old_listing_finds_the_result)
+{
+    struct archive_log log;
+    begin();
+    for (uint64_t first = 1; first < 100; first += 10) {
+        put_segment(0, first, first + 9, 1);
+    }
+    archive_log_begin(&log, &archive, &group, 0);
+    CU_ASSERT_EQUAL(archive_log_next(&log), ARCHIVE_LOG_ENTRY);
+    CU_ASSERT(archive_merge(&archive, &group, 0, 80) && count_from(0) == 3);
+    for (uint64_t index = 2; index <= 100; index++) {
+        CU_ASSERT(archive_log_next(&log) == ARCHIVE_LOG_ENTRY && log.current.entry.index == index);
+    }
+    archive_log_close(&log);
+    end();
+}
+
+UNIT_TEST(archive_merge, removes_what_a_crash_has_left_and_nothing_else)
+{
+    begin();
+    put_segment(0, 1, 40, 1);
+    put_segment(0, 1, 10, 1);
+    put_segment(0, 31, 40, 1);
+    put_segment(0, 21, 30, 2); /* of a copy of the cluster */
+    CU_ASSERT(archive_merge(&archive, &group, 0, 40));
+    CU_ASSERT(count_from(0) == 2 && last_key(39) == 30);
+    end();
+}
+
+UNIT_TEST(archive_merge, keeps_the_parts_of_a_damaged_result)
+{
+    struct archive_object object;
+    char name[ARCHIVE_NAME_BYTES];
+    char path[PATH_MAX];
+    begin();
+    put_segment(0, 1, 20, 1);
+    CU_ASSERT(archive_tree_find_last(&tree, 20, &object));
+    (void)snprintf(path, sizeof(path), "%.1000s/%s", fixture.directory,
+                   archive_tree_name(&tree, &object, name));
+    CU_ASSERT_EQUAL(truncate(path, (off_t)object.size - 1), 0);
+    put_segment(0, 1, 5, 1);
+    CU_ASSERT(archive_merge(&archive, &group, 0, 20) && last_key(19) == 5);
+    end();
+}
+
+UNIT_TEST(archive_merge, a_trimmed_segment_survives_a_merge_that_sees_its_original)
+{
+    begin();
+    put_segment(0, 1, 20, 1);
+    CU_ASSERT(archive_log_trim(&archive, &group, 20) && count_from(0) == 1);
+    CU_ASSERT(archive_log_trim(&archive, &group, 12) && count_from(0) == 1);
+    expect_stop(11, 11, ARCHIVE_LOG_FAILED);
+    expect_stop(12, 20, ARCHIVE_LOG_END);
+    put_segment(0, 1, 20, 1); /* Another archiver is about to delete it. */
+    struct archive_cursor cursor;
+    struct archive_object object;
+    uint64_t details = 0;
+    CU_ASSERT(archive_merge(&archive, &group, 0, 20));
+    archive_cursor_begin(&cursor, &tree, 0);
+    while (archive_cursor_next(&cursor, &object)) {
+        details += object.detail;
+    }
+    CU_ASSERT_EQUAL(details, 1 + 13);
+    end();
+}
+
+UNIT_TEST(archive_merge, keeps_all_points_and_the_name_that_shows_a_clock_step)
+{
+    static const int64_t keys[] = {1000, 1500, 2000, 2001, 2250, 2500};
+    struct archive_points points;
+    uint64_t count = 0;
+    begin();
+    for (uint64_t i = 0; i < 6; i++) {
+        const struct archive_point point = {.number = i + 1,
+                                            .previous = i,
+                                            .time_ms = keys[i],
+                                            .count = 1,
+                                            .parts = {{.group = group, .cut = i, .end = i + 1}}};
+        CU_ASSERT(archive_points_put(&archive, &point, 1));
+    }
+    archive_points_begin(&points, &archive, 0);
+    CU_ASSERT(archive_points_next(&points) && archive_merge(&archive, NULL, 0, 2500));
+    while (archive_points_next(&points)) {
+        CU_ASSERT_EQUAL(points.current.time_ms, keys[++count]);
+    }
+    CU_ASSERT(count == 5 && !points.has_failed);
+    archive_points_close(&points);
+    tree = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
+    CU_ASSERT(count_from(0) == 3 && last_key(2499) == 2001);
     end();
 }
 

@@ -143,3 +143,36 @@ UNIT_TEST(archiver_track, the_queue_is_bounded)
     CU_ASSERT(tracks.newest.number == number - 1 && tracks_find_unscanned(&tracks) == second);
     tracks_sweep(&tracks, true);
 }
+
+UNIT_TEST(archiver_track, an_idle_shard_is_restored_from_the_end_of_its_archived_log)
+{
+    begin();
+    mark(first, 1, 2, 1000);
+    mark(second, 1, 2, 1000);
+    CU_ASSERT(advance() == 2 && tracks.newest.parts[1].idle_from == 0);
+    mark(first, 2, 3, 1500);
+    mark(second, 2, 3, 1505);
+    second->durable--; /* The mark was scanned without an upload. */
+    track_add_snapshot(second, &(struct archive_object){.key = 22, .detail = 1});
+    CU_ASSERT_EQUAL(advance(), 3);
+    const struct archive_part *part = &tracks.newest.parts[1];
+    const struct archive_part stored = archive_part_stored(part);
+    CU_ASSERT(part->cut == 21 && part->end == 22 && part->mark.time_ms == 1505);
+    CU_ASSERT(stored.snapshot == 20 && stored.cut == 21 && stored.end == 21);
+}
+
+UNIT_TEST(archiver_track, a_shard_that_is_left_out_is_awaited_only_while_it_answers)
+{
+    begin();
+    second->node.port = 1;
+    mark(first, 1, 2, 1000);
+    upload(first, (struct shard_mark){.number = 3, .previous = 2, .time_ms = 4000, .members = 1});
+    CU_ASSERT_EQUAL(advance(), 0);
+    second->node.port = 0;
+    CU_ASSERT(advance() == 3 && tracks.newest.count == 1);
+    tracks_end_outdated(&tracks, &tracks.newest);
+    CU_ASSERT_FALSE(second->is_ended);
+    tracks.newest.set++;
+    tracks_end_outdated(&tracks, &tracks.newest);
+    CU_ASSERT(second->is_ended && !first->is_ended);
+}

@@ -1,0 +1,112 @@
+/* archiver_upkeep.c -- the thread that applies retention, and merges old small objects. */
+#include "cli/archive/archiver_internal.h"
+
+#include "cli/archive/archive_merge.h"
+#include "cli/archive/archive_retention.h"
+
+enum {
+    EXPIRY_RETRY_MS = 60 * 1000,
+    /* A merge costs some listings, so it waits for this many publications of points. */
+    MERGE_PUBLICATIONS = 300,
+    MERGE_AGE_MS = 5 * 60 * 1000,
+};
+
+struct upkeep {
+    struct archive archive;
+    struct complaint expiry_complaint;
+    struct complaint merge_complaint;
+    struct archive_point merged; /* the objects before it are done; number 0: none are */
+    uint64_t merge_due;          /* in publications */
+};
+
+/* False: it is to be tried again soon. Damage waits for the next set. */
+static bool expire(struct archiver *archiver, struct archive *archive, struct complaint *complaint)
+{
+    const struct ctl_options *options = archiver->options;
+    const struct archive_keep keep = {options->keep, archiver_every_ms(archiver)};
+    int64_t kept_from_ms = 0;
+    bool is_done = !ctl_options_has(options, CTL_OPTION_KEEP) ||
+                   archive_keep_sets(archive, keep, &kept_from_ms);
+    if (kept_from_ms != 0) {
+        archiver_say("deleted the archive before %s", archive_time_text(kept_from_ms).text);
+    }
+    is_done = is_done && archive_abort_uploads(archive);
+    if (is_done || archive->outcome == STORE_STOPPED) {
+        archiver_relieve(complaint, "old objects can be deleted again");
+    } else {
+        archiver_complain(complaint, 0, "old objects are kept for now: %s", archive->error);
+    }
+    return is_done || archive_is_damaged(archive);
+}
+
+static bool merge_until(struct upkeep *upkeep, const struct archive_point *point)
+{
+    const struct archive_point *merged = &upkeep->merged;
+    bool is_done =
+        archive_merge(&upkeep->archive, NULL, (uint64_t)merged->time_ms, (uint64_t)point->time_ms);
+    for (uint32_t i = 0; i < point->count && is_done; i++) {
+        const struct archive_part *part = &point->parts[i];
+        const struct archive_part *before = archive_point_group_part(merged, &part->group);
+        const uint64_t from = before == NULL ? 0 : archive_part_stored(before).cut;
+        const uint64_t to = archive_part_stored(part).cut;
+        is_done = from >= to || archive_merge(&upkeep->archive, &part->group, from, to);
+    }
+    return is_done;
+}
+
+static void merge(struct upkeep *upkeep, int64_t newest_ms)
+{
+    struct archive *archive = &upkeep->archive;
+    struct archive_point point;
+    const bool is_found = archive_points_find(archive, newest_ms - MERGE_AGE_MS, &point, NULL);
+    if (is_found && point.number <= upkeep->merged.number) {
+        return;
+    }
+    if (is_found && merge_until(upkeep, &point)) {
+        upkeep->merged = point;
+        archiver_relieve(&upkeep->merge_complaint, "small objects can be merged again");
+    } else if (archive->outcome == STORE_REFUSED) {
+        upkeep->merge_due = UINT64_MAX;
+        archiver_warn("small objects are not merged until the archiver is restarted, which only "
+                      "makes reading the archive slower: %s",
+                      archive->error);
+    } else if (archive->outcome != STORE_STOPPED) {
+        archiver_complain(&upkeep->merge_complaint, 0, "small objects are not merged for now: %s",
+                          archive->error);
+    }
+}
+
+void *archiver_keep_up(void *context)
+{
+    struct archiver *archiver = context;
+    const struct archiver_session *session = &archiver->session;
+    struct upkeep upkeep = {.merge_due = 1};
+    uint64_t done_set = 0;
+    uint64_t tried_set = 0;
+    double retry_ms = 0;
+    if (!archiver_open(archiver, &upkeep.archive)) {
+        return NULL;
+    }
+    archiver_lock(archiver);
+    while (!archiver_is_stopping()) {
+        const uint64_t set = session->is_loaded ? session->complete_set : 0;
+        const int64_t newest_ms = session->published.time_ms;
+        if (set != done_set && (set != tried_set || archiver_now_ms() >= retry_ms)) {
+            archiver_unlock(archiver);
+            done_set = expire(archiver, &upkeep.archive, &upkeep.expiry_complaint) ? set : done_set;
+            tried_set = set;
+            retry_ms = archiver_now_ms() + EXPIRY_RETRY_MS;
+            archiver_lock(archiver);
+        } else if (session->publications >= upkeep.merge_due && !session->is_damaged) {
+            upkeep.merge_due = session->publications + MERGE_PUBLICATIONS;
+            archiver_unlock(archiver);
+            merge(&upkeep, newest_ms);
+            archiver_lock(archiver);
+        } else {
+            (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
+        }
+    }
+    archiver_unlock(archiver);
+    archive_close(&upkeep.archive);
+    return NULL;
+}
