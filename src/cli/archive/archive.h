@@ -52,6 +52,7 @@ struct archive {
     struct object_store *store;
     struct store_prefetch *prefetch;
     uint64_t ahead_bytes; /* how far a reader of consecutive objects may download ahead */
+    bool keeps_downloads; /* archive_downloads.h */
     const char *location;
     struct shard_id cluster;
     uint64_t listings;    /* of the folders of archive_tree.h, so far */

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "cli/archive/archive_downloads.h"
 #include "cli/store/store_zstd.h"
 
 enum {
@@ -194,8 +195,8 @@ bool archive_tree_get(const struct archive_tree *tree, const struct archive_obje
                                   .sink = sink,
                                   .context = context,
                                   .hash = hash_stream_create(0)};
-    const enum store_outcome outcome = store_prefetch_get(
-        tree->archive->prefetch, archive_tree_name(tree, object, name), take_stored, &receiving);
+    const enum store_outcome outcome = archive_downloads_get(tree, object, take_stored, &receiving);
+    (void)archive_tree_name(tree, object, name);
     const uint64_t hash = hash_stream_finish(receiving.hash);
     const enum store_expansion expansion =
         receiving.expander == NULL ? STORE_EXPANDED : store_expander_end(receiving.expander);
@@ -252,11 +253,11 @@ void archive_tree_prefetch(const struct archive_tree *tree, const struct archive
             break;
         }
         bytes += objects[i].size;
-        if (i >= *announced) {
+        if (i >= *announced && !archive_downloads_have(tree->archive, &objects[i])) {
             store_prefetch_announce(tree->archive->prefetch,
                                     archive_tree_name(tree, &objects[i], name), objects[i].size);
-            *announced = i + 1;
         }
+        *announced = max_u32(*announced, i + 1);
     }
 }
 

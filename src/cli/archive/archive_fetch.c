@@ -354,6 +354,7 @@ enum ctl_exit archive_fetch_backup(struct archive_choice *choice, char path[PATH
 {
     const struct archive_object *backup = &choice->backup.object;
     (void)unlink(ctl_scratch_path("backup", path));
+    choice->archive.keeps_downloads = true;
     archive_fork_warn(&choice->archive, backup->key == 0 ? &choice->chosen.point
                                                          : &(struct archive_point){.count = 0});
     if (backup->key == 0) {

@@ -1,8 +1,14 @@
 /* test_archive_contents.c -- compressed objects, sound and hostile, and downloading ahead. */
 #include "cli/archive/archive_tree.h"
 
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
 #include "base/hash.h"
 #include "base/mem.h"
+#include "cli/archive/archive_downloads.h"
 #include "cli/archive/archive_snapshot.h"
 #include "cli/store/store_zstd.h"
 #include "lib/unit.h"
@@ -136,6 +142,31 @@ UNIT_TEST(archive_contents, objects_that_are_fetched_ahead_keep_their_order_and_
     CU_ASSERT(archive.outcome == STORE_MISSING && buf_size(&got) == MISSING);
     CU_ASSERT_PTR_NOT_NULL(
         strstr(archive.error, archive_tree_name(&tree, &objects[MISSING], name)));
+    end();
+}
+
+UNIT_TEST(archive_downloads, a_sound_copy_replaces_a_download_until_the_restore_has_ended)
+{
+    struct archive_object objects[] = {{.key = 1, .detail = 1}, {.key = 2, .detail = 2}};
+    char path[PATH_MAX];
+    begin();
+    CU_ASSERT(archive_tree_put(&tree, &objects[0], SLICE_LITERAL("a")));
+    CU_ASSERT(archive_tree_put(&tree, &objects[1], SLICE_LITERAL("b")));
+    archive.keeps_downloads = true;
+    archive_downloads_begin(fixture.directory);
+    CU_ASSERT(archive_tree_get_all(&tree, objects, 2, NULL, NULL));
+    archive_downloads_end(true);
+
+    CU_ASSERT(archive_tree_delete_all(&tree, objects, 1));
+    (void)snprintf(path, sizeof(path), "%.1000s/" ARCHIVE_DOWNLOADS_NAME "/%016" PRIx64 "-%" PRIu64,
+                   fixture.directory, objects[1].hash, objects[1].size);
+    /* After a power failure, a file may have its size but not its contents. */
+    CU_ASSERT(truncate(path, 1) == 0 && truncate(path, (off_t)objects[1].size) == 0);
+    archive_downloads_begin(fixture.directory);
+    CU_ASSERT(archive_tree_get_all(&tree, objects, 2, keep, &got));
+    CU_ASSERT(slice_equals(buf_slice(&got), SLICE_LITERAL("ab")));
+    archive_downloads_end(false);
+    CU_ASSERT(access(path, F_OK) != 0 && !archive_tree_get(&tree, &objects[0], NULL, NULL));
     end();
 }
 
