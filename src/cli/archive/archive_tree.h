@@ -2,9 +2,9 @@
  *
  * A name is KEY-DETAIL-HASH-SIZE: two decimal numbers of 20 digits, the XXH3 of the stored bytes in
  * 16 hexadecimal digits, and their size in decimal, so that a listing shows a truncated object. The
- * stored bytes are those after compression and before encryption. Times are
- * Unix milliseconds. A set is known by the time at which it was due, on a clock that never
- * steps back (archiver_set_clock_ms).
+ * stored bytes are those after compression and before encryption. Times are Unix milliseconds. A
+ * set is known by the time at which it was due, on a clock that never steps back
+ * (archiver_set_clock_ms).
  *
  *     kind       key                      detail
  *     log        the last index           the first index

@@ -27,3 +27,11 @@ UNIT_TEST(archiver_shared, the_end_of_a_problem_is_logged_only_if_the_problem_wa
     EXPECT_TEXT(relieve(&complaint), "... a leader again\n");
     EXPECT_TEXT(relieve(&complaint), "");
 }
+
+UNIT_TEST(archiver_presence, an_idle_bucket_gets_one_listing_a_minute_and_a_busy_one_more)
+{
+    CU_ASSERT_FALSE(archiver_has_earned_check(8, 7 * 60 * 1000, 0));
+    CU_ASSERT(archiver_has_earned_check(8, 8 * 60 * 1000, 0));
+    CU_ASSERT_FALSE(archiver_has_earned_check(8, 20 * 1000, 20));
+    CU_ASSERT(archiver_has_earned_check(8, 32 * 1000, 32));
+}
