@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 """archive.py -- what the continuous archive loses, costs and takes to restore.
 
-    tests/bench/archive.py BUILD [--only loss,throughput,size] [--stores directory,s3]
+    tests/bench/archive.py BUILD [--only loss,throughput,size,search,idle,bytes,restore] [--stores directory,s3]
 
 The store 's3' is gofakes3 on the same cores, without the proxy of the tests. Data is kept in the
-current directory while it runs; the part 'size' needs about six times --megabytes.
+current directory while it runs; the part 'size' needs about six times --megabytes. The parts from
+'search' on use only S3, and 'search' and 'idle' each take as long as --hour.
 """
 import argparse
 import contextlib
+import json
 import os
 import random
 import signal
@@ -21,8 +23,8 @@ from typing import Callable, Iterator, NamedTuple, Sequence
 
 import loads
 import servers
-from lib.cluster import DIES_WITH_PARENT, Cluster, environment, wait_until
-from lib.s3 import S3
+from lib.cluster import DIES_WITH_PARENT, Cluster, environment, released_build, wait_until
+from lib.s3 import ALWAYS, S3, Exchange
 from report import layout
 from rounds import median_ratio, shuffled
 from servers import ServerError, running
@@ -31,6 +33,9 @@ from shards import Line
 MB = 1_000_000
 VALUE_BYTES = 1000
 PATIENCE_S = 900
+REQUEST_S = 0.03
+CONNECTION_MB_S = 80  # an assumption for one connection to a real S3
+RELEASE = "b946359b"  # 0.4.0
 SETS = {"50 clients": ("set", 50, 1, loads.VALUE_BYTES, loads.KEYS),
         "50 clients, pipelines of 16": ("set", 50, 16, loads.VALUE_BYTES, loads.KEYS)}
 
@@ -186,8 +191,130 @@ def size(options: argparse.Namespace, directory: str, kind: str) -> list[Line]:
              f"{median_ratio(large, small):.1f} ({statistics.median(large):.1f} s)", "at most 11")]
 
 
-PARTS: dict[str, Callable[[argparse.Namespace, str, str], list[Line]]] = {
-    "loss": loss, "throughput": throughput, "size": size}
+# ---- Requests and bytes in S3 ----
+
+def delay(exchange: Exchange) -> None:
+    time.sleep(REQUEST_S)
+    exchange.answer(exchange.forward())
+
+
+def pace(exchange: Exchange) -> None:
+    reply = exchange.forward()
+    time.sleep(REQUEST_S)
+    exchange.answer(reply, 0)
+    exchange.close_connection = False
+    began, body = time.monotonic(), memoryview(reply.body)
+    for at in range(0, len(body), MB):
+        time.sleep(max(0.0, began + min(at + MB, len(body)) / MB / CONNECTION_MB_S - time.monotonic()))
+        exchange.wfile.write(body[at:at + MB])
+
+
+def timed(build: Path | str, store: Store, *words: str) -> float:
+    began = time.monotonic()
+    done = subprocess.run([Path(build, "quorumctl"), *words], env=environment(**store.variables),
+                          capture_output=True, text=True, errors="replace", check=False)
+    if done.returncode != 0:
+        raise ServerError(f"quorumctl {words[0]} failed: {done.stderr[-500:]}")
+    return time.monotonic() - began
+
+
+def search(options: argparse.Namespace, directory: str, _: str) -> list[Line]:
+    with S3(options.build, is_optimized=True) as s3:
+        store = Store(s3.url, s3.variables)
+        with running(options.build, directory, nodes=1) as cluster, archiving(cluster, store), \
+                cluster.client() as client:
+            keys = [cluster.key_in(shard, "count") for shard in range(len(cluster.shards))]
+            end = time.monotonic() + options.hour
+            while time.monotonic() < end:
+                for key in keys:
+                    client.ask("INCR", key)
+                time.sleep(0.01)
+            wait_archived(cluster)
+        s3.inject(delay, times=ALWAYS)
+        what = f"{options.hour:.0f} s of 3 busy shards, {REQUEST_S * 1000:.0f} ms a request"
+        return [(f"log --key, {what}", f"{timed(options.build, store, 'log', s3.url, '--key', 'other'):.1f} s",
+                 "15 s for an hour"),
+                (f"times, {what}", f"{timed(options.build, store, 'times', s3.url):.1f} s", "2 s for an hour")]
+
+
+def idle(options: argparse.Namespace, directory: str, _: str) -> list[Line]:
+    with S3(options.build, is_optimized=True) as s3, running(options.build, directory, nodes=1) as cluster, \
+            archiving(cluster, Store(s3.url, s3.variables)):
+        time.sleep(min(60, options.hour))  # the checks after the start
+        s3.requests.clear()
+        time.sleep(options.hour)
+        return [(f"requests an hour of an idle archiver of 3 shards, from {options.hour:.0f} s",
+                 f"{len(s3.requests) * 3600 / options.hour:.0f}", "at most 120")]
+
+
+def set_documents(cluster: Cluster, megabytes: float, seed: int) -> None:
+    """Writes orders of about VALUE_BYTES, in which only the field names and some words repeat."""
+    chance = random.Random(seed)
+    words = ["".join(chance.choices("abcdefghijklmnopqrstuvwxyz", k=chance.randint(4, 9))) for _ in range(500)]
+
+    def document() -> str:
+        items = [{"product": " ".join(chance.choices(words, k=2)), "sku": chance.randrange(10**6),
+                  "quantity": chance.randint(1, 5), "price": chance.randrange(10**4) / 100} for _ in range(10)]
+        return json.dumps({"id": f"{chance.getrandbits(64):x}", "email": f"{chance.choice(words)}@example.com",
+                           "created": 1797872400 + chance.randrange(10**7), "items": items,
+                           "status": chance.choice(["new", "paid", "shipped"])})
+
+    documents = [document() for _ in range(min(20_000, int(megabytes * MB / VALUE_BYTES)))]
+    with cluster.client() as client:
+        for first in range(0, int(megabytes * MB / VALUE_BYTES), 1000):
+            client.pipeline(("SET", f"order:{seed}:{i:09}", documents[i % len(documents)])
+                            for i in range(first, first + 1000))
+
+
+@contextlib.contextmanager
+def archived_by_both(build: str, directory: str, megabytes: int,
+                     is_paced: bool = False) -> Iterator[dict[Path, tuple[S3, Store]]]:
+    """This build and the release archive the same documents: nine tenths as a snapshot, and the rest as log."""
+    if (release := released_build(RELEASE, is_optimized=True)) is None:
+        raise ServerError(f"the Git history lacks {RELEASE}")
+    with contextlib.ExitStack() as stack:
+        archives = {}
+        for each in (Path(build), release):
+            s3 = stack.enter_context(S3(build, proxy=is_paced, is_optimized=True))
+            archives[each] = s3, Store(s3.url, s3.variables)
+            with tempfile.TemporaryDirectory(dir=directory) as place, \
+                    Cluster(each, 1, 1, servers.CALM, directory=place) as cluster:
+                set_documents(cluster, megabytes * 0.9, 1)
+                with archiving(cluster, archives[each][1]):
+                    set_documents(cluster, megabytes * 0.1, 2)
+                    wait_archived(cluster)
+            s3.inject(pace, times=ALWAYS)
+        yield archives
+
+
+def uploaded(options: argparse.Namespace, directory: str, _: str) -> list[Line]:
+    with archived_by_both(options.build, directory, min(100, options.megabytes)) as archives:
+        ours, theirs = (sum(len(s3.read(key)) for key in s3.keys("")) for s3, _ in archives.values())
+    return [(f"bytes uploaded for JSON documents against {RELEASE}", f"{ours / theirs:.2f}", "at most 0.33")]
+
+
+def restore_line(options: argparse.Namespace, directory: str, megabytes: int, is_paced: bool) -> Line:
+    with archived_by_both(options.build, directory, megabytes, is_paced) as archives:
+        def restore(build: Path) -> float:
+            with tempfile.TemporaryDirectory(dir=directory) as place:
+                store = archives[build][1]
+                return timed(build, store, "restore", store.location, place, "--id", "a")
+
+        ours, theirs = shuffled(options.restores, {each: lambda each=each: restore(each) for each in archives}).values()
+    link = f"{REQUEST_S * 1000:.0f} ms and {CONNECTION_MB_S} MB/s a request" if is_paced else "loopback"
+    return (f"time to restore {megabytes} MB from S3 against {RELEASE}, {link}",
+            f"{median_ratio(ours, theirs):.2f} ({statistics.median(ours):.1f} s)", "at most 0.6")
+
+
+def restore_time(options: argparse.Namespace, directory: str, _: str) -> list[Line]:
+    """The proxy that paces the replies holds each one in memory, so it gets less data."""
+    return [restore_line(options, directory, options.megabytes, False),
+            restore_line(options, directory, min(options.megabytes, 500), True)]
+
+
+Part = Callable[[argparse.Namespace, str, str], list[Line]]
+S3_PARTS: dict[str, Part] = {"search": search, "idle": idle, "bytes": uploaded, "restore": restore_time}
+PARTS: dict[str, Part] = {"loss": loss, "throughput": throughput, "size": size, **S3_PARTS}
 
 
 def parse(arguments: Sequence[str] | None) -> argparse.Namespace:
@@ -197,14 +324,15 @@ def parse(arguments: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument("--stores", default="directory,s3", help="with commas between")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=3, help="of each run of the part 'throughput'")
-    parser.add_argument("--megabytes", type=int, default=2000, help="of the part 'size'")
+    parser.add_argument("--megabytes", type=int, default=2000, help="of the parts 'size' and 'restore'")
+    parser.add_argument("--hour", type=float, default=3600, help="the seconds of the parts 'search' and 'idle'")
     parser.add_argument("--restores", type=int, default=3, help="of each size")
     return parser.parse_args(arguments)
 
 
 def measure_all(options: argparse.Namespace, directory: str) -> str:
     lines = [line for name in options.only.split(",") for kind in options.stores.split(",")
-             for line in PARTS[name](options, directory, kind)]
+             if kind == "s3" or name not in S3_PARTS for line in PARTS[name](options, directory, kind)]
     return "\n".join(layout([("continuous archive", "measured", "target"), *lines]))
 
 
