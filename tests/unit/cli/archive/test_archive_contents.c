@@ -125,7 +125,7 @@ UNIT_TEST(archive_contents, objects_that_are_fetched_ahead_keep_their_order_and_
     struct archive_object object;
     char name[ARCHIVE_NAME_BYTES];
     begin();
-    for (uint8_t i = 0; i < COUNT; i++) {
+    for (uint8_t i = 0; i < (uint8_t)COUNT; i++) {
         objects[i] = (struct archive_object){.key = 9000 * (i + UINT64_C(1)), .detail = 1};
         CU_ASSERT(archive_tree_put(&tree, &objects[i], slice_of(&i, 1)));
     }
