@@ -71,10 +71,8 @@ bool archive_download(const struct archive_tree *tree, const struct archive_obje
                       uint32_t count, const char *path)
 {
     struct output output = {.file = fopen(path, "we")};
-    bool is_read = output.file != NULL;
-    for (uint32_t i = 0; i < count && is_read; i++) {
-        is_read = archive_tree_get(tree, &objects[i], write_bytes, &output);
-    }
+    const bool is_read =
+        output.file != NULL && archive_tree_get_all(tree, objects, count, write_bytes, &output);
     if (output.file == NULL || fclose(output.file) != 0) {
         output.error = errno;
     }
@@ -137,6 +135,7 @@ static enum result rewind_log(void *context)
     archive_log_begin(&feeding->log, feeding->archive, &feeding->part->group,
                       feeding->snapshot_index);
     feeding->log.segment.keeps_large = true;
+    feeding->log.last_index = feeding->part->end;
     return RESULT_OK;
 }
 
@@ -316,7 +315,8 @@ static enum ctl_exit fetch_point(struct archive_choice *choice, const char *path
         char name[32];
         (void)snprintf(name, sizeof(name), "shard-%u", count);
         paths[count] = ctl_scratch_path(name, files[count]);
-        answer = fetch_part(&choice->archive, &point->parts[count], paths[count]);
+        const struct archive_part part = archive_part_stored(&point->parts[count]);
+        answer = fetch_part(&choice->archive, &part, paths[count]);
     }
     if (answer == CTL_OK && !check_clocks(choice, paths)) {
         answer = complain(&choice->archive);
@@ -354,6 +354,7 @@ enum ctl_exit archive_fetch_backup(struct archive_choice *choice, char path[PATH
 {
     const struct archive_object *backup = &choice->backup.object;
     (void)unlink(ctl_scratch_path("backup", path));
+    choice->archive.keeps_downloads = true;
     archive_fork_warn(&choice->archive, backup->key == 0 ? &choice->chosen.point
                                                          : &(struct archive_point){.count = 0});
     if (backup->key == 0) {

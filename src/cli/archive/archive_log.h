@@ -13,7 +13,7 @@
 #include "cli/replay/log_time.h"
 #include "wire/entry_run.h"
 
-enum { ARCHIVE_SEGMENT_BYTES = 8 << 20 };
+enum { ARCHIVE_SEGMENT_BYTES = ARCHIVE_CONTENTS_BYTES };
 
 struct archive_span {
     uint64_t first;
@@ -45,7 +45,7 @@ struct archive_segment {
     bool keeps_large; /* set before loading; otherwise a large payload is cut short */
     struct archive_span span;
     struct buf bytes;
-    uint64_t size; /* in the store */
+    uint64_t size; /* without compression */
     struct bytes_reader entries;
 };
 
@@ -53,6 +53,11 @@ struct archive_segment {
 MUST_CHECK bool archive_segment_load(struct archive *archive, const struct archive_group *group,
                                      const struct archive_object *object,
                                      struct archive_segment *segment);
+/* Loads the object that the cursor gave last, or replaces it with the result of its merge. */
+MUST_CHECK bool archive_segment_load_listed(struct archive_cursor *cursor,
+                                            const struct archive_group *group,
+                                            struct archive_object *object,
+                                            struct archive_segment *segment);
 MUST_CHECK bool archive_segment_next(struct archive_segment *segment, struct archive_entry *out);
 
 /* Checks that a loaded segment continues the log that has this checksum at index, which is within
@@ -105,7 +110,8 @@ struct archive_log {
     struct archive_group group;
     struct archive_cursor cursor;
     struct archive_segment segment;
-    uint64_t index; /* of the last entry that was read */
+    uint64_t index;      /* of the last entry that was read */
+    uint64_t last_index; /* nothing after it is downloaded ahead */
     struct archive_entry current;
 };
 
@@ -115,7 +121,7 @@ enum archive_log_step {
     ARCHIVE_LOG_FAILED,
 };
 
-/* Begins after an index. The caller may then set segment.keeps_large. */
+/* Begins after an index. The caller may then set segment.keeps_large and last_index. */
 void archive_log_begin(struct archive_log *log, struct archive *archive,
                        const struct archive_group *group, uint64_t after_index);
 enum archive_log_step archive_log_next(struct archive_log *log);

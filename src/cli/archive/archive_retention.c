@@ -5,6 +5,7 @@
 #include "base/min_max.h"
 #include "cli/archive/archive_backups.h"
 #include "cli/archive/archive_log.h"
+#include "cli/archive/archive_merge.h"
 #include "cli/archive/archive_point.h"
 #include "cli/archive/archive_snapshot.h"
 #include "cli/archive/archive_timeline.h"
@@ -40,10 +41,10 @@ bool archive_set_read_stamp(struct archive *archive, const struct archive_object
                             int64_t *stamp_ms)
 {
     struct archive_point point;
-    struct log_time time = {.stamp_ms = 0};
+    struct archive_mark mark = {.time_ms = 0};
     const bool is_read = archive_set_load(archive, set, &point) &&
-                         archive_part_read_mark(archive, &point.parts[0], &time, NULL);
-    *stamp_ms = time.stamp_ms;
+                         archive_part_read_mark(archive, &point.parts[0], &mark);
+    *stamp_ms = mark.time.stamp_ms;
     return is_read || archive_is_damaged(archive);
 }
 
@@ -84,6 +85,7 @@ static bool check_log(struct archive *archive, const struct archive_part *part, 
     struct archive_log log;
     bool is_sound = true;
     archive_log_begin(&log, archive, &part->group, after);
+    log.last_index = part->end;
     while (is_sound && log.index < part->end) {
         is_sound = archive_log_next(&log) == ARCHIVE_LOG_ENTRY &&
                    (log.index != part->cut + 1 ||
@@ -102,10 +104,8 @@ static bool check_part(struct archive *archive, const struct archive_part *part,
     bool is_sound =
         archive_snapshot_find(archive, &part->group, part->cut, set, &object) &&
         (object.key != 0 || archive_snapshot_lacks(archive, &part->group, part->snapshot)) &&
-        archive_snapshot_load(archive, &part->group, &object, &snapshot);
-    for (uint32_t i = 0; i < snapshot.count && is_sound; i++) {
-        is_sound = archive_tree_get(&files, &snapshot.files[i], NULL, NULL);
-    }
+        archive_snapshot_load(archive, &part->group, &object, &snapshot) &&
+        archive_tree_get_all(&files, snapshot.files, snapshot.count, NULL, NULL);
     mem_free(snapshot.files);
     return is_sound && check_log(archive, part, object.key);
 }
@@ -119,7 +119,8 @@ static bool check_point(struct archive *archive, const struct archive_point *poi
                      archive_fail(archive, STORE_UNAVAILABLE,
                                   "the point of the oldest set to keep is not published yet"));
     for (uint32_t i = 0; i < point->count && is_sound; i++) {
-        is_sound = check_part(archive, &point->parts[i], point->set);
+        const struct archive_part part = archive_part_stored(&point->parts[i]);
+        is_sound = check_part(archive, &part, point->set);
     }
     return is_sound;
 }
@@ -181,7 +182,9 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
         const struct archive_group *group = &groups.items[i];
         is_done = delete_from(archive, ARCHIVE_SNAPSHOTS, group, UINT64_MAX, point->set) &&
                   delete_from(archive, ARCHIVE_FILES, group, point->set, UINT64_MAX) &&
-                  delete_from(archive, ARCHIVE_LOG, group, log_ends[i], UINT64_MAX);
+                  delete_from(archive, ARCHIVE_LOG, group, log_ends[i], UINT64_MAX) &&
+                  (log_ends[i] == 0 || log_ends[i] == UINT64_MAX ||
+                   archive_log_trim(archive, group, log_ends[i]));
     }
     mem_free(log_ends);
     mem_free(groups.items);

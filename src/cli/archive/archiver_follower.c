@@ -1,5 +1,5 @@
 /* archiver_follower.c -- the thread of one shard: it finds nodes whose log continues the archive,
- * ships that log once a second, and reports to the leader. */
+ * ships that log at each interval, and reports to the leader. */
 #include "cli/archive/archiver_internal.h"
 
 #include <inttypes.h>
@@ -90,7 +90,7 @@ static bool read_snapshots(struct archive *archive, struct track *track, uint64_
     archive_cursor_begin(&cursor, &log, newest->key + 1);
     for (int i = 0; is_read && i < COUNTED_SEGMENTS_MAX && archive_cursor_next(&cursor, &object);
          i++) {
-        track->replay_bytes += ARCHIVER_SEGMENT_COST;
+        track->replay_bytes += max_u64(object.size, ARCHIVER_SEGMENT_COST);
     }
     return is_read && !cursor.has_failed;
 }
@@ -143,10 +143,12 @@ static bool resume(struct follower *follower, const struct archiver_link *link)
     struct track read = {.group = {follower->number, link->group}, .holders = 1};
     struct archive_log_end end;
     archiver_lock(archiver);
-    const uint64_t oldest_set = archiver->session.oldest_set;
     const uint64_t point = archiver->session.published.number;
     const struct archive_part *part =
         archive_point_part(&archiver->session.published, follower->number);
+    /* Retention may delete the snapshots of a shard that the newest set has left out. */
+    const uint64_t oldest_set =
+        max_u64(archiver->session.oldest_set, part == NULL ? archiver->session.complete_set : 0);
     read.cut = part != NULL && shard_id_equals(&part->group.id, &link->group) ? part->cut : 0;
     archiver_unlock(archiver);
     if (!follower_take_handle(follower)) {
@@ -445,6 +447,34 @@ static void wait_for_tick(struct follower *follower, bool is_current, bool was_d
     archiver_unlock(archiver);
 }
 
+static bool has_slots(const struct follower *follower)
+{
+    archiver_lock(follower->archiver);
+    const struct ctl_shard *shard = ctl_shards_find(&follower->archiver->view, follower->number);
+    const bool has_slots =
+        follower->number == SHARD_FIRST || shard == NULL || slot_set_count(&shard->slots) > 0;
+    archiver_unlock(follower->archiver);
+    return has_slots;
+}
+
+/* Between the intervals, it uploads only what a new snapshot or the end of the program needs. */
+static enum follower_shipment ship_if_due(struct follower *follower)
+{
+    struct archiver *archiver = follower->archiver;
+    const struct archiver_session *session = &archiver->session;
+    const uint64_t interval = (uint64_t)archiver_now_ms() / archiver_upload_ms(archiver);
+    archiver_lock(archiver);
+    const bool is_due = interval != follower->shipped_interval ||
+                        archiver_upload_ms(archiver) == ARCHIVER_TICK_MS || session->is_draining ||
+                        session->set != session->complete_set || !archiver_has_point(session) ||
+                        archiver_now_ms() < session->hurry_until_ms || follower->unlisted_ms != 0 ||
+                        follower->track->stray_from != 0;
+    archiver_unlock(archiver);
+    const enum follower_shipment result = is_due ? follower_ship(follower) : SHIPPED_ALL;
+    follower->shipped_interval = result == SHIPPED_ALL ? interval : UINT64_MAX;
+    return result;
+}
+
 /* False: the shard has left the cluster, and its nodes have no more log to give. */
 static bool take_turn(struct follower *follower)
 {
@@ -455,7 +485,7 @@ static bool take_turn(struct follower *follower)
     const bool was_connected = follower->source != NULL;
     const bool is_connected = connect_nodes(follower);
     const enum follower_shipment result =
-        is_connected ? follower_ship(follower) : SHIPPING_NODE_FAILED;
+        is_connected ? ship_if_due(follower) : SHIPPING_NODE_FAILED;
     if (is_connected && result == SHIPPING_NODE_FAILED) {
         follower->problem[0] = '\0';
         note_problem(follower, follower->source, follower->source->error);
@@ -465,8 +495,9 @@ static bool take_turn(struct follower *follower)
         archiver_relieve(&follower->complaint, "shard %u is being archived again",
                          follower->number);
     } else if (follower->unlisted_ms == 0 && archiver_outage_ms(follower->archiver) == 0) {
-        archiver_complain(&follower->complaint, GRACE_MS,
-                          "cannot archive shard %u, so no new point forms: %s", follower->number,
+        archiver_complain(&follower->complaint, GRACE_MS, "cannot archive shard %u%s: %s",
+                          follower->number,
+                          has_slots(follower) ? ", so no new point forms" : ", which has no slots",
                           follower->problem[0] != '\0' ? follower->problem : "no node is known");
     }
     /* Only the leader is sure to get further entries. */

@@ -18,8 +18,8 @@ enum {
     FILLER_BYTES_MAX = 256 << 10,
     TIMEOUT_MS_MAX = 60 * 1000,
     AWAIT_MS = 200,
-    /* After a pause this long, a copy of the cluster may have continued the archived log. */
-    QUIET_MS = 2500,
+    /* If an upload is this late, a copy of the cluster may have continued the archived log. */
+    QUIET_MS = 1500,
 };
 
 #define ERROR_DISORDER "the node sent other log entries than were requested"
@@ -101,9 +101,8 @@ static bool fetch_next_piece(struct reading *reading)
             link_fail(reading->link, ERROR_DISORDER));
 }
 
-/* Reads the rest of the first entry of the piece, and computes its checksum. A large entry is also
- * added to the stream, unless that is NULL. */
-static bool digest_entry(struct reading *reading, struct hash_stream *stream, uint64_t *checksum)
+/* Reads the rest of the first entry of the piece, and computes its checksum. */
+static bool digest_entry(struct reading *reading, uint64_t *checksum)
 {
     const struct log_piece *piece = &reading->piece;
     struct bytes_reader reader = bytes_reader_of(piece->entries);
@@ -118,9 +117,6 @@ static bool digest_entry(struct reading *reading, struct hash_stream *stream, ui
     bool is_read = true;
     for (bool has_more = true; is_read && has_more; bytes = piece->entries) {
         hash_stream_add(payload, bytes);
-        if (stream != NULL) {
-            hash_stream_add(stream, piece->entries);
-        }
         has_more = piece->more > 0;
         is_read = !has_more || fetch_next_piece(reading);
     }
@@ -138,7 +134,7 @@ enum follower_match follower_compare(struct follower *follower, struct archiver_
         match = link_error_is(link, "NOLOG") ? MATCH_LACKING : MATCH_FAILED;
     } else if (reading.piece.commit < durable) {
         match = MATCH_BEHIND;
-    } else if (follower->checksum == 0 || digest_entry(&reading, NULL, &checksum)) {
+    } else if (follower->checksum == 0 || digest_entry(&reading, &checksum)) {
         match = checksum == follower->checksum ? MATCH_SAME : MATCH_DIFFERENT;
     }
     log_piece_release(&reading.piece);
@@ -171,7 +167,7 @@ static enum follower_match compare_entry(struct reading *reading, uint64_t index
     if (reading->piece.commit < index) {
         return MATCH_BEHIND;
     }
-    if (!digest_entry(reading, NULL, &checksum)) {
+    if (!digest_entry(reading, &checksum)) {
         return MATCH_FAILED;
     }
     archive_log_begin(&log, follower->handle, &follower->track->group, index - 1);
@@ -228,9 +224,8 @@ static enum follower_shipment compare_segment(struct follower *follower,
     if (!is_loaded) {
         return archive_is_damaged(follower->handle) ? SHIPPED_ALL : SHIPPING_STORE_FAILED;
     }
-    const bool is_read =
-        fetch(&reading, object->key, 0) &&
-        (reading.piece.commit < object->key || digest_entry(&reading, NULL, &checksum));
+    const bool is_read = fetch(&reading, object->key, 0) &&
+                         (reading.piece.commit < object->key || digest_entry(&reading, &checksum));
     log_piece_release(&reading.piece);
     *forked = is_read && checksum != segment.span.last_checksum ? object->detail : 0;
     return is_read || link_error_is(reading.link, "NOLOG") ? SHIPPED_ALL : SHIPPING_NODE_FAILED;
@@ -303,7 +298,8 @@ static enum follower_shipment check_strays(struct follower *follower, uint64_t f
 
 static enum follower_shipment check_before_upload(struct follower *follower)
 {
-    return archiver_now_ms() < follower->checked_ms + QUIET_MS
+    return archiver_now_ms() <
+                   follower->checked_ms + (double)archiver_upload_ms(follower->archiver) + QUIET_MS
                ? SHIPPED_ALL
                : check_strays(follower, follower->track->durable + 1);
 }
@@ -319,7 +315,8 @@ struct shipment {
     uint64_t decided; /* as in struct track, once the segment is uploaded */
     bool has_skip;
     bool has_news;
-    bool is_last; /* the node had no further committed entry */
+    bool has_changes; /* an entry that track_is_idle does not accept */
+    bool is_last;     /* the node had no further committed entry */
 };
 
 static void put_head(struct shipment *shipment)
@@ -357,6 +354,7 @@ static bool add_piece(struct shipment *shipment)
         }
         shipment->has_skip |= head.type == RAFT_ENTRY_COMMAND && entry_skip_find(payload, &command);
         shipment->has_news |= !track_is_filler(&entry.entry);
+        shipment->has_changes |= !track_is_idle(&entry.entry);
         shipment->span.last++;
         if (bytes_left(&reader) == 0) {
             shipment->span.last_checksum = log_checksum_of(&entry.entry);
@@ -390,6 +388,42 @@ static bool collect(struct shipment *shipment, uint64_t full_bytes)
     return true;
 }
 
+/* With the lock held. */
+static void scan_entries(const struct shipment *shipment)
+{
+    struct follower *follower = shipment->reading.follower;
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&shipment->bytes));
+    struct entry_run_head head;
+    (void)bytes_get_bytes(&reader, shipment->head_bytes);
+    while (bytes_left(&reader) > 0 && entry_run_get_head(&reader, &head)) {
+        struct archive_entry entry;
+        archive_entry_set(
+            &entry, &head,
+            bytes_get_bytes(&reader, min_u64(head.payload_bytes, bytes_left(&reader))));
+        (void)track_scan(&follower->archiver->session.tracks, follower->track, &entry.entry);
+    }
+}
+
+/* Lets points form without an upload, if the shard is idle. The archived log has to pass a new
+ * snapshot, though, and while points are held up, its end shows that this shard is not to blame.
+ * The first upload is never left out, so that a standby of version 0.4.0 finds a format that it
+ * refuses, and does not take the location for an abandoned copy. */
+static bool scan_if_idle(const struct shipment *shipment)
+{
+    const struct follower *follower = shipment->reading.follower;
+    const struct archiver_session *session = &follower->archiver->session;
+    const struct track *track = follower->track;
+    archiver_lock(follower->archiver);
+    const bool is_idle = !shipment->has_changes && follower->has_uploaded &&
+                         follower->checksum != 0 && follower->unlisted_ms == 0 &&
+                         track->durable > track->unmarked_index && !session->is_held_up;
+    if (is_idle) {
+        scan_entries(shipment);
+    }
+    archiver_unlock(follower->archiver);
+    return is_idle;
+}
+
 static enum follower_shipment ship_run(struct shipment *shipment, const struct archive_tree *tree)
 {
     struct archiver *archiver = shipment->reading.follower->archiver;
@@ -401,7 +435,8 @@ static enum follower_shipment ship_run(struct shipment *shipment, const struct a
     }
     log_piece_release(&shipment->reading.piece);
     /* Uploading only filler would cause a report, which is filler again. */
-    if (shipment->is_last && !shipment->has_news && buf_size(&shipment->bytes) < FILLER_BYTES_MAX) {
+    if (shipment->is_last && buf_size(&shipment->bytes) < FILLER_BYTES_MAX &&
+        (!shipment->has_news || scan_if_idle(shipment))) {
         return SHIPPED_ALL;
     }
     const enum follower_shipment checked = check_before_upload(shipment->reading.follower);
@@ -455,7 +490,8 @@ static bool read_large(void *context, uint8_t *out, size_t size)
     return size == 0;
 }
 
-/* The name needs the hash, and the entry may not fit in memory, so the node sends it twice. */
+/* The entry may not fit in memory, so the node sends it once for its checksum, and twice for the
+ * upload. */
 static enum follower_shipment ship_large(struct shipment *shipment, const struct archive_tree *tree)
 {
     const struct log_piece *piece = &shipment->reading.piece;
@@ -465,20 +501,18 @@ static enum follower_shipment ship_large(struct shipment *shipment, const struct
         return checked;
     }
     struct large_upload upload = {.shipment = shipment};
-    struct hash_stream *stream = hash_stream_create(0);
     const uint64_t size =
         shipment->head_bytes + piece->entries.size + piece->more + sizeof(upload.trailer);
     span->last++;
     put_head(shipment);
-    hash_stream_add(stream, buf_slice(&shipment->bytes));
     buf_append_slice(&shipment->bytes, piece->entries);
-    bool is_read = digest_entry(&shipment->reading, stream, &span->last_checksum);
+    bool is_read = digest_entry(&shipment->reading, &span->last_checksum);
     bytes_set_u64(upload.trailer, span->last_checksum);
-    hash_stream_add(stream, slice_of(upload.trailer, sizeof(upload.trailer)));
-    const struct archive_object object = {span->last, span->first, hash_stream_finish(stream),
-                                          size};
+    struct archive_object object = {.key = span->last, .detail = span->first, .size = size};
     upload.rest = slice_of(shipment->bytes.bytes, shipment->head_bytes);
-    if (!is_read || !archive_tree_put_stream(tree, &object, read_large, &upload)) {
+    struct large_upload again = upload;
+    if (!is_read ||
+        !archive_tree_put_large(tree, &object, read_large, (void *const[]){&upload, &again})) {
         return is_read && tree->archive->outcome != STORE_STOPPED ? SHIPPING_STORE_FAILED
                                                                   : SHIPPING_NODE_FAILED;
     }
@@ -493,16 +527,7 @@ static void note_upload(const struct shipment *shipment)
 {
     struct follower *follower = shipment->reading.follower;
     struct track *track = follower->track;
-    struct bytes_reader reader = bytes_reader_of(buf_slice(&shipment->bytes));
-    struct entry_run_head head;
-    (void)bytes_get_bytes(&reader, shipment->head_bytes);
-    while (bytes_left(&reader) > 0 && entry_run_get_head(&reader, &head)) {
-        struct archive_entry entry;
-        archive_entry_set(
-            &entry, &head,
-            bytes_get_bytes(&reader, min_u64(head.payload_bytes, bytes_left(&reader))));
-        (void)track_scan(&follower->archiver->session.tracks, track, &entry.entry);
-    }
+    scan_entries(shipment);
     const struct archive_object *snapshot = track_newest_snapshot(track);
     if (snapshot != NULL && shipment->span.last > snapshot->key) {
         track->replay_bytes += max_u64(shipment->size, ARCHIVER_SEGMENT_COST);
@@ -514,7 +539,7 @@ static void note_upload(const struct shipment *shipment)
     track->durable = shipment->span.last;
     follower->checksum = shipment->span.last_checksum;
     follower->checked_ms = archiver_now_ms();
-    follower->archiver->has_started = true;
+    follower->has_uploaded = follower->archiver->has_started = true;
 }
 
 enum follower_shipment follower_ship(struct follower *follower)

@@ -16,6 +16,7 @@ struct queued_mark {
     uint64_t index;
     uint64_t checksum;
     struct shard_mark mark;
+    struct archive_mark timed;
 };
 
 /* ---- Tracks ---- */
@@ -87,6 +88,18 @@ bool track_is_filler(const struct raft_entry *entry)
             (shard_mark_is_for_archive(entry) && !shard_mark_read(entry, &mark)));
 }
 
+bool track_is_idle(const struct raft_entry *entry)
+{
+    struct entry_header header;
+    struct shard_mark mark;
+    if (shard_mark_read(entry, &mark)) {
+        /* The log of a single shard is restored to any entry, so a restore reads its marks. */
+        return mark.members != UINT64_C(1) << SHARD_FIRST;
+    }
+    return shard_mark_is_for_archive(entry) ||
+           (read_header(entry, &header) && header.kind == ENTRY_CHECK);
+}
+
 bool track_scan(struct tracks *tracks, struct track *track, const struct raft_entry *entry)
 {
     struct entry_header header = {.batches_count = 0};
@@ -135,7 +148,8 @@ static bool read_queued(struct bytes_reader *reader, struct queued_mark *out)
     archive_entry_set(&entry, &head, payload);
     out->index = head.index;
     out->checksum = log_checksum_of(&entry.entry);
-    return shard_mark_read(&entry.entry, &out->mark);
+    return shard_mark_read(&entry.entry, &out->mark) &&
+           archive_mark_read(&entry.entry, &out->timed);
 }
 
 static bool peek(const struct track *track, struct queued_mark *out)
@@ -203,19 +217,43 @@ static uint64_t find_end(const struct track *track, uint64_t cut)
 static void take_part(struct track *track, struct answer *answer)
 {
     const uint64_t cut = answer->queued.index - 1;
+    const uint64_t stored = min_u64(cut, track->durable);
     uint32_t count = track->snapshots_count;
-    while (count > 0 && track->snapshots[count - 1].key > cut) {
+    while (count > 0 && track->snapshots[count - 1].key > stored) {
         count--;
     }
-    const uint64_t end = count == 0 ? 0 : find_end(track, cut);
+    const uint64_t end = count == 0 ? 0 : find_end(track, stored);
     if (end != 0) {
         const struct archive_object *snapshot = &track->snapshots[count - 1];
         answer->track = track;
         answer->set = snapshot->detail;
-        answer->part =
-            (struct archive_part){track->group, snapshot->key, cut, end, answer->queued.checksum};
+        answer->part = (struct archive_part){.group = track->group,
+                                             .snapshot = snapshot->key,
+                                             .cut = cut,
+                                             .end = max_u64(min_u64(end, track->durable), cut + 1),
+                                             .mark_checksum = answer->queued.checksum,
+                                             .idle_from = cut < track->durable ? 0 : stored,
+                                             .mark = answer->queued.timed};
     }
     answer->waits |= !track->is_ended && (count > 0 || track->snapshots_count == 0);
+}
+
+bool tracks_leave_out(const struct tracks *tracks, uint32_t shard)
+{
+    return tracks->roster.members != 0 && (tracks->roster.members >> shard & 1) == 0;
+}
+
+void tracks_end_outdated(struct tracks *tracks, const struct archive_point *completing)
+{
+    for (struct track *track = tracks->first; track != NULL; track = track->next) {
+        const struct archive_object *newest = track_newest_snapshot(track);
+        const uint32_t shard = track->group.number;
+        if (archive_point_part(completing, shard) == NULL &&
+            (newest == NULL ? tracks_leave_out(tracks, shard) : newest->detail < completing->set)) {
+            track->is_ended = true;
+            track->snapshots_count = 0;
+        }
+    }
 }
 
 static struct answer ask_shard(const struct tracks *tracks, const struct shard_mark *first,
@@ -224,6 +262,7 @@ static struct answer ask_shard(const struct tracks *tracks, const struct shard_m
     const uint64_t number = tracks->next_number;
     const struct shard_mark *roster = &tracks->roster;
     struct answer answer = {.skip_to = UINT64_MAX};
+    bool is_reachable = false;
     bool may_come =
         (roster->members >> shard & 1) != 0 && roster->tags[shard] == first->tags[shard];
     for (struct track *track = tracks->first; track != NULL && answer.track == NULL;
@@ -232,6 +271,7 @@ static struct answer ask_shard(const struct tracks *tracks, const struct shard_m
         if (track->group.number != shard) {
             continue;
         }
+        is_reachable |= track->node.port != 0;
         if (!peek(track, &answer.queued)) {
             may_come |= !track->is_ended;
             continue;
@@ -247,6 +287,7 @@ static struct answer ask_shard(const struct tracks *tracks, const struct shard_m
         answer.waits = may_come;
         answer.skip_to = first->number + 1;
     }
+    answer.waits &= is_reachable || !tracks_leave_out(tracks, shard);
     return answer;
 }
 
