@@ -241,6 +241,14 @@ static void probe(struct replica *replica, struct detour *detour)
     detour->probe_at_ms = replica->now_ms + min_u64(max_u64(wait_ms, PROBE_MS), PROBE_MS_MAX);
 }
 
+/* A former address may belong to the cluster of which this one is a copy. A probe with our newer
+ * generation would make that cluster stop serving. */
+static bool is_listed(const struct replica *replica, const struct node_name *node)
+{
+    return replica->shards->catalog->shards[node->shard].exists &&
+           shard_roster_has_address(shards_roster(replica, node->shard), node->address);
+}
+
 void shard_detour_turn(struct replica *replica)
 {
     struct shard_detours *detours = &replica->shards->detours;
@@ -257,7 +265,7 @@ void shard_detour_turn(struct replica *replica)
                 continue;
             }
         }
-        if (detour->is_probing) {
+        if (detour->is_probing && is_listed(replica, &detour->node)) {
             if (replica->now_ms >= detour->probe_at_ms) {
                 probe(replica, detour);
             }
