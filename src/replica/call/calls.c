@@ -59,9 +59,12 @@ void calls_load(struct replica *replica)
 bool calls_are_needed(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
-    /* A lock can outlast the last other shard, and only a call waits for it properly. */
+    /* A lock can outlast the last other shard, or arrive after it has left. Only a call waits for
+     * it properly. */
     return shards->state.standing == SHARD_MEMBER &&
-           (shards->shards_count > 1 || replica->has_locks) && !shard_join_refuses_keys(replica);
+           (shards->shards_count > 1 || replica->has_locks ||
+            calls_was_locked(replica, HASH_SLOTS)) &&
+           !shard_join_refuses_keys(replica);
 }
 
 struct call_origin calls_origin(const struct replica *replica)

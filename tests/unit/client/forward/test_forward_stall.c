@@ -8,7 +8,7 @@
 enum { TIMEOUT_MS = 5000, HANG_MS = 20000, AT_ONCE_MS = 1000 };
 
 #define OWN_DISK "-CLUSTERDOWN the disk of this node..."
-#define OTHER_DISK "-CLUSTERDOWN shard 0 cannot commit, because the disk..."
+#define OTHER_DISK "-CLUSTERDOWN shard 0 cannot commit, because a disk..."
 
 static void expect_soon(struct lab_client *client, const char *commands, const char *pattern)
 {
