@@ -11,12 +11,12 @@
  *     purge FOLDER              deletes each child while it lists them
  *     delete NAME...
  *     abort FOLDER SECONDS
- *     crowd FOLDER              lists it from eight threads, each with its own store
+ *     crowd FOLDER              lists it from eight threads, each with a clone of the store
  *     skip SECONDS              advances the time by which credentials expire
  *
  * It prints the outcome and the error of opening the store, and then of each command. After
- * SIGUSR1, is_stopping is true. With the variable NO_IS_STOPPING, the store has no such callback,
- * and the driver catches SIGINT as long commands do.
+ * SIGUSR1, is_stopping is true. The store fails fast, like the archiver's. With the variable
+ * LIKE_A_RESTORE, it has long retries and no is_stopping, and the driver catches SIGINT.
  */
 #include <limits.h>
 #include <pthread.h>
@@ -34,7 +34,6 @@
 
 enum { CROWD_THREADS = 8 };
 
-static struct object_store_options options;
 static struct object_store *store;
 static volatile sig_atomic_t is_signalled;
 static time_t skipped_seconds;
@@ -103,9 +102,7 @@ static bool delete_child(void *context, const char *child, uint64_t bytes)
 static void *list_alone(void *listing)
 {
     struct object_store *own;
-    struct object_store_options stoppable = options;
-    stoppable.is_stopping = is_stopping;
-    if (object_store_open(&stoppable, &own) != STORE_OK ||
+    if (object_store_clone(store, is_stopping, &own) != STORE_OK ||
         object_store_list(own, listing) != STORE_OK) {
         (void)printf("- %s\n", object_store_error(own));
     }
@@ -186,9 +183,10 @@ int main(int argc, char **argv)
 {
     ASSERT(argc >= 2);
     (void)signal(SIGUSR1, on_signal);
-    options = (struct object_store_options){argv[1], argv[2], is_stopping};
-    if (getenv("NO_IS_STOPPING") != NULL) {
+    struct object_store_options options = {argv[1], argv[2], is_stopping, .fails_fast = true};
+    if (getenv("LIKE_A_RESTORE") != NULL) {
         options.is_stopping = NULL;
+        options.fails_fast = false;
         ctl_interrupt_catch();
     }
     bool is_open = report(object_store_open(&options, &store));

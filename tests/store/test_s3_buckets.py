@@ -17,7 +17,7 @@ from store_driver import NO_CLUSTER, PART, Opener, noise
 
 pytestmark = NO_CLUSTER
 LARGE = noise(PART + 100)
-LIKE_A_RESTORE = {"NO_IS_STOPPING": "1"}
+LIKE_A_RESTORE = {"LIKE_A_RESTORE": "1"}
 ENCRYPTION = "x-amz-server-side-encryption"
 
 
@@ -118,10 +118,14 @@ def test_only_overloads_and_outages_get_long_retries(open_store: Opener, s3: S3)
     lasting = [s3.inject(faults.slow_down, "throttled", 8 * 7), s3.inject(faults.reset, "cut-off", 8),
                s3.inject(faults.slow_down, "partNumber=2", 7)]
     wrong = s3.inject(lambda exchange: exchange.answer(Reply(502, {}, b"Bad Gateway")), "gateway", ALWAYS)
+    outage = s3.inject(faults.slow_down, "archived", ALWAYS)
+    archiver = open_store()
+    archiver.send("crowd", "archived/")
     throttled.send("crowd", "throttled/")
     for store, folder in (cut_off, "cut-off/"), (gateway, "gateway/"), (nobody, ""):
         store.send("list", folder)
-    assert uploading.put("a", LARGE) == throttled.result() == cut_off.result() == "OK"
+    assert uploading.put("a", LARGE) == throttled.result() == cut_off.result() == archiver.result() == "OK"
+    assert outage.hits <= 8 * 7 and sum("SlowDown" in line for line in archiver.lines) == 8
     assert throttled.lines == [] and all(injection.hits == injection.times for injection in lasting)
     assert gateway.result().startswith("UNAVAILABLE") and wrong.hits <= 7
     assert nobody.result().startswith("UNAVAILABLE")

@@ -27,7 +27,8 @@ enum { AHEAD_BYTES = 48 << 20 };
 bool archive_open(struct archive *archive, const struct archive_source *source,
                   bool (*is_stopping)(void))
 {
-    const struct object_store_options options = {source->location, source->key_file, is_stopping};
+    const struct object_store_options options = {source->location, source->key_file, is_stopping,
+                                                 source->fails_fast};
     *archive = (struct archive){.location = source->location, .ahead_bytes = AHEAD_BYTES};
     const enum store_outcome outcome = object_store_open(&options, &archive->store);
     archive->prefetch = store_prefetch_create(archive->store, 2 * (uint64_t)AHEAD_BYTES);

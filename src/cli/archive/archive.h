@@ -44,6 +44,7 @@ struct archive_source {
     const char *location;
     const char *key_file; /* --encryption-key, or NULL */
     const char *cluster;  /* --cluster, or NULL if there is only one */
+    bool fails_fast;      /* see object_store_options */
 };
 
 /* One thread's access to one cluster's folder. Functions that take it return false after a failure,

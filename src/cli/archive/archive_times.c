@@ -57,8 +57,9 @@ static void print_cluster(struct listing *listing)
 
 static enum ctl_exit run(const struct ctl_options *options)
 {
-    const struct archive_source source = {options->arguments[0], options->encryption_key,
-                                          options->cluster};
+    const struct archive_source source = {.location = options->arguments[0],
+                                          .key_file = options->encryption_key,
+                                          .cluster = options->cluster};
     struct listing listing = {.answer = CTL_OK};
     struct archive_groups clusters = {.count = 0};
     const bool is_open = archive_open(&listing.archive, &source, NULL) &&

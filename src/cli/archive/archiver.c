@@ -536,7 +536,8 @@ enum ctl_exit archiver_run(const struct ctl_options *options)
     struct archiver *archiver = mem_alloc_zeroed(1, sizeof(*archiver));
     struct watch watch = {.archiver = archiver};
     archiver->options = options;
-    archiver->source = (struct archive_source){options->directory, options->encryption_key, NULL};
+    archiver->source = (struct archive_source){
+        .location = options->directory, .key_file = options->encryption_key, .fails_fast = true};
     prepare_process(&watch);
     enum ctl_exit answer = archive_open(&watch.archive, &archiver->source, is_signalled)
                                ? ask_first_node(&watch)

@@ -24,7 +24,8 @@ bool ctl_data_is_directory(const char *path);
 static inline struct archive_source ctl_data_archive(const struct ctl_options *options,
                                                      const char *location)
 {
-    return (struct archive_source){location, options->encryption_key, options->cluster};
+    return (struct archive_source){
+        .location = location, .key_file = options->encryption_key, .cluster = options->cluster};
 }
 
 /* Whether a directory has the files of a node. */

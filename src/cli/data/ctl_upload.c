@@ -104,7 +104,8 @@ static enum ctl_exit add_backup(struct archive *archive, const struct ctl_option
 
 enum ctl_exit ctl_upload_once(const struct ctl_options *options)
 {
-    const struct archive_source source = {options->directory, options->encryption_key, NULL};
+    const struct archive_source source = {.location = options->directory,
+                                          .key_file = options->encryption_key};
     struct archive archive;
     uint64_t id;
     bool may_be_stale = false;

@@ -59,6 +59,7 @@ enum store_outcome object_store_open(const struct object_store_options *options,
     struct object_store *store = mem_alloc_zeroed(1, sizeof(*store));
     *out = store;
     store->status.is_stopping = options->is_stopping;
+    store->status.fails_fast = options->fails_fast;
     store->location = mem_copy_string(options->location);
     store->has_key = options->key_file != NULL;
     if (store->has_key &&
@@ -81,7 +82,8 @@ enum store_outcome object_store_clone(const struct object_store *original,
                                       bool (*is_stopping)(void), struct object_store **out)
 {
     const struct object_store_options options = {.location = original->location,
-                                                 .is_stopping = is_stopping};
+                                                 .is_stopping = is_stopping,
+                                                 .fails_fast = original->status.fails_fast};
     const enum store_outcome outcome = object_store_open(&options, out);
     (*out)->has_key = original->has_key;
     (*out)->key = original->key;

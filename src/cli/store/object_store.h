@@ -5,9 +5,15 @@
  * accepts only what that key has encrypted under the same name.
  *
  * A handle belongs to one thread; a process may have several. Each needs a bounded amount of
- * memory: 8 MiB during an upload to S3, or a 10,000th of the object if that is more. A request to
- * S3 is retried for a few seconds after a temporary failure. Nothing is printed, and no error
- * contains a secret. A source or a sink must not use the handle that calls it.
+ * memory: 8 MiB during an upload to S3, or a 10,000th of the object if that is more. A source or a
+ * sink must not use the handle that calls it.
+ *
+ * After a temporary failure, a request to S3 is retried for two minutes. It gets about three
+ * seconds if the server has never answered like S3, or with fails_fast, unless S3 returns an error
+ * in the middle of a multipart upload.
+ *
+ * No error contains a secret. The store prints nothing, but a profile's credential_process shares
+ * the standard error of this process.
  */
 #ifndef QUORUM_CLI_STORE_OBJECT_STORE_H
 #define QUORUM_CLI_STORE_OBJECT_STORE_H
@@ -26,6 +32,8 @@ struct object_store_options {
     const char *key_file; /* NULL: no encryption */
     /* Asked often during long calls; true ends them with STORE_STOPPED. It may be NULL. */
     bool (*is_stopping)(void);
+    /* For a caller that reports an outage, and repeats the call itself. */
+    bool fails_fast;
 };
 
 /* Whether the text is a URL rather than a path. Opening refuses those that it does not support. */
@@ -35,8 +43,8 @@ bool object_store_is_url(const char *location);
  * a failure. */
 MUST_CHECK enum store_outcome object_store_open(const struct object_store_options *options,
                                                 struct object_store **out);
-/* Opens another handle with the same location and key. Any thread may call it while the original is
- * open. The caller closes the result, also after a failure. */
+/* Opens another handle with the same location, key and fails_fast. Any thread may call it while the
+ * original is open. The caller closes the result, also after a failure. */
 MUST_CHECK enum store_outcome object_store_clone(const struct object_store *original,
                                                  bool (*is_stopping)(void),
                                                  struct object_store **out);

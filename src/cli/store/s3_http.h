@@ -17,7 +17,6 @@ struct s3_client {
     struct s3_keys keys;    /* set by s3_credentials.h */
     bool are_keys_rejected; /* by S3, since the last s3_credentials_update */
     CURL *curl;
-    bool is_patient;       /* the caller gives up after a failed call, so retries last longer */
     bool lacks_conditions; /* the server has refused If-None-Match as unsupported */
 };
 

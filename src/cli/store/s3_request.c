@@ -245,8 +245,8 @@ static bool deserves_patience(const struct s3_client *client, const struct s3_re
                               const struct s3_reply *reply)
 {
     bool is_error_of_s3 = s3_xml_is(reply->xml, "Error") || reply->status == 429;
-    return client->is_patient ? is_error_of_s3 || has_reached_s3
-                              : is_error_of_s3 && request->continues_upload;
+    return client->status->fails_fast ? is_error_of_s3 && request->continues_upload
+                                      : is_error_of_s3 || has_reached_s3;
 }
 
 /* The remedies that a request has used up. */

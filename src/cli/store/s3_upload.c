@@ -231,7 +231,7 @@ static enum store_outcome upload_in_parts(struct multipart *multipart)
 static enum store_outcome upload_despite_conflicts(struct multipart multipart)
 {
     struct s3_spool spool;
-    s3_spool_open(&spool, multipart.upload, multipart.client->is_patient);
+    s3_spool_open(&spool, multipart.upload, !multipart.client->status->fails_fast);
     multipart.upload = &spool.upload;
     enum store_outcome outcome = upload_in_parts(&multipart);
     for (int tries = 1; tries < UPLOAD_TRIES && multipart.has_conflict && s3_spool_rewind(&spool);

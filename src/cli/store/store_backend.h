@@ -14,6 +14,7 @@ enum { STORE_ERROR_BYTES = 2048 };
 struct store_status {
     char error[STORE_ERROR_BYTES];
     bool (*is_stopping)(void); /* may be NULL */
+    bool fails_fast;           /* see object_store_options */
 };
 
 /* Records the error as one printable line, and returns the outcome. The arguments may point to the

@@ -1,8 +1,6 @@
 /* store_bucket.c -- see store_bucket.h. */
 #include "cli/store/store_bucket.h"
 
-#include <stdatomic.h>
-
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/min_max.h"
@@ -133,17 +131,6 @@ static void close_bucket(struct store_backend *backend)
     mem_free(backend);
 }
 
-/* The archiver retries by itself, and must report an outage at once. It is the only command whose
- * handles all have is_stopping. Other commands give it only to the handles of helper threads. */
-static bool is_patient(const struct store_status *status)
-{
-    static atomic_bool is_other_command;
-    if (status->is_stopping == NULL) {
-        is_other_command = true;
-    }
-    return is_other_command;
-}
-
 enum store_outcome store_bucket_open(struct store_status *status, const char *url,
                                      struct store_backend **out)
 {
@@ -154,7 +141,6 @@ enum store_outcome store_bucket_open(struct store_status *status, const char *ur
     };
     *out = &bucket->backend;
     client->status = status;
-    client->is_patient = is_patient(status);
     client->curl = curl_easy_init(); /* initializes libcurl, which is thread-safe since 7.84 */
     ASSERT(client->curl != NULL);
     if (s3_address_parse(status, url, &client->address) != STORE_OK ||
