@@ -508,3 +508,15 @@ def test_archivers_and_nodes_of_0_4_0_work_with_the_present_ones(build, shards, 
     assert len(archive.names("/sets/")) == 1 and "is sound" in archive.verify()
     for value, at in states:
         assert archive.export("--until", at).count(value) == 3
+
+
+@SAME_ON_SHARDS
+def test_a_backup_is_uploaded_again_after_a_conflict(new_cluster, in_s3):
+    node = new_cluster().running()
+    node.ask("SET", "large", os.urandom(9 * MB))
+    backup = ("backup", "--to", in_s3.location, "-p", node.port)
+    conflicts = in_s3.s3.inject(s3.error(409, "ConditionalRequestConflict"), r"POST .*\?uploadId", 4)
+    assert "ConditionalRequestConflict" in in_s3.run(*backup, status=4) and conflicts.hits == 3
+    in_s3.run(*backup)
+    assert conflicts.hits == 4 and in_s3.s3.uploads(in_s3.prefix) == []
+    assert in_s3.data() == data_of(node)

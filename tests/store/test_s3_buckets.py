@@ -98,15 +98,14 @@ def test_a_wrong_region_is_corrected_once(open_store: Opener, s3: S3):
     assert re.match("REFUSED .*the region or the endpoint is wrong", store.list()) and len(s3.requests) == 5
 
 
-def test_a_conflict_begins_a_new_upload(open_store: Opener, s3: S3, prefix: str, key: Path):
-    conflict, complete = error(409, "ConditionalRequestConflict"), r"POST .*\?uploadId"
-    s3.inject(conflict, complete)
+def test_a_conflict_ends_an_upload_in_parts(open_store: Opener, s3: S3, prefix: str, key: Path):
+    complete = r"POST .*\?uploadId"
+    s3.inject(error(409, "ConditionalRequestConflict"), complete)
     store = open_store(key=key, **LIKE_A_RESTORE)
+    assert re.match("UNAVAILABLE .*409.*try again", store.put("a", LARGE))
     assert store.put("a", LARGE) == "OK" and store.get("a") == LARGE
-    s3.inject(conflict, complete)
-    assert re.match("UNAVAILABLE .*409.*try again", open_store().put("b", LARGE))
     completions = [request for request in s3.requests if re.match(complete, request)]
-    assert len(set(completions)) == len(completions) == 3 and s3.uploads(prefix) == []
+    assert len(set(completions)) == len(completions) == 2 and s3.uploads(prefix) == []
 
 
 def test_only_overloads_and_outages_get_long_retries(open_store: Opener, s3: S3):

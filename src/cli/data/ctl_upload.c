@@ -16,6 +16,8 @@
 #include "cli/replay/backup_time.h"
 #include "storage/file/file_copy.h"
 
+enum { UPLOAD_TRIES = 3 };
+
 struct reading {
     int descriptor;
     uint64_t offset;
@@ -27,6 +29,20 @@ static bool read_backup(void *context, uint8_t *out, size_t size)
     archive_progress_add(size);
     reading->offset += size;
     return file_read_at(reading->descriptor, reading->offset - size, out, size);
+}
+
+static bool put_backup(struct archive *archive, const struct archive_object *object, int descriptor)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_BACKUPS, NULL);
+    for (int tries = 1;; tries++) {
+        struct reading reading = {descriptor, 0};
+        archive_progress_begin(object->size, "uploading the backup");
+        const bool is_put = archive_tree_put_stream(&tree, object, read_backup, &reading);
+        archive_progress_hide();
+        if (is_put || tries == UPLOAD_TRIES || !object_store_needs_new_upload(archive->store)) {
+            return is_put;
+        }
+    }
 }
 
 /* In one history, an entry with a higher index is not earlier. A restore would prefer it. */
@@ -63,16 +79,12 @@ static enum ctl_exit upload(struct archive *archive, const char *path, bool may_
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
     }
-    struct reading reading = {parts->file.descriptor, 0};
     memcpy(archive->cluster.bytes, parts->dbs[0].meta.configuration.cluster_id,
            RAFT_CLUSTER_ID_BYTES);
-    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_BACKUPS, NULL);
-    archive_progress_begin(object->size, "uploading the backup");
     object->key = time.time_ms > 0 ? (uint64_t)time.time_ms : 1;
     object->detail = time.index;
     bool is_put = (may_be_stale || check_history(archive, &time)) &&
-                  archive_tree_put_stream(&tree, object, read_backup, &reading);
-    archive_progress_hide();
+                  put_backup(archive, object, parts->file.descriptor);
     ctl_parts_close(parts);
     if (!is_put && archive->outcome == STORE_STOPPED) {
         (void)archive_fail(archive, STORE_UNAVAILABLE,

@@ -263,6 +263,7 @@ static enum store_outcome compare_existing(struct object_store *store, const cha
 enum store_outcome object_store_put(struct object_store *store, const char *name, uint64_t size,
                                     object_source *source, void *context)
 {
+    store->status.needs_new_upload = false;
     if (!store_is_valid_name(name, false)) {
         return refuse_name(store, name);
     }
@@ -280,6 +281,11 @@ enum store_outcome object_store_put(struct object_store *store, const char *name
     }
     return outcome == STORE_DIFFERENT ? compare_existing(store, name, size, hash)
                                       : explain(store, name, outcome);
+}
+
+bool object_store_needs_new_upload(const struct object_store *store)
+{
+    return store->status.needs_new_upload;
 }
 
 static bool read_slice(void *context, uint8_t *out, size_t size)

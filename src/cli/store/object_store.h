@@ -62,6 +62,9 @@ MUST_CHECK enum store_outcome object_store_put(struct object_store *store, const
                                                uint64_t size, object_source *source, void *context);
 MUST_CHECK enum store_outcome object_store_put_bytes(struct object_store *store, const char *name,
                                                      struct slice bytes);
+/* Whether the last put was STORE_UNAVAILABLE because of a conflict at the end of a multipart
+ * upload. S3 then demands all parts again, so the caller should repeat the put. */
+bool object_store_needs_new_upload(const struct object_store *store);
 
 MUST_CHECK enum store_outcome object_store_get(struct object_store *store, const char *name,
                                                object_sink *sink, void *context);

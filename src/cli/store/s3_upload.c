@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/number.h"
-#include "cli/store/s3_spool.h"
 #include "cli/store/store_text.h"
 
 enum {
@@ -16,7 +15,6 @@ enum {
     /* A server may be silent while it joins the parts. */
     COMPLETE_SECONDS = 300,
     ABORT_SECONDS = 2,
-    UPLOAD_TRIES = 3,
 };
 
 /* The positions in a request's headers. */
@@ -72,8 +70,7 @@ static void ask_for_encryption(const struct s3_client *client, struct s3_request
 }
 
 /* Sends the request that creates the object. */
-static enum store_outcome publish(struct s3_client *client, struct s3_request request,
-                                  bool *has_conflict)
+static enum store_outcome publish(struct s3_client *client, struct s3_request request)
 {
     struct s3_reply reply;
     request.headers[HEADER_CONDITION] =
@@ -85,7 +82,8 @@ static enum store_outcome publish(struct s3_client *client, struct s3_request re
         /* The unsupported header may have been another one. */
         client->lacks_conditions = outcome == STORE_OK;
     }
-    *has_conflict = outcome == STORE_UNAVAILABLE && s3_reply_is_conflict(&reply);
+    client->status->needs_new_upload =
+        request.continues_upload && outcome == STORE_UNAVAILABLE && s3_reply_is_conflict(&reply);
     s3_xml_free(reply.xml);
     /* An upload is missing if an attempt whose reply was lost has completed it. The caller then
      * compares the object. */
@@ -97,7 +95,6 @@ static enum store_outcome upload_at_once(struct s3_client *client, const char *n
                                          struct slice body)
 {
     struct buf checksum = {0};
-    bool has_conflict;
     struct s3_request request = {
         .method = "PUT",
         .verb = "upload",
@@ -107,7 +104,7 @@ static enum store_outcome upload_at_once(struct s3_client *client, const char *n
         .needs_etag = true,
     };
     ask_for_encryption(client, &request);
-    enum store_outcome outcome = publish(client, request, &has_conflict);
+    enum store_outcome outcome = publish(client, request);
     buf_deinit(&checksum);
     return outcome;
 }
@@ -120,7 +117,6 @@ struct multipart {
     uint8_t *part;
     const char *id;
     struct buf manifest; /* the body of CompleteMultipartUpload */
-    bool has_conflict;
 };
 
 static enum store_outcome send_part(struct multipart *multipart, uint64_t number, uint64_t size)
@@ -195,7 +191,7 @@ static enum store_outcome send_parts(struct multipart *multipart)
         .continues_upload = true,
     };
     if (outcome == STORE_OK) {
-        outcome = publish(multipart->client, complete, &multipart->has_conflict);
+        outcome = publish(multipart->client, complete);
     }
     if (outcome != STORE_OK) {
         abandon(multipart->client, upload->name, complete.query);
@@ -226,23 +222,6 @@ static enum store_outcome upload_in_parts(struct multipart *multipart)
     return outcome;
 }
 
-/* After a conflict, S3 demands a new upload with all parts. Without a copy of the parts the put
- * fails, and the caller must repeat it. */
-static enum store_outcome upload_despite_conflicts(struct multipart multipart)
-{
-    struct s3_spool spool;
-    s3_spool_open(&spool, multipart.upload, !multipart.client->status->fails_fast);
-    multipart.upload = &spool.upload;
-    enum store_outcome outcome = upload_in_parts(&multipart);
-    for (int tries = 1; tries < UPLOAD_TRIES && multipart.has_conflict && s3_spool_rewind(&spool);
-         tries++) {
-        multipart.has_conflict = false;
-        outcome = upload_in_parts(&multipart);
-    }
-    s3_spool_close(&spool);
-    return outcome;
-}
-
 enum store_outcome s3_upload(struct s3_client *client, const struct store_upload *upload)
 {
     uint64_t part_bytes = min_u64(upload->size, s3_upload_part_bytes(upload->size));
@@ -255,8 +234,8 @@ enum store_outcome s3_upload(struct s3_client *client, const struct store_upload
     }
     uint8_t *part = mem_alloc(part_bytes);
     if (has_parts) {
-        outcome = upload_despite_conflicts(
-            (struct multipart){.client = client, .upload = upload, .part = part});
+        outcome =
+            upload_in_parts(&(struct multipart){.client = client, .upload = upload, .part = part});
     } else if (read_part(client, upload, part, part_bytes)) {
         outcome = upload_at_once(client, upload->name, slice_of(part, part_bytes));
     } else {

@@ -15,6 +15,7 @@ struct store_status {
     char error[STORE_ERROR_BYTES];
     bool (*is_stopping)(void); /* may be NULL */
     bool fails_fast;           /* see object_store_options */
+    bool needs_new_upload;     /* see object_store_needs_new_upload */
 };
 
 /* Records the error as one printable line, and returns the outcome. The arguments may point to the
