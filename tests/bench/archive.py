@@ -6,6 +6,7 @@
 The store 's3' is gofakes3 on the same cores, without the proxy of the tests. Data is kept in the
 current directory while it runs; the part 'size' needs about six times --megabytes. The parts from
 'search' on use only S3, and 'search' and 'idle' each take as long as --hour.
+Their targets are for a whole hour, which --hour 3600 measures.
 """
 import argparse
 import contextlib
@@ -231,7 +232,7 @@ def search(options: argparse.Namespace, directory: str, _: str) -> list[Line]:
                 time.sleep(0.01)
             wait_archived(cluster)
         s3.inject(delay, times=ALWAYS)
-        what = f"{options.hour:.0f} s of 3 busy shards, {REQUEST_S * 1000:.0f} ms a request"
+        what = f"an archive of {options.hour:.0f} s of 3 busy shards, {REQUEST_S * 1000:.0f} ms a request"
         return [(f"log --key, {what}", f"{timed(options.build, store, 'log', s3.url, '--key', 'other'):.1f} s",
                  "15 s for an hour"),
                 (f"times, {what}", f"{timed(options.build, store, 'times', s3.url):.1f} s", "2 s for an hour")]
@@ -243,8 +244,9 @@ def idle(options: argparse.Namespace, directory: str, _: str) -> list[Line]:
         time.sleep(min(60, options.hour))  # the checks after the start
         s3.requests.clear()
         time.sleep(options.hour)
-        return [(f"requests an hour of an idle archiver of 3 shards, from {options.hour:.0f} s",
-                 f"{len(s3.requests) * 3600 / options.hour:.0f}", "at most 120")]
+        # The checks come in bursts, so a short count cannot be scaled to an hour.
+        return [(f"requests in {options.hour:.0f} s of an idle archiver of 3 shards",
+                 str(len(s3.requests)), "at most 120 in an hour")]
 
 
 def set_documents(cluster: Cluster, megabytes: float, seed: int) -> None:
@@ -325,7 +327,7 @@ def parse(arguments: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=3, help="of each run of the part 'throughput'")
     parser.add_argument("--megabytes", type=int, default=2000, help="of the parts 'size' and 'restore'")
-    parser.add_argument("--hour", type=float, default=3600, help="the seconds of the parts 'search' and 'idle'")
+    parser.add_argument("--hour", type=float, default=60, help="the seconds of the parts 'search' and 'idle'")
     parser.add_argument("--restores", type=int, default=3, help="of each size")
     return parser.parse_args(arguments)
 
