@@ -159,7 +159,7 @@ const struct ctl_command ctl_command_log = {
             "computes. The expiry of a key is not in the log. See docs/recovery.md.\n\n"
             "SCRIPT KILL is a later entry that names the script's entry. Below feature level\n"
             "6, it has no effect on a script that has written.\n\n"
-            "DIR may also be an archive (docs/archive.md). The log of each shard is then\n"
+            "DIR may also be an archive (docs/backup.md). The log of each shard is then\n"
             "printed in turn, and --key also prints the --until that restores the data from\n"
             "before each command. --cluster and --encryption-key are those of restore.\n\n"
             "  --since TIME   print only an archive's entries from TIME on, and skip the\n"
