@@ -41,9 +41,9 @@ UNIT_TEST(manual_tables, flags_have_sections_and_defaults)
 UNIT_TEST(manual_tables, commands_have_their_usage_on_one_line)
 {
     const char *page = written_by(manual_commands);
-    EXPECT_TEXT(page, "...\n.Nm Cm restore\nFILE|\\- DIR \\-\\-id NAME ...[\\-\\-redis ADDRESS] "
-                      "[\\-\\-shard I/N | \\-\\-until TIME|INDEX \\-\\-log DATA] "
-                      "| ARCHIVE DIR \\-\\-id NAME ...[\\-\\-encryption\\-key FILE]\n.Pp\n"
+    EXPECT_TEXT(page, "...\n.Nm Cm restore\nSOURCE DIR \\-\\-id NAME [\\-\\-shard I/N] [\\-\\-raft "
+                      "...[\\-\\-redis ADDRESS] [\\-\\-until POINT [\\-\\-log DATA]] "
+                      "[\\-\\-cluster ID] [\\-\\-encryption\\-key FILE]\n.Pp\n"
                       "...Exit status: 0 success...");
 }
 
@@ -60,10 +60,10 @@ UNIT_TEST(manual_tables, completion_offers_flags_values_and_options)
     EXPECT_TEXT(text, "...--slowlog-max-len) values='' ;;\n...");
     EXPECT_TEXT(written_by(manual_complete_commands), "status\n...\nverify\n...");
     text = written_by(manual_complete_options);
-    EXPECT_TEXT(text,
-                "...    verify) options='--help --full --encryption-key= --cluster=' ;;\n...");
-    EXPECT_TEXT(text, "...    log) options='--help --full --from= --to= --count= "
-                      "--encryption-key= --cluster= --key=' ;;\n...");
+    EXPECT_TEXT(text, "...    verify) options='--help --full --encryption-key= --cluster= "
+                      "--until= --log=' ;;\n...");
+    EXPECT_TEXT(text, "...    log) options='--help --full --from= --to= --count= --since= "
+                      "--encryption-key= --cluster= --until= --key=' ;;\n...");
 }
 
 /* ---- quorum.conf(5) ---- */
