@@ -84,15 +84,19 @@ bool sim_sickness_begin(struct sim_world *world)
     return true;
 }
 
-/* A node that was behind has seen a lock later than its shard granted it. */
+/* How long ago the record's transaction may have begun. A node that was behind has seen a lock
+ * later than its shard granted it. A decision can follow its first lock after a wait for the
+ * others. */
 static uint64_t find_age_ms(const struct replica *replica, const struct call_table *table,
                             const struct call_record *record)
 {
-    const int64_t granted_ms =
-        table == &replica->calls->locks.table ? ((const struct lock *)record)->granted_ms : 0;
+    const uint64_t seen_ms = minus_u64(replica->now_ms, record->seen_ms);
+    if (table == &replica->calls->decisions) {
+        return seen_ms + replica->options.request_timeout_ms;
+    }
+    const int64_t granted_ms = ((const struct lock *)record)->granted_ms;
     const int64_t held_ms = granted_ms == 0 ? 0 : keyspace_clock(replica->keyspace) - granted_ms;
-    return max_u64(minus_u64(replica->now_ms, record->seen_ms),
-                   held_ms < 0 ? 0 : (uint64_t)held_ms);
+    return max_u64(seen_ms, held_ms < 0 ? 0 : (uint64_t)held_ms);
 }
 
 static void check_ages(struct sim_world *world, struct lab_node *leader,
