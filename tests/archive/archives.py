@@ -20,6 +20,7 @@ from lib.s3 import BUCKET, S3
 
 TIME = r"\d{4}-\S+Z"
 COMPRESSED = b"QARC\2z"
+DOWNLOADS = "quorumctl-downloads"
 
 
 def zstd(data: bytes, *options: str) -> bytes:
@@ -222,11 +223,11 @@ class Archive(ExitStack):
                         "--redis", f"127.0.0.1:{node.port}", *arguments, status=status)
 
     def refusal(self, *arguments: Any, status: int) -> str:
-        """Runs a restore that fails, and checks that it leaves nothing behind."""
+        """Runs a restore that fails, and checks that it leaves nothing but downloads behind."""
         with Cluster(self.build, 0) as cluster:
             [node] = cluster.prepare()
             output = self.restore_into(node, *arguments, status=status)
-            assert {path.name for path in node.data.glob("*")} <= {"lock"}
+            assert {path.name for path in node.data.glob("*")} <= {"lock", *[DOWNLOADS] * (status == 4)}
             return output
 
     @contextmanager

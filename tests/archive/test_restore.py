@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from archives import (TIME, Archive, Clock, choices_of, data_of, ranges, release_0_4, seconds_of, time_text,
-                      write)
+from archives import (DOWNLOADS, TIME, Archive, Clock, choices_of, data_of, ranges, release_0_4, seconds_of,
+                      time_text, write)
 from lib import s3
 from lib.cluster import PATIENCE_SECONDS, Cluster, environment, quorumctl, wait_until
 from lib.module_values import define_index, json_option, write_module_values
@@ -169,7 +169,7 @@ def test_an_interrupted_restore_cannot_start_and_can_be_repeated(new_cluster, in
                 wait_until("the restore downloads the log", lambda hit=stall: hit.hits)
                 assert "another restore" in in_s3.restore_into(node, status=3)
                 restore.send_signal(number)
-            assert (os.listdir(node.data) == ["lock"]) == (number == signal.SIGINT)
+            assert (set(os.listdir(node.data)) == {"lock", DOWNLOADS}) == (number == signal.SIGINT)
         node.start()
         assert node.process.wait(PATIENCE_SECONDS) != 0 and "did not finish" in node.log()
         in_s3.restore_into(node)

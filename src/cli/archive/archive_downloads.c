@@ -22,6 +22,8 @@ void archive_downloads_begin(const char *parent)
     if (size < 0 || (size_t)size >= sizeof(directory)) {
         directory[0] = '\0';
     }
+    /* Through a symbolic link, decrypted copies would go elsewhere and stay there. */
+    (void)unlink(directory);
 }
 
 void archive_downloads_end(bool keeps)

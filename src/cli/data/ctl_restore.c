@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/node_id.h"
+#include "cli/archive/archive_downloads.h"
 #include "cli/archive/archive_progress.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
@@ -28,10 +29,10 @@ static enum ctl_exit complain(const char *path, const char *what)
     return CTL_FAILED;
 }
 
-/* What a mount point has from the start is not in the way, nor is a lock nobody holds. */
+/* A directory counts as empty with what a mount point or an interrupted restore leaves in it. */
 static bool is_in_the_way(const char *name)
 {
-    static const char *const harmless[] = {".", "..", "lock", "lost+found"};
+    static const char *const harmless[] = {".", "..", "lock", "lost+found", ARCHIVE_DOWNLOADS_NAME};
     for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++) {
         if (strcmp(name, harmless[i]) == 0) {
             return false;
@@ -293,7 +294,9 @@ static enum ctl_exit restore_claimed(const struct ctl_options *options,
     if ((answer = restore_claim_take(directory)) != CTL_OK) {
         return answer;
     }
+    archive_downloads_begin(directory);
     answer = restore_source(options, request, place);
+    archive_downloads_end(answer == CTL_FAILED);
     restore_claim_release();
     if (is_new && answer != CTL_OK) {
         char lock[PATH_MAX];
@@ -336,7 +339,9 @@ const struct ctl_command ctl_command_restore = {
             "and creates the data directory DIR for a new single-node cluster. The cluster\n"
             "gets a new ID, so nodes of the old cluster cannot join it by accident. DIR must\n"
             "be empty or not exist. The command prints how to start the node, and how to add\n"
-            "more nodes with --join. A restore that fails can be run again.\n\n"
+            "more nodes with --join. A restore that fails can be run again. It then reuses\n"
+            "its downloads from an archive, which stay in DIR/quorumctl-downloads, without\n"
+            "encryption and readable only by their owner.\n\n"
             "  --id NAME        name of the new node; start the node with the same --id\n"
             "  --raft ADDRESS   host:port at which other nodes reach the new node; default:\n"
             "                   localhost:9001\n"

@@ -1,8 +1,8 @@
 /* restore_claim.h -- the new data directory, while a restore works in it.
  *
  * The directory has the mark DATA_DIR_RESTORING, so no node starts on it, and holds the temporary
- * files (cli/ctl_scratch.h). A failure or a signal leaves it empty. After a crash, the next restore
- * removes what is left.
+ * files (cli/ctl_scratch.h). A failure or a signal removes all but the lock file and the downloads
+ * (cli/archive/archive_downloads.h). After a crash, the next restore does that.
  */
 #ifndef QUORUM_CLI_DATA_RESTORE_CLAIM_H
 #define QUORUM_CLI_DATA_RESTORE_CLAIM_H
