@@ -17,9 +17,13 @@
 #include "cli/data/source.h"
 #include "cli/replay/backup_time.h"
 #include "storage/offline/backup_file.h"
+#include "storage/sqlite/gentle_vfs.h"
 
 #define START_HINT                                                                                 \
     "Start it with this command, adding its other options (bind, requirepass, ...):\n"
+
+/* With a node's small steps, a restore spends much of its time waiting for fdatasync. */
+enum { FLUSH_BYTES = 16 * 1024 * 1024 };
 
 typedef unsigned long long u64;
 
@@ -215,21 +219,32 @@ static enum result move_state(void *context, const char *path)
     return state_file_put_in_place(((const struct offline_restore *)context)->state_path, path);
 }
 
+/* Every row is verified when it is resharded, and in the finished file. A user's backup is also
+ * verified first, so that a message about damage names that file and not its copy. */
+static enum result check_single(const struct source *source, struct backup_time *time,
+                                bool *is_shard)
+{
+    uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
+    struct state_meta meta;
+    enum result result =
+        source->is_replayed ? RESULT_OK : backup_file_verify(source->path, &meta, replica_state);
+    result = result == RESULT_OK ? backup_time_read(source->path, time) : result;
+    return result == RESULT_OK ? ctl_parts_check_single(source->path, is_shard) : result;
+}
+
 /* from describes the source in messages. */
 static enum ctl_exit restore(const struct ctl_options *options, const struct source *source,
                              const char *from, struct reshard_place place)
 {
     const char *state_path = source->path;
-    uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
     struct reshard reshard = {.backup = state_path, .place = place};
     struct offline_restore restore;
     struct state_meta meta = {0};
+    struct backup_time time = {.index = 0};
     bool is_sharded = backup_set_is_at(state_path);
-    enum result result = is_sharded ? ctl_parts_open(state_path, &reshard.parts)
-                                    : backup_file_verify(state_path, &meta, replica_state);
-    if (result == RESULT_OK && !is_sharded) {
-        result = ctl_parts_check_single(state_path, &is_sharded);
-    }
+    enum result result = is_sharded || (source->is_replayed && place.count > 1)
+                             ? ctl_parts_open(state_path, &reshard.parts)
+                             : check_single(source, &time, &is_sharded);
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
     }
@@ -243,10 +258,9 @@ static enum ctl_exit restore(const struct ctl_options *options, const struct sou
         restore.write_state = move_state;
         restore.context = &restore;
     }
-    const int64_t time_ms = backup_time_of_state(&meta);
     result = offline_restore(&restore, &meta);
     if (result == RESULT_OK) {
-        print_done(&restore, from, &meta, time_ms);
+        print_done(&restore, from, &meta, time.time_ms);
     }
     return ctl_data_exit(result);
 }
@@ -326,6 +340,7 @@ static enum ctl_exit run(const struct ctl_options *options)
     }
     request.notes = stdout;
     request.has_scratch = true;
+    gentle_vfs_set_flush_bytes(FLUSH_BYTES);
     return restore_claimed(options, &request, place);
 }
 

@@ -14,6 +14,12 @@ struct gentle_file {
 
 static struct vfs_wrapper gentle_vfs;
 static struct vfs_wrapper gentle_vfs_alone;
+static sqlite3_int64 flush_bytes = GENTLE_VFS_BYTES;
+
+void gentle_vfs_set_flush_bytes(unsigned bytes)
+{
+    flush_bytes = bytes;
+}
 
 static struct gentle_file *gentle_of(sqlite3_file *file)
 {
@@ -26,7 +32,7 @@ static int file_write(sqlite3_file *file, const void *bytes, int size, sqlite3_i
     sqlite3_file *real = vfs_wrapper_real(file);
     int code = vfs_wrapper_write(file, bytes, size, offset);
     gentle->unsynced_bytes += size;
-    if (code == SQLITE_OK && gentle->unsynced_bytes >= GENTLE_VFS_BYTES) {
+    if (code == SQLITE_OK && gentle->unsynced_bytes >= flush_bytes) {
         gentle->unsynced_bytes = 0;
         code = real->pMethods->xSync(real, SQLITE_SYNC_NORMAL);
     }

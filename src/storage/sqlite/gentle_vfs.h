@@ -12,6 +12,10 @@
 
 #define GENTLE_VFS_BYTES (512 * 1024)
 
+/* Replaces GENTLE_VFS_BYTES as the distance between flushes, for a program that writes no Raft log
+ * meanwhile. Call it before any thread opens a file. */
+void gentle_vfs_set_flush_bytes(unsigned bytes);
+
 /* Registers it, if need be, and returns its name for sqlite3_open_v2. Any thread. */
 const char *gentle_vfs_name(void);
 
