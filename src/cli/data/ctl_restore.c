@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/node_id.h"
+#include "cli/archive/archive_downloads.h"
 #include "cli/archive/archive_progress.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
@@ -16,9 +17,13 @@
 #include "cli/data/source.h"
 #include "cli/replay/backup_time.h"
 #include "storage/offline/backup_file.h"
+#include "storage/sqlite/gentle_vfs.h"
 
 #define START_HINT                                                                                 \
     "Start it with this command, adding its other options (bind, requirepass, ...):\n"
+
+/* With a node's small steps, a restore spends much of its time waiting for fdatasync. */
+enum { FLUSH_BYTES = 16 * 1024 * 1024 };
 
 typedef unsigned long long u64;
 
@@ -28,10 +33,10 @@ static enum ctl_exit complain(const char *path, const char *what)
     return CTL_FAILED;
 }
 
-/* What a mount point has from the start is not in the way, nor is a lock nobody holds. */
+/* A directory counts as empty with what a mount point or an interrupted restore leaves in it. */
 static bool is_in_the_way(const char *name)
 {
-    static const char *const harmless[] = {".", "..", "lock", "lost+found"};
+    static const char *const harmless[] = {".", "..", "lock", "lost+found", ARCHIVE_DOWNLOADS_NAME};
     for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++) {
         if (strcmp(name, harmless[i]) == 0) {
             return false;
@@ -214,21 +219,32 @@ static enum result move_state(void *context, const char *path)
     return state_file_put_in_place(((const struct offline_restore *)context)->state_path, path);
 }
 
+/* Every row is verified when it is resharded, and in the finished file. A user's backup is also
+ * verified first, so that a message about damage names that file and not its copy. */
+static enum result check_single(const struct source *source, struct backup_time *time,
+                                bool *is_shard)
+{
+    uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
+    struct state_meta meta;
+    enum result result =
+        source->is_replayed ? RESULT_OK : backup_file_verify(source->path, &meta, replica_state);
+    result = result == RESULT_OK ? backup_time_read(source->path, time) : result;
+    return result == RESULT_OK ? ctl_parts_check_single(source->path, is_shard) : result;
+}
+
 /* from describes the source in messages. */
 static enum ctl_exit restore(const struct ctl_options *options, const struct source *source,
                              const char *from, struct reshard_place place)
 {
     const char *state_path = source->path;
-    uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
     struct reshard reshard = {.backup = state_path, .place = place};
     struct offline_restore restore;
     struct state_meta meta = {0};
+    struct backup_time time = {.index = 0};
     bool is_sharded = backup_set_is_at(state_path);
-    enum result result = is_sharded ? ctl_parts_open(state_path, &reshard.parts)
-                                    : backup_file_verify(state_path, &meta, replica_state);
-    if (result == RESULT_OK && !is_sharded) {
-        result = ctl_parts_check_single(state_path, &is_sharded);
-    }
+    enum result result = is_sharded || (source->is_replayed && place.count > 1)
+                             ? ctl_parts_open(state_path, &reshard.parts)
+                             : check_single(source, &time, &is_sharded);
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
     }
@@ -242,10 +258,9 @@ static enum ctl_exit restore(const struct ctl_options *options, const struct sou
         restore.write_state = move_state;
         restore.context = &restore;
     }
-    const int64_t time_ms = backup_time_of_state(&meta);
     result = offline_restore(&restore, &meta);
     if (result == RESULT_OK) {
-        print_done(&restore, from, &meta, time_ms);
+        print_done(&restore, from, &meta, time.time_ms);
     }
     return ctl_data_exit(result);
 }
@@ -293,7 +308,9 @@ static enum ctl_exit restore_claimed(const struct ctl_options *options,
     if ((answer = restore_claim_take(directory)) != CTL_OK) {
         return answer;
     }
+    archive_downloads_begin(directory);
     answer = restore_source(options, request, place);
+    archive_downloads_end(answer == CTL_FAILED);
     restore_claim_release();
     if (is_new && answer != CTL_OK) {
         char lock[PATH_MAX];
@@ -323,6 +340,7 @@ static enum ctl_exit run(const struct ctl_options *options)
     }
     request.notes = stdout;
     request.has_scratch = true;
+    gentle_vfs_set_flush_bytes(FLUSH_BYTES);
     return restore_claimed(options, &request, place);
 }
 
@@ -336,7 +354,9 @@ const struct ctl_command ctl_command_restore = {
             "and creates the data directory DIR for a new single-node cluster. The cluster\n"
             "gets a new ID, so nodes of the old cluster cannot join it by accident. DIR must\n"
             "be empty or not exist. The command prints how to start the node, and how to add\n"
-            "more nodes with --join. A restore that fails can be run again.\n\n"
+            "more nodes with --join. A restore that fails can be run again. It then reuses\n"
+            "its downloads from an archive, which stay in DIR/quorumctl-downloads, without\n"
+            "encryption and readable only by their owner.\n\n"
             "  --id NAME        name of the new node; start the node with the same --id\n"
             "  --raft ADDRESS   host:port at which other nodes reach the new node; default:\n"
             "                   localhost:9001\n"
