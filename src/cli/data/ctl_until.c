@@ -3,9 +3,11 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/logger.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/ctl_moment.h"
@@ -61,6 +63,100 @@ static enum ctl_exit refuse_shards(const char *what, const char *file)
                     "archive (quorumctl backup --follow)");
 }
 
+/* For a trial whose failures a later step reports, if they matter. Returns the former level. */
+static enum logger_level silence_logger(void)
+{
+    const enum logger_level level = logger_level();
+    logger_set_level((enum logger_level)(LOGGER_ERROR + 1));
+    return level;
+}
+
+/* ---- Whether the log continues a backup ---- */
+
+/* What the log says about the state after one entry. */
+struct junction {
+    uint64_t index;
+    uint64_t first_index;  /* of the unbroken entries that were read */
+    uint64_t term;         /* 0: the log lacks the entry */
+    int64_t stamp_ms;      /* the last one up to the entry; 0: none was read */
+    int64_t next_stamp_ms; /* of the entry after it; 0: unknown */
+};
+
+static enum result read_junction(const struct offline_past_entry *past, void *context)
+{
+    struct junction *junction = context;
+    const struct raft_entry *entry = &past->entry;
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    struct entry_header header = {.stamp_ms = 0};
+    if (entry->type == RAFT_ENTRY_COMMAND &&
+        entry_payload_get_header(&reader, &header) != RESULT_OK) {
+        return RESULT_CLOSED;
+    }
+    if (entry->index > junction->index) {
+        junction->next_stamp_ms = entry->index == junction->index + 1 ? header.stamp_ms : 0;
+        return RESULT_CLOSED;
+    }
+    if (junction->first_index == 0 || !past->follows) {
+        junction->first_index = entry->index;
+        junction->stamp_ms = 0;
+    }
+    junction->stamp_ms = header.stamp_ms != 0 ? header.stamp_ms : junction->stamp_ms;
+    junction->term = entry->index == junction->index ? entry->term : 0;
+    return junction->term != 0 ? RESULT_CLOSED : RESULT_OK;
+}
+
+/* Elections and changes of membership have no stamp, so this may have to look further back. */
+static struct junction find_junction(const char *log, uint64_t index)
+{
+    const enum logger_level level = silence_logger();
+    struct junction junction = {.index = index};
+    struct offline_summary summary;
+    for (uint64_t count = 1;; count *= 2) {
+        const uint64_t from = index > count ? index - count + 1 : 1;
+        struct junction longer = {.index = index};
+        const enum result result = offline_read_past(log, from, &summary, read_junction, &longer);
+        junction = count == 1 || longer.term != 0 ? longer : junction;
+        if (result != RESULT_CLOSED || longer.term == 0 || longer.stamp_ms != 0 ||
+            longer.first_index != from || from == 1) {
+            break;
+        }
+    }
+    logger_set_level(level);
+    return junction;
+}
+
+/* After a rollback of the disks, two histories share the cluster ID and even terms. But the clock
+ * of a state is the last stamp that it has applied, and the histories wrote theirs at other times.
+ */
+static bool is_of_other_history(const struct finding *finding)
+{
+    const struct state_meta *meta = &finding->meta;
+    if (memcmp(meta->configuration.cluster_id, finding->cluster_id, RAFT_CLUSTER_ID_BYTES) != 0) {
+        return false; /* offline_check_span has a better message */
+    }
+    const struct junction log = find_junction(finding->log, meta->index);
+    char cause[128];
+    if (log.term != 0 && log.term != meta->term) {
+        (void)snprintf(cause, sizeof(cause),
+                       "of term %llu, but that entry has term %llu in the log", (u64)meta->term,
+                       (u64)log.term);
+    } else if (log.term != 0 && log.stamp_ms != 0
+                   ? log.stamp_ms != meta->clock_ms
+                   : log.next_stamp_ms != 0 && log.next_stamp_ms < meta->clock_ms) {
+        (void)snprintf(cause, sizeof(cause), "with another time than the log has there");
+    } else {
+        return false;
+    }
+    (void)fprintf(stderr,
+                  "quorumctl: the log in %s does not continue %s: that backup ends at entry %llu "
+                  "%s. They are of different histories, as when a disk was rolled back or copied\n",
+                  finding->log, finding->out->backup, (u64)meta->index, cause);
+    return true;
+}
+
+#define OTHER_HISTORY_REMEDY                                                                       \
+    "use a backup from before the histories parted, or a log and a backup of the same history"
+
 /* ---- The backup ---- */
 
 static bool is_old_enough(const struct finding *finding)
@@ -96,6 +192,7 @@ static int compare_indexes(const void *a, const void *b)
 
 static enum ctl_exit choose_of_series(struct finding *finding, const struct backup_series *series)
 {
+    bool has_other_history = false;
     if (series->count > 0) {
         qsort(series->names, series->count, sizeof(*series->names), compare_indexes);
     }
@@ -110,9 +207,14 @@ static enum ctl_exit choose_of_series(struct finding *finding, const struct back
             continue;
         }
         enum ctl_exit answer = read_backup(finding);
-        if (answer != CTL_OK || is_old_enough(finding)) {
+        if (answer != CTL_OK || (is_old_enough(finding) && !is_of_other_history(finding))) {
             return answer;
         }
+        has_other_history |= is_old_enough(finding);
+    }
+    if (has_other_history) {
+        return complain("the log continues no backup that is old enough in ", series->directory,
+                        OTHER_HISTORY_REMEDY);
     }
     if (finding->undone.index != 0) {
         return complain("no backup predates the skipped command in ", series->directory,
@@ -151,6 +253,8 @@ static enum ctl_exit choose_backup(struct finding *finding, const char *path)
                       (const char *)buf_slice(&time).bytes);
         buf_deinit(&time);
         answer = CTL_FAILED;
+    } else if (answer == CTL_OK && is_of_other_history(finding)) {
+        answer = complain("cannot replay the log on ", path, OTHER_HISTORY_REMEDY);
     }
     return answer;
 }

@@ -107,8 +107,8 @@ UNIT_TEST(ctl_restore, takes_the_newest_backup_of_a_series_that_is_old_enough)
         {"restore series a" UNTIL "5", CTL_OK, "...(index 3)...as of index 5, ...", ""},
         {"restore series b" UNTIL "6", CTL_OK, "...(index 6)...as of index 6, ...", ""},
         {"restore series c" UNTIL "7", CTL_OK, "...(index 6)...as of index 7, ...", ""},
-        {"restore series d" AT "06.499Z", CTL_OK, "...(index 3)...as of index 6, ...", ""},
-        {"restore series e" AT "06.500Z", CTL_OK, "...(index 6)...as of index 6, ...", ""},
+        {"restore series d" AT "05.999Z", CTL_OK, "...(index 3)...as of index 5, ...", ""},
+        {"restore series e" AT "06Z", CTL_OK, "...(index 6)...as of index 6, ...", ""},
         {"restore series f" AT "03Z", CTL_OK, "...(index 3)...as of index 3, ...", ""},
         {"restore series x" UNTIL "2", CTL_FAILED, "...", "...old enough...choose a later..."},
         {"restore series x" AT "02.999Z", CTL_FAILED, "...", "...old enough...choose a later..."},
@@ -119,7 +119,7 @@ UNIT_TEST(ctl_restore, takes_the_newest_backup_of_a_series_that_is_old_enough)
     write_each_second(2, 8);
     stopped_close();
     back_up_in_series(3, 3000);
-    back_up_in_series(6, 6500);
+    back_up_in_series(6, 6000);
     CU_ASSERT_EQUAL(mkdir("empty", 0700), 0);
     COMMAND_LINES_CHECK(lines);
     stopped_remove();

@@ -1,0 +1,91 @@
+/* test_ctl_until.c -- restore --log with a backup of another history, or a killed node's log. */
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "storage/offline/backup_series.h"
+#include "unit/cli/command_line.h"
+#include "unit/cli/data/stopped_node.h"
+
+#define UNTIL " --id a --log data --until "
+#define LATER UNTIL "2026-12-21T18:00:00Z"
+#define REFUSED "...does not continue...rolled back...use a backup..."
+
+static void back_up(const char *path, uint64_t index, int64_t ms)
+{
+    const struct state_meta meta = stopped_meta(index, ms);
+    stopped_back_up(path, &meta);
+}
+
+static void back_up_in_series(int64_t seconds, struct state_meta meta)
+{
+    char path[128];
+    (void)mkdir("series", 0700);
+    (void)snprintf(path, sizeof(path), "series/%s", backup_name_of(seconds, meta.index).text);
+    stopped_back_up(path, &meta);
+}
+
+/* Each entry sets k at the second of its index. */
+static void append_sets(int64_t first, int64_t last)
+{
+    for (int64_t index = first; index <= last; index++) {
+        stopped_append_set(index * 1000, "k");
+    }
+}
+
+UNIT_TEST(ctl_until, a_backup_of_another_history_is_refused)
+{
+    static const struct command_line lines[] = {
+        {"restore earlier x" UNTIL "7", CTL_FAILED, "...", REFUSED},
+        {"restore earlier x" UNTIL "3", CTL_FAILED, "...", REFUSED},
+        {"restore later x" UNTIL "2026-12-21T17:00:04Z", CTL_FAILED, "...", REFUSED},
+        {"restore elected x" UNTIL "7", CTL_FAILED, "...", REFUSED},
+        {"restore own a" UNTIL "7", CTL_OK, "...as of index 7,...", ""},
+    };
+    stopped_create(3);
+    append_sets(2, 4);
+    stopped_append(RAFT_ENTRY_NOOP, &(struct buf){0});
+    stopped_append(RAFT_ENTRY_NOOP, &(struct buf){0});
+    append_sets(7, 7);
+    stopped_close();
+    back_up("earlier", 3, 2999);
+    back_up("later", 3, 3001);
+    back_up("elected", 6, 3999);
+    back_up("own", 6, 4000);
+    COMMAND_LINES_CHECK(lines);
+    CU_ASSERT_NOT_EQUAL(access("x", F_OK), 0);
+    stopped_remove();
+}
+
+UNIT_TEST(ctl_until, a_log_that_begins_after_the_backup_must_not_be_older)
+{
+    static const struct command_line lines[] = {
+        {"restore later x" UNTIL "5", CTL_FAILED, "...", REFUSED},
+        {"restore own a" UNTIL "5", CTL_OK, "...as of index 5,...", ""},
+    };
+    stopped_create(3);
+    stopped_reset(3);
+    append_sets(4, 5);
+    stopped_close();
+    back_up("later", 3, 4001);
+    back_up("own", 3, 4000);
+    COMMAND_LINES_CHECK(lines);
+    stopped_remove();
+}
+
+UNIT_TEST(ctl_until, a_series_gives_the_newest_backup_that_the_log_continues)
+{
+    stopped_create(3);
+    append_sets(2, 6);
+    stopped_close();
+    struct state_meta of_other_term = stopped_meta(5, 5000);
+    of_other_term.term--;
+    back_up_in_series(2, stopped_meta(3, 2500));
+    back_up_in_series(3, of_other_term);
+    (void)command_line_check(&(struct command_line){"restore series x" UNTIL "6", CTL_FAILED, "...",
+                                                    "...continues no backup..."});
+    back_up_in_series(1, stopped_meta(3, 3000));
+    (void)command_line_check(&(struct command_line){"restore series a" UNTIL "6", CTL_OK,
+                                                    "...01Z-3.db...", "...-5.db...02Z-3.db..."});
+    stopped_remove();
+}
