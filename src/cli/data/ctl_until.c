@@ -21,6 +21,7 @@
 #include "cli/replay/backup_time.h"
 #include "storage/offline/backup_file.h"
 #include "storage/offline/offline_past.h"
+#include "wire/entry_decision.h"
 #include "wire/entry_payload.h"
 #include "wire/entry_skip.h"
 #include "wire/shard/shard_mark.h"
@@ -42,8 +43,9 @@ struct finding {
     struct state_meta meta;    /* of the backup */
     uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
     struct ctl_until *out;
-    uint64_t seen_index; /* of the last entry that was read */
-    bool is_over;        /* one of a later time, or behind a gap, was read */
+    uint64_t seen_index;   /* of the last entry that was read */
+    bool is_over;          /* one of a later time, or behind a gap, was read */
+    uint64_t commit_index; /* as the log records it at that entry */
     struct undone undone;
     uint64_t backup_index_max;
 };
@@ -308,10 +310,54 @@ static enum result on_entry(const struct offline_past_entry *past, void *context
     }
     note_undone(finding, entry);
     finding->seen_index = entry->index;
+    finding->commit_index = past->commit_index;
     finding->out->index = entry->index;
     (void)log_time_follow_epoch(&finding->time, entry);
     finding->out->time_ms = log_time_now(&finding->time);
     return RESULT_OK;
+}
+
+/* Takes the entries that may not be committed. No entry that they decide can be restored. */
+static enum result lower_end(const struct offline_past_entry *past, void *context)
+{
+    struct offline_span *span = context;
+    const uint64_t decided = entry_decided_index(&past->entry);
+    if (decided > span->meta->index) {
+        span->until_index = min_u64(span->until_index, decided - 1);
+    }
+    return RESULT_OK;
+}
+
+/* A node that was killed has not recorded that its last entries were committed. */
+static enum ctl_exit refuse_end(const struct finding *finding)
+{
+    struct offline_span span = {finding->log, &finding->meta, finding->out->index};
+    struct offline_summary summary;
+    const enum logger_level level = silence_logger();
+    enum result result = offline_check_span(&span);
+    logger_set_level(level);
+    if (result == RESULT_CONFLICT) {
+        span.until_index = max_u64(finding->commit_index, finding->meta.index);
+        result = offline_read_past(finding->log, span.until_index + 1, &summary, lower_end, &span);
+    } else if (result != RESULT_OK) {
+        result = offline_check_span(&span); /* No index would work, and this says why. */
+    }
+    if (result != RESULT_OK) {
+        return ctl_data_exit(result);
+    }
+    struct buf time = {0};
+    ctl_text_time(&time, finding->out->time_ms);
+    (void)fprintf(stderr,
+                  "quorumctl: the log in %s ends at %.*s, before that time; use the log of a "
+                  "node that ran longer, or --until %llu to restore all %s\n",
+                  finding->log, (int)buf_size(&time), (const char *)buf_slice(&time).bytes,
+                  (u64)span.until_index,
+                  span.until_index == finding->out->index
+                      ? "of this log"
+                      : "that this log records as committed. For its later entries, start its "
+                        "node, stop it after a few seconds, and try again");
+    buf_deinit(&time);
+    return CTL_FAILED;
 }
 
 static enum ctl_exit find_entry(struct finding *finding)
@@ -332,15 +378,8 @@ static enum ctl_exit find_entry(struct finding *finding)
     if (!finding->moment.is_time) {
         finding->out->index = finding->moment.index;
     } else if (!finding->is_over) {
-        struct buf time = {0};
-        ctl_text_time(&time, finding->out->time_ms);
-        (void)fprintf(stderr,
-                      "quorumctl: the log in %s ends at %.*s, before that time; use the log of a "
-                      "node that ran longer, or --until %llu to restore all of this log\n",
-                      finding->log, (int)buf_size(&time), (const char *)buf_slice(&time).bytes,
-                      (u64)finding->out->index);
-        buf_deinit(&time);
-        return CTL_FAILED;
+        /* The advice must hold for the backup that is used in the end. */
+        return finding->undone.index != 0 ? CTL_OK : refuse_end(finding);
     }
     struct offline_span span = {
         .directory = finding->log, .meta = &finding->meta, .until_index = finding->out->index};

@@ -89,3 +89,38 @@ UNIT_TEST(ctl_until, a_series_gives_the_newest_backup_that_the_log_continues)
                                                     "...01Z-3.db...", "...-5.db...02Z-3.db..."});
     stopped_remove();
 }
+
+/* ---- The end of the log ---- */
+
+static void check_advice(int index)
+{
+    char advice[64];
+    char words[64];
+    stopped_close();
+    back_up("backup", 2, 2000);
+    (void)snprintf(advice, sizeof(advice), "...--until %d to restore all...", index);
+    (void)snprintf(words, sizeof(words), "restore backup a" UNTIL "%d", index);
+    (void)command_line_check(
+        &(struct command_line){"restore backup x" LATER, CTL_FAILED, "...", advice});
+    (void)command_line_check(&(struct command_line){words, CTL_OK, "...", ""});
+    stopped_remove();
+}
+
+UNIT_TEST(ctl_until, the_advice_is_the_last_entry_that_is_known_to_be_committed)
+{
+    for (uint32_t voters = 1; voters <= 3; voters += 2) {
+        stopped_create(voters);
+        stopped_commit_until(4);
+        append_sets(2, 6);
+        check_advice(voters == 1 ? 6 : 4);
+    }
+}
+
+UNIT_TEST(ctl_until, the_advice_precedes_an_entry_whose_outcome_is_not_committed)
+{
+    stopped_create(3);
+    stopped_commit_until(5);
+    append_sets(2, 5);
+    stopped_append_skip(6000, 4);
+    check_advice(3);
+}
