@@ -11,7 +11,7 @@
 
 enum { PORT_DEFAULT = 6379, PORT_MAX = 65535, SECONDS_MAX = INT32_MAX };
 
-enum value_kind { NOTHING, TEXT, NUMBER, COUNT, DURATION, SHARDS, ADDRESS, HOST, PORT };
+enum value_kind { NOTHING, TEXT, LIST, NUMBER, COUNT, DURATION, SHARDS, ADDRESS, HOST, PORT };
 
 static const struct row {
     const char *name;
@@ -62,7 +62,7 @@ static const struct row {
     [CTL_OPTION_FROM_BACKUP] = {"--from", 0, TEXT, offsetof(struct ctl_options, backup)},
     [CTL_OPTION_RDB_VERSION] = {"--rdb-version", 0, NUMBER,
                                 offsetof(struct ctl_options, rdb_version)},
-    [CTL_OPTION_OMIT] = {"--omit", 0, TEXT, offsetof(struct ctl_options, omit)},
+    [CTL_OPTION_OMIT] = {"--omit", 0, LIST, offsetof(struct ctl_options, omit)},
     [CTL_OPTION_OF_KEY] = {"--key", 0, TEXT, offsetof(struct ctl_options, key)},
     [CTL_OPTION_CUT_OVER] = {"--cut-over", 0, NOTHING, 0},
     [CTL_OPTION_VERIFY] = {"--verify", 0, TEXT, offsetof(struct ctl_options, verify)},
@@ -158,6 +158,15 @@ static bool add_shards(uint64_t *place, const char *text)
     return is_list;
 }
 
+/* Repeating the option adds to the list. False: there is no room. */
+static bool add_to_list(char *list, const char *text)
+{
+    const size_t used = strlen(list);
+    const int size =
+        snprintf(list + used, CTL_LIST_BYTES - used, "%s%s", used > 0 ? "," : "", text);
+    return (size_t)size < CTL_LIST_BYTES - used;
+}
+
 static bool set_value(const struct row *row, const char *text, struct ctl_options *out)
 {
     void *place = (char *)out + row->offset;
@@ -167,6 +176,8 @@ static bool set_value(const struct row *row, const char *text, struct ctl_option
     case TEXT:
         *(const char **)place = text;
         return text[0] != '\0';
+    case LIST:
+        return text[0] != '\0' && add_to_list(place, text);
     case ADDRESS:
         *(const char **)place = text;
         return is_address(text);
@@ -232,7 +243,9 @@ static bool read_option(struct reading *reading)
         return fail(reading, "a value is missing after", argument);
     }
     value = value == NULL ? reading->argv[++reading->at] : value;
-    return set_value(row, value, reading->out) || fail(reading, "invalid option value", value);
+    return set_value(row, value, reading->out) ||
+           (row->kind == LIST && value[0] != '\0' ? fail(reading, "too many values for", row->name)
+                                                  : fail(reading, "invalid option value", value));
 }
 
 static bool read_argument(struct reading *reading)

@@ -76,7 +76,7 @@ enum ctl_option {
      CTL_BIT(CTL_OPTION_CERT) | CTL_BIT(CTL_OPTION_KEY) | CTL_BIT(CTL_OPTION_SNI) |                \
      CTL_BIT(CTL_OPTION_INSECURE))
 
-enum { CTL_ARGUMENTS_MAX = LIMIT_MEMBERS };
+enum { CTL_ARGUMENTS_MAX = LIMIT_MEMBERS, CTL_LIST_BYTES = 256 };
 
 /* Strings are borrowed from the command line and the environment; NULL when not given. */
 struct ctl_options {
@@ -106,7 +106,7 @@ struct ctl_options {
     const char *new_shard;
     const char *backup;
     uint64_t rdb_version;
-    const char *omit;
+    char omit[CTL_LIST_BYTES]; /* the values of each --omit, joined by commas; empty: none */
     const char *key;
     const char *verify;
     const char *json_version;

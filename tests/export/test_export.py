@@ -270,6 +270,10 @@ def test_plain_redis_loads_an_export_that_omits_what_needs_modules(exporter):
     written = exporter.file.read_bytes()
     assert b"{c}bloom" in written and b"found" in written
     assert not any(name in written for name in (b"{a}small", b"{b}wide", b"{a}cuckoo"))
+    _, errors = exporter.run("export", "-", "--from", series, "--omit", "json", "--omit", "indexes")
+    assert b"Left out: 1 search index, 3 JSON documents.\n" in errors
+    assert b"--omit takes" in exporter.run("export", "-", "--omit", "hash", "--omit", "json", status=2)[1]
+    assert b"too many values" in exporter.run("export", "-", *["--omit", "json"] * 60, status=2)[1]
     for mistake in ("hash", "json,", "json,,cms"):
         assert b"--omit takes" in exporter.run("export", "-", "--omit", mistake, status=2)[1]
 

@@ -170,7 +170,7 @@ static enum ctl_exit run(const struct ctl_options *options)
         rdb.version != RDB_FILE_TIMED) {
         return ctl_usage("export", "--rdb-version takes 10 (Redis 7.0) or 12 (Redis 7.4)");
     }
-    if (options->omit != NULL && !export_omit_parse(options->omit, &rdb.omit)) {
+    if (options->omit[0] != '\0' && !export_omit_parse(options->omit, &rdb.omit)) {
         return ctl_usage("export", "--omit takes modules, or a list such as indexes,json of these: "
                                    "indexes, json, sketches, bloom, cuckoo, cms, topk, tdigest");
     }
@@ -223,7 +223,8 @@ const struct ctl_command ctl_command_export = {
             "  --omit LIST      leave out what the target Redis lacks, and print the counts.\n"
             "                   LIST has commas between any of: indexes, json, bloom,\n"
             "                   cuckoo, cms, topk and tdigest. 'sketches' means the last\n"
-            "                   five, and 'modules' all, for a Redis without modules\n"
+            "                   five, and 'modules' all, for a Redis without modules.\n"
+            "                   Repeating the option adds to the list\n"
             "  -f, --force      replace FILE if it exists\n\n" SOURCE_HELP,
     .exits = "0 success; 1 the node refused or is unreachable, or the backup is\n"
              "damaged; 2 invalid command line; 4 FILE exists, or a file cannot be read or\n"
