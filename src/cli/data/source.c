@@ -14,6 +14,15 @@
 
 /* ---- The request ---- */
 
+static bool has_series(const char *location)
+{
+    struct backup_series series = {.count = 0};
+    const bool has_any = !object_store_is_url(location) &&
+                         backup_series_open(&series, location) == RESULT_OK && series.count > 0;
+    backup_series_close(&series);
+    return has_any;
+}
+
 static enum source_kind kind_of(const char *location, bool has_log)
 {
     struct stat status;
@@ -21,7 +30,7 @@ static enum source_kind kind_of(const char *location, bool has_log)
         return SOURCE_FILE;
     }
     /* A directory may hold both an archive and a series, and only the series takes a log. */
-    if ((!has_log || object_store_is_url(location)) && archive_is_at(location)) {
+    if (archive_is_at(location) && !(has_log && has_series(location))) {
         return SOURCE_ARCHIVE;
     }
     if (stat(location, &status) != 0 || !S_ISDIR(status.st_mode)) {
