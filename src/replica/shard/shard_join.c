@@ -210,6 +210,17 @@ void shard_join_turn(struct replica *replica)
     shards_wake_at(replica, join->due_ms);
 }
 
+/* After a start, shard 0 sends no catalog until some message has reached it. A JOIN cannot, if
+ * shard-of names a shard that was removed since this one registered. */
+void shard_join_take_ask(struct replica *replica, const struct shard_message *message)
+{
+    if (shard_join_is_pending(replica) && message->from == SHARD_FIRST &&
+        !shard_id_is_zero(&message->cluster)) {
+        shard_send_begin(replica, SHARD_MESSAGE_ASK, SHARD_FIRST, slice_of(NULL, 0));
+        shard_send_to(replica, message->address);
+    }
+}
+
 void shard_join_refused(struct replica *replica, const struct shard_message *message)
 {
     struct bytes_reader reader = bytes_reader_of(message->body);

@@ -283,6 +283,8 @@ void replica_on_shard_message(struct replica *replica, struct slice bytes)
     } else if (shards->state.standing == SHARD_ALONE && message.type == SHARD_MESSAGE_STEP) {
         replica_note_mark(replica, message.mark);
         receive_for_leader(replica, &message); /* its first catalog */
+    } else if (message.type == SHARD_MESSAGE_ASK) {
+        shard_join_take_ask(replica, &message);
     } else if (shards->state.standing == SHARD_REMOVED && message.type == SHARD_MESSAGE_ANSWERS) {
         replica_note_mark(replica, message.mark);
         calls_receive(replica, &message);

@@ -239,6 +239,8 @@ bool shard_join_check_sender(struct replica *replica, const struct shard_message
 bool shard_join_has_keys(const struct replica *replica);
 void shard_join_turn(struct replica *replica);
 void shard_join_receive(struct replica *replica, const struct shard_message *message);
+/* Another cluster asks this node for its status. */
+void shard_join_take_ask(struct replica *replica, const struct shard_message *message);
 void shard_join_refused(struct replica *replica, const struct shard_message *message);
 
 /* ---- catalog_apply.c, catalog_drive.c ---- */
