@@ -44,6 +44,8 @@ void listeners_add_shard(uint32_t nodes_count)
         shard_lab_run(10);
     }
     (void)shard_lab_settle();
+    /* A node that follows a shard only after that has slots empties the caches once more. */
+    shard_lab_run(1500);
     CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
 }
 

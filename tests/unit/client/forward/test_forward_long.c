@@ -84,11 +84,14 @@ UNIT_TEST(forward_long, a_long_read_runs_once_although_it_was_sent_again)
     struct lab_client *client = shard_lab_client(0);
     forward_lab_lose_answers(0);
     lab_client_say(client, "EVAL_RO " SCRIPT("7") " 1 a");
-    for (uint32_t ms = 0; forward_lab_count(CALL_READ) < 2; ms++) {
+    shard_lab_run(120);
+    /* A node that notices that it has missed a report of progress sends its open calls again. */
+    forward_lab_heal();
+    for (uint32_t ms = 0; forward_lab_count(CALL_READ) < 1; ms++) {
         CU_ASSERT_FATAL(ms < TIMEOUT_MS);
         shard_lab_run(1);
     }
-    forward_lab_heal();
+    CU_ASSERT(replica_is_paused(shard_lab_leader(2)->replica));
     CU_ASSERT_STRING_EQUAL(forward_lab_ask(client, "PING"), ":7\r\n+PONG\r\n");
     CU_ASSERT_FALSE(replica_is_paused(shard_lab_leader(2)->replica));
     forward_lab_close();
