@@ -235,7 +235,7 @@ def test_older_backups_stay_if_the_newest_cannot_be_read_back(new_cluster, in_s3
     in_s3.run(*backup)
     [older] = in_s3.names("/backups/")
     write(cluster)
-    in_s3.s3.inject(s3.rewrite(b"SQLite", b"sqlite"), "GET [^?]*/backups/", s3.ALWAYS)
+    in_s3.s3.inject(s3.rewrite(b"QARC", b"qarc"), "GET [^?]*/backups/", s3.ALWAYS)
     assert "old objects are kept for now" in in_s3.run(*backup, status=1)
     assert older in in_s3.names("/backups/")
 

@@ -21,7 +21,7 @@
  *
  * Any object with a hash in its name may be stored compressed: "QARC", the format version 2, 'z',
  * and a frame (cli/store/store_zstd.h) with the contents described above. Version 0.4.0 refuses
- * that version. Only notes and backups are written without compression.
+ * that version. Only notes are written without compression.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_H

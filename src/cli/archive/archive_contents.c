@@ -12,9 +12,19 @@
 
 enum {
     MANIFEST_BYTES_MAX = 8 << 20,
+    BACKUP_RATIO_MAX = 1000,
     /* Twice the threads, so that one slow download does not leave the others idle. */
     AHEAD_OBJECTS = 2 * STORE_PREFETCH_THREADS,
 };
+
+/* Only a backup, and a segment with a single entry (archive_log.h), may be large. */
+static uint64_t contents_bytes_max(const struct archive_tree *tree,
+                                   const struct archive_object *object)
+{
+    const bool is_single = tree->kind == ARCHIVE_LOG && object->key == object->detail;
+    return ARCHIVE_CONTENTS_BYTES + (is_single ? (uint64_t)LIMIT_ENTRY_BYTES : 0) +
+           (tree->kind == ARCHIVE_BACKUPS ? BACKUP_RATIO_MAX * object->size : 0);
+}
 
 /* ---- Writing ---- */
 
@@ -72,8 +82,9 @@ static bool read_checked(void *context, uint8_t *out, size_t size)
     return hash == sending->expected_hash;
 }
 
-bool archive_tree_put_stream(const struct archive_tree *tree, const struct archive_object *object,
-                             object_source *source, void *context)
+/* Stores the bytes only if they have the object's hash. */
+static bool put_stream(const struct archive_tree *tree, const struct archive_object *object,
+                       object_source *source, void *context)
 {
     char name[ARCHIVE_NAME_BYTES];
     struct sending sending = {hash_stream_create(0), source, context, object->size, object->hash};
@@ -109,7 +120,8 @@ static bool read_compressed(void *context, uint8_t *out, size_t size)
 bool archive_tree_put_large(const struct archive_tree *tree, struct archive_object *object,
                             object_source *source, void *const contexts[2])
 {
-    const uint64_t size = object->size;
+    const struct archive_object plain = *object;
+    const uint64_t size = plain.size;
     struct store_compressor *compressor = store_compressor_create(size, source, contexts[0]);
     struct hash_stream *hash = hash_stream_create(0);
     struct slice part = ARCHIVE_COMPRESSED;
@@ -124,9 +136,13 @@ bool archive_tree_put_large(const struct archive_tree *tree, struct archive_obje
     if (!is_read) {
         return archive_fail(tree->archive, STORE_STOPPED, "the source of an upload has failed");
     }
+    if (size > contents_bytes_max(tree, object)) {
+        *object = plain;
+        return put_stream(tree, object, source, contexts[1]);
+    }
     struct compressing compressing = {store_compressor_create(size, source, contexts[1]),
                                       ARCHIVE_COMPRESSED};
-    const bool is_put = archive_tree_put_stream(tree, object, read_compressed, &compressing);
+    const bool is_put = put_stream(tree, object, read_compressed, &compressing);
     store_compressor_destroy(compressing.compressor);
     return is_put;
 }
@@ -176,14 +192,6 @@ static bool take_stored(void *context, struct slice bytes)
     }
     return receiving->expander == NULL ? pass_on(receiving, bytes)
                                        : store_expander_feed(receiving->expander, bytes);
-}
-
-/* Only a segment with a single entry may be large (archive_log.h). */
-static uint64_t contents_bytes_max(const struct archive_tree *tree,
-                                   const struct archive_object *object)
-{
-    const bool is_single = tree->kind == ARCHIVE_LOG && object->key == object->detail;
-    return ARCHIVE_CONTENTS_BYTES + (is_single ? (uint64_t)LIMIT_ENTRY_BYTES : 0);
 }
 
 bool archive_tree_get(const struct archive_tree *tree, const struct archive_object *object,

@@ -361,7 +361,7 @@ enum ctl_exit archive_fetch_backup(struct archive_choice *choice, char path[PATH
         return fetch_point(choice, path);
     }
     const struct archive_tree tree = archive_tree_of(&choice->archive, ARCHIVE_BACKUPS, NULL);
-    archive_progress_begin(backup->size, "downloading the backup");
+    archive_progress_begin(0, "downloading the backup");
     return archive_download(&tree, backup, 1, path) && check_history(choice, &tree, path)
                ? exit_of(RESULT_OK)
                : complain(&choice->archive);

@@ -103,25 +103,21 @@ MUST_CHECK bool archive_tree_find_last(const struct archive_tree *tree, uint64_t
 
 /* ---- Contents (archive_contents.c) ---- */
 
-/* A compressed object may expand to this size, or further if it has a single log entry. */
+/* A compressed object may expand to this size, or further if it is a backup or one log entry. */
 enum { ARCHIVE_CONTENTS_BYTES = 8 << 20 };
 
 /* Compresses the bytes, and sets the object's hash and size. */
 MUST_CHECK bool archive_tree_put(const struct archive_tree *tree, struct archive_object *object,
                                  struct slice bytes);
 /* As archive_tree_put for object->size bytes that need not fit in memory. The name needs the hash,
- * so the source is read twice, once with each context. STORE_STOPPED: the source has failed. */
+ * so the source is read twice, once with each context. STORE_STOPPED: the source has failed. A
+ * backup that shrinks more than a reader accepts is stored as it is, so it comes with its hash. */
 MUST_CHECK bool archive_tree_put_large(const struct archive_tree *tree,
                                        struct archive_object *object, object_source *source,
                                        void *const contexts[2]);
 /* Stores an object of the kind 'n', in which the text follows the header. */
 MUST_CHECK bool archive_tree_put_note(const struct archive_tree *tree, uint64_t key,
                                       uint64_t detail, const char *text);
-/* Stores the bytes without compression, and only if they have the object's hash. If they do not, or
- * if the source fails, the outcome is STORE_STOPPED. */
-MUST_CHECK bool archive_tree_put_stream(const struct archive_tree *tree,
-                                        const struct archive_object *object, object_source *source,
-                                        void *context);
 
 /* Expands a compressed object, and compares the hash at the end. sink may be NULL. */
 MUST_CHECK bool archive_tree_get(const struct archive_tree *tree,

@@ -426,7 +426,7 @@ static void check_backups(struct verifying *verifying)
         if (verifying->check != NULL) {
             restore_choice(verifying);
         } else if (!is_read) {
-            archive_progress_begin(backup->object.size, "checking a backup");
+            archive_progress_begin(0, "checking a backup");
             (void)note(verifying, archive_tree_get(&tree, &backup->object, count_bytes, NULL));
         }
         archive_progress_hide();

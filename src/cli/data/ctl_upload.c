@@ -21,12 +21,13 @@ enum { UPLOAD_TRIES = 3 };
 struct reading {
     int descriptor;
     uint64_t offset;
+    bool is_uploaded;
 };
 
 static bool read_backup(void *context, uint8_t *out, size_t size)
 {
     struct reading *reading = context;
-    archive_progress_add(size);
+    archive_progress_add(reading->is_uploaded ? size : 0);
     reading->offset += size;
     return file_read_at(reading->descriptor, reading->offset - size, out, size);
 }
@@ -35,9 +36,11 @@ static bool put_backup(struct archive *archive, const struct archive_object *obj
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_BACKUPS, NULL);
     for (int tries = 1;; tries++) {
-        struct reading reading = {descriptor, 0};
-        archive_progress_begin(object->size, "uploading the backup");
-        const bool is_put = archive_tree_put_stream(&tree, object, read_backup, &reading);
+        struct reading readings[] = {{descriptor, 0, false}, {descriptor, 0, true}};
+        struct archive_object stored = *object;
+        archive_progress_begin(object->size, "compressing and uploading the backup");
+        const bool is_put = archive_tree_put_large(&tree, &stored, read_backup,
+                                                   (void *[]){&readings[0], &readings[1]});
         archive_progress_hide();
         if (is_put || tries == UPLOAD_TRIES || !object_store_needs_new_upload(archive->store)) {
             return is_put;

@@ -50,10 +50,11 @@ static bool give(void *context, uint8_t *out, size_t size)
 static bool is_readable(struct slice stored, const char *error)
 {
     const struct archive_object object = {2, 1, hash_bytes(0, stored), stored.size};
-    struct bytes_reader reader = bytes_reader_of(stored);
     char name[ARCHIVE_NAME_BYTES];
     buf_clear(&got);
-    CU_ASSERT(archive_tree_put_stream(&tree, &object, give, &reader));
+    CU_ASSERT_EQUAL(
+        object_store_put_bytes(archive.store, archive_tree_name(&tree, &object, name), stored),
+        STORE_OK);
     const bool is_read = archive_tree_get(&tree, &object, keep, &got);
     CU_ASSERT(is_read || (archive_is_damaged(&archive) && strstr(archive.error, error) != NULL &&
                           strstr(archive.error, archive_tree_name(&tree, &object, name)) != NULL));
@@ -114,6 +115,22 @@ UNIT_TEST(archive_contents, a_large_entry_is_compressed_as_a_stream)
     CU_ASSERT(archive_tree_get(&tree, &object, keep, &got));
     CU_ASSERT(slice_equals(buf_slice(&got), buf_slice(&contents)));
     buf_deinit(&contents);
+    end();
+}
+
+UNIT_TEST(archive_contents, a_backup_that_would_expand_beyond_the_limit_is_not_compressed)
+{
+    const size_t size = 2 * (size_t)ARCHIVE_CONTENTS_BYTES;
+    uint8_t *zeros = mem_alloc_zeroed(size, 1);
+    const struct slice contents = slice_of(zeros, size);
+    struct bytes_reader readers[] = {bytes_reader_of(contents), bytes_reader_of(contents)};
+    struct archive_object object = {2, 1, hash_bytes(0, contents), size};
+    begin();
+    tree = archive_tree_of(&archive, ARCHIVE_BACKUPS, NULL);
+    CU_ASSERT(archive_tree_put_large(&tree, &object, give, (void *[]){&readers[0], &readers[1]}));
+    CU_ASSERT(object.size == size && archive_tree_get(&tree, &object, keep, &got));
+    CU_ASSERT(slice_equals(buf_slice(&got), contents));
+    mem_free(zeros);
     end();
 }
 
