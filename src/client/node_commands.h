@@ -131,6 +131,7 @@ node_command node_archive_step;
 /* node_archive_read.c: LOG and FILES. arguments are the one or two after LOG. */
 enum execute_result node_archive_log(struct session *session, const struct slice *arguments,
                                      uint32_t arguments_count);
+enum execute_result node_archive_pin(struct session *session);
 enum execute_result node_archive_files(struct session *session, bool merges);
 /* READ. False: the session holds no files, and nothing was replied. */
 bool node_archive_read(struct session *session, uint64_t offset, uint32_t bytes,

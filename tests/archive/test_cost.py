@@ -1,6 +1,7 @@
 """test_cost.py -- what an archive uploads, keeps and downloads, and what it leaves out."""
 
 import json
+import re
 import time
 
 import pytest
@@ -90,6 +91,34 @@ def test_objects_are_compressed_and_retention_erases(new_cluster, in_directory):
     archiver.stop()
     assert not archive.holders(b"in a state file") and not archive.holders(b"in the log")
     assert archive.data() == data_of(node) and "may contain deleted values" not in archiver.log()
+
+
+@SAME_ON_SHARDS
+def test_uploaded_backups_are_compressed(new_cluster, in_s3):
+    node, size = new_cluster().running(), 9 << 20  # above the limit of other objects
+    node.ask("SET", "numbers", b"".join(b"%9d" % (i // 100) for i in range(size // 9)))
+    in_s3.run("backup", "--to", in_s3.location, "-p", node.port)
+    [name] = in_s3.names("/backups/")
+    assert len(in_s3.read(name)) < size / 10 and in_s3.data() == data_of(node)
+
+
+def test_no_object_has_a_value_that_the_oldest_point_has_lost(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    keys = [cluster.key_in(shard, "overwritten") for shard in range(3)]
+    archiver = archive.follow(cluster, "--every", "2s", "--keep", 1)
+    with cluster.running().client() as client:
+        count = 0
+        while "deleted the archive before" not in archiver.log():
+            assert (count := count + 1) < 100_000, archiver.log()
+            for shard, key in enumerate(keys):
+                client.ask("SET", key, f"<{shard}:{count}>")
+    wait_until("retention has finished", lambda: len(archive.names("/sets/")) == 1)
+    archiver.stop()
+    oldest = archive.export("--until", ranges(archive.verify("--full"))[0][0])
+    objects = b"".join(archive.contents(name) for name in archive.names("shard-"))
+    for shard in range(3):
+        [kept] = re.findall(value := rb"<%d:(\d+)>" % shard, oldest)
+        assert min(map(int, re.findall(value, objects))) == int(kept)
 
 
 @pytest.mark.long

@@ -94,7 +94,7 @@ static void register_with(struct lab_node *leader)
         lab_begin_turn(leader);
         (void)shard_archives_report(leader->replica,
                                     &(struct archive_report){.archive = 1, .archiver = 1});
-        shard_marks_request(leader->replica);
+        shard_marks_request(leader->replica, false);
     }
 }
 

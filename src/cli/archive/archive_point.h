@@ -3,7 +3,8 @@
  * A manifest has the header of archive.h with the kind 'p', and then one or more points. A point is
  * a 0, and the fields of struct archive_point in their order. IDs take 16 bytes, checksums are u64,
  * and all other numbers are varints. Version 0.4.0 wrote no 0, and ended each part after its
- * mark_checksum. The manifest of a set has one point.
+ * mark_checksum. The manifest of a set has its first point, which other manifests may have with
+ * the snapshots of an earlier set.
  *
  * Numbers and keys rise strictly from point to point. A point's key is its time, unless a clock was
  * set back. The first point after such a step then begins a manifest, and its key follows that of

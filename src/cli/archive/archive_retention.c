@@ -11,7 +11,7 @@
 #include "cli/archive/archive_timeline.h"
 #include "storage/log/log_checksum.h"
 
-enum { ABANDONED_SECONDS = 24 * 3600 };
+enum { ABANDONED_SECONDS = 24 * 3600, EXTRA_SETS_MAX = 2 };
 
 /* Sets take varying times to complete. Up to this fraction of the interval is not late. */
 enum { LATENESS_DIVISOR = 24 };
@@ -48,6 +48,28 @@ bool archive_set_read_stamp(struct archive *archive, const struct archive_object
     return is_read || archive_is_damaged(archive);
 }
 
+/* Other snapshots hold values that were deleted before their set's first point. */
+static bool is_pinned(struct archive *archive, const struct archive_object *set)
+{
+    struct archive_point point;
+    bool is_at_cuts = archive_set_load(archive, set, &point);
+    for (uint32_t i = 0; is_at_cuts && i < point.count; i++) {
+        is_at_cuts = point.parts[i].snapshot == point.parts[i].cut;
+    }
+    return is_at_cuts;
+}
+
+static uint32_t prefer_pinned(struct archive *archive, const struct archive_object *sets,
+                              uint32_t from)
+{
+    for (uint32_t extra = 0; extra <= min_u64(from, EXTRA_SETS_MAX); extra++) {
+        if (is_pinned(archive, &sets[from - extra])) {
+            return from - extra;
+        }
+    }
+    return from;
+}
+
 /* Finds the first object of the oldest key to keep. Its key is 0 unless there is an older one. */
 static bool find_oldest_kept(const struct archive_tree *tree, struct archive_keep keep,
                              struct archive_object *out)
@@ -71,7 +93,8 @@ static bool find_oldest_kept(const struct archive_tree *tree, struct archive_kee
         is_read = archive_set_read_stamp(tree->archive, &firsts[i], &stamp_ms);
         stamped[i] = (struct archive_object){.key = firsts[i].key, .detail = (uint64_t)stamp_ms};
     }
-    const uint32_t from = keys > keep.count && is_read ? archive_keep_from(stamped, keys, keep) : 0;
+    uint32_t from = keys > keep.count && is_read ? archive_keep_from(stamped, keys, keep) : 0;
+    from = from > 0 ? prefer_pinned(tree->archive, firsts, from) : from;
     *out = keys > 0 && from > 0 ? firsts[from] : (struct archive_object){.key = 0};
     mem_free(stamped);
     mem_free(firsts);

@@ -23,8 +23,8 @@ MUST_CHECK bool archive_set_read_stamp(struct archive *archive, const struct arc
 /* Keeps the sets that archive_keep_from chooses, and all that follows the oldest of them. It first
  * reads back and checks everything that the point of that set needs. The manifests of older sets
  * are deleted last, so the next call finishes an interrupted one. If it has deleted something, it
- * sets kept_from_ms. No log entry that precedes the snapshots of the oldest set remains. Those
- * snapshots precede the set's point, so they may hold values that no restorable point has. */
+ * sets kept_from_ms. No log entry that precedes the snapshots of the oldest set remains. It keeps
+ * up to two more sets if only then those snapshots are exactly of the oldest point. */
 MUST_CHECK bool archive_keep_sets(struct archive *archive, struct archive_keep keep,
                                   int64_t *kept_from_ms);
 

@@ -234,15 +234,14 @@ static bool put_points(struct archive *archive, const struct archive_point *batc
 /* The keys do not show that the clock of only some shards was set back. The first point of a set
  * always gets a note, so that a restore knows from where on it can rely on the notes. */
 static bool put_skews(struct archive *archive, const struct archive_point *before,
-                      const struct archive_point *batch, uint32_t count,
-                      const struct archive_point *completing)
+                      const struct archive_point *batch, uint32_t count, bool begins_set)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SKEWS, NULL);
     for (const struct archive_point *point = batch; point < batch + count; before = point++) {
         const int64_t earliest_ms = before->clock_ms - point->spread_ms;
         const bool is_wider =
             before->number != 0 && point->spread_ms > before->spread_ms + LOG_TIME_STEP_MS;
-        if ((is_wider || point == completing) &&
+        if ((is_wider || begins_set) &&
             !archive_tree_put_note(&tree, (uint64_t)point->time_ms,
                                    earliest_ms > 0 ? (uint64_t)earliest_ms : 0, "")) {
             return false;
@@ -256,18 +255,22 @@ static bool publish(struct archiver *archiver, struct archive *archive,
 {
     struct archiver_session *session = &archiver->session;
     const struct archive_point *completing = NULL;
+    struct archive_point first;
     archiver_lock(archiver);
     const bool follows_damage = session->is_repairing || session->is_damaged;
     for (uint32_t i = 0; i < count && completing == NULL; i++) {
         completing = batch[i].set > session->complete_set ? &batch[i] : NULL;
     }
     if (completing != NULL) {
+        first = tracks_first_of_set(&session->tracks, completing);
+        completing = &first;
         tracks_end_outdated(&session->tracks, completing);
     }
     archiver_unlock(archiver);
     /* The set comes first, because no point before the oldest set counts. */
-    if ((completing != NULL && !archive_set_put(archive, completing)) ||
-        !put_skews(archive, &session->published, batch, count, completing) ||
+    if ((completing != NULL && (!archive_set_put(archive, completing) ||
+                                !put_skews(archive, completing, completing, 1, true))) ||
+        !put_skews(archive, &session->published, batch, count, false) ||
         !put_points(archive, batch, count)) {
         return archiver_note_store(archiver, archive, false);
     }

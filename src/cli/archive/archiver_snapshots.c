@@ -1,7 +1,12 @@
-/* archiver_snapshots.c -- the thread that uploads snapshots, one shard at a time. */
+/* archiver_snapshots.c -- the thread that uploads snapshots, one shard at a time.
+ *
+ * The snapshots of a full set are taken at one point (replica/snapshot/snapshot_pin.h), and each
+ * node keeps its files until its turn. A shard for which that fails gives a later snapshot.
+ */
 #include "cli/archive/archiver_internal.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 
 #include "base/hash.h"
@@ -15,6 +20,9 @@ enum {
     PIECE_BYTES = 1 << 20,
     FILES_MS = 3600 * 1000, /* the node saves and hashes its state first */
     READ_MS = 60 * 1000,
+    PIN_MS = 30 * 1000,
+    KEEP_ALIVE_MS = 30 * 1000,
+    START_MS = 2000,
     AWAIT_MS = 200,
     RETRY_MS = 1000,
     GRACE_MS = 10 * 1000,
@@ -22,8 +30,19 @@ enum {
     REPLAY_BYTES_MIN = 64 << 20,
 };
 
+/* The nodes that were asked for the files of a set, by shard. */
+struct pins {
+    uint64_t set;
+    double kept_ms;
+    struct pin {
+        struct archiver_link link; /* closed: there is none */
+        uint32_t unread;           /* replies after that with the files */
+    } items[LIMIT_SHARDS];
+};
+
 struct upload {
     struct archiver *archiver;
+    struct pins *pins;
     struct archive *archive;
     struct track *track;
     struct archiver_link link;
@@ -40,10 +59,16 @@ struct upload {
 
 /* ---- Which shard ---- */
 
-static bool needs_snapshot(const struct archiver_session *session, const struct track *track)
+static bool begins_set(const struct track *track, uint64_t set)
 {
     const struct archive_object *newest = track_newest_snapshot(track);
-    return newest == NULL || newest->detail < session->set || newest->key < track->wanted_index ||
+    return newest == NULL || newest->detail < set;
+}
+
+static bool needs_snapshot(const struct archiver_session *session, const struct track *track)
+{
+    return begins_set(track, session->set) ||
+           track_newest_snapshot(track)->key < track->wanted_index ||
            track->replay_bytes >= max_u64(REPLAY_BYTES_MIN, track->state_bytes / 2);
 }
 
@@ -78,9 +103,23 @@ static bool is_still_wanted(const struct upload *upload)
     return is_wanted;
 }
 
+/* A node releases the files of an idle client. */
+static void keep_pins(struct pins *pins)
+{
+    static const uint64_t first_byte[] = {0, 1};
+    if (archiver_now_ms() >= pins->kept_ms + KEEP_ALIVE_MS) {
+        pins->kept_ms = archiver_now_ms();
+        for (struct pin *pin = pins->items; pin < pins->items + LIMIT_SHARDS; pin++) {
+            pin->unread += link_send(&pin->link, "READ", first_byte, 2);
+        }
+    }
+}
+
 static redisReply *await_reply(struct upload *upload, int timeout_ms)
 {
+    keep_pins(upload->pins);
     for (int waited_ms = 0; !link_await(&upload->link, AWAIT_MS); waited_ms += AWAIT_MS) {
+        keep_pins(upload->pins);
         if (waited_ms >= timeout_ms || archiver_is_stopping() ||
             (waited_ms >= LINK_ANSWER_MS && !is_still_wanted(upload))) {
             (void)link_fail(&upload->link, "timed out waiting for a reply");
@@ -114,26 +153,49 @@ static bool read_files(struct upload *upload, const redisReply *reply)
                      "the node's state is older than the archive, or not this shard's");
 }
 
-static bool ask_for_files(struct upload *upload, const char *step)
+static bool send_step(struct upload *upload, const char *step)
 {
-    if (!link_open(&upload->link, &upload->link.target, NULL) ||
-        !link_send(&upload->link, step, NULL, 0)) {
-        return false;
-    }
+    return link_open(&upload->link, &upload->link.target, NULL) &&
+           link_send(&upload->link, step, NULL, 0);
+}
+
+static bool receive_files(struct upload *upload)
+{
     redisReply *reply = await_reply(upload, FILES_MS);
     bool is_open = reply != NULL && read_files(upload, reply);
     freeReplyObject(reply);
     return is_open;
 }
 
+static bool ask_for_files(struct upload *upload, const char *step)
+{
+    return send_step(upload, step) && receive_files(upload);
+}
+
+static bool take_pinned_files(struct upload *upload, struct pin *pin)
+{
+    upload->link = pin->link;
+    pin->link.context = NULL;
+    bool is_open = receive_files(upload);
+    for (; pin->unread > 0 && is_open; pin->unread--) {
+        redisReply *reply = link_receive(&upload->link, READ_MS);
+        is_open = reply != NULL;
+        freeReplyObject(reply);
+    }
+    return is_open;
+}
+
 /* A node's older files keep the rows that newer ones override, so a set begins with merged files.
  * Otherwise deleted values would outlive retention. Nodes of version 0.4.0 cannot merge. */
-static bool open_files(struct upload *upload, bool begins_set)
+static bool open_files(struct upload *upload, bool is_full)
 {
-    const bool is_open =
-        (begins_set && ask_for_files(upload, "MERGED-FILES")) ||
-        ((!begins_set || link_error_is(&upload->link, "ERR")) && ask_for_files(upload, "FILES"));
-    if (is_open && begins_set && upload->files.count > 1) {
+    struct pin *pin = &upload->pins->items[upload->track->group.number];
+    const bool is_open = pin->link.context != NULL
+                             ? take_pinned_files(upload, pin)
+                             : (is_full && ask_for_files(upload, "MERGED-FILES")) ||
+                                   ((!is_full || link_error_is(&upload->link, "ERR")) &&
+                                    ask_for_files(upload, "FILES"));
+    if (is_open && is_full && upload->files.count > 1) {
         archiver_warn("shard %u: the full snapshot may contain deleted values, because %s:%d did "
                       "not merge its files. Upgrade that node, or free disk space there",
                       upload->track->group.number, upload->link.target.host,
@@ -170,6 +232,86 @@ static bool read_file(struct upload *upload, uint8_t *out, size_t size)
         size -= some;
     }
     return true;
+}
+
+/* ---- Pinning a set ---- */
+
+static void close_pins(struct pins *pins)
+{
+    for (struct pin *pin = pins->items; pin < pins->items + LIMIT_SHARDS; pin++) {
+        link_close(&pin->link);
+    }
+}
+
+/* With the lock held. NULL: no node of the shard is known now. */
+static struct track *find_served_track(const struct archiver_session *session, uint32_t shard)
+{
+    struct track *track = session->tracks.first;
+    while (track != NULL &&
+           (track->group.number != shard || track->is_ended || track->node.port == 0)) {
+        track = track->next;
+    }
+    return track;
+}
+
+/* It is called with the lock held, and releases it meanwhile. */
+static void pin_shard(struct archiver *archiver, struct pins *pins, struct track *track)
+{
+    struct upload upload = {
+        .archiver = archiver, .pins = pins, .track = track, .link.target = track->node};
+    track->holders++;
+    archiver_unlock(archiver);
+    redisReply *reply = send_step(&upload, "PIN") ? await_reply(&upload, PIN_MS) : NULL;
+    if (reply == NULL) {
+        link_close(&upload.link);
+    }
+    freeReplyObject(reply);
+    archiver_lock(archiver);
+    pins->items[track->group.number] = (struct pin){.link = upload.link};
+    track->holders--;
+}
+
+static bool request_set_mark(const struct ctl_target *targets, int count)
+{
+    struct archiver_link link = {.context = NULL};
+    redisReply *reply = NULL;
+    for (int i = 0; i < count && reply == NULL && !archiver_is_stopping(); i++) {
+        reply = link_open(&link, &targets[i], NULL) ? link_call(&link, "MARK-SET", NULL, 0) : NULL;
+    }
+    link_close(&link);
+    freeReplyObject(reply);
+    return reply != NULL;
+}
+
+/* It is called with the lock held, and releases it meanwhile. The archivers of two locations wait
+ * for each other's pins, so both take the shards in one order. */
+static void pin_set(struct archiver *archiver, struct pins *pins)
+{
+    const struct archiver_session *session = &archiver->session;
+    const double until_ms = archiver_now_ms() + START_MS;
+    pins->kept_ms = INFINITY;
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        struct track *track;
+        while ((track = find_served_track(session, shard)) == NULL &&
+               session->followers[shard] != NULL && !tracks_leave_out(&session->tracks, shard) &&
+               archiver_wait(archiver, until_ms)) {
+        }
+        if (track != NULL && begins_set(track, pins->set)) {
+            pin_shard(archiver, pins, track);
+        }
+    }
+    struct ctl_target targets[ARCHIVER_TARGETS_MAX];
+    const int count = archiver_targets(archiver, SHARD_FIRST, targets);
+    archiver_unlock(archiver);
+    bool has_pin = false;
+    for (struct pin *pin = pins->items; pin < pins->items + LIMIT_SHARDS; pin++) {
+        has_pin |= link_send(&pin->link, "MERGED-FILES", NULL, 0);
+    }
+    if (has_pin && !request_set_mark(targets, count)) {
+        close_pins(pins);
+    }
+    pins->kept_ms = archiver_now_ms();
+    archiver_lock(archiver);
 }
 
 /* ---- The archive ---- */
@@ -255,9 +397,16 @@ static void take_snapshot(struct upload *upload, struct complaint *complaint)
         archiver->session.set = archiver_set_clock_ms(archiver);
     }
     upload->snapshot.set = archiver->session.set;
-    const bool begins_set = before == NULL || before->detail != upload->snapshot.set;
+    const bool is_full = begins_set(track, upload->snapshot.set);
+    if (is_stored && upload->pins->set != upload->snapshot.set) {
+        close_pins(upload->pins);
+        upload->pins->set = upload->snapshot.set;
+        if (archiver->session.set != archiver->session.complete_set) {
+            pin_set(archiver, upload->pins);
+        }
+    }
     archiver_unlock(archiver);
-    const bool is_open = is_stored && open_files(upload, begins_set);
+    const bool is_open = is_stored && open_files(upload, is_full);
     is_stored = is_stored && (!is_open || put_snapshot(upload));
     const bool is_done = archiver_note_store(archiver, upload->archive, is_stored) && is_open;
     if (is_done) {
@@ -288,11 +437,15 @@ void *archiver_take_snapshots(void *context)
     if (!archiver_open(archiver, &archive)) {
         return NULL;
     }
+    struct pins *pins = mem_alloc_zeroed(1, sizeof(*pins));
     archiver_lock(archiver);
     while (!archiver_is_stopping()) {
-        struct upload upload = {
-            .archiver = archiver, .archive = &archive, .track = choose_track(&archiver->session)};
+        struct upload upload = {.archiver = archiver,
+                                .pins = pins,
+                                .archive = &archive,
+                                .track = choose_track(&archiver->session)};
         if (upload.track == NULL || archiver->session.is_draining) {
+            close_pins(pins);
             (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
             continue;
         }
@@ -302,6 +455,8 @@ void *archiver_take_snapshots(void *context)
         mem_free(upload.snapshot.files);
     }
     archiver_unlock(archiver);
+    close_pins(pins);
+    mem_free(pins);
     archive_close(&archive);
     return NULL;
 }

@@ -94,7 +94,7 @@ bool track_is_idle(const struct raft_entry *entry)
     struct shard_mark mark;
     if (shard_mark_read(entry, &mark)) {
         /* The log of a single shard is restored to any entry, so a restore reads its marks. */
-        return mark.members != UINT64_C(1) << SHARD_FIRST;
+        return mark.members != UINT64_C(1) << SHARD_FIRST && !shard_mark_cuts_set(&mark);
     }
     return shard_mark_is_for_archive(entry) ||
            (read_header(entry, &header) && header.kind == ENTRY_CHECK);
@@ -243,6 +243,33 @@ bool tracks_leave_out(const struct tracks *tracks, uint32_t shard)
     return tracks->roster.members != 0 && (tracks->roster.members >> shard & 1) == 0;
 }
 
+static bool has_snapshot_at_cut(const struct tracks *tracks, const struct archive_part *part,
+                                uint64_t set)
+{
+    for (const struct track *track = tracks->first; track != NULL; track = track->next) {
+        const bool is_of_part = shard_id_equals(&track->group.id, &part->group.id);
+        for (uint32_t i = 0; is_of_part && i < track->snapshots_count; i++) {
+            if (track->snapshots[i].key == part->cut && track->snapshots[i].detail == set) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+struct archive_point tracks_first_of_set(const struct tracks *tracks,
+                                         const struct archive_point *completing)
+{
+    struct archive_point first = tracks->pinned;
+    bool is_pinned = first.number != 0 && first.number < completing->number;
+    first.set = completing->set;
+    for (uint32_t i = 0; i < first.count && is_pinned; i++) {
+        first.parts[i].snapshot = first.parts[i].cut;
+        is_pinned = has_snapshot_at_cut(tracks, &first.parts[i], first.set);
+    }
+    return is_pinned ? first : *completing;
+}
+
 void tracks_end_outdated(struct tracks *tracks, const struct archive_point *completing)
 {
     for (struct track *track = tracks->first; track != NULL; track = track->next) {
@@ -381,6 +408,11 @@ static void take_point(struct tracks *tracks, struct candidate *candidate, bool 
     }
     for (uint32_t i = 0; i < point->count; i++) {
         candidate->tracks[i]->cut = point->parts[i].cut;
+    }
+    if (point->number % SHARD_MARK_SET_STEP == 0) {
+        tracks->pinned = *point;
+    } else if (point->count != tracks->pinned.count) {
+        tracks->pinned.number = 0;
     }
     tracks->newest = *point;
     tracks->next_number = point->number + 1;

@@ -55,6 +55,7 @@ struct tracks {
     int64_t changed_ms;       /* the time of the first change that no point has; 0: none */
     uint32_t awaited;         /* the shard that the last attempt at a point had to wait for */
     struct archive_point newest;
+    struct archive_point pinned; /* the last one of a set's mark, unless the shards have changed */
 };
 
 /* Adds a track that is archived up to start, with one holder. */
@@ -85,6 +86,10 @@ MUST_CHECK bool tracks_advance(struct tracks *tracks, bool may_replace);
 /* Whether the newest mark of shard 0 has left out the shard: it was removed, or is down and has no
  * slots. */
 bool tracks_leave_out(const struct tracks *tracks, uint32_t shard);
+/* The first point of the set that this point completes. That is the pinned one if all snapshots
+ * were taken there, although it was published with those of an earlier set. */
+struct archive_point tracks_first_of_set(const struct tracks *tracks,
+                                         const struct archive_point *completing);
 /* Ends the tracks that a set has been completed without. Retention may delete their objects. */
 void tracks_end_outdated(struct tracks *tracks, const struct archive_point *completing);
 

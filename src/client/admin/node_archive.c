@@ -72,10 +72,10 @@ static enum execute_result release(struct session *session, const struct slice *
     return EXECUTE_TAKEN;
 }
 
-static enum execute_result request_mark(struct session *session)
+static enum execute_result request_mark(struct session *session, bool is_for_set)
 {
     if (may_take_step(session)) {
-        shard_marks_request(session->executor->replica);
+        shard_marks_request(session->executor->replica, is_for_set);
         reply_ok(&session->reply);
     }
     return EXECUTE_TAKEN;
@@ -117,7 +117,13 @@ enum execute_result node_archive_step(struct session *session, const struct slic
         return release(session, arguments + 1);
     }
     if (arguments_count == 1 && slice_is_word(arguments[0], "mark")) {
-        return request_mark(session);
+        return request_mark(session, false);
+    }
+    if (arguments_count == 1 && slice_is_word(arguments[0], "mark-set")) {
+        return request_mark(session, true);
+    }
+    if (arguments_count == 1 && slice_is_word(arguments[0], "pin")) {
+        return node_archive_pin(session);
     }
     if (arguments_count == 1 && slice_is_word(arguments[0], "forget")) {
         return forget(session);

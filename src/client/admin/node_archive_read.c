@@ -1,6 +1,6 @@
 /* node_archive_read.c -- the steps of QUORUM BACKUP by which an archiver reads any node: LOG,
- * FILES, MERGED-FILES, and READ after either. They do not use the node's one ordinary backup
- * (node_snapshot.c). */
+ * PIN, FILES, MERGED-FILES, and READ after the last two. They do not use the node's one ordinary
+ * backup (node_snapshot.c). */
 #include <stdio.h>
 
 #include "base/hash.h"
@@ -174,6 +174,7 @@ enum execute_result node_archive_log(struct session *session, const struct slice
 static void end_files(struct session *session)
 {
     const struct replica_host *host = replica_host(session->executor->replica);
+    snapshot_pin_end(session->executor->replica, session->id);
     if (host->archive != NULL) {
         host->archive->end_files(host->context, session->id);
     }
@@ -217,6 +218,7 @@ static enum execute_result open_files(struct session *session, bool merges)
         host->archive == NULL
             ? RESULT_IO
             : host->archive->open_files(host->context, session->id, merges, &files);
+    snapshot_pin_end(session->executor->replica, session->id); /* Later saves follow that call. */
     if (result == RESULT_BUSY) {
         return EXECUTE_STALLED;
     }
@@ -231,10 +233,27 @@ static enum execute_result open_files(struct session *session, bool merges)
     return EXECUTE_TAKEN;
 }
 
+enum execute_result node_archive_pin(struct session *session)
+{
+    if (catch_up_holds(session)) { /* The mark of an earlier set must not be taken for the next. */
+        return EXECUTE_STALLED;
+    }
+    if (session_wait_begin(session, WAIT_SNAPSHOT, WAIT_NO_DEADLINE)) {
+        node_backup_leave(session);
+    }
+    if (!snapshot_pin_begin(session->executor->replica, session->id)) {
+        return EXECUTE_STALLED;
+    }
+    session_wait_end(session);
+    reply_ok(&session->reply);
+    return EXECUTE_TAKEN;
+}
+
 enum execute_result node_archive_files(struct session *session, bool merges)
 {
     struct replica *replica = session->executor->replica;
     const struct snapshot_save *save = snapshot_save_state(replica);
+    const bool is_pinned = snapshot_pin_is_held_by(replica, session->id);
     if (catch_up_holds(session)) {
         return EXECUTE_STALLED;
     }
@@ -243,15 +262,24 @@ enum execute_result node_archive_files(struct session *session, bool merges)
                                                                      : ERROR_NO_LEADER);
     }
     if (session_wait_begin(session, WAIT_SNAPSHOT, WAIT_NO_DEADLINE)) {
-        node_backup_leave(session);
+        if (!is_pinned) {
+            node_backup_leave(session);
+        }
         session->wait.snapshot.index = replica_applied_index(replica);
         session->wait.snapshot.failures = save->failures;
+    }
+    if (is_pinned) {
+        const uint64_t index = snapshot_pin_await(replica);
+        if (index == 0) {
+            return EXECUTE_STALLED;
+        }
+        session->wait.snapshot.index = index;
     }
     if (save->index >= session->wait.snapshot.index) {
         return open_files(session, merges);
     }
     if (save->failures != session->wait.snapshot.failures) {
-        return fail(session, ERROR_SAVE_FAILED);
+        return fail_files(session, ERROR_SAVE_FAILED);
     }
     snapshot_save_request(replica);
     return EXECUTE_STALLED;

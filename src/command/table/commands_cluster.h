@@ -203,11 +203,11 @@ SUBCOMMAND(QUORUM_BACKUP, "quorum", "backup", NODE, ON_NODE(node_quorum_backup),
                       "N being the data. READ and LOG: O(N), N being the bytes read.",
         .tips = "nondeterministic_output",
         .syntax = "(step=BEGIN|(read=READ offset:integer count:integer)|END|PREPARE|SETTLE|HOLD|"
-                  "RESUME|FILES|MERGED-FILES|"
+                  "RESUME|PIN|FILES|MERGED-FILES|"
                   "(log=LOG index:integer [offset:integer])|(archived=ARCHIVED "
                   "archive:integer archiver:integer index:integer point:integer "
                   "point-ms:integer)|(release=RELEASE archive:integer archiver:integer)|MARK|"
-                  "FORGET)",
+                  "MARK-SET|FORGET)",
         .summary = "Reads a snapshot or the Raft log of this node, for a backup or an archive.")
 SUBCOMMAND(QUORUM_CANCEL_MOVE, "quorum", "cancel-move", NODE, ON_NODE(node_quorum_cancel_move), 3,
         0, 0, 0, ADMIN | NOSCRIPT | STALE,

@@ -418,6 +418,9 @@ static bool apply_some(struct replica *replica)
             replica->is_outdated = true;
             return false;
         }
+        if (snapshot_pin_stops(replica, entry)) {
+            break;
+        }
         bytes += blob_slice(entry->payload).size + sizeof(*entry);
         uint64_t pauses = replica->work->pauses;
         apply_entry(replica, entry);

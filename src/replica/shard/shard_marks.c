@@ -151,7 +151,8 @@ static bool append(struct replica *replica, uint64_t number)
     if (is_appended) {
         replica->highest_mark = marks->appended = number;
         marks->due_ms = replica->now_ms + MARK_EVERY_MS;
-        marks->has_changes = mark.previous == 0;
+        marks->wants_set &= !shard_mark_cuts_set(&mark);
+        marks->has_changes = mark.previous == 0 || marks->wants_set;
         marks->absent = absent;
     }
     return is_appended;
@@ -187,9 +188,11 @@ void shard_marks_note_step(struct replica *replica, const struct shard_step *ste
     }
 }
 
-void shard_marks_request(struct replica *replica)
+void shard_marks_request(struct replica *replica, bool is_for_set)
 {
-    marks_of_leader(replica)->has_changes = true;
+    struct shard_marks *marks = marks_of_leader(replica);
+    marks->has_changes = true;
+    marks->wants_set |= is_for_set;
 }
 
 bool shard_marks_are_pending(const struct replica *replica)
@@ -226,9 +229,13 @@ void shard_marks_turn(struct replica *replica)
     if (!marks->has_changes || !knows_log(replica) || !shard_archives_are_active(replica)) {
         return;
     }
+    /* The first mark of a log cuts no point. */
+    const uint64_t number = marks->wants_set && last_in_log(marks) != 0
+                                ? shard_mark_next_set(replica->highest_mark)
+                                : replica->highest_mark + 1;
     /* A leader that cannot commit must not fill its log. */
     if (replica->now_ms >= marks->due_ms && marks->applied >= marks->appended &&
-        append(replica, replica->highest_mark + 1)) {
+        append(replica, number)) {
         tell_other_shards(replica);
     }
     if (marks->has_changes && marks->due_ms > replica->now_ms) {

@@ -35,6 +35,7 @@ struct shard_marks {
     uint64_t plan_index;     /* of the last STEP_PLAN */
     uint64_t absent;         /* a bit for each shard that the last mark has left out */
     bool has_changes;        /* that no point contains yet */
+    bool wants_set;          /* the next mark that it begins is that of a full set */
 };
 
 /* A leader calls this before it appends commands, or a step. It appends the mark that the log
@@ -45,7 +46,7 @@ void shard_marks_note_commands(struct replica *replica);
 void shard_marks_note_step(struct replica *replica, const struct shard_step *step);
 
 /* Has a leader begin a mark although nothing has changed, so that a new snapshot gets a point. */
-void shard_marks_request(struct replica *replica);
+void shard_marks_request(struct replica *replica, bool is_for_set);
 
 /* ---- For the other files of this directory ---- */
 

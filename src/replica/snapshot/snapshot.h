@@ -12,6 +12,7 @@
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "replica/replica.h"
 #include "replica/snapshot/replicated_state.h"
+#include "replica/snapshot/snapshot_pin.h"
 #include "replica/snapshot/snapshot_schedule.h"
 
 /* ---- Restoring: restore.c ---- */
@@ -47,6 +48,7 @@ struct trail {
 struct snapshot_save {
     enum save_phase phase;
     struct snapshot_schedule schedule;
+    struct snapshot_pin pin;
     bool is_wanted;                 /* somebody asked for one */
     struct replica_state_meta meta; /* of the one under way */
     struct buf replica_state;       /* its bytes */

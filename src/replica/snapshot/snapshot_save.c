@@ -384,6 +384,7 @@ bool snapshot_save_turn(struct replica *replica, bool may_begin)
 {
     struct snapshot_save *save = replica->save;
     bool has_more = compact_some(replica);
+    may_begin = snapshot_pin_turn(replica) && may_begin;
     if (save->is_wanted && replica->applied_index <= save->index) {
         save->is_wanted = false;
     }

@@ -45,6 +45,20 @@ static inline bool shard_mark_cuts(const struct shard_mark *mark, uint64_t point
     return mark->previous != 0 && mark->previous < point && point <= mark->number;
 }
 
+/* An archiver has the marks jump to the next multiple of this number. The snapshots of a full set
+ * are taken at that point (replica/snapshot/snapshot_pin.h). */
+enum { SHARD_MARK_SET_STEP = 1 << 16 };
+
+static inline uint64_t shard_mark_next_set(uint64_t number)
+{
+    return (number / SHARD_MARK_SET_STEP + 1) * SHARD_MARK_SET_STEP;
+}
+
+static inline bool shard_mark_cuts_set(const struct shard_mark *mark)
+{
+    return shard_mark_cuts(mark, shard_mark_next_set(mark->previous));
+}
+
 /* The step borrows from bytes, to which this function appends. */
 struct shard_step shard_mark_encode(const struct shard_mark *mark, struct buf *bytes);
 

@@ -57,6 +57,25 @@ static uint64_t advance(void)
     return tracks_advance(&tracks, false) ? tracks.newest.number : 0;
 }
 
+UNIT_TEST(archiver_track, a_set_begins_at_its_mark_only_if_all_snapshots_are_of_that_point)
+{
+    for (uint64_t lateness = 0; lateness < 2; lateness++) {
+        const uint64_t number = SHARD_MARK_SET_STEP;
+        begin();
+        mark(first, 1, number, 1000);
+        mark(second, 1, number, 1000);
+        CU_ASSERT_EQUAL(advance(), number);
+        track_add_snapshot(first, &(struct archive_object){.key = 10, .detail = 2});
+        track_add_snapshot(second, &(struct archive_object){.key = 20 + lateness, .detail = 2});
+        mark(first, number, number + 1, 1500);
+        mark(second, number, number + 1, 1500);
+        CU_ASSERT_EQUAL(advance(), number + 1);
+        const struct archive_point point = tracks_first_of_set(&tracks, &tracks.newest);
+        CU_ASSERT(point.number == number + lateness && point.set == 2);
+    }
+    tracks_sweep(&tracks, true);
+}
+
 UNIT_TEST(archiver_track, a_point_waits_for_every_shard_and_for_decisions)
 {
     begin();

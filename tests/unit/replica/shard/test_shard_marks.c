@@ -1,6 +1,7 @@
 /* test_shard_marks.c -- when leaders append marks, and what the marks say. */
 #include "lib/unit.h"
 #include "replica/shard/shards_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "unit/replica/shard_lab.h"
 #include "wire/shard/shard_mark.h"
 
@@ -57,6 +58,45 @@ UNIT_TEST(shard_marks, follow_a_change_in_all_shards_and_then_stop)
     CU_ASSERT(first.number == before + 1 && shard_mark_cuts(&first, before + 1));
     CU_ASSERT(second.number == before + 1 && shard_mark_cuts(&second, before + 1));
     CU_ASSERT(first.members == 3 && second.shard == 1 && first.tags[1] == second.tag);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_marks, a_pinned_node_saves_the_state_before_the_mark_of_a_set)
+{
+    struct lab_client pins[2] = {{.is_plain = false}};
+    open_archived(2, 3);
+    struct lab_node *node = lab_follower(shard_lab.labs[1]);
+    const struct snapshot_save *save = snapshot_save_state(node->replica);
+    const uint64_t saves = save->saves;
+    lab_client_open(&pins[0], node, NULL);
+    lab_client_open(&pins[1], node, NULL);
+    shard_lab_expect_by(&pins[0], "QUORUM BACKUP PIN", "+OK");
+    lab_client_say(&pins[1], "QUORUM BACKUP PIN");
+    snapshot_save_request(node->replica);
+    shard_lab_expect(0, "QUORUM BACKUP MARK", "+OK");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&pins[1], 1000), "");
+    CU_ASSERT_EQUAL(save->saves, saves);
+
+    const uint64_t cut = last_index(1);
+    shard_lab_expect(0, "QUORUM BACKUP MARK-SET", "+OK");
+    shard_lab_expect(0, "SET a 1", "+OK");
+    shard_lab_run(1500);
+    snapshot_save_request(node->replica);
+    shard_lab_run(500);
+    struct shard_mark mark;
+    CU_ASSERT_FATAL(save->index >= cut && save->saves == saves + 1);
+    CU_ASSERT(shard_mark_read(entry_at(1, save->index + 1), &mark) &&
+              mark.number == SHARD_MARK_SET_STEP);
+    CU_ASSERT(last_mark(1).number < 2 * SHARD_MARK_SET_STEP);
+
+    lab_client_deinit(&pins[0]);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&pins[1], 1000), "+OK\r\n");
+    /* A pin whose mark never comes ends by itself. */
+    shard_lab_expect(0, "QUORUM BACKUP MARK", "+OK");
+    lab_client_say(&pins[1], "QUORUM BACKUP FILES");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&pins[1], 4000), "");
+    CU_ASSERT_STRING_NOT_EQUAL(lab_client_hear(&pins[1], 2000), "");
+    lab_client_deinit(&pins[1]);
     shard_lab_close();
 }
 
