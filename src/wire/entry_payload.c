@@ -5,6 +5,7 @@
 #include "wire/entry_payload.h"
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/level.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -102,6 +103,14 @@ static uint16_t shorten(uint64_t number)
     return (uint16_t)(exponent << MANTISSA_BITS | number);
 }
 
+/* Replaces the high bits of a seed with the hash that shows that the seed holds a lead. */
+static uint64_t sign_seed(uint64_t seed, int64_t stamp_ms)
+{
+    enum { SIGNED_BITS = 34 };
+    const uint64_t low = seed % (UINT64_C(1) << SIGNED_BITS);
+    return hash_mix(low, (uint64_t)stamp_ms) << SIGNED_BITS | low;
+}
+
 void entry_payload_set_header(uint8_t *at, const struct entry_header *header)
 {
     memset(at, 0, ENTRY_PAYLOAD_HEADER_BYTES);
@@ -117,7 +126,10 @@ void entry_payload_set_header(uint8_t *at, const struct entry_header *header)
     at[HEADER_DATA_AT + 1] = (uint8_t)(data >> 8);
     bytes_set_u32(at + HEADER_BATCHES_AT, header->batches_count);
     bytes_set_u64(at + HEADER_STAMP_AT, (uint64_t)header->stamp_ms);
-    bytes_set_u64(at + HEADER_SEED_AT, header->seed);
+    ASSERT(header->lead_ms <= ENTRY_LEAD_MS_MAX);
+    const uint64_t with_lead = (header->seed & ~(uint64_t)ENTRY_LEAD_MS_MAX) | header->lead_ms;
+    bytes_set_u64(at + HEADER_SEED_AT,
+                  header->lead_ms == 0 ? header->seed : sign_seed(with_lead, header->stamp_ms));
 }
 
 void entry_payload_put_check(struct buf *out, const struct entry_header *header,
@@ -206,6 +218,8 @@ enum result entry_payload_get_header(struct bytes_reader *reader, struct entry_h
     out->data_bytes_max = data_bytes_max;
     out->stamp_ms = (int64_t)bytes_read_u64(at + HEADER_STAMP_AT);
     out->seed = bytes_read_u64(at + HEADER_SEED_AT);
+    out->lead_ms =
+        out->seed == sign_seed(out->seed, out->stamp_ms) ? out->seed & ENTRY_LEAD_MS_MAX : 0;
     *reader = copy;
     return RESULT_OK;
 }

@@ -9,7 +9,9 @@
  *                these two limits, from LEVEL_BUDGETS on. 0: no limit
  *        4    4  batches_count
  *        8    8  stamp_ms: the log's clock, Unix milliseconds, set by the leader
- *       16    8  seed for random commands, set by the leader
+ *       16    8  seed for random commands, set by the leader. If its high 30 bits are a hash of the
+ *                stamp and the other bits, its low 10 bits are lead_ms. Version 0.4.0 accepts no
+ *                other change to the header, and its archiver reads the entries of every level
  *       24       batches_count batches
  * Batch:
  *        0    8  origin: the node whose clients sent the commands
@@ -59,6 +61,7 @@
 
 #define ENTRY_PAYLOAD_HEADER_BYTES 24
 #define BATCH_HEADER_BYTES 32
+#define ENTRY_LEAD_MS_MAX 1023
 
 /* What a payload can be. All but batches have batches_count 0 and a struct of their own behind the
  * header. Nodes that do not know a kind stop before it, so a new one waits for a level
@@ -81,6 +84,9 @@ struct entry_header {
     /* Nor may they make a longer string; 0: no limit. It is rounded up to a power of two. */
     uint64_t string_bytes_max;
     int64_t stamp_ms;
+    /* How much later than its stamp the entry is dated (replica/time/wall_clocks.h). Applying the
+     * entry does not depend on it. At most ENTRY_LEAD_MS_MAX. */
+    uint16_t lead_ms;
     uint64_t seed;
 };
 

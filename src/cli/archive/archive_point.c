@@ -72,6 +72,7 @@ static void decode_mark(struct bytes_reader *reader, struct archive_mark *out)
     out->time.is_known = out->time.mark != 0;
     out->time_ms = (int64_t)bytes_get_varint(reader);
     out->has_lead = bytes_get_varint(reader) != 0;
+    out->time.lead_ms = out->has_lead ? out->time_ms - log_time_now(&out->time) : 0;
 }
 
 static void encode(const struct archive_point *point, struct buf *out)

@@ -251,7 +251,7 @@ static enum result read_command(struct ctl_entry_reader *reader, const struct ra
     enum result result = entry_payload_get_header(&bytes, &header);
     if (result == RESULT_OK && out != NULL) {
         buf_append_format(out, ", ");
-        ctl_text_time(out, header.stamp_ms - reader->offset_ms);
+        ctl_text_time(out, header.stamp_ms + header.lead_ms - reader->offset_ms);
     }
     if (result == RESULT_OK && header.kind == ENTRY_CHECK) {
         return read_check(reader, &bytes, out);

@@ -163,7 +163,7 @@ static bool is_of_other_history(const struct finding *finding)
 
 static bool is_old_enough(const struct finding *finding)
 {
-    if (finding->meta.index > finding->backup_index_max) {
+    if (finding->meta.index > min_u64(finding->index_max, finding->backup_index_max)) {
         return false;
     }
     return finding->moment.is_time ? finding->meta.clock_ms <= finding->moment.unix_ms
@@ -296,7 +296,7 @@ static enum result on_entry(const struct offline_past_entry *past, void *context
     }
     const struct ctl_moment *moment = &finding->moment;
     finding->is_over =
-        moment->is_time ? header.stamp_ms > moment->unix_ms : entry->index > moment->index;
+        moment->is_time ? header.stamp_ms + header.lead_ms > moment->unix_ms : entry->index > moment->index;
     if (finding->is_over) {
         return RESULT_CLOSED;
     }

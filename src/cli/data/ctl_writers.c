@@ -20,7 +20,7 @@ typedef unsigned long long u64;
 /* What a line says before the command. */
 struct place {
     uint64_t index;
-    int64_t stamp_ms;
+    int64_t stamp_ms; /* with the lead */
     const struct batch_header *batch;
     const char *what; /* behind the origin; "": a command of its own */
 };
@@ -197,7 +197,8 @@ enum result ctl_writers_read(struct ctl_writers *writers, const struct raft_entr
         return read_script(writers, entry->index, &bytes, out);
     }
     const size_t size = buf_size(out);
-    struct place place = {.index = entry->index, .stamp_ms = header.stamp_ms, .what = ""};
+    struct place place = {
+        .index = entry->index, .stamp_ms = header.stamp_ms + header.lead_ms, .what = ""};
     for (uint32_t i = 0; i < header.batches_count && result == RESULT_OK; i++) {
         result = read_batch(writers, &place, &bytes, out);
     }

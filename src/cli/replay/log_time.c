@@ -44,6 +44,7 @@ int64_t log_time_follow_epoch(struct log_time *time, const struct raft_entry *en
         return 0;
     }
     time->stamp_ms = header.stamp_ms;
+    time->lead_ms = header.lead_ms;
     time->term = entry->term;
     return header.kind == ENTRY_SETTINGS &&
                    entry_payload_get_settings(&reader, &settings) == RESULT_OK
@@ -60,6 +61,7 @@ int64_t log_time_follow(struct log_time *time, const struct raft_entry *entry)
     }
     const int64_t offset_ms = time->stamp_ms - (mark.time_ms - mark.lead_ms);
     time->mark = mark.number;
+    time->lead_ms = mark.has_lead ? mark.lead_ms : time->lead_ms;
     /* Without a lead, a mark gives the epoch only roughly. It is 0 until the first step. */
     return set_offset(time, mark.has_lead ? offset_ms : log_time_step(offset_ms, 0));
 }
@@ -105,7 +107,7 @@ static void cross_step(struct log_search *search, const struct log_time *time)
         search->count--;
     }
     const bool is_before = !search->has_hit && search->last.time_ms <= until_ms &&
-                           until_ms + search->last.offset_ms < time->stamp_ms;
+                           until_ms + search->last.offset_ms < time->stamp_ms + time->lead_ms;
     const bool is_after =
         search->changed_stamp_ms <= until_ms + time->offset_ms && until_ms < log_time_now(time);
     if (is_before || is_after) {
@@ -138,7 +140,7 @@ void log_search_take(struct log_search *search, const struct log_time *time,
     search->term = time->term;
     const bool changes = last->index == 0 || header.batches_count > 0 ||
                          (header.kind == ENTRY_SHARD && !shard_mark_is_for_archive(entry));
-    search->changed_stamp_ms = changes ? time->stamp_ms : search->changed_stamp_ms;
+    search->changed_stamp_ms = changes ? time->stamp_ms + time->lead_ms : search->changed_stamp_ms;
     *last = (struct log_hit){.index = entry->index,
                              .changed = changes ? entry->index : last->changed,
                              .offset_ms = time->offset_ms,

@@ -1,9 +1,9 @@
 /* log_time.h -- the time of a log entry, as log prints it and as --until takes it.
  *
  * An entry's stamp is by the log's clock, which never steps (replica/time/log_clock.h). Its time is
- * the stamp less an offset, and is what the wall clocks of its shard showed. Entries with settings
- * and marks give the offset. Where that changes, the wall clocks were set: some times then occur
- * twice in the log, and others never.
+ * the stamp less an offset plus the entry's lead (replica/time/wall_clocks.h), and is what the wall
+ * clocks of its shard showed. Entries with settings and marks give the offset. Where that changes,
+ * the wall clocks were set: some times then occur twice in the log, and others never.
  */
 #ifndef QUORUM_CLI_REPLAY_LOG_TIME_H
 #define QUORUM_CLI_REPLAY_LOG_TIME_H
@@ -29,6 +29,7 @@ struct log_time {
     int64_t stamp_ms; /* of the last entry that has one */
     uint64_t mark;    /* the number of the last mark; 0: none was read */
     uint64_t term;    /* of the entry with that stamp */
+    int64_t lead_ms;  /* of the entry with that stamp */
 };
 
 /* Returns the step that the entry shows, or 0. */
@@ -38,7 +39,7 @@ int64_t log_time_follow_epoch(struct log_time *time, const struct raft_entry *en
 
 static inline int64_t log_time_now(const struct log_time *time)
 {
-    return time->stamp_ms - time->offset_ms;
+    return time->stamp_ms - time->offset_ms + time->lead_ms;
 }
 
 /* Appends "the clock was set back by 20.000 s". */
@@ -71,8 +72,8 @@ struct log_search {
     /* The position. */
     struct log_hit last;
     uint64_t term;
-    int64_t changed_stamp_ms;
-    bool has_hit; /* since the last step */
+    int64_t changed_stamp_ms; /* with the lead */
+    bool has_hit;             /* since the last step */
 };
 
 /* Takes each entry in turn, after time has followed it. */

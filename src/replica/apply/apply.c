@@ -33,6 +33,7 @@
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/expiry_pace.h"
 #include "replica/time/patience.h"
+#include "replica/time/wall_clocks.h"
 #include "replica/write/fair_share.h"
 #include "replica/write/forward.h"
 #include "replica/write/origin.h"
@@ -300,6 +301,7 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     enum result result = entry_payload_get_header(&reader, &header);
     ASSERT(result == RESULT_OK);
     log_clock_saw_stamp(&replica->clock, header.stamp_ms);
+    wall_clocks_saw_date(replica, header.stamp_ms + header.lead_ms);
     keyspace_set_clock(replica->keyspace, header.stamp_ms);
     (void)replica->audience.begin_changes(replica->audience.context);
     keyspace_set_cause(replica->keyspace, CHANGE_BY_NOBODY);

@@ -1,8 +1,6 @@
 /* shard_marks.c -- see shard_marks.h. */
 #include "replica/shard/shard_marks.h"
 
-#include <stdlib.h>
-
 #include "base/level.h"
 #include "base/min_max.h"
 #include "replica/settings/settings.h"
@@ -11,7 +9,7 @@
 #include "replica/write/propose.h"
 #include "wire/shard/shard_mark.h"
 
-enum { MARK_EVERY_MS = 500, CLOCK_NOISE_MS = 500 };
+enum { MARK_EVERY_MS = 500 };
 /* Longer than the time between two reports, and shorter than what an archive counts as a gap. */
 enum { ABSENT_MS = 3500 };
 
@@ -115,20 +113,13 @@ static void describe_shards(const struct shards *shards, uint64_t absent, struct
     }
 }
 
-/* The time is that of the majority's clocks. It is not before that of any entry in the point, nor
- * before this node's clock if that roughly agrees, because the log's clock may be a little slow.
- * The epoch follows a step only with the next command. */
 static void set_time(struct replica *replica, struct shard_mark *mark)
 {
-    const int64_t now_ms = wall_clocks_now(replica);
-    const int64_t logged_ms =
-        log_clock_stamp(&replica->clock, replica->now_ms, settings_clock_now(replica)) -
-        keyspace_epoch(replica->keyspace);
-    const int64_t time_ms = llabs(logged_ms - now_ms) > CLOCK_NOISE_MS ? now_ms : logged_ms;
-    const int64_t lead_ms = replica->wall_ms - time_ms;
+    const struct entry_date date = wall_clocks_date(
+        replica, log_clock_stamp(&replica->clock, replica->now_ms, settings_clock_now(replica)));
     mark->has_lead = true;
-    mark->lead_ms = lead_ms > 0 && lead_ms <= CLOCK_NOISE_MS ? (uint16_t)lead_ms : 0;
-    mark->time_ms = time_ms + mark->lead_ms;
+    mark->lead_ms = date.lead_ms;
+    mark->time_ms = date.time_ms + date.lead_ms;
 }
 
 static bool append(struct replica *replica, uint64_t number)

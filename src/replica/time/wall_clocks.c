@@ -1,6 +1,8 @@
 /* wall_clocks.c -- the time of day, by the clocks of all voters: see wall_clocks.h. */
 #include "replica/time/wall_clocks.h"
 
+#include <stdlib.h>
+
 #include "base/logger.h"
 #include "replica/replica_internal.h"
 #include "replica/time/round_trips.h"
@@ -9,6 +11,7 @@ enum {
     /* What is older says little: its node may have been set since, or be gone. */
     TOLD_MS_MAX = 30 * 1000,
     ONE_WAY_MS_MAX = RAFT_ROUND_TRIP_MS_MAX / 2,
+    NOISE_MS = 500, /* clocks that differ by less agree */
     FAR_MS = 2000,
     FAR_AGAIN_MS = 600 * 1000,
 };
@@ -56,6 +59,30 @@ int64_t wall_clocks_now(const struct replica *replica)
 int64_t wall_clocks_error_ms(const struct replica *replica)
 {
     return replica->wall_ms - wall_clocks_now(replica);
+}
+
+void wall_clocks_saw_date(struct replica *replica, int64_t dated_ms)
+{
+    if (dated_ms > replica->wall_clocks->dated_ms) {
+        replica->wall_clocks->dated_ms = dated_ms;
+    }
+}
+
+struct entry_date wall_clocks_date(struct replica *replica, int64_t stamp_ms)
+{
+    const int64_t now_ms = wall_clocks_now(replica);
+    const int64_t logged_ms = stamp_ms - keyspace_epoch(replica->keyspace);
+    const int64_t time_ms = llabs(logged_ms - now_ms) > NOISE_MS ? now_ms : logged_ms;
+    const int64_t error_ms = replica->wall_ms - now_ms;
+    const uint64_t turn_us =
+        replica_monotonic_us(replica) - replica->host.turn_us(replica->host.context);
+    const int64_t latest_ms = now_ms + (error_ms > 0 && error_ms <= NOISE_MS ? error_ms : 0) +
+                              (int64_t)((turn_us + 999) / 1000);
+    int64_t lead_ms = replica->wall_clocks->dated_ms - stamp_ms;
+    lead_ms = latest_ms - time_ms > lead_ms ? latest_ms - time_ms : lead_ms;
+    lead_ms = lead_ms < 0 ? 0 : lead_ms < ENTRY_LEAD_MS_MAX ? lead_ms : ENTRY_LEAD_MS_MAX;
+    wall_clocks_saw_date(replica, stamp_ms + lead_ms);
+    return (struct entry_date){time_ms, (uint16_t)lead_ms};
 }
 
 void wall_clocks_compare(struct replica *replica)

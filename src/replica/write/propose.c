@@ -21,6 +21,7 @@
 #include "replica/shard/shard_marks.h"
 #include "replica/step.h"
 #include "replica/time/expiry_pace.h"
+#include "replica/time/wall_clocks.h"
 #include "replica/write/forward.h"
 #include "replica/write/pace.h"
 #include "replica/write/throttle.h"
@@ -212,6 +213,7 @@ static struct entry_header header_of(struct replica *replica, enum entry_kind ki
     return (struct entry_header){.kind = kind,
                                  .keeps_due = replica->keeps_due,
                                  .stamp_ms = stamp_ms,
+                                 .lead_ms = wall_clocks_date(replica, stamp_ms).lead_ms,
                                  .seed = prng_next(&replica->prng)};
 }
 

@@ -21,7 +21,7 @@ static struct log_search search_writes(const int64_t *offsets_ms, uint32_t count
 {
     struct log_search search = {.until_ms = until_ms};
     for (uint32_t index = 1; index <= count; index++) {
-        const struct log_time time = {true, offsets_ms[index - 1], INT64_C(10000) * index, 0, 1};
+        const struct log_time time = {true, offsets_ms[index - 1], INT64_C(10000) * index, 0, 1, 0};
         take_write(&search, index, time);
     }
     log_search_end(&search);
@@ -57,11 +57,11 @@ UNIT_TEST(log_time, a_step_back_repeats_times)
 static struct log_search search_jump(uint64_t term, int64_t until_ms)
 {
     struct log_search search = {.until_ms = until_ms};
-    take_write(&search, 1, (struct log_time){true, 0, 10000, 0, 1});
+    take_write(&search, 1, (struct log_time){true, 0, 10000, 0, 1, 0});
     for (uint32_t index = 2; index <= 5; index++) {
         take_write(&search, index,
                    (struct log_time){true, index > 3 ? 1000000 : 0,
-                                     1000000 + INT64_C(10000) * index, 0, term});
+                                     1000000 + INT64_C(10000) * index, 0, term, 0});
     }
     log_search_end(&search);
     return search;

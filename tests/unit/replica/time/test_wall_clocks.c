@@ -1,7 +1,9 @@
-/* test_wall_clocks.c -- when a node warns that its clock differs from those of the others. */
+/* test_wall_clocks.c -- when a node warns that its clock differs, and how it dates entries. */
 #include "lib/unit.h"
 #include "lib/unit_log.h"
+#include "replica/replica_internal.h"
 #include "unit/replica/three_nodes.h"
+#include "wire/entry_payload.h"
 
 #define WARNING "synchronize it (timedatectl"
 
@@ -35,5 +37,54 @@ UNIT_TEST(replica_wall_clocks, two_nodes_cannot_tell_whose_clock_is_wrong)
     CU_ASSERT_EQUAL(count_logged(0, 60000, "the clock"), 0);
     CU_ASSERT_EQUAL(count_logged(1900, 20000, "the clock"), 0);
     CU_ASSERT_EQUAL(count_logged(2100, 20000, "ms apart"), 2);
+    close_three();
+}
+
+/* Writes at the leader. Returns the date of that entry less the true time before the write. */
+static int64_t date_write(void)
+{
+    struct lab_node *leader = lab_run_to_leader(&lab, 10000);
+    const struct replica *replica = leader->replica;
+    const int64_t sent_ms = LAB_EPOCH_WALL_MS + (int64_t)lab.now_ms;
+    struct entry_header header = {.batches_count = 0};
+    expect(&clients[leader->number], "SET a 1", "+OK\r\n");
+    for (uint64_t index = replica->status.last_index; header.batches_count == 0; index--) {
+        const struct raft_entry *entry = raft_entry_at(replica->raft, index);
+        struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+        CU_ASSERT_EQUAL_FATAL(entry_payload_get_header(&reader, &header), RESULT_OK);
+    }
+    return header.stamp_ms - keyspace_epoch(replica->keyspace) + header.lead_ms - sent_ms;
+}
+
+static void check_date(int64_t expected_ms)
+{
+    const int64_t error_ms = date_write() - expected_ms;
+    CU_ASSERT(error_ms >= 0 && error_ms < 20);
+}
+
+/* A new leader takes over the log's clock late by the delay of the last leader's messages. */
+UNIT_TEST(replica_wall_clocks, slow_links_date_no_write_before_it_was_sent)
+{
+    struct lab_node *leader = open_three(1);
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_network_set_distance(&lab.network, i, (i + 1) % 3, 60);
+    }
+    lab_run_for(&lab, 5000);
+    check_date(0);
+    lab_crash(leader);
+    lab_run_for(&lab, 3000);
+    check_date(0);
+    close_three();
+}
+
+UNIT_TEST(replica_wall_clocks, the_leaders_clock_dates_a_write_only_if_it_is_slightly_ahead)
+{
+    static const int64_t cases[][2] = {{-300, 0}, {-9000, 0}, {9000, 0}, {300, 300}};
+    struct lab_node *leader = open_three(1);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        leader->wall_offset_ms = cases[i][0];
+        lab_run_for(&lab, 3000);
+        check_date(cases[i][1] - 10);
+    }
     close_three();
 }
