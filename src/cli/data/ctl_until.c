@@ -295,8 +295,8 @@ static enum result on_entry(const struct offline_past_entry *past, void *context
         }
     }
     const struct ctl_moment *moment = &finding->moment;
-    finding->is_over =
-        moment->is_time ? header.stamp_ms + header.lead_ms > moment->unix_ms : entry->index > moment->index;
+    finding->is_over = moment->is_time ? header.stamp_ms + header.lead_ms > moment->unix_ms
+                                       : entry->index > moment->index;
     if (finding->is_over) {
         return RESULT_CLOSED;
     }
@@ -328,34 +328,42 @@ static enum result lower_end(const struct offline_past_entry *past, void *contex
     return RESULT_OK;
 }
 
-/* A node that was killed has not recorded that its last entries were committed. */
+/* A node that was killed has not recorded that its last entries were committed. Lowers the end of
+ * the span to an entry that can be restored. */
+static enum result keep_committed(struct offline_span *span, uint64_t commit_index)
+{
+    struct offline_summary summary;
+    const enum logger_level level = silence_logger();
+    const enum result result = offline_check_span(span);
+    logger_set_level(level);
+    if (result != RESULT_CONFLICT) {
+        /* After another failure no index would work, and the second check logs why. */
+        return result == RESULT_OK ? result : offline_check_span(span);
+    }
+    span->until_index = max_u64(commit_index, span->meta->index);
+    return offline_read_past(span->directory, span->until_index + 1, &summary, lower_end, span);
+}
+
+#define UNCOMMITTED_REMEDY "start its node, stop it after a few seconds, and try again"
+
 static enum ctl_exit refuse_end(const struct finding *finding)
 {
     struct offline_span span = {finding->log, &finding->meta, finding->out->index};
-    struct offline_summary summary;
-    const enum logger_level level = silence_logger();
-    enum result result = offline_check_span(&span);
-    logger_set_level(level);
-    if (result == RESULT_CONFLICT) {
-        span.until_index = max_u64(finding->commit_index, finding->meta.index);
-        result = offline_read_past(finding->log, span.until_index + 1, &summary, lower_end, &span);
-    } else if (result != RESULT_OK) {
-        result = offline_check_span(&span); /* No index would work, and this says why. */
-    }
+    const enum result result = keep_committed(&span, finding->commit_index);
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
     }
     struct buf time = {0};
     ctl_text_time(&time, finding->out->time_ms);
-    (void)fprintf(stderr,
-                  "quorumctl: the log in %s ends at %.*s, before that time; use the log of a "
-                  "node that ran longer, or --until %llu to restore all %s\n",
-                  finding->log, (int)buf_size(&time), (const char *)buf_slice(&time).bytes,
-                  (u64)span.until_index,
-                  span.until_index == finding->out->index
-                      ? "of this log"
-                      : "that this log records as committed. For its later entries, start its "
-                        "node, stop it after a few seconds, and try again");
+    (void)fprintf(
+        stderr,
+        "quorumctl: the log in %s ends at %.*s, before that time; use the log of a "
+        "node that ran longer, or --until %llu to restore all %s\n",
+        finding->log, (int)buf_size(&time), (const char *)buf_slice(&time).bytes,
+        (u64)span.until_index,
+        span.until_index == finding->out->index
+            ? "of this log"
+            : "that this log records as committed. For its later entries, " UNCOMMITTED_REMEDY);
     buf_deinit(&time);
     return CTL_FAILED;
 }
@@ -439,37 +447,71 @@ static void learn_epochs(const struct finding *finding, const char *path, struct
     backup_series_close(&series);
 }
 
-static void put_choices(const struct log_hit *hits, uint32_t count, struct buf *out)
+struct choices {
+    struct finding *finding; /* is overwritten */
+    const char *backups;
+    uint64_t commit_index;
+    uint64_t uncommitted; /* the first choice that had to be lowered; 0: none */
+    struct buf text;
+};
+
+static void lower_choice(struct choices *choices, struct log_hit *hit)
+{
+    struct finding *finding = choices->finding;
+    struct offline_span span = {finding->log, &finding->meta, hit->index};
+    finding->moment = (struct ctl_moment){.index = finding->index_max = hit->index};
+    if (choose_backup(finding, choices->backups) != CTL_OK ||
+        keep_committed(&span, choices->commit_index) != RESULT_OK ||
+        span.until_index == hit->index) {
+        return;
+    }
+    choices->uncommitted = choices->uncommitted == 0 ? hit->index : choices->uncommitted;
+    finding->moment.index = hit->index = span.until_index;
+    hit->time_ms = find_entry(finding) == CTL_OK ? finding->out->time_ms : hit->time_ms;
+}
+
+static void put_choices(struct choices *choices, const struct log_hit *hits, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         char index[24];
-        (void)snprintf(index, sizeof(index), "%llu", (u64)hits[i].index);
-        log_time_put_choice(out, index, hits[i].time_ms);
+        struct log_hit hit = hits[i];
+        if (hit.index > choices->commit_index) {
+            lower_choice(choices, &hit);
+        }
+        (void)snprintf(index, sizeof(index), "%llu", (u64)hit.index);
+        log_time_put_choice(&choices->text, index, hit.time_ms);
     }
 }
 
-static enum ctl_exit refuse_time(const struct finding *finding, struct log_epochs *epochs,
+static enum ctl_exit refuse_time(struct choices *choices, struct log_epochs *epochs,
                                  const struct log_search *search)
 {
-    struct buf text = {0};
-    ctl_text_time(&text, search->until_ms);
-    buf_append_format(&text, " %s" LOG_TIME_CHOOSE,
+    struct buf *text = &choices->text;
+    ctl_text_time(text, search->until_ms);
+    buf_append_format(text, " %s" LOG_TIME_CHOOSE,
                       search->count == 0 ? LOG_TIME_SKIPPED : LOG_TIME_AMBIGUOUS);
-    put_choices(search->count == 0 ? &search->skip : search->hits, max_u32(search->count, 1),
-                &text);
+    put_choices(choices, search->count == 0 ? &search->skip : search->hits,
+                max_u32(search->count, 1));
     for (int sign = -1; search->count == 0 && sign <= 1; sign += 2) {
         struct log_search other = {.until_ms = search->until_ms + sign * search->skip_ms};
-        log_epochs_search(epochs, finding->log, &other);
-        put_choices(other.hits, other.count, &text);
+        log_epochs_search(epochs, choices->finding->log, &other);
+        put_choices(choices, other.hits, other.count);
     }
-    (void)fprintf(stderr, "quorumctl: %.*s\n", (int)buf_size(&text),
-                  (const char *)buf_slice(&text).bytes);
-    buf_deinit(&text);
+    if (choices->uncommitted != 0) {
+        buf_append_format(text,
+                          "\nThe time may also mean entry %llu, which the log does not record as "
+                          "committed. For that entry, " UNCOMMITTED_REMEDY,
+                          (u64)choices->uncommitted);
+    }
+    (void)fprintf(stderr, "quorumctl: %.*s\n", (int)buf_size(text),
+                  (const char *)buf_slice(text).bytes);
+    buf_deinit(text);
     return CTL_FAILED;
 }
 
-static enum ctl_exit find_stamp(struct finding *finding, const char *path)
+static enum ctl_exit find_stamp(struct finding *finding, const char *path, uint64_t commit_index)
 {
+    struct choices choices = {.finding = finding, .backups = path, .commit_index = commit_index};
     struct log_epochs epochs;
     struct log_search search = {.until_ms = finding->moment.unix_ms};
     log_epochs_read(&epochs, finding->log, 1);
@@ -482,7 +524,7 @@ static enum ctl_exit find_stamp(struct finding *finding, const char *path)
         finding->moment.unix_ms += epochs.stretches[0].epoch_ms;
     }
     const enum ctl_exit answer = search.count > 1 || (search.count == 0 && search.skip.index != 0)
-                                     ? refuse_time(finding, &epochs, &search)
+                                     ? refuse_time(&choices, &epochs, &search)
                                      : CTL_OK;
     mem_free(epochs.stretches);
     return answer;
@@ -538,7 +580,8 @@ enum ctl_exit ctl_until_replay(const struct source_request *request, const char 
         print_moment(&finding.moment, request->notes);
     }
     finding.index_max = finding.moment.is_time ? UINT64_MAX : finding.moment.index;
-    enum ctl_exit answer = finding.moment.is_time ? find_stamp(&finding, backups) : CTL_OK;
+    enum ctl_exit answer =
+        finding.moment.is_time ? find_stamp(&finding, backups, summary.commit_index) : CTL_OK;
     answer = answer == CTL_OK ? find_backup_and_entry(&finding, backups) : answer;
     return answer == CTL_OK ? replay(&finding, path) : answer;
 }

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/level.h"
 #include "storage/offline/backup_series.h"
 #include "unit/cli/command_line.h"
 #include "unit/cli/data/stopped_node.h"
@@ -123,4 +124,57 @@ UNIT_TEST(ctl_until, the_advice_precedes_an_entry_whose_outcome_is_not_committed
     append_sets(2, 5);
     stopped_append_skip(6000, 4);
     check_advice(3);
+}
+
+/* ---- Times ---- */
+
+static void append_empty(struct entry_header header, int64_t epoch_ms)
+{
+    struct buf payload = {0};
+    header.stamp_ms += STOPPED_BEGIN_MS;
+    header.kind = ENTRY_SETTINGS;
+    entry_payload_put_settings(
+        &payload, &header, &(struct entry_settings){.level = LEVEL_EPOCH, .epoch_ms = epoch_ms});
+    stopped_append(RAFT_ENTRY_COMMAND, &payload);
+}
+
+UNIT_TEST(ctl_until, an_entry_is_dated_with_its_lead)
+{
+    static const struct command_line lines[] = {
+        {"log data", CTL_OK, "...17:00:04.046...", ""},
+        {"restore backup a" UNTIL "2026-12-21T17:00:04.045Z", CTL_OK, "...as of index 3,...", ""},
+        {"restore backup b" UNTIL "2026-12-21T17:00:04.046Z", CTL_OK, "...as of index 4,...", ""},
+        {"restore late x" UNTIL "2026-12-21T17:00:04.045Z", CTL_FAILED, "...", "...older backup\n"},
+    };
+    stopped_create(3);
+    append_sets(2, 3);
+    append_empty((struct entry_header){.stamp_ms = 4000, .lead_ms = 46}, 0);
+    append_sets(5, 5);
+    stopped_close();
+    back_up("backup", 2, 2000);
+    back_up("late", 4, 4000);
+    COMMAND_LINES_CHECK(lines);
+    stopped_remove();
+}
+
+/* The clock is set back by 4 s at entry 6, so the entries 4 and 8 both have the second 4. */
+UNIT_TEST(ctl_until, the_choices_for_an_ambiguous_time_are_committed)
+{
+    for (uint32_t voters = 1; voters <= 3; voters += 2) {
+        stopped_create(voters);
+        stopped_commit_until(7);
+        append_sets(2, 5);
+        append_empty((struct entry_header){.stamp_ms = 6000}, 4000);
+        append_sets(7, 9);
+        stopped_close();
+        back_up("backup", 2, 2000);
+        (void)command_line_check(&(struct command_line){
+            "restore backup x" UNTIL "2026-12-21T17:00:04.5Z", CTL_FAILED, "...",
+            voters == 1 ? "...--until 4 ...--until 8 ...17:00:04.000Z\n"
+                        : "...--until 4 ...--until 7 ...17:00:03.000Z\n...entry 8...committed..."});
+        (void)command_line_check(&(struct command_line){voters == 1 ? "restore backup a" UNTIL "8"
+                                                                    : "restore backup a" UNTIL "7",
+                                                        CTL_OK, "...", ""});
+        stopped_remove();
+    }
 }
