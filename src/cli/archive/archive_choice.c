@@ -258,11 +258,12 @@ static bool prefer_backup(struct archive_choice *out, struct archive_moment *mom
         times_ms[count] = backups.items[i].time_ms;
         count += is_newer(&backups.items[i], point);
     }
-    count = backup_time_choose(times_ms, count, until_ms, positions);
+    const uint32_t newer_count = count;
+    count = backup_time_choose(times_ms, newer_count, until_ms, positions);
     const bool may_be_older = !moment->is_covered && moment->ambiguity == NULL;
     if (count == 1 && (may_be_older || times_ms[positions[0]] == until_ms)) {
         out->backup = backups.items[positions[0]];
-        backup_time_warn(times_ms, positions[0], until_ms);
+        backup_time_warn(times_ms, newer_count, positions[0], until_ms);
     } else if (count > 1 && may_be_older) {
         moment->ambiguity = LOG_TIME_AMBIGUOUS;
         buf_clear(&moment->choices);

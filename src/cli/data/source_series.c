@@ -117,6 +117,24 @@ enum ctl_exit source_series_list(const struct source_request *request, struct ba
 
 /* ---- Times ---- */
 
+/* If the newest backups are dated ahead, only their names show that. */
+static void warn_of_skipped(const struct backup_series *series, const int64_t *times_ms,
+                            uint32_t first, int64_t until_ms)
+{
+    uint32_t at = series->count;
+    while (at > first && series->names[at - 1].seconds >= until_ms / 1000) {
+        at--;
+    }
+    if (at > first && times_ms[at - 1] > until_ms) {
+        (void)fprintf(stderr,
+                      "quorumctl: warning: by its name, %s/%s was taken before that time, but its "
+                      "data is dated %s, so it is skipped. If the nodes' clock was wrong, name "
+                      "that file instead\n",
+                      series->directory, series->names[at - 1].text,
+                      archive_time_text(times_ms[at - 1]).text);
+    }
+}
+
 /* A name has the time of the machine that took the backup, so it counts only for unreadable files.
  */
 static enum ctl_exit choose_by_time(const struct backup_series *series, int64_t until_ms,
@@ -124,21 +142,26 @@ static enum ctl_exit choose_by_time(const struct backup_series *series, int64_t 
 {
     int64_t *times_ms = mem_alloc_zeroed(series->count, sizeof(*times_ms));
     uint32_t *positions = mem_alloc_zeroed(series->count, sizeof(*positions));
+    int64_t earliest_ms = INT64_MAX;
     for (uint32_t i = 0; i < series->count; i++) {
         struct backup_time time;
         backup_series_path(series, &series->names[i], path);
         times_ms[i] = backup_time_read(path, &time) == RESULT_OK ? time.time_ms
                                                                  : 1000 * series->names[i].seconds;
+        earliest_ms = times_ms[i] < earliest_ms ? times_ms[i] : earliest_ms;
     }
     const uint32_t count = backup_time_choose(times_ms, series->count, until_ms, positions);
     if (count == 0) {
         (void)fprintf(stderr, "quorumctl: %s has no backup that early; its oldest is --until %s\n",
-                      series->directory, archive_time_text(times_ms[0]).text);
+                      series->directory, archive_time_text(earliest_ms).text);
     } else if (count > 1) {
         (void)fprintf(stderr, "quorumctl: %s " LOG_TIME_AMBIGUOUS ". Name one of these backups:\n",
                       archive_time_text(until_ms).text);
     } else {
-        backup_time_warn(times_ms, positions[0], until_ms);
+        backup_time_warn(times_ms, series->count, positions[0], until_ms);
+    }
+    if (count <= 1) {
+        warn_of_skipped(series, times_ms, count == 0 ? 0 : positions[0] + 1, until_ms);
     }
     for (uint32_t i = 0; i < count; i++) {
         backup_series_path(series, &series->names[positions[i]], path);

@@ -86,22 +86,38 @@ uint32_t backup_time_choose(const int64_t *times_ms, uint32_t count, int64_t unt
     return found;
 }
 
-void backup_time_warn(const int64_t *times_ms, uint32_t chosen, int64_t until_ms)
+/* The offer is the time of another backup that the user may have meant. */
+static void warn(const char *which, int64_t time_ms, const char *advice, int64_t offer_ms)
+{
+    struct buf text = {0};
+    buf_append_format(&text, "%s is dated ", which);
+    ctl_text_time(&text, time_ms);
+    buf_append_format(
+        &text, ", after one with newer data, so a clock was wrong. %s --until @%" PRId64 ".%03d",
+        advice, offer_ms / 1000, (int)(offer_ms % 1000));
+    (void)fprintf(stderr, "quorumctl: warning: %.*s\n", (int)buf_size(&text),
+                  (const char *)buf_slice(&text).bytes);
+    buf_deinit(&text);
+}
+
+void backup_time_warn(const int64_t *times_ms, uint32_t count, uint32_t chosen, int64_t until_ms)
 {
     uint32_t at = 0;
+    if (times_ms[chosen] == until_ms) {
+        return;
+    }
     while (at < chosen && times_ms[at] <= until_ms) {
         at++;
     }
-    if (at > 0 && at < chosen && times_ms[chosen] != until_ms) {
-        struct buf text = {0};
-        buf_append_format(&text, "a backup with older data is dated ");
-        ctl_text_time(&text, times_ms[at]);
-        buf_append_format(&text,
-                          ", so a clock was wrong. The backup before that one is --until @%" PRId64
-                          ".%03d",
-                          times_ms[at - 1] / 1000, (int)(times_ms[at - 1] % 1000));
-        (void)fprintf(stderr, "quorumctl: warning: %.*s\n", (int)buf_size(&text),
-                      (const char *)buf_slice(&text).bytes);
-        buf_deinit(&text);
+    if (at < chosen) {
+        warn("a backup with older data", times_ms[at],
+             at > 0 ? "The backup before that one is" : "That backup is", times_ms[at - (at > 0)]);
+    }
+    for (at = chosen + 2; at < count; at++) {
+        if (times_ms[at] < times_ms[chosen + 1] - LOG_TIME_STEP_MS) {
+            warn("the next backup", times_ms[chosen + 1],
+                 "It may be from before the requested time, and is", times_ms[chosen + 1]);
+            return;
+        }
     }
 }

@@ -22,7 +22,8 @@ MUST_CHECK enum result backup_time_read(const char *path, struct backup_time *ou
  * exactly that time. Returns how many. */
 uint32_t backup_time_choose(const int64_t *times_ms, uint32_t count, int64_t until_ms,
                             uint32_t *positions);
-/* Warns on standard error if the chosen backup follows one that is dated after until_ms. */
-void backup_time_warn(const int64_t *times_ms, uint32_t chosen, int64_t until_ms);
+/* Warns on standard error if the chosen backup follows one that is dated after until_ms, or if the
+ * next one is dated after a backup with newer data. */
+void backup_time_warn(const int64_t *times_ms, uint32_t count, uint32_t chosen, int64_t until_ms);
 
 #endif

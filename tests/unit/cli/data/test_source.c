@@ -78,11 +78,13 @@ UNIT_TEST(source, all_commands_choose_and_refuse_alike)
         {"series --cluster cd", CTL_FAILED, "", "...has no backup of cluster cd..."},
         {"series --cluster cd --log data --until 5", CTL_FAILED, "", "...cluster of the log..."},
         {"series --encryption-key k", CTL_USAGE, "", "...takes no --encryption-key..."},
+        {"archive --log data --until 5", CTL_USAGE, "", "...is an archive...omit --log..."},
         {"file --cluster ab", CTL_USAGE, "", "...takes no --cluster..."},
         {"temporary", CTL_FAILED, "", "...has no series of backups...backup --to..."},
         {"data" AT "05Z", CTL_FAILED, "", "...It is a data directory...--log\n"},
     };
     begin();
+    CU_ASSERT(mkdir("archive", 0700) == 0 && mknod("archive/quorum-archive", 0600, 0) == 0);
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
         check_each_command(&lines[i]);
     }
@@ -142,5 +144,34 @@ UNIT_TEST(source, a_damaged_backup_is_reported_and_never_passed_over)
     CU_ASSERT_EQUAL(truncate(back_up(4, 0xab), 4096), 0);
     CU_ASSERT_EQUAL(truncate(back_up(7, 0xab), 4096), 0);
     COMMAND_LINES_CHECK(lines);
+    end();
+}
+
+static void back_up_dated(uint64_t index, int64_t ms, int64_t name_ms)
+{
+    char path[128];
+    const struct state_meta meta = stopped_meta(index, ms);
+    (void)snprintf(path, sizeof(path), "dated/%s",
+                   backup_name_of((STOPPED_BEGIN_MS + name_ms) / 1000, index).text);
+    stopped_back_up(path, &meta);
+}
+
+/* The backups are taken at the seconds 10 to 50. The nodes' clock is right only at 20 and 40. */
+UNIT_TEST(source, misdated_backups_of_a_series_are_not_skipped_silently)
+{
+    static const struct command_line lines[] = {
+        {"dated" AT "15Z", CTL_NO, "", "...no backup that early...17:00:20..."},
+        {"dated" AT "25Z", CTL_OK, "...-3.db\n...", "...older data is dated...18:00:10..."},
+        {"dated" AT "35Z", CTL_OK, "...-3.db\n...", "...next backup is dated...18:00:30..."},
+        {"dated" AT "55Z", CTL_OK, "...-5.db\n...", "...-6.db was taken before that time..."},
+    };
+    begin();
+    CU_ASSERT_EQUAL(mkdir("dated", 0700), 0);
+    for (int64_t i = 1; i <= 5; i++) {
+        back_up_dated((uint64_t)i + 1, i * 10000 + i % 2 * 3600000, i * 10000);
+    }
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        check_each_command(&lines[i]);
+    }
     end();
 }
