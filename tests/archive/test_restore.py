@@ -487,12 +487,13 @@ def test_shards_whose_clocks_differ_offer_both_readings(build, in_directory, tmp
     archive, cluster = in_directory, Cluster(build, 2)
     clock = Clock(build, tmp_path, -7).drive(cluster.shards[1])
     with cluster:
-        archive.follow(cluster)
+        archiver = archive.follow(cluster)
         archive.catch_up(cluster)
         value, at = archive.catch_up(cluster), clock.now(is_true=True)
         while clock.now() < at:
             archive.catch_up(cluster)
         archive.catch_up(cluster)
+    assert archiver.log().count("clocks of the shards are") == 1 and "has a gap" not in archiver.log()
     offers = choices_of(output := archive.refusal("--until", at, status=4))
     assert "clocks of the shards" in output
     assert [value in archive.export("--until", point) for point in offers] == [True, False]

@@ -84,6 +84,7 @@ static void encode(const struct archive_point *point, struct buf *out)
                                 (uint64_t)point->gap_ms,
                                 point->is_lost,
                                 point->set,
+                                (uint64_t)point->stepped_ms,
                                 point->count};
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         bytes_put_varint(out, numbers[i]);
@@ -111,6 +112,8 @@ static bool decode(struct bytes_reader *reader, struct archive_point *out)
     out->gap_ms = (int64_t)bytes_get_varint(reader);
     out->is_lost = bytes_get_varint(reader) != 0;
     out->set = bytes_get_varint(reader);
+    out->stepped_ms = has_marks ? (int64_t)bytes_get_varint(reader) : 0;
+    reader->bad |= out->stepped_ms > out->time_ms;
     out->count = shard_number_decode(reader, LIMIT_SHARDS + 1);
     for (struct archive_part *part = out->parts; part < out->parts + out->count; part++) {
         *part = (struct archive_part){.idle_from = 0};

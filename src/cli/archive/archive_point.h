@@ -2,8 +2,8 @@
  *
  * A manifest has the header of archive.h with the kind 'p', and then one or more points. A point is
  * a 0, and the fields of struct archive_point in their order. IDs take 16 bytes, checksums are u64,
- * and all other numbers are varints. Version 0.4.0 wrote no 0, and ended each part after its
- * mark_checksum. The manifest of a set has one point.
+ * and all other numbers are varints. Version 0.4.0 wrote no 0 and no stepped_ms, and ended each
+ * part after its mark_checksum. The manifest of a set has one point.
  *
  * Numbers and keys rise strictly from point to point. A point's key is its time, unless a clock was
  * set back. The first point after such a step then begins a manifest, and its key follows that of
@@ -53,10 +53,13 @@ struct archive_point {
     int64_t gap_ms;    /* the times after this one and before time_ms have no point; 0: no gap */
     bool is_lost;      /* that gap is due to log that was never archived, or is damaged */
     uint64_t set;      /* the oldest set among the snapshots of its parts */
+    /* The key of the last point up to this one before which a shard's clock was set, or may have
+     * been. */
+    int64_t stepped_ms;
     uint32_t count;
     struct archive_part parts[LIMIT_SHARDS]; /* by ascending shard */
-    int64_t clock_ms;  /* its time; not stored, so a point that is read has its key here */
-    int64_t spread_ms; /* between the times of its marks; not stored either */
+    int64_t clock_ms; /* its time; not stored, so a point that is read has its key here */
+    int64_t skew_ms; /* between the clocks of its shards, as the archiver measured it; not stored */
 };
 
 /* NULL: the point does not have that shard. */

@@ -175,9 +175,8 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
     for (uint32_t i = 0; i < groups.count && is_done; i++) {
         is_done = find_log_end(archive, &groups.items[i], point, &log_ends[i]);
     }
-    is_done = is_done &&
-              delete_from(archive, ARCHIVE_POINTS, NULL, (uint64_t)point->time_ms, UINT64_MAX) &&
-              delete_from(archive, ARCHIVE_SKEWS, NULL, (uint64_t)point->time_ms, UINT64_MAX);
+    is_done =
+        is_done && delete_from(archive, ARCHIVE_POINTS, NULL, (uint64_t)point->time_ms, UINT64_MAX);
     for (uint32_t i = 0; i < groups.count && is_done; i++) {
         const struct archive_group *group = &groups.items[i];
         is_done = delete_from(archive, ARCHIVE_SNAPSHOTS, group, UINT64_MAX, point->set) &&

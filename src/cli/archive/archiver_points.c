@@ -202,6 +202,12 @@ static void say_news(const struct archive_point *before, const struct archive_po
                 "that now occur twice, and offers their points instead",
                 archive_time_text(before->clock_ms).text, archive_time_text(point->clock_ms).text);
         }
+        if (point->skew_ms > ARCHIVE_GAP_MS && before->skew_ms <= ARCHIVE_GAP_MS) {
+            archiver_warn("the clocks of the shards are %" PRId64
+                          " s apart, so restore refuses times, and offers points "
+                          "instead; synchronize the clocks (timedatectl, chrony)",
+                          (point->skew_ms + 500) / 1000);
+        }
         if (point->gap_ms != 0) {
             archiver_warn(
                 "the archive has a gap from %s to %s: %s",
@@ -231,26 +237,6 @@ static bool put_points(struct archive *archive, const struct archive_point *batc
     return true;
 }
 
-/* The keys do not show that the clock of only some shards was set back. The first point of a set
- * always gets a note, so that a restore knows from where on it can rely on the notes. */
-static bool put_skews(struct archive *archive, const struct archive_point *before,
-                      const struct archive_point *batch, uint32_t count,
-                      const struct archive_point *completing)
-{
-    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SKEWS, NULL);
-    for (const struct archive_point *point = batch; point < batch + count; before = point++) {
-        const int64_t earliest_ms = before->clock_ms - point->spread_ms;
-        const bool is_wider =
-            before->number != 0 && point->spread_ms > before->spread_ms + LOG_TIME_STEP_MS;
-        if ((is_wider || point == completing) &&
-            !archive_tree_put_note(&tree, (uint64_t)point->time_ms,
-                                   earliest_ms > 0 ? (uint64_t)earliest_ms : 0, "")) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool publish(struct archiver *archiver, struct archive *archive,
                     const struct archive_point *batch, uint32_t count)
 {
@@ -267,7 +253,6 @@ static bool publish(struct archiver *archiver, struct archive *archive,
     archiver_unlock(archiver);
     /* The set comes first, because no point before the oldest set counts. */
     if ((completing != NULL && !archive_set_put(archive, completing)) ||
-        !put_skews(archive, &session->published, batch, count, completing) ||
         !put_points(archive, batch, count)) {
         return archiver_note_store(archiver, archive, false);
     }

@@ -158,9 +158,15 @@ static bool peek(const struct track *track, struct queued_mark *out)
     return read_queued(&reader, out);
 }
 
-static void note_change(struct tracks *tracks, const struct queued_mark *queued)
+static int64_t shared_time(const struct track *track, const struct archive_mark *mark)
 {
-    const int64_t time_ms = queued->mark.time_ms - (int64_t)queued->lead_ms;
+    return track->has_base ? mark->time.stamp_ms - track->base_ms : mark->time_ms;
+}
+
+static void note_change(struct tracks *tracks, const struct track *track,
+                        const struct queued_mark *queued)
+{
+    const int64_t time_ms = shared_time(track, &queued->timed) - (int64_t)queued->lead_ms;
     if (queued->mark.number > tracks->newest.number &&
         (tracks->changed_ms == 0 || time_ms < tracks->changed_ms)) {
         tracks->changed_ms = time_ms;
@@ -173,7 +179,7 @@ static void drop_passed(struct tracks *tracks, struct track *track)
     struct queued_mark queued;
     size_t left = bytes_left(&reader);
     while (read_queued(&reader, &queued) && queued.mark.number < tracks->next_number) {
-        note_change(tracks, &queued);
+        note_change(tracks, track, &queued);
         left = bytes_left(&reader);
     }
     buf_consume(&track->marks, buf_size(&track->marks) - left);
@@ -312,7 +318,6 @@ static bool gather(struct tracks *tracks, const struct shard_mark *first, struct
 {
     struct archive_point *point = &out->point;
     uint64_t skip_to = tracks->next_number;
-    int64_t earliest_ms = INT64_MAX;
     bool is_whole = true;
     *point = (struct archive_point){.number = first->number, .set = UINT64_MAX};
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
@@ -328,23 +333,67 @@ static bool gather(struct tracks *tracks, const struct shard_mark *first, struct
                                    : max_u64(skip_to, min_u64(answer.skip_to, first->number + 1));
             continue;
         }
-        note_change(tracks, &answer.queued);
         out->tracks[point->count] = answer.track;
         point->parts[point->count++] = answer.part;
         point->number = min_u64(point->number, mark->number);
         point->set = min_u64(point->set, answer.set);
         point->time_ms = mark->time_ms > point->time_ms ? mark->time_ms : point->time_ms;
-        earliest_ms = mark->time_ms < earliest_ms ? mark->time_ms : earliest_ms;
-        point->spread_ms = point->time_ms - earliest_ms;
     }
     tracks->next_number = skip_to;
     return is_whole;
 }
 
-static void find_gap(const struct tracks *tracks, struct candidate *candidate)
+/* One point cannot show whether a shard's mark is late or its clock is ahead. But if the logs of
+ * all shards have advanced equally since the last point, their marks count as simultaneous. */
+static void compare_clocks(const struct archive_point *before, struct candidate *candidate)
+{
+    struct archive_point *point = &candidate->point;
+    int64_t first_ms = 0;
+    int64_t skew_ms = 0;
+    point->skew_ms = before->skew_ms;
+    for (uint32_t i = 0; i < point->count; i++) {
+        const struct archive_mark *mark = &point->parts[i].mark;
+        const struct archive_part *part = archive_point_group_part(before, &point->parts[i].group);
+        if (part == NULL || !part->mark.time.is_known || part->cut == point->parts[i].cut) {
+            return;
+        }
+        const int64_t elapsed_ms = mark->time.stamp_ms - part->mark.time.stamp_ms;
+        first_ms = i == 0 ? elapsed_ms : first_ms;
+        if (log_time_step(first_ms, elapsed_ms) != 0) {
+            return;
+        }
+        skew_ms =
+            point->time_ms - mark->time_ms > skew_ms ? point->time_ms - mark->time_ms : skew_ms;
+    }
+    point->skew_ms += log_time_step(skew_ms, before->skew_ms);
+    for (uint32_t i = 0; i < point->count; i++) {
+        candidate->tracks[i]->base_ms = point->parts[i].mark.time.stamp_ms - point->time_ms;
+        candidate->tracks[i]->has_base = true;
+    }
+}
+
+/* How long the first change has waited for the mark that gives the point its time. */
+static int64_t find_wait(struct tracks *tracks, const struct candidate *candidate)
+{
+    const struct archive_point *point = &candidate->point;
+    int64_t time_ms = 0;
+    for (uint32_t i = 0; i < point->count; i++) {
+        struct queued_mark queued;
+        if (peek(candidate->tracks[i], &queued)) {
+            note_change(tracks, candidate->tracks[i], &queued);
+        }
+        if (point->parts[i].mark.time_ms == point->time_ms) {
+            time_ms = shared_time(candidate->tracks[i], &point->parts[i].mark);
+        }
+    }
+    return time_ms - tracks->changed_ms;
+}
+
+static void find_gap(struct tracks *tracks, struct candidate *candidate)
 {
     const struct archive_point *before = &tracks->newest;
     struct archive_point *point = &candidate->point;
+    const int64_t changed_ms = point->time_ms - find_wait(tracks, candidate);
     for (uint32_t i = 0; i < point->count; i++) {
         const struct track *track = candidate->tracks[i];
         const struct archive_part *part = archive_point_part(before, track->group.number);
@@ -353,11 +402,26 @@ static void find_gap(const struct tracks *tracks, struct candidate *candidate)
     }
     /* The log of a single shard can be restored to any time, with or without points. */
     const bool is_late = before->number != 0 && (before->count > 1 || point->count > 1) &&
-                         point->time_ms - tracks->changed_ms > ARCHIVE_GAP_MS;
+                         point->time_ms - changed_ms > ARCHIVE_GAP_MS;
     if (point->is_lost || is_late) {
-        point->gap_ms = point->is_lost || tracks->changed_ms < before->time_ms ? before->time_ms
-                                                                               : tracks->changed_ms;
+        point->gap_ms =
+            point->is_lost || changed_ms < before->time_ms ? before->time_ms : changed_ms;
     }
+}
+
+/* A new shard whose clock is behind also repeats times. The manifests of version 0.4.0 do not show
+ * what the clocks were. */
+static bool follows_step(const struct archive_point *before, const struct archive_point *point)
+{
+    bool has_step = !before->parts[0].mark.time.is_known;
+    for (const struct archive_part *part = point->parts; part < point->parts + point->count;
+         part++) {
+        const struct archive_part *earlier = archive_point_group_part(before, &part->group);
+        has_step |= earlier != NULL ? log_time_step(earlier->mark.time.offset_ms,
+                                                    part->mark.time.offset_ms) != 0
+                                    : point->clock_ms - part->mark.time_ms > LOG_TIME_STEP_MS;
+    }
+    return has_step;
 }
 
 static void take_point(struct tracks *tracks, struct candidate *candidate, bool may_replace)
@@ -365,6 +429,7 @@ static void take_point(struct tracks *tracks, struct candidate *candidate, bool 
     struct archive_point *point = &candidate->point;
     const struct archive_point *before = &tracks->newest;
     point->previous = before->number;
+    compare_clocks(before, candidate);
     find_gap(tracks, candidate);
     const int64_t elapsed_ms = point->time_ms - before->clock_ms;
     const bool is_set_back = elapsed_ms < -LOG_TIME_STEP_MS;
@@ -379,6 +444,7 @@ static void take_point(struct tracks *tracks, struct candidate *candidate, bool 
         point->time_ms = before->time_ms + (elapsed_ms > 2 ? elapsed_ms / 2 : 1);
         point->gap_ms = point->is_lost || elapsed_ms > 0 ? point->gap_ms : 0;
     }
+    point->stepped_ms = follows_step(before, point) ? point->time_ms : before->stepped_ms;
     for (uint32_t i = 0; i < point->count; i++) {
         candidate->tracks[i]->cut = point->parts[i].cut;
     }

@@ -36,6 +36,9 @@ struct track {
     uint64_t scanned;   /* the entries up to this index have been searched for marks */
     int64_t changed_ms; /* the stamp of the first commands after the last mark; 0: none */
     uint64_t cut;       /* of the newest point */
+    /* A stamp less this is comparable with those of the other tracks, whatever the clocks show. */
+    int64_t base_ms;
+    bool has_base;
     /* Snapshots, by ascending index. */
     struct archive_object snapshots[TRACK_SNAPSHOTS];
     uint32_t snapshots_count;
@@ -52,7 +55,7 @@ struct tracks {
     struct track *first;
     struct shard_mark roster; /* the newest mark of shard 0 that lists the shards */
     uint64_t next_number;     /* lower points are published or skipped */
-    int64_t changed_ms;       /* the time of the first change that no point has; 0: none */
+    int64_t changed_ms;       /* of the first change that no point has, less base_ms; 0: none */
     uint32_t awaited;         /* the shard that the last attempt at a point had to wait for */
     struct archive_point newest;
 };
