@@ -5,7 +5,6 @@
  *         points/.../...             restorable points (archive_point.h)
  *         sets/...                   the first point of each full set of snapshots
  *         backups/...                ordinary backups, uploaded without --follow
- *         skews/...                  notes on points at which the shards' times moved apart
  *         shard-NN-GROUP/
  *             log/.../...            segments of the Raft log (archive_log.h)
  *             snapshots/...          the manifests of snapshots (archive_snapshot.h)

@@ -34,6 +34,8 @@ struct search {
     struct hit skip; /* where a clock was set forward over the time */
     int64_t skip_ms; /* how far */
     uint32_t choices_count;
+    uint64_t old_end; /* the number of the point after those of version 0.4.0; 0: there are none */
+    bool hides_step;  /* the points around a step after a hit are damaged */
 };
 
 struct archive_text archive_entry_name(const struct archive_group *group, uint64_t index,
@@ -118,6 +120,12 @@ static void visit(void *context, const struct timed_point *point, const struct t
             point->has_marks && !point->has_leads ? point->marks[0].offset_ms : 0;
     }
     moment->first_ms = moment->first_ms == 0 ? point->point.clock_ms : moment->first_ms;
+    if (!point->point.parts[0].mark.time.is_known) {
+        search->old_end = later == NULL ? UINT64_MAX : later->point.number;
+    }
+    search->hides_step |= search->count > 0 && later != NULL &&
+                          later->point.previous > point->point.number &&
+                          later->point.stepped_ms > point->point.time_ms;
     const bool is_before = !search->has_hit && elapsed_ms >= 0 &&
                            (later == NULL || elapsed_ms < span_of(point, later));
     if (later == NULL) {
@@ -249,30 +257,6 @@ struct omissions {
     struct log_hit hits[LIMIT_SHARDS];
 };
 
-/* Version 0.4.0 wrote no notes, so up to the point of the first note, only the log shows that one
- * shard's clock was set back. Finds that point's number, or 0 if it is not after the time. */
-static bool find_unnoted_end(const struct archive_moment *moment, uint64_t *out)
-{
-    const struct archive_tree tree = archive_tree_of(moment->archive, ARCHIVE_SKEWS, NULL);
-    struct archive_cursor cursor;
-    struct archive_object note;
-    struct archive_point point;
-    *out = UINT64_MAX;
-    archive_cursor_begin(&cursor, &tree, 0);
-    if (!archive_cursor_next(&cursor, &note)) {
-        return !cursor.has_failed;
-    }
-    if ((int64_t)note.key <= moment->before.point.time_ms) {
-        *out = 0;
-        return true;
-    }
-    if (!archive_points_find(moment->archive, (int64_t)note.key, &point, NULL)) {
-        return archive_is_damaged(moment->archive);
-    }
-    *out = point.number;
-    return true;
-}
-
 /* Reads the group's log after the index, until it has passed both the time and that mark. Damage
  * after the point must not prevent its restore, so it is skipped. */
 static bool find_omission(const struct archive_moment *moment, const struct archive_group *group,
@@ -317,11 +301,13 @@ static bool find_omission(const struct archive_moment *moment, const struct arch
     return is_read && !cursor.has_failed;
 }
 
-static bool find_omissions(const struct archive_moment *moment, struct omissions *out)
+/* Among the points of version 0.4.0, only the log shows that one shard's clock was set back. */
+static bool find_omissions(const struct search *search, struct omissions *out)
 {
+    const struct archive_moment *moment = search->moment;
     const struct archive_point *point = &moment->before.point;
-    uint64_t mark;
-    bool is_read = find_unnoted_end(moment, &mark);
+    const uint64_t mark = search->old_end <= point->number ? 0 : search->old_end;
+    bool is_read = true;
     archive_progress_begin(0, "checking the clocks in the later log (--until %s skips this)",
                            archive_point_name(&moment->before, moment->newest).text);
     for (uint32_t i = 0; is_read && i < point->count; i++) {
@@ -401,7 +387,7 @@ static bool check_omissions(struct search *search)
     const struct archive_moment *moment = search->moment;
     struct omissions omissions = {.shards = 0};
     return (moment->before.point.count == 1 && moment->newest->count <= 1) ||
-           (find_omissions(moment, &omissions) &&
+           (find_omissions(search, &omissions) &&
             (omissions.shards == 0 || find_complete(search, &omissions)));
 }
 
@@ -476,6 +462,12 @@ static bool find(struct archive_moment *moment, bool offers_readings)
                                               : LOG_TIME_AMBIGUOUS;
         moment->before.point.number = 0;
         moment->is_covered = false;
+    }
+    if (is_read && offers_readings && moment->is_covered && search->hides_step) {
+        (void)fprintf(stderr,
+                      "quorumctl: warning: a clock was set in a later, damaged part of the "
+                      "archive, so %s may be ambiguous; quorumctl verify names the damage\n",
+                      archive_time_text(moment->until_ms).text);
     }
     mem_free(search);
     return is_read;

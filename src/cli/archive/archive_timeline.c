@@ -99,6 +99,7 @@ bool timed_point_is_skewed(const struct timed_point *point, const struct timed_p
 struct walking {
     const struct archive_walk *walk;
     struct timed_point last; /* that was visited; number 0: none yet */
+    uint32_t depth;          /* of the recursion in advance */
 };
 
 static bool surrounds_time(const struct walking *walking, const struct timed_point *later)
@@ -109,13 +110,19 @@ static bool surrounds_time(const struct walking *walking, const struct timed_poi
            (last->earliest_ms <= until_ms && until_ms < later->earliest_ms);
 }
 
-/* Finds a point between the last one and that key. Its number is 0 if there is none. */
-static bool find_between(const struct walking *walking, int64_t high_ms, struct timed_point *out)
+/* Finds a point between the last one and that one, or sets its number to 0. It takes two points to
+ * enclose a known step. Every third level bisects instead, which bounds the recursion. */
+static bool find_between(const struct walking *walking, const struct archive_point *later,
+                         struct timed_point *out)
 {
     struct archive *archive = walking->walk->archive;
     const int64_t low_ms = walking->last.point.time_ms;
+    const int64_t high_ms = later->time_ms;
+    const int64_t key_ms = later->stepped_ms > low_ms && walking->depth % 3 != 2
+                               ? later->stepped_ms - (later->stepped_ms == high_ms)
+                               : low_ms + (high_ms - low_ms) / 2;
     struct archive_point after;
-    if (!archive_points_find(archive, low_ms + (high_ms - low_ms) / 2, &out->point, &after)) {
+    if (!archive_points_find(archive, key_ms, &out->point, &after)) {
         return false;
     }
     out->point = out->point.time_ms > low_ms ? out->point : after;
@@ -131,8 +138,9 @@ static bool advance(struct walking *walking, const struct timed_point *later)
     struct timed_point *between = mem_alloc(sizeof(*between));
     bool is_read = true;
     while (is_read && last->point.number != 0 && later->point.previous > last->point.number &&
-           (surrounds_time(walking, later) || timed_point_step(last, later) != 0)) {
-        if (!find_between(walking, later->point.time_ms, between)) {
+           (surrounds_time(walking, later) || timed_point_step(last, later) != 0 ||
+            later->point.stepped_ms > last->point.time_ms)) {
+        if (!find_between(walking, &later->point, between)) {
             is_read = archive_is_damaged(walk->archive) &&
                       (!surrounds_time(walking, later) || last->point.clock_ms == walk->until_ms);
             break;
@@ -140,7 +148,9 @@ static bool advance(struct walking *walking, const struct timed_point *later)
         if (between->point.number == 0) {
             break;
         }
+        walking->depth++;
         is_read = advance(walking, between);
+        walking->depth--;
     }
     mem_free(between);
     if (is_read && last->point.number != 0) {
@@ -191,26 +201,6 @@ static bool advance_over_steps(struct walking *walking, int64_t from_ms, int64_t
     return is_read && !cursor.has_failed;
 }
 
-/* Goes on over all later steps back, also those of single shards that may repeat the time. */
-static bool advance_over_skews(struct walking *walking)
-{
-    const struct archive_walk *walk = walking->walk;
-    const struct archive_tree tree = archive_tree_of(walk->archive, ARCHIVE_SKEWS, NULL);
-    struct archive_cursor cursor;
-    struct archive_object skew;
-    int64_t from_ms = walk->until_ms;
-    bool is_read = true;
-    archive_cursor_begin(&cursor, &tree, (uint64_t)from_ms);
-    while (is_read && archive_cursor_next(&cursor, &skew)) {
-        if (walk->until_ms == 0 || (int64_t)skew.detail <= walk->until_ms) {
-            is_read = advance_over_steps(walking, from_ms, (int64_t)skew.key) &&
-                      advance_to_key(walking, (int64_t)skew.key, false);
-            from_ms = (int64_t)skew.key;
-        }
-    }
-    return is_read && !cursor.has_failed && advance_over_steps(walking, from_ms, INT64_MAX);
-}
-
 /* Points with lower keys are earlier than the time. So their steps matter only if the keys are
  * still ahead of the times there. */
 static bool advance_to_time(struct walking *walking)
@@ -228,7 +218,7 @@ bool archive_timeline_walk(const struct archive_walk *walk)
     struct walking walking = {.walk = walk};
     const bool is_read = advance_to_key(&walking, walk->kept_from_ms, false) &&
                          (walk->until_ms == 0 || advance_to_time(&walking)) &&
-                         advance_over_skews(&walking);
+                         advance_over_steps(&walking, walk->until_ms, INT64_MAX);
     /* Without the newest point, the last one that was read would pass for it. */
     const bool needs_newest = walk->until_ms > walking.last.point.clock_ms;
     if (!is_read || !advance_to_key(&walking, INT64_MAX, needs_newest)) {

@@ -2,9 +2,9 @@
  *
  * Only the marks of a point have its time. Its key in the archive equals that time until a clock is
  * set back, and is ahead of it for a while afterwards (archive_point.h). A walk reads the marks of
- * a few points, and bisects between two of them wherever their offsets differ. Two steps that
- * cancel each other are found by the name of the manifest after the step back, or by a note in
- * ARCHIVE_SKEWS if another shard's clock kept the keys rising.
+ * a few points. Each point names the last step before it, so the walk finds all steps. Among the
+ * points of version 0.4.0, it bisects between two wherever their offsets differ, and finds two
+ * steps that cancel each other by the name of the manifest after the step back.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_TIMELINE_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_TIMELINE_H

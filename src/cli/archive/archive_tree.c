@@ -32,7 +32,6 @@ static const struct layout {
     [ARCHIVE_POINTS] = {"points", 2, {86400000, 600000}},
     [ARCHIVE_SETS] = {"sets", 0, {0}},
     [ARCHIVE_BACKUPS] = {"backups", 0, {0}},
-    [ARCHIVE_SKEWS] = {"skews", 0, {0}},
 };
 
 /* ---- Names ---- */

@@ -14,8 +14,6 @@
  *     sets       the set                  its point's key
  *     backups    the time                 the index (archive_backups.h)
  *     forks      the first disputed index 0, or 1 if earlier entries may differ too
- *     skews      a point's key            the earliest time that a shard may have shown since the
- *                                         point before it; the point of each set has a note too
  *
  * Log and points grow by an object a second, so they lie in two levels of folders. Each folder is
  * named by the lowest key of its range. Finding any key then takes three short listings.
@@ -35,7 +33,6 @@ enum archive_kind {
     ARCHIVE_POINTS,
     ARCHIVE_SETS,
     ARCHIVE_BACKUPS,
-    ARCHIVE_SKEWS,
 };
 
 struct archive_tree {

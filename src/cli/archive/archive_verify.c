@@ -61,10 +61,6 @@ struct verifying {
     /* Of one cluster. */
     struct archive_object oldest_set;
     int64_t newest_set_ms; /* the time of its point */
-    struct checked_list skews;
-    uint32_t skews_passed;
-    uint64_t last_number; /* of the last point that was checked, if its manifest has its marks */
-    int64_t last_spread_ms;
     struct checked_group *groups;
     uint32_t groups_count;
 };
@@ -210,57 +206,6 @@ static void check_log(struct verifying *verifying, struct checked_group *checked
     buf_deinit(&segment.bytes);
 }
 
-/* ---- Notes on the shards' clocks ---- */
-
-static void check_skews(struct verifying *verifying)
-{
-    const struct archive_tree tree = archive_tree_of(verifying->archive, ARCHIVE_SKEWS, NULL);
-    struct archive_cursor cursor;
-    struct archive_object object;
-    verifying->skews.count = verifying->skews_passed = 0;
-    verifying->last_number = 0;
-    archive_cursor_begin(&cursor, &tree, verifying->oldest_set.detail);
-    while (!verifying->has_failed && archive_cursor_next(&cursor, &object)) {
-        archive_cursor_prefetch(&cursor, UINT64_MAX);
-        add_checked(&verifying->skews, &object,
-                    note(verifying, archive_tree_get(&tree, &object, NULL, NULL)));
-    }
-    verifying->has_failed |= cursor.has_failed;
-}
-
-/* Nothing names a note, but the marks show where put_skews (archiver_points.c) has written one.
- * Version 0.4.0 wrote neither notes nor marks. */
-static void check_is_noted(struct verifying *verifying, const struct archive_point *point)
-{
-    const struct checked_list *skews = &verifying->skews;
-    struct timed_point timed = {.point = *point};
-    const bool follows = point->previous != 0 && point->previous == verifying->last_number;
-    verifying->last_number = 0;
-    if (!point->parts[0].mark.time.is_known || !timed_point_read(verifying->archive, &timed)) {
-        return;
-    }
-    const int64_t spread_ms = timed.point.clock_ms - timed.earliest_ms;
-    const uint64_t key = (uint64_t)point->time_ms;
-    uint32_t at = verifying->skews_passed;
-    while (at < skews->count && skews->items[at].object.key < key) {
-        at++;
-    }
-    if (follows && spread_ms > verifying->last_spread_ms + LOG_TIME_STEP_MS &&
-        (at == skews->count || skews->items[at].object.key != key)) {
-        const struct archive_tree tree = archive_tree_of(verifying->archive, ARCHIVE_SKEWS, NULL);
-        (void)note(verifying,
-                   archive_fail(verifying->archive, STORE_MISSING,
-                                "%s in %s is missing the note that the shards' times moved apart "
-                                "at %s, so restore may accept an ambiguous time; repair that from "
-                                "a copy of the archive, or restore with --until SHARD:INDEX",
-                                tree.folder, verifying->archive->location,
-                                TIME(timed.point.clock_ms)));
-    }
-    verifying->skews_passed = at;
-    verifying->last_number = point->number;
-    verifying->last_spread_ms = spread_ms;
-}
-
 /* ---- Points ---- */
 
 static const struct checked *find_snapshot(const struct checked_group *checked, uint64_t cut)
@@ -356,7 +301,6 @@ static void replay_point(void *context, const struct archive_point *point)
 static bool is_point_sound(void *context, const struct archive_point *point)
 {
     bool is_sound = true;
-    check_is_noted(context, point);
     for (uint32_t i = 0; i < point->count; i++) {
         const struct archive_part part = archive_part_stored(&point->parts[i]);
         is_sound = is_part_sound(context, &part) && is_sound;
@@ -480,7 +424,6 @@ static void check_cluster(struct verifying *verifying)
     }
     if (!verifying->has_failed && newest.key != 0) {
         check_sets(verifying);
-        check_skews(verifying);
         check_points(verifying, (int64_t)newest.key);
     }
     check_backups(verifying);
@@ -576,7 +519,6 @@ enum ctl_exit archive_verify(const struct archive_source *source, archive_check_
     archive_close(archive);
     mem_free(clusters.items);
     mem_free(verifying->groups);
-    mem_free(verifying->skews.items);
     mem_free(verifying);
     return answer;
 }
