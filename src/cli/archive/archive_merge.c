@@ -3,11 +3,11 @@
 
 #include "base/mem.h"
 #include "cli/archive/archive_log.h"
-#include "cli/archive/archive_point.h"
 
 enum {
     SMALL_BYTES = 256 << 10, /* in the store; a larger object takes longer than its request */
     MERGED_BYTES = 4 << 20,
+    MERGE_AGE_MS = 5 * 60 * 1000,
 };
 
 struct loaded {
@@ -204,6 +204,12 @@ static bool merge_folder(struct merging *merging)
     merging->key_before = merging->objects[merging->count - 1].key;
     merging->count = 0;
     return is_done;
+}
+
+/* After a step back, keys advance at half speed (archive_point.h). */
+int64_t archive_merge_last_key(const struct archive_point *newest)
+{
+    return newest->time_ms - (newest->time_ms > newest->clock_ms ? MERGE_AGE_MS / 2 : MERGE_AGE_MS);
 }
 
 bool archive_merge(struct archive *archive, const struct archive_group *group, uint64_t after_key,

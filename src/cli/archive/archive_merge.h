@@ -14,7 +14,10 @@
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_MERGE_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_MERGE_H
 
-#include "cli/archive/archive_tree.h"
+#include "cli/archive/archive_point.h"
+
+/* The key up to which points are five minutes older than the newest, whose clock_ms is set. */
+int64_t archive_merge_last_key(const struct archive_point *newest);
 
 /* Merges the objects whose keys are above after_key, up to last_key: the group's log, or the points
  * if group is NULL. It leaves damaged objects alone. It stops at the first refused deletion, and

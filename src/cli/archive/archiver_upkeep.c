@@ -8,7 +8,6 @@ enum {
     EXPIRY_RETRY_MS = 60 * 1000,
     /* A merge costs some listings, so it waits for this many publications of points. */
     MERGE_PUBLICATIONS = 300,
-    MERGE_AGE_MS = 5 * 60 * 1000,
 };
 
 struct upkeep {
@@ -54,11 +53,11 @@ static bool merge_until(struct upkeep *upkeep, const struct archive_point *point
     return is_done;
 }
 
-static void merge(struct upkeep *upkeep, int64_t newest_ms)
+static void merge(struct upkeep *upkeep, int64_t last_key)
 {
     struct archive *archive = &upkeep->archive;
     struct archive_point point;
-    const bool is_found = archive_points_find(archive, newest_ms - MERGE_AGE_MS, &point, NULL);
+    const bool is_found = archive_points_find(archive, last_key, &point, NULL);
     if (is_found && point.number <= upkeep->merged.number) {
         return;
     }
@@ -90,7 +89,7 @@ void *archiver_keep_up(void *context)
     archiver_lock(archiver);
     while (!archiver_is_stopping()) {
         const uint64_t set = session->is_loaded ? session->complete_set : 0;
-        const int64_t newest_ms = session->published.time_ms;
+        const int64_t last_key = archive_merge_last_key(&session->published);
         if (set != done_set && (set != tried_set || archiver_now_ms() >= retry_ms)) {
             archiver_unlock(archiver);
             done_set = expire(archiver, &upkeep.archive, &upkeep.expiry_complaint) ? set : done_set;
@@ -100,7 +99,7 @@ void *archiver_keep_up(void *context)
         } else if (session->publications >= upkeep.merge_due && !session->is_damaged) {
             upkeep.merge_due = session->publications + MERGE_PUBLICATIONS;
             archiver_unlock(archiver);
-            merge(&upkeep, newest_ms);
+            merge(&upkeep, last_key);
             archiver_lock(archiver);
         } else {
             (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
