@@ -228,7 +228,12 @@ class Archive(ExitStack):
             [node] = cluster.prepare()
             output = self.restore_into(node, *arguments, status=status)
             assert {path.name for path in node.data.glob("*")} <= {"lock", *[DOWNLOADS] * (status == 4)}
-            return output
+        if refused := re.search(rf"({TIME}) is ambiguous", output):
+            listing = self.run("times", self.location)
+            is_listed, is_flagged = (any(first <= refused[1] <= last for first, last in ranges(listing, kind))
+                                     for kind in ("restorable", "ambiguous"))
+            assert is_flagged == is_listed, (output, listing)
+        return output
 
     @contextmanager
     def restored(self, *arguments: Any) -> Iterator[tuple[Node, str]]:

@@ -1,21 +1,15 @@
-/* archive_moment.c -- see archive_moment.h.
- *
- * A point is the state from its own time until that of the next. If a clock was set between the
- * two, that span has two readings: by the clock before the step, and by the clock after it.
- */
+/* archive_moment.c -- see archive_moment.h. */
 #include "cli/archive/archive_moment.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "cli/archive/archive_leg.h"
 #include "cli/archive/archive_log.h"
 #include "cli/archive/archive_progress.h"
 
 #define SKEWED "is ambiguous, because the clocks of the shards differed"
-
-/* A busy shard's mark is late too, so a lag has to show at this many further points. */
-enum { LAG_POINTS = 3 };
 
 /* The time falls between two points, this long after the first. */
 struct hit {
@@ -26,13 +20,9 @@ struct hit {
 
 struct search {
     struct archive_moment *moment;
-    struct hit hits[LOG_SEARCH_HITS];
-    uint32_t count;
-    bool has_hit;    /* since the last step */
-    bool is_skewed;  /* at a hit */
-    bool may_repeat; /* a clock was set back after it had shown the time */
-    struct hit skip; /* where a clock was set forward over the time */
-    int64_t skip_ms; /* how far */
+    struct leg_search legs;
+    struct hit hits[LOG_SEARCH_HITS]; /* the points of those in legs */
+    struct hit skip;                  /* where a clock was set forward over the time */
     uint32_t choices_count;
     uint64_t old_end; /* the number of the point after those of version 0.4.0; 0: there are none */
     bool hides_step;  /* the points around a step after a hit are damaged */
@@ -63,53 +53,6 @@ struct archive_text archive_point_name(const struct timed_point *timed,
 
 /* ---- Points ---- */
 
-static int64_t span_of(const struct timed_point *point, const struct timed_point *later)
-{
-    return timed_point_step(point, later) != 0 ? later->marks[0].stamp_ms - point->marks[0].stamp_ms
-                                               : later->point.clock_ms - point->point.clock_ms;
-}
-
-static void add_hit(struct search *search, const struct timed_point *point,
-                    const struct timed_point *later, int64_t elapsed_ms)
-{
-    search->count += search->count < LOG_SEARCH_HITS;
-    struct hit *hit = &search->hits[search->count - 1];
-    *hit = (struct hit){.before = *point, .elapsed_ms = elapsed_ms};
-    hit->after = later == NULL ? hit->after : *later;
-}
-
-/* Drops the last hit if this step shows that a start with a wrong clock has skipped the time. */
-static void revise_hit(struct search *search, int64_t step_ms)
-{
-    const struct hit *hit = &search->hits[search->count - 1];
-    if (timed_point_has_election(&hit->before, &hit->after) &&
-        log_time_is_skipped_at_start(hit->elapsed_ms, span_of(&hit->before, &hit->after),
-                                     step_ms)) {
-        search->skip = *hit;
-        search->skip_ms = -step_ms;
-        search->count--;
-    }
-}
-
-/* Whether the shard whose clock is furthest behind showed the time between the points. */
-static bool lags_at_time(const struct search *search, const struct timed_point *point,
-                         const struct timed_point *later)
-{
-    const int64_t elapsed_ms = search->moment->until_ms - point->earliest_ms;
-    const int64_t left_ms = later->earliest_ms - search->moment->until_ms;
-    const bool lags =
-        search->may_repeat && point->point.clock_ms - point->earliest_ms > LOG_TIME_STEP_MS;
-    if (timed_point_step(point, later) == 0) {
-        return (lags || timed_point_is_skewed(point, later)) && elapsed_ms >= 0 && left_ms > 0;
-    }
-    const bool will_lag =
-        search->may_repeat && later->point.clock_ms - later->earliest_ms > LOG_TIME_STEP_MS;
-    const int64_t span_ms = span_of(point, later);
-    return (timed_point_is_skewed(point, later) && elapsed_ms >= 0 && left_ms > 0) ||
-           (lags && elapsed_ms >= 0 && elapsed_ms < span_ms) ||
-           (will_lag && left_ms > 0 && left_ms <= span_ms);
-}
-
 static void visit(void *context, const struct timed_point *point, const struct timed_point *later)
 {
     struct search *search = context;
@@ -123,36 +66,22 @@ static void visit(void *context, const struct timed_point *point, const struct t
     if (!point->point.parts[0].mark.time.is_known) {
         search->old_end = later == NULL ? UINT64_MAX : later->point.number;
     }
-    search->hides_step |= search->count > 0 && later != NULL &&
-                          later->point.previous > point->point.number &&
-                          later->point.stepped_ms > point->point.time_ms;
-    const bool is_before = !search->has_hit && elapsed_ms >= 0 &&
-                           (later == NULL || elapsed_ms < span_of(point, later));
-    if (later == NULL) {
-        if (is_before) {
-            add_hit(search, point, NULL, elapsed_ms);
-        }
-        return;
+    const struct archive_leg leg = archive_leg_of(point, later);
+    const uint32_t count = search->legs.count;
+    const struct leg_outcome outcome = leg_search_take(&search->legs, &leg);
+    struct hit hit = {.before = *point};
+    if (later != NULL) {
+        hit.after = *later;
+        search->hides_step |= count > 0 && later->point.previous > point->point.number &&
+                              later->point.stepped_ms > point->point.time_ms;
     }
-    const int64_t step_ms = timed_point_step(point, later);
-    const bool has_step = step_ms != 0;
-    const int64_t left_ms = later->point.clock_ms - moment->until_ms;
-    const bool is_after = has_step && left_ms > 0 && left_ms <= span_of(point, later);
-    search->may_repeat |= step_ms < 0 && left_ms > 0;
-    if (step_ms < 0 && search->count > 0) {
-        revise_hit(search, step_ms);
+    if (outcome.drops_hit || outcome.is_skip) {
+        search->skip = outcome.is_skip ? hit : search->hits[count - 1];
     }
-    if (is_before || is_after) {
-        add_hit(search, point, later, is_before ? elapsed_ms : span_of(point, later) - left_ms);
-        search->is_skewed |= timed_point_is_skewed(point, later);
-    } else if (lags_at_time(search, point, later)) {
-        add_hit(search, point, later, 0);
-        search->is_skewed = true;
-    } else if (has_step && elapsed_ms >= 0 && left_ms > 0) {
-        search->skip = (struct hit){*point, *later, 0};
-        search->skip_ms = step_ms;
+    if (outcome.is_hit) {
+        hit.elapsed_ms = search->legs.hits[search->legs.count - 1].elapsed_ms;
+        search->hits[search->legs.count - 1] = hit;
     }
-    search->has_hit = has_step ? is_after : search->has_hit || is_before;
 }
 
 /* ---- Gaps ---- */
@@ -179,7 +108,7 @@ static bool check_cover(struct archive_moment *moment, const struct hit *hit)
             after->gap_ms == 0 || hit->elapsed_ms <= after->gap_ms - before->time_ms;
         return true;
     }
-    const int64_t span_ms = span_of(&hit->before, &hit->after);
+    const int64_t span_ms = archive_leg_of(&hit->before, &hit->after).span_ms;
     int64_t wait_ms = span_ms;
     for (uint32_t i = 0; i < before->count; i++) {
         const struct archive_part *part = &before->parts[i];
@@ -377,7 +306,7 @@ static bool find_complete(struct search *search, const struct omissions *omissio
         }
     }
     archive_points_close(&points);
-    search->is_skewed =
+    search->legs.is_skewed =
         moment->complete.point.number != 0 && (lagging != 0 || omissions->follows_step);
     return is_read;
 }
@@ -423,7 +352,7 @@ static bool resolve(struct search *search, const struct hit *hit)
     }
     if (entries.count == 0 && entries.skip.index != 0) {
         search->skip = *hit;
-        search->skip_ms = timed_point_step(&hit->before, &hit->after);
+        search->legs.skip_ms = timed_point_step(&hit->before, &hit->after);
     } else if (entries.count == 0) {
         add_point(search, &moment->before);
     }
@@ -437,29 +366,30 @@ static bool find(struct archive_moment *moment, bool offers_readings)
     const struct archive_walk walk = {moment->archive, moment->kept_from_ms, moment->until_ms,
                                       visit, search};
     search->moment = moment;
+    search->legs.until_ms = moment->until_ms;
     bool is_read = archive_timeline_walk(&walk);
-    for (uint32_t i = 0; i < search->count && is_read; i++) {
+    for (uint32_t i = 0; i < search->legs.count && is_read; i++) {
         is_read = resolve(search, &search->hits[i]);
     }
     if (is_read && offers_readings && moment->is_covered && search->choices_count == 1 &&
-        !search->is_skewed) {
+        !search->legs.is_skewed) {
         is_read = check_omissions(search);
-        if (search->is_skewed) {
+        if (search->legs.is_skewed) {
             add_point(search, &moment->complete);
         }
     }
     const bool is_skipped = search->choices_count == 0 && search->skip.before.point.number != 0;
     if (is_read && is_skipped && offers_readings) {
-        const int64_t step_ms = search->skip_ms;
+        const int64_t step_ms = search->legs.skip_ms;
         archive_moment_offer(moment->archive, moment->until_ms - step_ms, &moment->choices);
         add_point(search, &search->skip.before);
         add_point(search, &search->skip.after);
         archive_moment_offer(moment->archive, moment->until_ms + step_ms, &moment->choices);
     }
-    if (search->choices_count > 1 || search->is_skewed || is_skipped) {
-        moment->ambiguity = search->is_skewed ? SKEWED
-                            : is_skipped      ? LOG_TIME_SKIPPED
-                                              : LOG_TIME_AMBIGUOUS;
+    if (search->choices_count > 1 || search->legs.is_skewed || is_skipped) {
+        moment->ambiguity = search->legs.is_skewed ? SKEWED
+                            : is_skipped           ? LOG_TIME_SKIPPED
+                                                   : LOG_TIME_AMBIGUOUS;
         moment->before.point.number = 0;
         moment->is_covered = false;
     }

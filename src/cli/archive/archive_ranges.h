@@ -1,4 +1,4 @@
-/* archive_ranges.h -- prints a cluster's restorable times, gaps and clock steps from its points. */
+/* archive_ranges.h -- prints a cluster's restorable and ambiguous times, gaps and clock steps. */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_RANGES_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_RANGES_H
 

@@ -1,0 +1,293 @@
+/* test_archive_clocks.c -- what the archiver, times and restore make of the clocks of two shards.
+ */
+#include <limits.h>
+#include <stdio.h>
+
+#include "cli/archive/archive_leg.h"
+#include "cli/archive/archive_merge.h"
+#include "cli/archive/archive_moment.h"
+#include "cli/archive/archiver_track.h"
+#include "lib/unit.h"
+#include "unit/cli/command_line.h"
+#include "unit/cli/data/stopped_node.h"
+#include "unit/storage/fixture.h"
+
+enum { SHARDS = 2, POINTS_MAX = 700 };
+
+static struct shard {
+    struct track *track;
+    uint64_t term;
+    uint64_t mark;
+    int64_t stamp_error_ms;
+    int64_t clock_error_ms;
+} shards[SHARDS];
+static int64_t now_ms;
+static uint64_t number;
+static struct tracks tracks;
+static struct archive_point points[POINTS_MAX];
+static uint32_t count;
+static struct fixture fixture;
+static struct archive archive;
+
+static void begin(void)
+{
+    tracks = (struct tracks){.next_number = 1};
+    now_ms = STOPPED_BEGIN_MS;
+    number = 1;
+    count = 0;
+    for (uint32_t i = 0; i < SHARDS; i++) {
+        shards[i] =
+            (struct shard){tracks_add(&tracks, &(struct archive_group){i, {{1}}}, 1), 1, 1, 0, 0};
+        track_add_snapshot(shards[i].track, &(struct archive_object){.key = 1, .detail = 1});
+    }
+    fixture_init(&fixture);
+    CU_ASSERT_FATAL(
+        archive_open(&archive, &(struct archive_source){.location = fixture.directory}, NULL));
+    archive.cluster = shards[0].track->group.id;
+}
+
+static void end(void)
+{
+    tracks_sweep(&tracks, true);
+    archive_close(&archive);
+    fixture_deinit(&fixture);
+}
+
+static void put_mark(struct shard *shard)
+{
+    struct buf bytes = {0};
+    struct buf payload = {0};
+    struct track *track = shard->track;
+    const struct shard_mark mark = {.number = number,
+                                    .previous = shard->mark,
+                                    .time_ms = now_ms + shard->clock_error_ms,
+                                    .has_lead = true,
+                                    .applied_index = track->durable,
+                                    .shard = track->group.number,
+                                    .members = shard == shards ? 3 : 0};
+    const struct shard_step step = shard_mark_encode(&mark, &bytes);
+    entry_payload_set_header(
+        buf_reserve(&payload, ENTRY_PAYLOAD_HEADER_BYTES),
+        &(struct entry_header){.kind = ENTRY_SHARD, .stamp_ms = now_ms + shard->stamp_error_ms});
+    buf_commit(&payload, ENTRY_PAYLOAD_HEADER_BYTES);
+    shard_step_encode(&step, &payload);
+    const struct raft_entry entry = {++track->durable, shard->term, RAFT_ENTRY_COMMAND, 0,
+                                     blob_copy(buf_slice(&payload))};
+    CU_ASSERT(track_scan(&tracks, track, &entry));
+    shard->mark = number;
+    blob_release(entry.payload);
+    buf_deinit(&bytes);
+    buf_deinit(&payload);
+}
+
+/* The first shards mark a point every second, and the others are down. */
+static void run_shards(uint32_t running, int seconds)
+{
+    for (int second = 0; second < seconds; second++) {
+        now_ms += 1000;
+        number++;
+        for (uint32_t i = 0; i < running; i++) {
+            put_mark(&shards[i]);
+        }
+        for (bool may_replace = false; tracks_advance(&tracks, may_replace); may_replace = true) {
+            count += count == 0 || tracks.newest.time_ms != points[count - 1].time_ms;
+            CU_ASSERT_FATAL(count <= POINTS_MAX);
+            points[count - 1] = tracks.newest;
+        }
+    }
+}
+
+/* Sets the errors of the two clocks, and runs. All numbers are seconds. */
+static void run(int first_error, int second_error, int seconds)
+{
+    shards[0].clock_error_ms = first_error * INT64_C(1000);
+    shards[1].clock_error_ms = second_error * INT64_C(1000);
+    run_shards(SHARDS, seconds);
+}
+
+/* ---- The archiver ---- */
+
+static uint32_t count_gaps(void)
+{
+    uint32_t gaps = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        gaps += points[i].gap_ms != 0;
+    }
+    return gaps;
+}
+
+UNIT_TEST(archive_clocks, skews_and_steps_are_no_gaps)
+{
+    begin();
+    run(0, -60, 5);
+    CU_ASSERT_EQUAL(tracks.newest.skew_ms, 60000);
+    run(0, 0, 5);
+    CU_ASSERT_EQUAL(tracks.newest.skew_ms, 0);
+    run(0, 60, 5);
+    run(3600, 3600, 5);
+    CU_ASSERT_EQUAL(count_gaps(), 0);
+    end();
+}
+
+UNIT_TEST(archive_clocks, each_outage_is_one_gap_despite_a_skew)
+{
+    begin();
+    run(-60, 0, 5);
+    for (uint32_t outages = 1; outages <= 2; outages++) {
+        const int64_t changed_ms = now_ms + 1000;
+        run_shards(1, 10 * (int)outages);
+        run_shards(SHARDS, 1);
+        CU_ASSERT(count_gaps() == outages && points[count - 1].gap_ms == changed_ms);
+    }
+    run_shards(SHARDS, 5);
+    CU_ASSERT_EQUAL(count_gaps(), 2);
+    end();
+}
+
+UNIT_TEST(archive_clocks, a_step_back_does_not_postpone_merging)
+{
+    begin();
+    run(0, 0, 302);
+    CU_ASSERT_EQUAL(archive_merge_last_key(&tracks.newest), points[1].time_ms);
+    run(-3600, -3600, 302);
+    CU_ASSERT_EQUAL(archive_merge_last_key(&tracks.newest), points[303].time_ms);
+    end();
+}
+
+/* ---- times and restore ---- */
+
+/* As the archiver does, it begins a manifest after each step back. */
+static void put_points(void)
+{
+    for (uint32_t first = 0, last = 1; last <= count; last++) {
+        if (last == count || points[last].time_ms == points[last - 1].time_ms + 1) {
+            CU_ASSERT(archive_points_put(&archive, points + first, last - first));
+            first = last;
+        }
+    }
+}
+
+static bool is_refused(int64_t time_ms)
+{
+    struct archive_moment moment = {
+        .archive = &archive, .newest = &points[count - 1], .until_ms = time_ms};
+    CU_ASSERT(archive_moment_find(&moment));
+    buf_deinit(&moment.choices);
+    return !moment.is_covered;
+}
+
+static bool is_listed(const char *listing, const char *kind, int64_t time_ms)
+{
+    const struct archive_text time = archive_time_text(time_ms);
+    char from[32];
+    char to[32];
+    for (const char *at = listing; (at = strstr(at, kind)) != NULL; at++) {
+        if (sscanf(at, "%*s %30s to %24s", from, to) == 2 && strcmp(from, time.text) <= 0 &&
+            strcmp(time.text, to) <= 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *list_times(void)
+{
+    char words[PATH_MAX + 8];
+    put_points();
+    (void)snprintf(words, sizeof(words), "times %s", fixture.directory);
+    return command_line_check(&(struct command_line){words, CTL_OK, "...", ""}).out;
+}
+
+/* Tries the times around each mark, and ends the test. */
+static void check_listing(void)
+{
+    const char *listing = list_times();
+    uint32_t refusals = 0;
+    for (uint32_t i = 0; i < count * SHARDS * 2; i++) {
+        const int64_t time_ms =
+            points[i / 2 / SHARDS].parts[i / 2 % SHARDS].mark.time_ms - (int64_t)(i % 2);
+        const bool is_ambiguous = is_listed(listing, "  ambiguous", time_ms);
+        if (is_listed(listing, "  restorable", time_ms)) {
+            CU_ASSERT_EQUAL(is_refused(time_ms), is_ambiguous);
+            refusals += is_ambiguous;
+        }
+    }
+    CU_ASSERT(refusals > 0);
+    end();
+}
+
+UNIT_TEST(archive_clocks, times_lists_what_steps_make_ambiguous)
+{
+    begin();
+    run(0, 0, 6);
+    run(-4, -4, 6);
+    run(3600, 3600, 3);
+    run(0, 0, 3);
+    check_listing();
+}
+
+UNIT_TEST(archive_clocks, times_lists_what_a_skew_makes_ambiguous)
+{
+    begin();
+    run(0, 0, 10);
+    run(0, -7, 3);
+    run(0, 0, 4);
+    check_listing();
+}
+
+/* restore refuses such a time only if the lagging shard has a write then. */
+UNIT_TEST(archive_clocks, times_lists_a_small_lag_only_if_it_lasts)
+{
+    for (int seconds = LAG_POINTS + 1; seconds <= LAG_POINTS + 2; seconds++) {
+        begin();
+        run(0, 0, 3);
+        shards[0].stamp_error_ms = 600;
+        shards[0].clock_error_ms = 600;
+        run_shards(SHARDS, seconds);
+        shards[0].stamp_error_ms = 0;
+        run(0, 0, 3);
+        CU_ASSERT_EQUAL(is_listed(list_times(), "  ambiguous", STOPPED_BEGIN_MS + 5000),
+                        seconds > LAG_POINTS + 1);
+        end();
+    }
+}
+
+/* The log's clock jumps too, so only the later step back shows the error. */
+UNIT_TEST(archive_clocks, times_lists_what_a_start_with_a_wrong_clock_makes_ambiguous)
+{
+    begin();
+    run(0, 0, 3);
+    for (uint32_t i = 0; i < SHARDS; i++) {
+        shards[i].term++;
+        shards[i].stamp_error_ms = 3600 * 1000;
+    }
+    run(3600, 3600, 3);
+    run(0, 0, 4);
+    check_listing();
+}
+
+UNIT_TEST(archive_clocks, the_manifests_alone_show_that_one_shard_repeated_a_time)
+{
+    begin();
+    run(0, 0, 70);
+    run(0, -60, 3);
+    run(0, 0, 3);
+    put_points();
+    CU_ASSERT(is_refused(STOPPED_BEGIN_MS + 12500));
+    CU_ASSERT_FALSE(is_refused(STOPPED_BEGIN_MS + 20500));
+    end();
+}
+
+UNIT_TEST(archive_clocks, lost_manifests_hide_a_step_only_with_a_warning)
+{
+    begin();
+    run(0, 0, 70);
+    run(0, -60, 3);
+    run(0, 0, 3);
+    CU_ASSERT(archive_points_put(&archive, points, 69) &&
+              archive_points_put(&archive, points + 74, 2));
+    unit_capture_begin();
+    CU_ASSERT_FALSE(is_refused(STOPPED_BEGIN_MS + 12500));
+    EXPECT_TEXT(unit_capture_end().errors, "...a clock was set in a later, damaged part...");
+    end();
+}
