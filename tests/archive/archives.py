@@ -231,8 +231,8 @@ class Archive(ExitStack):
         if refused := re.search(rf"({TIME}) is ambiguous", output):
             listing = self.run("times", self.location)
             is_listed, is_flagged = (any(first <= refused[1] <= last for first, last in ranges(listing, kind))
-                                     for kind in ("restorable", "ambiguous"))
-            assert is_flagged == is_listed, (output, listing)
+                                     for kind in ("restorable", "(?:ambiguous|unchecked)"))
+            assert is_flagged or not is_listed, (output, listing)
         return output
 
     @contextmanager

@@ -31,6 +31,7 @@ struct printing {
     uint32_t listed_capacity;
     /* The manifests of version 0.4.0 lack the marks, so a walk has to find the clock steps. */
     bool has_walked;
+    struct range unchecked; /* the walk cannot find all steps of single shards in these times */
     struct stretch *stretches;
     uint32_t count;
     uint32_t capacity;
@@ -152,6 +153,12 @@ static void add_old_leg(void *context, const struct timed_point *point,
 {
     struct printing *printing = context;
     if (later != NULL && !has_marks(&point->point)) {
+        struct range *unchecked = &printing->unchecked;
+        if (later->point.count > 1) {
+            unchecked->from_ms =
+                unchecked->from_ms == 0 ? point->point.clock_ms : unchecked->from_ms;
+            unchecked->to_ms = later->point.clock_ms + 1;
+        }
         add_leg(printing, point, later);
         /* The points of a walk can be far apart. */
         printing->stretches[printing->count - 1].doubts = 0;
@@ -314,6 +321,11 @@ bool archive_ranges_print(const struct archive_ranges *ranges)
     end_range(&printing, 0);
     end_damage(&printing, ranges->newest_ms);
     check_ranges(&printing);
+    if (printing.unchecked.to_ms != 0) {
+        (void)printf("  unchecked  %s to %s: version 0.4.0 did not record each shard's clock; if "
+                     "one was set back, use --until SHARD:INDEX\n",
+                     TIME(printing.unchecked.from_ms), TIME(printing.unchecked.to_ms - 1));
+    }
     mem_free(printing.stretches);
     mem_free(printing.listed);
     return printing.listed_count > 0;
