@@ -9,6 +9,7 @@
 #include "cli/archive/archive_log.h"
 #include "storage/log/log_checksum.h"
 #include "wire/entry_skip.h"
+#include "wire/shard/shard_summary.h"
 
 enum {
     /* A segment is full at this size; the last reply may add ENTRY_RUN_REPLY_BYTES. */
@@ -312,11 +313,12 @@ struct shipment {
     struct buf bytes; /* the segment; of a large entry, only what its first piece has */
     size_t head_bytes;
     uint64_t size;
-    uint64_t decided; /* as in struct track, once the segment is uploaded */
+    uint64_t decided;    /* as in struct track, once the segment is uploaded */
+    uint64_t busy_index; /* of the last entry that track_is_idle does not accept, or 0 */
+    uint64_t summarized; /* the index that the last summary describes, or 0 */
     bool has_skip;
     bool has_news;
-    bool has_changes; /* an entry that track_is_idle does not accept */
-    bool is_last;     /* the node had no further committed entry */
+    bool is_last; /* the node had no further committed entry */
 };
 
 static void put_head(struct shipment *shipment)
@@ -344,6 +346,7 @@ static bool add_piece(struct shipment *shipment)
     while (entry_run_next(&reader, &head, &payload) && head.index == shipment->span.last + 1) {
         struct archive_entry entry;
         struct shard_mark mark;
+        struct shard_summary summary;
         struct command_position command;
         archive_entry_set(&entry, &head, payload);
         if (shard_mark_read(&entry.entry, &mark) && mark.number <= follower->mark_floor) {
@@ -354,7 +357,10 @@ static bool add_piece(struct shipment *shipment)
         }
         shipment->has_skip |= head.type == RAFT_ENTRY_COMMAND && entry_skip_find(payload, &command);
         shipment->has_news |= !track_is_filler(&entry.entry);
-        shipment->has_changes |= !track_is_idle(&entry.entry);
+        shipment->busy_index = track_is_idle(&entry.entry) ? shipment->busy_index : head.index;
+        if (shard_summary_read(&entry.entry, &summary)) {
+            shipment->summarized = summary.index;
+        }
         shipment->span.last++;
         if (bytes_left(&reader) == 0) {
             shipment->span.last_checksum = log_checksum_of(&entry.entry);
@@ -414,7 +420,7 @@ static bool scan_if_idle(const struct shipment *shipment)
     const struct archiver_session *session = &follower->archiver->session;
     const struct track *track = follower->track;
     archiver_lock(follower->archiver);
-    const bool is_idle = !shipment->has_changes && follower->has_uploaded &&
+    const bool is_idle = shipment->busy_index == 0 && follower->has_uploaded &&
                          follower->checksum != 0 && follower->unlisted_ms == 0 &&
                          track->durable > track->unmarked_index && !session->is_held_up;
     if (is_idle) {
@@ -427,8 +433,12 @@ static bool scan_if_idle(const struct shipment *shipment)
 static enum follower_shipment ship_run(struct shipment *shipment, const struct archive_tree *tree)
 {
     struct archiver *archiver = shipment->reading.follower->archiver;
+    const struct track *track = shipment->reading.follower->track;
     archiver_lock(archiver);
     const bool are_few = archiver->view.count <= FEW_SHARDS;
+    /* The points of an idle shard rely on a summary after its last change and its last snapshot. */
+    const bool needs_summary =
+        track->summarized < max_u64(max_u64(track->busy_index, track->unmarked_index), 1);
     archiver_unlock(archiver);
     if (!collect(shipment, are_few ? FULL_BYTES : FULL_BYTES_OF_MANY)) {
         return SHIPPING_NODE_FAILED;
@@ -436,6 +446,7 @@ static enum follower_shipment ship_run(struct shipment *shipment, const struct a
     log_piece_release(&shipment->reading.piece);
     /* Uploading only filler would cause a report, which is filler again. */
     if (shipment->is_last && buf_size(&shipment->bytes) < FILLER_BYTES_MAX &&
+        !(needs_summary && shipment->summarized != 0) &&
         (!shipment->has_news || scan_if_idle(shipment))) {
         return SHIPPED_ALL;
     }
@@ -537,6 +548,8 @@ static void note_upload(const struct shipment *shipment)
         track->wanted_index = shipment->span.last;
     }
     track->durable = shipment->span.last;
+    track->busy_index = max_u64(track->busy_index, shipment->busy_index);
+    track->summarized = max_u64(track->summarized, shipment->summarized);
     follower->checksum = shipment->span.last_checksum;
     follower->checked_ms = archiver_now_ms();
     follower->has_uploaded = follower->archiver->has_started = true;

@@ -28,6 +28,8 @@ struct track {
     uint64_t decided;      /* with all that decide the outcome of the entries up to this one */
     uint64_t mark_index;   /* of the last mark that can cut a point */
     uint64_t change_index; /* of the last entry with commands */
+    uint64_t busy_index;   /* of the last uploaded entry that is not idle */
+    uint64_t summarized;   /* the index that the last uploaded summary describes */
     /* Segments of other archivers, which may follow a copy of the cluster. */
     uint64_t compared;   /* those that end up to here agree with the cluster's log */
     uint64_t stray_from; /* one that has this entry or later ones is to be compared; 0: none */

@@ -4,8 +4,8 @@
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/value.h"
 
-static struct slice key_of(uint8_t letter, const struct call_name *name,
-                           uint8_t key[CALL_ROW_KEY_BYTES])
+struct slice call_row_key(uint8_t letter, const struct call_name *name,
+                          uint8_t key[CALL_ROW_KEY_BYTES])
 {
     key[0] = letter;
     bytes_set_u64(key + 1, name->origin.node);
@@ -34,19 +34,20 @@ void call_row_store(struct keyspace *keyspace, uint8_t letter, const struct call
 {
     uint8_t key[CALL_ROW_KEY_BYTES];
     struct value bytes = value_of_bytes(value);
-    keyspace_set(keyspace, KEYSPACE_LIBRARY, key_of(letter, name, key), &bytes, KEYSPACE_NEVER);
+    keyspace_set(keyspace, KEYSPACE_LIBRARY, call_row_key(letter, name, key), &bytes,
+                 KEYSPACE_NEVER);
 }
 
 void call_row_delete(struct keyspace *keyspace, uint8_t letter, const struct call_name *name)
 {
     uint8_t key[CALL_ROW_KEY_BYTES];
-    (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY, key_of(letter, name, key));
+    (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY, call_row_key(letter, name, key));
 }
 
 struct slice call_row_name_hidden(const struct call_name *lock, uint32_t number,
                                   uint8_t key[CALL_HIDDEN_KEY_BYTES])
 {
-    (void)key_of(CALL_ROW_HIDDEN, lock, key);
+    (void)call_row_key(CALL_ROW_HIDDEN, lock, key);
     bytes_set_u32(key + CALL_ROW_KEY_BYTES, number);
     return slice_of(key, CALL_HIDDEN_KEY_BYTES);
 }
@@ -64,7 +65,8 @@ bool call_row_is_hidden(struct slice key, struct call_name *lock, uint32_t *numb
 struct slice call_row_read(struct keyspace *keyspace, uint8_t letter, const struct call_name *name)
 {
     uint8_t key[CALL_ROW_KEY_BYTES];
-    const struct item *item = keyspace_peek(keyspace, KEYSPACE_LIBRARY, key_of(letter, name, key));
+    const struct item *item =
+        keyspace_peek(keyspace, KEYSPACE_LIBRARY, call_row_key(letter, name, key));
     return item == NULL ? slice_of(NULL, 0) : keyspace_item_value(item).string;
 }
 

@@ -16,6 +16,10 @@ struct call_name {
     uint64_t number;
 };
 
+/* Writes the key of a row. */
+struct slice call_row_key(uint8_t letter, const struct call_name *name,
+                          uint8_t key[CALL_ROW_KEY_BYTES]);
+
 void call_row_store(struct keyspace *keyspace, uint8_t letter, const struct call_name *name,
                     struct slice value);
 void call_row_delete(struct keyspace *keyspace, uint8_t letter, const struct call_name *name);

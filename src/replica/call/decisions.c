@@ -99,6 +99,23 @@ bool decisions_find(struct replica *replica, const struct call_name *name, struc
                             &(uint64_t){0});
 }
 
+bool decisions_put_rows(struct replica *replica, size_t bytes_max, struct buf *out)
+{
+    const struct call_table *table = &replica->calls->decisions;
+    for (const struct call_record *record = NULL;
+         (record = call_table_next(table, record)) != NULL;) {
+        uint8_t key[CALL_ROW_KEY_BYTES];
+        const struct slice value =
+            call_row_read(replica->keyspace, CALL_ROW_DECISION, &record->name);
+        if (buf_size(out) + sizeof(key) + value.size > bytes_max) {
+            return false;
+        }
+        bytes_put_slice(out, call_row_key(CALL_ROW_DECISION, &record->name, key));
+        bytes_put_slice(out, value);
+    }
+    return true;
+}
+
 bool decisions_next_participant(struct bytes_reader *participants, uint32_t *shard,
                                 struct slice *finish)
 {

@@ -44,6 +44,10 @@ void decisions_forget(struct replica *replica, const struct call_name *name);
 MUST_CHECK bool decisions_find(struct replica *replica, const struct call_name *name,
                                struct decision *out);
 
+/* Appends the key and the value of each record's row, as slices. False: out would exceed bytes_max.
+ */
+MUST_CHECK bool decisions_put_rows(struct replica *replica, size_t bytes_max, struct buf *out);
+
 /* The value of a record's row. place is 0 unless the locks are shared. */
 void decisions_encode(const struct decision *decision, uint64_t place, struct buf *out);
 bool decisions_decode(struct slice row, struct decision *out, uint64_t *place);

@@ -45,6 +45,20 @@ uint64_t definitions_own_history(const struct replica *replica)
     return hash_bytes(own.nonce, slice_of(own.group.bytes, sizeof(own.group.bytes))) | 1;
 }
 
+uint64_t definitions_fingerprint(const struct replica *replica)
+{
+    const struct shard_state *state = &replica->shards->state;
+    const bool is_first = state->number == SHARD_FIRST;
+    if (definitions_read(replica, DEFINITIONS_OFFERS_ROW).size > 0) {
+        return 0; /* it has loaded scripts that shard 0 may lack */
+    }
+    const uint64_t history =
+        is_first ? definitions_own_history(replica) : state->definitions_history;
+    const uint32_t level =
+        is_first ? keyspace_level(replica->keyspace) : definitions_level(replica);
+    return hash_mix(hash_mix(history, state->definitions), level) | 1;
+}
+
 void definitions_check_history(const struct replica *replica, struct shard_status *status)
 {
     if (replica->shards->state.number == SHARD_FIRST && status->definitions_history != 0 &&

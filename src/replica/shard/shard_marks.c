@@ -5,6 +5,7 @@
 
 #include "base/level.h"
 #include "base/min_max.h"
+#include "replica/call/decisions.h"
 #include "replica/settings/settings.h"
 #include "replica/shard/shards_internal.h"
 #include "replica/time/wall_clocks.h"
@@ -14,6 +15,58 @@
 enum { MARK_EVERY_MS = 500, CLOCK_NOISE_MS = 500 };
 /* Longer than the time between two reports, and shorter than what an archive counts as a gap. */
 enum { ABSENT_MS = 3500 };
+
+/* A new leader does not know whether the last changes of its predecessor are in a point. */
+static struct shard_marks *marks_of_leader(struct replica *replica)
+{
+    struct shard_marks *marks = &replica->shards->marks;
+    if (marks->term != replica->status.term) {
+        *marks = (struct shard_marks){.applied = marks->applied,
+                                      .term = replica->status.term,
+                                      .has_changes = true,
+                                      .changed_index = replica->status.last_index};
+    }
+    return marks;
+}
+
+/* ---- Summaries ---- */
+
+/* Runs while a mark is applied, when the state is still that of its points. */
+static void make_summary(struct replica *replica)
+{
+    struct shards *shards = replica->shards;
+    struct pending_summary *pending = &shards->summary;
+    if (replica->status.role != RAFT_LEADER || shards->state.standing != SHARD_MEMBER ||
+        shards->shards_count < 2 || keyspace_level(replica->keyspace) < LEVEL_SUMMARIES) {
+        return;
+    }
+    struct shard_marks *marks = marks_of_leader(replica);
+    if (replica->applied_index >= marks->changed_index && marks->quiet_marks > 0) {
+        marks->quiet_marks--;
+        return;
+    }
+    marks->quiet_marks = SHARD_SUMMARY_EVERY_MARKS - 1;
+    buf_clear(&pending->rows);
+    bytes_put_slice(&pending->rows, SHARD_STATE_ROW);
+    bytes_put_slice(&pending->rows, shard_store_read(replica, SHARD_STATE_ROW));
+    const bool fits = decisions_put_rows(replica, SHARD_SUMMARY_BYTES_MAX, &pending->rows);
+    pending->summary = (struct shard_summary){.index = fits ? replica->applied_index : 0,
+                                              .definitions = definitions_fingerprint(replica),
+                                              .level = keyspace_level(replica->keyspace),
+                                              .clock_ms = keyspace_clock(replica->keyspace),
+                                              .epoch_ms = keyspace_epoch(replica->keyspace),
+                                              .rows = buf_slice(&pending->rows)};
+}
+
+/* No client waits for it, so it needs no announcement of its commit. */
+static void append_summary(struct replica *replica)
+{
+    struct shard_summary *summary = &replica->shards->summary.summary;
+    const struct shard_step step = shard_summary_encode(summary);
+    if (summary->index != 0 && propose_shard_step(replica, &step)) {
+        summary->index = 0;
+    }
+}
 
 /* ---- The replicated part ---- */
 
@@ -34,21 +87,11 @@ void shard_marks_apply(struct replica *replica, const struct shard_step *step)
         bytes_put_u64(&bytes, marks->applied);
         shard_store_row(replica, SHARD_MARK_ROW, &bytes);
         shard_archives_note_mark(replica, step->time_ms);
+        make_summary(replica);
     }
 }
 
 /* ---- The leader ---- */
-
-/* A new leader does not know whether the last changes of its predecessor are in a point. */
-static struct shard_marks *marks_of_leader(struct replica *replica)
-{
-    struct shard_marks *marks = &replica->shards->marks;
-    if (marks->term != replica->status.term) {
-        *marks = (struct shard_marks){
-            .applied = marks->applied, .term = replica->status.term, .has_changes = true};
-    }
-    return marks;
-}
 
 static uint64_t last_in_log(const struct shard_marks *marks)
 {
@@ -151,6 +194,8 @@ static bool append(struct replica *replica, uint64_t number)
     if (is_appended) {
         replica->highest_mark = marks->appended = number;
         marks->due_ms = replica->now_ms + MARK_EVERY_MS;
+        marks->changed_index =
+            marks->has_changes ? replica->status.last_index : marks->changed_index;
         marks->has_changes = mark.previous == 0;
         marks->absent = absent;
     }
@@ -221,6 +266,7 @@ void shard_marks_turn(struct replica *replica)
         return;
     }
     struct shard_marks *marks = &replica->shards->marks;
+    append_summary(replica);
     /* The last changes may wait for a point that such a shard has not marked. */
     marks->has_changes |= (find_absent(replica) & ~marks->absent) != 0;
     if (!marks->has_changes || !knows_log(replica) || !shard_archives_are_active(replica)) {

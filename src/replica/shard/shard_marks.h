@@ -19,11 +19,9 @@
 #ifndef QUORUM_REPLICA_SHARD_SHARD_MARKS_H
 #define QUORUM_REPLICA_SHARD_SHARD_MARKS_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "wire/shard/shard_summary.h"
 
 struct replica;
-struct shard_step;
 
 struct shard_marks {
     uint64_t applied;
@@ -35,6 +33,14 @@ struct shard_marks {
     uint64_t plan_index;     /* of the last STEP_PLAN */
     uint64_t absent;         /* a bit for each shard that the last mark has left out */
     bool has_changes;        /* that no point contains yet */
+    uint64_t changed_index;  /* of the last mark that follows changes */
+    uint32_t quiet_marks;    /* that may still pass without a summary */
+};
+
+/* The summary that a leader has made and not appended yet. */
+struct pending_summary {
+    struct shard_summary summary; /* index 0: there is none */
+    struct buf rows;
 };
 
 /* A leader calls this before it appends commands, or a step. It appends the mark that the log

@@ -33,6 +33,7 @@ void shards_destroy(struct replica *replica)
     buf_deinit(&shards->target.queue);
     buf_deinit(&shards->purge.names);
     buf_deinit(&shards->checked.origins);
+    buf_deinit(&shards->summary.rows);
     buf_deinit(&shards->mail);
     buf_deinit(&shards->published);
     buf_deinit(&shards->received);
@@ -139,7 +140,7 @@ void shards_apply(struct replica *replica, uint64_t term, struct bytes_reader *r
         shard_marks_apply(replica, &step);
     } else if (step.type == STEP_ARCHIVED) {
         shard_archives_apply(replica, &step);
-    } else {
+    } else if (step.type != STEP_SUMMARY) {
         move_apply(replica, term, &step);
     }
     if (replica->has_started) {

@@ -138,6 +138,7 @@ struct shards {
     struct definitions *definitions;
     struct shard_cut cut;
     struct shard_marks marks;
+    struct pending_summary summary;
     struct shard_archives archives;
     struct event_source events;
     struct event_follower follower;
@@ -290,6 +291,8 @@ void definitions_note_snapshot(struct replica *replica, uint64_t version_before)
 uint64_t definitions_own_history(const struct replica *replica);
 /* This shard's copy of the definitions may lack what needs a higher feature level than this. */
 uint32_t definitions_level(const struct replica *replica);
+/* As shard_summary.definitions. */
+uint64_t definitions_fingerprint(const struct replica *replica);
 /* On shard 0: a shard whose definitions are of another history counts as having none. */
 void definitions_check_history(const struct replica *replica, struct shard_status *status);
 

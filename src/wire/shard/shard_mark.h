@@ -51,8 +51,8 @@ struct shard_step shard_mark_encode(const struct shard_mark *mark, struct buf *b
 /* False: the entry is no mark. */
 MUST_CHECK bool shard_mark_read(const struct raft_entry *entry, struct shard_mark *out);
 
-/* Whether the entry is a mark or an archiver's report. Neither changes anything that is restored.
- */
+/* Whether the entry is a mark, a summary or an archiver's report. None of them changes anything
+ * that is restored. */
 bool shard_mark_is_for_archive(const struct raft_entry *entry);
 
 #endif

@@ -1,6 +1,8 @@
 /* shard_step.c -- see shard_step.h. */
 #include "wire/shard/shard_step.h"
 
+#include "wire/entry_payload.h"
+
 void shard_step_encode(const struct shard_step *step, struct buf *out)
 {
     bytes_put_varint(out, step->type);
@@ -42,6 +44,15 @@ enum result shard_step_decode(struct bytes_reader *reader, struct shard_step *ou
     return reader->bad || !is_time ? RESULT_CORRUPT : RESULT_OK;
 }
 
+bool shard_step_read(const struct raft_entry *entry, struct shard_step *out)
+{
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    struct entry_header header;
+    return entry->type == RAFT_ENTRY_COMMAND &&
+           entry_payload_get_header(&reader, &header) == RESULT_OK && header.kind == ENTRY_SHARD &&
+           shard_step_decode(&reader, out) == RESULT_OK;
+}
+
 const char *shard_step_name(enum shard_step_type type)
 {
     static const char *const names[STEP_TYPES] = {[STEP_REGISTER] = "REGISTER",
@@ -74,6 +85,7 @@ const char *shard_step_name(enum shard_step_type type)
                                                   [STEP_ADOPT] = "ADOPT",
                                                   [STEP_LOAD] = "LOAD",
                                                   [STEP_OPEN] = "OPEN",
-                                                  [STEP_DRAIN] = "DRAIN"};
+                                                  [STEP_DRAIN] = "DRAIN",
+                                                  [STEP_SUMMARY] = "SUMMARY"};
     return names[type];
 }

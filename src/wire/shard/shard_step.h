@@ -67,6 +67,8 @@ enum shard_step_type {
     STEP_OPEN,
     /* From LEVEL_DRAINED_SHARDS on, a request of an operator in the log of shard 0. */
     STEP_DRAIN, /* shard */
+    /* In any log, from LEVEL_SUMMARIES on. */
+    STEP_SUMMARY, /* shard_summary.h */
     STEP_TYPES,
 };
 
@@ -90,6 +92,8 @@ void shard_step_encode(const struct shard_step *step, struct buf *out);
 
 /* Reads all that the reader has left. RESULT_VERSION: a later version has written it. */
 MUST_CHECK enum result shard_step_decode(struct bytes_reader *reader, struct shard_step *out);
+/* False: the log entry is no step that this version can read. */
+MUST_CHECK bool shard_step_read(const struct raft_entry *entry, struct shard_step *out);
 
 const char *shard_step_name(enum shard_step_type type);
 
@@ -105,7 +109,7 @@ static inline bool shard_step_replaces(enum shard_step_type type)
 
 static inline bool shard_step_is_for_archive(enum shard_step_type type)
 {
-    return type == STEP_MARK || type == STEP_ARCHIVED;
+    return type == STEP_MARK || type == STEP_ARCHIVED || type == STEP_SUMMARY;
 }
 
 #endif
