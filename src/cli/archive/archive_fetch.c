@@ -9,13 +9,16 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_log.h"
 #include "cli/archive/archive_moment.h"
 #include "cli/archive/archive_progress.h"
+#include "cli/archive/archive_selection.h"
 #include "cli/archive/archive_snapshot.h"
 #include "cli/ctl_scratch.h"
+#include "cli/data/ctl_parts.h"
 #include "cli/replay/backup_time.h"
 #include "cli/replay/shard_replay.h"
 #include "storage/file/page_cache.h"
@@ -304,9 +307,43 @@ static bool check_clocks(struct archive_choice *choice, const char *const *paths
     return false;
 }
 
-static enum ctl_exit fetch_point(struct archive_choice *choice, const char *path)
+/* It reads the states before their transactions are finished, which takes one more index. Points
+ * without summaries keep the cluster ID and the index that version 0.4.0 gives them. */
+static enum result describe_point(const struct archive_point *point, const char *const *paths,
+                                  struct reshard_point *out)
+{
+    enum result result = RESULT_OK;
+    uint64_t token = 0;
+    bool has_summaries = false;
+    for (uint32_t i = 0; i < point->count && result == RESULT_OK; i++) {
+        struct state_db db;
+        struct shard_state state;
+        struct reshard_settings settings;
+        result = state_db_open_still(&db, paths[i]);
+        result = result == RESULT_OK ? ctl_parts_read_state(&db, paths[i], &state) : result;
+        if (result == RESULT_OK) {
+            token = max_u64(token, point->parts[i].cut + state.token_offset);
+            has_summaries |= reshard_read_settings(db.meta.replica_state, &settings) &&
+                             settings.level >= LEVEL_SUMMARIES;
+        }
+        state_db_close(&db, false);
+    }
+    out->identity = has_summaries ? identity_of(point) : 0;
+    out->index = has_summaries ? token + 1 : 0;
+    return result;
+}
+
+static enum ctl_exit fetch_point(struct archive_choice *choice, struct reshard_place place,
+                                 const char *path, struct reshard_point *out)
 {
     const struct archive_point *point = &choice->chosen.point;
+    const bool selects = place.count > 1 && point->count > 1;
+    struct archive_selection selection = {.skipped = 0};
+    if (selects) {
+        archive_select(&choice->archive, point, place, &selection);
+        archive_selection_print(&selection, point);
+    }
+    out->skipped = selection.skipped;
     char(*files)[PATH_MAX] = mem_alloc(point->count * sizeof(*files));
     const char *paths[LIMIT_SHARDS];
     enum ctl_exit answer = CTL_OK;
@@ -316,7 +353,14 @@ static enum ctl_exit fetch_point(struct archive_choice *choice, const char *path
         (void)snprintf(name, sizeof(name), "shard-%u", count);
         paths[count] = ctl_scratch_path(name, files[count]);
         const struct archive_part part = archive_part_stored(&point->parts[count]);
-        answer = fetch_part(&choice->archive, &part, paths[count]);
+        answer =
+            (selection.skipped >> count & 1) != 0
+                ? exit_of(shard_replay_write_summary(&selection.summaries[count], paths[count]))
+                : fetch_part(&choice->archive, &part, paths[count]);
+    }
+    archive_selection_deinit(&selection);
+    if (answer == CTL_OK && selects) {
+        answer = exit_of(describe_point(point, paths, out));
     }
     if (answer == CTL_OK && !check_clocks(choice, paths)) {
         answer = complain(&choice->archive);
@@ -350,15 +394,17 @@ static bool check_history(struct archive_choice *choice, const struct archive_tr
                         tree->archive->location, archive_point_name(point, &point->point).text);
 }
 
-enum ctl_exit archive_fetch_backup(struct archive_choice *choice, char path[PATH_MAX])
+enum ctl_exit archive_fetch_backup(struct archive_choice *choice, struct reshard_place place,
+                                   char path[PATH_MAX], struct reshard_point *out)
 {
+    *out = (struct reshard_point){.identity = 0};
     const struct archive_object *backup = &choice->backup.object;
     (void)unlink(ctl_scratch_path("backup", path));
     choice->archive.keeps_downloads = true;
     archive_fork_warn(&choice->archive, backup->key == 0 ? &choice->chosen.point
                                                          : &(struct archive_point){.count = 0});
     if (backup->key == 0) {
-        return fetch_point(choice, path);
+        return fetch_point(choice, place, path, out);
     }
     const struct archive_tree tree = archive_tree_of(&choice->archive, ARCHIVE_BACKUPS, NULL);
     archive_progress_begin(backup->size, "downloading the backup");

@@ -8,10 +8,13 @@
 #include <limits.h>
 
 #include "cli/archive/archive_choice.h"
+#include "cli/data/reshard_values.h"
 
 /* Writes the choice as an ordinary backup. The caller has created the directory of
- * cli/ctl_scratch.h, and path is a file in it. */
-enum ctl_exit archive_fetch_backup(struct archive_choice *choice, char path[PATH_MAX]);
+ * cli/ctl_scratch.h, and path is a file in it. If place is one of several shards, the backup is
+ * good only for that shard (archive_selection.h), and only together with out. */
+enum ctl_exit archive_fetch_backup(struct archive_choice *choice, struct reshard_place place,
+                                   char path[PATH_MAX], struct reshard_point *out);
 
 /* Writes one shard's state after the part's cut as one whole state file, with its locks and
  * records. It needs room for temporary files beside path, and leaves none of them behind. */

@@ -330,7 +330,8 @@ static void restore_choice(struct verifying *verifying)
 {
     char path[PATH_MAX];
     (void)fflush(stdout);
-    enum ctl_exit answer = archive_fetch_backup(&verifying->choice, path);
+    enum ctl_exit answer = archive_fetch_backup(&verifying->choice, (struct reshard_place){0, 1},
+                                                path, &(struct reshard_point){0});
     answer = answer == CTL_OK ? verifying->check(path) : answer;
     verifying->damaged += answer == CTL_NO;
     if (answer != CTL_OK && answer != CTL_NO) {

@@ -86,15 +86,18 @@ static enum result open_next(struct ctl_parts *parts)
                                : result;
 }
 
-enum result ctl_parts_open(const char *path, struct ctl_parts **out)
+/* point is NULL unless a replay has written the file. */
+static enum result open_parts(const char *path, const struct reshard_point *point,
+                              struct ctl_parts **out)
 {
     struct ctl_parts *parts = mem_alloc_zeroed(1, sizeof(*parts));
+    parts->point = point != NULL ? *point : parts->point;
     enum result result = state_file_hold(path, &parts->file);
     bool is_set = false;
     result = result == RESULT_OK ? backup_set_recognize(parts->file, &is_set) : result;
     if (is_set) {
         result = backup_set_read(parts->file, &parts->set);
-        result = result == RESULT_OK ? backup_set_verify(&parts->set) : result;
+        result = result == RESULT_OK && point == NULL ? backup_set_verify(&parts->set) : result;
     }
     while (result == RESULT_OK && (parts->count == 0 || parts->count < parts->set.count)) {
         result = open_next(parts);
@@ -108,6 +111,17 @@ enum result ctl_parts_open(const char *path, struct ctl_parts **out)
     }
     *out = parts;
     return result;
+}
+
+enum result ctl_parts_open(const char *path, struct ctl_parts **out)
+{
+    return open_parts(path, NULL, out);
+}
+
+enum result ctl_parts_open_replayed(const char *path, struct reshard_point point,
+                                    struct ctl_parts **out)
+{
+    return open_parts(path, &point, out);
 }
 
 void ctl_parts_close(struct ctl_parts *parts)

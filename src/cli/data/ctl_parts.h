@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cli/data/reshard_values.h"
 #include "storage/offline/backup_set.h"
 #include "wire/shard/shard_state.h"
 
@@ -16,6 +17,7 @@ struct ctl_parts {
     /* As shard_owners_settle leaves them: only the keys of the owned slots are data. */
     struct shard_state states[LIMIT_SHARDS];
     struct slot_set missing; /* the slots of the shards that --exclude has left out */
+    struct reshard_point point;
 };
 
 /* All of these report on standard error why they fail. */
@@ -23,6 +25,10 @@ struct ctl_parts {
 /* Opens a backup that is no delta, and checks that it has every slot exactly once. A set may lack
  * slots, which a warning names, and is verified row by row. The result borrows path. */
 MUST_CHECK enum result ctl_parts_open(const char *path, struct ctl_parts **out);
+/* As ctl_parts_open, for a file that a replay has just written, and a caller that reads every row
+ * through a cursor. The cursor verifies the rows, so this function does not. */
+MUST_CHECK enum result ctl_parts_open_replayed(const char *path, struct reshard_point point,
+                                               struct ctl_parts **out);
 /* NULL is allowed. */
 void ctl_parts_close(struct ctl_parts *parts);
 

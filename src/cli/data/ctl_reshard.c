@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/mem.h"
@@ -46,6 +47,7 @@ struct resharding {
     struct state_db out;
     struct buf value; /* of the row that is being rewritten */
     uint32_t next_parts_slot;
+    uint32_t base;      /* the part that gives the definitions and the clock */
     uint32_t new_count; /* of shards */
     uint32_t level;     /* that the types of its keys need */
     bool is_first_shard;
@@ -74,7 +76,8 @@ struct shard_id ctl_reshard_cluster(const struct ctl_parts *parts, uint32_t coun
     for (size_t half = 0; half < sizeof(id.bytes) / sizeof(uint64_t); half++) {
         uint64_t hash = hash_mix(half, count);
         for (uint32_t i = 0; i < parts->count; i++) {
-            hash = hash_mix(hash, stamp_of(&parts->dbs[i]));
+            hash = hash_mix(hash, parts->point.identity != 0 ? parts->point.identity
+                                                             : stamp_of(&parts->dbs[i]));
         }
         bytes_set_u64(id.bytes + half * sizeof(hash), hash);
     }
@@ -134,8 +137,8 @@ static bool take_row(const struct resharding *resharding, struct source *source)
     if (row->slot == STATE_ROW_LIBRARY_SLOT) {
         /* Keys keep the modification indexes of their old logs, which cannot be compared. */
         const bool is_void = resharding->parts->count > 1 && catalog_row_is_local(row->key);
-        return is_of_drops(row) ||
-               (source == &resharding->sources[0] && !is_of_old_shard(row->key) && !is_void);
+        return is_of_drops(row) || (source == &resharding->sources[resharding->base] &&
+                                    !is_of_old_shard(row->key) && !is_void);
     }
     if (row->slot == STATE_ROW_RETRIES_SLOT) {
         return true;
@@ -383,6 +386,8 @@ static enum result begin_source(struct resharding *resharding, uint32_t at, stru
             slot_set_add_range(&source->slots, (struct slot_range){slot, slot});
         }
     }
+    ASSERT((resharding->parts->point.skipped >> at & 1) == 0 ||
+           slot_set_count(&source->slots) == 0);
     enum result result = state_cursor_begin(&source->cursor, db);
     return result == RESULT_OK ? find_row(resharding, source) : result;
 }
@@ -415,10 +420,13 @@ enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place plac
     resharding->parts = parts;
     resharding->new_count = place.count;
     resharding->is_first_shard = place.shard == SHARD_FIRST;
-    resharding->meta = parts->dbs[0].meta;
+    resharding->base = (uint32_t)__builtin_ctzll(~parts->point.skipped);
+    resharding->meta = parts->dbs[resharding->base].meta;
+    resharding->meta.index = max_u64(resharding->meta.index, parts->point.index);
     resharding->next_parts_slot = STATE_ROW_PARTS_SLOT_MIN;
-    enum result result =
-        state_db_create(&resharding->out, path, &owner, file_bytes(parts->file.path) / place.count);
+    enum result result = state_db_create(&resharding->out, path, &owner,
+                                         file_bytes(parts->file.path) /
+                                             (parts->point.skipped != 0 ? 1 : place.count));
     result = result == RESULT_OK ? write_rows(resharding, place) : result;
     if (result == RESULT_OK) {
         reshard_raise_level(resharding->meta.replica_state, resharding->level, &resharding->value);

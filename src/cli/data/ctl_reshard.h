@@ -5,6 +5,10 @@
  * unless the type of a key needs a higher one. Its index is the
  * highest fencing token of the backup, so later tokens are higher. Rows are streamed: memory grows
  * only with the largest row, and by a few bytes for each value that is stored in parts.
+ *
+ * Parts that are only summaries (struct reshard_point) give no rows. The first other part then
+ * takes the place of shard 0. The stored replies still suffice, as after a move: a numbered write
+ * is checked by the owner of its first key, or without keys by shard 0.
  */
 #ifndef QUORUM_CLI_DATA_CTL_RESHARD_H
 #define QUORUM_CLI_DATA_CTL_RESHARD_H

@@ -242,9 +242,10 @@ static enum ctl_exit restore(const struct ctl_options *options, const struct sou
     struct state_meta meta = {0};
     struct backup_time time = {.index = 0};
     bool is_sharded = backup_set_is_at(state_path);
-    enum result result = is_sharded || (source->is_replayed && place.count > 1)
-                             ? ctl_parts_open(state_path, &reshard.parts)
-                             : check_single(source, &time, &is_sharded);
+    enum result result = source->is_replayed && (is_sharded || place.count > 1)
+                             ? ctl_parts_open_replayed(state_path, source->point, &reshard.parts)
+                         : is_sharded ? ctl_parts_open(state_path, &reshard.parts)
+                                      : check_single(source, &time, &is_sharded);
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
     }
@@ -340,6 +341,7 @@ static enum ctl_exit run(const struct ctl_options *options)
     }
     request.notes = stdout;
     request.has_scratch = true;
+    request.new_shard = place;
     gentle_vfs_set_flush_bytes(FLUSH_BYTES);
     return restore_claimed(options, &request, place);
 }
@@ -375,7 +377,7 @@ const struct ctl_command ctl_command_restore = {
             "    half a second relative to shard 0's. They are then off by that step.\n"
             "  - Users, functions, scripts, search indexes and options are those of shard 0.\n"
             "  - maxmemory applies to each shard, so fewer shards raise it in proportion.\n"
-            "  - Every shard has all stored replies. Those that exceed a session's space are\n"
+            "  - Stored replies stay with their keys. Those that exceed a session's space are\n"
             "    answered with FORGOTTEN, the oldest first. No write runs twice.\n"
             "  - Fencing tokens exceed those in the backup, but perhaps not later ones of\n"
             "    the old cluster.\n\n" SOURCE_HELP

@@ -19,6 +19,14 @@ struct reshard_place {
     uint32_t count;
 };
 
+/* What the new shards agree on if each has downloaded other shards of an archive's point. Zeroed
+ * memory stands for an ordinary backup, from whose states they compute it. */
+struct reshard_point {
+    uint64_t identity; /* differs between points */
+    uint64_t index;    /* above all fencing tokens */
+    uint64_t skipped;  /* a bit for each part of the backup that is only a summary */
+};
+
 /* Reads "I/N". False: it is not a shard 0 to N-1 of at most LIMIT_SHARDS. */
 MUST_CHECK bool reshard_place_parse(const char *text, struct reshard_place *out);
 

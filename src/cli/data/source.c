@@ -116,7 +116,7 @@ static enum ctl_exit find_in_archive(struct source *source, const struct source_
         source->is_replayed = choice.backup.object.key == 0;
         source->until = choice.until;
         source->cluster = archive_id_text(&choice.archive.cluster);
-        answer = archive_fetch_backup(&choice, source->path);
+        answer = archive_fetch_backup(&choice, request->new_shard, source->path, &source->point);
     }
     archive_close(&choice.archive);
     return answer;

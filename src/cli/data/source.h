@@ -33,6 +33,9 @@ struct source_request {
      * its newest backup is of the empty cluster. With this, that backup is used with a warning. */
     bool may_guess_cluster;
     bool has_scratch; /* the caller has created the directory of cli/ctl_scratch.h */
+    /* With a count above 1, only this shard of a new cluster is wanted. The backup from an archive
+     * may then lack the other keys. */
+    struct reshard_place new_shard;
 };
 
 /* Finds out what the location is, and refuses the options that do not apply to it. */
@@ -48,6 +51,7 @@ struct source {
     /* For an archive: the values of --until and --cluster that select the same data again. */
     struct archive_text until;
     struct archive_text cluster;
+    struct reshard_point point; /* for new_shard */
     /* A signal handler may remove input.copy. Other temporary files are removed on a signal. */
     struct ctl_input input;
     bool owns_scratch;

@@ -4,6 +4,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "cli/replay/replay_file.h"
+#include "replica/snapshot/replicated_state.h"
 #include "storage/file/file_copy.h"
 #include "storage/state/state_bundle.h"
 #include "wire/entry_payload.h"
@@ -156,5 +157,31 @@ enum result shard_replay_write(const struct shard_replay *replay, const char *pa
         blob_release(reading.ahead[reading.ahead_taken++].payload);
     }
     mem_free(reading.ahead);
+    return result;
+}
+
+enum result shard_replay_write_summary(const struct shard_summary *summary, const char *path)
+{
+    static const struct state_store_options owner = {.node_name = "backup"};
+    struct state_db db;
+    struct buf settings = {0};
+    struct bytes_reader reader = bytes_reader_of(summary->rows);
+    enum result result = state_db_create(&db, path, &owner, summary->rows.size);
+    while (result == RESULT_OK && !reader.bad && bytes_left(&reader) > 0) {
+        struct state_row row = {
+            .slot = STATE_ROW_LIBRARY_SLOT, .type = STATE_ROW_STRING, .expiry_ms = STATE_ROW_NEVER};
+        row.key = bytes_get_slice(&reader);
+        row.value = bytes_get_slice(&reader);
+        result = state_db_add_row(&db, &row);
+    }
+    const struct replicated_state state = {
+        .settings = {.level = summary->level, .epoch_ms = summary->epoch_ms}};
+    replicated_state_encode(&state, &settings);
+    const struct state_meta meta = {.index = summary->index,
+                                    .clock_ms = summary->clock_ms,
+                                    .replica_state = buf_slice(&settings)};
+    result = result == RESULT_OK ? state_db_finish(&db, &meta, NULL) : result;
+    state_db_close(&db, false);
+    buf_deinit(&settings);
     return result;
 }

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "base/result.h"
-#include "raft/raft.h"
+#include "wire/shard/shard_summary.h"
 
 /* The committed entries that follow a snapshot, in order. */
 struct replay_log {
@@ -42,6 +42,10 @@ struct shard_replay {
  *
  * RESULT_CONFLICT: the snapshot contains a command that QUORUM SKIP undid. An older one may not. */
 MUST_CHECK enum result shard_replay_write(const struct shard_replay *replay, const char *path);
+
+/* Writes a state file that stands in for such a result. It has only the summary's rows. */
+MUST_CHECK enum result shard_replay_write_summary(const struct shard_summary *summary,
+                                                  const char *path);
 
 struct replayed_point {
     /* The results of shard_replay_write for all shards of one point, by ascending shard. They are
