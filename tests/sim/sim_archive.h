@@ -6,7 +6,8 @@
  *
  * At the end, each point is replayed from the one before, and settled. Its states must have the
  * hashes that the nodes had, and all that was committed before its first mark was appended. Each
- * slot must have one owner. The caller checks the data (sim_shards_points.c).
+ * slot must have one owner, and the summaries must be true. The caller checks the data
+ * (sim_shards_points.c).
  */
 #ifndef QUORUM_TESTS_SIM_SIM_ARCHIVE_H
 #define QUORUM_TESTS_SIM_SIM_ARCHIVE_H

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "cli/ctl.h"
 #include "cli/data/shard_owners.h"
@@ -13,6 +14,7 @@
 #include "replica/shard/shards.h"
 #include "replica/snapshot/replicated_state.h"
 #include "wire/shard/shard_mark.h"
+#include "wire/shard/shard_summary.h"
 
 enum { WINDOW_BYTES_MAX = 20000, GAP_MS_MAX = 2000 };
 
@@ -188,6 +190,37 @@ static void read_rows(struct restoring *restoring, uint32_t at)
     }
 }
 
+/* The next summary, if it is that of the cut, must have exactly the replayed slots and records. */
+static void check_summary(struct restoring *restoring, const struct site *site)
+{
+    struct shard_summary summary = {.index = 0};
+    for (uint64_t index = site->mark_index;
+         entry_at(site, index) != NULL && !(shard_summary_read(entry_at(site, index), &summary) &&
+                                            summary.index >= site->mark_index - 1);
+         index++) {
+    }
+    if (summary.index != site->mark_index - 1) {
+        return;
+    }
+    uint64_t difference = 0;
+    for (struct bytes_reader reader = bytes_reader_of(summary.rows); bytes_left(&reader) > 0;) {
+        const uint64_t seed = hash_bytes(0, bytes_get_slice(&reader));
+        difference += hash_bytes(seed, bytes_get_slice(&reader));
+    }
+    for (uint32_t i = 0; i < site->image.rows_count; i++) {
+        const struct state_row row = lab_image_row(&site->image, i);
+        struct call_name name;
+        if (row.slot == STATE_ROW_LIBRARY_SLOT &&
+            (slice_equals(row.key, SHARD_STATE_ROW) ||
+             call_row_is(row.key, CALL_ROW_DECISION, &name))) {
+            difference -= hash_bytes(hash_bytes(0, row.key), row.value);
+        }
+    }
+    if (difference != 0) {
+        fail(restoring, "a summary differs from the replayed state");
+    }
+}
+
 static void count_shares(struct restoring *restoring, const struct site *site)
 {
     for (uint32_t i = 0; i < restoring->shares.count; i++) {
@@ -206,6 +239,7 @@ static void settle(struct restoring *restoring)
     char error[CTL_ERROR_BYTES];
     for (uint32_t i = 0; i < point->count; i++) {
         read_rows(restoring, i);
+        check_summary(restoring, restoring->members[i]);
     }
     for (uint32_t i = 0; i < point->count; i++) {
         struct site *site = restoring->members[i];

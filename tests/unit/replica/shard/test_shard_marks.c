@@ -60,6 +60,35 @@ UNIT_TEST(shard_marks, follow_a_change_in_all_shards_and_then_stop)
     shard_lab_close();
 }
 
+static uint32_t count_summaries(uint32_t site, uint64_t after_index, struct shard_summary *last)
+{
+    uint32_t count = 0;
+    for (uint64_t index = after_index + 1; index <= last_index(site); index++) {
+        count += shard_summary_read(entry_at(site, index), last);
+    }
+    return count;
+}
+
+UNIT_TEST(shard_marks, get_a_summary_after_changes_and_seldom_otherwise)
+{
+    struct shard_summary busy = {.definitions = 0};
+    struct shard_summary idle = {.definitions = 0};
+    open_archived(2, 1);
+    const uint64_t indexes[] = {last_index(0), last_index(1)};
+    for (uint32_t i = 0; i < 2 * SHARD_SUMMARY_EVERY_MARKS; i++) {
+        shard_lab_expect(0, "SET a 1", "+OK");
+        shard_lab_run(1000);
+    }
+    CU_ASSERT_EQUAL(count_summaries(0, indexes[0], &busy), 2 * SHARD_SUMMARY_EVERY_MARKS);
+    CU_ASSERT_EQUAL(count_summaries(1, indexes[1], &idle), 2);
+    CU_ASSERT(busy.definitions != 0 && busy.definitions == idle.definitions);
+    shard_lab_expect(0, "ACL SETUSER reader", "+OK");
+    shard_lab_run(1000);
+    CU_ASSERT(count_summaries(0, indexes[0], &busy) > 0 && busy.definitions != idle.definitions);
+    CU_ASSERT(count_summaries(1, indexes[1], &idle) > 2 && busy.definitions == idle.definitions);
+    shard_lab_close();
+}
+
 UNIT_TEST(shard_marks, precede_the_batch_that_has_brought_them)
 {
     struct lab_client client = {.is_plain = false};
