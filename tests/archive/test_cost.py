@@ -102,19 +102,24 @@ def test_uploaded_backups_are_compressed(new_cluster, in_s3):
     assert len(in_s3.read(name)) < size / 10 and in_s3.data() == data_of(node)
 
 
-def test_no_object_has_a_value_that_the_oldest_point_has_lost(new_cluster, in_directory):
+@pytest.mark.parametrize("is_first_set", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_no_object_has_a_value_that_the_oldest_point_has_lost(new_cluster, in_directory, is_first_set):
     archive, cluster = in_directory, new_cluster()
     keys = [cluster.key_in(shard, "overwritten") for shard in range(3)]
-    archiver = archive.follow(cluster, "--every", "2s", "--keep", 1)
+    archiver = archive.follow(cluster, "--every", "1h" if is_first_set else "2s", "--keep", 1)
     with cluster.running().client() as client:
         count = 0
-        while "deleted the archive before" not in archiver.log():
+        while ("is complete" if is_first_set else "deleted the archive before") not in archiver.log():
             assert (count := count + 1) < 100_000, archiver.log()
             for shard, key in enumerate(keys):
                 client.ask("SET", key, f"<{shard}:{count}>")
+    archive.catch_up(cluster)
     wait_until("retention has finished", lambda: len(archive.names("/sets/")) == 1)
     archiver.stop()
-    oldest = archive.export("--until", ranges(archive.verify("--full"))[0][0])
+    # The oldest time may select a few more writes of the same millisecond.
+    index = min(int(name.rpartition("/")[2].split("-")[0]) for name in archive.names("/snapshots/") if "shard-00" in name)
+    oldest = archive.export("--until", f"0:{index}")
+    assert archive.export("--until", ranges(archive.verify("--full"))[0][0])
     objects = b"".join(archive.contents(name) for name in archive.names("shard-"))
     for shard in range(3):
         [kept] = re.findall(value := rb"<%d:(\d+)>" % shard, oldest)

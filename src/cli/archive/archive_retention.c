@@ -213,6 +213,19 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
     return is_done && delete_from(archive, ARCHIVE_SETS, NULL, point->set, UINT64_MAX);
 }
 
+/* The log of a new archive begins a moment before its first snapshots. */
+static bool trim_first_set(struct archive *archive)
+{
+    struct archive_object set;
+    struct archive_point point = {.count = 0};
+    bool is_done = archive_set_find_oldest(archive, &set) &&
+                   (set.key == 0 || archive_set_load(archive, &set, &point));
+    for (uint32_t i = 0; i < point.count && point.previous == 0 && is_done; i++) {
+        is_done = archive_log_trim(archive, &point.parts[i].group, point.parts[i].snapshot);
+    }
+    return is_done || archive_is_damaged(archive);
+}
+
 bool archive_keep_sets(struct archive *archive, struct archive_keep keep, int64_t *kept_from_ms)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SETS, NULL);
@@ -221,9 +234,10 @@ bool archive_keep_sets(struct archive *archive, struct archive_keep keep, int64_
     if (!find_oldest_kept(&tree, keep, &oldest)) {
         return false;
     }
-    bool is_done =
-        oldest.key == 0 || (archive_set_load(archive, &oldest, &point) &&
-                            check_point(archive, &point) && delete_before(archive, &point));
+    bool is_done = oldest.key == 0
+                       ? trim_first_set(archive)
+                       : archive_set_load(archive, &oldest, &point) &&
+                             check_point(archive, &point) && delete_before(archive, &point);
     *kept_from_ms = is_done && oldest.key != 0 ? archive_point_read_time(archive, &point) : 0;
     return is_done;
 }

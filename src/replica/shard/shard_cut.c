@@ -54,6 +54,9 @@ static bool is_settling(const struct replica *replica)
 enum cut_answer shard_cut_prepare(struct replica *replica)
 {
     struct shard_cut *cut = &replica->shards->cut;
+    if (cut->phase == CUT_NONE && snapshot_pin_contend(replica)) {
+        return CUT_ANSWER_WAIT;
+    }
     if (cut->phase == CUT_NONE) {
         cut->term = replica->status.term;
         replica->save->pace_ms = 0;

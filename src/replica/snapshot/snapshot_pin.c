@@ -4,11 +4,12 @@
 #include "base/min_max.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/log_debt.h"
+#include "replica/shard/shard_cut.h"
 #include "replica/snapshot/snapshot.h"
 #include "wire/shard/shard_mark.h"
 
 /* The client pins the other shards before it asks for the mark. */
-enum { PIN_MS = 60 * 1000, MARK_MS = 5000 };
+enum { PIN_MS = 60 * 1000, MARK_MS = 5000, YIELD_MS = 2000 };
 
 static bool is_held(const struct replica *replica)
 {
@@ -20,10 +21,18 @@ bool snapshot_pin_is_held_by(const struct replica *replica, uint64_t client)
     return is_held(replica) && replica->save->pin.client == client;
 }
 
+bool snapshot_pin_contend(struct replica *replica)
+{
+    struct snapshot_pin *pin = &replica->save->pin;
+    pin->until_ms = min_u64(pin->until_ms, replica->now_ms + YIELD_MS);
+    return is_held(replica);
+}
+
 bool snapshot_pin_begin(struct replica *replica, uint64_t client)
 {
     struct snapshot_save *save = replica->save;
-    if (save->phase != SAVE_IDLE || is_held(replica)) {
+    if (snapshot_pin_contend(replica) || save->phase != SAVE_IDLE ||
+        shard_cut_delays_snapshot(replica) || shard_cut_holds_log(replica)) {
         save->pace_ms = 0;
         return false;
     }
@@ -63,5 +72,8 @@ bool snapshot_pin_turn(struct replica *replica)
 {
     struct snapshot_save *save = replica->save;
     save->pin.is_at_mark = false;
-    return !is_held(replica) || save->index < save->pin.index || replica->debt->wants_snapshot;
+    if (save->index < save->pin.index || replica->debt->wants_snapshot) {
+        return true;
+    }
+    return save->is_wanted ? !snapshot_pin_contend(replica) : !is_held(replica);
 }

@@ -74,15 +74,15 @@ UNIT_TEST(shard_marks, a_pinned_node_saves_the_state_before_the_mark_of_a_set)
     lab_client_say(&pins[1], "QUORUM BACKUP PIN");
     snapshot_save_request(node->replica);
     shard_lab_expect(0, "QUORUM BACKUP MARK", "+OK");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&pins[1], 1000), "");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&pins[1], 600), "");
     CU_ASSERT_EQUAL(save->saves, saves);
 
     const uint64_t cut = last_index(1);
     shard_lab_expect(0, "QUORUM BACKUP MARK-SET", "+OK");
     shard_lab_expect(0, "SET a 1", "+OK");
-    shard_lab_run(1500);
+    shard_lab_run(700);
     snapshot_save_request(node->replica);
-    shard_lab_run(500);
+    shard_lab_run(100);
     struct shard_mark mark;
     CU_ASSERT_FATAL(save->index >= cut && save->saves == saves + 1);
     CU_ASSERT(shard_mark_read(entry_at(1, save->index + 1), &mark) &&
@@ -97,6 +97,30 @@ UNIT_TEST(shard_marks, a_pinned_node_saves_the_state_before_the_mark_of_a_set)
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&pins[1], 4000), "");
     CU_ASSERT_STRING_NOT_EQUAL(lab_client_hear(&pins[1], 2000), "");
     lab_client_deinit(&pins[1]);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_marks, a_pin_soon_yields_to_others_and_never_overlaps_the_cut_of_a_backup)
+{
+    static const char *const others[] = {"SAVE", "QUORUM BACKUP PIN", "QUORUM BACKUP PREPARE"};
+    struct lab_client clients[2] = {{.is_plain = false}};
+    open_archived(2, 1);
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+        lab_client_deinit(&clients[0]);
+        lab_client_deinit(&clients[1]);
+        lab_client_open(&clients[0], shard_lab_leader(0), NULL);
+        lab_client_open(&clients[1], shard_lab_leader(0), NULL);
+        shard_lab_expect_by(&clients[0], "QUORUM BACKUP PIN", "+OK");
+        shard_lab_expect(0, "SET a 1", "+OK");
+        lab_client_say(&clients[1], others[i]);
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 1000), "");
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 2000), "+OK\r\n");
+    }
+    lab_client_say(&clients[0], "QUORUM BACKUP PIN");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[0], 1000), "");
+    lab_client_deinit(&clients[1]);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[0], 1000), "+OK\r\n");
+    lab_client_deinit(&clients[0]);
     shard_lab_close();
 }
 
