@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/hash.h"
-#include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_log.h"
@@ -18,7 +17,6 @@
 #include "cli/archive/archive_selection.h"
 #include "cli/archive/archive_snapshot.h"
 #include "cli/ctl_scratch.h"
-#include "cli/data/ctl_parts.h"
 #include "cli/replay/backup_time.h"
 #include "cli/replay/shard_replay.h"
 #include "storage/file/page_cache.h"
@@ -307,32 +305,6 @@ static bool check_clocks(struct archive_choice *choice, const char *const *paths
     return false;
 }
 
-/* It reads the states before their transactions are finished, which takes one more index. Points
- * without summaries keep the cluster ID and the index that version 0.4.0 gives them. */
-static enum result describe_point(const struct archive_point *point, const char *const *paths,
-                                  struct reshard_point *out)
-{
-    enum result result = RESULT_OK;
-    uint64_t token = 0;
-    bool has_summaries = false;
-    for (uint32_t i = 0; i < point->count && result == RESULT_OK; i++) {
-        struct state_db db;
-        struct shard_state state;
-        struct reshard_settings settings;
-        result = state_db_open_still(&db, paths[i]);
-        result = result == RESULT_OK ? ctl_parts_read_state(&db, paths[i], &state) : result;
-        if (result == RESULT_OK) {
-            token = max_u64(token, point->parts[i].cut + state.token_offset);
-            has_summaries |= reshard_read_settings(db.meta.replica_state, &settings) &&
-                             settings.level >= LEVEL_SUMMARIES;
-        }
-        state_db_close(&db, false);
-    }
-    out->identity = has_summaries ? identity_of(point) : 0;
-    out->index = has_summaries ? token + 1 : 0;
-    return result;
-}
-
 static enum ctl_exit fetch_point(struct archive_choice *choice, struct reshard_place place,
                                  const char *path, struct reshard_point *out)
 {
@@ -359,14 +331,12 @@ static enum ctl_exit fetch_point(struct archive_choice *choice, struct reshard_p
                 : fetch_part(&choice->archive, &part, paths[count]);
     }
     archive_selection_deinit(&selection);
-    if (answer == CTL_OK && selects) {
-        answer = exit_of(describe_point(point, paths, out));
-    }
     if (answer == CTL_OK && !check_clocks(choice, paths)) {
         answer = complain(&choice->archive);
     }
     if (answer == CTL_OK) {
-        const struct replayed_point replayed = {paths, count, identity_of(point)};
+        const struct replayed_point replayed = {paths, count, identity_of(point),
+                                                selects ? out : NULL};
         archive_progress_announce("finishing transactions, and joining the shards");
         answer = exit_of(shard_replay_write_backup(&replayed, path));
     }

@@ -8,7 +8,7 @@
 #include <limits.h>
 
 #include "cli/archive/archive_choice.h"
-#include "cli/data/reshard_values.h"
+#include "cli/replay/reshard_place.h"
 
 /* Writes the choice as an ordinary backup. The caller has created the directory of
  * cli/ctl_scratch.h, and path is a file in it. If place is one of several shards, the backup is

@@ -5,9 +5,9 @@
 
 #include "base/min_max.h"
 #include "cli/archive/archive_log.h"
-#include "cli/archive/archiver_track.h"
 #include "storage/log/log_checksum.h"
 #include "wire/entry_skip.h"
+#include "wire/shard/shard_mark.h"
 
 enum {
     /* An idle shard logs fewer entries between two summaries. */
@@ -27,6 +27,15 @@ struct search {
     struct shard_summary *summary;
     struct buf *rows;
 };
+
+static bool may_change_state(const struct raft_entry *entry)
+{
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    struct entry_header header;
+    return entry->type == RAFT_ENTRY_COMMAND && !shard_mark_is_for_archive(entry) &&
+           (entry_payload_get_header(&reader, &header) != RESULT_OK || header.batches_count > 0 ||
+            (header.kind != ENTRY_BATCHES && header.kind != ENTRY_CHECK));
+}
 
 /* False: the search has failed. */
 static bool follow(struct search *search, const struct raft_entry *entry)
@@ -52,7 +61,7 @@ static bool follow(struct search *search, const struct raft_entry *entry)
             search->summary->index = part->cut;
             search->is_found = true;
         }
-    } else if (entry->type == RAFT_ENTRY_COMMAND && !track_is_filler(entry)) {
+    } else if (may_change_state(entry)) {
         search->is_found &= is_later;
         search->same_from = is_later ? search->same_from : entry->index;
         search->same_end = is_later ? min_u64(search->same_end, entry->index) : UINT64_MAX;

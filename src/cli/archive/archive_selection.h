@@ -8,7 +8,7 @@
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_SELECTION_H
 
 #include "cli/archive/archive_point.h"
-#include "cli/data/reshard_values.h"
+#include "cli/replay/reshard_place.h"
 #include "wire/shard/shard_summary.h"
 
 /* Bits and arrays follow the order of the point's parts. Zeroed memory selects all shards. */

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cli/data/reshard_values.h"
+#include "cli/replay/reshard_place.h"
 #include "storage/offline/backup_set.h"
 #include "wire/shard/shard_state.h"
 

@@ -58,7 +58,7 @@ static enum ctl_exit write_settled(const struct ctl_options *options, struct ctl
         (void)close(copies->descriptors[i]);
     }
     if (answer == CTL_OK) {
-        const struct replayed_point point = {copies->paths, copies->count, copy->hash | 1};
+        const struct replayed_point point = {copies->paths, copies->count, copy->hash | 1, NULL};
         answer = ctl_data_exit(shard_replay_write_backup(&point, path));
     }
     mem_free(copies);

@@ -22,12 +22,6 @@ bool reshard_place_parse(const char *text, struct reshard_place *out)
     return true;
 }
 
-struct slot_range reshard_place_slots(struct reshard_place place)
-{
-    return (struct slot_range){HASH_SLOTS * place.shard / place.count,
-                               HASH_SLOTS * (place.shard + 1) / place.count - 1};
-}
-
 /* ---- Times ---- */
 
 void reshard_raise_level(struct slice replica_state, uint32_t level, struct buf *out)

@@ -9,29 +9,12 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "base/slot_set.h"
 #include "base/state_row.h"
+#include "cli/replay/reshard_place.h"
 #include "cli/replay/saved_settings.h"
-
-/* One of the shards that a restore makes. */
-struct reshard_place {
-    uint32_t shard;
-    uint32_t count;
-};
-
-/* What the new shards agree on if each has downloaded other shards of an archive's point. Zeroed
- * memory stands for an ordinary backup, from whose states they compute it. */
-struct reshard_point {
-    uint64_t identity; /* differs between points */
-    uint64_t index;    /* above all fencing tokens */
-    uint64_t skipped;  /* a bit for each part of the backup that is only a summary */
-};
 
 /* Reads "I/N". False: it is not a shard 0 to N-1 of at most LIMIT_SHARDS. */
 MUST_CHECK bool reshard_place_parse(const char *text, struct reshard_place *out);
-
-/* Its even share of the slots. */
-struct slot_range reshard_place_slots(struct reshard_place place);
 
 /* Sets out to a copy of readable bytes, with at least this feature level. */
 void reshard_raise_level(struct slice replica_state, uint32_t level, struct buf *out);

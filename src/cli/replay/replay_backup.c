@@ -10,10 +10,12 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/replay/replay_file.h"
+#include "cli/replay/saved_settings.h"
 #include "replica/replay/replay_settle.h"
 #include "storage/file/file_copy.h"
 #include "storage/offline/backup_set.h"
@@ -26,8 +28,11 @@ struct settling {
     struct replay_shares shares;
     struct backup_set set;
     bool is_sharded;
+    bool has_summaries; /* a shard has their level */
+    uint64_t token;     /* the highest fencing token */
     /* Of the shard whose rows are being read. */
     uint32_t shard;
+    uint64_t token_offset;
     bool has_shares;
 };
 
@@ -54,6 +59,7 @@ static enum result read_standing(const struct state_row *row, void *context)
         return RESULT_VERSION;
     }
     settling->shard = state.number;
+    settling->token_offset = state.token_offset;
     settling->is_sharded |= state.standing != SHARD_ALONE;
     return RESULT_OK;
 }
@@ -75,7 +81,9 @@ static enum result read_lock(const struct state_row *row, void *context)
 static enum result read_records(struct settling *settling, uint32_t at)
 {
     struct state_db db;
+    struct reshard_settings settings;
     settling->shard = SHARD_FIRST;
+    settling->token_offset = 0;
     enum result result = state_db_open_still(&db, settling->point->paths[at]);
     if (result == RESULT_OK) {
         result = state_db_load_library(&db, SHARD_STATE_ROW.bytes[0], read_standing, settling);
@@ -84,6 +92,9 @@ static enum result read_records(struct settling *settling, uint32_t at)
         result = state_db_load_library(&db, CALL_ROW_DECISION, read_record, settling);
     }
     settling->set.parts[at] = (struct backup_part){settling->shard, db.meta.index, 0, 0};
+    settling->token = max_u64(settling->token, db.meta.index + settling->token_offset);
+    settling->has_summaries |= reshard_read_settings(db.meta.replica_state, &settings) &&
+                               settings.level >= LEVEL_SUMMARIES;
     state_db_close(&db, false);
     return result;
 }
@@ -221,6 +232,12 @@ enum result shard_replay_write_backup(const struct replayed_point *point, const 
     replay_shares_deinit(&settling.shares);
     if (result != RESULT_OK) {
         return result;
+    }
+    /* Applying shares takes one more index. Earlier points keep the cluster ID and the index that
+     * version 0.4.0 gives them. */
+    if (point->for_shards != NULL && settling.has_summaries) {
+        point->for_shards->index = settling.token + 1;
+        point->for_shards->identity = hash_mix(point->identity, settling.token) | 1;
     }
     if (settling.is_sharded || point->count > 1) {
         return write_set(&settling, path);

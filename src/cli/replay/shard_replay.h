@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/result.h"
+#include "cli/replay/reshard_place.h"
 #include "wire/shard/shard_summary.h"
 
 /* The committed entries that follow a snapshot, in order. */
@@ -54,6 +55,8 @@ struct replayed_point {
     uint32_t count;
     /* Not 0. It differs between points, and determines the ID of a restored sharded cluster. */
     uint64_t identity;
+    /* Gets its identity and index, if the point is from LEVEL_SUMMARIES on. It may be NULL. */
+    struct reshard_point *for_shards;
 };
 
 /* Writes an ordinary backup without any half-done transaction: it applies the shares of those that

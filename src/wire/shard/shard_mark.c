@@ -1,6 +1,8 @@
 /* shard_mark.c -- see shard_mark.h. */
 #include "wire/shard/shard_mark.h"
 
+#include "wire/entry_payload.h"
+
 struct shard_step shard_mark_encode(const struct shard_mark *mark, struct buf *bytes)
 {
     bytes_put_varint(bytes, mark->tag);
@@ -20,10 +22,19 @@ struct shard_step shard_mark_encode(const struct shard_mark *mark, struct buf *b
                                .bytes = buf_slice(bytes)};
 }
 
+bool shard_mark_read_step(const struct raft_entry *entry, struct shard_step *out)
+{
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    struct entry_header header;
+    return entry->type == RAFT_ENTRY_COMMAND &&
+           entry_payload_get_header(&reader, &header) == RESULT_OK && header.kind == ENTRY_SHARD &&
+           shard_step_decode(&reader, out) == RESULT_OK;
+}
+
 bool shard_mark_read(const struct raft_entry *entry, struct shard_mark *out)
 {
     struct shard_step step;
-    if (!shard_step_read(entry, &step) || step.type != STEP_MARK) {
+    if (!shard_mark_read_step(entry, &step) || step.type != STEP_MARK) {
         return false;
     }
     struct bytes_reader reader = bytes_reader_of(step.bytes);
@@ -46,5 +57,5 @@ bool shard_mark_read(const struct raft_entry *entry, struct shard_mark *out)
 bool shard_mark_is_for_archive(const struct raft_entry *entry)
 {
     struct shard_step step;
-    return shard_step_read(entry, &step) && shard_step_is_for_archive(step.type);
+    return shard_mark_read_step(entry, &step) && shard_step_is_for_archive(step.type);
 }

@@ -48,6 +48,8 @@ static inline bool shard_mark_cuts(const struct shard_mark *mark, uint64_t point
 /* The step borrows from bytes, to which this function appends. */
 struct shard_step shard_mark_encode(const struct shard_mark *mark, struct buf *bytes);
 
+/* Reads a step of any type. False: the entry is none. */
+MUST_CHECK bool shard_mark_read_step(const struct raft_entry *entry, struct shard_step *out);
 /* False: the entry is no mark. */
 MUST_CHECK bool shard_mark_read(const struct raft_entry *entry, struct shard_mark *out);
 

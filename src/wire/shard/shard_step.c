@@ -1,8 +1,6 @@
 /* shard_step.c -- see shard_step.h. */
 #include "wire/shard/shard_step.h"
 
-#include "wire/entry_payload.h"
-
 void shard_step_encode(const struct shard_step *step, struct buf *out)
 {
     bytes_put_varint(out, step->type);
@@ -42,15 +40,6 @@ enum result shard_step_decode(struct bytes_reader *reader, struct shard_step *ou
     /* Sums of two times must not overflow. */
     bool is_time = out->time_ms > INT64_MIN / 4 && out->time_ms < INT64_MAX / 4;
     return reader->bad || !is_time ? RESULT_CORRUPT : RESULT_OK;
-}
-
-bool shard_step_read(const struct raft_entry *entry, struct shard_step *out)
-{
-    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
-    struct entry_header header;
-    return entry->type == RAFT_ENTRY_COMMAND &&
-           entry_payload_get_header(&reader, &header) == RESULT_OK && header.kind == ENTRY_SHARD &&
-           shard_step_decode(&reader, out) == RESULT_OK;
 }
 
 const char *shard_step_name(enum shard_step_type type)

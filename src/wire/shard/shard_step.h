@@ -92,8 +92,6 @@ void shard_step_encode(const struct shard_step *step, struct buf *out);
 
 /* Reads all that the reader has left. RESULT_VERSION: a later version has written it. */
 MUST_CHECK enum result shard_step_decode(struct bytes_reader *reader, struct shard_step *out);
-/* False: the log entry is no step that this version can read. */
-MUST_CHECK bool shard_step_read(const struct raft_entry *entry, struct shard_step *out);
 
 const char *shard_step_name(enum shard_step_type type);
 

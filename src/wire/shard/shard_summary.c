@@ -1,6 +1,8 @@
 /* shard_summary.c -- see shard_summary.h. */
 #include "wire/shard/shard_summary.h"
 
+#include "wire/shard/shard_mark.h"
+
 struct shard_step shard_summary_encode(const struct shard_summary *summary)
 {
     return (struct shard_step){.type = STEP_SUMMARY,
@@ -15,7 +17,7 @@ struct shard_step shard_summary_encode(const struct shard_summary *summary)
 bool shard_summary_read(const struct raft_entry *entry, struct shard_summary *out)
 {
     struct shard_step step;
-    if (!shard_step_read(entry, &step) || step.type != STEP_SUMMARY) {
+    if (!shard_mark_read_step(entry, &step) || step.type != STEP_SUMMARY) {
         return false;
     }
     *out = (struct shard_summary){.index = step.index,

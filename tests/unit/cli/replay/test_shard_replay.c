@@ -125,7 +125,8 @@ static struct ctl_parts *back_up(uint32_t count, uint64_t identity)
         replay_all(i);
     }
     CU_ASSERT_EQUAL_FATAL(
-        shard_replay_write_backup(&(struct replayed_point){states, count, identity}, paths[BACKUP]),
+        shard_replay_write_backup(&(struct replayed_point){states, count, identity, NULL},
+                                  paths[BACKUP]),
         RESULT_OK);
     return open_parts(BACKUP);
 }
