@@ -101,7 +101,7 @@ static bool find_summary(struct archive *archive, const struct archive_part *par
 
 static uint64_t all_parts(const struct archive_point *point)
 {
-    return UINT64_MAX >> (64 - point->count);
+    return point->count < 64 ? (UINT64_C(1) << point->count) - 1 : UINT64_MAX;
 }
 
 void archive_select(struct archive *archive, const struct archive_point *point,
