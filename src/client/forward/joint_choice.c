@@ -27,6 +27,7 @@ static bool may_be_home(struct executor *executor, uint32_t shard)
     const struct catalog_shard *listed = &shards_catalog(replica)->shards[shard];
     if (!listed->exists || (shard != SHARD_FIRST && slot_set_count(&listed->slots) == 0) ||
         !shard_identity_is_at_level_5(replica, shard) || calls_is_shard_down(replica, shard) ||
+        calls_has_heard_of_stall(replica, shard) ||
         executor_now_ms(executor) < executor->forwarder->shunned_ms[shard]) {
         return false;
     }

@@ -379,6 +379,12 @@ bool calls_is_shard_stalled(const struct replica *replica, uint32_t shard)
            shards_obstacle(replica, shard) == OBSTACLE_DISK_HANGS;
 }
 
+bool calls_has_heard_of_stall(struct replica *replica, uint32_t shard)
+{
+    const struct call_link *link = link_of(replica, shard);
+    return link->node.is_stalled && replica->now_ms - link->heard_ms <= SHARD_SILENT_MS_MAX;
+}
+
 bool calls_is_shard_down(struct replica *replica, uint32_t shard)
 {
     const struct call_link *link = link_of(replica, shard);

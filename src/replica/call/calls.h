@@ -47,6 +47,9 @@ bool calls_can_reach(struct replica *replica, uint32_t shard);
 /* Whether a hung disk keeps this node from writing to it: the disk of its leader or of too many
  * followers, or for the own shard that of this node. Reads may still work. */
 bool calls_is_shard_stalled(const struct replica *replica, uint32_t shard);
+/* Whether the shard's last answer said that it cannot commit. A node that is new, or has lost its
+ * leader, knows that before it has the shard's status. */
+bool calls_has_heard_of_stall(struct replica *replica, uint32_t shard);
 
 /* Whether it is stalled, or has been unreachable for a second. Shorter silences are common under
  * overload. */
