@@ -6,13 +6,20 @@ from contextlib import contextmanager
 
 import pytest
 
-from archives import data_of, release_0_4, write
+from archives import data_of, ranges, release_0_4, write
 from lib.cluster import Cluster, wait_until
 
 pytestmark = pytest.mark.one_topology(3, "shards are left out")
 
 SCRIPT = "redis.call('DECR', KEYS[1]) return redis.call('INCR', KEYS[2])"
 LIBRARY = "#!lua name=library\nredis.register_function('answer', function() return 42 end)"
+
+
+def rebalanced(cluster):
+    """Gives the shards the slots that rebalance would."""
+    cluster.move(5461, 0)
+    cluster.move(10922, 1)
+    return cluster
 
 
 @contextmanager
@@ -73,7 +80,7 @@ def index_of(node):
 
 
 def test_a_shard_of_a_busy_cluster_downloads_only_the_owners_of_its_slots(new_cluster, in_s3):
-    archive, cluster = in_s3, new_cluster()
+    archive, cluster = in_s3, rebalanced(new_cluster())
     counters = [cluster.key_in(shard, "counter") for shard in range(3)]
     for shard in (1, 2):  # the new shard 0 then downloads everything
         cluster.move(shard, shard)
@@ -110,7 +117,7 @@ def test_a_shard_of_a_busy_cluster_downloads_only_the_owners_of_its_slots(new_cl
 
 @pytest.mark.long
 def test_idle_shards_are_left_out(new_cluster, in_s3):
-    archive, cluster = in_s3, new_cluster()
+    archive, cluster = in_s3, rebalanced(new_cluster())
     archiver = archive.follow(cluster)
     archiver.wait_for_set()
     token = max(token_of(cluster, cluster.key_in(0)) for _ in range(500))
@@ -122,6 +129,19 @@ def test_idle_shards_are_left_out(new_cluster, in_s3):
         assert downloads == [{0}, {1}, {2}], outputs
         assert data_of(copy.running()) == data_of(cluster.running())
         assert token_of(copy, copy.key_in(2)) > token
+
+
+@pytest.mark.long
+def test_the_oldest_point_of_an_idle_cluster_has_summaries(new_cluster, in_s3):
+    archive, cluster = in_s3, rebalanced(new_cluster())
+    write(cluster)
+    archiver = archive.follow(cluster, "--every", "4s", "--keep", 2)
+    archiver.wait_for_log("deleted the archive before")
+    archiver.stop()
+    oldest = ranges(archive.run("times", archive.location))[0][0]
+    with restored_shards(archive, "--until", oldest) as (copy, outputs, downloads):
+        assert downloads == [{0}, {1}, {2}], outputs
+        assert data_of(copy.running()) == data_of(cluster.running())
 
 
 @pytest.mark.long

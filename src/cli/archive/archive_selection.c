@@ -5,6 +5,7 @@
 
 #include "base/min_max.h"
 #include "cli/archive/archive_log.h"
+#include "cli/archive/archive_snapshot.h"
 #include "storage/log/log_checksum.h"
 #include "wire/entry_skip.h"
 #include "wire/shard/shard_mark.h"
@@ -93,8 +94,10 @@ static bool find_summary(struct archive *archive, const struct archive_part *par
 {
     const struct search search = {.part = archive_part_stored(part), .summary = out, .rows = rows};
     const uint64_t from = minus_u64(search.part.cut, IDLE_ENTRIES);
+    struct archive_object snapshot;
     return search_from(archive, search, from) ||
-           (part->snapshot > from && search_from(archive, search, part->snapshot));
+           (archive_snapshot_find(archive, &part->group, search.part.cut, 0, &snapshot) &&
+            snapshot.key > from && search_from(archive, search, snapshot.key));
 }
 
 /* ---- The choice ---- */
@@ -109,7 +112,7 @@ void archive_select(struct archive *archive, const struct archive_point *point,
 {
     struct slot_set wanted = {{0}};
     uint64_t owners = place.shard == SHARD_FIRST;
-    slot_set_add_range(&wanted, reshard_place_slots(place));
+    slot_set_add_range(&wanted, reshard_place_slots(place, true));
     for (uint32_t i = 0; i < point->count; i++) {
         struct shard_state state;
         if (find_summary(archive, &point->parts[i], &out->summaries[i], &out->rows[i]) &&

@@ -346,7 +346,8 @@ static enum result add_shard_rows(struct resharding *resharding, struct reshard_
     for (uint32_t i = 0; i < place.count; i++) {
         catalog->shards[i].exists = true;
         slot_set_add_range(&catalog->shards[i].slots,
-                           reshard_place_slots((struct reshard_place){i, place.count}));
+                           reshard_place_slots((struct reshard_place){i, place.count},
+                                               resharding->parts->point.identity != 0));
     }
     const struct shard_state state = {
         .cluster = ctl_reshard_cluster(resharding->parts, place.count),
@@ -396,7 +397,8 @@ static enum result write_rows(struct resharding *resharding, struct reshard_plac
 {
     enum result result = RESULT_OK;
     for (uint32_t i = 0; i < resharding->parts->count && result == RESULT_OK; i++) {
-        result = begin_source(resharding, i, reshard_place_slots(place));
+        result = begin_source(resharding, i,
+                              reshard_place_slots(place, resharding->parts->point.identity != 0));
     }
     for (struct source *source;
          result == RESULT_OK && (source = find_lowest(resharding)) != NULL;) {

@@ -177,7 +177,7 @@ static void print_resharded(const struct offline_restore *restore, const char *f
                               : "no keys of the excluded shards, and all other data");
     } else {
         struct shard_id cluster = ctl_reshard_cluster(reshard->parts, place.count);
-        struct slot_range slots = reshard_place_slots(place);
+        struct slot_range slots = reshard_place_slots(place, reshard->parts->point.identity != 0);
         buf_append_format(&out, ".\nIt has the slots %u-%u, as shard %u of %u of the new cluster ",
                           slots.first, slots.last, place.shard, place.count);
         ctl_text_hex(&out, slice_of(cluster.bytes, sizeof(cluster.bytes)));

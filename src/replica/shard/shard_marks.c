@@ -29,8 +29,9 @@ static struct shard_marks *marks_of_leader(struct replica *replica)
 
 /* ---- Summaries ---- */
 
-/* Runs while a mark is applied, when the state is still that of its points. */
-static void make_summary(struct replica *replica)
+/* Runs while a mark is applied, when the state is still that of its points. An archive may keep no
+ * log from before a set, so the mark of a set always gets a summary. */
+static void make_summary(struct replica *replica, bool begins_set)
 {
     struct shards *shards = replica->shards;
     struct pending_summary *pending = &shards->summary;
@@ -39,7 +40,7 @@ static void make_summary(struct replica *replica)
         return;
     }
     struct shard_marks *marks = marks_of_leader(replica);
-    if (replica->applied_index >= marks->changed_index && marks->quiet_marks > 0) {
+    if (!begins_set && replica->applied_index >= marks->changed_index && marks->quiet_marks > 0) {
         marks->quiet_marks--;
         return;
     }
@@ -80,12 +81,13 @@ void shard_marks_apply(struct replica *replica, const struct shard_step *step)
     struct shard_marks *marks = &replica->shards->marks;
     struct buf bytes = {0};
     if (step->token > marks->applied) {
+        const bool begins_set = step->token >= shard_mark_next_set(marks->applied);
         marks->applied = step->token;
         replica_note_mark(replica, step->token);
         bytes_put_u64(&bytes, marks->applied);
         shard_store_row(replica, SHARD_MARK_ROW, &bytes);
         shard_archives_note_mark(replica, step->time_ms);
-        make_summary(replica);
+        make_summary(replica, begins_set);
     }
 }
 

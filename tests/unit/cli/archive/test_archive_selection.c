@@ -44,7 +44,8 @@ static void add_part(const char *log, uint64_t definitions)
     struct buf rows = {0};
     struct buf bytes = {0};
     *part = (struct archive_part){.group = {point.count, {{7}}}};
-    slot_set_add_range(&state.owned, reshard_place_slots((struct reshard_place){point.count++, 3}));
+    slot_set_add_range(&state.owned,
+                       reshard_place_slots((struct reshard_place){point.count++, 3}, true));
     shard_state_encode(&state, &row);
     bytes_put_slice(&rows, SHARD_STATE_ROW);
     bytes_put_slice(&rows, buf_slice(&row));

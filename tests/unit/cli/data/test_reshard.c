@@ -58,10 +58,14 @@ UNIT_TEST(reshard, every_slot_needs_exactly_one_owner_in_one_cluster)
 
 UNIT_TEST(reshard, slots_are_spread_evenly_without_gaps)
 {
-    for (uint32_t count = 1; count <= LIMIT_SHARDS; count++) {
+    CU_ASSERT_EQUAL(reshard_place_slots((struct reshard_place){1, 3}, false).first, 5461);
+    CU_ASSERT_EQUAL(reshard_place_slots((struct reshard_place){1, 3}, true).first, 5462);
+    for (uint32_t round = 0; round < 2 * LIMIT_SHARDS; round++) {
+        const uint32_t count = round / 2 + 1;
         uint32_t next = 0;
         for (uint32_t i = 0; i < count; i++) {
-            struct slot_range range = reshard_place_slots((struct reshard_place){i, count});
+            struct slot_range range =
+                reshard_place_slots((struct reshard_place){i, count}, round % 2 == 0);
             CU_ASSERT_EQUAL(range.first, next);
             CU_ASSERT(range.last + 1 - range.first - HASH_SLOTS / count <= 1);
             next = range.last + 1;
