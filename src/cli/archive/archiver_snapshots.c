@@ -1,6 +1,6 @@
 /* archiver_snapshots.c -- the thread that uploads snapshots, one shard at a time.
  *
- * The snapshots of a full set are taken at one point (replica/snapshot/snapshot_pin.h), and each
+ * The snapshots of a full set are taken at one point (replica/snapshot/snapshot.h), and each
  * node keeps its files until its turn. A shard for which that fails gives a later snapshot.
  */
 #include "cli/archive/archiver_internal.h"

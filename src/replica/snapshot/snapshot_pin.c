@@ -1,6 +1,4 @@
-/* snapshot_pin.c -- see snapshot_pin.h. */
-#include "replica/snapshot/snapshot_pin.h"
-
+/* snapshot_pin.c -- the snapshot of a full set of an archive: see snapshot.h. */
 #include "base/min_max.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/log_debt.h"

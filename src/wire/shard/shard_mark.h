@@ -46,7 +46,7 @@ static inline bool shard_mark_cuts(const struct shard_mark *mark, uint64_t point
 }
 
 /* An archiver has the marks jump to the next multiple of this number. The snapshots of a full set
- * are taken at that point (replica/snapshot/snapshot_pin.h). */
+ * are taken at that point (replica/snapshot/snapshot.h). */
 enum { SHARD_MARK_SET_STEP = 1 << 16 };
 
 static inline uint64_t shard_mark_next_set(uint64_t number)
