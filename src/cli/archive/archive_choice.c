@@ -331,9 +331,11 @@ static bool find_point(struct choosing *choosing, int64_t key_ms)
 }
 
 /* Searches for the newest point in which the group is not beyond the index. The points that lack
- * the group precede it if their number is below mark, and otherwise follow it. */
-static bool search_index(struct choosing *choosing, uint64_t mark)
+ * the group precede it if their number is below mark, and otherwise follow it. A point that reuses
+ * a part of shard 0 may have the effects of any entry up to that shard's next cut. */
+static bool search_index(struct choosing *choosing, uint64_t index, uint64_t mark)
 {
+    const bool is_first = choosing->group.number == SHARD_FIRST;
     int64_t low_ms = choosing->kept_from_ms;
     int64_t high_ms = choosing->newest.time_ms;
     while (low_ms < high_ms) {
@@ -343,13 +345,17 @@ static bool search_index(struct choosing *choosing, uint64_t mark)
             return false;
         }
         const struct archive_part *part = archive_point_group_part(&point, &choosing->group);
-        if (part != NULL ? part->cut > choosing->moment.index : point.number >= mark) {
+        const bool is_reused = is_first && archive_point_reuses_first(&point);
+        if (part != NULL ? part->cut + is_reused > index : point.number >= mark) {
             high_ms = point.time_ms - 1;
         } else {
             low_ms = middle_ms;
         }
     }
-    return find_point(choosing, high_ms < low_ms ? high_ms : low_ms);
+    const struct archive_point *found = &choosing->out->chosen.point;
+    return find_point(choosing, high_ms < low_ms ? high_ms : low_ms) &&
+           (!is_first || !archive_point_reuses_first(found) || found->parts[0].cut >= index ||
+            search_index(choosing, found->parts[0].cut, mark));
 }
 
 /* Completes choosing->group, and finds the mark for search_index. */
@@ -397,7 +403,7 @@ static bool choose_index(struct choosing *choosing)
     const struct archive_point *point = &choosing->out->chosen.point;
     const uint64_t index = choosing->moment.index;
     uint64_t mark;
-    if (!find_group(choosing, &mark) || !search_index(choosing, mark)) {
+    if (!find_group(choosing, &mark) || !search_index(choosing, index, mark)) {
         return false;
     }
     const struct archive_part *newest =

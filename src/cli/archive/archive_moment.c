@@ -110,7 +110,8 @@ static bool check_cover(struct archive_moment *moment, const struct hit *hit)
     }
     const int64_t span_ms = archive_leg_of(&hit->before, &hit->after).span_ms;
     int64_t wait_ms = span_ms;
-    for (uint32_t i = 0; i < before->count; i++) {
+    /* The marks of shard 0 have other stamps in its log if it was down without slots. */
+    for (uint32_t i = before->parts[0].mark.basis != 0; i < before->count; i++) {
         const struct archive_part *part = &before->parts[i];
         struct log_time next;
         if (!archive_log_find_mark(moment->archive, &part->group, part->cut + 1, &next)) {
@@ -239,7 +240,7 @@ static bool find_omissions(const struct search *search, struct omissions *out)
     bool is_read = true;
     archive_progress_begin(0, "checking the clocks in the later log (--until %s skips this)",
                            archive_point_name(&moment->before, moment->newest).text);
-    for (uint32_t i = 0; is_read && i < point->count; i++) {
+    for (uint32_t i = archive_point_reuses_first(point); is_read && i < point->count; i++) {
         is_read = find_omission(moment, &point->parts[i].group, point->parts[i].cut, mark, out);
     }
     for (uint32_t i = 0; is_read && mark != 0 && i < moment->newest->count; i++) {

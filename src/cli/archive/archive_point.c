@@ -24,6 +24,12 @@ const struct archive_part *archive_point_group_part(const struct archive_point *
     return part != NULL && shard_id_equals(&part->group.id, &group->id) ? part : NULL;
 }
 
+bool archive_point_reuses_first(const struct archive_point *point)
+{
+    const struct archive_mark *mark = &point->parts[0].mark;
+    return mark->basis != 0 && mark->time.mark < point->number;
+}
+
 const char *archive_point_gap_cause(const struct archive_point *point)
 {
     return point->is_lost ? "a part of a log was lost before it was archived, or damaged later"
@@ -46,7 +52,9 @@ bool archive_mark_read(const struct raft_entry *entry, struct archive_mark *out)
     if (!shard_mark_read(entry, &mark)) {
         return false;
     }
-    *out = (struct archive_mark){.time_ms = mark.time_ms, .has_lead = mark.has_lead};
+    *out = (struct archive_mark){.time_ms = mark.time_ms,
+                                 .has_lead = mark.has_lead,
+                                 .basis = mark.shard == SHARD_FIRST ? mark.basis : 0};
     (void)log_time_follow(&out->time, entry);
     return true;
 }
@@ -60,7 +68,7 @@ static void encode_mark(const struct archive_mark *mark, struct buf *out)
     bytes_put_varint(out, (uint64_t)mark->time.stamp_ms);
     bytes_put_varint(out, (uint64_t)mark->time.offset_ms);
     bytes_put_varint(out, (uint64_t)mark->time_ms);
-    bytes_put_varint(out, mark->has_lead);
+    bytes_put_varint(out, mark->basis << 1 | mark->has_lead);
 }
 
 static void decode_mark(struct bytes_reader *reader, struct archive_mark *out)
@@ -71,7 +79,9 @@ static void decode_mark(struct bytes_reader *reader, struct archive_mark *out)
     out->time.offset_ms = (int64_t)bytes_get_varint(reader);
     out->time.is_known = out->time.mark != 0;
     out->time_ms = (int64_t)bytes_get_varint(reader);
-    out->has_lead = bytes_get_varint(reader) != 0;
+    const uint64_t bits = bytes_get_varint(reader);
+    out->has_lead = (bits & 1) != 0;
+    out->basis = bits >> 1;
     out->time.lead_ms = out->has_lead ? out->time_ms - log_time_now(&out->time) : 0;
 }
 

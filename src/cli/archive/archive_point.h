@@ -2,9 +2,10 @@
  *
  * A manifest has the header of archive.h with the kind 'p', and then one or more points. A point is
  * a 0, and the fields of struct archive_point in their order. IDs take 16 bytes, checksums are u64,
- * and all other numbers are varints. Version 0.4.0 wrote no 0 and no stepped_ms, and ended each
- * part after its mark_checksum. The manifest of a set has its first point, which other manifests
- * may have with the snapshots of an earlier set.
+ * and all other numbers are varints. A mark's has_lead is the lowest bit of a varint whose other
+ * bits are its basis. Version 0.4.0 wrote no 0 and no stepped_ms, and ended each part after its
+ * mark_checksum. The manifest of a set has its first point, which other manifests may have with the
+ * snapshots of an earlier set.
  *
  * Numbers and keys rise strictly from point to point. A point's key is its time, unless a clock was
  * set back. The first point after such a step then begins a manifest, and its key follows that of
@@ -29,6 +30,9 @@ struct archive_mark {
     struct log_time time; /* its stamp, offset, number and term; unknown: only the log has them */
     int64_t time_ms;
     bool has_lead;
+    /* Only for shard 0. If it is not 0, the times above may be those at which the other shards
+     * marked the point (archiver_absence.h). */
+    uint64_t basis;
 };
 
 struct archive_part {
@@ -68,6 +72,8 @@ const struct archive_part *archive_point_part(const struct archive_point *point,
 /* NULL: the point does not have that Raft group. */
 const struct archive_part *archive_point_group_part(const struct archive_point *point,
                                                     const struct archive_group *group);
+/* Whether shard 0 has not marked the point, which has its part of an earlier one instead. */
+bool archive_point_reuses_first(const struct archive_point *point);
 /* Why the gap before the point has no points. */
 const char *archive_point_gap_cause(const struct archive_point *point);
 

@@ -295,8 +295,8 @@ static void go_without_leader(struct watch *watch)
         }
         return;
     }
-    archiver_complain(&watch->complaint, LINK_ANSWER_MS,
-                      "cannot reach a leader of shard 0, so no new point forms: %s", error);
+    archiver_complain(&watch->complaint, LINK_ANSWER_MS, "cannot reach a leader of shard 0: %s",
+                      error);
     if (has_session(watch) ||
         waited_ms < (watch->is_standby ? LEADERLESS_TAKEOVER_MS : LEADERLESS_START_MS)) {
         return;

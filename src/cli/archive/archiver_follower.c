@@ -143,9 +143,11 @@ static bool resume(struct follower *follower, const struct archiver_link *link)
     struct track read = {.group = {follower->number, link->group}, .holders = 1};
     struct archive_log_end end;
     archiver_lock(archiver);
-    const uint64_t point = archiver->session.published.number;
-    const struct archive_part *part =
-        archive_point_part(&archiver->session.published, follower->number);
+    const struct archive_point *published = &archiver->session.published;
+    const struct archive_part *part = archive_point_part(published, follower->number);
+    const uint64_t point = follower->number == SHARD_FIRST && archive_point_reuses_first(published)
+                               ? published->parts[0].mark.time.mark
+                               : published->number;
     /* Retention may delete the snapshots of a shard that the newest set has left out. */
     const uint64_t oldest_set =
         max_u64(archiver->session.oldest_set, part == NULL ? archiver->session.complete_set : 0);
@@ -451,8 +453,7 @@ static bool has_slots(const struct follower *follower)
 {
     archiver_lock(follower->archiver);
     const struct ctl_shard *shard = ctl_shards_find(&follower->archiver->view, follower->number);
-    const bool has_slots =
-        follower->number == SHARD_FIRST || shard == NULL || slot_set_count(&shard->slots) > 0;
+    const bool has_slots = shard == NULL || slot_set_count(&shard->slots) > 0;
     archiver_unlock(follower->archiver);
     return has_slots;
 }

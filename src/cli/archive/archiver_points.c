@@ -105,6 +105,10 @@ static bool load_session(struct archiver *archiver, struct archive *archive)
     }
     archiver_lock(archiver);
     session->published = session->tracks.newest = newest;
+    if (newest.set <
+        session->oldest_set) { /* A repair must not reuse a part that may be damaged. */
+        session->tracks.newest.parts[0].mark.basis = 0;
+    }
     session->tracks.next_number = newest.number + 1;
     session->oldest_set = max_u64(session->oldest_set, oldest.key);
     session->is_loaded = true;

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_log.h"
+#include "cli/archive/archiver_absence.h"
 #include "storage/log/log_checksum.h"
 #include "wire/entry_payload.h"
 
@@ -111,6 +112,7 @@ bool track_scan(struct tracks *tracks, struct track *track, const struct raft_en
         track->change_index = max_u64(track->change_index, entry->index);
     }
     if (is_mark && mark.previous != 0) {
+        track->last = entry->index > track->mark_index ? mark : track->last;
         track->mark_index = max_u64(track->mark_index, entry->index);
         track->decided = max_u64(track->decided, mark.applied_index);
         tracks->roster = is_first && mark.number > tracks->roster.number ? mark : tracks->roster;
@@ -163,11 +165,12 @@ static int64_t shared_time(const struct track *track, const struct archive_mark 
     return track->has_base ? mark->time.stamp_ms - track->base_ms : mark->time_ms;
 }
 
+/* Without slots, shard 0 changes nothing that the marks of the other shards do not follow. */
 static void note_change(struct tracks *tracks, const struct track *track,
                         const struct queued_mark *queued)
 {
     const int64_t time_ms = shared_time(track, &queued->timed) - (int64_t)queued->lead_ms;
-    if (queued->mark.number > tracks->newest.number &&
+    if (queued->mark.number > tracks->newest.number && queued->timed.basis == 0 &&
         (tracks->changed_ms == 0 || time_ms < tracks->changed_ms)) {
         tracks->changed_ms = time_ms;
     }
@@ -246,6 +249,10 @@ static void take_part(struct track *track, struct answer *answer)
 
 bool tracks_leave_out(const struct tracks *tracks, uint32_t shard)
 {
+    const struct archive_point *newest = &tracks->newest;
+    if (archive_point_reuses_first(newest) && tracks->roster.number <= newest->number) {
+        return shard == SHARD_FIRST || archive_point_part(newest, shard) == NULL;
+    }
     return tracks->roster.members != 0 && (tracks->roster.members >> shard & 1) == 0;
 }
 
@@ -337,16 +344,24 @@ static bool find_first_mark(const struct tracks *tracks, struct queued_mark *out
 
 struct candidate {
     struct archive_point point;
-    struct track *tracks[LIMIT_SHARDS];
+    struct track *tracks[LIMIT_SHARDS]; /* NULL: the part is reused */
 };
 
-/* Adds the parts of all shards. False: it has to wait, or it has raised next_number. */
+/* Adds the parts of all shards. first is the mark of shard 0, or its substitute. False: it has to
+ * wait, or it has raised next_number. */
 static bool gather(struct tracks *tracks, const struct shard_mark *first, struct candidate *out)
 {
     struct archive_point *point = &out->point;
     uint64_t skip_to = tracks->next_number;
     bool is_whole = true;
+    bool is_declared = true;
+    bool shares_basis = false;
     *point = (struct archive_point){.number = first->number, .set = UINT64_MAX};
+    if (first->absent != 0) {
+        out->tracks[0] = NULL;
+        point->parts[point->count++] = tracks->newest.parts[0];
+        point->set = tracks->newest.set;
+    }
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         if ((first->members >> shard & 1) == 0) {
             continue;
@@ -365,9 +380,14 @@ static bool gather(struct tracks *tracks, const struct shard_mark *first, struct
         point->number = min_u64(point->number, mark->number);
         point->set = min_u64(point->set, answer.set);
         point->time_ms = mark->time_ms > point->time_ms ? mark->time_ms : point->time_ms;
+        is_declared &= first->absent == 0 || absence_is_declared(first, mark);
+        shares_basis |= shard != SHARD_FIRST && mark->basis == first->basis;
     }
-    tracks->next_number = skip_to;
-    return is_whole;
+    tracks->next_number = is_whole && !is_declared ? point->number + 1 : skip_to;
+    if (is_whole) {
+        absence_date_first(&tracks->newest, point, shares_basis);
+    }
+    return is_whole && is_declared;
 }
 
 /* One point cannot show whether a shard's mark is late or its clock is ahead. But if the logs of
@@ -404,7 +424,7 @@ static int64_t find_wait(struct tracks *tracks, const struct candidate *candidat
 {
     const struct archive_point *point = &candidate->point;
     int64_t time_ms = 0;
-    for (uint32_t i = 0; i < point->count; i++) {
+    for (uint32_t i = candidate->tracks[0] == NULL; i < point->count; i++) {
         struct queued_mark queued;
         if (peek(candidate->tracks[i], &queued)) {
             note_change(tracks, candidate->tracks[i], &queued);
@@ -421,7 +441,7 @@ static void find_gap(struct tracks *tracks, struct candidate *candidate)
     const struct archive_point *before = &tracks->newest;
     struct archive_point *point = &candidate->point;
     const int64_t changed_ms = point->time_ms - find_wait(tracks, candidate);
-    for (uint32_t i = 0; i < point->count; i++) {
+    for (uint32_t i = candidate->tracks[0] == NULL; i < point->count; i++) {
         const struct track *track = candidate->tracks[i];
         const struct archive_part *part = archive_point_part(before, track->group.number);
         point->is_lost |= part != NULL && shard_id_equals(&part->group.id, &track->group.id) &&
@@ -472,7 +492,7 @@ static void take_point(struct tracks *tracks, struct candidate *candidate, bool 
         point->gap_ms = point->is_lost || elapsed_ms > 0 ? point->gap_ms : 0;
     }
     point->stepped_ms = follows_step(before, point) ? point->time_ms : before->stepped_ms;
-    for (uint32_t i = 0; i < point->count; i++) {
+    for (uint32_t i = candidate->tracks[0] == NULL; i < point->count; i++) {
         candidate->tracks[i]->cut = point->parts[i].cut;
     }
     if (point->number % SHARD_MARK_SET_STEP == 0) {
@@ -494,13 +514,16 @@ bool tracks_advance(struct tracks *tracks, bool may_replace)
         for (struct track *track = tracks->first; track != NULL; track = track->next) {
             drop_passed(tracks, track);
         }
-        if (tracks_find_unscanned(tracks) != NULL || !find_first_mark(tracks, &first)) {
+        if (tracks_find_unscanned(tracks) != NULL) {
             return false;
         }
-        if (!shard_mark_cuts(&first.mark, tried)) {
+        const bool has_first = find_first_mark(tracks, &first);
+        if (has_first && !shard_mark_cuts(&first.mark, tried)) {
             tracks->next_number =
                 (first.mark.previous == 0 ? first.mark.number : first.mark.previous) + 1;
-        } else if (gather(tracks, &first.mark, &candidate)) {
+        } else if ((has_first && gather(tracks, &first.mark, &candidate)) ||
+                   (tracks->next_number == tried && absence_make_mark(tracks, &first.mark) &&
+                    gather(tracks, &first.mark, &candidate))) {
             take_point(tracks, &candidate, may_replace);
             return true;
         }
@@ -514,7 +537,10 @@ bool tracks_find_delay(const struct tracks *tracks, uint32_t *shard)
     bool has_mark = false;
     struct queued_mark first;
     for (const struct track *track = tracks->first; track != NULL; track = track->next) {
-        changed = !track->is_ended && track->change_index > track->cut ? track : changed;
+        const bool is_absent =
+            track->group.number == SHARD_FIRST && tracks_leave_out(tracks, SHARD_FIRST);
+        changed =
+            !track->is_ended && !is_absent && track->change_index > track->cut ? track : changed;
         has_mark |= buf_size(&track->marks) > 0;
     }
     /* The shard that has changed begins a mark, and all others have to follow. */

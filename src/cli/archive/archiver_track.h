@@ -23,13 +23,14 @@ struct track {
     uint32_t holders; /* threads that use it; it is not freed before they are done */
     bool is_ended;    /* it gets no more log or snapshots */
     /* The log. */
-    uint64_t start;        /* the entries after this index are in the archive, */
-    uint64_t durable;      /* up to this one, */
-    uint64_t decided;      /* with all that decide the outcome of the entries up to this one */
-    uint64_t mark_index;   /* of the last mark that can cut a point */
-    uint64_t change_index; /* of the last entry with commands */
-    uint64_t busy_index;   /* of the last uploaded entry that is not idle */
-    uint64_t summarized;   /* the index that the last uploaded summary describes */
+    uint64_t start;         /* the entries after this index are in the archive, */
+    uint64_t durable;       /* up to this one, */
+    uint64_t decided;       /* with all that decide the outcome of the entries up to this one */
+    uint64_t mark_index;    /* of the last mark that can cut a point */
+    uint64_t change_index;  /* of the last entry with commands */
+    uint64_t busy_index;    /* of the last uploaded entry that is not idle */
+    uint64_t summarized;    /* the index that the last uploaded summary describes */
+    struct shard_mark last; /* the mark at mark_index */
     /* Segments of other archivers, which may follow a copy of the cluster. */
     uint64_t compared;   /* those that end up to here agree with the cluster's log */
     uint64_t stray_from; /* one that has this entry or later ones is to be compared; 0: none */
@@ -88,8 +89,7 @@ struct track *tracks_find_unscanned(const struct tracks *tracks);
  * place and key. */
 MUST_CHECK bool tracks_advance(struct tracks *tracks, bool may_replace);
 
-/* Whether the newest mark of shard 0 has left out the shard: it was removed, or is down and has no
- * slots. */
+/* Whether the newest marks have left out the shard: it was removed, or is down and has no slots. */
 bool tracks_leave_out(const struct tracks *tracks, uint32_t shard);
 /* The first point of the set that this point completes. That is the pinned one if all snapshots
  * were taken there, although it was published with those of an earlier set. */

@@ -1,13 +1,16 @@
 /* shard_marks.c -- see shard_marks.h. */
 #include "replica/shard/shard_marks.h"
 
+#include "base/hash.h"
 #include "base/level.h"
 #include "base/min_max.h"
+#include "replica/call/calls_internal.h"
 #include "replica/call/decisions.h"
 #include "replica/settings/settings.h"
 #include "replica/shard/shards_internal.h"
 #include "replica/time/wall_clocks.h"
 #include "replica/write/propose.h"
+#include "wire/shard/call_entry.h"
 #include "wire/shard/shard_mark.h"
 
 enum { MARK_EVERY_MS = 500 };
@@ -119,21 +122,101 @@ static bool confirms_slots(const struct replica *replica, uint32_t shard)
                      status->catalog_version == shards->catalog->version;
 }
 
-/* Returns a bit for each shard that the next point does not wait for. */
+static bool is_empty(const struct shard_catalog *catalog, uint32_t shard)
+{
+    return slot_set_count(&catalog->shards[shard].slots) == 0 &&
+           shard_catalog_move_of(catalog, shard) == NULL;
+}
+
+static bool knows_catalog(const struct replica *replica)
+{
+    return replica->shards->state.standing == SHARD_MEMBER &&
+           replica->applied_index >= replica->shards->marks.plan_index;
+}
+
+static uint64_t find_basis(const struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    return knows_catalog(replica) && is_empty(shards->catalog, SHARD_FIRST) &&
+                   !catalog_has_conflict(replica)
+               ? hash_mix(shards->state.definitions, shards->catalog->last_move) >> 1 | 1
+               : 0;
+}
+
+static bool awaits_first(const struct call *call)
+{
+    return call->kind == CALL_LOCK && call->shard == SHARD_FIRST &&
+           (call->flags & CALL_ONLY_READS) == 0;
+}
+
+static bool has_lock_of_first(const struct replica *replica)
+{
+    const struct call_table *locks = &replica->calls->locks.table;
+    const struct call_record *record = call_table_next(locks, NULL);
+    while (record != NULL && !awaits_first(&((const struct lock *)record)->call)) {
+        record = call_table_next(locks, record);
+    }
+    return record != NULL;
+}
+
+/* The tests for has_unapplied. call is NULL for any other command. */
+static bool is_lock_of_first(const struct call *call)
+{
+    return call != NULL && awaits_first(call);
+}
+
+static bool may_change_definitions(const struct call *call)
+{
+    return call == NULL || call->commands.size + call->effects.size > 0;
+}
+
+/* A mark describes the end of the log, which the leader's state may not have reached. */
+static bool has_unapplied(const struct replica *replica, bool (*matches)(const struct call *))
+{
+    struct command_arguments arguments = {0};
+    bool is_found = false;
+    for (uint64_t i = replica->applied_index + 1; i <= replica->status.last_index && !is_found;
+         i++) {
+        const struct raft_entry *entry = raft_entry_at(replica->raft, i);
+        struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+        struct entry_header header;
+        struct batch_header batch;
+        struct slice bytes;
+        struct call_entry call;
+        const bool has_batches = entry->type == RAFT_ENTRY_COMMAND &&
+                                 entry_payload_get_header(&reader, &header) == RESULT_OK &&
+                                 header.batches_count > 0;
+        while (has_batches && batch_get_header(&reader, &batch, &bytes) == RESULT_OK) {
+            struct bytes_reader commands = bytes_reader_of(bytes);
+            while (!is_found && batch_get_command(&commands, &arguments) == RESULT_OK) {
+                is_found = matches(call_entry_get(&arguments, &call) ? &call.call : NULL);
+            }
+        }
+    }
+    command_arguments_deinit(&arguments);
+    return is_found;
+}
+
+/* Returns a bit for each shard that the next point does not wait for. Another shard than 0 names
+ * some only while shard 0 cannot. */
 static uint64_t find_absent(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
+    const uint32_t own = shards->state.number;
     uint64_t absent = 0;
-    if (shards->state.standing != SHARD_MEMBER || shards->state.number != SHARD_FIRST ||
-        replica->applied_index < shards->marks.plan_index) {
+    if (!knows_catalog(replica) ||
+        (own != SHARD_FIRST && (shards_silent_ms(replica, SHARD_FIRST) <= ABSENT_MS ||
+                                find_basis(replica) == 0 || has_lock_of_first(replica)))) {
         return 0;
     }
-    for (uint32_t i = SHARD_FIRST + 1; i < LIMIT_SHARDS; i++) {
-        const struct catalog_shard *shard = &shards->catalog->shards[i];
-        const bool is_absent = shard->exists && shards_silent_ms(replica, i) > ABSENT_MS &&
-                               slot_set_count(&shard->slots) == 0 &&
-                               shard_catalog_move_of(shards->catalog, i) == NULL;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        const bool is_absent = i != own && shards->catalog->shards[i].exists &&
+                               shards_silent_ms(replica, i) > ABSENT_MS &&
+                               is_empty(shards->catalog, i);
         absent |= (uint64_t)is_absent << i;
+    }
+    if (own != SHARD_FIRST) {
+        return absent; /* Each shard has checked its own slots for its basis. */
     }
     for (uint32_t i = 0; absent != 0 && i < LIMIT_SHARDS; i++) {
         const bool counts = shards->catalog->shards[i].exists && (absent >> i & 1) == 0;
@@ -142,15 +225,24 @@ static uint64_t find_absent(const struct replica *replica)
     return absent;
 }
 
-static void describe_shards(const struct shards *shards, uint64_t absent, struct shard_mark *mark)
+static void describe_shards(const struct replica *replica, uint64_t absent, struct shard_mark *mark)
 {
+    const struct shards *shards = replica->shards;
     if (shards->state.standing == SHARD_ALONE) {
         mark->members = UINT64_C(1) << SHARD_FIRST;
         return;
     }
     mark->shard = shards->state.number;
     mark->tag = shards_tag(shards->catalog, mark->shard);
-    for (uint32_t i = 0; mark->shard == SHARD_FIRST && i < LIMIT_SHARDS; i++) {
+    mark->basis = find_basis(replica);
+    if (mark->shard != SHARD_FIRST) {
+        mark->absent = absent != 0 && !has_unapplied(replica, is_lock_of_first) ? absent : 0;
+        return;
+    }
+    if (mark->basis != 0 && has_unapplied(replica, may_change_definitions)) {
+        mark->basis = 0;
+    }
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         if (shards->catalog->shards[i].exists && (absent >> i & 1) == 0) {
             mark->members |= UINT64_C(1) << i;
             mark->tags[i] = shards_tag(shards->catalog, i);
@@ -178,7 +270,7 @@ static bool append(struct replica *replica, uint64_t number)
     const uint64_t absent = find_absent(replica);
     set_time(replica, &mark);
     if (mark.previous != 0) {
-        describe_shards(replica->shards, absent, &mark);
+        describe_shards(replica, absent, &mark);
     }
     struct buf bytes = {0};
     const struct shard_step step = shard_mark_encode(&mark, &bytes);
@@ -191,7 +283,8 @@ static bool append(struct replica *replica, uint64_t number)
             marks->has_changes ? replica->status.last_index : marks->changed_index;
         marks->wants_set &= !shard_mark_cuts_set(&mark);
         marks->has_changes = mark.previous == 0 || marks->wants_set;
-        marks->absent = absent;
+        marks->absent = mark.shard == SHARD_FIRST ? absent : mark.absent;
+        marks->basis = mark.basis;
     }
     return is_appended;
 }
@@ -221,7 +314,7 @@ void shard_marks_note_step(struct replica *replica, const struct shard_step *ste
     if (step->type == STEP_REGISTER || step->type == STEP_REMOVE) {
         marks->register_index = replica->status.last_index;
     }
-    if (step->type == STEP_PLAN) {
+    if (step->type == STEP_PLAN || step->type == STEP_CATALOG || step->type == STEP_DEFINITIONS) {
         marks->plan_index = replica->status.last_index;
     }
 }
@@ -254,6 +347,16 @@ static void tell_other_shards(struct replica *replica)
     }
 }
 
+/* The last changes may wait for a point that an absent shard has not marked. When shard 0 returns,
+ * its own last changes need a point. */
+static bool is_last_mark_outdated(const struct replica *replica)
+{
+    const struct shard_marks *marks = &replica->shards->marks;
+    const uint64_t absent = find_absent(replica);
+    return ((absent ^ marks->absent) & (absent | UINT64_C(1) << SHARD_FIRST)) != 0 ||
+           find_basis(replica) != marks->basis;
+}
+
 void shard_marks_turn(struct replica *replica)
 {
     if (replica->highest_mark + replica->shards->archives.count == 0 ||
@@ -263,8 +366,7 @@ void shard_marks_turn(struct replica *replica)
     }
     struct shard_marks *marks = &replica->shards->marks;
     append_summary(replica);
-    /* The last changes may wait for a point that such a shard has not marked. */
-    marks->has_changes |= (find_absent(replica) & ~marks->absent) != 0;
+    marks->has_changes = marks->has_changes || is_last_mark_outdated(replica);
     if (!marks->has_changes || !knows_log(replica) || !shard_archives_are_active(replica)) {
         return;
     }

@@ -14,6 +14,14 @@
  * move. Such a shard has no data, and is the home of no transaction (move_source.c). It gets slots
  * only after a later entry of shard 0, and so after the point.
  *
+ * If shard 0 itself is silent and has no slots, a point can reuse its part of an earlier point. The
+ * other shards then must not depend on its later entries, which can be of three kinds:
+ *
+ * - Moves and definitions. Each mark has a basis, which changes with both. All must be equal.
+ * - Decisions. A shard that has a lock with shard 0 as its home does not declare shard 0 absent.
+ *   Without such locks, each of those transactions has run in all of its shards, or in none.
+ * - Stored replies of numbered writes without keys. Such a point may lack them.
+ *
  * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log.
  */
 #ifndef QUORUM_REPLICA_SHARD_SHARD_MARKS_H
@@ -30,7 +38,8 @@ struct shard_marks {
     uint64_t appended;
     uint64_t due_ms;         /* it begins no mark before */
     uint64_t register_index; /* of the last STEP_REGISTER or STEP_REMOVE */
-    uint64_t plan_index;     /* of the last STEP_PLAN */
+    uint64_t plan_index;     /* of the last step that can change the basis */
+    uint64_t basis;          /* of the last mark */
     uint64_t absent;         /* a bit for each shard that the last mark has left out */
     bool has_changes;        /* that no point contains yet */
     bool wants_set;          /* the next mark that it begins is that of a full set */

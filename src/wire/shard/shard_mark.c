@@ -19,6 +19,8 @@ struct shard_step shard_mark_encode(const struct shard_mark *mark, struct buf *b
                                .time_ms = mark->time_ms,
                                .index = mark->applied_index,
                                .keys = mark->has_lead ? mark->lead_ms + UINT64_C(1) : 0,
+                               .definitions = mark->basis,
+                               .request = mark->absent,
                                .bytes = buf_slice(bytes)};
 }
 
@@ -45,6 +47,8 @@ bool shard_mark_read(const struct raft_entry *entry, struct shard_mark *out)
                                .lead_ms = (uint16_t)(step.keys - (step.keys != 0)),
                                .applied_index = step.index,
                                .shard = step.shard,
+                               .basis = step.definitions,
+                               .absent = step.request,
                                .tag = shard_number_decode(&reader, UINT32_MAX)};
     while (!reader.bad && bytes_left(&reader) > 0) {
         uint32_t member = shard_number_decode(&reader, LIMIT_SHARDS);

@@ -4,8 +4,9 @@
  * the shards that belong to it. replica/shard/shard_marks.h explains why a point is consistent.
  *
  * A mark is a STEP_MARK (shard_step.h), from LEVEL_ARCHIVE on. Its token is the number, chunk is
- * previous, index is applied_index, and keys is lead_ms + 1, or 0. Its bytes are varints: the
- * shard's own tag, and then the number and the tag of each member.
+ * previous, index is applied_index, keys is lead_ms + 1 or 0, definitions is basis, and request is
+ * absent. Its bytes are varints: the shard's own tag, and then the number and the tag of each
+ * member.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_MARK_H
 #define QUORUM_WIRE_SHARD_SHARD_MARK_H
@@ -35,6 +36,12 @@ struct shard_mark {
     uint64_t applied_index;
     uint32_t shard; /* 0 in an unsharded cluster */
     uint32_t tag;   /* tells the shard from earlier shards with its number */
+    /* A 63-bit hash of the definitions' version and of the last planned move, as this shard has
+     * them. It is 0 unless shard 0 has no slots and no move, and always in version 0.4.0. */
+    uint64_t basis;
+    /* Only in other shards than 0, and only with a basis: a bit for each silent shard whose mark
+     * these points do not need. If it is not 0, shard 0 is among them. */
+    uint64_t absent;
     /* Only in shard 0, and only if previous is not 0. */
     uint64_t members; /* a bit for each shard of these points */
     uint32_t tags[LIMIT_SHARDS];
