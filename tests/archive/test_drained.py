@@ -1,16 +1,16 @@
 """test_drained.py -- the archive while shard 0 has no slots, and is down."""
 
 import re
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from archives import data_of, ranges, time_text, write
-from lib.cluster import eventually, wait_until
+from lib.cluster import Cluster, eventually, wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.one_topology(3, "two shards serve without shard 0")]
-
-GAP_SECONDS = 5.5
 
 
 def drained(cluster, archive, *arguments):
@@ -76,37 +76,44 @@ def test_points_form_while_it_is_down(new_cluster, in_directory):
     assert archive.data() == data_of(first)
 
 
-def test_a_transaction_in_doubt_delays_the_points_until_it_returns(new_cluster, in_directory):
+@pytest.mark.parametrize("is_decided", [False, True], ids=["in-doubt", "half-done"])
+def test_its_last_transaction_is_whole_or_absent(new_cluster, in_directory, is_decided):
     archive, cluster = in_directory, new_cluster()
     archiver, keys = drained(cluster, archive)
-    first, other = cluster.running(), cluster.key_in(1, "other")
-    with cluster.client(1) as client:
-        client.ask("MSET", keys[0], "old-value", keys[1], "old-value")
-        archive.wait_for(b"old-value", 2)
-        # Shard 0 answers the probe while a lock is outstanding, and then hangs before the decision.
-        cluster.running(2).pause()
-        client.send("MSET", keys[0], "in-doubt", keys[1], "in-doubt")
-        wait_for_lock(cluster.running(1))
-        first.ask("PING")
-        first.pause()
-        cluster.running(2).resume()
-        wait_for_lock(cluster.running(2))
-        first.kill()
-        states, until = [], time.monotonic() + GAP_SECONDS
-        while time.monotonic() < until:
-            states.append((set_all(cluster, [other], b"meanwhile-%d." % len(states)), now()))
-        archiver.wait_for_log("because shard 0 holds it up")
-        assert b"meanwhile" not in archive.export()
-        first.start()
-        archive.wait_for(set_all(cluster, keys, b"after-its-return"), 2)
+    [first], [second], [third] = cluster.shards
+    other = cluster.key_in(1, "other")
+    archive.wait_for(set_all(cluster, keys, b"old-value"), 2)
     archiver.stop()
-    assert_no_gap(archive)
-    for value, at in states:
-        data = archive.export("--until", at)
-        assert value in data and 2 in (data.count(b"old-value"), data.count(b"in-doubt"))
+    with first.client() as client:
+        second.pause()
+        client.send("MSET", keys[0], "new-value", keys[1], "new-value")
+        wait_for_lock(third)
+        third.ask("PING")  # It has sent its answer by now.
+        if is_decided:
+            third.kill()
+            second.resume()
+            wait_until("one share has run", lambda: second.ask("GET", keys[0]) == b"new-value")
+        first.kill()
+    third.start() if is_decided else second.resume()
+    archiver = archive.follow(cluster, "-p", second.port)
+    archive.wait_for(set_all(cluster, [other], b"meanwhile"), 1)
+    wait_for_lock(third)
+    expected = {**archive.data(), **{key.encode(): b"new-value" if is_decided else b"old-value" for key in keys}}
+    assert archive.data() == expected
+    with Cluster(archive.build, 0) as copy:
+        for shard in range(3):
+            assert "because shard 0 was down" in archive.restore_into(*copy.prepare(), "--shard", f"{shard}/3")
+        for node in copy.nodes:
+            node.start()
+        assert eventually("the shards serve", lambda: data_of(copy.running())) == expected
+
+    first.start()
+    archive.wait_for(set_all(cluster, keys, b"after-its-return"), 2)
+    archiver.stop()
+    assert archive.data() == data_of(first)
 
 
-def test_no_point_lacks_a_user_that_shard_0_has_not_archived(new_cluster, in_directory):
+def test_points_that_need_its_last_entries_form_when_it_returns(new_cluster, in_directory):
     archive, cluster = in_directory, new_cluster()
     archiver, keys = drained(cluster, archive)
     archiver.stop()
@@ -123,3 +130,34 @@ def test_no_point_lacks_a_user_that_shard_0_has_not_archived(new_cluster, in_dir
     assert_no_gap(archive)
     with archive.restored("--until", at) as (node, _):
         assert node.ask("GET", keys[0]) == value and b"reader" in node.ask("ACL", "USERS")
+
+
+def test_points_form_after_its_crash_under_load(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    archiver, _ = drained(cluster, archive)
+    accounts = [[cluster.key_in(shard, f"account-{i}") for shard in (1, 2)] for i in range(8)]
+    other, is_done = cluster.key_in(1, "other"), threading.Event()
+    acknowledged = [0] * len(accounts)
+
+    def transfer(i):
+        with cluster.client(1 + i % 2) as client:
+            while not is_done.is_set():
+                reply = client.pipeline([["MULTI"], ["DECR", accounts[i][0]], ["INCR", accounts[i][1]], ["EXEC"]])[-1]
+                if not isinstance(reply, list):
+                    break
+                acknowledged[i] = reply[1]
+    with ThreadPoolExecutor(len(accounts)) as pool:
+        tellers = [pool.submit(transfer, i) for i in range(len(accounts))]
+        try:
+            wait_until("transfers are running", lambda: min(acknowledged) > 50)
+            cluster.running().kill()
+        finally:
+            is_done.set()
+    for teller in tellers:
+        teller.result()
+    archive.wait_for(set_all(cluster, [other], b"meanwhile"), 1)
+    archiver.stop()
+    data = archive.data()
+    for (source, target), count in zip(accounts, acknowledged):
+        assert -int(data[source.encode()]) == int(data[target.encode()]) >= count
+    assert_no_gap(archive)

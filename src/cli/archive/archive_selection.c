@@ -110,6 +110,9 @@ static uint64_t all_parts(const struct archive_point *point)
 void archive_select(struct archive *archive, const struct archive_point *point,
                     struct reshard_place place, struct archive_selection *out)
 {
+    if (archive_point_reuses_first(point)) {
+        return;
+    }
     struct slot_set wanted = {{0}};
     uint64_t owners = place.shard == SHARD_FIRST;
     slot_set_add_range(&wanted, reshard_place_slots(place, true));
@@ -151,6 +154,8 @@ void archive_selection_print(const struct archive_selection *selection,
     if (selection->unknown != 0) {
         (void)printf(", because the log has no summary of this point for ");
         print_shards(point, selection->unknown);
+    } else if (archive_point_reuses_first(point)) {
+        (void)printf(", because shard 0 was down at this point");
     } else if (selection->needs_definitions) {
         (void)printf(", because only shard 0 had the newest users, functions, scripts and options");
     }

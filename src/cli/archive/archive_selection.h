@@ -2,7 +2,8 @@
  *
  * It needs those that own some of its slots. A summary (wire/shard/shard_summary.h) stands in for
  * each other one. A shard without a summary is downloaded too. So is shard 0, if the new shard is
- * shard 0, or if the first downloaded shard has other definitions.
+ * shard 0, or if the first downloaded shard has other definitions. A point that reuses a part of
+ * shard 0 needs all shards, because summaries lack the receipts (replica/replay/replay_settle.h).
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_SELECTION_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_SELECTION_H

@@ -91,6 +91,9 @@ static enum result read_records(struct settling *settling, uint32_t at)
     if (result == RESULT_OK) {
         result = state_db_load_library(&db, CALL_ROW_DECISION, read_record, settling);
     }
+    if (result == RESULT_OK) {
+        result = state_db_load_library(&db, CALL_ROW_RECEIPTS, read_record, settling);
+    }
     settling->set.parts[at] = (struct backup_part){settling->shard, db.meta.index, 0, 0};
     settling->token = max_u64(settling->token, db.meta.index + settling->token_offset);
     settling->has_summaries |= reshard_read_settings(db.meta.replica_state, &settings) &&

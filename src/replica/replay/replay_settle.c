@@ -10,6 +10,7 @@
 #include "replica/apply/script_permit.h"
 #include "replica/call/calls_internal.h"
 #include "replica/call/decisions.h"
+#include "replica/call/receipts.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/replay/replay_internal.h"
 #include "replica/write/fair_share.h"
@@ -30,16 +31,39 @@ static bool read_name(const struct state_row *row, uint8_t letter, struct call_n
     return row->slot == STATE_ROW_LIBRARY_SLOT && call_row_is(row->key, letter, out);
 }
 
-enum result replay_shares_add(struct replay_shares *shares, uint32_t home,
-                              const struct state_row *row)
+static void add_share(struct replay_shares *shares, struct replay_share share,
+                      const struct call *finish)
 {
-    struct call_name name;
+    call_encode(finish, &share.finish);
+    shares->rows = mem_grow(shares->rows, shares->count, &shares->capacity, sizeof(share));
+    shares->rows[shares->count++] = share;
+}
+
+static bool add_receipts(struct replay_shares *shares, struct slice row)
+{
+    struct bytes_reader receipts = bytes_reader_of(row);
+    for (struct receipt receipt; receipts_next(&receipts, &receipt);) {
+        add_share(shares,
+                  (struct replay_share){.shard = SHARD_NONE,
+                                        .home = SHARD_FIRST,
+                                        .token = receipt.token,
+                                        .place = receipt.place,
+                                        .lock = receipt.decision},
+                  &(struct call){.kind = CALL_FINISH,
+                                 .flags = CALL_IS_SHARED | CALL_IS_BOUNDED,
+                                 .subject = receipt.decision.origin,
+                                 .token = receipt.token,
+                                 .time_ms = receipt.time_ms});
+    }
+    return !receipts.bad;
+}
+
+static bool add_record(struct replay_shares *shares, uint32_t home, const struct call_name *name,
+                       struct slice row)
+{
     struct decision decision;
     struct replay_share share = {.home = home};
-    if (!read_name(row, CALL_ROW_DECISION, &name)) {
-        return RESULT_OK;
-    }
-    bool is_sound = decisions_decode(row->value, &decision, &share.place);
+    bool is_sound = decisions_decode(row, &decision, &share.place);
     struct bytes_reader participants = bytes_reader_of(decision.participants);
     share.token = decision.is_shared ? decision.token : 0;
     while (is_sound && bytes_left(&participants) > 0) {
@@ -49,19 +73,30 @@ enum result replay_shares_add(struct replay_shares *shares, uint32_t home,
                    call_decode(bytes, &finish) && finish.kind == CALL_FINISH;
         if (is_sound) {
             finish.flags |= decision.is_shared ? CALL_IS_SHARED | CALL_IS_BOUNDED : 0;
-            finish.subject = name.origin;
+            finish.subject = name->origin;
             finish.token = decision.token;
-            share.lock = (struct call_name){name.origin, finish.lock};
-            shares->rows = mem_grow(shares->rows, shares->count, &shares->capacity, sizeof(share));
-            shares->rows[shares->count] = share;
-            call_encode(&finish, &shares->rows[shares->count++].finish);
+            share.lock = (struct call_name){name->origin, finish.lock};
+            add_share(shares, share, &finish);
         }
+    }
+    return is_sound;
+}
+
+enum result replay_shares_add(struct replay_shares *shares, uint32_t shard,
+                              const struct state_row *row)
+{
+    struct call_name name;
+    bool is_sound = true;
+    if (read_name(row, CALL_ROW_DECISION, &name)) {
+        is_sound = add_record(shares, shard, &name, row->value);
+    } else if (read_name(row, CALL_ROW_RECEIPTS, &name) && name.number == SHARD_FIRST) {
+        is_sound = add_receipts(shares, row->value);
     }
     if (!is_sound) {
         logger_log(LOGGER_ERROR,
                    "a transaction in shard %u cannot be read; use the quorumctl of the cluster's "
                    "version",
-                   home);
+                   shard);
     }
     return is_sound ? RESULT_OK : RESULT_CORRUPT;
 }
@@ -73,7 +108,8 @@ bool replay_shares_await(const struct replay_shares *shares, uint32_t shard,
     const uint32_t count = read_name(row, CALL_ROW_LOCK, &name) ? shares->count : 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct replay_share *share = &shares->rows[i];
-        if (share->shard == shard && share->lock.number == name.number &&
+        if ((share->shard == SHARD_NONE ||
+             (share->shard == shard && share->lock.number == name.number)) &&
             call_origin_equals(&share->lock.origin, &name.origin)) {
             return true;
         }
@@ -81,7 +117,8 @@ bool replay_shares_await(const struct replay_shares *shares, uint32_t shard,
     return false;
 }
 
-/* Only shared locks of one home can have a key in common. The rest of the order is arbitrary. */
+/* Only shared locks of one home can have a key in common. A record precedes its receipts. The rest
+ * of the order is arbitrary. */
 static int compare_shares(const void *a, const void *b)
 {
     const struct replay_share *left = a;
@@ -89,6 +126,7 @@ static int compare_shares(const void *a, const void *b)
     const uint64_t pairs[][2] = {{left->home, right->home},
                                  {left->token, right->token},
                                  {left->place, right->place},
+                                 {left->shard == SHARD_NONE, right->shard == SHARD_NONE},
                                  {left->lock.origin.node, right->lock.origin.node},
                                  {left->lock.origin.incarnation, right->lock.origin.incarnation},
                                  {left->lock.number, right->lock.number}};
@@ -105,15 +143,36 @@ static int compare_shares(const void *a, const void *b)
 /* NULL: the share is another shard's, or has run. */
 static const struct lock *find_lock(const struct replica *replica, const struct replay_share *share)
 {
-    return share->shard == replica->shards->state.number ? locks_find(replica, &share->lock) : NULL;
+    if (share->shard != SHARD_NONE) {
+        return share->shard == replica->shards->state.number ? locks_find(replica, &share->lock)
+                                                             : NULL;
+    }
+    const struct call_table *locks = &replica->calls->locks.table;
+    for (const struct call_record *record = NULL;
+         (record = call_table_next(locks, record)) != NULL;) {
+        const struct lock *lock = (const struct lock *)record;
+        if (lock_is_shared(lock) && lock->call.shard == share->home &&
+            lock->call.decision == share->lock.number &&
+            call_origin_equals(&record->name.origin, &share->lock.origin)) {
+            return lock;
+        }
+    }
+    return NULL;
 }
 
-static void apply_finish(struct replica *replica, struct slice finish, struct prng *prng)
+static void apply_finish(struct replica *replica, const struct replay_share *share,
+                         const struct lock *lock, struct prng *prng)
 {
+    struct call call;
+    const bool is_decoded = call_decode(buf_slice(&share->finish), &call);
+    ASSERT(is_decoded);
+    call.lock = lock->record.name.number;
+    struct buf finish = {0};
+    call_encode(&call, &finish);
     struct buf head = {0};
     struct buf command = {0};
     call_entry_put_head(&head, &(struct call_entry){.conditions = 0});
-    const struct slice arguments[] = {CALL_ENTRY_NAME, buf_slice(&head), finish};
+    const struct slice arguments[] = {CALL_ENTRY_NAME, buf_slice(&head), buf_slice(&finish)};
     batch_put_command(&command, 0, arguments, CALL_ENTRY_ARGUMENTS);
     struct bytes_reader reader = bytes_reader_of(buf_slice(&command));
     const enum result result = batch_get_command(&reader, &replica->arguments);
@@ -122,6 +181,7 @@ static void apply_finish(struct replica *replica, struct slice finish, struct pr
     call_answers_clear(&replica->calls->answers);
     buf_deinit(&command);
     buf_deinit(&head);
+    buf_deinit(&finish);
 }
 
 static void drop_the_rest(struct replica *replica)
@@ -150,8 +210,9 @@ static bool apply_shares(struct replica *replica)
     replica->quarantine->is_skipping = false;
     replica->metering->data_bytes_max = replica->metering->string_bytes_max = 0;
     for (uint32_t i = 0; i < shares->count; i++) {
-        if (find_lock(replica, &shares->rows[i]) != NULL) {
-            apply_finish(replica, buf_slice(&shares->rows[i].finish), &prng);
+        const struct lock *lock = find_lock(replica, &shares->rows[i]);
+        if (lock != NULL) {
+            apply_finish(replica, &shares->rows[i], lock, &prng);
         }
     }
     drop_the_rest(replica);
@@ -170,7 +231,7 @@ enum result replay_settle(struct replay *replay, struct replay_shares *shares)
                 LOGGER_ERROR,
                 "shard %u has committed a transaction that still waits in shard %u, so their "
                 "states are not of one point; restore another point",
-                shares->rows[i].home, shares->rows[i].shard);
+                shares->rows[i].home, replica->shards->state.number);
             return RESULT_CORRUPT;
         }
     }

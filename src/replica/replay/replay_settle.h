@@ -4,6 +4,9 @@
  * a record at its home and a granted lock at that participant. The record has the participant's
  * share. Every lock without a record belongs to a transaction that has not committed.
  *
+ * A point may lack the last records of shard 0 (replica/shard/shard_marks.h). A receipt in any
+ * shard (replica/call/receipts.h) therefore counts as a record too.
+ *
  * A share runs as the FINISH that recovery would have sent right after the point. It therefore sees
  * its own shard's users and functions, which may be older than shard 0's, and the time at which its
  * lock was granted. Its slots are still its shard's: a target accepts a move only after the
@@ -19,13 +22,13 @@
 #include "replica/replay/replay.h"
 
 struct replay_share {
-    uint32_t shard; /* the participant */
+    uint32_t shard; /* the participant; SHARD_NONE: this is a receipt, which applies to all */
     uint32_t home;
     uint64_t
         token; /* with place, the order of the home's commits. Both are 0 if it is exclusive. */
     uint64_t place;
-    struct call_name lock;
-    struct buf finish; /* an encoded CALL_FINISH */
+    struct call_name lock; /* for a receipt, the name of the decision */
+    struct buf finish; /* an encoded CALL_FINISH; that of a receipt lacks the number of the lock */
 };
 
 /* Zeroed memory is an empty list. */
@@ -37,12 +40,12 @@ struct replay_shares {
 
 void replay_shares_deinit(struct replay_shares *shares);
 
-/* Takes a row of the home's state. If it is a record, this adds its shares. RESULT_CORRUPT, logged:
- * the record is malformed. */
-MUST_CHECK enum result replay_shares_add(struct replay_shares *shares, uint32_t home,
+/* Takes a row of a shard's state. If it is a record, or has receipts of shard 0's decisions, this
+ * adds the shares. RESULT_CORRUPT, logged: the row is malformed. */
+MUST_CHECK enum result replay_shares_add(struct replay_shares *shares, uint32_t shard,
                                          const struct state_row *row);
 
-/* Whether a row of that shard's state is a lock whose share has yet to run. */
+/* Whether a row of that shard's state is a lock whose share may have yet to run. */
 bool replay_shares_await(const struct replay_shares *shares, uint32_t shard,
                          const struct state_row *row);
 

@@ -137,8 +137,8 @@ static bool knows_catalog(const struct replica *replica)
 static uint64_t find_basis(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
-    return knows_catalog(replica) && is_empty(shards->catalog, SHARD_FIRST) &&
-                   !catalog_has_conflict(replica)
+    return knows_catalog(replica) && keyspace_level(replica->keyspace) >= LEVEL_RECEIPTS &&
+                   is_empty(shards->catalog, SHARD_FIRST) && !catalog_has_conflict(replica)
                ? hash_mix(shards->state.definitions, shards->catalog->last_move) >> 1 | 1
                : 0;
 }
@@ -146,7 +146,7 @@ static uint64_t find_basis(const struct replica *replica)
 static bool awaits_first(const struct call *call)
 {
     return call->kind == CALL_LOCK && call->shard == SHARD_FIRST &&
-           (call->flags & CALL_ONLY_READS) == 0;
+           (call->flags & (CALL_ONLY_READS | CALL_IS_SHARED)) == 0;
 }
 
 static bool has_lock_of_first(const struct replica *replica)

@@ -18,8 +18,10 @@
  * other shards then must not depend on its later entries, which can be of three kinds:
  *
  * - Moves and definitions. Each mark has a basis, which changes with both. All must be equal.
- * - Decisions. A shard that has a lock with shard 0 as its home does not declare shard 0 absent.
- *   Without such locks, each of those transactions has run in all of its shards, or in none.
+ * - Decisions. A transaction without locks has run in all of its shards, or in none. One with
+ * shared locks is completed if a shard has its receipt (replica/replay/replay_settle.h), and was
+ * not acknowledged otherwise. An exclusive lock lacks its share, so a shard that has one with shard
+ * 0 as its home does not declare shard 0 absent.
  * - Stored replies of numbered writes without keys. Such a point may lack them.
  *
  * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log.

@@ -37,7 +37,7 @@ struct shard_mark {
     uint32_t shard; /* 0 in an unsharded cluster */
     uint32_t tag;   /* tells the shard from earlier shards with its number */
     /* A 63-bit hash of the definitions' version and of the last planned move, as this shard has
-     * them. It is 0 unless shard 0 has no slots and no move, and always in version 0.4.0. */
+     * them. It is 0 unless shard 0 has no slots and no move, and below LEVEL_RECEIPTS. */
     uint64_t basis;
     /* Only in other shards than 0, and only with a basis: a bit for each silent shard whose mark
      * these points do not need. If it is not 0, shard 0 is among them. */
