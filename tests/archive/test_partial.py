@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from archives import data_of, ranges, release_0_4, write
+from archives import Clock, data_of, ranges, release_0_4, write
 from lib.cluster import Cluster, wait_until
 
 pytestmark = pytest.mark.one_topology(3, "shards are left out")
@@ -142,6 +142,36 @@ def test_the_oldest_point_of_an_idle_cluster_has_summaries(new_cluster, in_s3):
     with restored_shards(archive, "--until", oldest) as (copy, outputs, downloads):
         assert downloads == [{0}, {1}, {2}], outputs
         assert data_of(copy.running()) == data_of(cluster.running())
+
+
+@pytest.mark.long
+def test_merged_objects_have_the_summaries(build, in_s3, tmp_path):
+    archive, clock, cluster = in_s3, Clock(build, tmp_path), Cluster(build, 3)
+    clock.drive(cluster.nodes)
+    with cluster:
+        archiver = archive.follow(rebalanced(cluster))
+        archiver.wait_for_set()
+        with transfers(cluster):
+            archive.catch_up(cluster)
+            points = [f"2:{index_of(cluster.running(2))}"]
+            archive.catch_up(cluster)
+        for _ in range(3):  # The shards 0 and 2 are idle.
+            archive.wait_for(write(cluster, shards=[1]), 1)
+        points.append(clock.now())
+        archive.catch_up(cluster)
+        archiver.stop()
+        expected = [archive.data("--until", point) for point in points]
+        before = {*archive.names("/log/"), *archive.names("/points/")}
+        clock.set(3600)
+        write(cluster)
+        archiver = archive.follow(cluster)
+        archive.catch_up(cluster)
+        wait_until("they are merged", lambda: len(before & set(archive.names())) <= 8 < len(before) / 2)
+        archiver.stop()
+    for point, data in zip(points, expected):
+        with restored_shards(archive, "--until", point) as (copy, outputs, downloads):
+            assert downloads == [{0}, {1}, {2}], outputs
+            assert data_of(copy.running()) == data
 
 
 @pytest.mark.long
