@@ -164,6 +164,9 @@ static inline bool archiver_has_point(const struct archiver_session *session)
 
 /* ---- archiver_shared.c ---- */
 
+/* With the lock held. Whether a copy of the cluster has written the log of any shard. */
+bool archiver_is_forked(const struct archiver_session *session);
+
 void archiver_lock(struct archiver *archiver);
 /* Also wakes the threads that wait. */
 void archiver_unlock_changed(struct archiver *archiver);

@@ -239,16 +239,21 @@ double archiver_outage_ms(struct archiver *archiver)
 
 /* ---- The cluster ---- */
 
+bool archiver_is_forked(const struct archiver_session *session)
+{
+    bool is_forked = false;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        is_forked |= session->followers[i] != NULL && session->followers[i]->is_forked;
+    }
+    return is_forked;
+}
+
 /* With the lock held. The points that are published while a repair waits cannot be restored, and
  * those of a copy of the cluster lack this cluster's writes. */
 static bool vouches_for_point(const struct archiver_session *session, const struct follower *own)
 {
-    bool is_sound = own->is_matching && archiver_has_point(session) && !session->is_damaged &&
-                    !session->is_unreadable;
-    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
-        is_sound = is_sound && (session->followers[i] == NULL || !session->followers[i]->is_forked);
-    }
-    return is_sound;
+    return own->is_matching && archiver_has_point(session) && !session->is_damaged &&
+           !session->is_unreadable && !archiver_is_forked(session);
 }
 
 /* The last archived entry has to stay, because the archiver compares it on each new connection. */

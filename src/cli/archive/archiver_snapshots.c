@@ -27,6 +27,7 @@ enum {
     RETRY_MS = 1000,
     GRACE_MS = 10 * 1000,
     HURRY_MS = 1000,
+    FOLLOWER_MS = 5000,
     REPLAY_BYTES_MIN = 64 << 20,
 };
 
@@ -77,6 +78,9 @@ static struct track *choose_track(const struct archiver_session *session)
 {
     struct track *chosen = NULL;
     const double now_ms = archiver_now_ms();
+    if (archiver_is_forked(session)) {
+        return NULL;
+    }
     for (struct track *track = session->tracks.first; track != NULL; track = track->next) {
         if (track->is_ended || track->node.port == 0 || track->retry_ms > now_ms ||
             !needs_snapshot(session, track)) {
@@ -343,6 +347,30 @@ static bool put_file(struct upload *upload, const struct archive_object *file)
                       archive_fail(upload->archive, STORE_STOPPED, "the node's file is not whole"));
 }
 
+/* A restore would replay the log of a copy of the cluster on this snapshot. The follower of an idle
+ * shard has had no reason to look for such a log. It may also just be finishing an upload. */
+static bool check_own_log(struct upload *upload)
+{
+    struct archiver *archiver = upload->archiver;
+    struct track *track = upload->track;
+    const struct archive_tree tree = archive_tree_of(upload->archive, ARCHIVE_LOG, &track->group);
+    struct archive_object last;
+    if (!archive_tree_find_last(&tree, UINT64_MAX, &last)) {
+        return false;
+    }
+    const double until_ms = archiver_now_ms() + FOLLOWER_MS;
+    archiver_lock(archiver);
+    while (last.key > track->durable && archiver_wait(archiver, until_ms)) {
+    }
+    if (last.key > track->durable && track->stray_from == 0) {
+        track->stray_from = track->durable + 1;
+    }
+    const bool is_own = last.key <= track->durable && !archiver_is_forked(&archiver->session);
+    archiver_unlock(archiver);
+    return is_own || link_fail(&upload->link, "another archiver has continued the shard's log") ||
+           archive_fail(upload->archive, STORE_STOPPED, "%s", upload->link.error);
+}
+
 static bool put_snapshot(struct upload *upload)
 {
     struct archive_snapshot *snapshot = &upload->snapshot;
@@ -357,7 +385,8 @@ static bool put_snapshot(struct upload *upload)
                  put_file(upload, file);
     }
     mem_free(earlier.files);
-    return is_put && archive_snapshot_put(upload->archive, group, snapshot);
+    return is_put && check_own_log(upload) &&
+           archive_snapshot_put(upload->archive, group, snapshot);
 }
 
 /* With the lock held. The hash of the manifest is not needed any more. */
