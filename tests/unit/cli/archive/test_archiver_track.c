@@ -195,3 +195,69 @@ UNIT_TEST(archiver_track, a_shard_that_is_left_out_is_awaited_only_while_it_answ
     tracks_end_outdated(&tracks, &tracks.newest);
     CU_ASSERT(second->is_ended && !first->is_ended);
 }
+
+/* ---- A shard 0 without slots ---- */
+
+enum { BASIS = 7 };
+
+static void mark_drained(struct track *track, uint64_t number, uint64_t basis, uint64_t absent)
+{
+    upload(track, (struct shard_mark){.number = number,
+                                      .previous = number - 1,
+                                      .time_ms = 1000 * (int64_t)number,
+                                      .members = track == first ? 7 : 0,
+                                      .basis = basis,
+                                      .absent = absent});
+}
+
+/* Publishes the point 2 of three shards, and returns the third. */
+static struct track *begin_drained(void)
+{
+    begin();
+    struct track *third = add_track(2, 30);
+    for (struct track *track = tracks.first; track != NULL; track = track->next) {
+        mark_drained(track, 2, BASIS, 0);
+    }
+    CU_ASSERT_EQUAL(advance(), 2);
+    return third;
+}
+
+UNIT_TEST(archiver_track, reuses_the_part_of_shard_0_once_all_others_declare_it_absent)
+{
+    struct track *third = begin_drained();
+    const struct archive_point *point = &tracks.newest;
+    mark_drained(second, 3, BASIS, 1);
+    CU_ASSERT_EQUAL(advance(), 0);
+    mark_drained(third, 3, BASIS, 0);
+    mark_drained(second, 4, BASIS, 1);
+    mark_drained(third, 4, BASIS + 1, 1);
+    CU_ASSERT_EQUAL(advance(), 0);
+    mark_drained(second, 5, BASIS, 1);
+    mark_drained(third, 5, BASIS, 1);
+    CU_ASSERT(advance() == 5 && point->count == 3 && archive_point_reuses_first(point));
+    CU_ASSERT(point->parts[0].cut == 10 && point->parts[0].mark.time_ms == 5000);
+    CU_ASSERT(point->gap_ms == 0 && tracks_leave_out(&tracks, 0) && !tracks_leave_out(&tracks, 2));
+
+    mark_drained(second, 6, BASIS, 1); /* The third shard, which has no slots, is down too. */
+    CU_ASSERT_EQUAL(advance(), 0);
+    mark_drained(second, 7, BASIS, 1 | 4);
+    CU_ASSERT(advance() == 7 && point->count == 2 && tracks_leave_out(&tracks, 2));
+}
+
+UNIT_TEST(archiver_track, a_late_mark_of_shard_0_dates_only_its_own_definitions)
+{
+    for (uint64_t basis = BASIS; basis <= BASIS + 1; basis++) {
+        struct track *third = begin_drained();
+        for (uint64_t number = 3; number <= 9; number++) {
+            mark_drained(second, number, BASIS, 0);
+            mark_drained(third, number, BASIS, 0);
+        }
+        upload(first,
+               (struct shard_mark){
+                   .number = 9, .previous = 2, .time_ms = 20000, .members = 7, .basis = basis});
+        CU_ASSERT(advance() == 3 && !archive_point_reuses_first(&tracks.newest));
+        CU_ASSERT_EQUAL(tracks.newest.time_ms, basis == BASIS ? 3000 : 20000);
+        CU_ASSERT_EQUAL(tracks.newest.gap_ms, basis == BASIS ? 0 : 3000);
+    }
+    tracks_sweep(&tracks, true);
+}

@@ -3,6 +3,7 @@
 #include "replica/shard/shards_internal.h"
 #include "replica/snapshot/snapshot.h"
 #include "unit/replica/shard_lab.h"
+#include "wire/shard/call_entry.h"
 #include "wire/shard/shard_mark.h"
 
 #define REGISTER "QUORUM BACKUP ARCHIVED 1 1 0 0 0"
@@ -216,5 +217,96 @@ UNIT_TEST(shard_marks, do_not_list_a_shard_whose_removal_precedes_them)
     shard_lab_run(3000);
     const struct shard_mark mark = last_mark(0);
     CU_ASSERT(mark.previous != 0 && mark.members == 1);
+    shard_lab_close();
+}
+
+/* ---- A shard 0 without slots ---- */
+
+static void open_drained(uint32_t nodes_count)
+{
+    open_archived(2, nodes_count);
+    CU_ASSERT_EQUAL(last_mark(0).basis + last_mark(1).basis, 0);
+    CU_ASSERT_EQUAL(shard_lab_move("0-16383", 1), MOVE_DONE);
+    shard_lab_run(2000);
+}
+
+static void crash_first(void)
+{
+    for (uint32_t i = 0; i < shard_lab.labs[0]->options.nodes_count; i++) {
+        lab_crash(&shard_lab.labs[0]->nodes[i]);
+    }
+    shard_lab_run(5000);
+}
+
+UNIT_TEST(shard_marks, have_a_basis_that_changes_with_definitions_and_moves)
+{
+    open_drained(1);
+    uint64_t basis = last_mark(0).basis;
+    CU_ASSERT(basis != 0 && last_mark(1).basis == basis && last_mark(1).absent == 0);
+    shard_lab_expect(0, "ACL SETUSER reader", "+OK");
+    shard_lab_run(2000);
+    CU_ASSERT(last_mark(0).basis != basis && last_mark(1).basis == last_mark(0).basis);
+    basis = last_mark(0).basis;
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 0), MOVE_DONE);
+    shard_lab_run(2000);
+    CU_ASSERT_EQUAL(last_mark(0).basis + last_mark(1).basis, 0);
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
+    shard_lab_run(2000);
+    CU_ASSERT(last_mark(0).basis != basis && last_mark(1).basis == last_mark(0).basis);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_marks, follow_the_silence_and_the_return_of_shard_0)
+{
+    open_drained(1);
+    crash_first();
+    CU_ASSERT_EQUAL(last_mark(1).absent, 1);
+    lab_start(&shard_lab.labs[0]->nodes[0]);
+    shard_lab_run(5000);
+    CU_ASSERT(last_mark(1).absent == 0 && last_mark(0).number == last_mark(1).number);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_marks, need_shard_0_while_it_may_have_decided_an_exclusive_lock)
+{
+    struct lab_client client = {.is_plain = true};
+    open_drained(1);
+    lab_client_reopen(&client, shard_lab_leader(1), NULL);
+    lab_client_say(&client, "FLUSHALL");
+    for (int ms = 0; ms < 1000 && !shard_lab_leader(1)->replica->has_locks; ms++) {
+        shard_lab_run(1);
+    }
+    shard_lab_lose_calls(1 << CALL_RUN);
+    shard_lab_run(100);
+    crash_first();
+    CU_ASSERT_FATAL(shard_lab_leader(1)->replica->has_locks);
+    shard_lab_expect(1, "QUORUM BACKUP MARK", "+OK");
+    shard_lab_run(1000);
+    CU_ASSERT(last_mark(1).basis != 0 && last_mark(1).absent == 0);
+    lab_client_deinit(&client);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_marks, count_a_lock_that_the_leader_has_not_applied)
+{
+    struct buf head = {0};
+    struct buf lock = {0};
+    open_drained(3);
+    crash_first();
+    CU_ASSERT_EQUAL(last_mark(1).absent, 1);
+    struct lab_node *leader = shard_lab_leader(1);
+    lab_isolate(leader);
+    call_entry_put_head(&head, &(struct call_entry){.conditions = 0});
+    call_encode(&(struct call){.kind = CALL_LOCK, .number = 1, .shard = SHARD_FIRST}, &lock);
+    const struct slice arguments[] = {CALL_ENTRY_NAME, buf_slice(&head), buf_slice(&lock)};
+    lab_begin_turn(leader);
+    (void)replica_write(
+        leader->replica, &(struct waiter){.client = NULL},
+        &(struct given_command){.arguments_count = CALL_ENTRY_ARGUMENTS, .arguments = arguments});
+    const uint64_t before = last_mark(1).number;
+    shard_lab_run(50);
+    CU_ASSERT(last_mark(1).number > before && last_mark(1).absent == 0);
+    buf_deinit(&head);
+    buf_deinit(&lock);
     shard_lab_close();
 }
