@@ -267,16 +267,20 @@ UNIT_TEST(shard_marks, follow_the_silence_and_the_return_of_shard_0)
     shard_lab_close();
 }
 
+static bool is_no_decision(struct lab_node *from, struct lab_node *to, struct slice bytes)
+{
+    (void)to;
+    (void)bytes;
+    return from->lab == shard_lab.labs[0] || !from->replica->has_locks;
+}
+
 UNIT_TEST(shard_marks, need_shard_0_while_it_may_have_decided_an_exclusive_lock)
 {
     struct lab_client client = {.is_plain = true};
     open_drained(1);
     lab_client_reopen(&client, shard_lab_leader(1), NULL);
     lab_client_say(&client, "FLUSHALL");
-    for (int ms = 0; ms < 1000 && !shard_lab_leader(1)->replica->has_locks; ms++) {
-        shard_lab_run(1);
-    }
-    shard_lab_lose_calls(1 << CALL_RUN);
+    shard_lab.filter = is_no_decision;
     shard_lab_run(100);
     crash_first();
     CU_ASSERT_FATAL(shard_lab_leader(1)->replica->has_locks);
