@@ -161,3 +161,26 @@ def test_points_form_after_its_crash_under_load(new_cluster, in_directory):
     for (source, target), count in zip(accounts, acknowledged):
         assert -int(data[source.encode()]) == int(data[target.encode()]) >= count
     assert_no_gap(archive)
+
+
+def test_it_loses_its_majority_and_is_replaced(build, in_directory):
+    archive = in_directory
+    with Cluster(build, 3, [3, 1, 1]) as cluster:
+        archiver, keys = drained(cluster, archive)
+        leader, survivor = cluster.leader(0), cluster.running(1)
+        hung, lost = (node for node in cluster.shards[0] if node is not leader)
+        hung.pause()
+        lost.kill()
+        time.sleep(1)  # The leader has no majority, and still answers the archiver.
+        archive.wait_for(set_all(cluster, keys[:1], b"without-a-majority"), 1)
+        hung.kill()
+        leader.kill()
+        archive.wait_for(set_all(cluster, keys, b"without-any-node"), 2)
+        archiver.stop()
+        assert_no_gap(archive)
+        [new] = cluster.prepare(1, f"--shard-of=127.0.0.1:{survivor.raft}", joins=False)
+        new.start()
+        eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
+        archive.run("shard", "replace", 0, "--with", f"127.0.0.1:{new.port}", "--from", archive.location,
+                    "-p", survivor.port, "--yes")
+        assert eventually("the new shard serves", lambda: data_of(new)) == archive.data()
