@@ -86,7 +86,7 @@ static inline uint32_t run_join_places(uint32_t a, uint32_t b)
 /* The shard of a command's keys, or one of those two. */
 uint32_t run_place_of(const struct run *run, const struct command *command,
                       const struct command_arguments *arguments);
-bool run_concerns_all_shards(const struct command *command,
+bool run_concerns_all_shards(const struct run *run, const struct command *command,
                              const struct command_arguments *arguments);
 /* Where an item without keys runs. */
 uint32_t run_default_shard(const struct run *run, const struct forward_item *item);

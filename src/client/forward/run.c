@@ -293,8 +293,10 @@ void run_put_piece(const struct run *run, struct buf *out, const struct piece *p
     } else if (run->planning.needs_user) {
         tail.user = login_given(run->session);
     }
-    batch_put_command_with(out, like->database | (like->is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0),
-                           piece->words, piece->count, &tail);
+    const uint32_t bits =
+        (like->is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0) |
+        (run_locks_own_shard(run) && !run->planning.wraps ? BATCH_IS_FOR_SHARD : 0);
+    batch_put_command_with(out, like->database | bits, piece->words, piece->count, &tail);
 }
 
 void run_add_piece(struct run *run, struct share *share, const struct piece *piece)

@@ -19,7 +19,7 @@ bool run_is_definition(const struct command *command)
 bool run_is_definition_part(const struct run *run, const struct command *part)
 {
     return run_is_definition(part) ||
-           (definitions_are_changed_by(part) &&
+           (definitions_are_changed_by(part) && !run_is_confined(run) &&
             (run_is_lent(run) || calls_can_reach(run->replica, SHARD_FIRST)));
 }
 

@@ -66,7 +66,7 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         survey.has_definitions |=
             definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD;
         run_catalog_survey(run, part, arguments);
-        run->claims_all |= run_concerns_all_shards(part, arguments);
+        run->claims_all |= run_concerns_all_shards(run, part, arguments);
         run->planning.walks_keys |= part->across == ACROSS_ALL_SHARDS;
         run->definitions.are_changed |= run_is_definition_part(run, part);
         run->planning.has_scripts |= command_uses_other_keys(part);
@@ -75,7 +75,8 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         run->is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
         if (run->definitions.are_changed && is_allowed(run, part, arguments, &denial)) {
             survey.uses_new_definitions |=
-                (place != SHARD_FIRST || part->across == ACROSS_ALL_SHARDS) &&
+                (place != SHARD_FIRST ||
+                 (part->across == ACROSS_ALL_SHARDS && !run_is_confined(run))) &&
                 run_define_affects(run, part, arguments);
             run_define_note(run, part, arguments);
         }
@@ -272,7 +273,7 @@ void run_exec_add(struct run *run, const struct command_arguments *arguments)
 static uint32_t choose_home(const struct run *run, const struct forward_item *item, uint32_t place,
                             bool is_lent)
 {
-    if (run->claims_all || item->number != 0) {
+    if (run->claims_all || (item->number != 0 && !item->is_confined)) {
         return SHARD_FIRST;
     }
     return place < LIMIT_SHARDS ? place : is_lent ? PLACE_ANY : run_default_shard(run, item);

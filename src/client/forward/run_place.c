@@ -4,10 +4,10 @@
 #include "command/command_slots.h"
 #include "command/meter.h"
 
-bool run_concerns_all_shards(const struct command *command,
+bool run_concerns_all_shards(const struct run *run, const struct command *command,
                              const struct command_arguments *arguments)
 {
-    return command->across == ACROSS_ALL_SHARDS &&
+    return command->across == ACROSS_ALL_SHARDS && !run_is_confined(run) &&
            run_split_find_slot(command, arguments) == HASH_SLOTS;
 }
 
@@ -16,8 +16,10 @@ uint32_t run_place_of(const struct run *run, const struct command *command,
 {
     struct command_slots walk;
     uint32_t place = PLACE_ANY;
-    if (command->across == ACROSS_ALL_SHARDS && !run_concerns_all_shards(command, arguments)) {
-        return calls_find_owner(run->replica, run_split_find_slot(command, arguments));
+    if (command->across == ACROSS_ALL_SHARDS && !run_concerns_all_shards(run, command, arguments)) {
+        return run_is_confined(run)
+                   ? shards_state(run->replica)->number
+                   : calls_find_owner(run->replica, run_split_find_slot(command, arguments));
     }
     command_slots_begin(&walk, command, arguments->slices, arguments->count);
     for (struct slice key; place != PLACE_SEVERAL && command_slots_next(&walk, &key);) {
@@ -26,11 +28,14 @@ uint32_t run_place_of(const struct run *run, const struct command *command,
     return place;
 }
 
-/* The number of a write is checked by the shard of its first key, or else always by shard 0. */
+/* The number of a write is checked by the shard of its first key, or else always by shard 0. A
+ * cluster client's numbers belong to its shard. */
 uint32_t run_default_shard(const struct run *run, const struct forward_item *item)
 {
     const struct shard_state *state = shards_state(run->replica);
-    return item->number != 0 || state->standing == SHARD_REMOVED ? SHARD_FIRST : state->number;
+    return (item->number != 0 && !item->is_confined) || state->standing == SHARD_REMOVED
+               ? SHARD_FIRST
+               : state->number;
 }
 
 void run_claim_keys(struct run *run, struct share *share, const struct command *command,

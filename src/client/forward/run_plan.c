@@ -32,7 +32,8 @@ static void plan_command(struct run *run, const struct command *command,
                          const struct command_arguments *arguments)
 {
     run->is_read = command->class == COMMAND_CLASS_READ;
-    run->claims_all = run_concerns_all_shards(command, arguments);
+    run->claims_all = run_concerns_all_shards(run, command, arguments);
+    run->planning.walks_keys = command->across == ACROSS_ALL_SHARDS && run_is_confined(run);
     run->planning.needs_user = command->id == COMMAND_CLIENT_SESSION;
     run_choose_form(run, command->across != ACROSS_ALL_SHARDS);
     if (command->across == ACROSS_ALL_SHARDS || command->across == ACROSS_SPLIT) {

@@ -55,6 +55,17 @@ static void split_for_all(struct run *run, const struct command *command,
     }
 }
 
+/* For a cluster client, such a command concerns only the shard of its node. */
+static void keep_in_shard(struct run *run, const struct command *command,
+                          const struct command_arguments *arguments)
+{
+    struct share *share = run_share(run, shards_state(run->replica)->number);
+    share->flags |= CALL_CLAIMS_ALL;
+    share->command_flags |= command->flags;
+    (void)run_add_step(run, MERGE_FIRST);
+    run_add_piece(run, share, &(struct piece){arguments, arguments->slices, arguments->count});
+}
+
 /* ---- By keys ---- */
 
 /* Consecutive keys of one shard make a piece, so the replies come in the order of the keys. */
@@ -94,7 +105,7 @@ void run_split(struct run *run, const struct command *command,
     const struct command_context given = run_context(command, arguments, NULL, &reply);
     struct across_layout layout;
     if (command->across == ACROSS_ALL_SHARDS) {
-        split_for_all(run, command, arguments);
+        (run_is_confined(run) ? keep_in_shard : split_for_all)(run, command, arguments);
     } else if (across_find_layout(&given, &layout)) {
         split_by_keys(run, &given, arguments, &layout);
     } else {

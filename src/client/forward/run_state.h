@@ -162,8 +162,8 @@ struct run_planning {
     bool wraps;                   /* the pieces that are being added will be inside an EXEC */
     bool needs_user;              /* its pieces name the user, as for a script's commands */
     bool has_scripts;             /* or SORT, which may use keys that they do not name */
-    bool walks_keys;   /* a transaction uses keys that it does not name, which no watch can check */
-    bool uses_catalog; /* a transaction lists or changes search indexes */
+    bool walks_keys;              /* it uses keys that it does not name, which no watch can check */
+    bool uses_catalog;            /* a transaction lists or changes search indexes */
 };
 
 /* How a run uses and changes users, functions, scripts, options and indexes: run_define.c. */
@@ -259,10 +259,12 @@ static inline bool run_is_confined(const struct run *run)
 }
 
 /* A confined script that has escaped runs again with its whole shard locked. It then meets no other
- * lock, and a key of another shard is its error. */
+ * lock, and a key of another shard is its error. A confined FLUSHALL or KEYS takes that lock too.
+ */
 static inline bool run_locks_own_shard(const struct run *run)
 {
-    return run_is_confined(run) && forward_item_at(run->session->forwarding, 0)->has_escaped;
+    return run_is_confined(run) &&
+           (forward_item_at(run->session->forwarding, 0)->has_escaped || run->planning.walks_keys);
 }
 
 static inline struct forward_tries *run_tries(const struct run *run)

@@ -7,6 +7,7 @@
 #include "client/numbering.h"
 #include "client/transaction.h"
 #include "command/command_slots.h"
+#include "command/search/ft_define.h"
 #include "replica/apply/watches.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shard_identity.h"
@@ -35,6 +36,12 @@ static void note_key(struct search *search, struct slice key)
     search->must_wait |= shards_route(search->replica, slot) != SLOT_SERVED;
 }
 
+static void note_any_key(struct search *search)
+{
+    search->needs_confinement = search->has_keys = true;
+    search->was_locked |= calls_was_locked(search->replica, HASH_SLOTS);
+}
+
 static void note_command(struct search *search, const struct command *command,
                          const struct slice *arguments, uint32_t arguments_count)
 {
@@ -49,11 +56,14 @@ static void note_command(struct search *search, const struct command *command,
         note_key(search, key);
         search->must_wait |= search->wants_one_slot && slot != HASH_SLOTS && slot != hash_slot(key);
     }
-    search->has_any |= (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&
-                       calls_is_locked(search->replica, slice_of(NULL, 0));
-    search->must_wait |=
-        slot == HASH_SLOTS && command->across != ACROSS_ANY_SHARD && !command_runs_script(command);
-    search->needs_confinement |= (command->flags & COMMAND_FLAG_BLOCKING) != 0;
+    if (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) {
+        search->has_any |= calls_is_locked(search->replica, slice_of(NULL, 0));
+        note_any_key(search);
+    }
+    search->must_wait |= ft_drop_deletes(command, arguments, arguments_count);
+    search->needs_confinement |= (command->flags & COMMAND_FLAG_BLOCKING) != 0 ||
+                                 (slot == HASH_SLOTS && command->across != ACROSS_ANY_SHARD &&
+                                  !command_runs_script(command));
 }
 
 static void note_transaction(struct search *search, struct slice watches, struct slice commands)
@@ -66,8 +76,7 @@ static void note_transaction(struct search *search, struct slice watches, struct
         const struct command *command = command_lookup_words(part.slices, part.count);
         note_command(search, command, part.slices, part.count);
         if (command_uses_other_keys(command)) { /* if it met a lock, the other parts would stay */
-            search->needs_confinement = search->has_keys = true;
-            search->was_locked |= calls_was_locked(search->replica, HASH_SLOTS);
+            note_any_key(search);
         }
     }
     command_arguments_deinit(&part);

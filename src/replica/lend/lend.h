@@ -45,6 +45,7 @@ struct lend_width {
 struct lend_setup {
     /* All shards are at LEVEL_UNDO. Otherwise a command that would need a round is refused. */
     bool has_rounds;
+    bool is_no_touch; /* CLIENT NO-TOUCH */
     struct lend_width width;
     struct search_memo *searches; /* search_memo.h; NULL: no search has a reply */
 };

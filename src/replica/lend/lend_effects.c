@@ -160,17 +160,37 @@ static void put_earlier_changes(struct lent_key *key, struct buf *out)
     buf_clear(&key->earlier);
 }
 
-/* Follows the new value of a key. */
+/* Follows the new value of a key, if it has one. The shard counts the uses of a stub itself. */
 static void put_counter(struct lend_scratch *scratch, const struct lent_key *key, struct buf *out)
 {
-    if (key->is_renamed && key->lender->is_exact && keyspace_counts_access(scratch->keyspace)) {
+    if ((key->is_renamed || !key->was_stub) && key->lender->is_exact &&
+        keyspace_counts_access(scratch->keyspace)) {
         struct buf record = {0};
         transfer_put_use(&record, scratch->keyspace, key->database,
                          keyspace_peek(scratch->keyspace, key->database, key->name),
                          scratch->now_ms);
-        bytes_put_slice(out, slice_of_string(key->changer->name));
+        bytes_put_slice(out, slice_of_string(key->changer == NULL ? "get" : key->changer->name));
         bytes_put_slice(out, buf_slice(&record));
         buf_deinit(&record);
+    }
+}
+
+/* A pass that has written nothing must have no effects, so its keys count as used only once. */
+static void put_counters_of_reads(struct lend_scratch *scratch)
+{
+    bool has_written = scratch->changed.count > 0;
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        has_written |= scratch->lenders[i]->has_actions;
+    }
+    for (uint32_t i = 0; has_written && i < scratch->lent.count && scratch->refusal == NULL; i++) {
+        const struct lent_key *key = scratch->lent.keys[i];
+        const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
+        if (item != NULL && key->lender != NULL && key->changer == NULL && !key->is_written &&
+            keyspace_item_frequency(scratch->keyspace, item, scratch->now_ms) > key->frequency) {
+            const size_t before = buf_size(&key->lender->changes);
+            put_counter(scratch, key, &key->lender->changes);
+            (void)lend_afford_sending(scratch, buf_size(&key->lender->changes) - before);
+        }
     }
 }
 
@@ -290,6 +310,9 @@ void lend_complete_effects(struct lend_scratch *scratch)
         return;
     }
     hand_out_events(scratch);
+    if (keyspace_counts_access(scratch->keyspace)) {
+        put_counters_of_reads(scratch);
+    }
     for (uint32_t i = 0; i < scratch->changed.count && scratch->refusal == NULL; i++) {
         struct lent_key *key = scratch->changed.keys[i];
         if (key->changer != NULL && !key->is_written && !lend_is_bulky(scratch, key)) {

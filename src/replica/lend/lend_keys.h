@@ -30,6 +30,7 @@ struct lent_key {
     struct lender *lender; /* NULL: it is not lent yet */
     bool was_absent;
     bool was_stub;
+    uint8_t frequency; /* its LFU counter */
     struct list_ends lent_ends;
     int64_t expiry_ms; /* on the scratch's clock */
     uint64_t data_bytes;

@@ -7,6 +7,7 @@
 #include "command/scripting/function_store.h"
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_cost.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "replica/apply/work.h"
 #include "replica/lend/lend_internal.h"
 #include "replica/lend/search_memo.h"
@@ -253,8 +254,13 @@ bool lend_run(struct lend_scratch *scratch, struct command_context *context, enu
 
 /* ---- Passes ---- */
 
-static void reset_key(struct lent_key *key)
+static void reset_key(struct keyspace *keyspace, struct lent_key *key)
 {
+    /* The reads of a discarded pass are no uses. */
+    if (keyspace_counts_access(keyspace) &&
+        keyspace_peek(keyspace, key->database, key->name) != NULL) {
+        keyspace_set_frequency(keyspace, key->database, key->name, key->frequency);
+    }
     key->is_stub = key->was_stub;
     key->is_written = key->is_uncertain = key->is_guessed = key->is_renamed = false;
     key->ends = key->was_stub ? key->lent_ends : (struct list_ends){.is_known = false};
@@ -269,7 +275,7 @@ void lend_begin_pass(struct lend_scratch *scratch)
     lend_discard_pass(scratch);
     lend_choose_time(scratch);
     for (uint32_t i = 0; i < scratch->lent.count; i++) {
-        reset_key(scratch->lent.keys[i]);
+        reset_key(scratch->keyspace, scratch->lent.keys[i]);
     }
     scratch->passes++;
     scratch->base = scratch->history = hash_mix(scratch->seed, (uint64_t)scratch->now_ms);

@@ -53,6 +53,7 @@ struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup
                         &(struct keyspace_access){keyspace_counts_access(replica->keyspace),
                                                   replica->options.memory.lfu_log_factor,
                                                   replica->options.memory.lfu_decay_minutes});
+    keyspace_set_unnoted(scratch->keyspace, setup->is_no_touch);
     keyspace_set_applied_index(scratch->keyspace, 1);
     lend_listen(scratch);
     return scratch;
@@ -178,6 +179,10 @@ static bool take_keys(struct lend_scratch *scratch, struct lender *lender, struc
         const struct item *item = keyspace_peek_stored(scratch->keyspace, key->database, key->name);
         key->was_stub = !scratch->setup.has_rounds && item != NULL && listed.is_overwritten &&
                         (key->lender == NULL || key->was_stub);
+        if (key->lender == NULL && item != NULL && keyspace_counts_access(scratch->keyspace)) {
+            key->frequency =
+                keyspace_item_frequency(scratch->keyspace, item, keyspace_clock(scratch->keyspace));
+        }
         key->lender = lender;
         key->was_absent = item == NULL;
         key->expiry_ms = item == NULL ? KEYSPACE_NEVER : keyspace_item_expiry(item);

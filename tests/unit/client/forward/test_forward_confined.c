@@ -29,7 +29,13 @@ UNIT_TEST(forward_confined, no_kind_of_command_is_refused_for_a_short_lock)
         "WATCH g;MULTI;INCR c;PUBLISH news 1;PING;EXEC",
         "DEL g {c}absent c",
         "BLPOP {c}list 0",
-        "CLIENT SESSION me;INCR c;MULTI;INCR c;EXEC"};
+        "FLUSHALL",
+        "MULTI;FLUSHDB;PING;EXEC",
+        "MULTI;INCR c;DBSIZE;KEYS *;SCAN 0;RANDOMKEY;EXEC",
+        "MULTI;GET c;DBSIZE;EXEC",
+        "MULTI;INCR c;SCRIPT LOAD return;FUNCTION LIST;EXEC",
+        "CLIENT SESSION me;INCR c;MULTI;INCR c;EXEC",
+        "FLUSHALL"};
     for (size_t load = 0; load < sizeof(loads) / sizeof(loads[0]); load++) {
         struct lab_client *local = open_contended(3);
         (void)forward_lab_ask(shard_lab_client(2), loads[load]);
@@ -38,7 +44,9 @@ UNIT_TEST(forward_confined, no_kind_of_command_is_refused_for_a_short_lock)
                 (void)forward_lab_say(shard_lab_client(2), loads[load]);
                 shard_lab_run(delay_ms);
                 const char *replies = forward_lab_ask(local, cases[i]);
-                EXPECT_TEXT(strchr(replies, '-') == NULL && replies[0] != '\0' ? "" : cases[i], "");
+                const bool is_good =
+                    replies[0] != '\0' && replies[0] != '-' && strstr(replies, "\n-") == NULL;
+                EXPECT_TEXT(is_good ? "" : cases[i], "");
                 shard_lab_run(40);
             }
         }
@@ -103,6 +111,25 @@ UNIT_TEST(forward_confined, a_script_that_queues_still_sees_only_its_shard)
     forward_lab_expect(local, "EVAL return(redis.call('KEYS','*')) 1 c", "*1 $1 c");
     forward_lab_expect(shard_lab_client(2), "MGET a c", "*2 $1 1 $1 1");
     forward_lab_close();
+}
+
+UNIT_TEST(forward_confined, commands_without_keys_that_queue_concern_only_its_shard)
+{
+    for (uint32_t is_numbered = 0; is_numbered < 2; is_numbered++) {
+        struct lab_client *local = open_contended(1);
+        forward_lab_expect(shard_lab_client(0), "MSET b 1 {b}2 1", "+OK");
+        (void)forward_lab_ask(local, is_numbered ? "CLIENT SESSION me" : "PING");
+        forward_lab_expect(local, "MULTI;INCR c;DBSIZE;KEYS *;KEYS {b}*;EXEC",
+                           "+OK +QUEUED +QUEUED +QUEUED +QUEUED *4 :2 :1 *1 $1 c *0");
+        forward_lab_expect(local, "MULTI;EVAL return(redis.call('DBSIZE')) 0;EXEC",
+                           "+OK +QUEUED *1 :1");
+        forward_lab_expect(local, "MULTI;FLUSHDB;SET g 1;DBSIZE;EXEC",
+                           "+OK +QUEUED +QUEUED +QUEUED *3 +OK +OK :1");
+        EXPECT_TEXT(forward_lab_ask(local, "SWAPDB 0 1"), "-ERR SWAPDB is not allowed...");
+        forward_lab_expect(local, "FLUSHALL;DBSIZE", "+OK :0");
+        forward_lab_expect(shard_lab_client(2), "DBSIZE", ":3");
+        forward_lab_close();
+    }
 }
 
 UNIT_TEST(forward_confined, a_transaction_that_queues_keeps_its_watches)

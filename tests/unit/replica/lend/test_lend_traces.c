@@ -73,6 +73,32 @@ UNIT_TEST(replica_lend_traces, a_key_keeps_its_lfu_counter_when_it_is_renamed)
     lend_lab_close();
 }
 
+/* With a factor of 0, every use raises the counter. */
+UNIT_TEST(replica_lend_traces, every_use_of_a_lent_key_counts_as_on_one_shard)
+{
+    static const char *const keys[] = {"a", "b", "c", "cnew"};
+    lend_lab_open();
+    lone->options.memory.lfu_log_factor = 0;
+    for (uint32_t i = 0; i <= LEND_SHARDS; i++) {
+        keyspace_set_access(lend_lab.keyspaces[i], &(struct keyspace_access){true, 0, 0});
+    }
+    lend_lab_prepare("SET a 1");
+    lend_lab_prepare("SET b c");
+    lend_lab_prepare("SET c 1");
+    lend_lab_compare("a b", "EVAL for\ti=1,20\tdo\tredis.call('INCR','a')redis.call('INCR','cnew')"
+                            "redis.call('GET',redis.call('GET','b'))end 0");
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        const uint32_t shard = (uint32_t)(keys[i][0] - 'a');
+        const uint8_t whole = keyspace_item_frequency(lend_lab.keyspaces[LEND_WHOLE],
+                                                      find(LEND_WHOLE, keys[i]), LONE_WALL_MS);
+        CU_ASSERT(whole >= 20);
+        CU_ASSERT_EQUAL(
+            keyspace_item_frequency(lend_lab.keyspaces[shard], find(shard, keys[i]), LONE_WALL_MS),
+            whole);
+    }
+    lend_lab_close();
+}
+
 UNIT_TEST(replica_lend_traces, a_lent_key_has_its_idle_time)
 {
     lend_lab_open();
