@@ -152,6 +152,8 @@ enum {
     LEVEL_EXACT_LENDING = 6,
     /* A cluster client's script sees only its shard's keys, also in a call. */
     LEVEL_CONFINED_CALLS = 6,
+    /* A trial may have a query, which answers with the shard's part. */
+    LEVEL_TRIED_QUERIES = 6,
     /* A summary of the shard follows its marks, so that a restore can leave the shard out. */
     LEVEL_SUMMARIES = 6,
 

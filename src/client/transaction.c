@@ -14,11 +14,14 @@
 #include "client/request/transport.h"
 #include "client/session_internal.h"
 #include "command/command_search.h"
+#include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
+#include "command/search/ft_define.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/watches.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/memory_guard.h"
+#include "replica/shard/shards.h"
 #include "wire/entry_payload.h"
 
 enum {
@@ -213,6 +216,8 @@ static const char *gather(struct session *session, const struct command *command
     transaction->commands_count++;
     transaction->flags |= flags;
     transaction->has_searches |= command_searches(command);
+    transaction->changes_indexes |=
+        ft_changes_catalog(command) || command_replaces_database(command);
     transaction->may_write =
         transaction->may_write || may_write(command, flags, arguments, arguments_count);
     transaction->is_unsettling |= is_unsettling(session, command, arguments_count);
@@ -313,10 +318,14 @@ void transaction_refuse_exec(struct session *session, size_t start)
 static const char *find_refusal_of_searches(const struct session *session)
 {
     const struct transaction *transaction = session->transaction;
-    if (transaction->may_write) {
-        return "a transaction cannot both write and search, because each node has its own indexes. "
-               "Send the queries separately, or use a pipeline without MULTI. A script counts as a "
-               "write unless it is sent with EVAL_RO or FCALL_RO, or has the flag no-writes";
+    if (transaction->may_write && forward_searches(session) &&
+        !shards_are_at_level(session->executor->replica, LEVEL_TRIED_QUERIES)) {
+        return "on shards, a transaction cannot both write and search until all nodes are "
+               "upgraded. Send the queries separately, or use a pipeline without MULTI";
+    }
+    if (transaction->changes_indexes && forward_searches(session)) {
+        return "on shards, a transaction cannot both search and flush or change indexes, because "
+               "the shards get such a change only after the commit. Send the queries separately";
     }
     if (!transport_of_session(session)->covers_queries(session) &&
         (session->numbering->is_on ||

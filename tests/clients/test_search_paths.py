@@ -141,6 +141,10 @@ def test_a_user_needs_access_to_the_prefix(cluster, client):
         assert "NOPERM" in narrow.text("EVAL", "return " + LUA_COUNT, 0)
         denials = [fields(entry)["context"] for entry in narrow.ask("ACL", "LOG")]
         assert denials == ["lua", "multi", "toplevel"]
+        narrow.ask("ACL", "LOG", "RESET")
+        written, searched = transaction(narrow, ["HSET", "doc:1", "n", 1], COUNT)
+        assert written == 0 and searched.startswith("NOPERM")
+        assert [fields(entry)["context"] for entry in narrow.ask("ACL", "LOG")] == ["multi"]
         client.ask("ACL", "SETUSER", "narrow", "~doc:*")
         assert narrow.ask(*COUNT) == [DOCUMENTS]
 
@@ -161,12 +165,47 @@ def test_a_transaction_that_only_reads_may_search(cluster, client):
     assert transaction(client, COUNT) is None
 
 
-@pytest.mark.parametrize("write", [["DEL", "doc:1"], ["EVAL", "redis.call('DEL', 'doc:1')", 0]])
-def test_a_transaction_that_writes_may_not_search(client, write):
-    for commands in ((write, COUNT), (COUNT, write)):
-        refusal = transaction(client, *commands)
-        assert refusal.startswith("EXECABORT") and BOTH in refusal
-    assert client.ask(*LIST) == ALL
+@pytest.mark.parametrize("first", [["PING"], ["WATCH", "doc:9"], ["CLIENT", "SESSION", "searcher"]])
+def test_each_search_of_a_transaction_sees_its_earlier_writes_only(cluster, client, first):
+    new = cluster.key_in(2, "doc:new").encode()
+    client.ask(*first)
+    assert transaction(client, COUNT, ["DEL", "doc:1", "doc:2", "doc:3"], COUNT, find(1),
+                       ["EVAL", "return redis.call('HSET', 'doc:4', 'n', 1)", 0], find(1),
+                       ["RENAME", "doc:4", new], find(1), ["FT.SEARCH", "none", "*"],
+                       "FT.AGGREGATE docs * GROUPBY 0 REDUCE SUM 1 @n AS sum".split(), ["DEL", new]) == \
+        [[DOCUMENTS], 3, [DOCUMENTS - 3], [0], 0, [1, b"doc:4"], b"OK", [1, new], "none: no such index",
+         [1, [b"sum", b"%d" % (sum(range(DOCUMENTS)) - 9)]], 1]
+    assert client.ask(*LIST) == [DOCUMENTS - 4, b"doc:0", *ALL[6:]]
+
+
+def test_a_transaction_that_writes_may_open_and_read_a_cursor(client):
+    query = "FT.AGGREGATE docs * SORTBY 2 @n ASC MAX 30 WITHCURSOR COUNT 1".split()
+    _, (rows, cursor), _ = transaction(client, ["DEL", "doc:0"], query, ["RENAME", "doc:9", "other"])
+    _, (more, _) = transaction(client, ["SET", "other", ""], ["FT.CURSOR", "READ", "docs", cursor])
+    assert [rows[1], more[1]] == [[b"n", b"1"], [b"n", b"2"]]
+    assert client.ask("FT.CURSOR", "DEL", "docs", cursor) == b"OK"
+    assert int(fields(fields(client.ask("FT.INFO", "docs"))["cursor_stats"])["index_total"]) == 0
+
+
+def test_nobody_sees_the_states_between_the_writes_of_a_transaction(cluster, client):
+    def flicker(connection):
+        assert transaction(connection, ["DEL", "doc:1", "doc:2"], COUNT, ["HSET", "doc:1", "n", 1],
+                           ["HSET", "doc:2", "n", 2], COUNT) == [2, [DOCUMENTS - 2], 1, 1, [DOCUMENTS]]
+
+    with repeating(cluster, flicker, flicker):
+        for _ in range(30):
+            assert client.ask(*LIST) == ALL
+
+
+def test_on_shards_a_transaction_that_searches_changes_no_index(cluster, client, shards):
+    reply = transaction(client, ["FLUSHALL"], CREATE, ["HSET", "doc:1", "n", 1], COUNT)
+    if shards == 1:
+        assert reply == [b"OK", b"OK", 1, [1]]
+    else:
+        assert reply.startswith("EXECABORT") and client.ask(*LIST) == ALL
+    with Client(cluster.running(0).port) as cluster_client:
+        key = cluster.key_in(0, "doc:own").encode()
+        assert transaction(cluster_client, ["HSET", key, "n", 99], find(99)) == [1, [1, key]]
 
 
 def test_a_script_that_only_reads_may_search(client):
@@ -190,7 +229,7 @@ def test_a_script_that_only_reads_may_search(client):
 def test_a_script_that_writes_may_not_search(client):
     delete = "redis.call('DEL', 'doc:1')"
     assert BOTH in client.text("EVAL", f"{delete} return {LUA_COUNT}", 0)
-    assert BOTH in client.text("EVAL", f"local count = {LUA_COUNT} {delete}", 0)
+    assert "WATCH" in client.text("EVAL", f"local count = {LUA_COUNT} {delete}", 0)
     script = ["EVAL", "return " + LUA_COUNT, 0]
     written, searched = transaction(client, ["SET", "other", ""], script)
     assert written == b"OK" and BOTH in searched

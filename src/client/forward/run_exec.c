@@ -39,6 +39,13 @@ static uint32_t place_of_part(const struct run *run, const struct command *part,
     return place == PLACE_ANY && run_define_affects(run, part, arguments) ? SHARD_FIRST : place;
 }
 
+/* Whether a search round gets its reply before the transaction runs (run_search.h). */
+static bool is_searched_first(const struct run *run, const struct command *part)
+{
+    return command_uses_cursor(part) ||
+           (command_is_query(part) && !forward_item_at(run->session->forwarding, 0)->tries_queries);
+}
+
 static struct survey survey_parts(struct run *run, struct slice commands)
 {
     struct executor *executor = run->session->executor;
@@ -50,7 +57,7 @@ static struct survey survey_parts(struct run *run, struct slice commands)
             run->is_read &= part->id != COMMAND_HELLO; /* only a logged EXEC can follow it */
             continue;
         }
-        if (command_searches(part)) {
+        if (is_searched_first(run, part)) {
             continue;
         }
         uint32_t place = place_of_part(run, part, arguments);
@@ -62,7 +69,8 @@ static struct survey survey_parts(struct run *run, struct slice commands)
             survey.home = calls_find_owner(run->replica, hash_slot(key));
         }
         survey.place = run_join_places(survey.place, place);
-        survey.needs_lending |= place == PLACE_SEVERAL && part->across != ACROSS_SPLIT;
+        survey.needs_lending |=
+            (place == PLACE_SEVERAL && part->across != ACROSS_SPLIT) || command_is_query(part);
         survey.has_definitions |=
             definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD;
         run_catalog_survey(run, part, arguments);
@@ -154,7 +162,7 @@ bool run_exec_wants_searches(struct run *run)
         if (is_allowed(run, part, arguments, &denial)) {
             reply.protocol = transaction_protocol_after(part, arguments->slices, arguments->count,
                                                         reply.protocol);
-            wanted_count += command_searches(part) && !recall_search(run, part, &reply);
+            wanted_count += is_searched_first(run, part) && !recall_search(run, part, &reply);
             buf_clear(&unused);
         }
     }
@@ -187,7 +195,7 @@ static void add_part(struct run *run, const struct command *part,
         run_catalog_add_drop(run, part, arguments);
         return;
     }
-    if (command_searches(part)) {
+    if (is_searched_first(run, part)) {
         add_search(run, part);
         return;
     }

@@ -9,6 +9,8 @@
  *     forwarding.searches, and the next run finds them there;
  *   - a later search of a script, between two passes of its run.
  *
+ * The queries of a transaction that may write are trials instead (replica/lend/lend_query.c).
+ *
  * The shards first wait for the transactions that they have yet to finish. Between passes they do
  * not, because those might wait for the script's own locks. The round of the first search has
  * already waited for every write that was acknowledged before the script began.

@@ -12,6 +12,7 @@
 #include "client/numbering.h"
 #include "client/pubsub/tracking.h"
 #include "client/request/answer_index.h"
+#include "client/request/build_wait.h"
 #include "client/request/checks.h"
 #include "client/request/direct.h"
 #include "client/request/node.h"
@@ -72,6 +73,11 @@ static bool admit_data(struct session *session, const struct admitted *admitted,
     }
     if (admitted->may_block && !blocked_has_room(session->executor->blocked, arguments, count)) {
         *result = executor_refuse(session, command, BLOCKED_NO_ROOM);
+        return false;
+    }
+    if (transport == TRANSPORT_CALLS && session->transaction->may_write &&
+        build_wait_holds(session, command)) {
+        *result = executor_stall(session);
         return false;
     }
     /* The shards that get calls check their own memory and disks. */

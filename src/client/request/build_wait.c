@@ -40,8 +40,11 @@ static void note_index(void *context, struct slice name, const struct index_stat
     command_arguments_deinit(&part);
 }
 
-bool build_wait_holds(struct session *session)
+bool build_wait_holds(struct session *session, const struct command *command)
 {
+    if (command->id != COMMAND_EXEC || !session->transaction->has_searches) {
+        return false;
+    }
     const struct replica *replica = session->executor->replica;
     const uint64_t now_ms = executor_now_ms(session->executor);
     struct finding finding = {.session = session};

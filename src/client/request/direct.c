@@ -102,9 +102,7 @@ static bool admits_write(struct session *session, const struct admitted *write,
                                                .arguments = write->arguments,
                                                .arguments_count = write->arguments_count});
     }
-    if (session->queries.count > 0 ||
-        (command->id == COMMAND_EXEC && session->transaction->has_searches &&
-         build_wait_holds(session)) ||
+    if (session->queries.count > 0 || build_wait_holds(session, command) ||
         transaction_holds_write(session, command) || followers_hold_write(session) ||
         is_too_heavy(session, write)) {
         return end(result, executor_stall(session));

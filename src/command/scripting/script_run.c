@@ -55,8 +55,9 @@ struct running {
     "ERR A script cannot both write and call INFO, MEMORY, PUBSUB or another command whose reply " \
     "differs between nodes: call that command in a separate script"
 #define SEARCH_AND_WRITE                                                                           \
-    "ERR A script or transaction cannot both write and search, because each node has its own "     \
-    "indexes: search first, and pass the keys to a separate script"
+    "ERR A script cannot both write and search, nor search after a write of its transaction, "     \
+    "because each node has its own indexes. To claim a document, search first, then WATCH its "    \
+    "key, check its fields again, and change it with MULTI and EXEC"
 #define SEARCH_IN_DEBUGGER "ERR Under the debugger, a script can search only with EVAL_RO"
 #define SEARCH_OF_ONE_SHARD                                                                        \
     "ERR This script sees only one shard, but a query needs all of them. Send the script to the "  \

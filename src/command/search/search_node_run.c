@@ -35,9 +35,8 @@ static bool has_waited_for_build(const struct search_job *job, uint32_t slices)
             search_site_now_ms(job->task.site) >= job->begun_ms + SEARCH_BRIEF_WAIT_MS);
 }
 
-/* The caller cannot wait for later turns, so it does the indexing. No write is applied meanwhile.
- * False: the job has an error. */
-static bool catch_up(struct search_job *job)
+/* False: the job has an error. */
+static bool index_marks(struct search_job *job)
 {
     struct live_index *index = job->index;
     for (uint32_t slices = 0; !live_index_is_current(index); slices++) {
@@ -53,9 +52,26 @@ static bool catch_up(struct search_job *job)
         }
         search_jobs_evict(job->node, index);
         index->sync.is_wanted = true;
-        search_jobs_work_on(job->node, index, now_us + SEARCH_SLICE_US);
+        live_index_work(index, now_us + SEARCH_SLICE_US);
+        if (index->sync.phase == SYNC_REACHED) {
+            live_index_end_sync(index);
+        }
     }
     return true;
+}
+
+/* The caller cannot wait for later turns, so it does the indexing. No write is applied meanwhile.
+ * Its instant may lie between the writes of a transaction, so waiting jobs need a sync of their
+ * own. */
+static bool catch_up(struct search_job *job)
+{
+    if (live_index_is_current(job->index)) {
+        return true;
+    }
+    const bool is_in_time = index_marks(job);
+    live_index_end_sync(job->index);
+    job->index->sync.is_wanted = job->node->jobs_count > 1;
+    return is_in_time;
 }
 
 /* False: the work was stopped. A job that only describes may continue during a build. */

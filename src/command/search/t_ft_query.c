@@ -99,8 +99,9 @@ static void conclude(const struct command_context *context, struct search_job *j
 static bool has_node(const struct command_context *context)
 {
     if (context->search == NULL || context->is_applied) {
-        reply_error(context->reply, "ERR a script or transaction may search or write, but not "
-                                    "both: run the query by itself");
+        reply_error(
+            context->reply,
+            "TRYAGAIN this node cannot search all documents here: send the query by itself");
         return false;
     }
     return true;

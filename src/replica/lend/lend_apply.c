@@ -7,6 +7,7 @@
 
 #include "base/level.h"
 #include "base/logger.h"
+#include "command/command_search.h"
 #include "command/command_undo.h"
 #include "command/meter.h"
 #include "command/transfer/transfer.h"
@@ -183,6 +184,8 @@ static void run_at(struct replica *replica, struct applied_command *part, uint64
     part->run.user = NULL; /* the origin has checked the permissions */
     part->run.is_applied = part->run.command->class == COMMAND_CLASS_WRITE;
     part->run.locks_all_shards = true;
+    part->run.wants_part = command_is_query(part->run.command);
+    part->run.search = part->run.wants_part ? replica->search : NULL;
     keyspace_set_cause(replica->keyspace, (uint16_t)part->run.command->id);
     command_run(&part->run);
     run_end(replica, part);

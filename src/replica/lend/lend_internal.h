@@ -147,6 +147,7 @@ struct lend_scratch {
     struct lender *lenders[LIMIT_SHARDS]; /* the home comes first */
     uint32_t lenders_count;
     struct lent_keys lent;
+    struct acl_denial denial;  /* of the running query */
     struct container *answers; /* a hash from IDs to what lend_remember has stored */
     uint64_t seed;
     uint32_t conditions; /* of all lenders together */
@@ -317,6 +318,12 @@ bool lend_run_all_or_none(struct lend_scratch *scratch, const struct routed *rou
 bool lend_has_slot(const struct lender *lender, uint32_t slot);
 /* Runs a command without keys on all lenders, or on the one that has locked the slot. */
 void lend_ask_lenders(struct lend_scratch *scratch, const struct routed *routed, uint32_t slot);
+
+/* ---- lend_query.c ---- */
+
+/* Replies to a query with this ID, from the replies of all lenders. It changes those slices. */
+void lend_merge_query(struct lend_scratch *scratch, const struct command_context *query,
+                      uint64_t id, struct slice *replies, uint32_t count);
 
 /* ---- lend_local.c ---- */
 

@@ -240,7 +240,9 @@ bool lend_run(struct lend_scratch *scratch, struct command_context *context, enu
                                    run.arguments, run.arguments_count, &context->denial)) {
         acl_refuse(context->reply, &context->denial);
     } else {
+        scratch->denial = (struct acl_denial){.reason = ACL_ALLOWED};
         was_killed = run_handler(scratch, &run, context->keyspace, kill);
+        context->denial = scratch->denial;
         context->needs_renewal = run.needs_renewal;
         context->miss = run.miss;
         context->repeats_error = run.repeats_error;

@@ -88,7 +88,9 @@ static void merge(struct pieces *pieces, enum merge rule, uint64_t seed)
     for (size_t i = 0; i < all.count && is_wanted; i++) {
         all.replies[i] = reply_take_whole(&rest);
     }
-    if (all.count > 0 && is_wanted) {
+    if (all.count > 0 && is_wanted && rule == MERGE_SEARCH) {
+        lend_merge_query(pieces->scratch, whole, seed, all.replies, (uint32_t)all.count);
+    } else if (all.count > 0 && is_wanted) {
         across_merge(&all, whole->reply);
     } else if (all.count > 0) {
         reply_null(whole->reply);

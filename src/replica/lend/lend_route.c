@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "command/across/across.h"
+#include "command/command_search.h"
 #include "command/command_slots.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
@@ -384,7 +385,7 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
     gather_keys(scratch, &routed);
     if (run->command->id == COMMAND_SCAN && run->is_in_script) {
         scan(scratch, &routed);
-    } else if (command_concerns_all_keys(run->command)) {
+    } else if (command_concerns_all_keys(run->command) || command_is_query(run->command)) {
         run_on_all(scratch, &routed);
     } else if (uses_library(run->command)) {
         run_on_library(scratch, &routed);

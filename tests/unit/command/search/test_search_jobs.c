@@ -384,6 +384,28 @@ UNIT_TEST(search_jobs, a_command_that_cannot_wait_makes_paused_queries_give_way)
     close_lab();
 }
 
+UNIT_TEST(search_jobs, a_waiting_query_sees_no_state_between_the_writes_of_a_transaction)
+{
+    open_lab();
+    settle();
+    transfer();
+    struct search_job *job = NULL;
+    lab.tick_us = 300;
+    call(COUNT_ALL, &job);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(job);
+    transfer();
+    struct search_job *later = NULL;
+    call(COUNT_ALL, &later);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(later);
+    (void)command_lab_run("DEL d:0");
+    call(COUNT_ALL, NULL);
+    EXPECT_TEXT(unit_text_take(&lab.out), "*1\r\n:1999\r\n");
+    (void)command_lab_run("HSET d:0 n 0");
+    EXPECT_TEXT(complete(COUNT_ALL, &later, NULL), "*1\r\n:2000\r\n");
+    EXPECT_TEXT(complete(COUNT_ALL, &job, NULL), "*1\r\n:2000\r\n");
+    close_lab();
+}
+
 UNIT_TEST(search_jobs, budgets_stop_a_query_and_it_may_be_abandoned)
 {
     open_lab();
