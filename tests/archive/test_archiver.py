@@ -246,6 +246,7 @@ def test_a_shard_that_is_down_leaves_a_gap(new_cluster, archive):
 
 
 @NEEDS_SHARDS
+@pytest.mark.long
 def test_a_long_script_that_holds_up_the_points_is_logged(new_cluster, archive):
     cluster = new_cluster(options=["--busy-reply-threshold=200"])
     archiver = archive.follow(cluster)

@@ -189,6 +189,7 @@ def is_state_of(lines, at, tellers):
 
 
 @pytest.mark.one_topology(3, "transfers span shards")
+@pytest.mark.long
 def test_clock_steps_give_the_asked_state_or_a_choice(build, in_directory, tmp_path):
     print(f"BANK_SEED={SEED}")
     archive, cluster, choices = in_directory, Cluster(build, 3, [3, 1, 1]), random.Random(SEED)
