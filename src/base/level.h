@@ -154,6 +154,8 @@ enum {
     LEVEL_CONFINED_CALLS = 6,
     /* A summary of the shard follows its marks, so that a restore can leave the shard out. */
     LEVEL_SUMMARIES = 6,
+    /* Streams erase the field names of deleted entries, and Top-K sketches their expelled items. */
+    LEVEL_ERASURE = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

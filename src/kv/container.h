@@ -60,13 +60,14 @@ struct container_pack {
 struct full_container {
     struct container head;
     uint16_t repack_count; /* once it has left its pack: the count at which to go back */
-    bool is_frugal;      /* memory is short: it keeps its pack for as long as a pack can hold it */
-    bool outgrew_pack;   /* replicated: see dense_container_note_growth */
-    uint64_t count;      /* elements; a key with none does not exist */
-    uint64_t bytes;      /* of memory, this struct included, about right */
-    uint64_t text_bytes; /* of its elements; replicated: container_data_bytes */
-    uint64_t changes;    /* noted since it was made or a change began */
-    uint64_t digest;     /* of these changes, in their order */
+    bool is_frugal; /* memory is short: it keeps its pack for as long as a pack can hold it */
+    bool outgrew_pack : 1; /* replicated: see dense_container_note_growth */
+    bool erases : 1;       /* replicated: the current change runs at LEVEL_ERASURE or later */
+    uint64_t count;        /* elements; a key with none does not exist */
+    uint64_t bytes;        /* of memory, this struct included, about right */
+    uint64_t text_bytes;   /* of its elements; replicated: container_data_bytes */
+    uint64_t changes;      /* noted since it was made or a change began */
+    uint64_t digest;       /* of these changes, in their order */
     struct container_parts *parts; /* of a large one (container_parts.h), else NULL */
 };
 

@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "base/murmur.h"
+#include "base/pause.h"
 #include "command/sketch/sketch_support.h"
 
 /* Positions of words. */
@@ -90,6 +91,7 @@ void top_k_close(struct top_k *top)
 {
     sketch_draft_deinit(&top->draft);
     buf_deinit(&top->added);
+    buf_deinit(&top->expelled);
     buf_deinit(&top->scratch);
 }
 
@@ -122,7 +124,8 @@ static uint64_t count_text_bytes(const struct top_k *top)
     return top->kept_bytes + buf_size(&top->added);
 }
 
-static void append_text(struct top_k *top, uint32_t slot, struct buf *out)
+/* Returns the offset of the text. */
+static uint64_t append_text(struct top_k *top, uint32_t slot, struct buf *out)
 {
     const uint32_t length = get(top, slot_at(top, slot) + SLOT_LENGTH);
     const uint64_t offset = sketch_draft_get_u64(&top->draft, slot_at(top, slot) + SLOT_OFFSET);
@@ -131,19 +134,20 @@ static void append_text(struct top_k *top, uint32_t slot, struct buf *out)
     if (length == 0 || !require(top, length <= minus_u64(end, offset)) ||
         !command_may_allocate(top->draft.context, buf_size(out) + length) ||
         !pay(top, length / TEXT_BYTES_A_STEP)) {
-        return;
+        return offset;
     }
     if (is_kept) {
         sketch_append(top->draft.container, top->texts_offset + offset, length, out);
     } else {
         buf_append(out, buf_slice(&top->added).bytes + (offset - top->kept_bytes), length);
     }
+    return offset;
 }
 
 static struct slice read_text(struct top_k *top, uint32_t slot)
 {
     buf_clear(&top->scratch);
-    append_text(top, slot, &top->scratch);
+    top->scratch_offset = append_text(top, slot, &top->scratch);
     return buf_slice(&top->scratch);
 }
 
@@ -163,11 +167,12 @@ static void compact_texts(struct top_k *top)
     struct buf texts = {0};
     for (uint32_t slot = 1; slot <= used && pay(top, 1); slot++) {
         const uint64_t offset = buf_size(&texts);
-        append_text(top, slot, &texts);
+        (void)append_text(top, slot, &texts);
         sketch_draft_put_u64(&top->draft, slot_at(top, slot) + SLOT_OFFSET, offset);
         (void)require(top, buf_size(&texts) <= count_text_bytes(top));
     }
     buf_deinit(&top->added);
+    buf_clear(&top->expelled);
     top->added = texts;
     top->kept_bytes = 0;
 }
@@ -355,6 +360,8 @@ struct top_k_entry top_k_add(struct top_k *top, struct slice item, uint32_t incr
     const uint32_t slot = find_slot(top, item, fingerprint);
     if (slot == 0) {
         expelled = top_k_entry_at(top, 0);
+        bytes_put_varint(&top->expelled, top->scratch_offset);
+        bytes_put_varint(&top->expelled, expelled.item.size);
         sift_down(top, 0, fill_slot(top, slot_of_position(top, 0), item, fingerprint), count);
     } else {
         const uint32_t position = get(top, slot_at(top, slot) + SLOT_POSITION);
@@ -402,6 +409,20 @@ bool top_k_prepare_store(struct top_k *top)
                             minus_u64(size, block_array_size(top->draft.container)));
 }
 
+static void erase_expelled(const struct top_k *top, struct container *container)
+{
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&top->expelled));
+    while (bytes_left(&reader) > 0) {
+        uint64_t at = top->texts_offset + bytes_get_varint(&reader);
+        for (const uint64_t end = at + bytes_get_varint(&reader); at < end;
+             at += BLOCKS_ZEROS_BYTES) {
+            block_array_write(container, at,
+                              slice_of(blocks_zeros, min_u64(end - at, BLOCKS_ZEROS_BYTES)));
+            pause_after(min_u64(end - at, BLOCKS_ZEROS_BYTES));
+        }
+    }
+}
+
 void top_k_store(struct top_k *top, struct container *container)
 {
     uint8_t text_bytes[sizeof(uint64_t)];
@@ -411,6 +432,10 @@ void top_k_store(struct top_k *top, struct container *container)
     block_array_write(container, top->texts_offset + top->kept_bytes, buf_slice(&top->added));
     block_array_write(container, (uint64_t)TEXT_BYTES * SKETCH_WORD_BYTES,
                       slice_of(text_bytes, sizeof(text_bytes)));
+    if (container_as_full(container)->erases) {
+        erase_expelled(top, container);
+    }
     top->kept_bytes = count_text_bytes(top);
+    buf_clear(&top->expelled);
     buf_clear(&top->added);
 }

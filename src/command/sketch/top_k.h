@@ -8,7 +8,8 @@
  *   heap     k times: a count and a slot, the smallest count first
  *   chains   k times: the first slot of those whose fingerprint has this remainder
  *   slots    k times: the fingerprint, heap position, next slot, length and offset of an item
- *   texts    appended as items enter the heap, and compacted when most are unused
+ *   texts    appended as items enter the heap, and compacted when most are unused. From
+ *            LEVEL_ERASURE on, the text of an expelled item is overwritten with zeros
  *
  * Slots count from 1, and 0 is none. Source: Gong et al., "HeavyKeeper" (2018).
  */
@@ -36,7 +37,9 @@ struct top_k {
     uint64_t texts_offset;
     uint64_t kept_bytes; /* of the texts in the container */
     struct buf added;    /* the texts that follow them */
-    struct buf scratch;
+    struct buf expelled; /* the offset and the length of each unused text, as varints */
+    struct buf scratch;  /* the text that was read last */
+    uint64_t scratch_offset;
     bool is_damaged;
     bool has_used_randomness;
 };

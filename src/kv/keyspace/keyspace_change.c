@@ -4,6 +4,7 @@
 #include "kv/keyspace/keyspace_change.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
 
@@ -19,6 +20,7 @@ static struct container *open_container(struct keyspace *keyspace, struct item *
     container_as_full(container)->changes = 0;
     container_as_full(container)->digest = 0;
     container_as_full(container)->outgrew_pack = false;
+    container_as_full(container)->erases = keyspace_level(keyspace) >= LEVEL_ERASURE;
     container_as_full(container)->is_frugal = keyspace->spare_bytes < UNPACKED_BYTES_MAX;
     return container;
 }

@@ -298,17 +298,25 @@ void stream_end_node(struct stream *stream, const struct container_limits *limit
     }
 }
 
-void stream_thin_out(struct stream *stream, uint32_t position, uint32_t offset, uint32_t count)
+uint32_t stream_thin_out(struct stream *stream, uint32_t position, uint32_t offset, uint32_t count)
 {
     struct stream_node *node = stream_node_at(stream, position);
     stream_log_node_cut(stream, position, offset, count);
     stream_part_touch(stream, &node->part);
     stream->container.bytes -= stream_node_memory(node);
     node = stream_node_remove(node, offset, count);
-    stream->container.bytes += stream_node_memory(node);
     stream_replace_node(stream, position, node);
+    if (stream->container.erases && stream_node_has_unused_fields(node)) {
+        stream_log_node_fields(stream, position);
+        offset -= node->entries_offset;
+        node = stream_node_erase_fields(node);
+        stream_replace_node(stream, position, node);
+        offset += node->entries_offset;
+    }
+    stream->container.bytes += stream_node_memory(node);
     stream->head.length -= count;
     stream->container.count -= count;
+    return offset;
 }
 
 bool stream_delete(struct stream *stream, struct stream_id id)
@@ -325,7 +333,7 @@ bool stream_delete(struct stream *stream, struct stream_id id)
     if (stream_node_at(stream, position)->live == 1) {
         (void)stream_drop_node(stream, position);
     } else {
-        stream_thin_out(stream, position, offset, 1);
+        (void)stream_thin_out(stream, position, offset, 1);
     }
     if (stream_id_compare(id, stream->head.max_deleted_id) > 0) {
         stream_head_touch(stream);

@@ -161,8 +161,9 @@ uint32_t stream_node_of(const struct stream *stream, struct stream_id id);
 /* Frees a node with all its entries. Returns how many elements that were. */
 uint32_t stream_drop_node(struct stream *stream, uint32_t position);
 
-/* Removes some entries of a node, from that at an offset on. The node stays, but may move. */
-void stream_thin_out(struct stream *stream, uint32_t position, uint32_t offset, uint32_t count);
+/* Removes some entries of a node, from that at an offset on. The node stays, but may move.
+ * Returns the new offset of the entry after them. */
+uint32_t stream_thin_out(struct stream *stream, uint32_t position, uint32_t offset, uint32_t count);
 
 /* ---- stream_group.c ---- */
 

@@ -222,6 +222,36 @@ struct stream_node *stream_node_remove(struct stream_node *node, uint32_t offset
     return cell_resize(node, size, stream_node_size(node));
 }
 
+bool stream_node_has_unused_fields(const struct stream_node *node)
+{
+    const struct slice empty_name = SLICE_LITERAL("");
+    bool is_unused = !has_shared_fields(
+        node, &(struct stream_new_entry){.texts = &empty_name, .pairs_count = 1});
+    struct stream_entry entry;
+    uint32_t offset = node->entries_offset;
+    while (is_unused && stream_node_next(node, &offset, &entry)) {
+        is_unused = entry.fields == NULL;
+    }
+    return is_unused;
+}
+
+struct stream_node *stream_node_erase_fields(struct stream_node *node)
+{
+    struct buf bytes = {0};
+    struct bytes_reader empty_name = bytes_reader_of(SLICE_LITERAL("\0"));
+    stream_node_pack_fields(&bytes, &empty_name, 1);
+    struct stream_node header;
+    memcpy(&header, node, offsetof(struct stream_node, bytes));
+    header.entries_offset = (uint32_t)buf_size(&bytes);
+    buf_append(&bytes, node->bytes + node->entries_offset,
+               node->entries_end - node->entries_offset);
+    struct stream_node *erased =
+        stream_node_assemble(&header, buf_slice(&bytes), stream_node_last_added(node));
+    buf_deinit(&bytes);
+    stream_node_free(node);
+    return erased;
+}
+
 /* ---- Reading ---- */
 
 static inline struct stream_id take_id(const uint8_t **at, struct stream_id base)

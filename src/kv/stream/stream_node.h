@@ -12,7 +12,9 @@
  *                     its values; or, with its own fields, the number of pairs and then the pairs
  *     tail            the ID that was added last, written like that of an entry
  *
- * A deleted entry leaves nothing but its count. Snapshots use another layout: stream_node_row.h.
+ * A deleted entry leaves only its count and its size. From LEVEL_ERASURE on, shared fields that no
+ * entry uses any more are replaced by one empty name. Snapshots use another layout:
+ * stream_node_row.h.
  */
 #ifndef QUORUM_KV_STREAM_STREAM_NODE_H
 #define QUORUM_KV_STREAM_STREAM_NODE_H
@@ -92,6 +94,12 @@ MUST_CHECK struct stream_node *stream_node_append(struct stream_node *node,
 /* Removes count entries from the one at an offset on, and returns the node's new address. */
 MUST_CHECK struct stream_node *stream_node_remove(struct stream_node *node, uint32_t offset,
                                                   uint32_t count);
+
+/* Whether the shared fields have names that only deleted entries used. */
+bool stream_node_has_unused_fields(const struct stream_node *node);
+
+/* Erases such names, which moves all entries, and returns the node's new address. */
+MUST_CHECK struct stream_node *stream_node_erase_fields(struct stream_node *node);
 
 /* The entry at an offset, which moves behind it; false at the end. Begin with entries_offset. */
 bool stream_node_next(const struct stream_node *node, uint32_t *offset, struct stream_entry *out);

@@ -48,7 +48,7 @@ static uint64_t trim_all(struct stream *stream, const struct stream_trim *trim)
         if (!is_trimmed(stream, stream_node_at(stream, 0), trim)) {
             uint32_t count = trim->is_about ? 0 : trimmed_of(stream, trim);
             if (count > 0) {
-                stream_thin_out(stream, 0, stream_node_at(stream, 0)->entries_offset, count);
+                (void)stream_thin_out(stream, 0, stream_node_at(stream, 0)->entries_offset, count);
             }
             removed += count;
             break;
@@ -159,7 +159,7 @@ static struct stream_id remove_free(struct stream *stream, uint32_t position, st
         ASSERT(is_there);
         stream_note(stream, CONTAINER_REMOVE, 0, stream_id_bytes(entry.id, id_bytes),
                     slice_of(NULL, 0));
-        stream_thin_out(stream, position, offset, 1);
+        offset = stream_thin_out(stream, position, offset, 1);
     }
     return entry.id;
 }

@@ -147,6 +147,15 @@ void stream_log_node_cut(const struct stream *stream, uint32_t position, uint32_
     log_node(node, (struct step){.kind = NODE_CHANGED, .place = position, .offset = offset}, end);
 }
 
+void stream_log_node_fields(const struct stream *stream, uint32_t position)
+{
+    if (stream == logged_stream) {
+        const struct stream_node *node = stream_node_at(stream, position);
+        log_node(node, (struct step){.kind = NODE_CHANGED, .place = position},
+                 node->entries_offset);
+    }
+}
+
 void stream_log_node_drop(const struct stream *stream, uint32_t position)
 {
     if (stream == logged_stream) {

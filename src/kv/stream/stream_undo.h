@@ -22,10 +22,12 @@ extern const struct undo_operations stream_undo;
 void stream_log_head(const struct stream *stream);
 /* A group or a consumer is changed, or dropped with nothing in it. */
 void stream_log_named(const struct stream *stream, const struct stream_part *part, bool is_dropped);
-/* A node gets entries or another header; loses count entries from an offset on; is dropped. */
+/* A node gets entries or another header; loses count entries from an offset on; loses its shared
+ * fields; is dropped. */
 void stream_log_node_end(const struct stream *stream, uint32_t position);
 void stream_log_node_cut(const struct stream *stream, uint32_t position, uint32_t offset,
                          uint32_t count);
+void stream_log_node_fields(const struct stream *stream, uint32_t position);
 void stream_log_node_drop(const struct stream *stream, uint32_t position);
 
 /* In the chunk at a place of a table, some records from a position on give way to others. A record

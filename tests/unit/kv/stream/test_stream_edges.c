@@ -281,6 +281,39 @@ UNIT_TEST(stream_edges, entries_have_the_same_fields_only_if_all_names_agree)
     end();
 }
 
+/* The shared fields decide the state hash of later entries, and where their node ends. */
+UNIT_TEST(stream_edges, a_node_with_erased_fields_continues_like_one_that_was_loaded)
+{
+    const struct slice pairs[][2] = {
+        {SLICE_LITERAL("other"), PAIR[1]}, {PAIR[0], PAIR[1]}, {SLICE_LITERAL(""), PAIR[1]}};
+    struct container *both[2];
+    struct buf rows[2] = {{0}, {0}};
+    begin(0, "1");
+    limits.stream_bytes_max = 100;
+    stream_append(stream, ID(2), pairs[0], 1, &limits);
+    container_as_full(container)->erases = true;
+    CU_ASSERT(stream_delete(stream, ID(1)));
+    container_encode(both[0] = container, &rows[0]);
+    CU_ASSERT_EQUAL_FATAL(container_decode(VALUE_TYPE_STREAM, 1, buf_slice(&rows[0]), &both[1]),
+                          RESULT_OK);
+    for (size_t side = 0; side < 2; side++) {
+        container_as_full(both[side])->digest = 0;
+        for (uint64_t i = 3; i < 30; i++) {
+            stream_append(stream_of(both[side]), ID(i), pairs[i % 3], 1, &limits);
+        }
+        CU_ASSERT(stream_trim(stream_of(both[side]),
+                              &(struct stream_trim){.is_about = true, .length_max = 15}) > 0);
+        buf_clear(&rows[side]);
+        container_encode(both[side], &rows[side]);
+    }
+    CU_ASSERT(slice_equals(buf_slice(&rows[0]), buf_slice(&rows[1])));
+    CU_ASSERT_EQUAL(container_as_full(both[0])->digest, container_as_full(both[1])->digest);
+    buf_deinit(&rows[0]);
+    buf_deinit(&rows[1]);
+    container_free(both[1]);
+    end();
+}
+
 UNIT_TEST(stream_edges, each_time_of_a_consumer_is_kept_and_shows_in_the_digest)
 {
     static const int64_t times[][2] = {{0, 5}, {7, 5}, {7, 7}, {7, STREAM_NEVER_ACTIVE}};
