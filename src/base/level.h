@@ -156,6 +156,8 @@ enum {
     LEVEL_SUMMARIES = 6,
     /* Streams erase the field names of deleted entries, and Top-K sketches their expelled items. */
     LEVEL_ERASURE = 6,
+    /* A snapshot records the date of its latest write, which the log's clock may lag behind. */
+    LEVEL_DATED_SNAPSHOTS = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

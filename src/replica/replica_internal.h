@@ -33,6 +33,7 @@ struct replica {
     struct script_engine *scripts;
     struct search_node *search; /* resources/indexes.h */
     struct script_clock script_clock;
+    int64_t written_ms; /* snapshot/replicated_state.h */
     struct acl_users *users;
     struct first_users *first_users;
     struct access *access;

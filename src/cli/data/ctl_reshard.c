@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/data/restore_memory.h"
+#include "cli/replay/backup_time.h"
 #include "command/search/catalog.h"
 #include "command/value_types.h"
 #include "kv/types/type_table.h"
@@ -379,7 +380,7 @@ static enum result begin_source(struct resharding *resharding, uint32_t at, stru
         return malformed(resharding, "the clock of a shard");
     }
     source->shift_ms = new_epoch_ms - epoch_ms;
-    int64_t clock_ms = db->meta.clock_ms + source->shift_ms;
+    int64_t clock_ms = backup_time_of_state(&db->meta) + new_epoch_ms;
     meta->clock_ms = clock_ms > meta->clock_ms ? clock_ms : meta->clock_ms;
     meta->index = max_u64(meta->index, db->meta.index + state->token_offset);
     for (uint32_t slot = range.first; slot <= range.last; slot++) {

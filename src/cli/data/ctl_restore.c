@@ -164,12 +164,17 @@ static void put_other_shards(const struct offline_restore *restore, struct resha
 }
 
 static void print_resharded(const struct offline_restore *restore, const char *from,
-                            const struct reshard *reshard, const struct state_meta *meta)
+                            const struct reshard *reshard)
 {
     struct reshard_place place = reshard->place;
     struct buf out = {0};
+    int64_t time_ms = 0;
+    for (uint32_t i = 0; i < reshard->parts->count; i++) {
+        const int64_t part_ms = backup_time_of_state(&reshard->parts->dbs[i].meta);
+        time_ms = part_ms > time_ms ? part_ms : time_ms;
+    }
     buf_append_format(&out, "Restored %s into %s: data as of ", from, restore->directory);
-    ctl_text_time(&out, backup_time_of_state(meta));
+    ctl_text_time(&out, time_ms);
     if (place.count == 1) {
         buf_append_format(&out, ".\nIt has %s, as an unsharded cluster",
                           slot_set_count(&reshard->parts->missing) == 0
@@ -206,7 +211,7 @@ static enum ctl_exit restore_resharded(const struct ctl_options *options, const 
         result = offline_restore(&restore, &meta);
     }
     if (result == RESULT_OK) {
-        print_resharded(&restore, from, reshard, &meta);
+        print_resharded(&restore, from, reshard);
     }
     ctl_parts_close(reshard->parts);
     return ctl_data_exit(result);

@@ -166,7 +166,8 @@ static bool is_old_enough(const struct finding *finding)
     if (finding->meta.index > min_u64(finding->index_max, finding->backup_index_max)) {
         return false;
     }
-    return finding->moment.is_time ? finding->meta.clock_ms <= finding->moment.unix_ms
+    const struct log_time time = backup_time_position(&finding->meta);
+    return finding->moment.is_time ? time.stamp_ms + time.lead_ms <= finding->moment.unix_ms
                                    : finding->meta.index <= finding->moment.index;
 }
 
@@ -375,9 +376,8 @@ static enum ctl_exit find_entry(struct finding *finding)
     finding->undone = (struct undone){0, 0};
     finding->seen_index = finding->meta.index;
     finding->out->index = finding->meta.index;
-    finding->out->time_ms = backup_time_of_state(&finding->meta);
-    finding->time = (struct log_time){.stamp_ms = finding->meta.clock_ms,
-                                      .offset_ms = finding->meta.clock_ms - finding->out->time_ms};
+    finding->time = backup_time_position(&finding->meta);
+    finding->out->time_ms = log_time_now(&finding->time);
     enum result result =
         offline_read_past(finding->log, finding->meta.index + 1, &summary, on_entry, finding);
     if (result != RESULT_OK && result != RESULT_CLOSED) {
@@ -519,7 +519,10 @@ static enum ctl_exit find_stamp(struct finding *finding, const char *path, uint6
     log_epochs_search(&epochs, finding->log, &search);
     if (search.count > 0) {
         finding->moment.unix_ms += search.hits[0].offset_ms;
-        finding->index_max = search.hits[0].is_end ? UINT64_MAX : search.hits[0].index;
+        /* A backup may end with idle entries that are dated after its own time. */
+        finding->index_max = search.hits[0].is_end
+                                 ? UINT64_MAX
+                                 : retained_log_skip_idle(finding->log, search.hits[0].index);
     } else if (epochs.count > 0) { /* The time precedes the log, but perhaps not a backup. */
         finding->moment.unix_ms += epochs.stretches[0].epoch_ms;
     }

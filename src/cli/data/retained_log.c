@@ -158,3 +158,19 @@ enum result retained_log_replay(const struct offline_span *span, const char *bas
     mem_free(reading);
     return result == RESULT_OK ? check_committed(span, needed_index) : result;
 }
+
+static enum result pass_idle(const struct offline_past_entry *past, void *context)
+{
+    uint64_t *index = context;
+    const bool is_idle = past->entry.index == *index + 1 && shard_replay_is_idle(&past->entry);
+    *index += is_idle;
+    return is_idle ? RESULT_OK : RESULT_CLOSED;
+}
+
+uint64_t retained_log_skip_idle(const char *directory, uint64_t index)
+{
+    struct offline_summary summary;
+    uint64_t last = index;
+    const enum result result = offline_read_past(directory, index + 1, &summary, pass_idle, &last);
+    return result == RESULT_OK || result == RESULT_CLOSED ? last : index;
+}

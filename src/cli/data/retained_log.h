@@ -12,4 +12,8 @@
 MUST_CHECK enum result retained_log_replay(const struct offline_span *span, const char *base,
                                            const char *path);
 
+/* Returns the index of the last entry such that none after the given index changes data. Returns
+ * the given index if the log cannot be read. */
+uint64_t retained_log_skip_idle(const char *directory, uint64_t index);
+
 #endif

@@ -10,6 +10,7 @@
 #include "cli/archive/archive_shard.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_reshard.h"
+#include "cli/replay/backup_time.h"
 #include "cli/shard/shard_complain.h"
 
 static enum result read_rows(void *db, saved_on_row *on_row, void *row_context)
@@ -120,7 +121,7 @@ static enum ctl_exit add_saved(struct replace_source *source, const char *given,
                                   .epoch_ms = settings.epoch_ms,
                                   .state = *state};
     memcpy(saved->meta.slots, db->meta.slots, sizeof(saved->meta.slots));
-    source->times_ms[source->count++] = db->meta.clock_ms - settings.epoch_ms;
+    source->times_ms[source->count++] = backup_time_of_state(&db->meta);
     return CTL_OK;
 }
 

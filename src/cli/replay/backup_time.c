@@ -5,24 +5,36 @@
 #include <stdio.h>
 
 #include "cli/ctl_text.h"
-#include "cli/replay/log_time.h"
 #include "cli/replay/saved_settings.h"
 #include "storage/offline/backup_set.h"
 
 /* A backup that is this far ahead of a later one was dated by a wrong clock. */
 enum { WRONG_CLOCK_MS = 24 * 3600 * 1000 };
 
+struct log_time backup_time_position(const struct state_meta *meta)
+{
+    struct log_time time = {.stamp_ms = meta->clock_ms};
+    struct reshard_settings settings;
+    if (reshard_read_settings(meta->replica_state, &settings)) {
+        time.offset_ms = settings.epoch_ms;
+        time.lead_ms =
+            settings.written_ms > meta->clock_ms ? settings.written_ms - meta->clock_ms : 0;
+    }
+    return time;
+}
+
 int64_t backup_time_of_state(const struct state_meta *meta)
 {
-    int64_t epoch_ms;
-    return meta->clock_ms - (reshard_read_epoch(meta->replica_state, &epoch_ms) ? epoch_ms : 0);
+    const struct log_time time = backup_time_position(meta);
+    return log_time_now(&time);
 }
 
 static void add_state(struct backup_time *out, const struct state_meta *meta)
 {
     const int64_t time_ms = backup_time_of_state(meta);
     if (out->index == 0) {
-        *out = (struct backup_time){meta->index, meta->clock_ms, meta->clock_ms - time_ms, time_ms};
+        *out = (struct backup_time){meta->index, meta->clock_ms,
+                                    backup_time_position(meta).offset_ms, time_ms};
     }
     out->time_ms = time_ms > out->time_ms ? time_ms : out->time_ms;
 }

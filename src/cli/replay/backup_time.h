@@ -2,17 +2,21 @@
 #ifndef QUORUM_CLI_REPLAY_BACKUP_TIME_H
 #define QUORUM_CLI_REPLAY_BACKUP_TIME_H
 
+#include "cli/replay/log_time.h"
 #include "storage/state/state_store.h"
 
 struct backup_time {
     uint64_t index;   /* in the log of shard 0 */
     int64_t stamp_ms; /* of that entry */
     int64_t epoch_ms; /* of that log */
-    int64_t time_ms;  /* of the latest entry of any shard */
+    int64_t time_ms;  /* the latest backup_time_of_state of any shard */
 };
 
-/* The time of the last entry in a state. */
+/* The time of a state by the log's clock, or the date of its latest write if that is later. A state
+ * below LEVEL_DATED_SNAPSHOTS lacks that date, so its time may precede its last writes. */
 int64_t backup_time_of_state(const struct state_meta *meta);
+/* That time in its parts, for following the log after the state. */
+struct log_time backup_time_position(const struct state_meta *meta);
 
 /* Reads no rows. The file may be a delta, a set or a single state. Failures are logged. */
 MUST_CHECK enum result backup_time_read(const char *path, struct backup_time *out);

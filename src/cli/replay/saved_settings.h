@@ -1,4 +1,4 @@
-/* saved_settings.h -- the hash seed, the feature level and the epoch of a saved state. */
+/* saved_settings.h -- the hash seed, the feature level and the times of a saved state. */
 #ifndef QUORUM_CLI_REPLAY_SAVED_SETTINGS_H
 #define QUORUM_CLI_REPLAY_SAVED_SETTINGS_H
 
@@ -11,6 +11,7 @@ struct reshard_settings {
     uint32_t level;
     size_t level_offset; /* of that u32 in the bytes; 0: their format has none */
     int64_t epoch_ms;    /* what the log clock shows at Unix time 0 */
+    int64_t written_ms;  /* the date of the latest write, on that clock; 0: not recorded */
 };
 
 /* False: the bytes are malformed, or have a later format. */

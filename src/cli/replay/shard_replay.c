@@ -44,15 +44,27 @@ static enum result read_entry(struct reading *reading, struct raft_entry *out)
 
 /* ---- A log that changes no data ---- */
 
-static bool follow_idle(struct idle_state *state, const struct raft_entry *entry)
+/* Sets the header if the entry has one. */
+static bool is_idle_entry(const struct raft_entry *entry, struct entry_header *header)
 {
     struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    return entry->type == RAFT_ENTRY_NOOP ||
+           (entry->type == RAFT_ENTRY_COMMAND &&
+            entry_payload_get_header(&reader, header) == RESULT_OK &&
+            (header->kind == ENTRY_CHECK || shard_mark_is_for_archive(entry)));
+}
+
+bool shard_replay_is_idle(const struct raft_entry *entry)
+{
+    struct entry_header header;
+    return is_idle_entry(entry, &header);
+}
+
+static bool follow_idle(struct idle_state *state, const struct raft_entry *entry)
+{
     struct entry_header header = {.stamp_ms = state->clock_ms};
-    const bool is_idle = entry->type == RAFT_ENTRY_NOOP ||
-                         (entry->type == RAFT_ENTRY_COMMAND &&
-                          entry_payload_get_header(&reader, &header) == RESULT_OK &&
-                          (header.kind == ENTRY_CHECK || shard_mark_is_for_archive(entry)));
-    if (!is_idle || entry->index != state->index + 1 || entry->term < state->term) {
+    if (!is_idle_entry(entry, &header) || entry->index != state->index + 1 ||
+        entry->term < state->term) {
         return false;
     }
     state->index = entry->index;

@@ -65,4 +65,7 @@ struct replayed_point {
 MUST_CHECK enum result shard_replay_write_backup(const struct replayed_point *point,
                                                  const char *path);
 
+/* Whether an entry changes nothing but the position and the clock of a state. */
+bool shard_replay_is_idle(const struct raft_entry *entry);
+
 #endif

@@ -301,7 +301,12 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     enum result result = entry_payload_get_header(&reader, &header);
     ASSERT(result == RESULT_OK);
     log_clock_saw_stamp(&replica->clock, header.stamp_ms);
-    wall_clocks_saw_date(replica, header.stamp_ms + header.lead_ms);
+    const int64_t dated_ms = header.stamp_ms + header.lead_ms;
+    wall_clocks_saw_date(replica, dated_ms);
+    if (header.batches_count > 0 && dated_ms > replica->written_ms &&
+        keyspace_level(replica->keyspace) >= LEVEL_DATED_SNAPSHOTS) {
+        replica->written_ms = dated_ms;
+    }
     keyspace_set_clock(replica->keyspace, header.stamp_ms);
     (void)replica->audience.begin_changes(replica->audience.context);
     keyspace_set_cause(replica->keyspace, CHANGE_BY_NOBODY);

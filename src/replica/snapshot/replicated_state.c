@@ -6,14 +6,22 @@
 #include "base/level.h"
 #include "replica/snapshot/snapshot_orders.h"
 
-enum { FORMAT_VERSION_FIRST = 1, FORMAT_VERSION_SETTINGS = 2, FORMAT_VERSION = 3 };
+enum {
+    FORMAT_VERSION_FIRST = 1,
+    FORMAT_VERSION_SETTINGS = 2,
+    FORMAT_VERSION_SCRIPTS = 3,
+    FORMAT_VERSION = 4,
+};
 
 static uint8_t version_of_level(uint32_t level)
 {
     if (level == LEVEL_FIRST) {
         return FORMAT_VERSION_FIRST;
     }
-    return level < LEVEL_SCRIPT_CLOCK ? FORMAT_VERSION_SETTINGS : FORMAT_VERSION;
+    if (level < LEVEL_SCRIPT_CLOCK) {
+        return FORMAT_VERSION_SETTINGS;
+    }
+    return level < LEVEL_DATED_SNAPSHOTS ? FORMAT_VERSION_SCRIPTS : FORMAT_VERSION;
 }
 
 void replicated_state_encode(const struct replicated_state *state, struct buf *out)
@@ -34,8 +42,11 @@ void replicated_state_encode(const struct replicated_state *state, struct buf *o
         bytes_put_u32(out, state->settings.level);
         bytes_put_u64(out, (uint64_t)state->settings.epoch_ms);
     }
-    if (version >= FORMAT_VERSION) {
+    if (version >= FORMAT_VERSION_SCRIPTS) {
         bytes_put_u64(out, (uint64_t)state->script_time_us);
+    }
+    if (version >= FORMAT_VERSION) {
+        bytes_put_u64(out, (uint64_t)state->written_ms);
     }
     ASSERT(buf_size(out) - before <= REPLICA_STATE_BYTES_MAX);
 }
@@ -84,7 +95,8 @@ enum result replicated_state_decode(struct slice bytes, struct replicated_state 
         return RESULT_CORRUPT;
     }
     state.settings = decode_settings(&reader, version);
-    state.script_time_us = version >= FORMAT_VERSION ? (int64_t)bytes_get_u64(&reader) : 0;
+    state.script_time_us = version >= FORMAT_VERSION_SCRIPTS ? (int64_t)bytes_get_u64(&reader) : 0;
+    state.written_ms = version >= FORMAT_VERSION ? (int64_t)bytes_get_u64(&reader) : 0;
     if (reader.bad || bytes_left(&reader) > 0 || state.settings.level < LEVEL_FIRST) {
         return RESULT_CORRUPT;
     }

@@ -2,7 +2,7 @@
  * configuration, and its bytes: replica_state of a snapshot, opaque to everybody else.
  *
  * Bytes (numbers little-endian):
- *   u8      format version: 3; or 2 or 1 below LEVEL_SCRIPT_CLOCK, for nodes that read no other
+ *   u8      format version: 4, or the highest that all nodes of a lower feature level can read
  *   u64     hash seed of the keyspace (see replica_hash_seed)
  *   u64     incarnation floor of the sequences table
  *   varint  rows of the sequences table, at most LIMIT_MEMBERS; then for each, ascending by origin:
@@ -10,6 +10,7 @@
  *   u32     the cluster's level, from version 2 on
  *   u64     epoch_ms (log_clock.h), from version 2 on
  *   u64     script_time_us, from version 3 on
+ *   u64     written_ms, from version 4 on
  */
 #ifndef QUORUM_REPLICA_SNAPSHOT_REPLICATED_STATE_H
 #define QUORUM_REPLICA_SNAPSHOT_REPLICATED_STATE_H
@@ -24,6 +25,10 @@ struct replicated_state {
     struct sequences sequences;
     struct entry_settings settings;
     int64_t script_time_us; /* applied_us of command/scripting/script_clock.h */
+    /* The highest sum of stamp and lead (wire/entry_payload.h) among the entries with commands,
+     * from LEVEL_DATED_SNAPSHOTS on. Other entries do not count, so that a series of backups can
+     * see that the data has not changed. */
+    int64_t written_ms;
 };
 
 /* Appends the bytes; never more than REPLICA_STATE_BYTES_MAX. */

@@ -149,6 +149,7 @@ void restore_take(struct replica *replica, struct replica_restore *restore)
     keyspace_set_applied_index(replica->keyspace, meta->index);
     replica->hash_seed = restore->state.hash_seed;
     replica->script_clock.applied_us = restore->state.script_time_us;
+    replica->written_ms = restore->state.written_ms;
     replica->sequences = restore->state.sequences;
     /* The same rows, unless the configuration was changed by hand: then every node that starts from
      * this snapshot does the same. */

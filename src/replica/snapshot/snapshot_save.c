@@ -286,7 +286,8 @@ void snapshot_save_describe(struct replica *replica, const struct keyspace_meta 
     struct replicated_state state = {.hash_seed = replica->hash_seed,
                                      .sequences = replica->sequences,
                                      .settings = settings_in_force(replica),
-                                     .script_time_us = replica->script_clock.applied_us};
+                                     .script_time_us = replica->script_clock.applied_us,
+                                     .written_ms = replica->written_ms};
     buf_clear(&save->replica_state);
     replicated_state_encode(&state, &save->replica_state);
     save->meta = (struct replica_state_meta){.index = replica->applied_index,

@@ -157,6 +157,31 @@ UNIT_TEST(ctl_until, an_entry_is_dated_with_its_lead)
     stopped_remove();
 }
 
+/* The check is dated after the time that verify prints for the backup. */
+UNIT_TEST(ctl_until, a_backup_that_ends_with_a_check_serves_for_its_own_time)
+{
+    static const struct command_line lines[] = {
+        {"verify series", CTL_OK, "...17:00:04.000...", ""},
+        {"restore series a" UNTIL "2026-12-21T17:00:04Z", CTL_OK, "...as of index 4,...", ""},
+        {"restore series x" UNTIL "2026-12-21T17:00:03.999Z", CTL_FAILED, "...",
+         "...old enough..."},
+    };
+    struct buf payload = {0};
+    stopped_create(3);
+    append_sets(2, 3);
+    entry_payload_put_check(&payload,
+                            &(struct entry_header){.kind = ENTRY_CHECK,
+                                                   .stamp_ms = STOPPED_BEGIN_MS + 4000,
+                                                   .lead_ms = 46},
+                            &(struct entry_check){.index = 0});
+    stopped_append(RAFT_ENTRY_COMMAND, &payload);
+    append_sets(5, 5);
+    stopped_close();
+    back_up_in_series(1, stopped_meta(4, 4000));
+    COMMAND_LINES_CHECK(lines);
+    stopped_remove();
+}
+
 /* The clock is set back by 4 s at entry 6, so the entries 4 and 8 both have the second 4. */
 UNIT_TEST(ctl_until, the_choices_for_an_ambiguous_time_are_committed)
 {

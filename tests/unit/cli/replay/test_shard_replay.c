@@ -1,16 +1,22 @@
 /* test_shard_replay.c -- state files and backups from snapshots and logs. */
 #include <dirent.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/state_meta_convert.h"
 #include "cli/archive/archive_log.h"
 #include "cli/archive/archive_shard.h"
 #include "cli/archive/archive_snapshot.h"
 #include "cli/data/ctl_reshard.h"
+#include "cli/replay/backup_time.h"
 #include "cli/replay/shard_replay.h"
 #include "lib/unit.h"
+#include "replica/snapshot/replicated_state.h"
 #include "storage/offline/backup_file.h"
+#include "storage/offline/backup_series.h"
+#include "unit/cli/command_line.h"
 #include "unit/replica/replay/made_log.h"
 #include "unit/storage/fixture.h"
 
@@ -314,5 +320,79 @@ UNIT_TEST(shard_replay, gives_one_cluster_id_to_all_restores_of_a_point)
     const struct shard_id again = find_restored_id(1);
     CU_ASSERT(shard_id_equals(&first, &again));
     CU_ASSERT_FALSE(shard_id_equals(&first, &of_other_point));
+    end();
+}
+
+/* ---- The time of a backup. The log's clock begins at 22:13:20. ---- */
+
+/* Each %s in the words is the directory of the fixture. */
+static void check_command(const char *words, enum ctl_exit status, const char *out)
+{
+    struct buf line = {0};
+    for (const char *at; (at = strstr(words, "%s")) != NULL; words = at + 2) {
+        buf_append_format(&line, "%.*s%s", (int)(at - words), words, fixture.directory);
+    }
+    buf_append(&line, words, strlen(words) + 1);
+    (void)command_line_check(
+        &(struct command_line){(const char *)buf_slice(&line).bytes, status, out, "..."});
+    buf_deinit(&line);
+}
+
+static void add_to_series(uint32_t shards_count)
+{
+    char path[4 * FIXTURE_PATH_BYTES];
+    ctl_parts_close(back_up(shards_count, 1));
+    (void)mkdir(fixture_path(&fixture, "series"), 0700);
+    (void)snprintf(path, sizeof(path), "%s/series/%s", fixture.directory,
+                   backup_name_of(1, made_log_last(&logs[shards_count - 1])).text);
+    CU_ASSERT_EQUAL(rename(paths[BACKUP], path), 0);
+}
+
+UNIT_TEST(shard_replay, a_backup_is_not_dated_before_a_write_that_it_has)
+{
+    for (uint32_t count = 1; count <= 2; count++) {
+        struct made_log *log = &logs[count - 1];
+        begin(count == 1 ? 0 : count);
+        (void)made_log_command(log, "SET a early");
+        add_to_series(count);
+        log->lead_ms = 96;
+        (void)made_log_command(log, "SET a late");
+        add_to_series(count);
+        check_command("restore %s/series %s/a --id a --until 2023-11-14T22:13:20.097Z", CTL_OK,
+                      "...22:13:20.001...");
+        check_command("restore %s/series %s/b --id a --until 2023-11-14T22:13:20.098Z", CTL_OK,
+                      "...22:13:20.098...");
+        check_command("verify %s/series", CTL_OK, "...22:13:20.098...");
+        check_command("verify %s/b", CTL_OK, "...22:13:20.098...");
+        end();
+    }
+}
+
+UNIT_TEST(shard_replay, a_state_keeps_the_date_of_its_last_write_when_it_is_loaded)
+{
+    struct backup_time time;
+    begin(0);
+    logs[0].lead_ms = 96;
+    (void)made_log_command(&logs[0], "SET a x");
+    const int64_t dated_ms = logs[0].clock_ms + logs[0].lead_ms;
+    replay_all(0);
+    CU_ASSERT_EQUAL(rename(paths[FIRST], paths[SNAPSHOT]), 0);
+    logs[0].lead_ms = 0;
+    CU_ASSERT_EQUAL(replay_into(0, made_log_command(&logs[0], "SET b x"), false), RESULT_OK);
+    CU_ASSERT_EQUAL(backup_time_read(paths[FIRST], &time), RESULT_OK);
+    CU_ASSERT_EQUAL(time.time_ms, dated_ms);
+    CU_ASSERT_EQUAL(time.epoch_ms, 0);
+    end();
+}
+
+UNIT_TEST(shard_replay, a_restore_into_shards_prints_the_time_without_the_epoch)
+{
+    begin(0);
+    buf_clear(&logs[0].replica_state);
+    replicated_state_encode(&(struct replicated_state){.settings = {LEVEL_LATEST, 5000}},
+                            &logs[0].replica_state);
+    logs[0].meta.replica_state = buf_slice(&logs[0].replica_state);
+    add_to_series(1);
+    check_command("restore %s/series %s/a --id a --shard 0/2", CTL_OK, "...22:13:15...");
     end();
 }

@@ -107,8 +107,10 @@ static uint64_t add_entry(struct made_log *log, struct buf *payload)
 
 static struct entry_header header_of(struct made_log *log, enum entry_kind kind)
 {
-    return (struct entry_header){
-        .kind = kind, .batches_count = kind == ENTRY_BATCHES, .stamp_ms = ++log->clock_ms};
+    return (struct entry_header){.kind = kind,
+                                 .batches_count = kind == ENTRY_BATCHES,
+                                 .stamp_ms = ++log->clock_ms,
+                                 .lead_ms = log->lead_ms};
 }
 
 static void put_header(struct made_log *log, enum entry_kind kind, struct buf *out)

@@ -21,6 +21,7 @@ struct made_log {
     uint32_t capacity;
     uint32_t read_count; /* by made_log_next */
     int64_t clock_ms;
+    uint16_t lead_ms; /* of the entries that are added */
     uint64_t batches_count;
     uint64_t calls_count;
 };

@@ -8,7 +8,8 @@ static struct replicated_state example(uint32_t rows)
 {
     struct replicated_state state = {.hash_seed = 0x0123456789abcdef,
                                      .settings = {.level = LEVEL_LATEST, .epoch_ms = -86400000},
-                                     .script_time_us = 1700000000123456};
+                                     .script_time_us = 1700000000123456,
+                                     .written_ms = 1700000000200};
     state.sequences.count = rows;
     state.sequences.incarnation_floor = 77;
     for (uint32_t i = 0; i < rows; i++) {
@@ -37,6 +38,7 @@ UNIT_TEST(replica_replicated_state, comes_back_as_it_was)
         CU_ASSERT_EQUAL(read.settings.level, LEVEL_LATEST);
         CU_ASSERT_EQUAL(read.settings.epoch_ms, -86400000);
         CU_ASSERT_EQUAL(read.script_time_us, state.script_time_us);
+        CU_ASSERT_EQUAL(read.written_ms, state.written_ms);
         for (uint32_t i = 0; i < rows; i++) {
             CU_ASSERT_EQUAL(read.sequences.rows[i].origin, 10 + i);
             CU_ASSERT_EQUAL(read.sequences.rows[i].incarnation, 1000 + i);
@@ -79,7 +81,7 @@ UNIT_TEST(replica_replicated_state, takes_no_disorder_and_no_other_version)
     CU_ASSERT_EQUAL(decode(buf_slice(&bytes)), RESULT_CORRUPT);
     bytes.bytes[bytes.head + COUNT_AT]--;
     CU_ASSERT_EQUAL(decode(buf_slice(&bytes)), RESULT_OK);
-    bytes.bytes[bytes.head] = 4;
+    bytes.bytes[bytes.head] = 5;
     CU_ASSERT_EQUAL(decode(buf_slice(&bytes)), RESULT_VERSION);
     bytes.bytes[bytes.head] = 0;
     CU_ASSERT_EQUAL(decode(buf_slice(&bytes)), RESULT_CORRUPT);
@@ -96,7 +98,7 @@ UNIT_TEST(replica_replicated_state, is_of_the_first_version_while_the_level_is_t
     struct buf first = {0};
     replicated_state_encode(&state, &first);
     CU_ASSERT_EQUAL(buf_slice(&first).bytes[0], 1);
-    CU_ASSERT_EQUAL(buf_size(&first), buf_size(&later) - 20);
+    CU_ASSERT_EQUAL(buf_size(&first), buf_size(&later) - 28);
     struct replicated_state read = {.settings.epoch_ms = 1};
     CU_ASSERT_EQUAL(replicated_state_decode(buf_slice(&first), &read), RESULT_OK);
     CU_ASSERT_EQUAL(read.settings.level, LEVEL_FIRST);
@@ -115,6 +117,19 @@ UNIT_TEST(replica_replicated_state, has_no_script_time_while_a_member_is_not_upg
     CU_ASSERT_EQUAL(buf_size(&bytes), 30);
     CU_ASSERT_EQUAL(replicated_state_decode(buf_slice(&bytes), &state), RESULT_OK);
     CU_ASSERT_EQUAL(state.script_time_us, 0);
+    buf_deinit(&bytes);
+}
+
+UNIT_TEST(replica_replicated_state, has_the_format_of_version_0_4_0_at_its_level)
+{
+    struct replicated_state state = example(0);
+    state.settings.level = LEVEL_DATED_SNAPSHOTS - 1;
+    struct buf bytes = {0};
+    replicated_state_encode(&state, &bytes);
+    CU_ASSERT_EQUAL(buf_slice(&bytes).bytes[0], 3);
+    CU_ASSERT_EQUAL(buf_size(&bytes), 38);
+    CU_ASSERT_EQUAL(replicated_state_decode(buf_slice(&bytes), &state), RESULT_OK);
+    CU_ASSERT_EQUAL(state.written_ms, 0);
     buf_deinit(&bytes);
 }
 
