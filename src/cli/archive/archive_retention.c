@@ -49,21 +49,24 @@ bool archive_set_read_stamp(struct archive *archive, const struct archive_object
 }
 
 /* Other snapshots hold values that were deleted before their set's first point. */
-static bool is_pinned(struct archive *archive, const struct archive_object *set)
+static bool is_at_cuts(const struct archive_point *point)
 {
-    struct archive_point point;
-    bool is_at_cuts = archive_set_load(archive, set, &point);
-    for (uint32_t i = 0; is_at_cuts && i < point.count; i++) {
-        is_at_cuts = point.parts[i].snapshot == point.parts[i].cut;
+    for (uint32_t i = 0; i < point->count; i++) {
+        if (point->parts[i].snapshot != point->parts[i].cut) {
+            return false;
+        }
     }
-    return is_at_cuts;
+    return true;
 }
 
+/* The search is bounded, because a cluster may never give an exact set. Deleting up to an inexact
+ * one then still erases more than keeping everything would. */
 static uint32_t prefer_pinned(struct archive *archive, const struct archive_object *sets,
                               uint32_t from)
 {
     for (uint32_t extra = 0; extra <= min_u64(from, EXTRA_SETS_MAX); extra++) {
-        if (is_pinned(archive, &sets[from - extra])) {
+        struct archive_point point;
+        if (archive_set_load(archive, &sets[from - extra], &point) && is_at_cuts(&point)) {
             return from - extra;
         }
     }
@@ -226,7 +229,7 @@ static bool trim_first_set(struct archive *archive)
     return is_done || archive_is_damaged(archive);
 }
 
-bool archive_keep_sets(struct archive *archive, struct archive_keep keep, int64_t *kept_from_ms)
+bool archive_keep_sets(struct archive *archive, struct archive_keep keep, struct archive_kept *out)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SETS, NULL);
     struct archive_object oldest;
@@ -238,7 +241,9 @@ bool archive_keep_sets(struct archive *archive, struct archive_keep keep, int64_
                        ? trim_first_set(archive)
                        : archive_set_load(archive, &oldest, &point) &&
                              check_point(archive, &point) && delete_before(archive, &point);
-    *kept_from_ms = is_done && oldest.key != 0 ? archive_point_read_time(archive, &point) : 0;
+    *out = is_done && oldest.key != 0
+               ? (struct archive_kept){archive_point_read_time(archive, &point), is_at_cuts(&point)}
+               : (struct archive_kept){.from_ms = 0};
     return is_done;
 }
 

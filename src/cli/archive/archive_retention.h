@@ -20,13 +20,19 @@ uint32_t archive_keep_from(const struct archive_object *objects, uint32_t count,
 MUST_CHECK bool archive_set_read_stamp(struct archive *archive, const struct archive_object *set,
                                        int64_t *stamp_ms);
 
+/* The oldest point after a deletion. */
+struct archive_kept {
+    int64_t from_ms; /* 0: no set was deleted */
+    bool is_exact;   /* false: its snapshots are older, and may hold values that it lacks */
+};
+
 /* Keeps the sets that archive_keep_from chooses, and all that follows the oldest of them. It first
  * reads back and checks everything that the point of that set needs. The manifests of older sets
- * are deleted last, so the next call finishes an interrupted one. If it has deleted something, it
- * sets kept_from_ms. No log entry that precedes the snapshots of the oldest set remains. It keeps
- * up to two more sets if only then those snapshots are exactly of the oldest point. */
+ * are deleted last, so the next call finishes an interrupted one. No log entry that precedes the
+ * snapshots of the oldest set remains. It keeps up to two more sets if only then those snapshots
+ * are exactly of the oldest point. */
 MUST_CHECK bool archive_keep_sets(struct archive *archive, struct archive_keep keep,
-                                  int64_t *kept_from_ms);
+                                  struct archive_kept *out);
 
 /* Keeps the count backups with the newest data, after it has read back and checked the newest. */
 MUST_CHECK bool archive_keep_backups(struct archive *archive, uint64_t count);

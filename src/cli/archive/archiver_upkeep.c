@@ -23,11 +23,16 @@ static bool expire(struct archiver *archiver, struct archive *archive, struct co
 {
     const struct ctl_options *options = archiver->options;
     const struct archive_keep keep = {options->keep, archiver_every_ms(archiver)};
-    int64_t kept_from_ms = 0;
-    bool is_done = !ctl_options_has(options, CTL_OPTION_KEEP) ||
-                   archive_keep_sets(archive, keep, &kept_from_ms);
-    if (kept_from_ms != 0) {
-        archiver_say("deleted the archive before %s", archive_time_text(kept_from_ms).text);
+    struct archive_kept kept = {.from_ms = 0};
+    bool is_done =
+        !ctl_options_has(options, CTL_OPTION_KEEP) || archive_keep_sets(archive, keep, &kept);
+    if (kept.from_ms != 0) {
+        archiver_say("deleted the archive before %s", archive_time_text(kept.from_ms).text);
+    }
+    if (kept.from_ms != 0 && !kept.is_exact) {
+        archiver_warn("the oldest set may contain values that were deleted before that time, "
+                      "because a node failed or ran version 0.4.0 when the set was taken. "
+                      "They are erased when the set expires");
     }
     is_done = is_done && archive_abort_uploads(archive);
     if (is_done || archive->outcome == STORE_STOPPED) {

@@ -329,19 +329,19 @@ UNIT_TEST(archive_id, a_lost_id_is_replaced_only_if_one_of_the_three_newest_sets
     end();
 }
 
-/* Adds a set whose point needs the two entries after its snapshot. */
-static void put_set(uint64_t set, uint64_t index)
+/* Adds a set whose point is cut at that index, and needs the two entries after it. */
+static void put_set_from(uint64_t set, uint64_t snapshot_index, uint64_t index)
 {
     const struct archive_tree files = archive_tree_of(&archive, ARCHIVE_FILES, &group);
     const struct raft_entry mark = {.index = index + 1, .term = 1, .type = RAFT_ENTRY_NOOP};
-    const struct archive_point point = {
-        .number = set,
-        .time_ms = (int64_t)set,
-        .set = set,
-        .count = 1,
-        .parts = {{group, index, index, index + 2, .mark_checksum = log_checksum_of(&mark)}}};
+    const struct archive_point point = {.number = set,
+                                        .time_ms = (int64_t)set,
+                                        .set = set,
+                                        .count = 1,
+                                        .parts = {{group, snapshot_index, index, index + 2,
+                                                   .mark_checksum = log_checksum_of(&mark)}}};
     struct archive_object file = {.key = set, .detail = 1};
-    struct archive_snapshot snapshot = {.index = index, .set = set};
+    struct archive_snapshot snapshot = {.index = snapshot_index, .set = set};
     CU_ASSERT(archive_tree_put(&files, &file, SLICE_LITERAL("x")));
     archive_snapshot_add(&snapshot, file);
     CU_ASSERT(archive_snapshot_put(&archive, &group, &snapshot));
@@ -349,20 +349,43 @@ static void put_set(uint64_t set, uint64_t index)
     mem_free(snapshot.files);
 }
 
+static void put_set(uint64_t set, uint64_t index)
+{
+    put_set_from(set, index, index);
+}
+
+UNIT_TEST(archive_log, retention_waits_two_sets_for_an_exact_one_and_then_reports_that_it_is_not)
+{
+    struct archive_object oldest;
+    struct archive_kept kept;
+    begin();
+    put_segment(0, 1, 30, 1);
+    put_set(1, 2);
+    put_set(2, 6);
+    for (uint64_t set = 3; set <= 5; set++) {
+        put_set_from(set, 4 * set - 1, 4 * set);
+        CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept));
+        CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == (set < 5 ? 2 : 5));
+        CU_ASSERT_EQUAL(kept.from_ms != 0, set != 4);
+        CU_ASSERT_EQUAL(kept.is_exact, set == 3);
+    }
+    end();
+}
+
 UNIT_TEST(archive_log, an_older_set_stays_while_the_kept_one_lacks_its_log)
 {
     const struct archive_keep one = {1, 1};
     struct archive_object oldest;
-    int64_t kept_from_ms;
+    struct archive_kept kept;
     begin();
     put_segment(0, 1, 10, 1);
     put_set(1, 2);
     put_set(2, 12);
-    CU_ASSERT_FALSE(archive_keep_sets(&archive, one, &kept_from_ms));
+    CU_ASSERT_FALSE(archive_keep_sets(&archive, one, &kept));
     CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "missing the segment with entry 13"));
     CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 1);
     put_segment(0, 11, 20, 1);
-    CU_ASSERT(archive_keep_sets(&archive, one, &kept_from_ms));
+    CU_ASSERT(archive_keep_sets(&archive, one, &kept));
     CU_ASSERT(archive_set_find_oldest(&archive, &oldest) && oldest.key == 2);
     expect_stop(12, 20, ARCHIVE_LOG_END);
     end();
@@ -372,7 +395,7 @@ UNIT_TEST(archive_log, a_damaged_log_expires_only_with_its_shard_and_does_not_en
 {
     const struct archive_group groups[] = {{3, {{8}}}, {4, {{9}}}}; /* a removed and a new shard */
     struct archive_object object;
-    int64_t kept_from_ms;
+    struct archive_kept kept;
     begin();
     put_segment(0, 1, 20, 1);
     put_set(1, 2);
@@ -384,7 +407,7 @@ UNIT_TEST(archive_log, a_damaged_log_expires_only_with_its_shard_and_does_not_en
         CU_ASSERT(
             archive_tree_put(&tree, &(struct archive_object){5, 1, 0, 0}, SLICE_LITERAL("x")));
     }
-    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept_from_ms));
+    CU_ASSERT(archive_keep_sets(&archive, (struct archive_keep){1, 1}, &kept));
     CU_ASSERT(archive_set_find_oldest(&archive, &object) && object.key == 2);
     for (uint32_t i = 0; i < 2; i++) {
         tree = archive_tree_of(&archive, ARCHIVE_LOG, &groups[i]);
