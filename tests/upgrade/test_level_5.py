@@ -33,6 +33,10 @@ def write_corrected(cluster, prefix):
         replies = [client.ask("JSON.SET", key, "$", ROWS) for key in keys]
         replies += [client(name, key, *more) for key in keys for name, *more in CORRECTED]
         replies.append(client("JSON.MSET", keys[0], "$.first", 1, keys[0], "$.absent.second", 2))
+        # Level 6 erases the name "first", which changes the state hash of the third entry.
+        stream = f"{prefix}-stream"
+        replies += client.pipeline([["XADD", stream, 1, "first", 1], ["XADD", stream, 2, "second", 2],
+                                    ["XDEL", stream, 1], ["XADD", stream, 3, "first", 3]])
         return replies + [client.ask("JSON.GET", key) for key in keys]
 
 

@@ -2,6 +2,7 @@
 #include "lib/unit.h"
 #include "lib/unit_log.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/replicated_state.h"
 #include "unit/replica/three_nodes.h"
 #include "wire/entry_payload.h"
 
@@ -40,12 +41,10 @@ UNIT_TEST(replica_wall_clocks, two_nodes_cannot_tell_whose_clock_is_wrong)
     close_three();
 }
 
-/* Writes at the leader. Returns the date of that entry less the true time before the write. */
-static int64_t date_write(void)
+/* Writes at the leader. Returns the date of that entry. */
+static int64_t date_write(const struct lab_node *leader)
 {
-    struct lab_node *leader = lab_run_to_leader(&lab, 10000);
     const struct replica *replica = leader->replica;
-    const int64_t sent_ms = LAB_EPOCH_WALL_MS + (int64_t)lab.now_ms;
     struct entry_header header = {.batches_count = 0};
     expect(&clients[leader->number], "SET a 1", "+OK\r\n");
     for (uint64_t index = replica->status.last_index; header.batches_count == 0; index--) {
@@ -53,12 +52,14 @@ static int64_t date_write(void)
         struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
         CU_ASSERT_EQUAL_FATAL(entry_payload_get_header(&reader, &header), RESULT_OK);
     }
-    return header.stamp_ms - keyspace_epoch(replica->keyspace) + header.lead_ms - sent_ms;
+    return header.stamp_ms - keyspace_epoch(replica->keyspace) + header.lead_ms;
 }
 
 static void check_date(int64_t expected_ms)
 {
-    const int64_t error_ms = date_write() - expected_ms;
+    const struct lab_node *leader = lab_run_to_leader(&lab, 10000);
+    const int64_t sent_ms = LAB_EPOCH_WALL_MS + (int64_t)lab.now_ms;
+    const int64_t error_ms = date_write(leader) - sent_ms - expected_ms;
     CU_ASSERT(error_ms >= 0 && error_ms < 20);
 }
 
@@ -74,6 +75,24 @@ UNIT_TEST(replica_wall_clocks, slow_links_date_no_write_before_it_was_sent)
     lab_crash(leader);
     lab_run_for(&lab, 3000);
     check_date(0);
+    close_three();
+}
+
+UNIT_TEST(replica_wall_clocks, every_snapshot_has_the_date_of_its_last_write)
+{
+    struct lab_node *leader = open_three(1);
+    leader->wall_offset_ms = 300;
+    lab_run_for(&lab, 3000);
+    const int64_t dated_ms = date_write(leader);
+    lab_run_for(&lab, 3000); /* The checks that follow the write do not count. */
+    for (uint32_t i = 0; i < 3; i++) {
+        struct replicated_state state;
+        expect(&clients[i], "SAVE", "+OK\r\n");
+        CU_ASSERT_EQUAL_FATAL(
+            replicated_state_decode(lab.nodes[i].state.saved.meta.replica_state, &state),
+            RESULT_OK);
+        CU_ASSERT_EQUAL(state.written_ms - state.settings.epoch_ms, dated_ms);
+    }
     close_three();
 }
 
