@@ -90,6 +90,14 @@ UNIT_TEST(erasure, field_names_and_expelled_items_are_erased_from_their_level_on
     }
 }
 
+UNIT_TEST(erasure, dump_and_restore_erase_what_an_earlier_level_has_left)
+{
+    check(STREAM "> XDEL x 1 3\n> TOPK.RESERVE t 1\n> TOPK.ADD t SECRET kept kept\n"
+                 "> EVAL \"for _,k in ipairs(KEYS) do "
+                 "redis.call('RESTORE',k,0,redis.call('DUMP',k),'REPLACE') end\" 2 x t\n",
+          LEVEL_ERASURE - 1, false);
+}
+
 UNIT_TEST(erasure, a_stopped_script_gives_the_names_back)
 {
     struct buf out = {0};
