@@ -156,6 +156,10 @@ enum {
     LEVEL_TRIED_QUERIES = 6,
     /* A summary of the shard follows its marks, so that a restore can leave the shard out. */
     LEVEL_SUMMARIES = 6,
+    /* Streams erase the field names of deleted entries, and Top-K sketches their expelled items. */
+    LEVEL_ERASURE = 6,
+    /* A snapshot records the date of its latest write, which the log's clock may lag behind. */
+    LEVEL_DATED_SNAPSHOTS = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,
