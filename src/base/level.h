@@ -152,8 +152,14 @@ enum {
     LEVEL_EXACT_LENDING = 6,
     /* A cluster client's script sees only its shard's keys, also in a call. */
     LEVEL_CONFINED_CALLS = 6,
+    /* A trial may have a query, which answers with the shard's part. */
+    LEVEL_TRIED_QUERIES = 6,
     /* A summary of the shard follows its marks, so that a restore can leave the shard out. */
     LEVEL_SUMMARIES = 6,
+    /* Streams erase the field names of deleted entries, and Top-K sketches their expelled items. */
+    LEVEL_ERASURE = 6,
+    /* A snapshot records the date of its latest write, which the log's clock may lag behind. */
+    LEVEL_DATED_SNAPSHOTS = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

@@ -39,6 +39,13 @@ static uint32_t place_of_part(const struct run *run, const struct command *part,
     return place == PLACE_ANY && run_define_affects(run, part, arguments) ? SHARD_FIRST : place;
 }
 
+/* Whether a search round gets its reply before the transaction runs (run_search.h). */
+static bool is_searched_first(const struct run *run, const struct command *part)
+{
+    return command_uses_cursor(part) ||
+           (command_is_query(part) && !forward_item_at(run->session->forwarding, 0)->tries_queries);
+}
+
 static struct survey survey_parts(struct run *run, struct slice commands)
 {
     struct executor *executor = run->session->executor;
@@ -50,7 +57,7 @@ static struct survey survey_parts(struct run *run, struct slice commands)
             run->is_read &= part->id != COMMAND_HELLO; /* only a logged EXEC can follow it */
             continue;
         }
-        if (command_searches(part)) {
+        if (is_searched_first(run, part)) {
             continue;
         }
         uint32_t place = place_of_part(run, part, arguments);
@@ -62,11 +69,12 @@ static struct survey survey_parts(struct run *run, struct slice commands)
             survey.home = calls_find_owner(run->replica, hash_slot(key));
         }
         survey.place = run_join_places(survey.place, place);
-        survey.needs_lending |= place == PLACE_SEVERAL && part->across != ACROSS_SPLIT;
+        survey.needs_lending |=
+            (place == PLACE_SEVERAL && part->across != ACROSS_SPLIT) || command_is_query(part);
         survey.has_definitions |=
             definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD;
         run_catalog_survey(run, part, arguments);
-        run->claims_all |= run_concerns_all_shards(part, arguments);
+        run->claims_all |= run_concerns_all_shards(run, part, arguments);
         run->planning.walks_keys |= part->across == ACROSS_ALL_SHARDS;
         run->definitions.are_changed |= run_is_definition_part(run, part);
         run->planning.has_scripts |= command_uses_other_keys(part);
@@ -75,7 +83,8 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         run->is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
         if (run->definitions.are_changed && is_allowed(run, part, arguments, &denial)) {
             survey.uses_new_definitions |=
-                (place != SHARD_FIRST || part->across == ACROSS_ALL_SHARDS) &&
+                (place != SHARD_FIRST ||
+                 (part->across == ACROSS_ALL_SHARDS && !run_is_confined(run))) &&
                 run_define_affects(run, part, arguments);
             run_define_note(run, part, arguments);
         }
@@ -153,7 +162,7 @@ bool run_exec_wants_searches(struct run *run)
         if (is_allowed(run, part, arguments, &denial)) {
             reply.protocol = transaction_protocol_after(part, arguments->slices, arguments->count,
                                                         reply.protocol);
-            wanted_count += command_searches(part) && !recall_search(run, part, &reply);
+            wanted_count += is_searched_first(run, part) && !recall_search(run, part, &reply);
             buf_clear(&unused);
         }
     }
@@ -186,7 +195,7 @@ static void add_part(struct run *run, const struct command *part,
         run_catalog_add_drop(run, part, arguments);
         return;
     }
-    if (command_searches(part)) {
+    if (is_searched_first(run, part)) {
         add_search(run, part);
         return;
     }
@@ -272,7 +281,7 @@ void run_exec_add(struct run *run, const struct command_arguments *arguments)
 static uint32_t choose_home(const struct run *run, const struct forward_item *item, uint32_t place,
                             bool is_lent)
 {
-    if (run->claims_all || item->number != 0) {
+    if (run->claims_all || (item->number != 0 && !item->is_confined)) {
         return SHARD_FIRST;
     }
     return place < LIMIT_SHARDS ? place : is_lent ? PLACE_ANY : run_default_shard(run, item);
