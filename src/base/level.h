@@ -128,6 +128,12 @@ enum {
     LEVEL_EXACT_JSON = 6,
     /* A write to many values of a document is one pass, and is priced by its real cost. */
     LEVEL_JSON_BULK_WRITES = 6,
+    /* JSONPath has functions and any step, and JSON.SET adds a member below several parents. */
+    LEVEL_FULL_JSON_PATHS = 6,
+    /* JSON.GET, JSON.ARRPOP, TDIGEST.INFO and SSCAN reply as in Redis Stack in some rare cases. */
+    LEVEL_STACK_REPLIES = 6,
+    /* With the default budgets, only memory limits the size of a new filter, layer or sketch. */
+    LEVEL_LARGE_FILTERS = 6,
     /* A deletion in a document or sketch never fails for lack of memory. */
     LEVEL_SURE_DELETIONS = 6,
     /* SCRIPT KILL and FUNCTION KILL undo a script that has written. */

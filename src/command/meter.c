@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/level.h"
+#include "base/min_max.h"
 #include "command/command_price.h"
 #include "command/value_types.h"
 #include "kv/json/json_parse.h"
@@ -177,6 +178,24 @@ bool command_may_grow(const struct command_context *context, uint64_t bytes)
     }
     keyspace_reclaim(context->keyspace, bytes);
     return true;
+}
+
+bool command_may_reserve(const struct command_context *context, uint64_t bytes, uint64_t steps)
+{
+    struct meter *meter = context->meter;
+    if (meter == NULL || bytes < budgets_default.growth_bytes_max / 2 ||
+        keyspace_level(context->keyspace) < LEVEL_LARGE_FILTERS ||
+        keyspace_budgets(context->keyspace)->growth_bytes_max < budgets_default.growth_bytes_max) {
+        return command_may_grow(context, bytes);
+    }
+    if (bytes > meter->host->find_room(meter->host_context)) {
+        return refuse(meter, METER_NO_MEMORY);
+    }
+    meter->data_bytes_begin += bytes;
+    if (keyspace_budgets(context->keyspace)->steps_max >= budgets_default.steps_max) {
+        meter->steps_max = max_u64(meter->steps_max, steps + budgets_default.steps_max);
+    }
+    return command_may_grow(context, bytes);
 }
 
 bool command_may_allocate(const struct command_context *context, uint64_t bytes)

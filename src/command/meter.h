@@ -119,6 +119,12 @@ static inline bool command_is_stopped(const struct command_context *context)
 /* Whether the data may grow by this many bytes. */
 MUST_CHECK bool command_may_grow(const struct command_context *context, uint64_t bytes);
 
+/* As command_may_grow, for one allocation that no client can split, and that takes these steps to
+ * fill. From LEVEL_LARGE_FILTERS on, a large one is exempt from command-max-growth, and raises the
+ * budget of steps outside scripts to its price. A budget below its default still applies. */
+MUST_CHECK bool command_may_reserve(const struct command_context *context, uint64_t bytes,
+                                    uint64_t steps);
+
 /* Whether the handler may allocate this many bytes that it frees before it returns. */
 MUST_CHECK bool command_may_allocate(const struct command_context *context, uint64_t bytes);
 

@@ -35,7 +35,7 @@ bool sketch_may_grow(const struct command_context *context, uint64_t bytes)
     enum { BLOCK_STEPS = BLOCK_ARRAY_BLOCK_BYTES / BYTES_A_STEP };
     const uint64_t blocks = bytes / BLOCK_ARRAY_BLOCK_BYTES + 1;
     uint64_t steps = bytes / BYTES_A_STEP;
-    if (!command_may_grow(context, bytes + blocks * BLOCK_OVERHEAD_BYTES)) {
+    if (!command_may_reserve(context, bytes + blocks * BLOCK_OVERHEAD_BYTES, steps)) {
         return false;
     }
     /* The first and the last block may be partial. Work that will be refused is not begun. */

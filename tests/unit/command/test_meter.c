@@ -117,3 +117,33 @@ UNIT_TEST(meter_budget, steps_beyond_the_first_million_count_a_tenth_from_level_
         keyspace_destroy(upgraded);
     }
 }
+
+UNIT_TEST(meter, only_memory_and_lowered_budgets_limit_a_large_reservation)
+{
+    const uint64_t gb = UINT64_C(1) << 30;
+    const struct {
+        uint32_t level;
+        uint64_t growth_max;
+        uint64_t free_bytes;
+        enum meter_refusal refusal;
+    } cases[] = {
+        {LEVEL_LARGE_FILTERS, gb, 40 * gb, METER_ALLOWS},
+        {LEVEL_LARGE_FILTERS, gb, 40 * gb - 1, METER_NO_MEMORY},
+        {LEVEL_LARGE_FILTERS, gb - 1, 40 * gb, METER_NO_GROWTH},
+        {LEVEL_MODULE_TYPES, gb, 40 * gb, METER_NO_GROWTH},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct budgets budgets = budgets_default;
+        budgets.growth_bytes_max = cases[i].growth_max;
+        begin(cases[i].free_bytes);
+        keyspace_set_settings(context.keyspace, cases[i].level, 0);
+        keyspace_set_budgets(context.keyspace, &budgets);
+        const bool is_allowed = command_may_reserve(&context, 40 * gb, 10 * gb);
+        CU_ASSERT_EQUAL(meter.refusal, cases[i].refusal);
+        CU_ASSERT_EQUAL(command_spend(&context, 10 * gb), is_allowed);
+        /* A transaction cannot repeat that. */
+        CU_ASSERT_FALSE(command_may_reserve(&context, 40 * gb, 10 * gb) &&
+                        command_spend(&context, 10 * gb));
+        keyspace_destroy(context.keyspace);
+    }
+}
