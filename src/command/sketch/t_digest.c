@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/pause.h"
+#include "command/sketch/t_digest_cache.h"
 
 enum { HEADER_BYTES = 56, CENTROID_BYTES = 16, APPEND_STEPS = 6, LOGARITHM_STEPS = 200 };
 
@@ -110,15 +111,18 @@ static bool reserve(struct t_digest *digest, uint32_t count)
     return true;
 }
 
+static bool prepare_reading(struct t_digest *digest)
+{
+    return digest->unread == 0 ||
+           (command_spend(digest->context, (uint64_t)digest->unread * APPEND_STEPS) &&
+            reserve(digest, digest->count));
+}
+
 static bool read_centroids(struct t_digest *digest)
 {
     const uint32_t unread = digest->unread;
     if (unread == 0) {
         return true;
-    }
-    if (!command_spend(digest->context, (uint64_t)unread * APPEND_STEPS) ||
-        !reserve(digest, digest->count)) {
-        return false;
     }
     struct centroid *centroids = digest->centroids;
     memmove(centroids + unread, centroids, (digest->count - unread) * sizeof(*centroids));
@@ -232,11 +236,15 @@ static uint32_t merge_neighbours(const struct t_digest *digest)
     return (uint32_t)(last - digest->centroids) + 1;
 }
 
-bool t_digest_compress(struct t_digest *digest)
+static bool compress(struct t_digest *digest, bool uses_cache)
 {
     enum { DEPTH_MAX = 64 };
     const uint32_t count = digest->count;
-    if (!read_centroids(digest)) {
+    if (!prepare_reading(digest)) {
+        return false;
+    }
+    const bool is_cached = uses_cache && digest->merged < count && t_digest_cache_get(digest);
+    if (!is_cached && !read_centroids(digest)) {
         return false;
     }
     if (digest->merged == count) {
@@ -245,14 +253,28 @@ bool t_digest_compress(struct t_digest *digest)
     if (!command_spend(digest->context, LOGARITHM_STEPS + sketch_sort_steps(count))) {
         return false;
     }
-    if (count > 1) {
+    if (count > 1 && !is_cached) {
         sort(digest->centroids, count, -INFINITY, DEPTH_MAX);
         digest->count = merge_neighbours(digest);
+        if (uses_cache) {
+            t_digest_cache_put(digest);
+        }
     }
     digest->merged = digest->count;
     digest->merged_weight = digest->weight;
     digest->compressions = min_u64(digest->compressions + 1, INT64_MAX);
     return true;
+}
+
+bool t_digest_compress(struct t_digest *digest)
+{
+    return compress(digest, false);
+}
+
+bool t_digest_compress_stored(struct t_digest *digest)
+{
+    ASSERT(digest->unread == digest->count);
+    return compress(digest, true);
 }
 
 /* ---- Adding ---- */

@@ -77,6 +77,10 @@ MUST_CHECK bool t_digest_add(struct t_digest *digest, struct centroid centroid);
 /* Reads all centroids, and merges them if any is unmerged. */
 MUST_CHECK bool t_digest_compress(struct t_digest *digest);
 
+/* As t_digest_compress, with the same result and price, for a digest that was just opened. It sorts
+ * only if t_digest_cache.h lacks the result. */
+MUST_CHECK bool t_digest_compress_stored(struct t_digest *digest);
+
 /* Writes the header and the centroids that were read or added. The container is the full form of
  * the digest's own, or any one for a new digest. */
 void t_digest_store(const struct t_digest *digest, struct container *container);

@@ -1,6 +1,7 @@
 /* t_tdigest_read.c -- the TDIGEST.* commands that read. They compress a copy of the digest. */
 #include <math.h>
 
+#include "base/level.h"
 #include "command/command_handlers.h"
 #include "command/sketch/t_digest_estimate.h"
 #include "command/sketch/t_digest_support.h"
@@ -16,7 +17,7 @@ static void estimate_each(struct command_context *context, estimator *estimate)
     if (!t_digest_find(context, 1, &digest)) {
         return;
     }
-    if (t_digest_require(context, &digest, t_digest_compress(&digest))) {
+    if (t_digest_require(context, &digest, t_digest_compress_stored(&digest))) {
         const size_t begin = buf_size(context->reply->out);
         const char *error = NULL;
         reply_array(context->reply, context->arguments_count - 2);
@@ -170,7 +171,7 @@ void handle_tdigest_trimmed_mean(struct command_context *context)
         sketch_require(
             context, low < high,
             "ERR T-Digest: low_cut_percentile should be lower than high_cut_percentile") &&
-        t_digest_require(context, &digest, t_digest_compress(&digest))) {
+        t_digest_require(context, &digest, t_digest_compress_stored(&digest))) {
         reply_shortest_double(context->reply,
                               digest.count == 0 ? NAN : t_digest_trimmed_mean(&digest, low, high));
     }
@@ -195,7 +196,7 @@ void handle_tdigest_max(struct command_context *context)
 
 void handle_tdigest_info(struct command_context *context)
 {
-    enum { FIELDS = 9, REDIS_HEADER_BYTES = 80 };
+    enum { FIELDS = 9, HEADER_BYTES = 8, FORMER_HEADER_BYTES = 80 };
     struct reply *reply = context->reply;
     struct t_digest digest;
     if (!t_digest_find(context, 1, &digest)) {
@@ -211,7 +212,9 @@ void handle_tdigest_info(struct command_context *context)
     sketch_reply_field(reply, "Unmerged weight", (uint64_t)(digest.weight - digest.merged_weight));
     sketch_reply_field(reply, "Observations", (uint64_t)digest.weight);
     sketch_reply_field(reply, "Total compressions", digest.compressions);
-    /* What RedisBloom allocates, which is about the size of a full digest here. */
+    /* What RedisBloom reports, which is about the size of a full digest here. */
+    const bool is_former = keyspace_level(context->keyspace) < LEVEL_STACK_REPLIES;
     sketch_reply_field(reply, "Memory usage",
-                       REDIS_HEADER_BYTES + capacity * sizeof(struct centroid));
+                       (is_former ? FORMER_HEADER_BYTES : HEADER_BYTES) +
+                           capacity * sizeof(struct centroid));
 }

@@ -154,7 +154,7 @@ static bool merge_key(struct command_context *context, struct t_digest *merged, 
     if (!t_digest_find(context, argument, &source)) {
         return false;
     }
-    bool is_done = t_digest_compress(merged) && t_digest_compress(&source);
+    bool is_done = t_digest_compress(merged) && t_digest_compress_stored(&source);
     for (uint32_t i = 0; is_done && i < source.count; i++) {
         is_done = t_digest_add(merged, source.centroids[i]);
     }

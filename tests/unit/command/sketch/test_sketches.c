@@ -3,8 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/hash.h"
 #include "base/level.h"
 #include "command/sketch/count_min.h"
+#include "command/sketch/t_digest_cache.h"
 #include "command/sketch/t_digest_estimate.h"
 #include "command/sketch/top_k.h"
 #include "kv/keyspace/keyspace_change.h"
@@ -210,4 +212,70 @@ UNIT_TEST(sketches, reads_of_a_t_digest_change_nothing)
     (void)command_lab_run("DEL other");
     CU_ASSERT_EQUAL(keyspace_content_hash(keyspace), hash);
     command_lab_close();
+}
+
+/* Compresses a stored digest, and returns a hash of the result and of its price. */
+static uint64_t summarize(const struct container *container, bool (*compress)(struct t_digest *))
+{
+    struct meter meter = {.look_at = UINT64_MAX};
+    const struct command_context metered = {.meter = &meter};
+    struct t_digest digest;
+    CU_ASSERT_FATAL(t_digest_open(&digest, &metered, container) && compress(&digest));
+    const uint64_t hash =
+        hash_bytes(meter.steps + digest.merged + digest.compressions,
+                   slice_of(digest.centroids, digest.count * sizeof(struct centroid)));
+    t_digest_close(&digest);
+    return hash;
+}
+
+static bool is_cached(const struct container *container)
+{
+    static struct centroid centroids[EVENTS];
+    struct t_digest digest;
+    CU_ASSERT_FATAL(t_digest_open(&digest, &context, container));
+    digest.centroids = centroids;
+    return t_digest_cache_get(&digest);
+}
+
+/* Digests of a size differ only in the middle, so they compete for one slot. */
+static void store_digest(struct container *container, uint32_t count, double middle)
+{
+    struct t_digest digest = {.context = &context, .compression = EVENTS};
+    for (uint32_t i = 0; i < count; i++) {
+        CU_ASSERT_FATAL(
+            t_digest_add(&digest, (struct centroid){i == count / 2 ? middle : i * 37 % count, 1}));
+    }
+    t_digest_store(&digest, container);
+    t_digest_close(&digest);
+}
+
+UNIT_TEST(sketches, a_t_digest_is_sorted_once_with_the_same_result_and_price)
+{
+    struct container *container = begin(VALUE_TYPE_T_DIGEST);
+    for (uint32_t i = 0; i < 6; i++) {
+        store_digest(container, i < 3 ? 40 : 2000, 1.5 + i);
+        const uint64_t expected = summarize(container, t_digest_compress);
+        CU_ASSERT_FALSE(is_cached(container));
+        CU_ASSERT_EQUAL(summarize(container, t_digest_compress_stored), expected);
+        CU_ASSERT(is_cached(container));
+        CU_ASSERT_EQUAL(summarize(container, t_digest_compress_stored), expected);
+    }
+    end(container);
+}
+
+UNIT_TEST(sketches, the_cache_of_t_digests_forgets_what_it_overwrites)
+{
+    static struct centroid filler[64 * 1024];
+    struct container *container = begin(VALUE_TYPE_T_DIGEST);
+    store_digest(container, 50, 0.5);
+    const uint64_t expected = summarize(container, t_digest_compress_stored);
+    store_digest(container, 51, 0.5);
+    for (uint32_t i = 0; i < 17; i++) {
+        t_digest_cache_put(
+            &(struct t_digest){.container = container, .centroids = filler, .count = 64 * 1024});
+    }
+    store_digest(container, 50, 0.5);
+    CU_ASSERT_FALSE(is_cached(container));
+    CU_ASSERT_EQUAL(summarize(container, t_digest_compress_stored), expected);
+    end(container);
 }
