@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/auth/login.h"
 #include "client/executor_internal.h"
 #include "replica/resources/memory_guard.h"
@@ -17,6 +18,12 @@ enum {
     /* Put into an output at a time. */
     REFILL_BYTES = 256 * 1024,
     BLANK_MS = 1000,
+    /* Inexact keys are corrected when none has changed for QUIET_MS, and REST_MS after the last
+     * correction. Names beyond INEXACT_MAX are corrected at once. */
+    QUIET_MS = 5000,
+    REST_MS = 60000,
+    INEXACT_MAX = 64 * 1024,
+    CORRECTIONS_A_TURN = 256,
 };
 
 static const struct replica_options *options_of(const struct executor *executor)
@@ -287,6 +294,40 @@ static void ping(struct executor *executor)
     }
 }
 
+/* Whether there are replicas, and each has taken nearly all of the stream. */
+static bool are_clients_ready(const struct export *export)
+{
+    for (struct list *link = export->clients.next; link != &export->clients; link = link->next) {
+        if (export_owes(LIST_MEMBER(link, struct export_client, link)->session) > REFILL_BYTES) {
+            return false;
+        }
+    }
+    return export->clients_count > 0;
+}
+
+/* Sends whole values, so it waits until the writes pause and the replicas can take them. */
+static void correct_inexact_keys(struct executor *executor)
+{
+    struct export *export = executor->export;
+    struct effects *effects = &export->effects;
+    const uint64_t now_ms = executor_now_ms(executor);
+    const uint64_t begin = export->log.end;
+    if (effects->has_new_inexact) {
+        effects->has_new_inexact = false;
+        export->quiet_ms = max_u64(now_ms + QUIET_MS, export->rested_ms);
+    }
+    for (uint32_t i = 0; i < CORRECTIONS_A_TURN && effects->inexact.count > 0; i++) {
+        if (effects->inexact.count <= INEXACT_MAX &&
+            (now_ms < export->quiet_ms || export->log.end > begin + REFILL_BYTES ||
+             !are_clients_ready(export))) {
+            return;
+        }
+        effects_correct(effects);
+        export_end_unit(executor);
+        export->rested_ms = now_ms + REST_MS;
+    }
+}
+
 void export_turn(struct executor *executor)
 {
     struct export *export = executor->export;
@@ -295,6 +336,7 @@ void export_turn(struct executor *executor)
     if (!export->is_on && export->clients_count == 0) {
         return;
     }
+    correct_inexact_keys(executor);
     if (!shards_hold_everything(executor->replica)) { /* a move needs the recorder */
         break_stream(executor, "slots are moving to another shard");
         return;

@@ -54,6 +54,8 @@ struct export
     uint32_t clients_count;
     uint64_t used_ms;   /* when there was one last */
     uint64_t pinged_ms; /* when the stream had a PING last */
+    uint64_t quiet_ms;  /* from when on inexact keys (effects.h) may be corrected */
+    uint64_t rested_ms; /* before when no further round of corrections begins */
     uint64_t whole;     /* data that were sent, since the start; and those who went on without */
     uint64_t partial;
 };

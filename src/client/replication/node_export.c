@@ -238,4 +238,5 @@ void export_describe(const struct executor *executor, struct buf *out)
                       export->log.end - export->log.begin);
     buf_append_format(out, "export_full_syncs:%" PRIu64 "\r\nexport_partial_syncs:%" PRIu64 "\r\n",
                       export->whole, export->partial);
+    buf_append_format(out, "export_inexact_keys:%u\r\n", export->effects.inexact.count);
 }

@@ -2,12 +2,16 @@
 #include "command/rdb/effects.h"
 
 #include "base/assert.h"
+#include "base/hash.h"
+#include "base/limits.h"
+#include "base/mem.h"
 #include "command/rdb/dump.h"
 #include "command/rdb/effects_internal.h"
 #include "command/scripting/function_store.h"
 #include "command/stream/stream_support.h"
 #include "command/value_types.h"
 #include "kv/keyspace/keyspace.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "wire/reply.h"
 
 /* Before the first command, to be passed over if it remains the only one. */
@@ -216,6 +220,39 @@ static void set_expiry(struct effects *effects, const struct mutation *mutation)
     }
 }
 
+static bool is_inexact(const struct effects *effects, struct slice key)
+{
+    return effects->inexact.count > 0 &&
+           name_table_find(&effects->inexact, name_table_key(&effects->inexact, 0, key)) != NULL;
+}
+
+void effects_note_inexact(struct effects *effects, struct slice key)
+{
+    effects->has_new_inexact = true;
+    if (!is_inexact(effects, key)) {
+        name_table_add(&effects->inexact, mem_alloc(sizeof(struct name_entry) + key.size),
+                       name_table_key(&effects->inexact, 0, key));
+    }
+}
+
+void effects_correct(struct effects *effects)
+{
+    struct name_entry *entry = name_table_any(&effects->inexact);
+    const struct slice key = name_entry_name(entry);
+    for (uint32_t database = 0; database < LIMIT_DATABASES; database++) {
+        const struct item *item = keyspace_peek_stored(effects->keyspace, database, key);
+        if (item != NULL && keyspace_item_value(item).type == VALUE_TYPE_TOP_K) {
+            const struct value value = keyspace_item_value(item);
+            set_container(effects, &(struct mutation){.database = database,
+                                                      .key = key,
+                                                      .value = &value,
+                                                      .expiry_ms = keyspace_item_expiry(item)});
+        }
+    }
+    name_table_remove(&effects->inexact, entry);
+    mem_free(entry);
+}
+
 /* RENAME goes within a database, and MOVE leaves the name. */
 static void move(struct effects *effects, const struct mutation *arrival)
 {
@@ -225,6 +262,9 @@ static void move(struct effects *effects, const struct mutation *arrival)
     effects_put(effects, effects->moved);
     if (is_renamed) {
         effects_put(effects, arrival->key);
+        if (is_inexact(effects, effects->moved)) {
+            effects_note_inexact(effects, arrival->key);
+        }
     } else {
         effects_put_number(effects, arrival->database);
     }
@@ -375,12 +415,18 @@ void effects_init(struct effects *effects, struct keyspace *keyspace,
                                 .keyspace = keyspace,
                                 .database = NO_DATABASE};
     memcpy(effects->mark, mark, EFFECTS_MARK_BYTES);
+    effects->inexact.seed = hash_bytes(0, slice_of(mark, EFFECTS_MARK_BYTES));
 }
 
 void effects_deinit(struct effects *effects)
 {
     buf_deinit(&effects->commands);
     buf_deinit(&effects->open.arguments);
+    for (struct name_entry *entry; (entry = name_table_any(&effects->inexact)) != NULL;) {
+        name_table_remove(&effects->inexact, entry);
+        mem_free(entry);
+    }
+    name_table_deinit(&effects->inexact);
 }
 
 void effects_forget_database(struct effects *effects)

@@ -12,6 +12,10 @@
  *
  * JSON documents and sketches need the modules there. A change of one becomes the commands that it
  * reports (blocks_tell_command), or else RESTORE. Search indexes need RediSearch there.
+ *
+ * The exception is an addition to a top-k sketch whose random decay no command can repeat. A
+ * replica gets the command and draws its own random numbers. The key is then inexact until
+ * effects_correct.
  */
 #ifndef QUORUM_COMMAND_RDB_EFFECTS_H
 #define QUORUM_COMMAND_RDB_EFFECTS_H
@@ -20,6 +24,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/name_table.h"
 #include "kv/keyspace/recorder.h"
 #include "kv/stream/stream_id.h"
 
@@ -29,7 +34,10 @@
 /* Random, so that no client has an element that is the same. */
 enum { EFFECTS_MARK_BYTES = 20 };
 
-/* Private except for recorder and bytes_max. */
+/* A name for blocks_tell_command: the reported command may have another result in Redis. */
+#define EFFECTS_INEXACT "~"
+
+/* Private except for recorder, bytes_max, inexact.count and has_new_inexact. */
 struct effects {
     struct recorder recorder; /* for keyspace_set_recorder */
     size_t bytes_max;         /* a larger unit is dropped */
@@ -60,6 +68,9 @@ struct effects {
     } before;
     struct slice moved; /* the key of a MUTATION_MOVE_FROM */
     uint32_t moved_from;
+    struct name_table
+        inexact;          /* the names of inexact keys, each of which stands for all databases */
+    bool has_new_inexact; /* set by every inexact command; the owner may clear it */
 };
 
 /* Of a keyspace, which outlives it or is never asked again. */
@@ -73,6 +84,9 @@ void effects_forget_database(struct effects *effects);
 /* A message to a channel, which changes nothing in the keyspace. name: "PUBLISH" or "SPUBLISH". */
 void effects_add_message(struct effects *effects, const char *name, struct slice channel,
                          struct slice message);
+
+/* Adds RESTORE for the inexact keys of one name, if they still exist. There must be such a name. */
+void effects_correct(struct effects *effects);
 
 /* A place in a unit, between two changes, to which effects_rewind can go back. */
 struct effects_place {

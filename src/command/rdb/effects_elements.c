@@ -135,6 +135,10 @@ void effects_of_blocks(struct effects *effects, const struct element_change *cha
     if (change->kind != CONTAINER_COMMAND) {
         return;
     }
+    if (slice_is_word(change->element, EFFECTS_INEXACT)) {
+        effects_note_inexact(effects, change->key);
+        return;
+    }
     effects->before.has_command = true;
     if (slice_is_word(change->element, BLOCKS_SAME_COMMAND)) {
         return;

@@ -22,6 +22,8 @@ void effects_add(struct effects *effects, const struct element_change *change, c
 void effects_add_key(struct effects *effects, uint32_t database, const char *name,
                      struct slice key);
 
+void effects_note_inexact(struct effects *effects, struct slice key);
+
 /* effects_stream.c: what happened to a part of a stream, and then to all of it. */
 void effects_of_stream(struct effects *effects, const struct element_change *change);
 void effects_end_stream(struct effects *effects, const struct mutation *mutation);

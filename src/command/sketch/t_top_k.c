@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/pause.h"
 #include "command/command_handlers.h"
+#include "command/rdb/effects.h"
 #include "command/sketch/sketch_support.h"
 #include "command/sketch/top_k.h"
 
@@ -100,8 +101,9 @@ static void add_items(struct command_context *context, struct top_k *top, uint32
         struct keyspace_change change;
         struct container *container = command_change_begin(context, 1, VALUE_TYPE_TOP_K, &change);
         top_k_store(top, container);
-        if (!top->has_used_randomness) {
-            sketch_tell_verbatim(context, container);
+        sketch_tell_verbatim(context, container);
+        if (top->has_used_randomness && container_as_full(container)->changes > 0) {
+            blocks_tell_command(container, EFFECTS_INEXACT, NULL, 0);
         }
         sketch_end_change(context, &change, container);
     }

@@ -515,3 +515,28 @@ UNIT_TEST(client_export_limits, a_follower_owes_nothing_before_the_stream_begins
     lab_client_close(&four.clients[3]);
     close_cluster();
 }
+
+UNIT_TEST(client_export_limits, a_top_k_sketch_is_sent_whole_only_after_its_additions_pause)
+{
+    open_cluster();
+    EXPECT(1, "TOPK.RESERVE top 2 1 1 0.99999", OK);
+    (void)start(NULL, "SYNC");
+    EXPECT_REPLY(1, "TOPK.INCRBY top a 20", "*1...");
+    EXPECT_TEXT(info(), "...export_inexact_keys:0\r\n...");
+    for (int i = 0; i < 3; i++) {
+        EXPECT_REPLY(1, "TOPK.ADD top b", "*1...");
+        EXPECT_TEXT(received(3000), "...topk.add\r\n$3\r\ntop\r\n$1\r\nb\r\n");
+    }
+    EXPECT_TEXT(info(), "...export_inexact_keys:1\r\n...");
+    EXPECT(1, "RENAME top new", OK);
+    EXPECT(1, "MOVE new 3", ":1\r\n");
+    EXPECT_TEXT(received(6000), "...SELECT\r\n$1\r\n3\r\n*6\r\n$7\r\nRESTORE\r\n$3\r\nnew\r\n...");
+    EXPECT_TEXT(info(), "...export_inexact_keys:0\r\n...");
+
+    /* A slow writer does not get the whole sketch for each addition. */
+    EXPECT(1, "SELECT 3", OK);
+    EXPECT_REPLY(1, "TOPK.ADD new b", "*1...");
+    EXPECT_NO_TEXT(received(50000), "...RESTORE...");
+    EXPECT_TEXT(received(11000), "...RESTORE...");
+    close_cluster();
+}

@@ -434,6 +434,9 @@ static void repeat_effects(struct effects *effects, struct keyspace *replica)
     struct resp_command command;
     const char *error = NULL;
     struct slice rest;
+    while (effects->inexact.count > 0) {
+        effects_correct(effects);
+    }
     EXPECT(effects_end(effects, &rest));
     next_entry(replica);
     subject.number++; /* a replica has other random numbers */

@@ -192,6 +192,10 @@ static void look(void *context, const char *line)
     struct mirror *mirror = context;
     keyspace_set_clock(mirror->copy, keyspace_clock(mirror->original));
     repeat_all(mirror, line);
+    while (mirror->effects.inexact.count > 0) {
+        effects_correct(&mirror->effects);
+        repeat_all(mirror, line);
+    }
     if (keyspace_next_expiry(mirror->original) <= keyspace_clock(mirror->original)) {
         return; /* fields that are over and not removed yet are still there in the other */
     }
