@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "base/glob.h"
+#include "base/level.h"
 #include "command/listed.h"
 #include "command/meter.h"
 #include "kv/types/hash_table.h"
@@ -164,12 +165,33 @@ static void walk_all(struct element_filter *filter, const struct container *cont
     }
 }
 
+/* Whether Redis 7.2 and later would hold a set in a listpack, and so return it in one call. */
+static bool is_short_set(const struct command_context *context, const struct container *container)
+{
+    enum { MEMBERS_MAX = 128, MEMBER_BYTES_MAX = 64 };
+    const uint64_t count = container_count(container);
+    if (container->type != VALUE_TYPE_SET || count > MEMBERS_MAX || context->is_redis_7_0 ||
+        keyspace_level(context->keyspace) < LEVEL_STACK_REPLIES) {
+        return false;
+    }
+    struct element_walk walk;
+    element_walk_begin(&walk, container, 0);
+    command_charge(context, count);
+    for (uint64_t i = 0; i < count; i++) {
+        if (element_walk_next(&walk)->member.size > MEMBER_BYTES_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Returns the next cursor. */
 static uint64_t walk_some(struct element_filter *filter, const struct container *container)
 {
+    const uint64_t count =
+        is_short_set(filter->context, container) ? UINT64_MAX : (uint64_t)filter->options->count;
     uint64_t end = 0;
-    uint64_t first =
-        elements_scan(container, filter->options->cursor, (uint64_t)filter->options->count, &end);
+    uint64_t first = elements_scan(container, filter->options->cursor, count, &end);
     walk_positions(filter, container, first, end);
     return first;
 }
