@@ -96,7 +96,7 @@ class Generator:
             text, part = str(index), slice(index, index + 1 or None)
         else:
             bounds = [self.random.choice([None, *range(-4, 5)]) for _ in range(2)]
-            part = slice(*bounds, self.random.choice([None, 1, 2]))
+            part = slice(*bounds, self.random.choice([None, 1, 2, -1, -2]))
             text = ":".join("" if n is None else str(n) for n in (*bounds, part.step))
         return text, lambda node, root: children(node)[part] if isinstance(node[1], list) else []
 
@@ -119,7 +119,26 @@ class Generator:
     def operand(self, depth):
         return self.query(self.random.choice("@@@$"), self.random.choice([0, 1, 1, 2]), depth)
 
+    def space(self):
+        return self.random.choice(["", "", " ", "\t", "\r\n"])
+
+    def function(self, depth):
+        """Returns the text of a call, and a function for its one value."""
+        name, (text, find) = self.random.choice(["count", "value", "length"]), self.operand(depth)
+        text = f"({self.space()}{text}{self.space()})"
+        if name == "count":
+            return name + text, lambda node, root: len(find(node, root))
+
+        def value(node, root):
+            nodes = find(node, root)
+            found = nodes[0][1] if len(nodes) == 1 else NOTHING
+            return found if name == "value" else len(found) if isinstance(found, (str, list, dict)) else NOTHING
+        return "value" + text if name == "value" else f"length(value{text})", value
+
     def comparable(self, depth, literals):
+        if self.random.random() < 0.2:
+            text, call = self.function(depth)
+            return text, lambda node, root: [call(node, root)]
         if self.random.random() < literals:
             value = self.random.choice(self.scalars)
             return json.dumps(value), lambda node, root: [value]
@@ -134,6 +153,11 @@ class Generator:
         if choice < 0.3:
             negates, (text, find) = choice < 0.2, self.operand(depth)
             return "!" * negates + text, lambda node, root: bool(find(node, root)) != negates
+        if choice > 0.95:
+            (text, call), name = self.function(depth), self.random.choice(["match", "search"])
+            find = re.fullmatch if name == "match" else re.search
+            return f"{name}({text},{self.space()}'b|a')", lambda node, root: (
+                isinstance(call(node, root), str) and bool(find("b|a", call(node, root))))
         left_text, left = self.comparable(depth, 0.1)
         if choice < 0.35:
             return f'{left_text} =~ "^a"', lambda node, root: any(

@@ -89,6 +89,22 @@ def test_writes_change_each_match_once(client):
     assert repeats > len(SEEDS) // 5
 
 
+def test_set_adds_a_member_to_each_selected_object(client):
+    additions = 0
+    for seed in SEEDS:
+        generator = Generator(seed, numbers=[0, 1, 2])
+        document = generator.document()
+        for name, options in ("new", []), ("a", ["NX"]):
+            text, nodes = generator.path(document)
+            routes = {route for route, value in nodes if isinstance(value, dict) and name not in value}
+            _, reply, after = client.pipeline([("JSON.SET", "d", "$", json.dumps(document)),
+                                               ("JSON.SET", "d", f"{text}.{name}", 7, *options), ("JSON.GET", "d")])
+            assert reply == (b"OK" if routes else None), f"seed {seed}: {text}"
+            assert json.loads(after) == changed(document, routes, lambda value: {**value, name: 7}), f"seed {seed}"
+            additions += len(routes) > 1
+    assert additions > len(SEEDS) // 20
+
+
 def in_transaction(client, *command):
     return client.pipeline([("MULTI",), command, ("EXEC",)])[2][0]
 
@@ -133,3 +149,19 @@ def test_commands_and_indexes_change_over_with_the_level(new_cluster):
         for node in cluster.nodes:
             node.ask("CONFIG", "SET", "max-feature-level", 0)
         eventually("all shards have the level", lambda: observe() == ([b"[7]"] * 3, 3, [b"id", b"7"], None))
+
+
+def test_an_index_with_new_syntax_is_built_when_its_shard_has_the_level(new_cluster):
+    cluster = new_cluster(options=["--max-feature-level=5"])
+    definition = ["FT.CREATE", "i", "ON", "JSON", "SCHEMA", "$.l[?length(@) > 1]", "AS", "t", "TAG"]
+    with cluster.client() as client:
+        for shard in range(3):
+            client.ask("JSON.SET", cluster.key_in(shard), "$", '{"l":["a","bc"]}')
+        assert "Invalid JSONPath" in client(*definition)
+        for node in cluster.shards[0]:
+            node.ask("CONFIG", "SET", "max-feature-level", 0)
+        eventually("shard 0 has the level", lambda: client(*definition) == b"OK")
+        assert len(cluster.shards) == 1 or "Invalid JSONPath" in client("FT.SEARCH", "i", "@t:{bc}")
+        for node in cluster.nodes:
+            node.ask("CONFIG", "SET", "max-feature-level", 0)
+        eventually("all shards have the index", lambda: client("FT.SEARCH", "i", "@t:{bc}", "LIMIT", 0, 0) == [3])

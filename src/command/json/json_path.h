@@ -2,7 +2,8 @@
  *
  * A path is a JSONPath if it is "$" or begins with "$." or "$[". Any other text is a legacy path,
  * which means the same as with "$" or "$." before it. Selectors and filters follow RFC 9535, except
- * for the quirks below. A comparison may also have operands with several matches, as in RedisJSON.
+ * for the quirks below. Functions and steps below 1 need LEVEL_FULL_JSON_PATHS, and a replayed path
+ * has neither. A comparison may also have operands with several matches, as in RedisJSON.
  * Matches come in RedisJSON's order, and may lie within each other. They may repeat for a read, but
  * a write changes each only once. Nothing here writes a reply.
  */
@@ -13,6 +14,7 @@
 #include "kv/json/json_node.h"
 
 struct regex;
+struct regex_outcome;
 
 enum path_kind {
     /* Selectors. Those from PATH_ALL on go through all children. */
@@ -34,7 +36,17 @@ enum path_kind {
     PATH_CURRENT,
     PATH_LITERAL,
     PATH_PATTERN,
+    /* Functions that are operands. Their argument is the child. */
+    PATH_LENGTH,
+    PATH_COUNT,
+    PATH_VALUE,
 };
+
+/* What a node of PATH_MATCHES was written as. */
+enum path_matcher { PATH_BY_OPERATOR, PATH_BY_MATCH, PATH_BY_SEARCH };
+
+/* Patterns from the document that a search keeps compiled. */
+enum { PATH_PATTERN_SLOTS = 4 };
 
 /* A comparison is the set of outcomes for which it holds. */
 enum { PATH_LESS = 1, PATH_EQUAL = 2, PATH_GREATER = 4, PATH_UNORDERED = 8 };
@@ -102,15 +114,20 @@ struct path_node {
     uint32_t next;    /* the following segment */
     uint32_t child;   /* the first condition or operand */
     uint32_t sibling; /* the next selector in the same brackets, or the parent's next child */
+    bool is_relative; /* a condition or operand that depends on "@" */
     union {
         struct slice name;
         int64_t index;
         struct {
             int64_t start, end, step;
         } slice;
-        uint32_t outcomes;
+        struct {
+            uint32_t outcomes;
+            enum path_matcher matcher;
+            uint32_t pattern_slot;
+        };
         struct path_scalar literal;
-        struct regex *pattern;
+        struct regex *pattern; /* NULL: it matches nothing */
     };
 };
 
@@ -146,11 +163,9 @@ struct json_path {
     struct path_node inline_nodes[JSON_PATH_INLINE_NODES];
 };
 
-static inline bool json_path_is_legacy(struct slice text)
-{
-    return text.size == 0 || text.bytes[0] != '$' ||
-           (text.size > 1 && text.bytes[1] != '.' && text.bytes[1] != '[');
-}
+/* White space may follow the "$" of a JSONPath, unless it has only spaces: "$ .a" has always been a
+ * legacy path into the member "$". */
+bool json_path_is_legacy(struct slice text, uint32_t level);
 
 static inline bool json_path_is_root(struct slice text)
 {
@@ -161,7 +176,11 @@ static inline bool json_path_is_root(struct slice text)
 MUST_CHECK bool json_path_compile(struct json_path *path, struct slice text, uint32_t level);
 void json_path_deinit(struct json_path *path);
 
-/* The last selector of a static path that is not the root. */
+/* As regex_compile, in the syntax of a matcher. */
+struct regex *json_path_compile_pattern(struct slice pattern, enum path_matcher matcher,
+                                        struct regex_outcome *out);
+
+/* The last selector of a path that is not the root. */
 static inline const struct path_node *json_path_last(const struct json_path *path)
 {
     return &path->nodes[path->count - 1];
@@ -175,6 +194,12 @@ static inline uint32_t json_path_count_last_names(const struct json_path *path)
         count = path->nodes[i].kind == PATH_NAME && path->nodes[i].sibling == 0 ? count + 1 : 0;
     }
     return count;
+}
+
+/* Whether the path ends in one name that does not follow "..". */
+static inline bool json_path_ends_in_member(const struct json_path *path)
+{
+    return json_path_count_last_names(path) > 0 && json_path_last(path)[-1].kind != PATH_DESCEND;
 }
 
 /* A match, and the way to it. */

@@ -7,56 +7,17 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/utf8.h"
-#include "command/json/json_path.h"
+#include "command/json/json_path_parser.h"
 #include "command/json/regex.h"
 
 enum {
     NODES_MAX = 64 * 1024,
     NESTING_MAX = 64,
-    NODE_STEPS = 8,
-    NUMBER_STEPS = 50,
     /* Bounds both the time and the memory that the regular expressions of one path take. */
     STEPS_MAX = 2 * 1000 * 1000,
-    END = -1,
 };
 
-struct parser {
-    struct json_path *path;
-    const uint8_t *at;
-    const uint8_t *end;
-    uint32_t nesting;
-    bool has_descent;
-    bool skips_lines; /* tabs and line breaks count as spaces */
-};
-
-/* Functions that return a node return 0 after this. */
-static uint32_t fail(struct parser *parser, const char *problem)
-{
-    parser->path->problem = problem;
-    parser->path->position = (size_t)(parser->at - parser->path->text.bytes);
-    return 0;
-}
-
-/* Skips spaces, and returns the next byte or END. */
-static int peek(struct parser *parser)
-{
-    while (parser->at < parser->end && *parser->at <= ' ' &&
-           memchr(" \t\n\r", *parser->at, parser->skips_lines ? 4 : 1) != NULL) {
-        parser->at++;
-    }
-    return parser->at < parser->end ? *parser->at : END;
-}
-
-static inline bool take(struct parser *parser, const char *token)
-{
-    const size_t size = strlen(token);
-    if (peek(parser) != token[0] || (size_t)(parser->end - parser->at) < size ||
-        memcmp(parser->at, token, size) != 0) {
-        return false;
-    }
-    parser->at += size;
-    return true;
-}
+#define ERROR_NESTING "filters and parentheses may nest 64 levels at most"
 
 static struct path_node *node_at(const struct parser *parser, uint32_t node)
 {
@@ -75,142 +36,13 @@ static uint32_t add(struct parser *parser, struct path_node node)
             memcpy(mem_alloc(sizeof(path->inline_nodes)), path->nodes, sizeof(path->inline_nodes));
     }
     path->nodes = mem_grow(path->nodes, path->count, &path->capacity, sizeof(node));
+    node.is_relative = node.kind == PATH_CURRENT;
+    for (uint32_t i = node.child; i != 0; i = path->nodes[i].sibling) {
+        node.is_relative |= path->nodes[i].is_relative;
+    }
     path->nodes[path->count] = node;
     path->is_static = path->is_static && (node.kind == PATH_NAME || node.kind == PATH_INDEX);
     return path->count++;
-}
-
-/* ---- Strings and numbers ---- */
-
-static bool is_digit(int byte)
-{
-    return byte >= '0' && byte <= '9';
-}
-
-static bool is_name_byte(uint8_t byte)
-{
-    return ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z') || is_digit(byte) || byte >= 0x80 ||
-           (byte != 0 && strchr("_-`~+#%$^/:", byte) != NULL);
-}
-
-/* Reads \uXXXX; a number above 0xffff if it is not there. */
-static uint32_t take_code_unit(struct parser *parser)
-{
-    static const char DIGITS[] = "0123456789abcdefABCDEF";
-    if (parser->end - parser->at < 6 || memcmp(parser->at, "\\u", 2) != 0) {
-        return UINT32_MAX;
-    }
-    uint32_t unit = 0;
-    for (size_t i = 2; i < 6; i++) {
-        const char *digit = memchr(DIGITS, parser->at[i], sizeof(DIGITS) - 1);
-        if (digit == NULL) {
-            return UINT32_MAX;
-        }
-        unit = unit << 4 | (uint32_t)(digit - DIGITS < 16 ? digit - DIGITS : digit - DIGITS - 6);
-    }
-    parser->at += 6;
-    return unit;
-}
-
-/* Writes the character of an escape and returns its size, or 0 if the escape is invalid. In a
- * pattern, only quotes and backslashes are escaped, and other escapes are the pattern's own. */
-static size_t take_escape(struct parser *parser, bool is_pattern, uint8_t *out)
-{
-    static const char LETTERS[] = "\\\"'/bfnrt";
-    const char *letter = memchr(LETTERS, parser->at[1], is_pattern ? 3 : sizeof(LETTERS) - 1);
-    if (letter != NULL || is_pattern) {
-        *out = (uint8_t)(letter == NULL ? '\\' : "\\\"'/\b\f\n\r\t"[letter - LETTERS]);
-        parser->at += letter == NULL ? 1 : 2;
-        return 1;
-    }
-    const uint32_t high = take_code_unit(parser);
-    if (high >> 10 == 0xd800 >> 10) {
-        const uint32_t low = take_code_unit(parser);
-        return low >> 10 != 0xdc00 >> 10
-                   ? 0
-                   : utf8_encode(0x10000 + ((high & 0x3ff) << 10 | (low & 0x3ff)), out);
-    }
-    return high > 0xffff || high >> 10 == 0xdc00 >> 10 ? 0 : utf8_encode(high, out);
-}
-
-static bool parse_string(struct parser *parser, enum path_kind kind, struct slice *out)
-{
-    const bool is_pattern = kind == PATH_PATTERN;
-    const bool is_raw = kind == PATH_LITERAL && (parser->path->quirks & QUIRK_RAW_LITERALS) != 0;
-    const uint8_t quote = *parser->at++;
-    const uint8_t *close = parser->at;
-    bool has_escapes = false;
-    for (; close < parser->end && *close != quote; close++) {
-        if (*close == '\\' && close + 1 < parser->end) {
-            has_escapes = true;
-            close++;
-        }
-    }
-    if (close == parser->end) {
-        parser->at = close;
-        return fail(parser, "expected the closing quote");
-    }
-    *out = slice_of(parser->at, (size_t)(close - parser->at));
-    if (has_escapes) {
-        /* The copy has the same offset as the original, and is no longer. */
-        struct json_path *path = parser->path;
-        path->unescaped = path->unescaped != NULL ? path->unescaped : mem_alloc(path->text.size);
-        uint8_t *copy = path->unescaped + (parser->at - path->text.bytes);
-        for (*out = slice_of(copy, 0); parser->at < close;) {
-            if (*parser->at != '\\' || (is_raw && parser->at[1] != '\\')) {
-                copy[out->size++] = *parser->at++;
-                continue;
-            }
-            const uint8_t escaped = parser->at[1];
-            uint8_t *escapes = kind == PATH_LITERAL ? &path->literal_escapes : &path->other_escapes;
-            *escapes |= escaped == quote || (escaped == '\\' && parser->nesting == 0)
-                            ? PATH_ESCAPE_QUOTE
-                        : escaped != '\\' && !is_pattern ? PATH_ESCAPE_JSON
-                                                         : 0;
-            const size_t size = take_escape(parser, is_pattern, copy + out->size);
-            if (size == 0) {
-                return fail(parser, "expected an escape of JSON: write \\\\ for a backslash");
-            }
-            out->size += size;
-        }
-    }
-    parser->at = close + 1;
-    return true;
-}
-
-/* Leaves out untouched if no integer comes next. One beyond the length of any array is cut. */
-static bool take_index(struct parser *parser, int64_t *out)
-{
-    const bool is_negative = peek(parser) == '-';
-    const uint8_t *digit = parser->at + is_negative;
-    if (digit == parser->end || !is_digit(*digit)) {
-        return false;
-    }
-    int64_t value = 0;
-    for (; digit < parser->end && is_digit(*digit); digit++) {
-        value = value > UINT32_MAX ? value : value * 10 + (*digit - '0');
-    }
-    parser->at = digit;
-    *out = is_negative ? -value : value;
-    return true;
-}
-
-static bool parse_number(struct parser *parser, struct path_scalar *out)
-{
-    struct slice text = slice_of(parser->at, 0);
-    while (parser->at + text.size < parser->end &&
-           memchr("0123456789+-.eE", text.bytes[text.size], 15) != NULL) {
-        text.size++;
-    }
-    out->kind = number_parse_int64(text, &out->integer)  ? JSON_KIND_INTEGER
-                : number_parse_uint64(text, &out->large) ? JSON_KIND_UNSIGNED
-                                                         : JSON_KIND_DOUBLE;
-    parser->path->steps += NUMBER_STEPS + text.size * NODE_STEPS;
-    if (out->kind == JSON_KIND_DOUBLE && !number_parse_double(text, &out->real)) {
-        return fail(parser, "expected '@', '$', a number, a quoted string, true, false or null");
-    }
-    parser->at += text.size;
-    return true;
 }
 
 /* ---- Filters ---- */
@@ -218,18 +50,29 @@ static bool parse_number(struct parser *parser, struct path_scalar *out)
 static bool parse_segments(struct parser *parser, uint32_t last);
 static uint32_t parse_junction(struct parser *parser, enum path_kind kind);
 
-static uint32_t parse_pattern(struct parser *parser)
+struct regex *json_path_compile_pattern(struct slice pattern, enum path_matcher matcher,
+                                        struct regex_outcome *out)
 {
+    return matcher == PATH_BY_OPERATOR
+               ? regex_compile(pattern, out)
+               : regex_compile_interoperable(pattern, matcher == PATH_BY_MATCH, out);
+}
+
+/* RFC 9535 wants a function with an invalid pattern to be false. */
+static uint32_t parse_pattern(struct parser *parser, enum path_matcher matcher)
+{
+    const bool is_operator = matcher == PATH_BY_OPERATOR;
     const uint8_t *begin = parser->at;
     struct slice text;
     const uint32_t node = add(parser, (struct path_node){PATH_PATTERN, .pattern = NULL});
-    if (node == 0 || !parse_string(parser, PATH_PATTERN, &text)) {
+    if (node == 0 ||
+        !json_path_parse_string(parser, is_operator ? PATH_PATTERN : PATH_LITERAL, &text)) {
         return 0;
     }
     struct regex_outcome outcome;
-    node_at(parser, node)->pattern = regex_compile(text, &outcome);
+    node_at(parser, node)->pattern = json_path_compile_pattern(text, matcher, &outcome);
     parser->path->steps += outcome.steps + outcome.bytes / 8;
-    if (outcome.error != NULL) {
+    if (outcome.error != NULL && (is_operator || outcome.is_unsupported)) {
         parser->at = begin;
         parser->path->detail = outcome.error;
         return fail(parser, "the regular expression cannot be used");
@@ -237,7 +80,87 @@ static uint32_t parse_pattern(struct parser *parser)
     return node;
 }
 
-static uint32_t parse_operand(struct parser *parser, bool is_pattern)
+static bool sees_quote(struct parser *parser)
+{
+    return peek(parser) == '"' || peek(parser) == '\'';
+}
+
+/* Takes the name of a function and its '('. */
+static bool take_call(struct parser *parser, const char *call)
+{
+    return parser->is_full && take(parser, call);
+}
+
+static bool is_singular(const struct parser *parser, uint32_t query)
+{
+    for (uint32_t i = node_at(parser, query)->next; i != 0; i = node_at(parser, i)->next) {
+        if (node_at(parser, i)->kind > PATH_INDEX || node_at(parser, i)->sibling != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static uint32_t parse_operand(struct parser *parser);
+
+/* Parses an argument that is a path, or else one that is a single value. */
+static uint32_t parse_argument(struct parser *parser, bool is_path)
+{
+    const int first = peek(parser);
+    const uint8_t *begin = parser->at;
+    if (is_path && first != '@' && first != '$') {
+        return fail(parser, "expected a path that begins with '@' or '$'");
+    }
+    if (++parser->nesting > NESTING_MAX) {
+        return fail(parser, ERROR_NESTING);
+    }
+    const uint32_t node = parse_operand(parser);
+    parser->nesting--;
+    if (node != 0 && !is_path && !is_singular(parser, node)) {
+        parser->at = begin;
+        return fail(parser, "expected one value: use only names and indexes, or put value() "
+                            "around the path");
+    }
+    return node;
+}
+
+static uint32_t end_call(struct parser *parser, struct path_node node)
+{
+    return take(parser, ")") ? add(parser, node) : fail(parser, "expected ')'");
+}
+
+static uint32_t parse_function(struct parser *parser, enum path_kind kind)
+{
+    const uint32_t argument = parse_argument(parser, kind != PATH_LENGTH);
+    return argument == 0 ? 0 : end_call(parser, (struct path_node){kind, .child = argument});
+}
+
+/* Parses the pattern, and completes a condition with it. */
+static bool parse_match(struct parser *parser, struct path_node *node)
+{
+    const bool is_operator = node->matcher == PATH_BY_OPERATOR;
+    const bool is_literal = sees_quote(parser);
+    const uint32_t pattern = is_literal    ? parse_pattern(parser, node->matcher)
+                             : is_operator ? parse_operand(parser)
+                                           : parse_argument(parser, false);
+    node_at(parser, node->child)->sibling = pattern;
+    if (parser->is_full && !is_literal) {
+        node->pattern_slot = parser->patterns++ % PATH_PATTERN_SLOTS;
+    }
+    return pattern != 0;
+}
+
+static uint32_t parse_match_function(struct parser *parser, enum path_matcher matcher)
+{
+    struct path_node node = {PATH_MATCHES, .child = parse_argument(parser, false),
+                             .matcher = matcher};
+    if (node.child != 0 && !take(parser, ",")) {
+        return fail(parser, "expected ',' and a pattern");
+    }
+    return node.child != 0 && parse_match(parser, &node) ? end_call(parser, node) : 0;
+}
+
+static uint32_t parse_operand(struct parser *parser)
 {
     const int first = peek(parser);
     if (take(parser, "@") || take(parser, "$")) {
@@ -245,18 +168,21 @@ static uint32_t parse_operand(struct parser *parser, bool is_pattern)
             add(parser, (struct path_node){.kind = first == '@' ? PATH_CURRENT : PATH_ROOT});
         return node != 0 && parse_segments(parser, node) ? node : 0;
     }
+    if (take_call(parser, "length(") || take_call(parser, "count(") ||
+        take_call(parser, "value(")) {
+        return parse_function(parser, first == 'l'   ? PATH_LENGTH
+                                      : first == 'c' ? PATH_COUNT
+                                                     : PATH_VALUE);
+    }
     struct path_scalar value = {.kind = JSON_KIND_NULL};
-    if (first == '"' || first == '\'') {
-        if (is_pattern) {
-            return parse_pattern(parser);
-        }
+    if (sees_quote(parser)) {
         value.kind = JSON_KIND_STRING;
-        if (!parse_string(parser, PATH_LITERAL, &value.text)) {
+        if (!json_path_parse_string(parser, PATH_LITERAL, &value.text)) {
             return 0;
         }
     } else if (take(parser, "true") || take(parser, "false")) {
         value = (struct path_scalar){JSON_KIND_BOOLEAN, .integer = first == 't'};
-    } else if (!take(parser, "null") && !parse_number(parser, &value)) {
+    } else if (!take(parser, "null") && !json_path_parse_number(parser, &value)) {
         return 0;
     }
     return add(parser, (struct path_node){PATH_LITERAL, .literal = value});
@@ -272,29 +198,33 @@ static uint32_t parse_comparison(struct parser *parser)
                      {"<=", PATH_LESS | PATH_EQUAL},
                      {">=", PATH_GREATER | PATH_EQUAL},
                      {"<", PATH_LESS},
-                     {">", PATH_GREATER},
-                     {"=~", 0}};
-    const uint32_t left = parse_operand(parser, false);
+                     {">", PATH_GREATER}};
+    const uint32_t left = parse_operand(parser);
     if (left == 0) {
         return 0;
     }
+    if (take(parser, "=~")) {
+        struct path_node node = {PATH_MATCHES, .child = left, .matcher = PATH_BY_OPERATOR};
+        return parse_match(parser, &node) ? add(parser, node) : 0;
+    }
     for (size_t i = 0; i < sizeof(OPERATORS) / sizeof(OPERATORS[0]); i++) {
         if (take(parser, OPERATORS[i].token)) {
-            const uint32_t outcomes = OPERATORS[i].outcomes;
-            const uint32_t right = parse_operand(parser, outcomes == 0);
-            const struct path_node node = {outcomes == 0 ? PATH_MATCHES : PATH_COMPARE,
-                                           .child = left, .outcomes = outcomes};
+            const uint32_t right = parse_operand(parser);
+            const struct path_node node = {PATH_COMPARE, .child = left,
+                                           .outcomes = OPERATORS[i].outcomes};
             node_at(parser, left)->sibling = right;
             return right == 0 ? 0 : add(parser, node);
         }
     }
-    return add(parser, (struct path_node){PATH_EXISTS, .child = left});
+    return node_at(parser, left)->kind >= PATH_LENGTH
+               ? fail(parser, "expected a comparison, because the function returns a value")
+               : add(parser, (struct path_node){PATH_EXISTS, .child = left});
 }
 
 static uint32_t parse_condition(struct parser *parser)
 {
     if (++parser->nesting > NESTING_MAX) {
-        return fail(parser, "filters and parentheses may nest 64 levels at most");
+        return fail(parser, ERROR_NESTING);
     }
     uint32_t node;
     if (take(parser, "!")) {
@@ -303,6 +233,10 @@ static uint32_t parse_condition(struct parser *parser)
     } else if (take(parser, "(")) {
         node = parse_junction(parser, PATH_OR);
         node = node == 0 || take(parser, ")") ? node : fail(parser, "expected an operator or ')'");
+    } else if (take_call(parser, "match(")) {
+        node = parse_match_function(parser, PATH_BY_MATCH);
+    } else if (take_call(parser, "search(")) {
+        node = parse_match_function(parser, PATH_BY_SEARCH);
     } else {
         node = parse_comparison(parser);
     }
@@ -331,10 +265,9 @@ static uint32_t parse_junction(struct parser *parser, enum path_kind kind)
 
 static uint32_t parse_selector(struct parser *parser)
 {
-    const int first = peek(parser);
     struct path_node node = {.kind = PATH_NAME};
-    if (first == '"' || first == '\'') {
-        return parse_string(parser, PATH_NAME, &node.name) ? add(parser, node) : 0;
+    if (sees_quote(parser)) {
+        return json_path_parse_string(parser, PATH_NAME, &node.name) ? add(parser, node) : 0;
     }
     if (take(parser, "*")) {
         return add(parser, (struct path_node){.kind = PATH_ALL});
@@ -344,20 +277,25 @@ static uint32_t parse_selector(struct parser *parser)
         return child == 0 ? 0 : add(parser, (struct path_node){PATH_FILTER, .child = child});
     }
     int64_t start = 0;
-    const bool has_start = take_index(parser, &start);
+    const bool has_start = json_path_take_index(parser, &start);
     if (!take(parser, ":")) {
         return has_start
                    ? add(parser, (struct path_node){PATH_INDEX, .index = start})
                    : fail(parser, "expected a quoted name, an index, a slice, '*' or a filter");
     }
     node = (struct path_node){PATH_SLICE, .slice = {start, UINT32_MAX, 1}};
-    (void)take_index(parser, &node.slice.end);
+    const bool has_end = json_path_take_index(parser, &node.slice.end);
     if (take(parser, ":")) {
         const uint8_t *step = parser->at;
-        if (take_index(parser, &node.slice.step) && node.slice.step <= 0) {
+        if (json_path_take_index(parser, &node.slice.step) && node.slice.step <= 0 &&
+            !parser->is_full) {
             parser->at = step;
             return fail(parser, "expected a positive step");
         }
+    }
+    if (node.slice.step < 0) {
+        node.slice.start = has_start ? start : -1;
+        node.slice.end = has_end ? node.slice.end : -(int64_t)UINT32_MAX;
     }
     return add(parser, node);
 }
@@ -375,6 +313,12 @@ static uint32_t parse_brackets(struct parser *parser)
         last = node;
     }
     return last == 0 ? 0 : take(parser, "]") ? first : fail(parser, "expected ',' or ']'");
+}
+
+static bool is_name_byte(uint8_t byte)
+{
+    return ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z') || is_digit(byte) || byte >= 0x80 ||
+           (byte != 0 && strchr("_-`~+#%$^/:", byte) != NULL);
 }
 
 static uint32_t parse_after_dot(struct parser *parser)
@@ -454,12 +398,27 @@ static struct slice read_quirks(struct json_path *path, struct slice text, uint3
     return path->is_replayed ? rest : text;
 }
 
+bool json_path_is_legacy(struct slice text, uint32_t level)
+{
+    if (text.size == 0 || text.bytes[0] != '$') {
+        return true;
+    }
+    size_t at = 1;
+    bool has_only_spaces = true;
+    for (; at < text.size && text.bytes[at] <= ' ' && memchr(" \t\n\r", text.bytes[at], 4) != NULL;
+         at++) {
+        has_only_spaces = has_only_spaces && text.bytes[at] == ' ';
+    }
+    return (at > 1 && (has_only_spaces || level < LEVEL_FULL_JSON_PATHS)) ||
+           (at < text.size && text.bytes[at] != '.' && text.bytes[at] != '[');
+}
+
 bool json_path_compile(struct json_path *path, struct slice text, uint32_t level)
 {
     memset(path, 0, offsetof(struct json_path, inline_nodes));
     text = read_quirks(path, text, level);
     path->text = text = text.size == 0 ? SLICE_LITERAL("") : text;
-    path->is_legacy = json_path_is_legacy(text);
+    path->is_legacy = json_path_is_legacy(text, level);
     path->is_static = true;
     path->nodes = path->inline_nodes;
     path->nodes[0] = (struct path_node){.kind = PATH_ROOT};
@@ -469,7 +428,8 @@ bool json_path_compile(struct json_path *path, struct slice text, uint32_t level
         return true;
     }
     struct parser parser = {path, text.bytes + !path->is_legacy, .end = text.bytes + text.size,
-                            .skips_lines = level >= LEVEL_EXACT_JSON};
+                            .skips_lines = level >= LEVEL_EXACT_JSON,
+                            .is_full = level >= LEVEL_FULL_JSON_PATHS && !path->is_replayed};
     if (!utf8_is_valid(text)) {
         for (struct slice rest = text; utf8_take(&rest) != 0xfffd;) {
             parser.at = rest.bytes;

@@ -103,14 +103,14 @@ bool json_read_value(struct command_context *context, uint32_t argument, struct 
 bool json_read_integer(struct command_context *context, uint32_t argument, int64_t *out)
 {
     return number_parse_int64(context->arguments[argument], out) ||
-           json_refuse(context, "Couldn't parse as integer");
+           json_refuse(context, JSON_ERROR_INTEGER);
 }
 
 void json_refuse_path(const struct command_context *context, struct slice path, bool is_as_given,
                       const char *alternative)
 {
     const char *prefix = "";
-    if (!is_as_given && json_path_is_legacy(path)) {
+    if (!is_as_given && json_is_legacy(context, path)) {
         prefix = path.size > 0 && path.bytes[0] == '.' ? "$" : "$.";
         path.size = json_path_is_root(path) ? 0 : path.size;
     }

@@ -32,6 +32,11 @@ static inline uint32_t json_cleared_kinds(uint32_t quirks)
 /* As JSON.TYPE names it. */
 const char *json_type_name(enum json_kind kind);
 
+static inline bool json_is_legacy(const struct command_context *context, struct slice path)
+{
+    return json_path_is_legacy(path, keyspace_level(context->keyspace));
+}
+
 /* An optional path argument, which is the legacy root by default. */
 static inline struct slice json_path_argument(const struct command_context *context,
                                               uint32_t argument)
@@ -64,6 +69,7 @@ struct json_values {
 MUST_CHECK bool json_read_value(struct command_context *context, uint32_t argument,
                                 struct json_values *values);
 
+#define JSON_ERROR_INTEGER "Couldn't parse as integer"
 MUST_CHECK bool json_read_integer(struct command_context *context, uint32_t argument, int64_t *out);
 
 /* Replies with an error, and returns false. */

@@ -1,4 +1,4 @@
-/* regex.h -- regular expressions that match in linear time, for the =~ operator of JSONPath.
+/* regex.h -- regular expressions that match in linear time, for JSONPath.
  *
  * The syntax is that of Rust's regex crate, which RedisJSON uses, without Unicode properties (\p),
  * nested classes and set operations. Patterns and texts are UTF-8. The tables for \w and for (?i)
@@ -21,6 +21,12 @@ struct regex_outcome {
 
 /* Returns NULL if out->error is set. The pattern is not borrowed. */
 struct regex *regex_compile(struct slice pattern, struct regex_outcome *out);
+
+/* As regex_compile, for the functions of RFC 9535. Where I-Regexp (RFC 9485) differs, that holds:
+ * "." matches no carriage return, \p{..} is a general category, and "&&" and "~~" in a class are
+ * characters. is_whole: the pattern has to match the whole text. */
+struct regex *regex_compile_interoperable(struct slice pattern, bool is_whole,
+                                          struct regex_outcome *out);
 
 /* NULL is allowed. */
 void regex_free(struct regex *regex);

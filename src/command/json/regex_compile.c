@@ -3,6 +3,7 @@
 #include "base/min_max.h"
 #include "base/utf8.h"
 #include "command/json/regex_internal.h"
+#include "search/words/category.h"
 
 enum {
     PATTERN_BYTES_MAX = 16 * 1024,
@@ -26,6 +27,8 @@ struct compiler {
     uint32_t depth;
     uint32_t work;
     struct regex_outcome *outcome;
+    bool is_interoperable;
+    bool is_whole;
 };
 
 static bool fail(struct compiler *compiler, const char *error)
@@ -234,7 +237,10 @@ static bool parse_character(struct compiler *compiler, uint32_t *out)
     }
     int letter = is_escaped ? take_one_of(compiler, "xuUafnrtvpP") : -1;
     if (letter >= 9) {
-        return fail_unsupported(compiler, "\\p is not supported: list the characters in a class");
+        return fail_unsupported(compiler,
+                                compiler->is_interoperable
+                                    ? "\\p takes only a general category, as in \\p{Lu}"
+                                    : "\\p is not supported: list the characters in a class");
     }
     if (letter >= 3) {
         *out = (uint32_t) "\a\f\n\r\t\v"[letter - 3];
@@ -248,10 +254,30 @@ static bool parse_character(struct compiler *compiler, uint32_t *out)
            fail(compiler, "it has an unknown escape");
 }
 
-/* Adds the ranges of \d, \s, \w or their opposites, if one comes next. */
+static bool take_category(struct compiler *compiler)
+{
+    const struct slice rest = compiler->rest;
+    if (rest.size < 5 || !(sees(compiler, "\\p{") || sees(compiler, "\\P{"))) {
+        return false;
+    }
+    const size_t size = rest.size > 5 && rest.bytes[4] != '}' ? 2 : 1;
+    const uint32_t bits =
+        rest.bytes[3 + size] == '}' ? category_find(slice_of(rest.bytes + 3, size)) : 0;
+    if (bits != 0) {
+        add_range(compiler->regex, REGEX_CATEGORIES, rest.bytes[1] == 'p' ? bits : ~bits);
+        compiler->regex->has_categories = true;
+        skip(compiler, 4 + size);
+    }
+    return bits != 0;
+}
+
+/* Adds the ranges of \d, \s, \w, \p{..} or their opposites, if one comes next. */
 static bool take_perl_class(struct compiler *compiler)
 {
     static const char *const NAMES[][3] = {{":digit:", ":space:", ":word:"}, {"d", "s", "w"}};
+    if (compiler->is_interoperable && take_category(compiler)) {
+        return true;
+    }
     const struct slice before = compiler->rest;
     const int letter = take(compiler, "\\") ? take_one_of(compiler, "dswDSW") : -1;
     if (letter < 0) {
@@ -295,8 +321,8 @@ static bool parse_class_item(struct compiler *compiler, bool is_first)
     if (take_perl_class(compiler) || take_posix_class(compiler)) {
         return true;
     }
-    if (sees(compiler, "[") || sees(compiler, "&&") || sees(compiler, "~~") ||
-        (!is_first && sees(compiler, "--"))) {
+    if (sees(compiler, "[") || (!is_first && sees(compiler, "--")) ||
+        (!compiler->is_interoperable && (sees(compiler, "&&") || sees(compiler, "~~")))) {
         return fail_unsupported(compiler, "nested classes and set operations are not supported: "
                                           "escape the character, or list the ranges");
     }
@@ -414,6 +440,9 @@ static bool parse_atom(struct compiler *compiler)
     case 2:
         if ((compiler->flags & FLAG_DOT) == 0) {
             add_range(compiler->regex, '\n', '\n');
+            if (compiler->is_interoperable) {
+                add_range(compiler->regex, '\r', '\r');
+            }
         }
         return append_class(compiler, first_range, true);
     case -1:
@@ -516,15 +545,19 @@ static bool parse_pattern(struct compiler *compiler)
     if (compiler->rest.size > PATTERN_BYTES_MAX) {
         return fail_unsupported(compiler, "it is longer than 16384 bytes");
     }
-    return parse_alternatives(compiler) &&
+    return (!compiler->is_whole || append(compiler, REGEX_TEXT_START, 0)) &&
+           parse_alternatives(compiler) &&
            (compiler->rest.size == 0 || fail(compiler, "a ')' lacks its '('")) &&
+           (!compiler->is_whole || append(compiler, REGEX_TEXT_END, 0)) &&
            append(compiler, REGEX_MATCH, 0);
 }
 
-struct regex *regex_compile(struct slice pattern, struct regex_outcome *out)
+static struct regex *compile(struct slice pattern, bool is_interoperable, bool is_whole,
+                             struct regex_outcome *out)
 {
     struct regex *regex = mem_alloc_zeroed(1, sizeof(*regex));
-    struct compiler compiler = {regex, pattern, .flags = FLAG_UNICODE, .outcome = out};
+    struct compiler compiler = {regex, pattern, FLAG_UNICODE,     0,
+                                0,     out,     is_interoperable, is_whole};
     *out = (struct regex_outcome){0};
     const bool is_valid = parse_pattern(&compiler);
     out->steps = FIXED_STEPS + (pattern.size - compiler.rest.size) * BYTE_STEPS + compiler.work +
@@ -541,13 +574,13 @@ struct regex *regex_compile(struct slice pattern, struct regex_outcome *out)
     return regex;
 }
 
-void regex_free(struct regex *regex)
+struct regex *regex_compile(struct slice pattern, struct regex_outcome *out)
 {
-    if (regex != NULL) {
-        mem_free(regex->program);
-        mem_free(regex->ranges);
-        mem_free(regex->reached);
-        mem_free(regex->lists);
-        mem_free(regex);
-    }
+    return compile(pattern, false, false, out);
+}
+
+struct regex *regex_compile_interoperable(struct slice pattern, bool is_whole,
+                                          struct regex_outcome *out)
+{
+    return compile(pattern, true, is_whole, out);
 }

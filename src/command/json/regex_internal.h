@@ -34,6 +34,9 @@ struct regex_instruction {
     bool ignores_case;
 };
 
+/* The first of a range whose last is a set of categories (search/words/category.h). */
+#define REGEX_CATEGORIES UINT32_MAX
+
 struct regex_range {
     uint32_t first;
     uint32_t last;
@@ -46,8 +49,9 @@ struct regex {
     struct regex_range *ranges;
     uint32_t ranges_count;
     uint32_t ranges_capacity;
-    bool uses_tables;    /* for \d, \w or word boundaries */
-    bool ignores_case;   /* somewhere */
+    bool uses_tables;  /* for \d, \w or word boundaries */
+    bool ignores_case; /* somewhere */
+    bool has_categories;
     bool has_rare_cases; /* it ignores the case of characters that the tables may get wrong */
     /* Scratch memory for matching. */
     uint64_t round;    /* counts the positions of all texts */

@@ -1,7 +1,9 @@
 /* regex_match.c -- runs a regular expression's program on a text, in all its states at once. */
+#include "base/mem.h"
 #include "base/utf8.h"
 #include "command/json/regex_internal.h"
 #include "command/meter.h"
+#include "search/words/category.h"
 
 /* Stands before and after the text. */
 #define NO_CHARACTER UINT32_MAX
@@ -27,6 +29,16 @@ static void reach(struct regex *regex, struct position *position, uint32_t instr
     }
 }
 
+static bool has(const struct regex *regex, struct regex_class class, uint32_t character)
+{
+    uint32_t categories = 0;
+    for (uint32_t i = 0; regex->has_categories && i < class.count; i++) {
+        categories |= class.ranges[i].first == REGEX_CATEGORIES ? class.ranges[i].last : 0;
+    }
+    return regex_class_has(class, character) ||
+           (categories != 0 && (categories & category_of(character)) != 0);
+}
+
 static bool accepts(const struct regex *regex, const struct regex_instruction *instruction,
                     uint32_t character)
 {
@@ -36,8 +48,8 @@ static bool accepts(const struct regex *regex, const struct regex_instruction *i
     const struct regex_class class = {regex->ranges + instruction->first_range,
                                       instruction->ranges_count};
     return instruction->is_negated !=
-           (regex_class_has(class, character) ||
-            (instruction->ignores_case && regex_class_has(class, regex_other_case(character))));
+           (has(regex, class, character) ||
+            (instruction->ignores_case && has(regex, class, regex_other_case(character))));
 }
 
 static bool is_at(enum regex_operation anchor, struct position *position)
@@ -118,4 +130,15 @@ bool regex_matches(struct regex *regex, struct slice text, const struct command_
         }
     } while (position.after != NO_CHARACTER && (!is_anchored || position.next_count > 0));
     return false;
+}
+
+void regex_free(struct regex *regex)
+{
+    if (regex != NULL) {
+        mem_free(regex->program);
+        mem_free(regex->ranges);
+        mem_free(regex->reached);
+        mem_free(regex->lists);
+        mem_free(regex);
+    }
 }

@@ -1,4 +1,5 @@
 /* t_json_get.c -- JSON.GET and JSON.MGET. */
+#include "base/level.h"
 #include "base/utf8.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
@@ -10,6 +11,8 @@ struct get {
     const struct container *document;
     enum json_format format;
     bool needs_resp3;
+    bool has_late_format; /* after a path, which RedisJSON ignores in RESP2 */
+    bool wants_first;     /* as text */
     uint32_t paths_count;
     struct slice path; /* the last one */
 };
@@ -45,7 +48,7 @@ static bool read_options(struct command_context *context, struct get *get)
         if (!has_value(word)) {
             get->paths_count++;
             get->path = word;
-            get->read.wants_first = get->read.wants_first && json_path_is_legacy(word);
+            get->read.wants_first = get->read.wants_first && json_is_legacy(context, word);
         } else if (++i == context->arguments_count) {
             command_refuse_count(context->command, context->reply);
             return false;
@@ -53,7 +56,10 @@ static bool read_options(struct command_context *context, struct get *get)
             if (!json_read_format(context, i, "string", &get->format)) {
                 return false;
             }
-            get->needs_resp3 = get->paths_count == 0 || get->format != JSON_FORMAT_TEXT;
+            const bool expands = get->format != JSON_FORMAT_TEXT;
+            get->has_late_format = get->paths_count > 0 && expands &&
+                                   keyspace_level(context->keyspace) >= LEVEL_STACK_REPLIES;
+            get->needs_resp3 = get->paths_count == 0 || (expands && !get->has_late_format);
         } else {
             *(slice_is_word(word, "indent")  ? &printer->indent
               : slice_is_word(word, "space") ? &printer->space
@@ -169,13 +175,50 @@ static void reply_document(struct command_context *context, struct get *get)
     }
 }
 
+/* Does the work of a reply in a format, and drops that reply. */
+static void discard_document(const struct command_context *context, const struct get *get,
+                             enum json_format format)
+{
+    struct buf out = {0};
+    struct command_context unheard = *context;
+    unheard.reply = &(struct reply){.out = &out, .protocol = REPLY_RESP3};
+    struct get other = *get;
+    other.format = format;
+    json_read_init(&other.read, &unheard);
+    other.read.wants_first = get->wants_first;
+    other.read.reply.printer = get->read.reply.printer;
+    other.read.reply.printer.out = &out;
+    reply_document(&unheard, &other);
+    json_read_deinit(&other.read);
+    buf_deinit(&out);
+}
+
+/* The protocol chooses the format. Only one node knows that of a transaction, so each node works
+ * on both formats, in the same order. */
+static void reply_by_protocol(struct command_context *context, struct get *get)
+{
+    const bool does_both = context->is_applied && !context->is_in_script;
+    const bool is_text = context->reply->protocol == REPLY_RESP2;
+    if (does_both && is_text) {
+        discard_document(context, get, get->format);
+    }
+    get->format = is_text ? JSON_FORMAT_TEXT : get->format;
+    if (!command_is_stopped(context)) {
+        reply_document(context, get);
+    }
+    if (does_both && !is_text && !command_is_stopped(context)) {
+        discard_document(context, get, JSON_FORMAT_TEXT);
+    }
+}
+
 void handle_json_get(struct command_context *context)
 {
     struct get get = {.path = SLICE_LITERAL(".")};
     json_read_init(&get.read, context);
     get.read.wants_first = true;
     if (read_options(context, &get) && json_find_document(context, 1, &get.document)) {
-        reply_document(context, &get);
+        get.wants_first = get.read.wants_first;
+        (get.has_late_format ? reply_by_protocol : reply_document)(context, &get);
         /* Only after the work, because a transaction must take the same steps on every node. */
         if (get.needs_resp3 && context->reply->protocol == REPLY_RESP2) {
             json_reply_discard(&get.read.reply);

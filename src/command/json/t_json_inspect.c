@@ -111,7 +111,7 @@ static void inspect(struct command_context *context, const struct inspection *in
     }
     struct json_read read;
     json_read_init(&read, context);
-    read.wants_first = json_path_is_legacy(path);
+    read.wants_first = json_is_legacy(context, path);
     if (context->command->id == COMMAND_JSON_TYPE && context->reply->protocol == REPLY_RESP3) {
         reply_array(context->reply, 1);
     }

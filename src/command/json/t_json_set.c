@@ -20,6 +20,7 @@ struct assignment {
     bool is_lenient; /* a path at which nothing can be set is no error */
     struct json_values value;
     struct slice name; /* of the member that is added */
+    struct buf object; /* that has only that member, if it is added to many objects */
     bool is_made;
     bool is_replayed; /* as its path has turned out to be */
 };
@@ -44,7 +45,7 @@ static bool replace(struct json_write *write, void *argument)
 
 static bool add_member(struct json_write *write, void *argument)
 {
-    const struct assignment *assignment = argument;
+    struct assignment *assignment = argument;
     const struct json_edit edit = {JSON_EDIT_ADD, buf_slice(&assignment->value.packed),
                                    assignment->value.depth, .text = assignment->name};
     struct json_child member;
@@ -53,10 +54,37 @@ static bool add_member(struct json_write *write, void *argument)
         return true;
     }
     write->changes++;
-    return json_edit_apply(&write->target, &edit);
+    if (!write->target.may_draft) {
+        return json_edit_apply(&write->target, &edit);
+    }
+    if (buf_size(&assignment->object) == 0) {
+        const size_t mark = json_pack_begin(&assignment->object, JSON_KIND_OBJECT);
+        json_pack_string(&assignment->object, edit.text);
+        buf_append_slice(&assignment->object, edit.values);
+        json_pack_end(&assignment->object, mark);
+    }
+    const struct json_member_changes changes = {(const uint32_t[]){JSON_NEW_MEMBER}, 1, 1,
+                                                json_node_of(buf_slice(&assignment->object))};
+    return json_edit_members(&write->target, &changes);
 }
 
-/* Finds the values to replace, or else the object that gets a member. *out is NULL for neither. */
+/* As add_member, for one of the several parents of a path. */
+static bool add_to_parent(struct json_write *write, void *argument)
+{
+    const struct assignment *assignment = argument;
+    return command_spend(write->target.context, json_lookup_steps(write->target.node) +
+                                                    meter_lookup_steps(assignment->name)) &&
+           add_member(write, argument);
+}
+
+/* RedisJSON has no such command, so a replayed path adds nothing. */
+static bool has_parents(const struct command_context *context, const struct json_path *path)
+{
+    return !path->is_static && !path->is_replayed && json_path_ends_in_member(path) &&
+           keyspace_level(context->keyspace) >= LEVEL_FULL_JSON_PATHS;
+}
+
+/* Finds the values to replace, or else the objects that get a member. *out is NULL for neither. */
 static bool find_places(struct json_write *write, const struct json_path *path,
                         struct assignment *assignment, json_changer **out)
 {
@@ -67,6 +95,12 @@ static bool find_places(struct json_write *write, const struct json_path *path,
     if (write->count > 0 || assignment->if_present) {
         *out = assignment->if_absent ? NULL : replace;
         return true;
+    }
+    if (has_parents(write->target.context, path)) {
+        assignment->name = json_path_last(path)->name;
+        write->kinds = JSON_OBJECTS;
+        *out = add_to_parent;
+        return json_write_search(write, path, true);
     }
     if (!path->is_static || json_path_last(path)->kind == PATH_INDEX) {
         return assignment->is_lenient ||
@@ -92,9 +126,12 @@ static bool assign_within(struct command_context *context, struct assignment *as
     const bool is_done =
         find_places(&write, &path, assignment, &change) &&
         (change == NULL || size == 0 ||
-         (json_write_may_add(&write, size) &&
-          json_write_each(&write, assignment->is_merge ? JSON_ORDER_FOUND : JSON_ORDER_OUTERMOST,
+         ((assignment->if_absent || json_write_may_add(&write, size)) &&
+          json_write_each(&write,
+                          assignment->is_merge || change == add_to_parent ? JSON_ORDER_FOUND
+                                                                          : JSON_ORDER_OUTERMOST,
                           change, assignment)));
+    buf_deinit(&assignment->object);
     assignment->is_made = write.changes > 0;
     assignment->is_replayed = path.is_replayed;
     json_path_deinit(&path);

@@ -7,6 +7,8 @@
 #include <math.h>
 
 #include "base/elementary.h"
+#include "base/level.h"
+#include "base/number.h"
 #include "command/command_handlers.h"
 #include "command/json/json_reply.h"
 #include "command/json/json_write.h"
@@ -25,6 +27,7 @@ struct update {
     uint32_t values_count;
     int64_t index;
     int64_t stop;
+    bool has_bad_index;
     struct json_reply reply;
 };
 
@@ -40,7 +43,8 @@ static struct json_node result_of(const struct json_write *write, uint32_t outco
  * results depends on the protocol. */
 static bool pay_for_result(const struct update *update, const struct json_write *write)
 {
-    return !write->target.is_bulk || write->count == 1 || json_path_is_legacy(update->path) ||
+    return !write->target.is_bulk || write->count == 1 ||
+           json_is_legacy(update->reply.context, update->path) ||
            command_spend(update->reply.context, RESULT_STEPS);
 }
 
@@ -81,7 +85,7 @@ static bool reply_numbers(struct update *update, const struct json_write *write)
     const bool is_text = out->protocol == REPLY_RESP2;
     struct json_reply *reply = &update->reply;
     reply->granted = UINT32_MAX;
-    if (is_text && json_path_is_legacy(update->path)) {
+    if (is_text && json_is_legacy(update->reply.context, update->path)) {
         return json_reply_value(reply, result_of(write, last_of_kind(write)), JSON_FORMAT_TEXT);
     }
     if (!is_text) {
@@ -101,7 +105,7 @@ static bool reply_numbers(struct update *update, const struct json_write *write)
 static bool reply_results(struct update *update, const struct json_write *write)
 {
     const struct command_context *context = update->reply.context;
-    const bool is_legacy = json_path_is_legacy(update->path);
+    const bool is_legacy = json_is_legacy(update->reply.context, update->path);
     const bool is_number = update->kinds == JSON_NUMBERS;
     if (is_legacy && write->kind_count == 0 &&
         !(is_number && context->reply->protocol == REPLY_RESP3)) {
@@ -240,8 +244,8 @@ void handle_json_toggle(struct command_context *context)
 {
     const struct slice path = context->arguments[2];
     struct update update = {toggle, JSON_BOOLEANS, "not a bool", path,
-                            .format =
-                                json_path_is_legacy(path) ? JSON_FORMAT_TEXT : JSON_FORMAT_EXPAND};
+                            .format = json_is_legacy(context, path) ? JSON_FORMAT_TEXT
+                                                                    : JSON_FORMAT_EXPAND};
     run(context, &update, true);
 }
 
@@ -341,6 +345,9 @@ static bool pop(struct json_write *write, void *argument)
     struct update *update = argument;
     const uint32_t count = json_count(write->target.node);
     struct json_child element;
+    if (update->has_bad_index) {
+        return json_refuse(write->target.context, JSON_ERROR_INTEGER);
+    }
     if (count == 0 ||
         !json_child_at(write->target.node, json_clamp_index(update->index, count), &element)) {
         return true;
@@ -358,7 +365,8 @@ static bool pop(struct json_write *write, void *argument)
 }
 
 /* RedisJSON refuses FORMAT in RESP2. Here the other nodes do not know the client's protocol, and
- * have to pop all the same. */
+ * have to pop all the same. RedisJSON also takes an index that is no integer for -1. Here that is
+ * an error, but only if an array matches. */
 void handle_json_arrpop(struct command_context *context)
 {
     const bool has_format =
@@ -367,10 +375,12 @@ void handle_json_arrpop(struct command_context *context)
     struct update update = array_update(json_path_argument(context, path), pop);
     update.format = JSON_FORMAT_TEXT;
     update.index = -1;
+    update.has_bad_index = path + 1 < context->arguments_count &&
+                           !number_parse_int64(context->arguments[path + 1], &update.index);
     run(context, &update,
         (!has_format || json_read_format(context, 3, "strings", &update.format)) &&
-            (path + 1 >= context->arguments_count ||
-             json_read_integer(context, path + 1, &update.index)) &&
-            (update.format == JSON_FORMAT_TEXT || !json_path_is_legacy(update.path) ||
+            (!update.has_bad_index || keyspace_level(context->keyspace) >= LEVEL_STACK_REPLIES ||
+             json_refuse(context, JSON_ERROR_INTEGER)) &&
+            (update.format == JSON_FORMAT_TEXT || !json_is_legacy(context, update.path) ||
              json_refuse(context, "Legacy paths are supported only with FORMAT STRINGS")));
 }

@@ -103,6 +103,8 @@ void live_index_note_level(struct live_index *index, uint32_t level)
         index->is_stale |=
             may_have_filter && schema->level < LEVEL_EXACT_JSON && level >= LEVEL_EXACT_JSON;
         schema->level = level;
+    } else {
+        index->is_stale = true; /* shard 0 may have defined it with a path that needs this level */
     }
 }
 

@@ -61,18 +61,86 @@ UNIT_TEST(json_path, is_compiled_once_for_many_documents)
     json_path_deinit(&path);
 }
 
+/* Evaluating any of these operands for each element would exceed the limit of a search. */
 UNIT_TEST(json_path, looks_for_an_operand_from_the_root_only_once)
 {
-    struct json_path path;
-    struct buf document = {0};
-    buf_append_format(&document, "{\"max\":5,\"l\":[");
+    static const char *const paths[] = {
+        "$.l[?(@ > $..max)]",
+        "$.l[?(@ > $..two[*])]",
+        "$.l[?($..two[*] < @)]",
+        "$.l[?(@ > 5 || $.l[*] == 7)]",
+        "$.l[?(@ > 5 || $.l != $.l)]",
+        "$.l[?(@ > count($..two.*) && @ > value($..max))]",
+        "$.l[?(@ > length(value($..two)) && @ > 5)]",
+        "$.l[?(@ > 5 || match($.p, $.p) || search($.q, $.q))]",
+    };
+    struct buf text = {0};
+    buf_append_format(&text, "{\"max\":5,\"l\":[");
     for (uint32_t i = 0; i < 3000; i++) {
-        buf_append_format(&document, "%u,", i % 5);
+        buf_append_format(&text, "%u,", i % 5);
     }
-    buf_append_format(&document, "6]}");
-    CU_ASSERT_FATAL(json_path_compile(&path, SLICE_LITERAL("$.l[?(@ > $..max)]"), LEVEL_LATEST));
-    CU_ASSERT_STRING_EQUAL(search(&path, unit_text_take(&document)), "/1/3000 ");
+    buf_append_format(&text, "6],\"two\":[9,5],\"p\":\"a{9999}\",\"q\":\"b{9999}\"}%c", 0);
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        struct json_path path;
+        CU_ASSERT_FATAL(json_path_compile(&path, slice_of_string(paths[i]), LEVEL_LATEST));
+        EXPECT_TEXT(search(&path, (const char *)buf_slice(&text).bytes), "/1/3000 ");
+        json_path_deinit(&path);
+    }
+    buf_deinit(&text);
+}
+
+UNIT_TEST(json_path, compares_with_more_matches_than_it_can_keep)
+{
+    struct json_path path;
+    struct buf text = {0};
+    buf_append_format(&text, "[[7,8],[");
+    for (uint32_t i = 0; i < 600 * 1000; i++) {
+        buf_append(&text, "0,", 2);
+    }
+    buf_append_format(&text, "8]]");
+    CU_ASSERT_FATAL(json_path_compile(&path, SLICE_LITERAL("$[0][?@ == $[1][*]]"), LEVEL_LATEST));
+    EXPECT_TEXT(search(&path, unit_text_take(&text)), "/0/1 ");
     json_path_deinit(&path);
+}
+
+UNIT_TEST(json_path, walks_a_long_array_backwards)
+{
+    enum { COUNT = 700 };
+    static const int strides[] = {1, 2, 7, 255, 256, 257, 699, 700};
+    for (size_t i = 0; i < sizeof(strides) / sizeof(strides[0]); i++) {
+        struct json_path path;
+        struct buf document = {0};
+        struct buf text = {0};
+        struct buf expected = {0};
+        for (int n = COUNT - 1; n >= 0; n--) {
+            buf_append_format(&document, "%s0%s", n == COUNT - 1 ? "[" : ",", n == 0 ? "]" : "");
+            if ((COUNT - 1 - n) % strides[i] == 0) {
+                buf_append_format(&expected, "/%d ", n);
+            }
+        }
+        buf_append_format(&text, "$[::-%d]", strides[i]);
+        buf_append_byte(&expected, 0);
+        CU_ASSERT_FATAL(json_path_compile(&path, buf_slice(&text), LEVEL_LATEST));
+        EXPECT_TEXT(search(&path, unit_text_take(&document)),
+                    (const char *)buf_slice(&expected).bytes);
+        json_path_deinit(&path);
+        buf_deinit(&text);
+        buf_deinit(&expected);
+    }
+}
+
+UNIT_TEST(json_path, bounds_the_nesting_of_functions)
+{
+    struct json_path path;
+    struct buf text = {0};
+    buf_append_format(&text, "$[?");
+    for (uint32_t i = 0; i < 100000; i++) {
+        buf_append_format(&text, "length(");
+    }
+    CU_ASSERT_FALSE(json_path_compile(&path, buf_slice(&text), LEVEL_LATEST));
+    EXPECT_TEXT(path.problem, "...64 levels...");
+    json_path_deinit(&path);
+    buf_deinit(&text);
 }
 
 /* Level 5 compares numbers as doubles unless both are int64, and its log entries still do. */

@@ -3,9 +3,11 @@
 #include <regex.h>
 #include <stdio.h>
 
+#include "base/hash.h"
 #include "command/json/regex.h"
 #include "command/meter.h"
 #include "lib/unit.h"
+#include "search/words/category.h"
 
 static const struct command_context unmetered;
 
@@ -153,4 +155,38 @@ UNIT_TEST(regex, takes_linear_time_and_stops_with_the_meter)
     CU_ASSERT_FALSE(regex_matches(regex, slice_of(text, sizeof(text)), &context));
     CU_ASSERT(meter.refusal == METER_NO_STEPS && meter.steps < 200);
     regex_free(regex);
+}
+
+UNIT_TEST(regex, matches_whole_texts_as_rfc_9485_says)
+{
+    /* A pattern, a text that matches, and one that does not. */
+    static const char *const rows[][3] = {
+        {"a|bc", "bc", "abc"},           {"", "", "a"},
+        {".", "\u2028", "\r"},           {"\\p{L}+", "a\u0416\u4e2d", "a1"},
+        {"\\P{Lu}", "\u0436", "\u0416"}, {"[\\p{Nd}\\p{Sc}x]*", "\u0663\u20acx", "y"},
+        {"[^\\P{Z}]", "\u00a0", "_"},    {"[a&&~~]+", "&~a", "b"},
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct regex_outcome outcome;
+        struct regex *regex =
+            regex_compile_interoperable(slice_of_string(rows[i][0]), true, &outcome);
+        CU_ASSERT_PTR_NOT_NULL_FATAL(regex);
+        CU_ASSERT(regex_matches(regex, slice_of_string(rows[i][1]), &unmetered));
+        CU_ASSERT_FALSE(regex_matches(regex, slice_of_string(rows[i][2]), &unmetered));
+        regex_free(regex);
+    }
+}
+
+/* If a newer utf8proc fails this, make category_of hide its changes. */
+UNIT_TEST(regex, the_categories_are_those_of_unicode_15_0)
+{
+    const uint32_t others = category_find(SLICE_LITERAL("C")) & ~category_find(SLICE_LITERAL("Cf"));
+    uint32_t characters = 0;
+    uint64_t hash = 0;
+    for (uint32_t code = 0; code <= 0x10ffff; code++) {
+        characters += (category_of(code) & others) == 0;
+        hash = hash_mix(hash, category_of(code));
+    }
+    CU_ASSERT_EQUAL(characters, 149186);
+    CU_ASSERT_EQUAL(hash, UINT64_C(0x249127d89eda0edc));
 }
