@@ -83,7 +83,7 @@ WITH_replica  := $(wildcard tests/sim/lab*.c) tests/sim/sim_client.c tests/sim/s
 WITH_client   := $(WITH_replica) $(addprefix tests/unit/replica/,shard_lab.c snapshot_lab.c three_nodes.c)
 WITH_cli      := $(addprefix tests/unit/storage/,fixture.c call_faults.c state/state_fixture.c) \
                  tests/unit/replica/replay/made_log.c
-WITH_command  := tests/unit/kv/keyspace/snapshot_store.c
+WITH_command  := tests/unit/kv/keyspace/snapshot_store.c $(wildcard tests/sim/lab_search*.c)
 WITH_server   := tests/lib/port.c
 LDLIBS_manual := $(LDLIBS_cli)
 UNIT_replica  := $(LAYERS_client)

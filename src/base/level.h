@@ -162,6 +162,10 @@ enum {
     LEVEL_TRIED_QUERIES = 6,
     /* A summary of the shard follows its marks, so that a restore can leave the shard out. */
     LEVEL_SUMMARIES = 6,
+    /* FT.ALTER also indexes the keys that SKIPINITIALSCAN left out. */
+    LEVEL_ALTER_SCANS_ALL = 6,
+    /* The origin of a query notifies the other shards when its client may be gone. */
+    LEVEL_ORPHANED_QUERIES = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

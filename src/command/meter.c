@@ -1,6 +1,7 @@
 /* meter.c -- see meter.h. */
 #include "command/meter.h"
 
+#include "kv/keyspace/keyspace_watcher.h"
 #include <inttypes.h>
 
 #include "base/level.h"
@@ -156,6 +157,15 @@ static void pause_command(void *context)
 struct pause_scope meter_pause_scope(struct meter *meter)
 {
     return (struct pause_scope){.pause = pause_command, .context = meter};
+}
+
+void command_pause_for_indexes(const struct command_context *context)
+{
+    if (keyspace_watcher_wants_pause(context->keyspace)) {
+        struct pause_scope *scope = pause_enter(NULL);
+        pause_command(context->meter);
+        (void)pause_enter(scope);
+    }
 }
 
 /* ---- Memory ---- */
@@ -402,6 +412,7 @@ void command_run(struct command_context *context)
         context->command->handler(context);
         return;
     }
+    command_pause_for_indexes(context);
     struct reply *reply = context->reply;
     const size_t begin = buf_size(reply->out);
     const uint64_t size = reply_full_size(reply);

@@ -83,6 +83,10 @@ void command_run(struct command_context *context);
 /* A scope (base/pause.h) in which work pauses as the meter's host allows. The meter may be NULL. */
 struct pause_scope meter_pause_scope(struct meter *meter);
 
+/* A change of a key is work for each index that covers it, which has no price. This may pause after
+ * much of that work. Call it between the keys of a command that changes many. */
+void command_pause_for_indexes(const struct command_context *context);
+
 /* The slow path of command_spend. */
 bool meter_look(struct meter *meter);
 

@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "search/search_memory.h"
+
 #define DOC_NONE UINT32_MAX
 
 /* A bitmap, whose owner allocates the words. Numbers beyond them are not in the set. */
@@ -31,6 +33,12 @@ static inline void doc_set_add(struct doc_set *set, uint32_t doc)
 static inline void doc_set_remove(struct doc_set *set, uint32_t doc)
 {
     set->words[doc / 64] &= ~((uint64_t)1 << (doc % 64));
+}
+
+/* Lets a set of an index be changed although a view has it. */
+static inline void doc_set_own(struct doc_set *set, struct search_memory *memory)
+{
+    set->words = search_own(memory, set->words, set->words_count * sizeof(uint64_t));
 }
 
 /* The lowest member from this number on, or DOC_NONE. */

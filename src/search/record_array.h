@@ -2,7 +2,8 @@
  *
  * No operation copies or frees more than one block. Blocks are aligned to cache lines. The first
  * block starts small, so a push can move records. Unlike base/paged_array.h, it counts its
- * memory, and limits a block in bytes, because one vector can have 256 KB.
+ * memory, shares its blocks with views, and limits a block in bytes, because one vector can have
+ * 256 KB.
  */
 #ifndef QUORUM_SEARCH_RECORD_ARRAY_H
 #define QUORUM_SEARCH_RECORD_ARRAY_H
@@ -31,10 +32,28 @@ static inline uint8_t *record_align(uint8_t *allocation)
     return allocation + (-(uintptr_t)allocation & (RECORD_ALIGNMENT - 1));
 }
 
-static inline void *record_array_at(const struct record_array *array, uint32_t position)
+/* Only an array that no query reads may be changed through this. */
+static inline void *record_array_in_place(const struct record_array *array, uint32_t position)
 {
     return record_align(array->blocks[position >> array->shift]) +
            (position & ((1U << array->shift) - 1)) * array->record_bytes;
+}
+
+static inline const void *record_array_at(const struct record_array *array, uint32_t position)
+{
+    return record_array_in_place(array, position);
+}
+
+/* The slow path of record_array_change. */
+void record_array_own(struct record_array *array, uint32_t position);
+
+/* A record that may be written to. Earlier results of record_array_at may miss such writes. */
+static inline void *record_array_change(struct record_array *array, uint32_t position)
+{
+    if (search_has_versions(array->memory)) {
+        record_array_own(array, position);
+    }
+    return record_array_in_place(array, position);
 }
 
 /* Appends a record, which is not initialized. */

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """search.py -- what text and vector indexes cost, each beside its baseline.
 
-    tests/bench/search.py BUILD [--only text,vectors,build,queries]
+    tests/bench/search.py BUILD [--only text,vectors,build,queries,restart,neighbours]
 
 The parts 'text' and 'vectors' run bench-text and bench-vectors in one process. The others use a node.
 """
@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, Sequence
 
 import loads
+import search_load
 import servers
 from lib.cluster import Cluster, Node, wait_until
 from lib.resp import fields
@@ -122,7 +123,7 @@ def queries(options: argparse.Namespace, directory: str) -> Iterator[Line]:
 PARTS: dict[str, Callable[[argparse.Namespace, str], Iterator[Line]]] = {
     "text": lambda options, _: library(options, "bench-text"),
     "vectors": lambda options, _: library(options, "bench-vectors"),
-    "build": builds, "queries": queries}
+    "build": builds, "queries": queries, "restart": search_load.restarts, "neighbours": search_load.neighbours}
 
 
 def parse(arguments: Sequence[str] | None) -> argparse.Namespace:

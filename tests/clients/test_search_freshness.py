@@ -1,5 +1,6 @@
 """test_search_freshness.py -- an index follows its keys, however they change or arrive."""
 
+import socket
 import time
 
 import pytest
@@ -201,3 +202,16 @@ def test_a_restarted_node_is_ready_once_its_indexes_are_built(new_cluster):
     node.restart()
     eventually("the node is ready", lambda: node.info("raft")["raft_is_ready"] == "yes")
     assert 'quorum_index_build_ratio{index="i"} 1' in node.open("/metrics").read().decode()
+
+
+@pytest.mark.parametrize("key", ["d:{a}", "d:{b}"])
+def test_a_slow_query_ends_on_every_shard_when_its_client_stops_sending(cluster, client, key):
+    client.ask("CONFIG", "SET", "command-max-steps", 10**10)
+    client.ask("HSET", key, "t", " ".join(f"w{i}" for i in range(30000)))
+    assert count(client) == 4
+    for query, ending in (("hello", b"*1\r\n:3\r\n"), ("|".join(["%%%abcdefgh%%%"] * 8000), b"until the reply arrives\r\n")):
+        with cluster.client() as leaving:
+            leaving.send("FT.SEARCH", "i", query, "LIMIT", 0, 0)
+            leaving.socket.shutdown(socket.SHUT_WR)
+            assert leaving.read_raw().endswith(ending)
+    assert client.info("everything")["search_number_of_indexes"] == "1"

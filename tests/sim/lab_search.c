@@ -9,7 +9,13 @@
 #include "base/mem.h"
 #include "wire/reply_reader.h"
 
-enum { ARGUMENTS_MAX = 128, WORDS_BYTES = 256, OUTSIDE_ONE_IN = 6 };
+enum {
+    ARGUMENTS_MAX = 128,
+    WORDS_BYTES = 256,
+    OUTSIDE_ONE_IN = 6,
+    ALTER_ONE_IN = 12,
+    ALTERS_MAX = 20
+};
 
 _Static_assert(LAB_WRITES_MAX + LAB_QUERIES_MAX + 2 * LAB_SEARCH_KEYS_MAX <=
                    LAB_SEARCH_COMMANDS_MAX,
@@ -128,7 +134,7 @@ static bool scans_after_writes(const struct lab_search *search)
 
 static void send_round(struct lab_search *search, uint32_t writes_count, uint32_t queries_count)
 {
-    search->is_creating = false;
+    search->is_creating = search->is_altering = false;
     search->writes_count = writes_count;
     search->queries_count = search->has_index ? queries_count : 0;
     for (uint32_t i = 0; i < writes_count; i++) {
@@ -159,6 +165,9 @@ void lab_search_ask(struct lab_search *search)
     } else if (!search->has_index) {
         search->is_creating = true;
         lab_search_send_definition(search);
+    } else if (search->alters_count < ALTERS_MAX && lab_search_below(search, ALTER_ONE_IN) == 0) {
+        search->is_altering = true;
+        lab_search_send_alter(search);
     } else {
         const uint32_t writes_count = dice < 2 ? 1 + lab_search_below(search, LAB_WRITES_MAX) : 0;
         send_round(search, writes_count,
@@ -226,6 +235,10 @@ static const char *describe(struct lab_search *search, const struct lab_query *q
 
 const char *lab_search_judge(struct lab_search *search, const struct lab_search_answer *answers)
 {
+    if (search->is_altering) {
+        search->last_alter = answers[0].reply.size > 0 ? search->alters_count : search->last_alter;
+        return NULL;
+    }
     if (search->is_creating) {
         search->has_index = answers[0].reply.size > 0;
         return NULL;

@@ -18,6 +18,7 @@ struct lab_search_setup {
     uint64_t seed;
     uint32_t keys_count;
     const char *tags[LAB_SEARCH_TAGS]; /* appended to the keys in turn; NULL: nothing */
+    bool is_slow;                      /* queries have many further clauses, which match nothing */
     void (*send)(void *context, const struct slice *arguments, uint32_t count);
     void *context;
 };

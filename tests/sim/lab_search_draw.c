@@ -6,7 +6,7 @@
 
 #include "sim/lab_search_internal.h"
 
-enum { INVALID_ONE_IN = 50, EXPIRY_MS_MAX = 400, COORDINATES = 6 };
+enum { INVALID_ONE_IN = 50, EXPIRY_MS_MAX = 400, COORDINATES = 6, SLOW_CLAUSES = 150 };
 
 const char *const lab_field_names[LAB_FIELDS] = {"title", "body",  "color", "price",
                                                  "stock", "place", "point"};
@@ -75,6 +75,16 @@ void lab_search_send_definition(struct lab_search *search)
         }
     }
     lab_search_send(search, &search->definition);
+}
+
+void lab_search_send_alter(struct lab_search *search)
+{
+    const char *root = search->schema.is_json ? "$." : "";
+    const uint32_t number = ++search->alters_count;
+    lab_search_put_words(search, "FT.ALTER items SCHEMA ADD %sprice%s AS price%u NUMERIC", root,
+                         search->schema.has_wildcard[LAB_PRICE] ? "[*]" : "", number);
+    lab_search_put_words(search, "%sabsent AS absent%u TEXT", root, number);
+    lab_search_send(search, NULL);
 }
 
 /* ---- Writes ---- */
@@ -256,7 +266,11 @@ static void draw_range(struct lab_search *search, struct lab_clause *clause, str
     const double b = PICK(search, numbers);
     clause->numbers[0] = is_one_in(search, 5) ? -(double)INFINITY : fmin(a, b);
     clause->numbers[1] = is_one_in(search, 5) ? (double)INFINITY : fmax(a, b);
-    buf_append_format(out, "@%s:[", lab_field_names[clause->field]);
+    if (clause->field == LAB_PRICE && search->last_alter > 0 && is_one_in(search, 2)) {
+        buf_append_format(out, "@price%u:[", search->last_alter);
+    } else {
+        buf_append_format(out, "@%s:[", lab_field_names[clause->field]);
+    }
     for (uint32_t i = 0; i < 2; i++) {
         clause->is_open[i] = is_one_in(search, 3);
         buf_append_format(out, "%s%.2f%c", clause->is_open[i] ? "(" : "", clause->numbers[i],
@@ -359,6 +373,13 @@ void lab_search_send_query(struct lab_search *search, struct lab_query *query)
     if (is_one_in(search, 5)) {
         query->clauses[0].kind = LAB_ALL;
         buf_append_byte(&text, '*');
+    } else if (search->setup.is_slow) {
+        buf_append_byte(&text, '(');
+        draw_clause(search, query, 0, &text);
+        for (uint32_t i = 0; i < SLOW_CLAUSES; i++) {
+            buf_append_format(&text, " | (@title:%%%%%%qqqqqqqqq%%%%%%)");
+        }
+        buf_append_byte(&text, ')');
     } else {
         draw_clause(search, query, 0, &text);
     }

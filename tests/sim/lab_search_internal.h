@@ -80,12 +80,17 @@ struct lab_search {
     uint32_t names; /* that were given to keys; more than there are keys once one was abandoned */
     uint32_t early_rounds; /* that are left before the index is created */
     bool has_index;
+    /* FT.ALTER number n adds a TEXT field that no key has, and price<n> as a second name of price.
+     */
+    uint32_t alters_count;
+    uint32_t last_alter;   /* that was acknowledged, or 0 */
     struct buf definition; /* for messages */
     struct buf scan[LAB_SEARCH_KEYS_MAX];
     bool has_scan; /* no write was sent after it */
 
     /* The round that is under way. */
     bool is_creating;
+    bool is_altering;
     uint32_t writes_count;
     uint32_t written[LAB_WRITES_MAX]; /* a bit for each key that the write names */
     uint32_t queries_count;
@@ -114,6 +119,7 @@ void lab_search_send(struct lab_search *search, struct buf *text);
 
 void lab_search_draw_schema(struct lab_search *search);
 void lab_search_send_definition(struct lab_search *search);
+void lab_search_send_alter(struct lab_search *search);
 /* Returns a bit for each key that the write names. */
 uint32_t lab_search_send_write(struct lab_search *search);
 void lab_search_send_query(struct lab_search *search, struct lab_query *query);

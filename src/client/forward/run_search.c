@@ -2,6 +2,7 @@
 #include "client/forward/run_search.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "client/auth/acl_log.h"
 #include "client/auth/identity.h"
@@ -128,6 +129,31 @@ static void put_queries(const struct run *run, struct bytes_reader questions, st
     }
 }
 
+static uint32_t find_orphan_flag(const struct run *run)
+{
+    return run->session->queries.are_orphans &&
+                   keyspace_level(replica_keyspace(run->replica)) >= LEVEL_ORPHANED_QUERIES
+               ? CALL_IS_ORPHAN
+               : 0;
+}
+
+void forward_note_input_end(struct session *session)
+{
+    const struct run *run = session->forwarding->run;
+    if (run == NULL || run->search == NULL) {
+        return;
+    }
+    search_job_orphan(run->search->job);
+    for (uint32_t i = 0; i < run->search->shards_count && find_orphan_flag(run) != 0; i++) {
+        const struct open_call *open = run->search->shards[i].call;
+        if (calls_answer(open) == NULL) {
+            const struct call notice = {
+                .kind = CALL_READ, .flags = CALL_IS_ORPHAN, .lock = calls_number(open)};
+            calls_send_unheard(run->replica, calls_shard(open), &notice, false);
+        }
+    }
+}
+
 void run_search_send(struct run *run)
 {
     struct forwarding *forwarding = run->session->forwarding;
@@ -143,13 +169,14 @@ void run_search_send(struct run *run)
     }
     round->since_us = forwarding->tries.since_us;
     put_queries(run, round->questions, &commands);
-    const struct call call = {
-        .kind = CALL_READ,
-        .flags = CALL_SEARCHES | CALL_CLAIMS_ALL | CALL_IS_BOUNDED | CALL_WANTS_TRACE |
-                 (run->strategy == STRATEGY_SEARCH ? CALL_FOLLOWS_LOCKS : 0),
-        .definitions =
-            forward_item_at(forwarding, 0)->is_unconfirmed ? run->definitions.version + 1 : 0,
-        .commands = buf_slice(&commands)};
+    const struct call call = {.kind = CALL_READ,
+                              .flags = CALL_SEARCHES | CALL_CLAIMS_ALL | CALL_IS_BOUNDED |
+                                       CALL_WANTS_TRACE | find_orphan_flag(run) |
+                                       (run->strategy == STRATEGY_SEARCH ? CALL_FOLLOWS_LOCKS : 0),
+                              .definitions = forward_item_at(forwarding, 0)->is_unconfirmed
+                                                 ? run->definitions.version + 1
+                                                 : 0,
+                              .commands = buf_slice(&commands)};
     run_allow_time(run, 4);
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         if (catalog->shards[shard].exists) {
@@ -272,6 +299,9 @@ static enum merging merge_parts(struct run *run, struct command_context *context
     context->user = login_user(run->session);
     context->job = &round->job;
     search_merge(context, (struct text_list){parts, round->shards_count});
+    if (run->session->queries.are_orphans) {
+        search_job_orphan(round->job);
+    }
     if (round->job != NULL) {
         return MERGING_WAITS;
     }

@@ -130,6 +130,15 @@ void session_note_tls(struct session *session)
     pubsub_session_init(session->subscriptions, pubsub_of(session));
 }
 
+void session_note_input_end(struct session *session)
+{
+    if (!session->queries.are_orphans) {
+        session->queries.are_orphans = true;
+        search_job_orphan(session->queries.job);
+        forward_note_input_end(session);
+    }
+}
+
 void session_close(struct session *session)
 {
     ASSERT(session->is_open);
@@ -143,6 +152,7 @@ void session_close(struct session *session)
         audit_note(session, &(struct audit_act){.command = session->last_command,
                                                 .reply = SLICE_LITERAL("-UNKNOWN")});
     }
+    session_note_input_end(session);
     search_job_end(session->queries.job);
     session->queries.job = NULL;
     blocked_leave(session);

@@ -24,6 +24,7 @@
 #include "client/stats/shard_figures.h"
 #include "command/command_modules.h"
 #include "command/scripting/script_store.h"
+#include "command/search/catalog.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_retries.h"
 #include "replica/figures.h"
@@ -392,6 +393,11 @@ static void modules(struct info *info)
     }
 }
 
+static void search(struct info *info)
+{
+    LINE("search_number_of_indexes:%u\r\n", catalog_count_indexes(replica_keyspace(info->replica)));
+}
+
 static void commandstats(struct info *info)
 {
     for (int id = 0; id < COMMAND_ID_COUNT; id++) {
@@ -451,6 +457,7 @@ static const struct section {
     {"replication", "Replication", replication, true},
     {"cpu", "CPU", cpu, true},
     {"modules", "Modules", modules, true},
+    {"search", "Search", search, false},
     {"commandstats", "Commandstats", commandstats, false},
     {"errorstats", "Errorstats", errorstats, true},
     {"latencystats", "Latencystats", latencystats, false},

@@ -19,6 +19,7 @@ void handle_del(struct command_context *context)
         if (command_find_untouched(context, i) != NULL) {
             (void)keyspace_delete(context->keyspace, context->database, context->arguments[i]);
             command_notify(context, NOTIFY_GENERIC, "del", context->arguments[i]);
+            command_pause_for_indexes(context);
             deleted++;
         }
     }

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/level.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/value.h"
 #include "wire/shard/shard_catalog.h"
@@ -243,7 +244,11 @@ void catalog_add(struct keyspace *keyspace, struct slice name, struct slice sche
 
 void catalog_alter(struct keyspace *keyspace, struct slice name, struct slice schema)
 {
-    write_index(keyspace, name, read_creation(keyspace, name), schema);
+    const bool covers_all = keyspace_level(keyspace) >= LEVEL_ALTER_SCANS_ALL;
+    write_index(keyspace, name, covers_all ? 0 : read_creation(keyspace, name), schema);
+    if (covers_all) {
+        delete_row(keyspace, ROW_START, name);
+    }
 }
 
 /* Deletes the rows of this kind that have the listed names, and frees the list. */

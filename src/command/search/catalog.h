@@ -50,7 +50,8 @@ uint32_t catalog_count_aliases(struct keyspace *keyspace);
 
 void catalog_add(struct keyspace *keyspace, struct slice name, struct slice schema,
                  bool skips_initial_scan);
-/* Replaces the schema of an existing index, which keeps its first_index. */
+/* Replaces the schema of an existing index. From LEVEL_ALTER_SCANS_ALL on, its first_index becomes
+ * 0. */
 void catalog_alter(struct keyspace *keyspace, struct slice name, struct slice schema);
 /* Removes an index, if it exists, and its aliases. */
 void catalog_remove(struct keyspace *keyspace, struct slice name);

@@ -7,9 +7,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "command/search/document_reader.h"
-#include "kv/keyspace/dict.h"
 #include "kv/keyspace/keyspace_peek.h"
-#include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/keyspace_watcher.h"
 
 enum {
@@ -19,13 +17,10 @@ enum {
     /* While all indexes together have more marks than this, each may have only a few. */
     NODE_BACKLOG_MARKS = 64 * 1024,
     CROWDED_BACKLOG_MARKS = 64,
-    /* Marks pile up while a query reads, or when one entry changes very many keys. */
+    /* Marks pile up while the index is held, or when one entry changes very many keys. */
     CONGESTED_BYTES = 32 * 1024 * 1024,
     MARK_BYTES_MAX = 128 * 1024 * 1024,
     MARK_STEPS_MIN = 100,
-    /* Under load, a build scans this many buckets after this many marks. */
-    SCAN_BUCKETS = 32,
-    SCAN_AFTER_MARKS = 128,
     /* Under load, maintenance earns a step for this many steps of indexing or searching. It goes
      * first once it has earned a slice. */
     MAINTENANCE_DIVISOR = 2,
@@ -35,18 +30,35 @@ enum {
     GRACE_US = 250,
 };
 
+void live_index_touch(struct live_index *index)
+{
+    struct search_site *site = index->site;
+    const uint64_t bytes = sizeof(*index) + index->bytes + index->view_bytes + index->marks.bytes;
+    /* The share of documents that are removed but not freed yet does not last. */
+    const uint64_t lasting_bytes =
+        index->is_stale || index->is_retired
+            ? 0
+            : minus_u64(index->lasting_bytes, index->removals * index->document_bytes);
+    site->index_bytes += bytes - index->counted_bytes;
+    site->lasting_bytes += lasting_bytes - index->counted_lasting_bytes;
+    index->counted_bytes = bytes;
+    index->counted_lasting_bytes = lasting_bytes;
+    if (list_is_empty(&index->busy_link)) {
+        list_push_back(&site->busy, &index->busy_link);
+    }
+    if (index->debt == 0 || index->is_held || index->is_retired) {
+        list_remove(&index->debtor_link);
+    } else if (list_is_empty(&index->debtor_link)) {
+        list_push_back(&site->debtors, &index->debtor_link);
+    }
+}
+
 /* ---- Marks ---- */
 
-static bool is_document_type(const struct live_index *index, const struct item *item)
+bool live_index_has_type(const struct live_index *index, const struct item *item)
 {
     return keyspace_item_value(item).type ==
            (index->schema->is_json ? VALUE_TYPE_JSON : VALUE_TYPE_HASH);
-}
-
-bool live_index_may_hold(const struct live_index *index, const struct item *item)
-{
-    return index->schema != NULL && is_document_type(index, item) &&
-           schema_covers_key(index->schema, keyspace_item_key(item));
 }
 
 /* Returns false if the key was marked already. */
@@ -58,6 +70,12 @@ static bool add_mark(struct live_index *index, struct slice key)
     return is_added;
 }
 
+void live_index_mark(struct live_index *index, struct slice key)
+{
+    (void)add_mark(index, key);
+    live_index_touch(index);
+}
+
 static uint64_t backlog_max(const struct live_index *index)
 {
     const bool is_crowded = index->site->marks_count > NODE_BACKLOG_MARKS;
@@ -67,30 +85,29 @@ static uint64_t backlog_max(const struct live_index *index)
 
 void live_index_note_key(struct live_index *index, struct slice key, const struct item *item)
 {
-    const struct keyspace *keyspace = index->site->keyspace;
-    if (index->schema == NULL || index->is_stale || !schema_covers_key(index->schema, key) ||
-        (index->build.is_running && !keyspace_scan_is_past(keyspace, index->build.cursor, key))) {
+    if (index->is_stale || (index->build.is_first && key_walk_will_reach(index, key))) {
         return;
     }
     /* A key that is hidden now may have been visible at the instant of a part. */
     key_versions_keep(&index->versions, key,
-                      item != NULL && is_document_type(index, item) ? item : NULL);
-    if (!add_mark(index, key) || index->marks.count == 1) {
-        return;
+                      item != NULL && live_index_has_type(index, item) ? item : NULL);
+    if (add_mark(index, key) && index->marks.count > 1) {
+        index->is_stale = index->marks.bytes > MARK_BYTES_MAX;
+        if (index->marks.count > backlog_max(index) && !index->is_held) {
+            /* Two for one, so that the backlog shrinks. */
+            index->debt = min_u64(index->debt + 2, 4 * BACKLOG_MARKS);
+        }
     }
-    index->is_stale = index->marks.bytes > MARK_BYTES_MAX;
-    if (index->marks.count > backlog_max(index) && index->readers == 0) {
-        /* Two for one, so that the backlog shrinks. */
-        index->debt = min_u64(index->debt + 2, 4 * BACKLOG_MARKS);
-    }
+    live_index_touch(index);
 }
 
 void live_index_note_removal(struct live_index *index, const struct item *item)
 {
     struct queued_key *mark = key_queue_find(&index->marks, keyspace_item_key(item));
-    if (mark != NULL && !mark->is_flagged && is_document_type(index, item)) {
+    if (mark != NULL && !mark->is_flagged && live_index_has_type(index, item)) {
         mark->is_flagged = true;
         index->removals++;
+        live_index_touch(index);
     }
 }
 
@@ -116,15 +133,16 @@ void live_index_note_hidden(struct live_index *index)
 
 bool live_index_is_congested(const struct live_index *index)
 {
-    return index->readers > 0 && index->marks.count > 1 && index->marks.bytes > CONGESTED_BYTES;
+    return index->is_held && index->marks.count > 1 && index->marks.bytes > CONGESTED_BYTES;
 }
 
 void live_index_note_steps(struct live_index *index, uint64_t steps)
 {
     struct index_maintenance *maintenance = &index->maintenance;
-    if (maintenance->is_wanted && !index->build.is_running) {
-        maintenance->steps =
-            min_u64(maintenance->steps + steps / MAINTENANCE_DIVISOR, MAINTENANCE_STEPS_MAX);
+    if (maintenance->is_wanted && index->whole_fields > 0) {
+        /* Work that has paused has let maintenance run, apart from one slice. */
+        const uint64_t earned = min_u64(steps / MAINTENANCE_DIVISOR, MAINTENANCE_STEPS_MIN);
+        maintenance->steps = min_u64(maintenance->steps + earned, MAINTENANCE_STEPS_MAX);
         maintenance->goes_first |= maintenance->steps >= MAINTENANCE_STEPS_MIN;
     }
 }
@@ -154,9 +172,9 @@ static void index_key(struct live_index *index, struct slice key, const struct i
     index->maintenance.is_wanted = true;
     index->task.work.steps += MARK_STEPS_MIN;
     if (document != NULL) {
-        search_index_put(index->contents, document, &index->task.work);
+        search_index_put(index->latest, document, &index->task.work);
     } else {
-        search_index_remove(index->contents, key, &index->task.work);
+        search_index_remove(index->latest, key, &index->task.work);
     }
 }
 
@@ -172,7 +190,7 @@ static void index_first_mark(struct live_index *index, const struct item *item, 
         index->site->marks_count--;
     }
     index->debt = index->marks.count > backlog_max(index) ? minus_u64(index->debt, 1) : 0;
-    index->build.marks_done++;
+    key_walk_note_indexed(index);
     index_key(index, queued_key_name(mark), item);
     mem_free(mark);
     const uint64_t steps = index->task.work.steps - steps_before;
@@ -189,6 +207,7 @@ static void begin_sync(struct live_index *index)
     sync->is_wanted = false;
     sync->count++;
     sync->marks_left = index->marks.count;
+    sync->whole_fields = index->whole_fields;
     key_versions_hold(&index->versions, &sync->instant);
 }
 
@@ -196,6 +215,7 @@ void live_index_end_sync(struct live_index *index)
 {
     index->sync.phase = SYNC_NONE;
     key_versions_release(&index->sync.instant);
+    live_index_touch(index);
 }
 
 /* The marked keys come first, and then the documents that have expired or lost a field. */
@@ -205,7 +225,7 @@ static void continue_sync(struct live_index *index)
     struct slice key = slice_of(NULL, 0);
     if (sync->marks_left > 0) {
         key = queued_key_name(index->marks.first);
-    } else if (search_index_next_expiry(index->contents, &key) > sync->instant.due_ms) {
+    } else if (search_index_next_expiry(index->latest, &key) > sync->instant.due_ms) {
         sync->phase = SYNC_REACHED;
         return;
     }
@@ -226,39 +246,47 @@ static void continue_sync(struct live_index *index)
     }
 }
 
-bool live_index_is_current(const struct live_index *index)
+bool live_index_is_current(const struct live_index *index, uint32_t fields)
 {
-    return !index->build.is_running && index->task.fiber == NULL && index->marks.count == 0 &&
-           index->sync.phase == SYNC_NONE &&
-           search_index_next_expiry(index->contents, NULL) > keyspace_due_ms(index->site->keyspace);
+    return fields <= index->whole_fields && !index->must_extend && index->task.fiber == NULL &&
+           index->marks.count == 0 && index->sync.phase == SYNC_NONE &&
+           search_index_next_expiry(index->latest, NULL) > keyspace_due_ms(index->site->keyspace);
+}
+
+const struct search_index *live_index_open_view(struct live_index *index)
+{
+    index->readers++;
+    return search_index_open_view(index->latest);
+}
+
+void live_index_close_view(struct live_index *index, const struct search_index *view)
+{
+    search_index_close_view(index->latest, view);
+    index->readers--;
+    index->is_held = false;
+    live_index_touch(index);
 }
 
 /* ---- The build, and maintenance ---- */
 
-static void mark_scanned(const struct item *item, void *context)
+/* The running sync lacks the last marks, so queries of the new fields need another. */
+void live_index_end_build(struct live_index *index)
 {
-    struct live_index *index = context;
-    index->task.work.steps += MARK_STEPS_MIN / 4;
-    if (live_index_may_hold(index, item)) {
-        (void)add_mark(index, keyspace_item_key(item));
+    index->whole_fields = index->schema->fields_count;
+    index->maintenance.is_wanted = true;
+    index->sync.is_wanted |= index->references > 0;
+    live_index_touch(index);
+}
+
+/* At least every second round of maintenance links a vector. */
+static void warm_up(struct live_index *index)
+{
+    struct index_maintenance *maintenance = &index->maintenance;
+    const uint64_t unlinked = search_index_figures(index->latest, NULL).unlinked_vectors;
+    if (maintenance->cold_rounds == 0) {
+        maintenance->cold_rounds = 2 * (unlinked + index->marks.count) + 1;
     }
-}
-
-static void scan_some(struct live_index *index)
-{
-    struct index_build *build = &index->build;
-    const struct slots_scan scan = {NULL, SCAN_BUCKETS, mark_scanned, index};
-    build->cursor = keyspace_scan_slots(index->site->keyspace, 0, build->cursor, &scan);
-    build->is_running = build->cursor != 0;
-    build->marks_done = 0;
-    index->task.work.steps += SCAN_BUCKETS;
-}
-
-static bool is_scan_due(const struct live_index *index)
-{
-    const struct index_build *build = &index->build;
-    return build->is_running && !build->lacks_memory &&
-           (index->marks.count == 0 || build->marks_done >= SCAN_AFTER_MARKS);
+    maintenance->is_cold = maintenance->is_wanted && unlinked > 0 && --maintenance->cold_rounds > 0;
 }
 
 static void maintain(struct live_index *index)
@@ -267,10 +295,13 @@ static void maintain(struct live_index *index)
     const uint64_t steps_before = work->steps;
     work->steps += MARK_STEPS_MIN;
     struct index_maintenance *maintenance = &index->maintenance;
-    maintenance->is_wanted = search_index_maintain(index->contents, work);
+    maintenance->is_wanted = search_index_maintain(index->latest, work);
     maintenance->steps =
         maintenance->is_wanted ? minus_u64(maintenance->steps, work->steps - steps_before) : 0;
     maintenance->goes_first &= maintenance->steps > 0;
+    if (maintenance->is_cold && index->build.walk == NULL) {
+        warm_up(index);
+    }
 }
 
 /* ---- Work ---- */
@@ -283,33 +314,43 @@ static void free_contents(struct live_index *index)
         search_charge(&index->task.work, MARK_STEPS_MIN / 4);
     }
     key_queue_deinit(&index->marks);
-    struct search_index *contents = index->contents;
-    index->contents = NULL;
+    struct search_index *contents = index->latest;
+    index->latest = NULL;
     search_index_destroy(contents, &index->task.work);
-    index->bytes = 0;
+    index->bytes = index->view_bytes = 0;
 }
 
 /* Makes the most urgent change. False: there is none. */
 static bool change_once(struct live_index *index)
 {
-    /* Queries wait for a build, but not for maintenance. */
-    const bool may_maintain =
-        index->maintenance.is_wanted && (!index->build.is_running || index->build.lacks_memory);
-    const bool may_sync = index->sync.is_wanted && !index->build.is_running;
-    if (index->sync.phase == SYNC_RUNNING) {
+    struct search_work *work = &index->task.work;
+    const bool has_garbage = search_index_free_garbage(index->latest, work);
+    /* Queries wait for the first build, but not for maintenance. */
+    const bool may_maintain = index->maintenance.is_wanted &&
+                              (index->whole_fields > 0 || index_build_lacks_memory(&index->build));
+    const bool may_sync = index->sync.is_wanted && index->whole_fields > 0;
+    const bool may_walk = key_walk_is_due(index);
+    if (index->is_retired) { /* during a pause */
+        return false;
+    }
+    if (index->must_extend) {
+        search_index_extend(index->latest, index->schema);
+        index->must_extend = false;
+    } else if (index->sync.phase == SYNC_RUNNING) {
         continue_sync(index);
-    } else if (is_scan_due(index)) {
-        scan_some(index);
-    } else if (may_maintain &&
-               (index->maintenance.goes_first || (index->marks.count == 0 && !may_sync))) {
+    } else if (may_maintain && (index->maintenance.goes_first ||
+                                (index->marks.count == 0 && !may_sync && !may_walk))) {
         maintain(index);
-    } else if (may_sync) {
-        begin_sync(index);
+    } else if (may_walk || may_sync) { /* both, so that neither keeps the other waiting */
+        work->steps += may_walk ? key_walk_step(index) : 0;
+        if (may_sync) {
+            begin_sync(index);
+        }
     } else if (index->marks.count > 0) {
         const struct slice key = queued_key_name(index->marks.first);
         index_first_mark(index, keyspace_peek_stored(index->site->keyspace, 0, key), false);
     } else {
-        return false;
+        return has_garbage;
     }
     return true;
 }
@@ -345,15 +386,18 @@ static bool has_changes(const struct live_index *index)
     if (index->task.fiber != NULL) {
         return true;
     }
-    if (index->contents == NULL || index->is_retired) {
-        return index->contents != NULL;
+    if (index->latest == NULL || index->is_retired) {
+        return index->latest != NULL;
     }
-    if (index->readers > 0) {
+    if (index->is_held) {
         return false;
     }
-    return index->marks.count > 0 || index->maintenance.is_wanted ||
-           (index->build.is_running ? !index->build.lacks_memory || has_room(index)
-                                    : index->sync.is_wanted || index->sync.phase != SYNC_NONE);
+    const struct key_walk *walk = index->build.walk;
+    return index->marks.count > 0 || index->maintenance.is_wanted || index->must_extend ||
+           search_index_has_garbage(index->latest) ||
+           (index->whole_fields > 0 && (index->sync.is_wanted || index->sync.phase != SYNC_NONE)) ||
+           (walk != NULL && (walk->first == index || index->build.is_urgent) &&
+            (!walk->lacks_memory || has_room(index)));
 }
 
 bool live_index_has_work(const struct live_index *index)
@@ -365,7 +409,7 @@ bool live_index_has_work(const struct live_index *index)
  * measured, and a removal counts at once with the average of a document. */
 static void count_memory(struct live_index *index)
 {
-    const struct index_figures figures = search_index_figures(index->contents, NULL);
+    const struct index_figures figures = search_index_figures(index->latest, NULL);
     const uint64_t documents = figures.documents + figures.failures;
     const uint64_t removed = minus_u64(index->documents, documents);
     const uint64_t estimate = minus_u64(index->lasting_bytes, removed * index->document_bytes) +
@@ -375,6 +419,26 @@ static void count_memory(struct live_index *index)
     index->document_bytes = index->lasting_bytes / max_u64(documents, 1);
     index->documents = documents;
     index->bytes = figures.bytes;
+    index->view_bytes = figures.view_bytes;
+    index->is_held = figures.view_bytes > 0 && !search_index_has_garbage(index->latest) &&
+                     figures.view_bytes > search_site_query_room(index->site);
+}
+
+static void run_slice(struct live_index *index, uint64_t end_us)
+{
+    if (index->build.walk != NULL) {
+        /* An empty database needs no room. */
+        index->build.walk->lacks_memory =
+            !has_room(index) && keyspace_keys_count(index->site->keyspace, 0) > 0;
+    }
+    const bool is_paused = search_task_run(&index->task, end_us);
+    if (index->is_retired) {
+        return;
+    }
+    count_memory(index);
+    if (!is_paused && !index->must_extend && index->references == 0) {
+        live_index_free_former_definitions(index);
+    }
 }
 
 void live_index_work(struct live_index *index, uint64_t end_us)
@@ -385,18 +449,10 @@ void live_index_work(struct live_index *index, uint64_t end_us)
             break;
         }
     }
-    if (!has_changes(index)) {
-        return;
+    if (has_changes(index)) {
+        run_slice(index, end_us);
     }
-    if (index->build.is_running && !index->is_retired) {
-        /* An empty database needs no room. */
-        index->build.lacks_memory =
-            !has_room(index) && keyspace_keys_count(index->site->keyspace, 0) > 0;
-    }
-    (void)search_task_run(&index->task, end_us);
-    if (!index->is_retired) {
-        count_memory(index);
-    }
+    live_index_touch(index);
 }
 
 /* ---- Life ---- */
@@ -406,34 +462,27 @@ struct live_index *live_index_create(struct search_site *site, const struct cata
     struct live_index *index = mem_alloc_zeroed(1, sizeof(*index));
     index->site = site;
     buf_append_slice(&index->name, entry->name);
-    buf_append_slice(&index->definition, entry->schema);
-    index->first_index = entry->first_index;
     index->task = (struct search_task){
         .site = site, .function = run_changes, .work = {.look = look, .context = index}};
     index->marks.names.seed = site->seed;
     index->mark_steps = BACKLOG_STEPS / BACKLOG_MARKS;
     key_versions_init(&index->versions, site);
     list_init(&index->sync.instant.link);
-    struct schema *schema = schema_decode(entry->schema, &index->error);
-    if (schema != NULL) {
-        schema->level = keyspace_level(site->keyspace);
-        index->reader = document_reader_create(schema, &index->error);
-    }
-    if (index->reader == NULL) {
-        schema_destroy(schema);
-        return index;
-    }
-    index->schema = schema;
-    index->contents = search_index_create(schema, site->seed);
-    index->build.is_running = true;
+    list_init(&index->busy_link);
+    list_init(&index->debtor_link);
+    live_index_define(index, entry);
     return index;
 }
 
 void live_index_retire(struct live_index *index)
 {
     ASSERT(index->readers == 0);
-    live_index_end_sync(index);
+    if (index->schema != NULL) {
+        key_routes_remove(&index->site->routes, index->schema->prefixes, index->route);
+    }
+    key_walk_leave(index);
     index->is_retired = true;
+    live_index_end_sync(index);
 }
 
 bool live_index_try_destroy(struct live_index *index)
@@ -441,6 +490,9 @@ bool live_index_try_destroy(struct live_index *index)
     if (index->references > 0 || live_index_has_work(index)) {
         return false;
     }
+    index->site->index_bytes -= index->counted_bytes;
+    list_remove(&index->busy_link);
+    live_index_free_former_definitions(index);
     key_versions_deinit(&index->versions);
     document_reader_destroy(index->reader);
     schema_destroy(index->schema);
@@ -455,27 +507,14 @@ bool live_index_try_destroy(struct live_index *index)
 struct index_state live_index_state(const struct live_index *index)
 {
     const struct index_build *build = &index->build;
-    struct index_state state = {
-        .is_building = build->is_running,
-        .lacks_memory = build->is_running && build->lacks_memory,
-        .progress = build->is_running ? (double)(dict_scan_place(build->cursor) >> 32) / 0x1p32 : 1,
-        .marked_keys = index->marks.count,
-        .uses = index->uses};
-    if (index->contents != NULL) {
+    struct index_state state = {.is_building = build->walk != NULL,
+                                .lacks_memory = index_build_lacks_memory(build),
+                                .progress = key_walk_progress(build),
+                                .marked_keys = index->marks.count,
+                                .uses = index->uses};
+    if (index->latest != NULL) {
         state.figures =
-            search_index_figures(index->contents, keyspace_hidden_slots(index->site->keyspace));
+            search_index_figures(index->latest, keyspace_hidden_slots(index->site->keyspace));
     }
     return state;
-}
-
-uint64_t live_index_bytes(const struct live_index *index)
-{
-    return sizeof(*index) + index->bytes + index->marks.bytes;
-}
-
-uint64_t live_index_lasting_bytes(const struct live_index *index)
-{
-    return index->is_stale
-               ? 0
-               : minus_u64(index->lasting_bytes, index->removals * index->document_bytes);
 }

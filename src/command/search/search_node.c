@@ -12,21 +12,37 @@
 
 /* ---- The watcher ---- */
 
+struct change {
+    struct search_node *node;
+    struct slice key;
+    const struct item *item;
+};
+
+static void note_key(void *context, struct live_index *index)
+{
+    const struct change *change = context;
+    live_index_note_key(index, change->key, change->item);
+    change->node->notes_count++;
+    change->node->must_review |= index->is_stale;
+}
+
 static void on_key(void *context, struct slice key, const struct item *item)
 {
     struct search_node *node = context;
-    for (uint32_t i = 0; i < node->indexes.count; i++) {
-        live_index_note_key(node->indexes.items[i], key, item);
-        node->must_review |= node->indexes.items[i]->is_stale;
-    }
+    key_routes_visit(&node->site.routes, key, note_key, &(struct change){node, key, item});
+}
+
+static void note_removal(void *context, struct live_index *index)
+{
+    const struct change *change = context;
+    live_index_note_removal(index, change->item);
 }
 
 static void on_removal(void *context, const struct item *item)
 {
     const struct search_node *node = context;
-    for (uint32_t i = 0; i < node->indexes.count; i++) {
-        live_index_note_removal(node->indexes.items[i], item);
-    }
+    key_routes_visit(&node->site.routes, keyspace_item_key(item), note_removal,
+                     &(struct change){.item = item});
 }
 
 static void on_row(void *context, struct slice key)
@@ -40,6 +56,7 @@ static void on_database(void *context)
     struct search_node *node = context;
     for (uint32_t i = 0; i < node->indexes.count; i++) {
         node->indexes.items[i]->is_stale = true;
+        live_index_touch(node->indexes.items[i]);
         node->must_review = true;
     }
 }
@@ -51,6 +68,15 @@ static void on_hidden(void *context)
     for (uint32_t i = 0; i < node->indexes.count; i++) {
         live_index_note_hidden(node->indexes.items[i]);
     }
+}
+
+static bool wants_pause(void *context)
+{
+    enum { PAUSE_NOTES = 1000 };
+    struct search_node *node = context;
+    const bool is_due = node->notes_count >= PAUSE_NOTES;
+    node->notes_count = is_due ? 0 : node->notes_count;
+    return is_due;
 }
 
 /* ---- Following the catalog ---- */
@@ -98,8 +124,9 @@ static void review_entry(void *context, const struct catalog_entry *entry)
 {
     struct review *review = context;
     struct live_index *index = find_in(&review->node->indexes, entry->name);
-    if (index == NULL || index->is_stale || index->first_index != entry->first_index ||
-        !slice_equals(buf_slice(&index->definition), entry->schema)) {
+    const bool is_equal = index != NULL && index->first_index == entry->first_index &&
+                          slice_equals(buf_slice(&index->definition), entry->schema);
+    if (index == NULL || index->is_stale || !(is_equal || live_index_alter(index, entry))) {
         const uint64_t uses = index == NULL ? 0 : index->uses;
         index = live_index_create(&review->node->site, entry);
         index->uses = uses;
@@ -162,8 +189,11 @@ struct live_index *search_node_find(struct search_node *node, struct slice name)
 struct search_node *search_node_create(const struct search_host *host, uint64_t seed)
 {
     struct search_node *node = mem_alloc_zeroed(1, sizeof(*node));
-    node->site = (struct search_site){.host = *host, .seed = seed};
-    node->watcher = (struct watcher){node, on_key, on_removal, on_row, on_database, on_hidden};
+    node->site = (struct search_site){.host = *host, .seed = seed, .walks = node->walks};
+    node->watcher =
+        (struct watcher){node, on_key, on_removal, on_row, on_database, on_hidden, wants_pause};
+    list_init(&node->site.busy);
+    list_init(&node->site.debtors);
     list_init(&node->jobs);
     return node;
 }
@@ -218,50 +248,55 @@ struct cursors *search_node_cursors(struct search_node *node)
 
 /* ---- Turns ---- */
 
-/* The retired indexes follow the others. */
-static struct live_index *index_at(const struct search_node *node, uint32_t position)
+static struct live_index *busy_index_of(struct list *link)
 {
-    return position < node->indexes.count ? node->indexes.items[position]
-                                          : node->retired.items[position - node->indexes.count];
+    return LIST_MEMBER(link, struct live_index, busy_link);
 }
 
-static uint32_t count_all(const struct search_node *node)
+/* Nothing would put such an index back when its walk has memory again, or when it is released. */
+static bool stays_busy(const struct live_index *index)
 {
-    return node->indexes.count + node->retired.count;
+    return index->build.walk != NULL ? index->build.walk->first == index : index->is_held;
 }
 
+/* The indexes take turns until the slice is over, or none of them can go on. */
 static void work_on_indexes(struct search_node *node)
 {
-    const uint32_t count = count_all(node);
+    struct list *busy = &node->site.busy;
     uint64_t end_us = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        node->next_index = (node->next_index + 1) % count;
-        struct live_index *index = index_at(node, node->next_index);
+    uint64_t slice_steps = 0;
+    const struct live_index *idle = NULL; /* the first one since which none has made a step */
+    while (!list_is_empty(busy) && busy_index_of(busy->next) != idle) {
+        struct live_index *index = busy_index_of(busy->next);
+        const uint64_t steps = index->task.work.steps;
         if (live_index_is_congested(index)) {
             search_jobs_evict(node, index);
         }
-        if (!live_index_has_work(index)) {
-            continue;
+        const bool has_work = live_index_has_work(index);
+        if (has_work) {
+            end_us = end_us != 0 ? end_us : search_site_now_us(&node->site) + SEARCH_SLICE_US;
+            search_jobs_work_on(node, index, end_us);
         }
-        end_us = end_us != 0 ? end_us : search_site_now_us(&node->site) + SEARCH_SLICE_US;
-        search_jobs_work_on(node, index, end_us);
-        if (search_site_now_us(&node->site) >= end_us) {
+        list_remove(&index->busy_link);
+        const bool stays = stays_busy(index) || live_index_has_work(index);
+        if (stays) {
+            list_push_back(busy, &index->busy_link);
+        }
+        idle = index->task.work.steps != steps ? NULL : idle == NULL && stays ? index : idle;
+        if (has_work && (search_site_now_us(&node->site) >= end_us ||
+                         (slice_steps += index->task.work.steps - steps) >= SEARCH_SLICE_STEPS)) {
             break;
         }
     }
     destroy_freed(&node->retired);
 }
 
-/* An index that writes wait for, or NULL. They do not wait for one that a query is reading. */
+/* An index that writes wait for, or NULL. */
 static struct live_index *find_behind(const struct search_node *node)
 {
-    for (uint32_t i = 0; i < node->indexes.count; i++) {
-        struct live_index *index = node->indexes.items[i];
-        if (index->debt > 0 && index->readers == 0) {
-            return index;
-        }
-    }
-    return NULL;
+    const struct list *debtors = &node->site.debtors;
+    return list_is_empty(debtors) ? NULL
+                                  : LIST_MEMBER(debtors->next, struct live_index, debtor_link);
 }
 
 /* No cursor is due at time 0. */
@@ -289,8 +324,8 @@ bool search_node_turn(struct search_node *node)
 
 bool search_node_has_work(const struct search_node *node)
 {
-    for (uint32_t i = 0; i < count_all(node); i++) {
-        if (live_index_has_work(index_at(node, i))) {
+    for (struct list *link = node->site.busy.next; link != &node->site.busy; link = link->next) {
+        if (live_index_has_work(busy_index_of(link))) {
             return true;
         }
     }
@@ -307,9 +342,11 @@ bool search_node_is_rebuilding(const struct search_node *node)
     if (!node->is_newly_attached) {
         return false;
     }
-    for (uint32_t i = 0; i < node->indexes.count; i++) {
-        const struct live_index *index = node->indexes.items[i];
-        if (index->build.is_running && !index->build.lacks_memory) {
+    /* A cold index is busy, or else the first member of its walk is. */
+    for (struct list *link = node->site.busy.next; link != &node->site.busy; link = link->next) {
+        const struct live_index *index = busy_index_of(link);
+        if (index->maintenance.is_cold && !index->is_retired &&
+            !index_build_lacks_memory(&index->build)) {
             return true;
         }
     }
@@ -330,21 +367,14 @@ bool search_node_is_behind(const struct search_node *node)
 
 uint64_t search_node_bytes(const struct search_node *node)
 {
-    uint64_t bytes = node->site.version_bytes + node->job_bytes;
-    for (uint32_t i = 0; i < count_all(node); i++) {
-        bytes += live_index_bytes(index_at(node, i));
-    }
+    const uint64_t bytes = node->site.version_bytes + node->site.index_bytes + node->job_bytes;
     return node->cursors == NULL ? bytes
                                  : bytes + cursors_figures(node->cursors, slice_of(NULL, 0)).bytes;
 }
 
 uint64_t search_node_lasting_bytes(const struct search_node *node)
 {
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < node->indexes.count; i++) {
-        bytes += live_index_lasting_bytes(node->indexes.items[i]);
-    }
-    return bytes;
+    return node->site.lasting_bytes;
 }
 
 uint64_t search_node_freeing_bytes(const struct search_node *node)
@@ -356,19 +386,47 @@ uint64_t search_node_freeing_bytes(const struct search_node *node)
     return bytes;
 }
 
+struct key_share {
+    const struct item *item;
+    uint64_t bytes;
+};
+
+static void add_share(void *context, struct live_index *index)
+{
+    struct key_share *share = context;
+    share->bytes += live_index_has_type(index, share->item) ? index->document_bytes : 0;
+}
+
 uint64_t search_node_key_bytes(const struct search_node *node, const struct item *item)
 {
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < node->indexes.count; i++) {
-        const struct live_index *index = node->indexes.items[i];
-        bytes += live_index_may_hold(index, item) ? index->document_bytes : 0;
-    }
-    return bytes;
+    struct key_share share = {item, 0};
+    key_routes_visit(&node->site.routes, keyspace_item_key(item), add_share, &share);
+    return share.bytes;
 }
 
 uint32_t search_node_indexes_count(const struct search_node *node)
 {
     return node->indexes.count;
+}
+
+/* The query is not parsed here. It can only use a new field by its name, or as one of the texts. */
+bool search_node_may_wait(const struct search_node *node, struct slice name,
+                          struct text_list arguments)
+{
+    const struct live_index *index = find_in(&node->indexes, name);
+    if (index == NULL || index->build.walk == NULL || index->build.walk->lacks_memory) {
+        return false;
+    }
+    bool may_wait = index->whole_fields == 0;
+    for (uint32_t i = index->whole_fields; i < index->schema->fields_count && !may_wait; i++) {
+        const struct schema_field *field = &index->schema->fields[i];
+        may_wait = field->type == FIELD_TEXT;
+        for (uint32_t k = 0; k < arguments.count && !may_wait; k++) {
+            may_wait = memmem(arguments.items[k].bytes, arguments.items[k].size, field->name.bytes,
+                              field->name.size) != NULL;
+        }
+    }
+    return may_wait;
 }
 
 void search_node_visit(const struct search_node *node, index_state_visitor *visit, void *context)

@@ -29,8 +29,8 @@ bool search_node_has_work(const struct search_node *node);
 /* When search_node_turn is due although no work is left, or UINT64_MAX. */
 uint64_t search_node_due_ms(const struct search_node *node);
 
-/* Whether queries wait for builds that follow search_node_attach. Builds that lack memory do not
- * count, because waiting does not end them. */
+/* Whether queries wait for builds that follow search_node_attach, or scan their vectors. Builds
+ * that lack memory do not count, because waiting does not end them. */
 bool search_node_is_rebuilding(const struct search_node *node);
 /* The keyspace has caught up with the log. Once no build runs, later ones are not rebuilds. */
 void search_node_note_caught_up(struct search_node *node);
@@ -38,7 +38,7 @@ void search_node_note_caught_up(struct search_node *node);
 /* Whether further writes should wait, because too many changed keys are not indexed yet. */
 bool search_node_is_behind(const struct search_node *node);
 
-/* Of indexes, marks, queries and cursors. This takes no longer than a visit of each index. */
+/* Of indexes, marks, queries and cursors. */
 uint64_t search_node_bytes(const struct search_node *node);
 
 /* The part of that which only removing keys or indexes would give back. It is an estimate, in which
@@ -48,11 +48,15 @@ uint64_t search_node_lasting_bytes(const struct search_node *node);
 /* What removing a key of database 0 takes off search_node_lasting_bytes. */
 uint64_t search_node_key_bytes(const struct search_node *node, const struct item *item);
 
-/* How many indexes search_node_key_bytes visits. */
+/* How many indexes search_node_key_bytes visits at most. */
 uint32_t search_node_indexes_count(const struct search_node *node);
 
 /* Of indexes that were dropped or replaced, and that search_node_turn has yet to free. */
 uint64_t search_node_freeing_bytes(const struct search_node *node);
+
+/* Whether a query with these arguments may have to wait for a build of an index. */
+bool search_node_may_wait(const struct search_node *node, struct slice name,
+                          struct text_list arguments);
 
 typedef void index_state_visitor(void *context, struct slice name, const struct index_state *state);
 void search_node_visit(const struct search_node *node, index_state_visitor *visit, void *context);
@@ -73,6 +77,10 @@ void search_node_visit(const struct search_node *node, index_state_visitor *visi
 
 /* search_node_turn makes a job progress, and ends its waits at request-timeout. */
 bool search_job_is_done(const struct search_job *job);
+
+/* Its client sends no more. One that only closes its sending side cannot be told from one that is
+ * gone, so the job fails only if a stage runs for half a second. Accepts NULL. */
+void search_job_orphan(struct search_job *job);
 
 /* Abandons a job at any time. Accepts NULL. */
 void search_job_end(struct search_job *job);

@@ -18,6 +18,7 @@ struct index_list {
 
 struct search_node {
     struct search_site site;
+    struct key_walk walks[KEY_WALKS];
     struct watcher watcher;
     bool must_review;          /* the indexes may differ from the catalog, or be stale */
     bool is_off;               /* json-and-search is no, so no index has contents */
@@ -25,14 +26,16 @@ struct search_node {
     bool is_newly_attached;    /* the builds for this keyspace have not all ended once */
     struct index_list indexes; /* in the order of their names */
     struct index_list retired;
-    uint32_t next_index;     /* the first one to work in the next turn */
+    uint64_t notes_count;    /* of changed keys at their indexes, since the last pause */
     uint64_t hidden_changes; /* how often other slots were hidden */
 
     struct list jobs;
     uint32_t jobs_count;
     uint32_t paused_count; /* jobs that have a fiber */
     uint64_t job_bytes;
-    bool has_completed; /* a job has become done in this turn */
+    uint64_t hurried_until_us; /* short queries have lately met paused ones */
+    uint64_t paused_at_us;     /* the end of the last slice of those */
+    bool has_completed;        /* a job has become done in this turn */
 
     struct cursors *cursors; /* NULL until they are needed */
 };
@@ -59,7 +62,9 @@ struct search_job {
     struct search_node *node;
     const struct search_form *form;
     struct live_index *index; /* NULL: it merges parts */
-    struct schema *schema;    /* its own, if it merges parts */
+    /* Its own if it merges parts. Otherwise those of the index when its collection began. */
+    struct schema *schema;
+    struct slice definition;
     /* Not NULL: it runs on the stack of this command, and pauses only through its meter. */
     const struct command_context *caller;
     enum job_state state;
@@ -80,6 +85,8 @@ struct search_job {
     uint64_t counted_bytes; /* its share of job_bytes */
 
     uint64_t begun_ms;
+    uint64_t stage_begun_ms;
+    bool is_orphan;
     uint64_t timeout_at_ms;
     uint64_t steps_max;
     uint64_t steps_option; /* command-max-steps */
@@ -87,7 +94,8 @@ struct search_job {
 
     bool describes;      /* it does not need a complete build */
     uint64_t syncs_seen; /* that began before it did; only a later one has all its writes */
-    bool is_reader;      /* the contents stay at its instant */
+    uint32_t fields;     /* how many of the index's first fields it needs */
+    const struct search_index *contents; /* a view at its instant, while it reads the index */
     struct instant instant;
     /* These outlive the instant, so that the part can be checked before it is used. */
     bool has_seen_index;
@@ -119,6 +127,11 @@ void search_job_run(struct search_job *job, uint64_t end_us);
 
 /* Lets a job read its index: at the instant of the sync that was reached, or else at present. */
 void search_job_admit(struct search_job *job);
+/* Whether the fields that it needs are being built. */
+static inline bool search_job_awaits_build(const struct search_job *job)
+{
+    return job->fields > job->index->whole_fields;
+}
 /* Sets job.slots, if it has them, to the present ones. */
 void search_job_note_slots(struct search_job *job);
 /* The slots whose keys must not match; NULL: none. */

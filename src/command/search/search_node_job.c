@@ -14,6 +14,10 @@ enum {
     JOBS_MAX = 16 * 1024,
     /* A query may take this much, whatever the others hold. */
     JOB_BYTES_MIN = 256 * 1024,
+    /* After a query of fewer steps than this, the paused ones get short slices for a while. */
+    SHORT_JOB_STEPS = 100 * 1000,
+    HURRIED_US = 100 * 1000,
+    ORPHAN_MS = 500, /* by default, RediSearch ends every query after this time */
 };
 
 /* ---- Budgets ---- */
@@ -41,6 +45,13 @@ static bool is_within_steps(struct search_job *job)
                        job->steps_option);
 }
 
+static bool is_still_wanted(struct search_job *job, uint64_t now_ms)
+{
+    return !job->is_orphan || now_ms < job->stage_begun_ms + ORPHAN_MS ||
+           search_fail(&job->error, "ERR the query was stopped because the client has closed its "
+                                    "side of the connection: keep it open until the reply arrives");
+}
+
 static void look(struct search_work *work)
 {
     struct search_job *job = work->context;
@@ -49,7 +60,7 @@ static void look(struct search_work *work)
         return;
     }
     const uint64_t now_us = search_site_now_us(job->task.site);
-    if (!search_job_is_in_time(job, now_us / 1000) ||
+    if (!search_job_is_in_time(job, now_us / 1000) || !is_still_wanted(job, now_us / 1000) ||
         !(job->caller != NULL ? pay_caller(job) : is_within_steps(job))) {
         work->is_stopped = true;
     } else if (job->caller == NULL && search_task_is_over(&job->task, now_us)) {
@@ -102,19 +113,18 @@ void search_job_admit(struct search_job *job)
     } else {
         key_versions_hold(&index->versions, &job->instant);
     }
-    index->readers++;
-    job->is_reader = true;
+    job->contents = live_index_open_view(index);
     job->has_seen_index = true;
     job->hidden_changes = job->node->hidden_changes;
     search_job_note_slots(job);
-    job->next_expiry_ms = search_index_next_expiry(index->contents, NULL);
+    job->next_expiry_ms = search_index_next_expiry(index->latest, NULL);
 }
 
 void search_job_stop_reading(struct search_job *job)
 {
-    if (job->is_reader) {
-        job->is_reader = false;
-        job->index->readers--;
+    if (job->contents != NULL) {
+        live_index_close_view(job->index, job->contents);
+        job->contents = NULL;
     }
 }
 
@@ -160,7 +170,7 @@ void search_job_explain_wait(struct search_job *job)
 static bool collect(struct search_job *job)
 {
     struct search_run run = {.arguments = job->arguments,
-                             .schema = job->index->schema,
+                             .schema = job->schema,
                              .work = &job->task.work,
                              .error = &job->error,
                              .job = job};
@@ -172,7 +182,7 @@ static bool finish(struct search_job *job)
     const struct slice own_part = buf_slice(&job->part);
     const struct search_parts parts = {
         .arguments = job->arguments,
-        .schema = job->index == NULL ? job->schema : job->index->schema,
+        .schema = job->schema,
         .parts = job->index == NULL ? job->parts : (struct text_list){&own_part, 1},
         .work = &job->task.work,
         .error = &job->error,
@@ -203,7 +213,10 @@ static void run_stage(void *context)
 static void end_stage(struct search_job *job)
 {
     search_job_stop_reading(job);
-    key_versions_release(&job->instant);
+    if (!list_is_empty(&job->instant.link)) {
+        key_versions_release(&job->instant);
+        live_index_touch(job->index);
+    }
     job->task.work.bytes = 0;
     job->state = JOB_DONE;
 }
@@ -266,13 +279,14 @@ void search_job_restart(struct search_job *job)
 static void begin_wait(struct search_job *job)
 {
     search_job_stop(job);
-    if (job->index->build.is_running && job->index->build.lacks_memory) {
+    if (search_job_awaits_build(job) && index_build_lacks_memory(&job->index->build)) {
         search_job_explain_wait(job);
         return;
     }
     job->state = JOB_WAITING;
     struct index_sync *sync = &job->index->sync;
     sync->is_wanted |= sync->phase == SYNC_NONE || sync->count == job->syncs_seen;
+    live_index_touch(job->index);
 }
 
 void search_job_run(struct search_job *job, uint64_t end_us)
@@ -281,6 +295,13 @@ void search_job_run(struct search_job *job, uint64_t end_us)
     const uint64_t others = node->job_bytes - job->counted_bytes;
     job->task.work.bytes_max =
         max_u64(minus_u64(search_site_query_room(&node->site), others), JOB_BYTES_MIN);
+    if (job->state == JOB_READY && !job->is_finishing && job->contents == NULL) {
+        job->schema = job->index->schema;
+        job->definition = buf_slice(&job->index->definition);
+    }
+    if (job->state == JOB_READY) {
+        job->stage_begun_ms = end_us / 1000;
+    }
     job->state = JOB_RUNNING;
     if (job->caller != NULL) {
         run_stage(job);
@@ -374,6 +395,7 @@ struct search_job *search_job_create(const struct command_context *context,
     job->node = node;
     job->form = form;
     job->index = index;
+    job->fields = 1;
     job->caller = context->job == NULL ? context : NULL;
     job->task = (struct search_task){
         .site = &node->site, .function = run_stage, .work = {.look = look, .context = job}};
@@ -401,19 +423,31 @@ bool search_job_is_done(const struct search_job *job)
     return job->state == JOB_DONE;
 }
 
+void search_job_orphan(struct search_job *job)
+{
+    if (job != NULL) {
+        job->is_orphan = true;
+    }
+}
+
 void search_job_end(struct search_job *job)
 {
     if (job == NULL) {
         return;
     }
+    if (job->node->paused_count > 0 && job->state == JOB_DONE &&
+        job->task.work.steps < SHORT_JOB_STEPS) {
+        job->node->hurried_until_us = search_site_now_us(job->task.site) + HURRIED_US;
+    }
     search_job_stop(job);
     if (job->index != NULL) {
         job->index->references--;
+    } else {
+        schema_destroy(job->schema);
     }
     job->node->job_bytes -= job->counted_bytes;
     job->node->jobs_count--;
     list_remove(&job->link);
-    schema_destroy(job->schema);
     mem_free(job->slots);
     mem_free(job->texts);
     mem_free(job);

@@ -29,9 +29,8 @@ static bool interrupt(struct search_job *job, enum job_interruption interruption
 
 static bool has_waited_for_build(const struct search_job *job, uint32_t slices)
 {
-    const struct index_build *build = &job->index->build;
-    return build->is_running &&
-           (build->lacks_memory || slices >= BUILD_SLICES_MAX ||
+    return search_job_awaits_build(job) &&
+           (index_build_lacks_memory(&job->index->build) || slices >= BUILD_SLICES_MAX ||
             search_site_now_ms(job->task.site) >= job->begun_ms + SEARCH_BRIEF_WAIT_MS);
 }
 
@@ -39,7 +38,7 @@ static bool has_waited_for_build(const struct search_job *job, uint32_t slices)
 static bool index_marks(struct search_job *job)
 {
     struct live_index *index = job->index;
-    for (uint32_t slices = 0; !live_index_is_current(index); slices++) {
+    for (uint32_t slices = 0; !live_index_is_current(index, job->fields); slices++) {
         if (slices > 0 && has_waited_for_build(job, slices)) {
             return true;
         }
@@ -50,8 +49,10 @@ static bool index_marks(struct search_job *job)
         if (!search_job_is_in_time(job, now_us / 1000)) {
             return false;
         }
-        search_jobs_evict(job->node, index);
-        index->sync.is_wanted = true;
+        if (index->is_held) {
+            search_jobs_evict(job->node, index);
+        }
+        index->sync.is_wanted = !search_job_awaits_build(job);
         live_index_work(index, now_us + SEARCH_SLICE_US);
         if (index->sync.phase == SYNC_REACHED) {
             live_index_end_sync(index);
@@ -65,27 +66,32 @@ static bool index_marks(struct search_job *job)
  * own. */
 static bool catch_up(struct search_job *job)
 {
-    if (live_index_is_current(job->index)) {
+    if (live_index_is_current(job->index, job->fields)) {
         return true;
     }
+    job->index->build.is_urgent = true;
     const bool is_in_time = index_marks(job);
+    job->index->build.is_urgent = false;
     live_index_end_sync(job->index);
     job->index->sync.is_wanted = job->node->jobs_count > 1;
     return is_in_time;
 }
 
-/* False: the work was stopped. A job that only describes may continue during a build. */
-static bool begin_reading(struct search_job *job)
+/* The job needs this many of the index's first fields. False: the work was stopped. A job that only
+ * describes may continue during a build. */
+static bool begin_reading(struct search_job *job, uint32_t fields)
 {
+    job->fields = fields;
     struct search_work *work = &job->task.work;
-    if (work->is_stopped || (job->caller != NULL && !catch_up(job))) {
+    if (work->is_stopped || (job->caller != NULL && job->contents == NULL && !catch_up(job))) {
         work->is_stopped = true;
         return false;
     }
-    if (job->is_reader) {
+    if (job->contents != NULL) {
         return true;
     }
-    if (job->caller != NULL ? live_index_is_current(job->index) : live_index_admits(job->index)) {
+    if (job->caller != NULL ? live_index_is_current(job->index, fields)
+                            : live_index_admits(job->index, fields)) {
         search_job_admit(job);
         return true;
     }
@@ -103,14 +109,13 @@ static bool begin_reading(struct search_job *job)
 bool search_run_find(struct search_run *run, const struct index_search *search, struct hits *out)
 {
     struct search_job *job = run->job;
-    if (!begin_reading(job)) {
+    if (!begin_reading(job, index_search_count_fields(search, job->index->schema))) {
         return false;
     }
     struct index_search visible = *search;
     visible.hidden = search_job_hidden_slots(job);
     const uint64_t steps_before = run->work->steps;
-    const bool is_found =
-        search_index_find(job->index->contents, &visible, out, run->work, run->error);
+    const bool is_found = search_index_find(job->contents, &visible, out, run->work, run->error);
     live_index_note_steps(job->index, run->work->steps - steps_before);
     search_job_stop_reading(job);
     return is_found;
@@ -134,12 +139,12 @@ bool search_run_load(struct search_run *run, struct slice key, struct value *out
 bool search_run_list_tags(struct search_run *run, uint32_t field, struct buf *out)
 {
     struct search_job *job = run->job;
-    if (!begin_reading(job)) {
+    if (!begin_reading(job, field + 1)) {
         return false;
     }
     const uint64_t steps_before = run->work->steps;
-    const bool is_listed = search_index_list_tags(job->index->contents, field,
-                                                  search_job_hidden_slots(job), out, run->work);
+    const bool is_listed =
+        search_index_list_tags(job->contents, field, search_job_hidden_slots(job), out, run->work);
     live_index_note_steps(job->index, run->work->steps - steps_before);
     search_job_stop_reading(job);
     return is_listed;
@@ -149,10 +154,16 @@ bool search_run_describe(struct search_run *run, struct index_state *out)
 {
     struct search_job *job = run->job;
     job->describes = true;
-    if (!begin_reading(job)) {
+    if (!begin_reading(job, job->index->schema->fields_count)) {
         return false;
     }
     *out = live_index_state(job->index);
+    if (job->contents != NULL) { /* the index may be in the middle of a later change */
+        const struct index_figures at_instant =
+            search_index_figures(job->contents, search_job_hidden_slots(job));
+        out->figures.documents = at_instant.documents;
+        out->figures.failures = at_instant.failures;
+    }
     search_job_note_slots(job);
     search_job_stop_reading(job);
     return true;

@@ -9,6 +9,7 @@ enum {
      */
     ATTEMPTS_MAX = 3,
     ATTEMPT_STEPS_MAX = 100 * 1000,
+    HURRIED_SLICE_US_MIN = 50,
 };
 
 /* The job after a link of the node's list, or NULL. */
@@ -29,7 +30,7 @@ void search_jobs_work_on(struct search_node *node, struct live_index *index, uin
     }
     search_jobs_for_each (job, node) {
         if (job->index == index && job->state == JOB_WAITING &&
-            job->syncs_seen < index->sync.count) {
+            job->syncs_seen < index->sync.count && job->fields <= index->sync.whole_fields) {
             search_job_admit(job);
             job->state = JOB_READY;
         }
@@ -37,7 +38,7 @@ void search_jobs_work_on(struct search_node *node, struct live_index *index, uin
     live_index_end_sync(index);
 }
 
-/* A job that gets no fiber must not keep its index from changing. */
+/* A job that gets no fiber must not keep its view. */
 static void start(struct search_job *job, uint64_t end_us)
 {
     if (job->caller != NULL || job->node->paused_count < PAUSED_JOBS_MAX) {
@@ -48,7 +49,7 @@ static void start(struct search_job *job, uint64_t end_us)
             job->failed_attempts++;
             search_job_restart(job);
         }
-    } else if (job->is_reader) {
+    } else if (job->contents != NULL) {
         search_job_restart(job);
     }
 }
@@ -59,7 +60,8 @@ void search_jobs_advance(struct search_job *job, uint64_t end_us)
     if (job->state != JOB_READY) {
         return;
     }
-    if (job->caller == NULL && !job->is_finishing && !job->is_reader && !live_index_admits(index)) {
+    if (job->caller == NULL && !job->is_finishing && job->contents == NULL &&
+        !live_index_admits(index, 1)) {
         index->sync.is_wanted = true;
         search_jobs_work_on(job->node, index, end_us);
     }
@@ -70,7 +72,7 @@ void search_jobs_advance(struct search_job *job, uint64_t end_us)
 void search_jobs_evict(struct search_node *node, const struct live_index *index)
 {
     search_jobs_for_each (job, node) {
-        if (job->index == index && job->is_reader) {
+        if (job->index == index && job->contents != NULL) {
             search_job_restart(job);
             node->has_completed |= job->state == JOB_DONE;
         }
@@ -108,13 +110,13 @@ static void review(struct search_job *job, uint64_t now_ms)
     if (!is_blocked(job)) {
         return;
     }
-    const struct index_build *build = job->state == JOB_WAITING ? &job->index->build : NULL;
-    const bool awaits_build = build != NULL && build->is_running;
+    const bool awaits_build = job->state == JOB_WAITING && search_job_awaits_build(job);
+    const bool lacks_memory = awaits_build && index_build_lacks_memory(&job->index->build);
     if (awaits_build && job->describes) {
-        if (build->lacks_memory || now_ms >= job->begun_ms + SEARCH_BRIEF_WAIT_MS) {
+        if (lacks_memory || now_ms >= job->begun_ms + SEARCH_BRIEF_WAIT_MS) {
             job->state = JOB_READY;
         }
-    } else if (now_ms >= find_wait_end_ms(job) || (awaits_build && build->lacks_memory)) {
+    } else if (now_ms >= find_wait_end_ms(job) || lacks_memory) {
         search_job_stop(job);
         if (search_job_is_in_time(job, now_ms)) {
             search_job_explain_wait(job);
@@ -136,6 +138,17 @@ void search_jobs_review(struct search_node *node)
     }
 }
 
+/* While short queries arrive, the paused ones get as much time as everything else has taken since
+ * their last slice. A short query then hardly waits, and a busy node still advances the long ones.
+ */
+static uint64_t find_slice_us(const struct search_node *node, enum job_state state, uint64_t now_us)
+{
+    return state == JOB_RUNNING && now_us < node->hurried_until_us
+               ? min_u64(max_u64(now_us - node->paused_at_us, HURRIED_SLICE_US_MIN),
+                         SEARCH_SLICE_US)
+               : SEARCH_SLICE_US;
+}
+
 /* Gives one slice to the jobs in a state. A job that has run goes to the end of the list. */
 static void run_all(struct search_node *node, enum job_state state)
 {
@@ -151,7 +164,7 @@ static void run_all(struct search_node *node, enum job_state state)
         if (end_us != 0 && now_us >= end_us) {
             return;
         }
-        end_us = end_us != 0 ? end_us : now_us + SEARCH_SLICE_US;
+        end_us = end_us != 0 ? end_us : now_us + find_slice_us(node, state, now_us);
         if (state == JOB_READY) {
             start(job, end_us);
         } else {
@@ -167,6 +180,9 @@ static void run_all(struct search_node *node, enum job_state state)
 void search_jobs_run(struct search_node *node)
 {
     run_all(node, JOB_RUNNING);
+    if (node->paused_count > 0) {
+        node->paused_at_us = search_site_now_us(&node->site);
+    }
     run_all(node, JOB_READY);
 }
 

@@ -7,12 +7,12 @@
 enum {
     /* JSON documents and queries nest at most 128 deep. Untouched pages take no memory. */
     STACK_BYTES = 1024 * 1024,
-    SLICE_STEPS_MAX = 1000 * 1000,
     QUERY_BYTES_MIN = 32 * 1024 * 1024,
 };
 
 void search_site_deinit(struct search_site *site)
 {
+    key_routes_deinit(&site->routes);
     while (site->idle_count > 0) {
         fiber_destroy(site->idle_fibers[--site->idle_count]);
     }
@@ -27,7 +27,7 @@ bool search_task_run(struct search_task *task, uint64_t end_us)
 {
     struct search_site *site = task->site;
     task->end_us = end_us;
-    task->end_steps = task->work.steps + SLICE_STEPS_MAX;
+    task->end_steps = task->work.steps + SEARCH_SLICE_STEPS;
     task->work.look_at = task->work.steps + SEARCH_LOOK_STEPS;
     bool is_paused = false;
     if (task->fiber != NULL) {

@@ -2,9 +2,12 @@
 #ifndef QUORUM_COMMAND_SEARCH_SEARCH_SITE_H
 #define QUORUM_COMMAND_SEARCH_SEARCH_SITE_H
 
+#include "base/list.h"
+#include "command/search/key_routes.h"
 #include "search/search_work.h"
 
 struct fiber;
+struct key_walk;
 struct keyspace;
 
 struct search_host {
@@ -19,6 +22,7 @@ struct search_host {
 
 enum {
     SEARCH_SLICE_US = 1000,
+    SEARCH_SLICE_STEPS = 1000 * 1000,
     SEARCH_LOOK_STEPS = 10 * 1000, /* between two readings of the clock */
     SEARCH_IDLE_FIBERS_MAX = 4,
 };
@@ -29,6 +33,13 @@ struct search_site {
     uint64_t seed;
     uint64_t version_bytes; /* of all struct key_versions */
     uint64_t marks_count;   /* of all indexes */
+    uint64_t index_bytes;   /* of all indexes, as live_index_touch has counted them */
+    uint64_t lasting_bytes;
+    struct key_routes routes;
+    struct key_walk *walks; /* KEY_WALKS of them */
+    /* Of struct live_index, so that no turn or write visits all indexes. */
+    struct list busy;    /* all that have work, and possibly others */
+    struct list debtors; /* those that writes wait for */
     struct fiber *idle_fibers[SEARCH_IDLE_FIBERS_MAX];
     uint32_t idle_count;
 };

@@ -98,6 +98,7 @@ static bool delete_covered(struct command_context *context, struct document_read
             if (keyspace_lookup_write(context->keyspace, 0, key) != NULL) {
                 (void)keyspace_delete(context->keyspace, 0, key);
                 command_notify_in(context, NOTIFY_GENERIC, "del", 0, key);
+                command_pause_for_indexes(context);
             }
         }
         goes_on = spend_beyond_budget(context, deletion.steps);

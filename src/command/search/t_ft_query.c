@@ -48,7 +48,7 @@ static void reply_part(struct reply *reply, const struct search_job *job)
     const size_t begin = reply_bulk_begin(reply);
     bytes_put_u8(reply->out, ENVELOPE_VERSION);
     slot_set_encode(&job->slots->served, reply->out);
-    bytes_put_slice(reply->out, buf_slice(&job->index->definition));
+    bytes_put_slice(reply->out, job->definition);
     buf_append_slice(reply->out, buf_slice(&job->part));
     reply_bulk_end(reply, begin);
 }

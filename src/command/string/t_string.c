@@ -3,6 +3,7 @@
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/expiry_options.h"
+#include "command/meter.h"
 #include "command/string/string_condition.h"
 
 struct set_options {
@@ -216,6 +217,7 @@ static void set_pairs(struct command_context *context)
         (void)command_find(context, i);
         command_store(context, i, &value, KEYSPACE_NEVER);
         command_notify(context, NOTIFY_STRING, "set", context->arguments[i]);
+        command_pause_for_indexes(context);
     }
 }
 

@@ -88,6 +88,9 @@ static bool awaits_lock(const struct replica *replica, struct query_call *query)
 
 bool call_query_waits(struct replica *replica, struct query_call *query)
 {
+    if ((query->call->flags & CALL_IS_ORPHAN) != 0) {
+        search_job_orphan(query->job);
+    }
     if (query->job != NULL) {
         return !search_job_is_done(query->job);
     }

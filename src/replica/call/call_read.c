@@ -57,10 +57,23 @@ static void announce_effort(struct replica *replica, struct slice commands)
     }
 }
 
+static void mark_orphan(struct calls *calls, const struct call_origin *origin, uint64_t number)
+{
+    for (struct list *link = calls->reads.next; link != &calls->reads; link = link->next) {
+        struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
+        if (read->call.number == number && call_origin_equals(&read->origin, origin)) {
+            read->call.flags |= CALL_IS_ORPHAN;
+        }
+    }
+}
+
 bool call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes)
 {
     struct calls *calls = replica->calls;
+    if (call->kind == CALL_READ && call->flags == CALL_IS_ORPHAN) {
+        mark_orphan(calls, origin, call->lock);
+    }
     /* A piece needs no round, and should not wait for a long command. */
     if ((call->flags & CALL_FETCHES) != 0 && call_serve_has_room(replica, origin) &&
         call_answers_send_piece(replica, origin, call)) {

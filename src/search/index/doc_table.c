@@ -5,7 +5,7 @@
 #include "base/hash.h"
 #include "base/min_max.h"
 
-enum { FREE_STEPS = 8 };
+enum { FREE_STEPS = 8, UNCOUNTED_RECORDS_MAX = 1024 };
 
 void doc_set_insert(struct doc_set *set, uint32_t doc, struct search_memory *memory)
 {
@@ -39,21 +39,21 @@ static void free_key(struct doc_table *table, const struct doc_record *record)
 }
 
 /* Makes an array by number reach a document, by appending the usual value. */
-static void *reach(struct record_array *array, uint32_t doc, const void *usual,
-                   struct search_work *work)
+static void reach(struct record_array *array, uint32_t doc, const void *usual,
+                  struct search_work *work)
 {
     while (array->count <= doc) {
         memcpy(record_array_push(array), usual, array->record_bytes);
         search_charge(work, 2);
     }
-    return record_array_at(array, doc);
 }
 
 void doc_table_set_score(struct doc_table *table, uint32_t doc, double score,
                          struct search_work *work)
 {
     if (score != doc_table_score(table, doc)) {
-        *(double *)reach(&table->scores, doc, &table->usual_score, work) = score;
+        reach(&table->scores, doc, &table->usual_score, work);
+        *(double *)record_array_change(&table->scores, doc) = score;
     }
 }
 
@@ -86,11 +86,16 @@ static uint32_t highest_bit(uint32_t number)
     return (uint32_t)1 << (31 - __builtin_clz(number));
 }
 
-static uint32_t *bucket_of(const struct doc_table *table, uint32_t hash)
+static uint32_t bucket_of(const struct doc_table *table, uint32_t hash)
 {
     const uint32_t half = highest_bit(table->buckets.count);
     const uint32_t bucket = hash & (2 * half - 1);
-    return record_array_at(&table->buckets, bucket < table->buckets.count ? bucket : bucket - half);
+    return bucket < table->buckets.count ? bucket : bucket - half;
+}
+
+static uint32_t first_in(const struct doc_table *table, uint32_t bucket)
+{
+    return *(const uint32_t *)record_array_at(&table->buckets, bucket);
 }
 
 static uint32_t hash_of(const struct doc_table *table, uint32_t doc)
@@ -103,8 +108,8 @@ static uint32_t hash_of(const struct doc_table *table, uint32_t doc)
 
 static void link_doc(struct doc_table *table, uint32_t doc)
 {
-    uint32_t *bucket = bucket_of(table, hash_of(table, doc));
-    doc_table_at(table, doc)->next = *bucket;
+    uint32_t *bucket = record_array_change(&table->buckets, bucket_of(table, hash_of(table, doc)));
+    doc_table_change(table, doc)->next = *bucket;
     *bucket = doc;
 }
 
@@ -123,7 +128,7 @@ static void add_bucket(struct doc_table *table)
     const uint32_t added = table->buckets.count;
     *(uint32_t *)record_array_push(&table->buckets) = DOC_NONE;
     if (added > 0) {
-        uint32_t *split = record_array_at(&table->buckets, added - highest_bit(added));
+        uint32_t *split = record_array_change(&table->buckets, added - highest_bit(added));
         const uint32_t chain = *split;
         *split = DOC_NONE;
         redistribute(table, chain);
@@ -133,7 +138,7 @@ static void add_bucket(struct doc_table *table)
 static void remove_bucket(struct doc_table *table, struct search_work *work)
 {
     const uint32_t last = table->buckets.count - 1;
-    const uint32_t chain = *(uint32_t *)record_array_at(&table->buckets, last);
+    const uint32_t chain = first_in(table, last);
     record_array_truncate(&table->buckets, last, work);
     redistribute(table, chain);
     search_charge(work, FREE_STEPS);
@@ -145,7 +150,7 @@ uint32_t doc_table_find(const struct doc_table *table, struct slice key)
         return DOC_NONE;
     }
     const uint32_t hash = (uint32_t)hash_bytes(table->seed, key);
-    uint32_t doc = *bucket_of(table, hash);
+    uint32_t doc = first_in(table, bucket_of(table, hash));
     while (doc != DOC_NONE && ((key.size > DOC_SHORT_KEY_BYTES && hash_of(table, doc) != hash) ||
                                !slice_equals(doc_table_key(table, doc), key))) {
         doc = doc_table_at(table, doc)->next;
@@ -155,20 +160,34 @@ uint32_t doc_table_find(const struct doc_table *table, struct slice key)
 
 /* ---- Slots ---- */
 
-static void count_record(struct doc_table *table, const struct doc_record *record, int32_t change)
+static void add_to_counts(struct doc_counts *counts, const struct doc_record *record,
+                          int32_t change)
+{
+    counts->live += record->state == DOC_LIVE ? (uint32_t)change : 0;
+    counts->failed += record->state == DOC_FAILED ? (uint32_t)change : 0;
+}
+
+static void count_in_slot(struct doc_table *table, const struct doc_record *record, int32_t change)
 {
     struct doc_counts **page = &table->slot_pages[record->slot / DOC_TABLE_PAGE_SLOTS];
     if (*page == NULL) {
         *page = search_alloc(&table->memory, DOC_TABLE_PAGE_SLOTS * sizeof(**page));
         memset(*page, 0, DOC_TABLE_PAGE_SLOTS * sizeof(**page));
     }
-    struct doc_counts *of_slot = &(*page)[record->slot % DOC_TABLE_PAGE_SLOTS];
-    if (record->state == DOC_LIVE) {
-        table->counts.live += (uint32_t)change;
-        of_slot->live += (uint32_t)change;
-    } else if (record->state == DOC_FAILED) {
-        table->counts.failed += (uint32_t)change;
-        of_slot->failed += (uint32_t)change;
+    *page = search_own(&table->memory, *page, DOC_TABLE_PAGE_SLOTS * sizeof(**page));
+    add_to_counts(&(*page)[record->slot % DOC_TABLE_PAGE_SLOTS], record, change);
+}
+
+static void count_record(struct doc_table *table, const struct doc_record *record, int32_t change)
+{
+    add_to_counts(&table->counts, record, change);
+    if (table->counts_slots) {
+        count_in_slot(table, record, change);
+    } else if (table->records.count > UNCOUNTED_RECORDS_MAX) {
+        table->counts_slots = true;
+        for (uint32_t doc = 0; doc < table->records.count; doc++) {
+            count_in_slot(table, doc_table_at(table, doc), 1);
+        }
     }
 }
 
@@ -176,6 +195,11 @@ struct doc_counts doc_table_count(const struct doc_table *table, const struct sl
 {
     _Static_assert(DOC_TABLE_PAGE_SLOTS == 64, "a page belongs to one word of a slot set");
     struct doc_counts counts = table->counts;
+    for (uint32_t doc = 0; hidden != NULL && !table->counts_slots && doc < table->records.count;
+         doc++) {
+        const struct doc_record *record = doc_table_at(table, doc);
+        add_to_counts(&counts, record, slot_set_has(hidden, record->slot) ? -1 : 0);
+    }
     for (uint32_t i = 0; hidden != NULL && i < HASH_SLOTS / DOC_TABLE_PAGE_SLOTS; i++) {
         const struct doc_counts *page = table->slot_pages[i];
         for (uint64_t bits = page == NULL ? 0 : hidden->words[i]; bits != 0; bits &= bits - 1) {
@@ -186,16 +210,16 @@ struct doc_counts doc_table_count(const struct doc_table *table, const struct sl
     return counts;
 }
 
-/* ---- Expiry ---- */
+/* ---- Expiry, which no query reads ---- */
 
 static struct doc_expiry *entry_at(const struct doc_table *table, uint32_t position)
 {
-    return record_array_at(&table->heap, position);
+    return record_array_in_place(&table->heap, position);
 }
 
 static uint32_t *heap_position_of(const struct doc_table *table, uint32_t doc)
 {
-    return record_array_at(&table->heap_positions, doc);
+    return record_array_in_place(&table->heap_positions, doc);
 }
 
 static void place(struct doc_table *table, uint32_t position, struct doc_expiry entry)
@@ -246,8 +270,8 @@ void doc_table_set_expiry(struct doc_table *table, uint32_t doc, int64_t time_ms
         clear_expiry(table, doc);
         return;
     }
-    uint32_t position =
-        *(uint32_t *)reach(&table->heap_positions, doc, &(uint32_t){DOC_NONE}, work);
+    reach(&table->heap_positions, doc, &(uint32_t){DOC_NONE}, work);
+    uint32_t position = *heap_position_of(table, doc);
     if (position == DOC_NONE) {
         position = table->heap.count;
         (void)record_array_push(&table->heap);
@@ -273,7 +297,7 @@ static uint32_t take_number(struct doc_table *table)
 uint32_t doc_table_add(struct doc_table *table, struct slice key, enum doc_state state)
 {
     const uint32_t doc = take_number(table);
-    struct doc_record *record = doc_table_at(table, doc);
+    struct doc_record *record = doc_table_change(table, doc);
     *record = (struct doc_record){.slot = hash_slot(key) & (HASH_SLOTS - 1), .state = state & 3};
     if (key.size > DOC_SHORT_KEY_BYTES) {
         record->short_size = DOC_LONG_KEY;
@@ -298,19 +322,24 @@ uint32_t doc_table_add(struct doc_table *table, struct slice key, enum doc_state
 
 void doc_table_remove(struct doc_table *table, uint32_t doc)
 {
-    struct doc_record *record = doc_table_at(table, doc);
-    uint32_t *link = bucket_of(table, hash_of(table, doc));
-    while (*link != doc) {
-        link = &doc_table_at(table, *link)->next;
+    struct doc_record *record = doc_table_change(table, doc);
+    const uint32_t bucket = bucket_of(table, hash_of(table, doc));
+    uint32_t previous = first_in(table, bucket);
+    if (previous == doc) {
+        *(uint32_t *)record_array_change(&table->buckets, bucket) = record->next;
+    } else {
+        while (doc_table_at(table, previous)->next != doc) {
+            previous = doc_table_at(table, previous)->next;
+        }
+        doc_table_change(table, previous)->next = record->next;
     }
-    *link = record->next;
     clear_expiry(table, doc);
     count_record(table, record, -1);
     if (record->state == DOC_LIVE) {
         doc_set_remove(&table->live, doc);
     }
     free_key(table, record);
-    *record = (struct doc_record){0};
+    *record = (struct doc_record){.state = DOC_REMOVED};
 }
 
 void doc_table_release(struct doc_table *table, uint32_t doc)

@@ -10,7 +10,7 @@
 #include "search/record_array.h"
 
 /* An excluded key is kept only for its expiry time. */
-enum doc_state { DOC_LIVE, DOC_FAILED, DOC_EXCLUDED };
+enum doc_state { DOC_LIVE, DOC_FAILED, DOC_EXCLUDED, DOC_REMOVED };
 
 enum { DOC_SHORT_KEY_BYTES = 16, DOC_LONG_KEY = UINT8_MAX };
 
@@ -59,6 +59,7 @@ struct doc_table {
     struct record_array heap_positions; /* usually DOC_NONE */
     struct record_array scores;
     double usual_score;
+    bool counts_slots; /* a small table has no pages, and visits its records instead */
     struct doc_counts *slot_pages[HASH_SLOTS / DOC_TABLE_PAGE_SLOTS]; /* allocated when needed */
 };
 
@@ -66,9 +67,14 @@ struct doc_table {
 void doc_table_init(struct doc_table *table, uint64_t seed, double usual_score);
 void doc_table_deinit(struct doc_table *table, struct search_work *work);
 
-static inline struct doc_record *doc_table_at(const struct doc_table *table, uint32_t doc)
+static inline const struct doc_record *doc_table_at(const struct doc_table *table, uint32_t doc)
 {
     return record_array_at(&table->records, doc);
+}
+
+static inline struct doc_record *doc_table_change(struct doc_table *table, uint32_t doc)
+{
+    return record_array_change(&table->records, doc);
 }
 
 static inline struct slice doc_table_key(const struct doc_table *table, uint32_t doc)

@@ -370,6 +370,38 @@ static bool collect(struct finder *finder)
     return collect_matches(finder);
 }
 
+static uint32_t count_fields(const struct query_node *node, text_mask *texts)
+{
+    uint32_t count = 0;
+    for (; node != NULL; node = node->next) {
+        if (node->kind >= QUERY_TAG) {
+            count = max_u32(count, node->field + 1);
+        } else if (node->kind >= QUERY_WORD) {
+            *texts |= node->fields;
+        } else {
+            count = max_u32(count, count_fields(node->child, texts));
+        }
+    }
+    return count;
+}
+
+uint32_t index_search_count_fields(const struct index_search *search, const struct schema *schema)
+{
+    const struct query *query = search->query;
+    text_mask texts = 0;
+    uint32_t count = max_u32(count_fields(query->root, &texts), 1);
+    count = max_u32(count, query->nearest == NULL ? 0 : query->nearest->field + 1);
+    count = max_u32(count, search->order == HIT_ORDER_VALUE ? search->field + 1 : 0);
+    for (uint32_t i = count; i < schema->fields_count; i++) {
+        const struct schema_field *field = &schema->fields[i];
+        if (field->type == FIELD_TEXT && !field->is_unindexed &&
+            (texts >> field->text_id & 1) != 0) {
+            count = i + 1;
+        }
+    }
+    return count;
+}
+
 bool search_index_find(const struct search_index *index, const struct index_search *search,
                        struct hits *out, struct search_work *work, struct search_error *error)
 {

@@ -42,6 +42,11 @@ struct search_index {
     struct search_memory term_memory;
     struct search_memory vector_memory;
     struct search_memory column_memory;
+    struct search_history history;
+    struct index_view *view; /* of the present state, or NULL */
 };
+
+/* Every change begins with this, so that it leaves the open views as they are. */
+void index_view_detach(struct search_index *index);
 
 #endif

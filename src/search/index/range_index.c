@@ -60,6 +60,15 @@ static uint32_t count_up_to(const struct range_leaf *leaf, uint64_t key)
     return low;
 }
 
+static struct range_leaf *change_leaf(struct range_index *index, uint32_t number)
+{
+    index->leaves =
+        search_own(index->memory, index->leaves, index->capacity * sizeof(*index->leaves));
+    struct range_leaf *leaf = &index->leaves[number];
+    leaf->pairs = search_own(index->memory, leaf->pairs, sizeof(*leaf->pairs));
+    return leaf;
+}
+
 /* Moves the pairs from a position on to the end of another leaf. */
 static void move_pairs(struct range_leaf *from, uint32_t position, struct range_leaf *to)
 {
@@ -73,6 +82,8 @@ static void move_pairs(struct range_leaf *from, uint32_t position, struct range_
 static struct range_leaf *insert_leaf(struct range_index *index, uint32_t position,
                                       struct search_work *work)
 {
+    index->leaves =
+        search_own(index->memory, index->leaves, index->capacity * sizeof(*index->leaves));
     index->leaves = search_fit(index->memory, index->leaves, &index->capacity, index->count + 1,
                                sizeof(*index->leaves));
     struct range_leaf *leaf = &index->leaves[position];
@@ -87,7 +98,7 @@ void range_index_add(struct range_index *index, uint64_t key, uint32_t doc,
 {
     const uint32_t number = find_leaf(index, key);
     struct range_leaf *leaf =
-        index->count == 0 ? insert_leaf(index, 0, work) : &index->leaves[number];
+        index->count == 0 ? insert_leaf(index, 0, work) : change_leaf(index, number);
     uint32_t position = count_up_to(leaf, key);
     if (leaf->count == LEAF_PAIRS) {
         /* Ascending keys, such as times, leave full leaves. */
@@ -140,11 +151,11 @@ uint64_t range_index_sweep(struct range_index *index, const struct doc_set *dead
         }
         return 0;
     }
-    struct range_leaf *leaf = &index->leaves[number];
+    struct range_leaf *leaf = change_leaf(index, number);
     remove_dead(leaf, dead);
     search_charge(work, LEAF_PAIRS);
     if (number > 0 && leaf[-1].count + leaf->count <= LEAF_PAIRS * 3 / 4) {
-        move_pairs(leaf, 0, leaf - 1);
+        move_pairs(leaf, 0, change_leaf(index, number - 1));
     }
     if (leaf->count > 0) {
         return (uint64_t)number + 2;

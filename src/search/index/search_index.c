@@ -1,6 +1,7 @@
 /* search_index.c -- the changes of an index; see search_index.h. Queries are in index_find.c. */
 #include "search/index/search_index.h"
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
@@ -20,28 +21,49 @@ enum {
     FAILED_KEY_BYTES_MAX = 1024,
 };
 
+/* Adds the parts of the schema's fields from this one on. */
+static void add_fields(struct search_index *index, uint32_t first)
+{
+    const struct schema *schema = index->schema;
+    index->fields = mem_realloc(index->fields, schema->fields_count * sizeof(*index->fields));
+    for (uint32_t i = first; i < schema->fields_count; i++) {
+        const struct schema_field *field = &schema->fields[i];
+        struct field_parts *parts = &index->fields[i];
+        *parts = (struct field_parts){.ranges.memory = &index->column_memory};
+        sort_column_init(&parts->column, field, &index->column_memory);
+        if (field->type == FIELD_VECTOR && !field->is_unindexed) {
+            parts->vectors = vector_index_create(&field->vector, &index->vector_memory,
+                                                 hash_mix(index->table.seed, i));
+        }
+    }
+}
+
 struct search_index *search_index_create(const struct schema *schema, uint64_t seed)
 {
     struct search_index *index = mem_alloc_zeroed(1, sizeof(*index));
     index->schema = schema;
     doc_table_init(&index->table, seed, schema->score);
+    index->table.memory.history = index->term_memory.history = index->vector_memory.history =
+        index->column_memory.history = &index->history;
     index->terms = term_index_create(schema, &index->term_memory);
-    index->fields = mem_alloc_zeroed(schema->fields_count, sizeof(*index->fields));
-    for (uint32_t i = 0; i < schema->fields_count; i++) {
-        const struct schema_field *field = &schema->fields[i];
-        struct field_parts *parts = &index->fields[i];
-        parts->ranges.memory = &index->column_memory;
-        sort_column_init(&parts->column, field, &index->column_memory);
-        if (field->type == FIELD_VECTOR && !field->is_unindexed) {
-            parts->vectors =
-                vector_index_create(&field->vector, &index->vector_memory, hash_mix(seed, i));
-        }
-    }
+    add_fields(index, 0);
     return index;
+}
+
+void search_index_extend(struct search_index *index, const struct schema *schema)
+{
+    const uint32_t first = index->schema->fields_count;
+    index_view_detach(index);
+    index->schema = schema;
+    term_index_extend(index->terms, schema);
+    add_fields(index, first);
 }
 
 void search_index_destroy(struct search_index *index, struct search_work *work)
 {
+    ASSERT(index->view == NULL && index->history.newest == NULL);
+    while (search_index_free_garbage(index, work)) {
+    }
     for (uint32_t i = 0; i < index->schema->fields_count; i++) {
         struct field_parts *parts = &index->fields[i];
         range_index_deinit(&parts->ranges, work);
@@ -121,6 +143,7 @@ static void keep_up_with_sweeps(struct search_index *index, uint32_t weight,
 
 bool search_index_maintain(struct search_index *index, struct search_work *work)
 {
+    index_view_detach(index);
     if (needs_sweep(index)) {
         sweep_some(index, work);
     }
@@ -168,8 +191,10 @@ static struct summary summarize(const struct search_index *index, const struct d
     for (uint32_t i = 0; i < index->schema->fields_count; i++) {
         const enum field_type type = index->schema->fields[i].type;
         const struct field_values *values = &document->fields[i];
-        summary.fingerprint =
-            hash_mix(summary.fingerprint, (uint64_t)values->count * 2 + values->is_missing);
+        /* A field that leaves no trace does not count, so adding it to the schema is cheap. */
+        if (values->count > 0 || (values->is_missing && index->schema->fields[i].indexes_missing)) {
+            summary.fingerprint = hash_mix(summary.fingerprint, (uint64_t)i << 32 | values->count);
+        }
         for (uint32_t k = 0; k < values->count; k++) {
             const struct slice bytes = bytes_of_value(type, &values->items[k]);
             summary.fingerprint = add_to_fingerprint(summary.fingerprint, bytes, work);
@@ -279,6 +304,7 @@ void search_index_put(struct search_index *index, const struct document *documen
                       struct search_work *work)
 {
     struct doc_table *table = &index->table;
+    index_view_detach(index);
     search_charge(work, DOCUMENT_STEPS + document->key.size);
     if (document->is_excluded || document->failure != NULL) {
         put_without_values(index, document, work);
@@ -292,8 +318,8 @@ void search_index_put(struct search_index *index, const struct document *documen
         const uint32_t weight = decode_weight(code);
         const uint32_t old_doc = remove_key(index, doc);
         doc = doc_table_add(table, document->key, DOC_LIVE);
-        doc_table_at(table, doc)->fingerprint = summary.fingerprint;
-        doc_table_at(table, doc)->weight = code;
+        doc_table_change(table, doc)->fingerprint = summary.fingerprint;
+        doc_table_change(table, doc)->weight = code;
         index->live_weight += weight;
         replace_values(index, old_doc, doc, document, work);
         term_index_add(index->terms, doc, document, work);
@@ -305,6 +331,7 @@ void search_index_put(struct search_index *index, const struct document *documen
 
 void search_index_remove(struct search_index *index, struct slice key, struct search_work *work)
 {
+    index_view_detach(index);
     const uint32_t old_doc = remove_key(index, doc_table_find(&index->table, key));
     replace_values(index, old_doc, DOC_NONE, NULL, work);
     search_charge(work, DOCUMENT_STEPS + key.size / HASH_BYTES_A_STEP);
@@ -337,6 +364,7 @@ struct index_figures search_index_figures(const struct search_index *index,
                                     .vector_bytes = index->vector_memory.bytes,
                                     .document_bytes = index->table.memory.bytes,
                                     .column_bytes = index->column_memory.bytes,
+                                    .view_bytes = index->history.bytes,
                                     .failed_key = buf_slice(&index->failed_key),
                                     .failure = buf_slice(&index->failure)};
     for (uint32_t i = 0; i < index->schema->fields_count; i++) {

@@ -1,7 +1,7 @@
 /* search_index.h -- the contents of one index on one node: its documents and all their fields.
  *
- * Any number of queries may be under way, or else one change. The caller sees to that, because
- * both can pause. Apart from approximate neighbours, results depend only on the current documents.
+ * One change may be under way at a time. A query that can pause reads a view, which later changes
+ * do not affect. Apart from approximate neighbours, results depend only on the current documents.
  */
 #ifndef QUORUM_SEARCH_INDEX_SEARCH_INDEX_H
 #define QUORUM_SEARCH_INDEX_SEARCH_INDEX_H
@@ -18,6 +18,10 @@ void search_index_destroy(struct search_index *index, struct search_work *work);
 
 /* ---- Changes ---- */
 
+/* Switches to a schema that has the same options and fields, and further fields after them. A
+ * document lacks those until it is put again. Open views still borrow the former schema. */
+void search_index_extend(struct search_index *index, const struct schema *schema);
+
 /* Adds or replaces a document, which has to stay valid during pauses. This is cheap if no indexed
  * value has changed. A document with a failure is only counted, until it is replaced or removed. */
 void search_index_put(struct search_index *index, const struct document *document,
@@ -32,6 +36,19 @@ bool search_index_maintain(struct search_index *index, struct search_work *work)
 /* The earliest expiry_ms of all documents, or INT64_MAX. Unless key is NULL, it gets that
  * document's key, which is borrowed until the next change. */
 int64_t search_index_next_expiry(const struct search_index *index, struct slice *key);
+
+/* ---- Views ---- */
+
+/* The index as it is now, for the functions under "Queries". No change may be under way. This takes
+ * time in proportion to the fields. While the view is open, changes copy what they overwrite. */
+const struct search_index *search_index_open_view(struct search_index *index);
+/* At any time, but before the index is destroyed. */
+void search_index_close_view(struct search_index *index, const struct search_index *opened);
+
+/* Whether closed views have left memory to be freed. */
+bool search_index_has_garbage(const struct search_index *index);
+/* A change that frees some of that memory, and returns whether more is left. */
+bool search_index_free_garbage(struct search_index *index, struct search_work *work);
 
 /* ---- Queries ---- */
 
@@ -48,6 +65,9 @@ struct index_search {
     uint32_t distance; /* of HIT_ORDER_DISTANCE: a position in query.distance_names */
     uint64_t limit;    /* only the first hits in that order are returned; UINT64_MAX: all */
 };
+
+/* How many of the schema's first fields include all that a search reads; at least 1. */
+uint32_t index_search_count_fields(const struct index_search *search, const struct schema *schema);
 
 /* Fills zeroed hits. Call hits_deinit afterwards. False: an error, or the query was stopped. */
 MUST_CHECK bool search_index_find(const struct search_index *index,
@@ -72,13 +92,15 @@ struct index_figures {
     uint64_t document_bytes;
     uint64_t column_bytes; /* numbers, points and sortable values */
     uint64_t bytes;        /* all of it */
+    uint64_t view_bytes;   /* further memory that only views need */
     /* Of the last failure, or empty. They are borrowed until the next change. */
     struct slice failed_key;
     struct slice failure;
 };
 
 /* The counts leave out the keys of hidden slots, which may be NULL. It takes constant time, or
- * time in proportion to the hidden slots, and may be called while a change is paused. */
+ * time in proportion to the hidden slots, and may be called while a change is paused. Of a view,
+ * only the numbers are valid. */
 struct index_figures search_index_figures(const struct search_index *index,
                                           const struct slot_set *hidden);
 

@@ -82,7 +82,7 @@ void sort_column_set(struct sort_column *column, uint32_t doc, const struct fiel
         *(union sort_cell *)record_array_push(&column->cells) = (union sort_cell){0};
         search_charge(work, 2);
     }
-    union sort_cell *cell = record_array_at(&column->cells, doc);
+    union sort_cell *cell = record_array_change(&column->cells, doc);
     if (column->kind == SORT_TEXT) {
         cell->text = copy_text(column, values->items[0].text, work);
         return;
@@ -95,7 +95,7 @@ void sort_column_clear(struct sort_column *column, uint32_t doc)
     if (doc >= column->cells.count) {
         return;
     }
-    union sort_cell *cell = record_array_at(&column->cells, doc);
+    union sort_cell *cell = record_array_change(&column->cells, doc);
     if (column->kind == SORT_TEXT && cell->text != NULL) {
         search_free(column->cells.memory, cell->text, sizeof(*cell->text) + cell->text->size);
     }
@@ -109,9 +109,9 @@ void sort_column_trim(struct sort_column *column, uint32_t numbers, struct searc
 
 struct sort_value sort_column_get(const struct sort_column *column, uint32_t doc)
 {
-    const union sort_cell cell = doc < column->cells.count
-                                     ? *(union sort_cell *)record_array_at(&column->cells, doc)
-                                     : (union sort_cell){0};
+    const union sort_cell cell =
+        doc < column->cells.count ? *(const union sort_cell *)record_array_at(&column->cells, doc)
+                                  : (union sort_cell){0};
     if (cell.inverted_number == 0) {
         return (struct sort_value){.kind = SORT_NONE};
     }

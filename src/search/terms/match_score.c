@@ -61,11 +61,9 @@ double match_idf(const struct matcher *matcher, uint32_t documents)
 static uint64_t frequency_of(const struct matcher *matcher, const struct match *match, bool is_stem)
 {
     const struct term_index *index = matcher->setup.terms;
-    struct occurrence_reader reader =
-        occurrence_reader_of(posting_reader_occurrences(&match->term.postings));
+    struct occurrence_reader reader = term_index_occurrences(index, &match->term.postings);
     uint64_t sum = reader.at == reader.end; /* a tag */
-    while (occurrence_next(&reader, index->format.field_bits) &&
-           search_spend(matcher->setup.work, 1)) {
+    while (occurrence_next(&reader) && search_spend(matcher->setup.work, 1)) {
         const uint32_t frequency = index->frequencies[reader.field];
         sum += !is_stem ? frequency
                : (index->stemmed_fields >> reader.field & 1) != 0
@@ -86,7 +84,8 @@ static double score_term(const struct matcher *matcher, uint32_t doc, double idf
         return idf * f / (f + BM25_K1 * (1 - BM25_B + BM25_B * average));
     }
     if (scorer == SCORER_BM25STD) {
-        const double length = average > 0 ? BM25_B * index->docs[doc].length / average : BM25_B;
+        const double length =
+            average > 0 ? BM25_B * term_index_doc(index, doc)->length / average : BM25_B;
         return idf * f * BM25_K1_PLUS_1 / (f + BM25_K1 * (1 - BM25_B + length));
     }
     return scorer == SCORER_DISMAX ? f : f * idf;
@@ -183,7 +182,7 @@ double matcher_score(struct matcher *matcher, double document_score)
         score *= document_score;
     }
     if (scorer == SCORER_TFIDF || scorer == SCORER_TFIDF_DOCNORM) {
-        const struct doc_terms *doc = &matcher->setup.terms->docs[matcher->root->doc];
+        const struct doc_terms *doc = term_index_doc(matcher->setup.terms, matcher->root->doc);
         const uint32_t norm = scorer == SCORER_TFIDF ? doc->highest_frequency : doc->length;
         score = norm == 0 ? 0 : score / norm;
     }

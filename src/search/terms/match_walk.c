@@ -14,10 +14,9 @@ static uint64_t term_position_from(const struct matcher *matcher, struct match_t
                                    uint64_t from)
 {
     struct occurrence_reader *reader = &term->occurrences;
-    const unsigned field_bits = matcher->setup.terms->format.field_bits;
     while (reader->position != POSITION_NONE &&
            (reader->position < from || !has_field(term->fields, reader->field))) {
-        if (!search_spend(matcher->setup.work, 1) || !occurrence_next(reader, field_bits)) {
+        if (!search_spend(matcher->setup.work, 1) || !occurrence_next(reader)) {
             reader->position = POSITION_NONE;
         }
     }
@@ -41,7 +40,7 @@ uint64_t match_first_position(const struct matcher *matcher, struct match *match
 {
     if (match->kind == MATCH_TERM) {
         match->term.occurrences =
-            occurrence_reader_of(posting_reader_occurrences(&match->term.postings));
+            term_index_occurrences(matcher->setup.terms, &match->term.postings);
         return term_position_from(matcher, &match->term, 1);
     }
     uint64_t position = POSITION_NONE;
@@ -125,10 +124,8 @@ static bool has_fitting_positions(const struct matcher *matcher, const struct ma
 
 static bool occurs_in_fields(const struct matcher *matcher, const struct match_term *term)
 {
-    struct occurrence_reader reader =
-        occurrence_reader_of(posting_reader_occurrences(&term->postings));
-    while (occurrence_next(&reader, matcher->setup.terms->format.field_bits) &&
-           search_spend(matcher->setup.work, 1)) {
+    struct occurrence_reader reader = term_index_occurrences(matcher->setup.terms, &term->postings);
+    while (occurrence_next(&reader) && search_spend(matcher->setup.work, 1)) {
         if (has_field(term->fields, reader.field)) {
             return true;
         }
@@ -145,7 +142,7 @@ static inline uint32_t seek_term(const struct matcher *matcher, struct match_ter
         if (doc == DOC_NONE ||
             (doc_set_has(setup->live, doc) &&
              (term->languages == UINT32_MAX ||
-              (term->languages >> setup->terms->docs[doc].language & 1) != 0) &&
+              (term->languages >> term_index_doc(setup->terms, doc)->language & 1) != 0) &&
              (term->fields == TEXT_MASK_ALL || occurs_in_fields(matcher, term)))) {
             return doc;
         }

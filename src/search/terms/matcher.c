@@ -115,7 +115,7 @@ static double average_length(const struct matcher_setup *setup)
         for (uint32_t doc = doc_set_next(setup->live, 0);
              doc != DOC_NONE && search_spend(setup->work, 1);
              doc = doc_set_next(setup->live, doc + 1)) {
-            total += index->docs[doc].length;
+            total += term_index_doc(index, doc)->length;
         }
     }
     return setup->live_count == 0 ? 0 : (double)total / setup->live_count;

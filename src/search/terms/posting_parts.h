@@ -18,22 +18,25 @@ struct occurrence_reader {
     const uint8_t *end;
     uint64_t position;
     uint32_t field;
+    unsigned field_bits;
 };
 
-static inline struct occurrence_reader occurrence_reader_of(struct slice occurrences)
+static inline struct occurrence_reader occurrence_reader_of(struct slice occurrences,
+                                                            unsigned field_bits)
 {
     return (struct occurrence_reader){.at = occurrences.bytes,
-                                      .end = occurrences.bytes + occurrences.size};
+                                      .end = occurrences.bytes + occurrences.size,
+                                      .field_bits = field_bits};
 }
 
-static inline bool occurrence_next(struct occurrence_reader *reader, unsigned field_bits)
+static inline bool occurrence_next(struct occurrence_reader *reader)
 {
     if (reader->at == reader->end) {
         return false;
     }
     const uint64_t code = varint_take(&reader->at);
-    reader->position += code >> field_bits;
-    reader->field = (uint32_t)code & ((1u << field_bits) - 1);
+    reader->position += code >> reader->field_bits;
+    reader->field = (uint32_t)code & ((1u << reader->field_bits) - 1);
     return true;
 }
 

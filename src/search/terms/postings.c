@@ -120,9 +120,10 @@ static uint64_t add_occurrence(struct search_memory *memory, struct record *reco
     if (record->size == RECORD_LONG) {
         return add_long_occurrence(memory, record, posting);
     }
-    struct occurrence_reader reader = occurrence_reader_of(slice_of(record->stored, record->size));
+    struct occurrence_reader reader =
+        occurrence_reader_of(slice_of(record->stored, record->size), format->field_bits);
     uint64_t frequency = format->frequencies[posting->field];
-    while (occurrence_next(&reader, format->field_bits)) {
+    while (occurrence_next(&reader)) {
         frequency += format->frequencies[reader.field];
     }
     record->size +=
@@ -240,14 +241,14 @@ static void add_to_block(struct postings *postings, struct term_cursor *block,
                                : end_block(&right));
 }
 
-/* False: the posting does not belong at the end of the tail, or the tail is full. */
+/* False: the posting does not belong at the end of the tail, or that is full or shared. */
 static bool add_to_tail(struct search_memory *memory, struct tail *tail,
                         const struct posting *posting, struct posting_effect *effect)
 {
     struct block_writer *writer = &tail->block;
     const bool is_last = posting->doc == writer->summary.last;
     if (posting->doc < writer->summary.last || writer->size > RECORDS_BYTES ||
-        (is_last && tail->last_offset == 0)) {
+        (is_last && tail->last_offset == 0) || search_is_shared(memory, tail, sizeof(*tail))) {
         return false;
     }
     struct record record;

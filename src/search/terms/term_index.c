@@ -2,6 +2,7 @@
 #include "search/terms/term_index.h"
 
 #include "base/ascii.h"
+#include "base/mem.h"
 #include "base/min_max.h"
 #include "search/language.h"
 #include "search/terms/stems.h"
@@ -47,23 +48,13 @@ static void add_stop_words(struct term_index *index)
     buf_deinit(&word);
 }
 
-struct term_index *term_index_create(const struct schema *schema, struct search_memory *memory)
+/* Prepares the schema's fields from this one on. */
+static void add_fields(struct term_index *index, uint32_t first)
 {
-    struct term_index *index = search_alloc(memory, sizeof(*index));
-    const struct term_tree empty = {.memory = memory};
-    *index = (struct term_index){
-        .schema = schema,
-        .memory = memory,
-        .postings = search_alloc(memory, postings_bytes(schema)),
-        .stems.tree = empty,
-        .stop_words = empty,
-        .frequencies = search_alloc(memory, schema->text_fields_count * sizeof(uint32_t)),
-        .languages = 1u << schema->language,
-    };
-    *term_index_words(index) = (struct postings){.tree = empty};
-    for (uint32_t i = 0; i < schema->fields_count; i++) {
+    const struct schema *schema = index->schema;
+    for (uint32_t i = first; i < schema->fields_count; i++) {
         const struct schema_field *field = &schema->fields[i];
-        index->postings[i] = (struct postings){.tree = empty};
+        index->postings[i] = (struct postings){.tree.memory = index->memory};
         if (field->type == FIELD_TEXT) {
             /* RediSearch cuts the fraction off a weight, and counts at least 1. */
             index->frequencies[field->text_id] = field->weight > DOC_FREQUENCY_MAX
@@ -77,8 +68,53 @@ struct term_index *term_index_create(const struct schema *schema, struct search_
     while (1u << index->format.field_bits < schema->text_fields_count) {
         index->format.field_bits++;
     }
+}
+
+struct term_index *term_index_create(const struct schema *schema, struct search_memory *memory)
+{
+    struct term_index *index = search_alloc(memory, sizeof(*index));
+    const struct term_tree empty = {.memory = memory};
+    *index = (struct term_index){
+        .schema = schema,
+        .memory = memory,
+        .postings = search_alloc(memory, postings_bytes(schema)),
+        .stems.tree = empty,
+        .stop_words = empty,
+        .frequencies = search_alloc(memory, schema->text_fields_count * sizeof(uint32_t)),
+        .languages = 1u << schema->language,
+        .docs = record_array_of(memory, sizeof(struct doc_terms)),
+    };
+    *term_index_words(index) = (struct postings){.tree = empty};
+    add_fields(index, 0);
     add_stop_words(index);
     return index;
+}
+
+/* A sweep that is under way may skip some of a new field, which has none of its documents. */
+void term_index_extend(struct term_index *index, const struct schema *schema)
+{
+    const struct term_index former = *index;
+    const struct postings words = *term_index_words(index);
+    index->schema = schema;
+    index->postings = search_resize(index->memory, index->postings, postings_bytes(former.schema),
+                                    postings_bytes(schema));
+    index->frequencies = search_resize(index->memory, index->frequencies,
+                                       former.schema->text_fields_count * sizeof(uint32_t),
+                                       schema->text_fields_count * sizeof(uint32_t));
+    *term_index_words(index) = words;
+    add_fields(index, former.schema->fields_count);
+    if (words.tree.pages_count > 0) {
+        index->has_former_formats |= index->format.field_bits != former.format.field_bits;
+        index->lacks_stems |= former.stemmed_fields == 0;
+    }
+}
+
+struct term_index *term_index_copy_top(const struct term_index *index)
+{
+    struct term_index *copy = mem_alloc(sizeof(*copy) + postings_bytes(index->schema));
+    *copy = *index;
+    copy->postings = memcpy(copy + 1, index->postings, postings_bytes(index->schema));
+    return copy;
 }
 
 void term_index_destroy(struct term_index *index, struct search_work *work)
@@ -91,7 +127,7 @@ void term_index_destroy(struct term_index *index, struct search_work *work)
     term_tree_deinit(&index->stop_words, work);
     search_free(index->memory, index->postings, postings_bytes(schema));
     search_free(index->memory, index->frequencies, schema->text_fields_count * sizeof(uint32_t));
-    search_free(index->memory, index->docs, index->docs_capacity * sizeof(index->docs[0]));
+    record_array_truncate(&index->docs, 0, work);
     search_free(index->memory, index, sizeof(*index));
 }
 
@@ -136,7 +172,7 @@ static void post_word(struct addition *addition, const struct posting *posting)
         return;
     }
     /* Every word gets its stem in the index's language at once, so it is stemmed only once. */
-    if (effect.is_new_term) {
+    if (effect.is_new_term || (effect.is_new_record && index->lacks_stems)) {
         stems_add(&index->stems, word, schema->language, addition->work);
     }
     if (effect.is_new_record && addition->language != schema->language) {
@@ -268,18 +304,22 @@ void term_index_add(struct term_index *index, uint32_t doc, const struct documen
     }
     post_batch(&addition);
     tokenizer_deinit(&addition.tokenizer);
-    index->docs = search_fit(index->memory, index->docs, &index->docs_capacity, doc + 1,
-                             sizeof(index->docs[0]));
-    index->held_count += !index->docs[doc].is_held;
-    index->docs[doc] = (struct doc_terms){
-        .length = (uint32_t)min_u64(addition.length, UINT32_MAX),
+    while (index->docs.count <= doc) {
+        *(struct doc_terms *)record_array_push(&index->docs) = (struct doc_terms){0};
+        search_charge(work, 2);
+    }
+    struct doc_terms *terms = record_array_change(&index->docs, doc);
+    index->held_count += !terms->is_held;
+    *terms = (struct doc_terms){
+        .length = min_u64(addition.length, DOC_LENGTH_MAX) & DOC_LENGTH_MAX,
+        .is_held = true,
         .highest_frequency =
             min_u64(addition.highest_frequency, DOC_FREQUENCY_MAX) & DOC_FREQUENCY_MAX,
-        .language = document->language & 0x7fu,
-        .is_held = true,
+        .language = document->language & 0x1fu,
+        .field_bits = index->format.field_bits & 7,
     };
     index->docs_count++;
-    index->total_length += index->docs[doc].length;
+    index->total_length += terms->length;
 }
 
 /* ---- Removing ---- */
@@ -287,7 +327,7 @@ void term_index_add(struct term_index *index, uint32_t doc, const struct documen
 void term_index_remove(struct term_index *index, uint32_t doc)
 {
     index->docs_count--;
-    index->total_length -= index->docs[doc].length;
+    index->total_length -= term_index_doc(index, doc)->length;
 }
 
 static void forget_tag(void *context, struct slice tag, struct search_work *work)
@@ -313,23 +353,18 @@ static void release_documents(struct term_index *index, const struct doc_set *de
     for (uint32_t i = 0; i < dead->words_count; i++) {
         for (uint64_t rest = dead->words[i]; rest != 0; rest &= rest - 1) {
             const uint32_t doc = i * 64 + (uint32_t)__builtin_ctzll(rest);
-            if (doc < index->docs_capacity && index->docs[doc].is_held) {
-                index->docs[doc].is_held = false;
+            if (doc < index->docs.count && term_index_doc(index, doc)->is_held) {
+                ((struct doc_terms *)record_array_change(&index->docs, doc))->is_held = false;
                 index->held_count--;
             }
         }
         search_charge(work, dead->words[i] == 0 ? 1 : 64);
     }
-    uint32_t used = index->docs_capacity;
-    for (; used > 0 && !index->docs[used - 1].is_held; used--) {
+    uint32_t used = index->docs.count;
+    for (; used > 0 && !term_index_doc(index, used - 1)->is_held; used--) {
         search_charge(work, 1);
     }
-    if (used < index->docs_capacity / 2) {
-        index->docs =
-            search_resize(index->memory, index->docs, index->docs_capacity * sizeof(index->docs[0]),
-                          used * sizeof(index->docs[0]));
-        index->docs_capacity = used;
-    }
+    record_array_truncate(&index->docs, used, work);
 }
 
 /* A cursor consists of a position in .postings in 16 bits, a page in 32 and a leaf in 16. */

@@ -13,6 +13,12 @@ struct term_index;
 struct term_index *term_index_create(const struct schema *schema, struct search_memory *memory);
 void term_index_destroy(struct term_index *index, struct search_work *work);
 
+/* As search_index_extend. */
+void term_index_extend(struct term_index *index, const struct schema *schema);
+
+/* A copy for a view, which shares all blocks (search_memory.h). Free it with mem_free. */
+struct term_index *term_index_copy_top(const struct term_index *index);
+
 /* Adds the TEXT and TAG values of a document, apart from those of NOINDEX fields. */
 void term_index_add(struct term_index *index, uint32_t doc, const struct document *document,
                     struct search_work *work);

@@ -290,12 +290,26 @@ void term_cursor_next(struct term_cursor *cursor)
 
 /* ---- Leaves and pages ---- */
 
-/* It leaves room for prefix_of, and fills the allocator's units. */
+_Static_assert((int)PREFIX_BYTES <= (int)SEARCH_STAMP_BYTES, "prefix_of may read the stamp");
+
+/* It fills the allocator's units. */
 static size_t leaf_capacity(size_t size)
 {
-    enum { UNIT_BYTES = 32, ALLOCATOR_BYTES = 8 };
-    const size_t units = (size + PREFIX_BYTES + ALLOCATOR_BYTES + UNIT_BYTES - 1) / UNIT_BYTES;
-    return size == 0 ? 0 : units * UNIT_BYTES - ALLOCATOR_BYTES;
+    enum { UNIT_BYTES = 32, OVERHEAD_BYTES = 8 + SEARCH_STAMP_BYTES };
+    const size_t units = (size + OVERHEAD_BYTES + UNIT_BYTES - 1) / UNIT_BYTES;
+    return size == 0 ? 0 : units * UNIT_BYTES - OVERHEAD_BYTES;
+}
+
+/* Every change of a page or of one of its leaves begins with this. */
+static void own_page(struct term_tree *tree, uint32_t number)
+{
+    tree->pages =
+        search_own(tree->memory, tree->pages, tree->pages_capacity * sizeof(tree->pages[0]));
+    if (number < tree->pages_count) {
+        struct term_page *page = &tree->pages[number];
+        page->leaves =
+            search_own(tree->memory, page->leaves, page->capacity * sizeof(page->leaves[0]));
+    }
 }
 
 static void resize_leaf(struct term_tree *tree, struct term_leaf *leaf, size_t size)
@@ -312,6 +326,7 @@ static void splice(struct term_tree *tree, struct term_leaf *leaf, size_t offset
                    struct slice added)
 {
     const size_t rest = leaf->size - offset - size;
+    leaf->bytes = search_own(tree->memory, leaf->bytes, leaf_capacity(leaf->size));
     if (added.size > size) {
         resize_leaf(tree, leaf, offset + added.size + rest);
     }
@@ -438,7 +453,9 @@ void term_tree_insert(struct term_tree *tree, struct term_cursor *cursor, struct
 {
     uint8_t entry[ENTRY_BYTES_MAX];
     write_text(tree, entry, key.text, cursor->work);
-    if (term_cursor_floor(cursor, key)) {
+    const bool has_floor = term_cursor_floor(cursor, key);
+    own_page(tree, cursor->position.page);
+    if (has_floor) {
         cursor->position.offset += cursor->size;
     } else if (tree->pages_count == 0) {
         open_page(tree, 0, 1)->leaves[0] = (struct term_leaf){0};
@@ -453,6 +470,7 @@ void term_tree_replace(struct term_tree *tree, struct term_cursor *cursor, uint3
                        struct slice value)
 {
     uint8_t entry[ENTRY_BYTES_MAX];
+    own_page(tree, cursor->position.page);
     struct term_leaf *leaf = leaf_at(cursor);
     const uint8_t *old = leaf->bytes + cursor->position.offset;
     memcpy(entry, old, number_offset(old));
@@ -465,12 +483,14 @@ void term_tree_replace(struct term_tree *tree, struct term_cursor *cursor, uint3
 
 void term_tree_compact(struct term_tree *tree, struct term_cursor *cursor)
 {
+    own_page(tree, cursor->position.page);
     merge_leaf(tree, &cursor->position);
     load(cursor);
 }
 
 void term_tree_remove(struct term_tree *tree, struct term_cursor *cursor)
 {
+    own_page(tree, cursor->position.page);
     struct term_leaf *leaf = leaf_at(cursor);
     free_text(tree, leaf->bytes + cursor->position.offset);
     splice(tree, leaf, cursor->position.offset, cursor->size, slice_of(NULL, 0));

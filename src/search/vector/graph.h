@@ -43,7 +43,7 @@ struct graph {
     uint32_t unswept;       /* the nodes below this one may still link to doomed nodes */
 };
 
-static inline struct graph_node *graph_node(const struct graph *graph, uint32_t node)
+static inline const struct graph_node *graph_node(const struct graph *graph, uint32_t node)
 {
     return record_array_at(&graph->nodes, node);
 }
@@ -58,12 +58,13 @@ static inline size_t graph_links_bytes(const struct graph *graph, uint32_t level
     return sizeof(struct graph_links) + graph_links_max(graph, level) * sizeof(uint32_t);
 }
 
-static inline struct graph_links *graph_links(const struct graph *graph, uint32_t node,
-                                              uint32_t level)
+static inline const struct graph_links *graph_links(const struct graph *graph, uint32_t node,
+                                                    uint32_t level)
 {
-    struct graph_node *record = graph_node(graph, node);
-    return level == 0 ? (void *)(record + 1)
-                      : (void *)(record->upper_links + (level - 1) * graph_links_bytes(graph, 1));
+    const struct graph_node *record = graph_node(graph, node);
+    return level == 0
+               ? (const void *)(record + 1)
+               : (const void *)(record->upper_links + (level - 1) * graph_links_bytes(graph, 1));
 }
 
 /* As vector_space_distance, but a NaN counts as infinity. */

@@ -22,15 +22,32 @@ void graph_init(struct graph *graph, struct vector_store *store,
     prng_init(&graph->prng, seed);
 }
 
+static struct graph_node *change_node(struct graph *graph, uint32_t node)
+{
+    return record_array_change(&graph->nodes, node);
+}
+
+static struct graph_links *change_links(struct graph *graph, uint32_t node, uint32_t level)
+{
+    struct graph_node *record = change_node(graph, node);
+    if (level == 0) {
+        return (void *)(record + 1);
+    }
+    const size_t bytes = graph_links_bytes(graph, 1);
+    record->upper_links =
+        search_own(graph->store->memory, record->upper_links, record->level * bytes);
+    return (void *)(record->upper_links + (level - 1) * bytes);
+}
+
 static void reset_node(struct graph *graph, uint32_t node, uint32_t level)
 {
-    struct graph_node *record = graph_node(graph, node);
+    struct graph_node *record = change_node(graph, node);
     const size_t bytes = graph_links_bytes(graph, 1);
     record->upper_links = search_resize(graph->store->memory, record->upper_links,
                                         record->level * bytes, level * bytes);
     record->level = level;
     for (uint32_t i = 0; i <= level; i++) {
-        graph_links(graph, node, i)->count = 0;
+        change_links(graph, node, i)->count = 0;
     }
 }
 
@@ -52,7 +69,7 @@ void graph_clear(struct graph *graph, struct search_work *work)
 
 static struct graph_links *links_of(const struct linking *linking)
 {
-    return graph_links(linking->graph, linking->node, linking->level);
+    return change_links(linking->graph, linking->node, linking->level);
 }
 
 static bool has_link(const struct linking *linking, uint32_t node)
@@ -189,7 +206,7 @@ void graph_add(struct graph *graph, uint32_t node, struct search_work *work)
         level++;
     }
     reset_node(graph, node, level);
-    struct graph_node *record = graph_node(graph, node);
+    struct graph_node *record = change_node(graph, node);
     record->previous = record->next = node;
     if (graph->entry != NODE_NONE) {
         uint32_t nearest = NODE_NONE;
@@ -199,7 +216,8 @@ void graph_add(struct graph *graph, uint32_t node, struct search_work *work)
         ASSERT(node_set_has(&graph->live, nearest));
         record->previous = nearest;
         record->next = graph_node(graph, nearest)->next;
-        graph_node(graph, nearest)->next = graph_node(graph, record->next)->previous = node;
+        change_node(graph, nearest)->next = node;
+        change_node(graph, record->next)->previous = node;
     }
     node_set_add(&graph->live, graph->store->memory, node);
     offer_entry(graph, node);
@@ -222,9 +240,9 @@ static void replace_entry(struct graph *graph)
 
 void graph_remove(struct graph *graph, uint32_t node)
 {
-    const struct graph_node *record = graph_node(graph, node);
-    graph_node(graph, record->previous)->next = record->next;
-    graph_node(graph, record->next)->previous = record->previous;
+    const struct graph_node record = *graph_node(graph, node);
+    change_node(graph, record.previous)->next = record.next;
+    change_node(graph, record.next)->previous = record.previous;
     (void)node_set_remove(&graph->live, node);
     node_set_add(&graph->dead, graph->store->memory, node);
     if (graph->entry == node) {

@@ -35,6 +35,22 @@ void vector_index_destroy(struct vector_index *index, struct search_work *work)
     search_free(index->store.memory, index, sizeof(*index));
 }
 
+struct vector_index *vector_index_copy_top(const struct vector_index *index)
+{
+    struct vector_index *copy = mem_alloc(sizeof(*copy));
+    *copy = *index;
+    copy->graph.store = &copy->store;
+    return copy;
+}
+
+/* Of the other sets, queries read only the counts. */
+void vector_index_own_sets(struct vector_index *index)
+{
+    doc_set_own(&index->graph.live.bits, index->store.memory);
+    doc_set_own(&index->unlinked.bits, index->store.memory);
+    doc_set_own(&index->not_finite.bits, index->store.memory);
+}
+
 static void note_new_node(struct vector_index *index, uint32_t node)
 {
     const struct vector_store *store = &index->store;

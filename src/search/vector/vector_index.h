@@ -23,6 +23,11 @@ struct vector_index *vector_index_create(const struct vector_options *options,
                                          struct search_memory *memory, uint64_t seed);
 void vector_index_destroy(struct vector_index *index, struct search_work *work);
 
+/* A copy for a view, which shares all blocks (search_memory.h). Free it with mem_free. */
+struct vector_index *vector_index_copy_top(const struct vector_index *index);
+/* Call this after search_history_keep, before the next change. */
+void vector_index_own_sets(struct vector_index *index);
+
 /* Removes the vectors of old_doc, and stores those of doc. Either may be DOC_NONE, or have no
  * vectors. Vectors that have not changed keep their links. old_doc is free again at once. */
 void vector_index_replace(struct vector_index *index, uint32_t old_doc, uint32_t doc,

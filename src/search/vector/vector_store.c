@@ -31,6 +31,16 @@ void vector_store_clear(struct vector_store *store, struct search_work *work)
     store->owners_count = store->docs_count = store->owned_count = store->owned_end = 0;
 }
 
+static struct stored_node *change_node(struct vector_store *store, uint32_t node)
+{
+    return record_array_change(&store->nodes, node);
+}
+
+static struct vector_owner *change_owner(struct vector_store *store, uint32_t owner)
+{
+    return record_array_change(&store->owners, owner);
+}
+
 /* ---- The hash table, which uses linear hashing to change its size one bucket at a time ---- */
 
 static uint32_t highest_bit(uint32_t number)
@@ -38,17 +48,18 @@ static uint32_t highest_bit(uint32_t number)
     return 1U << (31 - __builtin_clz(number));
 }
 
-static uint32_t *find_bucket(const struct vector_store *store, uint32_t hash)
+/* Returns the node that holds the bucket. */
+static uint32_t find_bucket(const struct vector_store *store, uint32_t hash)
 {
     const uint32_t bit = highest_bit(store->nodes.count);
     const uint32_t wide = hash & (bit | (bit - 1));
-    return &vector_store_node(store, wide < store->nodes.count ? wide : wide - bit)->bucket;
+    return wide < store->nodes.count ? wide : wide - bit;
 }
 
 static void enter_node(struct vector_store *store, uint32_t node)
 {
-    struct stored_node *stored = vector_store_node(store, node);
-    uint32_t *bucket = find_bucket(store, stored->hash);
+    struct stored_node *stored = change_node(store, node);
+    uint32_t *bucket = &change_node(store, find_bucket(store, stored->hash))->bucket;
     stored->next_in_bucket = *bucket;
     *bucket = node;
 }
@@ -64,10 +75,10 @@ static void enter_chain(struct vector_store *store, uint32_t node)
 
 static void withdraw_node(struct vector_store *store, uint32_t node)
 {
-    const struct stored_node *stored = vector_store_node(store, node);
-    uint32_t *link = find_bucket(store, stored->hash);
+    const struct stored_node *stored = change_node(store, node);
+    uint32_t *link = &change_node(store, find_bucket(store, stored->hash))->bucket;
     while (*link != node) {
-        link = &vector_store_node(store, *link)->next_in_bucket;
+        link = &change_node(store, *link)->next_in_bucket;
     }
     *link = stored->next_in_bucket;
     store->owned_count--;
@@ -75,7 +86,9 @@ static void withdraw_node(struct vector_store *store, uint32_t node)
 
 static uint32_t find_node(const struct vector_store *store, const uint8_t *vector, uint32_t hash)
 {
-    uint32_t node = store->nodes.count == 0 ? NODE_NONE : *find_bucket(store, hash);
+    uint32_t node = store->nodes.count == 0
+                        ? NODE_NONE
+                        : vector_store_node(store, find_bucket(store, hash))->bucket;
     while (node != NODE_NONE &&
            (vector_store_node(store, node)->hash != hash ||
             memcmp(vector_store_vector(store, node), vector, store->space.bytes) != 0)) {
@@ -93,7 +106,7 @@ static uint32_t append_node(struct vector_store *store)
     struct stored_node *stored = record_array_push(&store->nodes);
     *stored = (struct stored_node){.first_owner = OWNER_NONE, .bucket = NODE_NONE};
     if (node > 0) {
-        struct stored_node *split = vector_store_node(store, node - highest_bit(node));
+        struct stored_node *split = change_node(store, node - highest_bit(node));
         const uint32_t chain = split->bucket;
         split->bucket = NODE_NONE;
         enter_chain(store, chain);
@@ -106,8 +119,8 @@ static uint32_t create_node(struct vector_store *store, const uint8_t *vector, u
 {
     const uint32_t node = store->unused_nodes.count > 0 ? node_set_take(&store->unused_nodes, work)
                                                         : append_node(store);
-    memcpy(record_array_at(&store->vectors, node), vector, store->space.bytes);
-    vector_store_node(store, node)->hash = hash;
+    memcpy(record_array_change(&store->vectors, node), vector, store->space.bytes);
+    change_node(store, node)->hash = hash;
     enter_node(store, node);
     store->owned_count++;
     store->owned_end = max_u32(store->owned_end, node + 1);
@@ -147,13 +160,13 @@ uint32_t vector_store_find_straggler(struct vector_store *store, struct search_w
 
 uint32_t vector_store_move(struct vector_store *store, uint32_t node, struct search_work *work)
 {
-    struct stored_node *old = vector_store_node(store, node);
+    struct stored_node *old = change_node(store, node);
     withdraw_node(store, node);
     const uint32_t moved = create_node(store, vector_store_vector(store, node), old->hash, work);
     ASSERT(moved < node);
-    vector_store_node(store, moved)->first_owner = old->first_owner;
+    change_node(store, moved)->first_owner = old->first_owner;
     while (old->first_owner != OWNER_NONE) {
-        struct vector_owner *owner = vector_store_owner(store, old->first_owner);
+        struct vector_owner *owner = change_owner(store, old->first_owner);
         owner->node = moved;
         old->first_owner = owner->next_of_node;
         search_charge(work, RECORD_STEPS);
@@ -177,12 +190,11 @@ static void add_owner(struct vector_store *store, uint32_t doc, uint32_t node,
     } else {
         store->unused_owner = vector_store_owner(store, owner)->next_of_doc;
     }
-    uint32_t *of_doc = record_array_at(&store->first_owners, doc);
-    uint32_t *of_node = &vector_store_node(store, node)->first_owner;
-    *vector_store_owner(store, owner) =
-        (struct vector_owner){doc, node, *of_doc, *of_node, OWNER_NONE};
+    uint32_t *of_doc = record_array_change(&store->first_owners, doc);
+    uint32_t *of_node = &change_node(store, node)->first_owner;
+    *change_owner(store, owner) = (struct vector_owner){doc, node, *of_doc, *of_node, OWNER_NONE};
     if (*of_node != OWNER_NONE) {
-        vector_store_owner(store, *of_node)->previous_of_node = owner;
+        change_owner(store, *of_node)->previous_of_node = owner;
     }
     store->docs_count += *of_doc == OWNER_NONE;
     store->owners_count++;
@@ -204,7 +216,7 @@ uint32_t vector_store_detach(struct vector_store *store, uint32_t doc)
 {
     const uint32_t first = vector_store_first_owner(store, doc);
     if (first != OWNER_NONE) {
-        *(uint32_t *)record_array_at(&store->first_owners, doc) = OWNER_NONE;
+        *(uint32_t *)record_array_change(&store->first_owners, doc) = OWNER_NONE;
         store->docs_count--;
     }
     return first;
@@ -212,16 +224,15 @@ uint32_t vector_store_detach(struct vector_store *store, uint32_t doc)
 
 uint32_t vector_store_drop(struct vector_store *store, uint32_t owner)
 {
-    struct vector_owner *dropped = vector_store_owner(store, owner);
-    struct stored_node *stored = vector_store_node(store, dropped->node);
+    struct vector_owner *dropped = change_owner(store, owner);
+    struct stored_node *stored = change_node(store, dropped->node);
     if (dropped->previous_of_node == OWNER_NONE) {
         stored->first_owner = dropped->next_of_node;
     } else {
-        vector_store_owner(store, dropped->previous_of_node)->next_of_node = dropped->next_of_node;
+        change_owner(store, dropped->previous_of_node)->next_of_node = dropped->next_of_node;
     }
     if (dropped->next_of_node != OWNER_NONE) {
-        vector_store_owner(store, dropped->next_of_node)->previous_of_node =
-            dropped->previous_of_node;
+        change_owner(store, dropped->next_of_node)->previous_of_node = dropped->previous_of_node;
     }
     dropped->next_of_doc = store->unused_owner;
     store->unused_owner = owner;

@@ -55,13 +55,14 @@ static inline const uint8_t *vector_store_vector(const struct vector_store *stor
     return record_array_at(&store->vectors, node);
 }
 
-static inline struct stored_node *vector_store_node(const struct vector_store *store, uint32_t node)
+static inline const struct stored_node *vector_store_node(const struct vector_store *store,
+                                                          uint32_t node)
 {
     return record_array_at(&store->nodes, node);
 }
 
-static inline struct vector_owner *vector_store_owner(const struct vector_store *store,
-                                                      uint32_t owner)
+static inline const struct vector_owner *vector_store_owner(const struct vector_store *store,
+                                                            uint32_t owner)
 {
     return record_array_at(&store->owners, owner);
 }

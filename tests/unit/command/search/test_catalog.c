@@ -72,9 +72,10 @@ static uint64_t copy_at(struct keyspace *source, struct copy copy, uint64_t inde
     return first_index_of(copy.target);
 }
 
-UNIT_TEST(catalog, each_shard_has_its_own_first_index)
+static void check_first_indexes(uint32_t level)
 {
-    struct keyspace *first = command_lab_open(LEVEL_LATEST);
+    const bool alter_keeps = level < LEVEL_ALTER_SCANS_ALL;
+    struct keyspace *first = command_lab_open(level);
     struct keyspace *other = keyspace_create(1);
     const struct slice name = SLICE_LITERAL("i");
     keyspace_set_applied_index(first, 100);
@@ -83,9 +84,9 @@ UNIT_TEST(catalog, each_shard_has_its_own_first_index)
 
     keyspace_set_applied_index(first, 101);
     catalog_alter(first, name, SLICE_LITERAL("longer schema"));
-    CU_ASSERT_EQUAL(first_index_of(first), 100);
-    CU_ASSERT_EQUAL(copy_at(first, (struct copy){other, false}, 6), 5);
-    CU_ASSERT_EQUAL(copy_at(first, (struct copy){other, true}, 7), 5);
+    CU_ASSERT_EQUAL(first_index_of(first), alter_keeps ? 100 : 0);
+    CU_ASSERT_EQUAL(copy_at(first, (struct copy){other, false}, 6), alter_keeps ? 5 : 0);
+    CU_ASSERT_EQUAL(copy_at(first, (struct copy){other, true}, 7), alter_keeps ? 5 : 0);
 
     /* The other shard does not see the drops. */
     for (uint64_t i = 0; i < 4; i++) {
@@ -98,6 +99,12 @@ UNIT_TEST(catalog, each_shard_has_its_own_first_index)
     }
     keyspace_destroy(other);
     command_lab_close();
+}
+
+UNIT_TEST(catalog, each_shard_has_its_own_first_index)
+{
+    check_first_indexes(LEVEL_ALTER_SCANS_ALL - 1);
+    check_first_indexes(LEVEL_LATEST);
 }
 
 UNIT_TEST_LARGE(catalog, indexes_and_aliases_are_limited_and_a_flush_leaves_no_row)

@@ -146,6 +146,15 @@ UNIT_TEST(search_index, hidden_keys_neither_match_nor_count_nor_take_a_place_of_
     search = (struct index_search){.hidden = &hidden, .order = HIT_ORDER_KEY, .limit = 2};
     EXPECT_TEXT(find("*", search), "7: k1 k3");
     EXPECT_TEXT(find("-odd", search), "3: k4 k6");
+    /* A larger index has counts for each slot. */
+    search_index_remove(contents, key_of(2), &work);
+    uint32_t visible = 7;
+    for (uint32_t i = 10; i < 2000; i++) {
+        put(i, i);
+        visible += !slot_set_has(&hidden, hash_slot(key_of(i)));
+        CU_ASSERT_FATAL(search_index_figures(contents, &hidden).documents == visible);
+    }
+    CU_ASSERT_EQUAL(search_index_figures(contents, &hidden).failures, 0);
     close_index();
 }
 
