@@ -166,6 +166,8 @@ enum {
     LEVEL_ALTER_SCANS_ALL = 6,
     /* The origin of a query notifies the other shards when its client may be gone. */
     LEVEL_ORPHANED_QUERIES = 6,
+    /* Suggestions, synonyms, PHONETIC, Chinese, FT.ADD and related commands, and FT.CONFIG. */
+    LEVEL_SEARCH_TEXT = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

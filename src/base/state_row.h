@@ -68,9 +68,12 @@ enum state_row_type {
     STATE_ROW_LARGE_TOP_K = 25,
     STATE_ROW_T_DIGEST = 26,
     STATE_ROW_LARGE_T_DIGEST = 27,
+    /* As sorted sets, from LEVEL_SEARCH_TEXT on. */
+    STATE_ROW_SUGGESTIONS = 28,
+    STATE_ROW_LARGE_SUGGESTIONS = 29,
 };
 
-#define STATE_ROW_TYPE_MAX STATE_ROW_LARGE_T_DIGEST
+#define STATE_ROW_TYPE_MAX STATE_ROW_LARGE_SUGGESTIONS
 
 struct state_row {
     uint32_t slot;

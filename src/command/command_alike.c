@@ -24,6 +24,8 @@ bool command_replies_alike(const struct command *command)
     case COMMAND_ACL_GETUSER: /* with its own requirepass */
     case COMMAND_ACL_LIST:
     case COMMAND_FUNCTION_STATS:
+    case COMMAND_FT_EXPLAIN: /* with the stems of its own library */
+    case COMMAND_FT_EXPLAINCLI:
         return false;
     default: /* PING, SELECT and TIME in a script, where they go by the log */
         return !command_searches(command);

@@ -39,7 +39,7 @@ bool modules_are_all_on(const struct keyspace *keyspace);
 /* False for a module's command that some member of the cluster may not know. */
 static inline bool command_is_known(const struct keyspace *keyspace, const struct command *command)
 {
-    return command_module(command) == NULL || keyspace_level(keyspace) >= LEVEL_MODULE_TYPES;
+    return command_module(command) == NULL || keyspace_level(keyspace) >= command->level;
 }
 
 /* False for a module's command that clients must take for unknown, and for NULL. */

@@ -16,6 +16,13 @@ static inline bool command_uses_cursor(const struct command *command)
     return command->id == COMMAND_FT_CURSOR_READ || command->id == COMMAND_FT_CURSOR_DEL;
 }
 
+/* FT.ADD and related commands, which have keys and need the definition in their first argument. */
+static inline bool command_names_index_and_keys(const struct command *command)
+{
+    return command->id == COMMAND_FT_ADD || command->id == COMMAND_FT_DEL ||
+           command->id == COMMAND_FT_GET || command->id == COMMAND_FT_MGET;
+}
+
 static inline bool command_searches(const struct command *command)
 {
     return command_is_query(command) || command_uses_cursor(command);

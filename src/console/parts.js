@@ -8,7 +8,7 @@ const DATABASES = 16;
 export const TYPE_NAMES = {
   'string': 'string', 'hash': 'hash', 'list': 'list', 'set': 'set', 'zset': 'zset', 'stream': 'stream',
   'ReJSON-RL': 'JSON', 'MBbloom--': 'Bloom filter', 'MBbloomCF': 'cuckoo filter',
-  'CMSk-TYPE': 'count-min sketch', 'TopK-TYPE': 'top-k', 'TDIS-TYPE': 't-digest',
+  'CMSk-TYPE': 'count-min sketch', 'TopK-TYPE': 'top-k', 'TDIS-TYPE': 't-digest', 'trietype0': 'suggestions',
 };
 export const showType = (type) => TYPE_NAMES[type] ?? type;
 

@@ -208,9 +208,14 @@ async function showSketch(place, {key, type, db}) {
   place.append(table(command, ['Property', 'Value'], [...info].map(([name, value]) => [name, String(value ?? 'none')])));
 }
 
+async function showSuggestions(place, {key, db}) {
+  const count = await call(['FT.SUGLEN', key], where(db));
+  place.append(table('FT.SUGLEN', ['Property', 'Value'], [['Suggestions', String(count)]]));
+}
+
 /* ---- The key ---- */
 
-const SHOW = {'string': showString, 'ReJSON-RL': showDocument};
+const SHOW = {'string': showString, 'ReJSON-RL': showDocument, 'trietype0': showSuggestions};
 
 function changeLife({key, db, again}, left) {
   edit('Time to live', [{

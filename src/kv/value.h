@@ -25,11 +25,18 @@
     X(VALUE_TYPE_CUCKOO, "MBbloomCF")                                                              \
     X(VALUE_TYPE_CMS, "CMSk-TYPE")                                                                 \
     X(VALUE_TYPE_TOP_K, "TopK-TYPE")                                                               \
-    X(VALUE_TYPE_T_DIGEST, "TDIS-TYPE")
+    X(VALUE_TYPE_T_DIGEST, "TDIS-TYPE")                                                            \
+    X(VALUE_TYPE_SUGGESTIONS, "trietype0")
 
 #define VALUE_TYPE_ENUM_ROW(type, name) type,
 enum value_type { VALUE_TYPE_TABLE(VALUE_TYPE_ENUM_ROW) VALUE_TYPE_COUNT };
 #undef VALUE_TYPE_ENUM_ROW
+
+/* Whether values of the type are stored as sorted sets (types/sorted_set.h). */
+static inline bool value_type_is_sorted(enum value_type type)
+{
+    return type == VALUE_TYPE_ZSET || type == VALUE_TYPE_SUGGESTIONS;
+}
 
 /* X(encoding, the word that OBJECT ENCODING answers) */
 #define VALUE_ENCODING_TABLE(X)                                                                    \

@@ -88,6 +88,7 @@ static bool add_field(struct schema *schema, struct schema_field field, struct s
                                SCHEMA_TEXT_FIELDS_MAX);
         }
         field.text_id = schema->text_fields_count++;
+        schema->phonetic_fields |= (text_mask)field.is_phonetic << field.text_id;
     }
     if (count == storage->capacity) {
         schema->fields = mem_grow(schema->fields, count, &storage->capacity, sizeof(field));
@@ -107,7 +108,7 @@ static bool take_fields(struct search_arguments *arguments, struct schema *schem
     }
     while (arguments_remain(arguments)) {
         struct schema_field field;
-        if (!schema_field_parse(arguments, schema->is_json, &field) ||
+        if (!schema_field_parse(arguments, schema, &field) ||
             !add_field(schema, field, arguments->error)) {
             return false;
         }
@@ -262,7 +263,9 @@ static bool take_index_option(struct search_arguments *arguments, struct schema 
     if (arguments_take_keyword(arguments, "LANGUAGE")) {
         struct slice name;
         return arguments_take_text(arguments, &name) &&
-               language_find(name, &schema->language, arguments->error);
+               language_find(name, &schema->language, arguments->error) &&
+               (!schema->is_basic || schema->language != LANGUAGE_CHINESE ||
+                search_refuse(arguments->error, "LANGUAGE chinese"));
     }
     if (arguments_take_keyword(arguments, "SCORE")) {
         return take_score(arguments, &schema->score);
@@ -275,11 +278,11 @@ static bool take_index_option(struct search_arguments *arguments, struct schema 
     return take_flag_or_text(arguments, schema);
 }
 
-struct schema *schema_parse(struct text_list words, struct search_error *error)
+static struct schema *parse(struct text_list words, bool is_basic, struct search_error *error)
 {
     static const struct slice all_keys = {NULL, 0};
     struct search_arguments arguments = {words, error, "FT.CREATE"};
-    struct schema model = {.language = LANGUAGE_ENGLISH, .score = 1};
+    struct schema model = {.language = LANGUAGE_ENGLISH, .score = 1, .is_basic = is_basic};
     if (words.count > WORDS_MAX) {
         search_fail(error, "ERR a definition is limited to %d arguments", WORDS_MAX);
         return NULL;
@@ -301,6 +304,16 @@ struct schema *schema_parse(struct text_list words, struct search_error *error)
     }
     model.has_no_highlights = model.has_no_highlights || model.has_no_offsets;
     return finish_draft(create_draft(&model), &arguments);
+}
+
+struct schema *schema_parse(struct text_list words, struct search_error *error)
+{
+    return parse(words, false, error);
+}
+
+struct schema *schema_parse_basic(struct text_list words, struct search_error *error)
+{
+    return parse(words, true, error);
 }
 
 struct schema *schema_extend(const struct schema *schema, struct text_list words,
@@ -376,6 +389,26 @@ struct schema *schema_decode(struct slice bytes, struct search_error *error)
     }
     mem_free(words);
     return schema;
+}
+
+/* RediSearch's FT.ADD adds __score and similar fields to the definition. A write to a key cannot do
+ * that here, and those names would change the replies about existing hashes that have them. */
+struct slice schema_option_field(const struct schema *schema, enum document_option option)
+{
+    const struct slice own = option == DOCUMENT_LANGUAGE ? schema->language_field
+                             : option == DOCUMENT_SCORE  ? schema->score_field
+                                                         : schema->payload_field;
+    return own.size > 0 || schema->is_json ? own
+           : option == DOCUMENT_LANGUAGE   ? SLICE_LITERAL("__ft_language")
+           : option == DOCUMENT_SCORE      ? SLICE_LITERAL("__ft_score")
+                                           : SLICE_LITERAL("__ft_payload");
+}
+
+bool schema_is_option_field(const struct schema *schema, struct slice name)
+{
+    return name.size > 0 && (slice_equals(name, schema_option_field(schema, DOCUMENT_LANGUAGE)) ||
+                             slice_equals(name, schema_option_field(schema, DOCUMENT_SCORE)) ||
+                             slice_equals(name, schema_option_field(schema, DOCUMENT_PAYLOAD)));
 }
 
 bool schema_covers_key(const struct schema *schema, struct slice key)

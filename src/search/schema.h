@@ -65,6 +65,7 @@ struct schema_field {
     bool has_suffix_trie; /* only reported, because suffixes can be searched without one */
     /* TEXT */
     bool has_no_stems;
+    bool is_phonetic;
     uint32_t text_id; /* counts the TEXT fields from 0 */
     double weight;
     /* TAG */
@@ -95,12 +96,17 @@ struct schema {
     struct schema_field *fields;
     uint32_t fields_count;
     uint32_t text_fields_count;
+    text_mask phonetic_fields;
+    bool is_basic;  /* PHONETIC and Chinese are refused, as they are below LEVEL_SEARCH_TEXT */
     uint32_t level; /* the feature level for its JSON paths; set by whoever reads documents */
     void *storage;  /* private */
 };
 
 /* Parses the arguments of FT.CREATE from the index's name on, and copies them. NULL: an error. */
 struct schema *schema_parse(struct text_list words, struct search_error *error);
+
+/* As schema_parse, for a schema with is_basic. */
+struct schema *schema_parse_basic(struct text_list words, struct search_error *error);
 
 /* A new schema with further fields: the arguments of FT.ALTER after ADD. NULL: an error. */
 struct schema *schema_extend(const struct schema *schema, struct text_list words,
@@ -118,6 +124,15 @@ struct schema *schema_decode(struct slice bytes, struct search_error *error);
 
 /* The field with this name, in this case; NULL: there is none. */
 const struct schema_field *schema_find_field(const struct schema *schema, struct slice name);
+
+enum document_option { DOCUMENT_LANGUAGE, DOCUMENT_SCORE, DOCUMENT_PAYLOAD, DOCUMENT_OPTIONS };
+
+/* The field or path that holds an option of a document; empty: there is none. An index of hashes
+ * that names no field has a reserved one, which FT.ADD fills. */
+struct slice schema_option_field(const struct schema *schema, enum document_option option);
+
+/* Whether a field holds such an option. As in RediSearch, replies leave those out. */
+bool schema_is_option_field(const struct schema *schema, struct slice name);
 
 /* Whether the key begins with one of the prefixes. */
 bool schema_covers_key(const struct schema *schema, struct slice key);

@@ -221,8 +221,23 @@ static bool take_separator(struct search_arguments *arguments, uint8_t *out)
     return true;
 }
 
+/* As in RediSearch, all matchers have the same rules. */
+static bool take_matcher(struct search_arguments *arguments, struct schema_field *field)
+{
+    static const char *const matchers[] = {"dm:en", "dm:fr", "dm:pt", "dm:es", NULL};
+    struct slice name;
+    field->is_phonetic = true;
+    return arguments_take_text(arguments, &name) &&
+           (find_name(matchers, name) >= 0 ||
+            search_fail(arguments->error,
+                        "Matcher Format: `%.*s` is no matcher of PHONETIC; use dm:en, dm:fr, dm:pt "
+                        "or dm:es",
+                        SEARCH_SHOWN(name)));
+}
+
 /* False: the next argument is no option of the field's type, or there is an error. */
-static bool take_option_of_type(struct search_arguments *arguments, struct schema_field *field)
+static bool take_option_of_type(struct search_arguments *arguments, const struct schema *schema,
+                                struct schema_field *field)
 {
     if (take_flag(arguments, "INDEXMISSING", &field->indexes_missing)) {
         return true;
@@ -240,7 +255,8 @@ static bool take_option_of_type(struct search_arguments *arguments, struct schem
                    : take_flag(arguments, "CASESENSITIVE", &field->is_case_sensitive);
     }
     if (take_option(arguments, "PHONETIC")) {
-        return search_refuse(arguments->error, "PHONETIC");
+        return schema->is_basic ? search_refuse(arguments->error, "PHONETIC")
+                                : take_matcher(arguments, field);
     }
     return take_option(arguments, "WEIGHT") ? take_factor(arguments, &field->weight)
                                             : take_flag(arguments, "NOSTEM", &field->has_no_stems);
@@ -255,16 +271,16 @@ static bool is_before_type(const struct search_arguments *arguments)
 
 /* RediSearch 2.10 wants SORTABLE and NOINDEX last, so `weight NUMERIC` after them is a field. Other
  * options may follow them too, because Redis OM sends SORTABLE CASESENSITIVE. */
-static bool take_options(struct search_arguments *arguments, bool is_json,
+static bool take_options(struct search_arguments *arguments, const struct schema *schema,
                          struct schema_field *field)
 {
-    while (take_option_of_type(arguments, field)) {
+    while (take_option_of_type(arguments, schema, field)) {
     }
     while (field->type != FIELD_VECTOR && arguments->error->text[0] == '\0') {
         if (take_flag(arguments, "SORTABLE", &field->is_sortable)) {
             field->is_unnormalized = take_option(arguments, "UNF");
         } else if (!take_flag(arguments, "NOINDEX", &field->is_unindexed) &&
-                   (is_before_type(arguments) || !take_option_of_type(arguments, field))) {
+                   (is_before_type(arguments) || !take_option_of_type(arguments, schema, field))) {
             break;
         }
     }
@@ -272,7 +288,8 @@ static bool take_options(struct search_arguments *arguments, bool is_json,
         return false;
     }
     field->is_unnormalized |=
-        field->is_sortable && (is_json || field->type == FIELD_NUMERIC || field->is_case_sensitive);
+        field->is_sortable &&
+        (schema->is_json || field->type == FIELD_NUMERIC || field->is_case_sensitive);
     return !field->is_unindexed || !field->indexes_missing ||
            search_fail(arguments->error,
                        "Field `%.*s` cannot be defined with both `NOINDEX` and `INDEXMISSING`",
@@ -307,7 +324,8 @@ static uint8_t default_separator(const struct schema_field *field, bool is_json)
     return field->type == FIELD_TAG && !is_json ? ',' : 0;
 }
 
-bool schema_field_parse(struct search_arguments *arguments, bool is_json, struct schema_field *out)
+bool schema_field_parse(struct search_arguments *arguments, const struct schema *schema,
+                        struct schema_field *out)
 {
     *out = (struct schema_field){.weight = 1};
     if (!arguments_take_text(arguments, &out->path)) {
@@ -325,9 +343,9 @@ bool schema_field_parse(struct search_arguments *arguments, bool is_json, struct
     if (!take_type(arguments, out)) {
         return false;
     }
-    out->separator = default_separator(out, is_json);
+    out->separator = default_separator(out, schema->is_json);
     return (out->type != FIELD_VECTOR || take_vector(arguments, &out->vector)) &&
-           take_options(arguments, is_json, out);
+           take_options(arguments, schema, out);
 }
 
 void schema_put_word(struct buf *out, const char *word)
@@ -383,6 +401,10 @@ void schema_field_encode(const struct schema_field *field, bool is_json, struct 
     if (field->separator != default_separator(field, is_json)) {
         schema_put_word(out, "SEPARATOR");
         bytes_put_slice(out, slice_of(&field->separator, 1));
+    }
+    if (field->is_phonetic) {
+        schema_put_word(out, "PHONETIC");
+        schema_put_word(out, "dm:en");
     }
     schema_put_flag(out, "NOSTEM", field->has_no_stems);
     schema_put_flag(out, "CASESENSITIVE", field->is_case_sensitive);

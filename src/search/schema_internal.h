@@ -6,7 +6,7 @@
 
 /* Takes a field's path, name, type and options; an argument has to remain. The field borrows its
  * texts, and has no text_id yet. */
-MUST_CHECK bool schema_field_parse(struct search_arguments *arguments, bool is_json,
+MUST_CHECK bool schema_field_parse(struct search_arguments *arguments, const struct schema *schema,
                                    struct schema_field *out);
 
 void schema_field_encode(const struct schema_field *field, bool is_json, struct buf *out);

@@ -226,7 +226,8 @@ def test_documents_and_sketches_return_through_an_import(exporter, build):
     lines = ['JSON.SET {a}small $ {"b":1.0,"a":[]}', "JSON.SET {b}wide $ " + wide, "BF.ADD {c}bloom a",
              "CF.RESERVE {a}cuckoo 400000", "CF.ADD {a}cuckoo a", "CMS.INITBYDIM {b}counts 9 2",
              "TOPK.RESERVE {c}top 2", "TOPK.ADD {c}top a", "TDIGEST.CREATE {a}digest",
-             "TDIGEST.ADD {a}digest 1 2", f"PEXPIREAT {{a}}cuckoo {LATER_MS}"]
+             "TDIGEST.ADD {a}digest 1 2", "FT.SUGADD {b}words Äb 2 PAYLOAD p", "FT.SUGADD {b}words c 1",
+             f"PEXPIREAT {{a}}cuckoo {LATER_MS}"]
     names = {line.split()[1] for line in lines}
     for line in lines:
         client.ask(*line.split())

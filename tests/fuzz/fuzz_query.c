@@ -2,11 +2,14 @@
  *
  * The first byte chooses what the rest is: "s" the arguments of FT.CREATE with blanks between them,
  * "e" an expression, and anything else a query in dialect 1 or 2. An accepted definition must
- * survive its encoding. An accepted query runs on a small index, with and without scores.
+ * survive its encoding. An accepted query is explained, and runs on a small index with and without
+ * scores. For "y", the input is also taken as the stored synonyms.
  */
 #include "fuzz/fuzz.h"
 #include "search/aggregate/expression.h"
 #include "search/index/search_index.h"
+#include "search/query/query_explain.h"
+#include "search/words/synonyms.h"
 
 enum { WORDS_MAX = 256, DOCUMENTS = 12, FIELDS = 7, PROPERTIES_MAX = 8 };
 
@@ -83,7 +86,7 @@ static struct search_index *small_index;
 static void put_document(uint32_t number)
 {
     static const char *const texts[] = {"hello world", "", "The quick brown foxes say hello",
-                                        "world, Hello\\-World 12", "naïve running"};
+                                        "world, Hello\\-World 12", "naïve running 数据库测试"};
     const float vector[2] = {(float)number, 1};
     const char key[] = {'k', (char)('a' + number)};
     const union field_value values[FIELDS] = {
@@ -99,8 +102,11 @@ static void put_document(uint32_t number)
     for (uint32_t i = 0; i < FIELDS; i++) {
         fields[i] = (struct field_values){&values[i], i != number, i == number};
     }
-    const struct document document = {
-        .key = slice_of(key, sizeof(key)), .expiry_ms = INT64_MAX, .score = 1, .fields = fields};
+    const struct document document = {.key = slice_of(key, sizeof(key)),
+                                      .expiry_ms = INT64_MAX,
+                                      .score = 1,
+                                      .language = number % 2 == 0 ? schema->language : 0,
+                                      .fields = fields};
     search_index_put(small_index, &document, &(struct search_work){0});
 }
 
@@ -108,7 +114,8 @@ static void create_index(void)
 {
     struct slice words[WORDS_MAX];
     schema = schema_parse(
-        split(SLICE_LITERAL("i SCHEMA a TEXT b TEXT INDEXEMPTY t TAG INDEXEMPTY INDEXMISSING n "
+        split(SLICE_LITERAL("i LANGUAGE chinese SCHEMA a TEXT PHONETIC dm:en b TEXT INDEXEMPTY t "
+                            "TAG INDEXEMPTY INDEXMISSING n "
                             "NUMERIC INDEXMISSING g GEO v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 "
                             "DISTANCE_METRIC L2 f VECTOR FLAT 6 TYPE FLOAT32 DIM 2 "
                             "DISTANCE_METRIC COSINE"),
@@ -136,7 +143,13 @@ static uint64_t count_matches(const struct query *query, enum hit_order order)
     return total;
 }
 
-static void try_query(struct slice input, uint32_t dialect)
+static struct slice find_synonyms(void *context, struct slice index)
+{
+    (void)index;
+    return *(const struct slice *)context;
+}
+
+static void try_query(struct slice input, uint32_t dialect, struct slice former_synonyms)
 {
     struct slice words[WORDS_MAX];
     const struct query_options options = {
@@ -149,12 +162,22 @@ static void try_query(struct slice input, uint32_t dialect)
     }
     struct search_error error = {""};
     struct query query;
-    const bool is_parsed = query_parse(schema, &options, &query, &error);
+    struct buf added = {0};
+    const struct synonyms former = synonyms_of(former_synonyms);
+    synonyms_add(&former, SLICE_LITERAL("g"), (struct text_list){words + 4, 3}, &added);
+    struct slice synonyms = former_synonyms.size > 0 ? former_synonyms : buf_slice(&added);
+    const struct query_host host = {.find_synonyms = find_synonyms, .context = &synonyms};
+    const bool is_parsed = query_parse(schema, &options, &host, &query, &error);
     FUZZ_CHECK(is_parsed == (error.text[0] == '\0'));
     if (is_parsed) {
         FUZZ_CHECK(count_matches(&query, HIT_ORDER_KEY) == count_matches(&query, HIT_ORDER_SCORE));
+        struct buf text = {0};
+        FUZZ_CHECK(!query_explain(schema, &query, &text, &(struct search_work){0}) ||
+                   buf_size(&text) > 0);
+        buf_deinit(&text);
     }
     query_deinit(&query);
+    buf_deinit(&added);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -167,7 +190,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     } else if (kind == 'e') {
         try_expression(input);
     } else {
-        try_query(input, kind % 2 == 1 ? 1 : 2);
+        try_query(input, kind % 2 == 1 ? 1 : 2,
+                  slice_of(input.bytes, kind == 'y' ? input.size : 0));
     }
     return 0;
 }

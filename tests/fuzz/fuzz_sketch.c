@@ -1,5 +1,6 @@
-/* fuzz_sketch.c -- commands on count-min sketches, top-k and t-digests that are loaded from RDB
- * fields, or that are any bytes at all. The first byte chooses the type, the way and the version.
+/* fuzz_sketch.c -- commands on count-min sketches, top-k, t-digests and suggestions that are loaded
+ * from RDB fields, or that are any bytes at all. The first byte chooses the type, the way and the
+ * version.
  *
  * Every command gives one whole reply, and an error changes nothing. A value that a codec accepts
  * is never found damaged, and its encoding reads back as the same.
@@ -31,6 +32,13 @@ static const struct form {
      "; tdigest.trimmed_mean k 0.1 0.8 ; tdigest.add k 1 2 2 1e308 -1e308 0 -0 3 4 5 6 7 8 9 2 2 ; "
      "tdigest.merge k 2 k k ; tdigest.max k ;"},
 };
+
+/* The choices from SUGGESTIONS_CHOICE on, which also give the version. They have no raw form. */
+enum { SUGGESTIONS_CHOICE = 253 };
+static const struct form suggestions = {
+    VALUE_TYPE_SUGGESTIONS, &suggestions_codec,
+    "ft.suglen k ; ft.sugget k a withscores withpayloads ; ft.sugget k äb fuzzy trim max 3 ; "
+    "ft.sugadd k a 1 incr ; ft.sugadd k Bb 2 payload p ; ft.sugdel k a ; ft.sugget k b fuzzy ;"};
 
 static void run(struct command_context *context, bool is_loaded)
 {
@@ -113,11 +121,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fuzz_quiet();
     struct slice input = slice_of(data, size);
     const uint8_t choice = fuzz_take_byte(&input);
-    const struct form *form = &forms[choice % FORMS];
-    const bool is_raw = choice / FORMS % 2 == 1;
+    const bool suggests = choice >= SUGGESTIONS_CHOICE;
+    const struct form *form = suggests ? &suggestions : &forms[choice % FORMS];
+    const bool is_raw = !suggests && choice / FORMS % 2 == 1;
     struct keyspace *keyspace = keyspace_create(1);
     keyspace_set_settings(keyspace, LEVEL_LATEST, 0);
-    if (load(keyspace, form, input, is_raw, choice >= 128)) {
+    if (load(keyspace, form, input, is_raw,
+             suggests ? choice - (uint32_t)SUGGESTIONS_CHOICE : choice >= 128)) {
         run_all(keyspace, slice_of_string(form->commands), !is_raw);
         check_round_trip(keyspace, form, !is_raw);
     }

@@ -88,6 +88,17 @@ def test_a_definition_survives_export_and_import(cluster, client, load, export):
     assert client.ask("FT.SEARCH", "alias", "@t:haus", "LIMIT", 0, 0) == [18]
 
 
+def test_synonyms_sounds_and_chinese_survive_export_and_import(client, load, export):
+    client.ask(*"FT.CREATE idx LANGUAGE chinese SCHEMA t TEXT PHONETIC dm:en".split())
+    client.ask("FT.SYNUPDATE", "idx", "people", "boy", "kid")
+    client.ask("FT.SYNUPDATE", "idx", "animals", "goat", "kid")
+    client.ask("HSET", "doc", "t", "Smith的boy在北京大学")
+    synonyms, exported = client.ask("FT.SYNDUMP", "idx"), export()
+    load(exported, "--force")
+    assert client.ask("FT.SYNDUMP", "idx") == synonyms
+    assert client.ask("FT.SEARCH", "idx", "smyth kid 北京", "NOCONTENT") == [1, b"doc"]
+
+
 @pytest.mark.one_topology(1, reason="the decoding does not depend on shards")
 def test_each_version_is_read(client, load, export):
     vector = (b"v\0", 0, 16, 0, NONE, 8)
@@ -115,9 +126,10 @@ def test_unsupported_indexes_are_named(client, load):
     client.ask("FT.ALIASADD", "taken", "old")
     assert "--force removes nothing" in load(data, "--force", status=1)
     output = load(data, status=1)
-    for cause in "GEOSHAPE", "PHONETIC", "INT8", "TEMPORARY", "LANGUAGE chinese", "as an alias", "synonyms of":
+    for cause in "GEOSHAPE", "INT8", "TEMPORARY", "as an alias":
         assert cause in output
-    assert names(client) == "old synonyms" and client.ask("GET", "a") == b"v"
+    assert names(client) == "chinese old sounds synonyms" and client.ask("GET", "a") == b"v"
+    assert client.ask("FT.SYNDUMP", "synonyms") == [b"boy", [b"group"]]
     assert "1 search indexes of version 25" in load(rdb(indexes(index("later"), version=25)), status=1)
 
 

@@ -71,6 +71,7 @@ COMMANDS = {
     "PYTEST tests/clients/test_search.py": SEARCH,
     "PYTEST tests/clients/test_search_aggregate.py": SEARCH,
     "PYTEST tests/clients/test_search_definitions.py": SEARCH,
+    "PYTEST tests/clients/test_search_text.py": SEARCH,
     "PYTEST tests/clients/test_search_freshness.py": SEARCH,
     "PYTEST tests/clients/test_search_paths.py": f"{SEARCH} {LENDING}",
     "PYTEST tests/clients/test_scripts_in_rounds.py": LENDING,

@@ -17,7 +17,10 @@ enum {
     ALTERS_MAX = 20
 };
 
-_Static_assert(LAB_WRITES_MAX + LAB_QUERIES_MAX + 2 * LAB_SEARCH_KEYS_MAX <=
+const struct lab_synonym lab_synonyms[LAB_SYNONYMS] = {
+    {"a", "wall"}, {"a", "Plum"}, {"b", "plum"}, {"b", "grey"}, {"a", "walks"}, {"b", "apple"}};
+
+_Static_assert(1 + LAB_WRITES_MAX + LAB_QUERIES_MAX + 2 * LAB_SEARCH_KEYS_MAX <=
                    LAB_SEARCH_COMMANDS_MAX,
                "the longest round fits");
 
@@ -137,6 +140,11 @@ static void send_round(struct lab_search *search, uint32_t writes_count, uint32_
     search->is_creating = search->is_altering = false;
     search->writes_count = writes_count;
     search->queries_count = search->has_index ? queries_count : 0;
+    if (search->adds_synonym) {
+        const struct lab_synonym *next = &lab_synonyms[search->synonyms_count];
+        lab_search_put_words(search, "FT.SYNUPDATE items %s %s", next->group, next->word);
+        lab_search_send(search, NULL);
+    }
     for (uint32_t i = 0; i < writes_count; i++) {
         search->written[i] = lab_search_send_write(search);
     }
@@ -170,6 +178,8 @@ void lab_search_ask(struct lab_search *search)
         lab_search_send_alter(search);
     } else {
         const uint32_t writes_count = dice < 2 ? 1 + lab_search_below(search, LAB_WRITES_MAX) : 0;
+        search->adds_synonym |=
+            search->synonyms_count < LAB_SYNONYMS && lab_search_below(search, 6) == 0;
         send_round(search, writes_count,
                    dice > 0 ? 1 + lab_search_below(search, LAB_QUERIES_MAX) : 0);
     }
@@ -243,6 +253,10 @@ const char *lab_search_judge(struct lab_search *search, const struct lab_search_
         search->has_index = answers[0].reply.size > 0;
         return NULL;
     }
+    if (search->adds_synonym && (answers++)->reply.size > 0) {
+        search->adds_synonym = false;
+        search->synonyms_count++;
+    }
     search->has_scan &= search->writes_count == 0;
     if (abandon_uncertain_keys(search, answers)) {
         return NULL;
@@ -256,7 +270,8 @@ const char *lab_search_judge(struct lab_search *search, const struct lab_search_
         return NULL;
     }
     const bool is_unchanged = take_scan(search, answers + search->queries_count);
-    const bool is_known = search->has_expiry ? is_unchanged : search->has_scan;
+    const bool is_known =
+        !search->adds_synonym && (search->has_expiry ? is_unchanged : search->has_scan);
     for (uint32_t i = 0; is_known && i < search->queries_count; i++) {
         buf_clear(&search->problem);
         if (answers[i].reply.size > 0 &&

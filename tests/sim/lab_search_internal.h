@@ -19,6 +19,13 @@ enum lab_field {
 
 extern const char *const lab_field_names[LAB_FIELDS];
 
+/* FT.SYNUPDATE adds these to the index, one after the other. */
+enum { LAB_SYNONYMS = 6 };
+extern const struct lab_synonym {
+    const char *group;
+    const char *word;
+} lab_synonyms[LAB_SYNONYMS];
+
 enum lab_filter { LAB_NO_FILTER, LAB_HAS_PRICE, LAB_LACKS_STOCK, LAB_LOW_STOCK, LAB_FILTERS };
 
 struct lab_schema {
@@ -86,7 +93,9 @@ struct lab_search {
     uint32_t last_alter;   /* that was acknowledged, or 0 */
     struct buf definition; /* for messages */
     struct buf scan[LAB_SEARCH_KEYS_MAX];
-    bool has_scan; /* no write was sent after it */
+    bool has_scan;           /* no write was sent after it */
+    uint32_t synonyms_count; /* that were acknowledged */
+    bool adds_synonym;       /* each round begins with the next one, until that is acknowledged */
 
     /* The round that is under way. */
     bool is_creating;

@@ -163,10 +163,22 @@ struct judgement {
     const struct lab_schema *schema;
     const struct lab_query *query;
     const struct scanned *document;
+    uint32_t synonyms_count;
 };
 
-static bool is_wanted(const struct lab_clause *clause, bool is_verbatim, const char *previous,
-                      const char *word)
+/* A bit for each group that has the word. */
+static uint32_t groups_of(const struct judgement *judgement, const char *word)
+{
+    uint32_t groups = 0;
+    for (uint32_t i = 0; i < judgement->synonyms_count; i++) {
+        groups |= (uint32_t)(strcasecmp(lab_synonyms[i].word, word) == 0)
+                  << (lab_synonyms[i].group[0] - 'a');
+    }
+    return groups;
+}
+
+static bool is_wanted(const struct judgement *judgement, const struct lab_clause *clause,
+                      const char *previous, const char *word)
 {
     const char *wanted = clause->words[0];
     if (clause->kind == LAB_PREFIX) {
@@ -175,8 +187,10 @@ static bool is_wanted(const struct lab_clause *clause, bool is_verbatim, const c
     if (clause->kind == LAB_PHRASE) {
         return strcasecmp(previous, wanted) == 0 && strcasecmp(word, clause->words[1]) == 0;
     }
-    return strcasecmp(word, wanted) == 0 || (!is_verbatim && strncasecmp(word, "walk", 4) == 0 &&
-                                             strncasecmp(wanted, "walk", 4) == 0);
+    const bool is_alike =
+        (strncasecmp(word, "walk", 4) == 0 && strncasecmp(wanted, "walk", 4) == 0) ||
+        (groups_of(judgement, word) & groups_of(judgement, wanted)) != 0;
+    return strcasecmp(word, wanted) == 0 || (!judgement->query->is_verbatim && is_alike);
 }
 
 /* As in RediSearch, a phrase skips stop words and continues into the next field, but not into the
@@ -196,7 +210,7 @@ static bool has_words(const struct judgement *judgement, const struct lab_clause
             previous = values++ > 0 ? "" : previous;
             char *rest = field->texts[i];
             for (const char *word; (word = strtok_r(rest, ". ", &rest)) != NULL;) {
-                if (is_wanted(clause, judgement->query->is_verbatim, previous, word)) {
+                if (is_wanted(judgement, clause, previous, word)) {
                     return true;
                 }
                 previous = strcmp(word, "the") == 0 ? previous : word;
@@ -338,7 +352,8 @@ static uint32_t find_all(const struct lab_search *search, const struct lab_query
         const double x = number_at(point, 0) - (double)query->vector[0];
         const double y = number_at(point, 1) - (double)query->vector[1];
         document->distance = point->is_present ? x * x + y * y : (double)INFINITY;
-        const struct judgement judgement = {&search->schema, query, document};
+        const struct judgement judgement = {&search->schema, query, document,
+                                            search->synonyms_count};
         if (matches(&judgement, 0) && (query->nearest == 0 || point->is_present)) {
             found[count++] = document;
         }

@@ -79,6 +79,14 @@ TOPK.RESERVE w:new 1
 TOPK.ADD,TOPK.INCRBY rw:topk a 1
 TOPK.INFO,TOPK.LIST r:topk
 TOPK.COUNT,TOPK.QUERY r:topk a
+FT.SUGADD rw:suggestions a 1
+FT.SUGDEL w:suggestions a
+FT.SUGGET r:suggestions EMPTY
+FT.SUGLEN n:suggestions
+FT.ADD index rw:hash 1 REPLACE PARTIAL FIELDS f v
+FT.DEL index w:hash
+FT.GET index r:hash
+FT.MGET index r:hash r:hash
 TDIGEST.CREATE w:new
 TDIGEST.ADD w:tdigest 1
 TDIGEST.RESET w:tdigest
@@ -227,6 +235,7 @@ quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load
 slowlog|help,len,reset
 ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor|del,help,read
 ft.drop ft.dropindex ft.info ft.search ft.tagvals
+ft.config|get,help,set ft.explain ft.explaincli ft.syndump ft.synupdate
 json.debug|help object|help xgroup|help xinfo|help
 asking auth bgrewriteaof bgsave dbsize discard echo exec hello info lastsave lolwut multi pfselftest
 ping punsubscribe quit readonly readwrite replconf reset role save select sunsubscribe time

@@ -52,6 +52,7 @@ def fill(prefix: str) -> list[Words]:
         TOPK.RESERVE {prefix}:topk 2
         TOPK.ADD {prefix}:topk {value}
         TDIGEST.CREATE {prefix}:tdigest
+        FT.SUGADD {prefix}:suggestions {value} 1
         HSET {prefix}:hash f {value}
         RPUSH {prefix}:list a {value}
         SADD {prefix}:set a {value}
@@ -62,7 +63,7 @@ def fill(prefix: str) -> list[Words]:
 
 
 def keys_of(prefix: str) -> Words:
-    kinds = "string number hll json bloom cuckoo cms cms2 topk tdigest hash list set zset stream new"
+    kinds = "string number hll json bloom cuckoo cms cms2 topk tdigest suggestions hash list set zset stream new"
     return [f"{prefix}:{kind}" for kind in kinds.split()]
 
 
@@ -75,6 +76,7 @@ class Node:
         client.ask("FLUSHALL")
         self.admin = Resp(self.port)
         self.admin.ask("FUNCTION", "LOAD", LIBRARY)
+        self.admin.ask("FT.CREATE", "index", "SCHEMA", "f", "TEXT")
         for prefix in ("app", *PROTECTED):
             self.admin.pipeline(fill(prefix))
         set_user(self.admin, "narrow", NARROW)
@@ -154,7 +156,7 @@ def by_http(node: Node, user: str, calls: list[Words]) -> list[str]:
 def script_entry(*words: str) -> Callable[[Node, str, list[Words]], list[str]]:
     def run(node: Node, user: str, calls: list[Words]) -> list[str]:
         reply = once(node.port, *words, "0", json.dumps(calls), user=user)
-        if "cannot both write and call" in reply and len(calls) > 1:  # no script may mix these
+        if "cannot both write and" in reply and len(calls) > 1:  # no script may mix these
             half = len(calls) // 2
             return run(node, user, calls[:half]) + run(node, user, calls[half:])
         assert reply.startswith("$"), reply

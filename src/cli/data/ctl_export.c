@@ -171,8 +171,9 @@ static enum ctl_exit run(const struct ctl_options *options)
         return ctl_usage("export", "--rdb-version takes 10 (Redis 7.0) or 12 (Redis 7.4)");
     }
     if (options->omit[0] != '\0' && !export_omit_parse(options->omit, &rdb.omit)) {
-        return ctl_usage("export", "--omit takes modules, or a list such as indexes,json of these: "
-                                   "indexes, json, sketches, bloom, cuckoo, cms, topk, tdigest");
+        return ctl_usage("export",
+                         "--omit takes modules, or a list such as indexes,json of these: "
+                         "indexes, json, sketches, bloom, cuckoo, cms, topk, tdigest, suggestions");
     }
     if (options->backup != NULL && (options->given & CTL_OPTIONS_NODE) != 0) {
         return ctl_usage("export", "--from reads a backup, so it takes no connection options");

@@ -8,7 +8,7 @@
 
 #define INDEXES VALUE_TYPE_COUNT
 
-_Static_assert(VALUE_TYPE_COUNT == VALUE_TYPE_T_DIGEST + 1, "does the new type need a module?");
+_Static_assert(VALUE_TYPE_COUNT == VALUE_TYPE_SUGGESTIONS + 1, "does the new type need a module?");
 
 static const struct kind {
     const char *name;
@@ -24,6 +24,7 @@ static const struct kind {
     {"cms", "sketches", VALUE_TYPE_CMS, "count-min sketch", "count-min sketches"},
     {"topk", "sketches", VALUE_TYPE_TOP_K, "top-k list", "top-k lists"},
     {"tdigest", "sketches", VALUE_TYPE_T_DIGEST, "t-digest", "t-digests"},
+    {"suggestions", NULL, VALUE_TYPE_SUGGESTIONS, "list of suggestions", "lists of suggestions"},
 };
 
 enum { KINDS = sizeof(kinds) / sizeof(kinds[0]) };

@@ -41,6 +41,7 @@ enum type {
     CMS,
     TOP_K,
     T_DIGEST,
+    SUGGESTIONS,
     TYPES
 };
 
@@ -70,6 +71,7 @@ static const struct {
     [CMS] = {"CMSk-TYPE", "CMS.INFO", .fields = {"width", "depth", "count"}},
     [TOP_K] = {"TopK-TYPE", "TOPK.INFO", .fields = {"k", "width", "depth"}},
     [T_DIGEST] = {"TDIS-TYPE", "TDIGEST.INFO", .fields = {"Compression", "Observations"}},
+    [SUGGESTIONS] = {"trietype0", "FT.SUGLEN"},
 };
 
 enum step {
@@ -392,7 +394,7 @@ static const char *check_size(const struct comparison *comparison, struct key *k
         key->step = STEP_DONE;
         return is_same ? NULL : "its parameters or its count differ in the cluster";
     }
-    key->step = STEP_PAGE;
+    key->step = types[key->type].page != NULL ? STEP_PAGE : STEP_DONE;
     key->size = (uint64_t)there->integer;
     key->page = key->type == STRING ? PAGE_BYTES : PAGE_ELEMENTS_FIRST;
     (void)snprintf(key->cursor, sizeof(key->cursor), "%s", key->type == STREAM ? "-" : "0");

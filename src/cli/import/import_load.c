@@ -8,6 +8,7 @@
 #include "cli/import/import_parts.h"
 #include "cli/import/import_search.h"
 #include "cli/import/import_split.h"
+#include "command/value_types.h"
 #include "kv/types/container_types.h"
 
 const char import_no_such_database[] = "a cluster has only databases 0 to 15";
@@ -108,8 +109,9 @@ static struct import_plan refuse(const char *why_not)
 static struct import_plan plan_module(const struct import_target *target,
                                       const struct import_rdb_item *item)
 {
-    if (target->limits.level < LEVEL_MODULE_TYPES) {
-        return refuse("JSON, filters and sketches need a later version of Quorum on all nodes");
+    if (target->limits.level < value_operations_of(item->module->type)->level) {
+        return refuse(
+            "JSON, filters, sketches and suggestions need a later version of Quorum on all nodes");
     }
     if (item->is_document && target->limits.lacks_json) {
         return refuse(import_needs_json);

@@ -161,7 +161,6 @@ static void read_index(struct import_rdb *rdb, struct import_rdb_item *item)
         item->key = buf_slice(&rdb->index.name);
         item->index = &rdb->index;
         item->why_not = rdb->index.refusal.text[0] != '\0' ? rdb->index.refusal.text : NULL;
-        item->note = rdb->index.has_synonyms ? "synonyms of search indexes are not imported" : NULL;
     } else {
         (void)snprintf(rdb->why_not, sizeof(rdb->why_not),
                        "%llu search indexes of version %u: %s; create them with FT.CREATE",

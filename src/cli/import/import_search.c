@@ -38,6 +38,36 @@ static enum ctl_exit run(struct import_target *target, struct import_pipeline *q
     return answer;
 }
 
+/* Each argument is as by bytes_put_slice. */
+static void put_command(struct import_pipeline *query, const char *name, struct slice arguments)
+{
+    struct bytes_reader words = bytes_reader_of(arguments);
+    size_t count = 0;
+    for (struct bytes_reader rest = words; bytes_left(&rest) > 0; count++) {
+        (void)bytes_get_slice(&rest);
+    }
+    (void)import_pipeline_begin(query, name, count);
+    while (bytes_left(&words) > 0) {
+        import_pipeline_add(query, bytes_get_slice(&words));
+    }
+}
+
+static enum ctl_exit add_synonyms(struct import_target *target, const struct saved_index *index)
+{
+    char error[CTL_ERROR_BYTES] = "";
+    enum ctl_exit answer = CTL_OK;
+    struct bytes_reader updates = bytes_reader_of(buf_slice(&index->synonyms));
+    while (answer == CTL_OK && error[0] == '\0' && bytes_left(&updates) > 0) {
+        struct import_pipeline query = {.count = 0};
+        put_command(&query, "FT.SYNUPDATE", bytes_get_slice(&updates));
+        answer = run(target, &query, error);
+    }
+    if (error[0] != '\0') {
+        import_search_lose(target->report, buf_slice(&index->name), error);
+    }
+    return answer;
+}
+
 static enum ctl_exit create(struct import_target *target, const struct saved_index *index,
                             bool replaces, char error[CTL_ERROR_BYTES])
 {
@@ -46,15 +76,7 @@ static enum ctl_exit create(struct import_target *target, const struct saved_ind
     if (replaces) {
         (void)import_pipeline_ask(&query, "FT.DROPINDEX", buf_slice(&index->name));
     }
-    struct bytes_reader words = bytes_reader_of(buf_slice(&index->arguments));
-    size_t count = 0;
-    for (struct bytes_reader rest = words; bytes_left(&rest) > 0; count++) {
-        (void)bytes_get_slice(&rest);
-    }
-    (void)import_pipeline_begin(&query, "FT.CREATE", count);
-    while (bytes_left(&words) > 0) {
-        import_pipeline_add(&query, bytes_get_slice(&words));
-    }
+    put_command(&query, "FT.CREATE", buf_slice(&index->arguments));
     return run(target, &query, error);
 }
 
@@ -74,6 +96,7 @@ enum ctl_exit import_search_create(struct import_target *target, const struct sa
         return CTL_OK;
     }
     target->report->indexes++;
+    answer = add_synonyms(target, index);
     struct bytes_reader aliases = bytes_reader_of(buf_slice(&index->aliases));
     while (answer == CTL_OK && bytes_left(&aliases) > 0) {
         const struct slice alias = bytes_get_slice(&aliases);
@@ -115,6 +138,7 @@ const char *import_search_plain_verb(struct slice verb)
         {"aliasadd", "_aliasaddifnx", "FT.ALIASADD"},
         {"aliasdel", "_aliasdelifx", "FT.ALIASDEL"},
         {"aliasupdate", "aliasupdate", "FT.ALIASUPDATE"},
+        {"synupdate", "synupdate", "FT.SYNUPDATE"},
     };
     const struct slice name = name_of(verb);
     for (size_t i = 0; name.size > 0 && i < sizeof(forms) / sizeof(forms[0]); i++) {

@@ -18,8 +18,8 @@ const char *import_search_obstacle(const struct import_target *target);
 /* Reports that an index, an alias or a change of one is not taken. */
 void import_search_lose(struct import_report *report, struct slice name, const char *reason);
 
-/* Creates an index with its aliases at once, in place of an index of that name. Returns as
- * import_target_flush does. */
+/* Creates an index with its aliases and synonyms at once, in place of an index of that name.
+ * Returns as import_target_flush does. */
 enum ctl_exit import_search_create(struct import_target *target, const struct saved_index *index);
 
 /* The cluster's command for one that changes definitions, such as FT.CREATE for FT._CREATEIFNX.

@@ -4,6 +4,7 @@
 #include "client/forward/forward_internal.h"
 
 #include "client/auth/identity.h"
+#include "command/command_modules.h"
 #include "command/command_slots.h"
 #include "replica/apply/run.h"
 #include "replica/shard/definitions.h"
@@ -67,7 +68,7 @@ struct keyspace *run_define_library(const struct run *run, const struct command 
 bool run_define_needs_first(const struct run *run, const struct command *part)
 {
     const char *group = part->container;
-    if (run->definitions.preview == NULL || group == NULL) {
+    if (run->definitions.preview == NULL || group == NULL || command_module(part) != NULL) {
         return run_is_definition_part(run, part) || part->across == ACROSS_FIRST_SHARD;
     }
     return strcmp(group, "function") == 0 || strcmp(group, "script") == 0 ||

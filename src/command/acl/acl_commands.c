@@ -85,20 +85,27 @@ static struct acl_command_set set_of_all_or_none(bool is_all)
     return set;
 }
 
-static const struct command *unless_lacking(const struct command *command, bool lacks_modules)
+/* Rules do not cover a module's command below its level. The dialect that drops rules is that of
+ * the levels below LEVEL_LASTING_DENIALS. */
+static const struct command *unless_lacking(const struct command *command,
+                                            struct acl_dialect dialect)
 {
-    return command != NULL && lacks_modules && command_module(command) != NULL ? NULL : command;
+    const bool is_lacking =
+        command != NULL && command_module(command) != NULL &&
+        (dialect.lacks_modules || (dialect.drops_rules && command->level >= LEVEL_LASTING_DENIALS));
+    return is_lacking ? NULL : command;
 }
 
 /* Returns false if there is no such category. */
-static bool set_add_category(struct acl_command_set *set, struct slice name, bool lacks_modules)
+static bool set_add_category(struct acl_command_set *set, struct slice name,
+                             struct acl_dialect dialect)
 {
     uint32_t category = 0;
     while (category < COMMAND_CATEGORIES && !slice_is_word(name, command_category_name(category))) {
         category++;
     }
     for (enum command_id id = 0; id < COMMAND_ID_COUNT && category < COMMAND_CATEGORIES; id++) {
-        const struct command *command = unless_lacking(command_by_id(id), lacks_modules);
+        const struct command *command = unless_lacking(command_by_id(id), dialect);
         if (command != NULL && (command_categories(command) >> category & 1) != 0) {
             set_add(set, id);
         }
@@ -255,13 +262,15 @@ static const char *apply_first(struct acl_commands *commands, struct slice rule,
     const uint8_t *bar = rule.size == 0 ? NULL : memchr(rule.bytes, '|', rule.size);
     size_t size = bar == NULL ? rule.size : (size_t)(bar - rule.bytes);
     const struct command *command =
-        unless_lacking(command_lookup(slice_of(rule.bytes, size)), dialect.lacks_modules);
+        unless_lacking(command_lookup(slice_of(rule.bytes, size)), dialect);
     if (bar == NULL) {
         return ACL_UNKNOWN_NAME;
     }
     struct slice first = slice_of(bar + 1, rule.size - size - 1);
     bar = first.size == 0 ? NULL : memchr(first.bytes, '|', first.size);
-    if (command == NULL) {
+    /* A stored rule may name any subcommand of a container that was added after its name. */
+    if (command == NULL ||
+        (command->level >= LEVEL_LASTING_DENIALS && command_subcommands_count(command) > 0)) {
         if (!is_allowed || acl_names_level(rule) == 0) {
             return ACL_UNKNOWN_NAME;
         }
@@ -383,12 +392,13 @@ static void reset(struct acl_commands *commands, bool is_all)
 }
 
 /* Adds the commands of a category, or a command and its subcommands. False: there is none such. */
-static bool set_add_named(struct acl_command_set *set, struct slice name, bool lacks_modules)
+static bool set_add_named(struct acl_command_set *set, struct slice name,
+                          struct acl_dialect dialect)
 {
     if (name.size > 0 && name.bytes[0] == '@') {
-        return set_add_category(set, slice_of(name.bytes + 1, name.size - 1), lacks_modules);
+        return set_add_category(set, slice_of(name.bytes + 1, name.size - 1), dialect);
     }
-    const struct command *command = unless_lacking(command_lookup_full(name), lacks_modules);
+    const struct command *command = unless_lacking(command_lookup_full(name), dialect);
     for (uint32_t i = 0; command != NULL && i <= command_subcommands_count(command); i++) {
         set_add(set, command->id + i);
     }
@@ -403,7 +413,7 @@ const char *acl_commands_apply(struct acl_commands *commands, struct slice rule,
         reset(commands, is_allowed);
         return NULL;
     }
-    if (!set_add_named(&members, rule, dialect.lacks_modules) && !acl_names_have(rule)) {
+    if (!set_add_named(&members, rule, dialect) && !acl_names_have(rule)) {
         return rule.size > 0 && rule.bytes[0] == '@'
                    ? ACL_UNKNOWN_NAME
                    : apply_first(commands, rule, is_allowed, dialect);
@@ -473,7 +483,7 @@ bool acl_commands_mean(const struct acl_commands *commands, const struct acl_com
     for (uint32_t i = 0; i < commands->sets_count; i++) {
         struct acl_command_set members = {0};
         const uint32_t rule = commands->sets[i].rule;
-        (void)set_add_named(&members, text_of(commands, rule), false);
+        (void)set_add_named(&members, text_of(commands, rule), (struct acl_dialect){0});
         set_change(&allowed, &members, commands->rules[rule].is_allowed);
     }
     return set_equals(&allowed, &meant->allowed);

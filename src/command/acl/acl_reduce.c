@@ -31,7 +31,7 @@ static bool is_too_new(struct slice word, uint32_t level)
     /* Version 0.3.0 reserves the names of the modules' commands, but not of their subcommands. */
     const struct command *command = command_lookup_full(name_of(word));
     return acl_names_level(name_of(word)) > level ||
-           (level < LEVEL_MODULE_TYPES && command != NULL && command->container != NULL &&
+           (command != NULL && level < command->level && command->container != NULL &&
             command_module(command) != NULL);
 }
 
@@ -70,7 +70,7 @@ static void allow_again(const struct reduction *reduction, enum command_id first
 {
     for (enum command_id id = first; id < first + count; id++) {
         const struct command *command = command_by_id(id);
-        if (reduction->level < LEVEL_MODULE_TYPES && command_module(command) != NULL) {
+        if (reduction->level < command->level && command_module(command) != NULL) {
             continue; /* it does not exist there */
         }
         /* A rule that names a command waives its equivalents, so they are checked here. */

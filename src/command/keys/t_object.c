@@ -3,6 +3,7 @@
 #include "command/command_support.h"
 #include "command/keys/object.h"
 #include "command/rdb/dump.h"
+#include "command/value_types.h"
 
 enum {
     MS_PER_SECOND = 1000,
@@ -29,7 +30,10 @@ void handle_object_encoding(struct command_context *context)
 {
     const struct item *item = find_object(context);
     if (item != NULL) {
-        reply_bulk_string(context->reply, value_encoding_name(keyspace_item_value(item).encoding));
+        const struct value value = keyspace_item_value(item);
+        const bool is_of_module = value_operations_of(value.type)->codec != NULL;
+        reply_bulk_string(context->reply,
+                          value_encoding_name(is_of_module ? VALUE_ENCODING_RAW : value.encoding));
     }
 }
 

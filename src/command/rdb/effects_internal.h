@@ -30,6 +30,7 @@ void effects_end_stream(struct effects *effects, const struct mutation *mutation
 
 /* effects_search.c: a mutation of the library, if it concerns a search index or an alias. */
 void effects_of_catalog(struct effects *effects, const struct mutation *mutation);
+void effects_of_suggestions(struct effects *effects, const struct element_change *change);
 /* Follows a FLUSHDB with the indexes that RediSearch drops for it and Quorum keeps. */
 void effects_keep_indexes(struct effects *effects, uint32_t flushed_database);
 

@@ -1,4 +1,4 @@
-/* effects_search.c -- changes of search indexes and aliases, as commands for RediSearch.
+/* effects_search.c -- changes of search indexes and suggestions, as commands for RediSearch.
  *
  * RediSearch drops all indexes on any flush, and aliases with their index. So removals have the
  * forms that RediSearch itself replicates, which accept a name that is already gone.
@@ -7,8 +7,10 @@
 
 #include "base/bytes.h"
 #include "command/search/catalog.h"
+#include "command/search/suggestions.h"
 #include "kv/value.h"
 #include "search/schema.h"
+#include "search/words/synonyms.h"
 
 /* Begins a command whose last arguments are the encoded ones, which put_encoded adds. */
 static void begin_encoded(struct effects *effects, const char *name, uint32_t before,
@@ -65,10 +67,48 @@ static void put_alias_of_row(const struct item *item, void *context)
     }
 }
 
-static void put_creation(struct effects *effects, struct slice schema)
+/* One command adds each run of synonyms that have the same group. */
+static void put_synonyms(struct effects *effects, struct slice index, struct slice added)
+{
+    for (struct bytes_reader reader = bytes_reader_of(added);
+         !reader.bad && bytes_left(&reader) > 0;) {
+        struct bytes_reader ahead = reader;
+        const struct synonym first = synonyms_take(&ahead);
+        uint32_t count = 1;
+        while (!ahead.bad && bytes_left(&ahead) > 0 &&
+               slice_equals(synonyms_take(&ahead).group, first.group)) {
+            count++;
+        }
+        effects_begin(effects, 0, "FT.SYNUPDATE", 3 + count);
+        effects_put(effects, index);
+        effects_put(effects, first.group);
+        for (; count > 0; count--) {
+            effects_put(effects, synonyms_take(&reader).word);
+        }
+    }
+}
+
+static struct slice find_synonyms(const struct effects *effects, struct slice index)
+{
+    return synonyms_of(catalog_find_synonyms(effects->keyspace, index)).added;
+}
+
+static void set_synonyms(struct effects *effects, struct slice index, struct slice row)
+{
+    const struct slice former = find_synonyms(effects, index);
+    struct slice added = synonyms_of(row).added;
+    if (added.size >= former.size && former.size > 0 &&
+        memcmp(added.bytes, former.bytes, former.size) == 0) {
+        added = slice_of(added.bytes + former.size, added.size - former.size);
+    }
+    put_synonyms(effects, index, added);
+}
+
+static void put_creation(struct effects *effects, struct slice name, struct slice schema)
 {
     begin_encoded(effects, "FT.CREATE", 0, schema);
     put_encoded(effects, schema);
+    put_synonyms(effects, name, find_synonyms(effects, name));
 }
 
 /* Whether the fields of the former schema, which end its encoding, begin those of the other one. */
@@ -114,7 +154,7 @@ static void set_index(struct effects *effects, struct slice name, struct slice s
     if (exists) {
         put_removal(effects, "FT._DROPINDEXIFX", name);
     }
-    put_creation(effects, schema);
+    put_creation(effects, name, schema);
     keyspace_for_each(effects->keyspace, KEYSPACE_LIBRARY, put_alias_of_row,
                       &(struct creation){effects, name});
 }
@@ -129,7 +169,11 @@ void effects_of_catalog(struct effects *effects, const struct mutation *mutation
                           &row)) {
         return;
     }
-    if (!is_there) {
+    if (row.is_synonyms) { /* only a drop removes them */
+        if (is_there && find_index(effects, row.name, &index)) {
+            set_synonyms(effects, row.name, row.content);
+        }
+    } else if (!is_there) {
         put_removal(effects, row.is_alias ? "FT._ALIASDELIFX" : "FT._DROPINDEXIFX", row.name);
     } else if (!row.is_alias) {
         set_index(effects, row.name, row.content);
@@ -147,7 +191,7 @@ static void put_listed_alias(void *context, struct slice alias)
 static void create_again(void *context, const struct catalog_entry *entry)
 {
     struct effects *effects = context;
-    put_creation(effects, entry->schema);
+    put_creation(effects, entry->name, entry->schema);
     catalog_visit_aliases(effects->keyspace, entry->name, put_listed_alias,
                           &(struct creation){effects, entry->name});
 }
@@ -156,5 +200,45 @@ void effects_keep_indexes(struct effects *effects, uint32_t flushed_database)
 {
     if (flushed_database != 0 || catalog_is_copy(effects->keyspace)) {
         catalog_visit(effects->keyspace, create_again, effects);
+    }
+}
+
+/* ---- Suggestions ---- */
+
+static void put_suggestion(struct effects *effects, const struct element_change *change,
+                           struct suggestion suggestion, bool increments)
+{
+    char score[NUMBER_DOUBLE_BYTES];
+    const bool has_payload = suggestion.payload.size > 0;
+    effects_begin(effects, change->database, "FT.SUGADD", 4u + increments + 2u * has_payload);
+    effects_put(effects, change->key);
+    effects_put(effects, suggestion.text);
+    effects_put(effects, slice_of(score, number_format_double(suggestion.score, score)));
+    if (increments) {
+        effects_put_word(effects, "INCR");
+    }
+    if (has_payload) {
+        effects_put_word(effects, "PAYLOAD");
+        effects_put(effects, suggestion.payload);
+    }
+}
+
+void effects_of_suggestions(struct effects *effects, const struct element_change *change)
+{
+    struct suggestion suggestion = suggestion_of_member(change->element);
+    uint64_t rank;
+    if (change->kind == CONTAINER_REMOVE) {
+        if (suggestions_find(change->container, suggestion.text, &rank) < 2) { /* not replaced */
+            effects_begin(effects, change->database, "FT.SUGDEL", 3);
+            effects_put(effects, change->key);
+            effects_put(effects, suggestion.text);
+        }
+    } else if (suggestion.score != 0) {
+        put_suggestion(effects, change, suggestion, false);
+    } else { /* FT.SUGADD ignores this score, unless it is a sum */
+        suggestion.score = 1;
+        put_suggestion(effects, change, suggestion, false);
+        suggestion.score = -1;
+        put_suggestion(effects, change, suggestion, true);
     }
 }

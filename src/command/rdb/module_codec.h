@@ -56,5 +56,6 @@ extern const struct module_codec cuckoo_codec;
 extern const struct module_codec count_min_codec;
 extern const struct module_codec top_k_codec;
 extern const struct module_codec t_digest_codec;
+extern const struct module_codec suggestions_codec;
 
 #endif

@@ -1,11 +1,14 @@
 /* search_codec.c -- see search_codec.h. */
 #include "command/rdb/search_codec.h"
 
+#include <stdlib.h>
+
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/rdb.h"
 #include "command/search/catalog.h"
 #include "search/language.h"
+#include "search/words/synonyms.h"
 #include "search/words/tokenizer.h"
 
 enum index_flag {
@@ -17,6 +20,7 @@ enum index_flag {
     INDEX_WIDE = 0x80,
     INDEX_SYNONYMS = 0x100,
     INDEX_TEMPORARY = 0x200,
+    INDEX_PHONETIC = 0x400,
     INDEX_SKIPS_SCAN = 0x1000,
     INDEX_RENAMES_FIELDS = 0x4000,
     INDEX_VECTORS = 0x8000,
@@ -46,7 +50,6 @@ enum {
     ALGORITHM_TIERED = 2,
     ELEMENT_INT8 = 4,
     ELEMENT_UINT8 = 5,
-    LANGUAGE_CHINESE = 4,
     NARROW_TEXT_FIELDS_MAX = 32,
     NO_TEXT_ID = 0xffff,
     NO_TIMEOUT = -1000,
@@ -209,8 +212,8 @@ static struct schema_field get_field(struct reading *reading)
         .indexes_missing = (options & OPTION_MISSING) != 0,
         .has_suffix_trie = (options & OPTION_SUFFIX_TRIE) != 0,
         .has_no_stems = (options & OPTION_NO_STEMS) != 0,
+        .is_phonetic = (options & OPTION_PHONETIC) != 0 && type == 1U << FIELD_TEXT,
     };
-    refuse_if(reading, (options & OPTION_PHONETIC) != 0, "PHONETIC");
     get_details(reading, type, &field);
     return field;
 }
@@ -230,25 +233,60 @@ static void get_rule(struct reading *reading)
     schema->payload_field = get_optional_text(reading, SLICE_LITERAL(""));
     schema->score = module_get_double(reader);
     const uint32_t language = get_small(reader);
-    refuse_if(reading, language_name(language) == NULL,
-              language == LANGUAGE_CHINESE ? "LANGUAGE chinese" : "an unknown LANGUAGE");
+    refuse_if(reading, language_name(language) == NULL, "an unknown LANGUAGE");
     schema->language = (uint8_t)language;
     if (reader->version >= VERSION_INDEX_ALL) {
         (void)module_get_integer(reader); /* INDEXALL, which changes no result */
     }
 }
 
-/* Each term has a list of groups. */
-static bool skip_synonyms(struct module_reader *reader)
+static int compare_groups(const void *a, const void *b)
 {
-    const uint64_t terms = get_count(reader);
-    for (uint64_t i = 0; i < terms && reader->problem == NULL; i++) {
-        (void)module_get_string(reader);
-        for (uint64_t groups = get_count(reader); groups > 0 && reader->problem == NULL; groups--) {
-            (void)module_get_string(reader);
+    return slice_compare(((const struct synonym *)a)->group, ((const struct synonym *)b)->group);
+}
+
+static void put_updates(struct reading *reading, struct synonym *synonyms, uint32_t count)
+{
+    struct buf update = {0};
+    qsort(synonyms, count, sizeof(*synonyms), compare_groups);
+    for (uint32_t i = 0; i < count; i++) {
+        if (buf_size(&update) == 0) {
+            const struct slice head[] = {reading->schema.name, synonyms[i].group};
+            bytes_put_slices(&update, head, 2);
+        }
+        bytes_put_slice(&update, synonyms[i].word);
+        if (i + 1 == count || compare_groups(&synonyms[i], &synonyms[i + 1]) != 0) {
+            bytes_put_slice(&reading->index->synonyms, buf_slice(&update));
+            buf_clear(&update);
         }
     }
-    return terms > 0;
+    buf_deinit(&update);
+}
+
+/* Each word has a list of groups. It keeps at most twice what an index may have, which is enough
+ * for the cluster to report that limit. */
+static void get_synonyms(struct reading *reading)
+{
+    struct module_reader *reader = reading->reader;
+    struct synonym *synonyms = NULL;
+    uint32_t count = 0;
+    uint32_t capacity = 0;
+    uint64_t bytes = 0;
+    for (uint64_t words = get_count(reader); words > 0 && reader->problem == NULL; words--) {
+        const struct slice word = get_text(reading, true);
+        for (uint64_t groups = get_count(reader); groups > 0 && reader->problem == NULL; groups--) {
+            const struct slice group = get_text(reading, true);
+            if (bytes <= 2 * CATALOG_SYNONYMS_BYTES_MAX) {
+                synonyms = mem_grow(synonyms, count, &capacity, sizeof(*synonyms));
+                synonyms[count++] = (struct synonym){word, group};
+                bytes += SYNONYM_OVERHEAD_BYTES + word.size + group.size;
+            }
+        }
+    }
+    if (count > 0) {
+        put_updates(reading, synonyms, count);
+    }
+    mem_free(synonyms);
 }
 
 static void get_index(struct reading *reading)
@@ -279,7 +317,9 @@ static void get_index(struct reading *reading)
     if (schema->has_own_stop_words) {
         schema->stop_words = get_list(reading, SCHEMA_STOP_WORDS_MAX, false);
     }
-    reading->index->has_synonyms = (flags & INDEX_SYNONYMS) != 0 && skip_synonyms(reader);
+    if ((flags & INDEX_SYNONYMS) != 0) {
+        get_synonyms(reading);
+    }
     (void)module_get_integer(reader); /* the timeout of TEMPORARY */
     for (uint64_t left = get_count(reader); left > 0 && reader->problem == NULL; left--) {
         bytes_put_slice(&reading->index->aliases, get_string(reader, true));
@@ -308,6 +348,7 @@ void saved_index_deinit(struct saved_index *index)
     buf_deinit(&index->name);
     buf_deinit(&index->arguments);
     buf_deinit(&index->aliases);
+    buf_deinit(&index->synonyms);
     *index = (struct saved_index){0};
 }
 
@@ -392,6 +433,7 @@ static void put_field(struct writing *writing, const struct schema_field *field,
     module_put_integer(out, 1U << field->type);
     module_put_integer(out, bit_if(field->is_sortable, OPTION_SORTABLE) |
                                 bit_if(field->has_no_stems, OPTION_NO_STEMS) |
+                                bit_if(field->is_phonetic, OPTION_PHONETIC) |
                                 bit_if(field->is_unindexed, OPTION_UNINDEXED) |
                                 bit_if(field->is_unnormalized, OPTION_UNNORMALIZED) |
                                 bit_if(field->has_suffix_trie, OPTION_SUFFIX_TRIE) |
@@ -419,6 +461,7 @@ static uint64_t flags_of(const struct schema *schema)
                      bit_if(!schema->has_no_frequencies, INDEX_FREQUENCIES) |
                      bit_if(!schema->has_no_highlights, INDEX_HIGHLIGHTS) |
                      bit_if(is_wide, INDEX_WIDE) |
+                     bit_if(schema->phonetic_fields != 0, INDEX_PHONETIC) |
                      bit_if(schema->skips_initial_scan, INDEX_SKIPS_SCAN);
     for (uint32_t i = 0; i < schema->fields_count; i++) {
         const struct schema_field *field = &schema->fields[i];
@@ -458,6 +501,24 @@ static void put_stop_words(struct buf *out, struct text_list words)
     buf_deinit(&folded);
 }
 
+static void put_synonyms(struct buf *out, const struct synonyms *synonyms)
+{
+    struct buf words = {0};
+    uint32_t count = 0;
+    for (uint32_t rank = 0; rank < synonyms->count; count++) {
+        const struct slice word = synonyms_at(synonyms, SYNONYMS_BY_WORD, rank).word;
+        const uint32_t end = max_u32(rank + 1, synonyms_find(synonyms, SYNONYMS_BY_WORD, word).end);
+        put_text(&words, word);
+        module_put_integer(&words, end - rank);
+        for (; rank < end; rank++) {
+            put_text(&words, synonyms_at(synonyms, SYNONYMS_BY_WORD, rank).group);
+        }
+    }
+    module_put_integer(out, count);
+    buf_append_slice(out, buf_slice(&words));
+    buf_deinit(&words);
+}
+
 static void note_alias(void *context, struct slice alias)
 {
     struct writing *writing = context;
@@ -474,9 +535,11 @@ static void put_index(void *context, const struct catalog_entry *entry)
     if (schema == NULL) {
         return;
     }
+    const struct synonyms synonyms =
+        synonyms_of(catalog_find_synonyms(record->keyspace, entry->name));
     record->count++;
     put_text(writing.out, schema->name);
-    module_put_integer(writing.out, flags_of(schema));
+    module_put_integer(writing.out, flags_of(schema) | bit_if(synonyms.count > 0, INDEX_SYNONYMS));
     module_put_integer(writing.out, schema->fields_count);
     for (uint32_t i = 0; i < schema->fields_count; i++) {
         put_field(&writing, &schema->fields[i], schema->is_json);
@@ -484,6 +547,9 @@ static void put_index(void *context, const struct catalog_entry *entry)
     put_rule(writing.out, schema);
     if (schema->has_own_stop_words) {
         put_stop_words(writing.out, schema->stop_words);
+    }
+    if (synonyms.count > 0) {
+        put_synonyms(writing.out, &synonyms);
     }
     module_put_integer(writing.out, (uint64_t)NO_TIMEOUT);
     catalog_visit_aliases(record->keyspace, entry->name, note_alias, &writing);

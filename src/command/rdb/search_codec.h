@@ -24,7 +24,7 @@ struct saved_index {
     struct buf name;
     struct buf arguments;        /* of FT.CREATE, as from schema_encode */
     struct buf aliases;          /* each as by bytes_put_slice */
-    bool has_synonyms;           /* they are left out */
+    struct buf synonyms;         /* the arguments of each FT.SYNUPDATE, like these in one slice */
     struct search_error refusal; /* why Quorum cannot create it; empty: it can */
 };
 

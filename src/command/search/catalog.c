@@ -28,6 +28,9 @@ enum row_kind {
      * modification index is the first_index. */
     ROW_START = 's',
     ROW_FLUSH = 'f', /* for catalog_take_flush */
+    /* From LEVEL_SEARCH_TEXT on. */
+    ROW_SYNONYMS = 'y', /* of the index with this name */
+    ROW_DIALECT = 'd',  /* a u8 */
 };
 
 #define NO_NAME SLICE_LITERAL("")
@@ -199,6 +202,32 @@ void catalog_visit_aliases(struct keyspace *keyspace, struct slice index, alias_
     }
 }
 
+struct slice catalog_find_synonyms(struct keyspace *keyspace, struct slice index)
+{
+    return read_row(keyspace, ROW_SYNONYMS, index);
+}
+
+uint32_t catalog_default_dialect(struct keyspace *keyspace)
+{
+    const struct slice row = read_row(keyspace, ROW_DIALECT, NO_NAME);
+    return row.size == 0 ? 1 : row.bytes[0];
+}
+
+static struct slice find_query_synonyms(void *context, struct slice index)
+{
+    struct keyspace *keyspace = *(struct keyspace **)context;
+    return keyspace == NULL ? slice_of(NULL, 0) : catalog_find_synonyms(keyspace, index);
+}
+
+struct query_host catalog_query_host(struct keyspace **keyspace, struct search_work *work)
+{
+    return (struct query_host){.work = work,
+                               .dialect =
+                                   *keyspace == NULL ? 0 : catalog_default_dialect(*keyspace),
+                               .find_synonyms = find_query_synonyms,
+                               .context = keyspace};
+}
+
 uint32_t catalog_count_indexes(struct keyspace *keyspace)
 {
     struct bytes_reader list = read_list(keyspace, ROW_INDEXES);
@@ -251,14 +280,34 @@ void catalog_alter(struct keyspace *keyspace, struct slice name, struct slice sc
     }
 }
 
+void catalog_set_synonyms(struct keyspace *keyspace, struct slice index, struct slice synonyms)
+{
+    write_row(keyspace, ROW_SYNONYMS, index, synonyms);
+}
+
+void catalog_set_default_dialect(struct keyspace *keyspace, uint8_t dialect)
+{
+    write_row(keyspace, ROW_DIALECT, NO_NAME, slice_of(&dialect, 1));
+}
+
+static void delete_index(struct keyspace *keyspace, struct slice name)
+{
+    delete_row(keyspace, ROW_INDEX, name);
+    delete_row(keyspace, ROW_START, name);
+    if (find_row(keyspace, ROW_SYNONYMS, name) != NULL) {
+        delete_row(keyspace, ROW_SYNONYMS, name);
+    }
+}
+
 /* Deletes the rows of this kind that have the listed names, and frees the list. */
 static void delete_rows(struct keyspace *keyspace, enum row_kind kind, struct buf *names)
 {
     struct bytes_reader list = bytes_reader_of(buf_slice(names));
     for (struct slice name; next_name(&list, &name);) {
-        delete_row(keyspace, kind, name);
         if (kind == ROW_INDEX) {
-            delete_row(keyspace, ROW_START, name);
+            delete_index(keyspace, name);
+        } else {
+            delete_row(keyspace, kind, name);
         }
     }
     buf_deinit(names);
@@ -278,8 +327,7 @@ void catalog_remove(struct keyspace *keyspace, struct slice name)
     }
     buf_deinit(&kept);
     delete_rows(keyspace, ROW_ALIAS, &gone);
-    delete_row(keyspace, ROW_INDEX, name);
-    delete_row(keyspace, ROW_START, name);
+    delete_index(keyspace, name);
     set_listed(keyspace, ROW_INDEXES, name, false);
 }
 
@@ -341,6 +389,24 @@ bool catalog_is_copy(struct keyspace *keyspace)
     return state.standing != SHARD_ALONE && state.number != SHARD_FIRST;
 }
 
+static void lend_row(struct keyspace *keyspace, enum row_kind kind, struct slice name,
+                     struct keyspace *scratch)
+{
+    const struct slice row = read_row(keyspace, kind, name);
+    if (row.bytes != NULL && !slice_equals(row, read_row(scratch, kind, name))) {
+        write_row(scratch, kind, name, row);
+    } else if (row.bytes == NULL && find_row(scratch, kind, name) != NULL) {
+        delete_row(scratch, kind, name);
+    }
+}
+
+void catalog_lend(struct keyspace *keyspace, struct slice name, struct keyspace *scratch)
+{
+    const struct slice index = read_row(keyspace, ROW_ALIAS, name);
+    lend_row(keyspace, ROW_ALIAS, name, scratch);
+    lend_row(keyspace, ROW_INDEX, index.bytes != NULL ? index : name, scratch);
+}
+
 bool catalog_take_flush(struct keyspace *keyspace)
 {
     const bool has_flushed = find_row(keyspace, ROW_FLUSH, NO_NAME) != NULL;
@@ -358,7 +424,13 @@ static bool is_row(struct slice key, enum row_kind kind)
 bool catalog_row_is_shared(struct slice key)
 {
     return is_row(key, ROW_INDEXES) || is_row(key, ROW_ALIASES) || is_row(key, ROW_INDEX) ||
-           is_row(key, ROW_ALIAS);
+           is_row(key, ROW_ALIAS) || catalog_row_level(key) == LEVEL_SEARCH_TEXT;
+}
+
+uint32_t catalog_row_level(struct slice key)
+{
+    return is_row(key, ROW_SYNONYMS) || is_row(key, ROW_DIALECT) ? LEVEL_SEARCH_TEXT
+                                                                 : LEVEL_MODULE_TYPES;
 }
 
 bool catalog_row_is_local(struct slice key)
@@ -368,12 +440,13 @@ bool catalog_row_is_local(struct slice key)
 
 bool catalog_read_row(struct slice key, struct slice value, struct catalog_row *out)
 {
-    if (!is_row(key, ROW_INDEX) && !is_row(key, ROW_ALIAS)) {
+    if (!is_row(key, ROW_INDEX) && !is_row(key, ROW_ALIAS) && !is_row(key, ROW_SYNONYMS)) {
         return false;
     }
     struct bytes_reader row = bytes_reader_of(value);
     (void)bytes_get_bytes(&row, is_row(key, ROW_INDEX) ? 1 + sizeof(uint64_t) : 1);
     *out = (struct catalog_row){.is_alias = is_row(key, ROW_ALIAS),
+                                .is_synonyms = is_row(key, ROW_SYNONYMS),
                                 .name = name_of(key),
                                 .content = bytes_get_bytes(&row, bytes_left(&row))};
     return true;
@@ -385,7 +458,7 @@ bool catalog_row_is_sound(struct slice key, struct slice value)
     const uint8_t version = bytes_get_u8(&row);
     if (is_row(key, ROW_INDEX)) {
         (void)bytes_get_u64(&row);
-    } else if (!is_row(key, ROW_ALIAS)) {
+    } else if (is_row(key, ROW_INDEXES) || is_row(key, ROW_ALIASES)) {
         (void)count_names(&row);
     }
     return version == FORMAT_VERSION && !row.bad && name_of(key).size <= CATALOG_NAME_BYTES_MAX;

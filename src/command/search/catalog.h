@@ -1,4 +1,4 @@
-/* catalog.h -- the definitions of indexes and their aliases, which are replicated.
+/* catalog.h -- the definitions of indexes with their aliases and synonyms, which are replicated.
  *
  * They are rows of KEYSPACE_LIBRARY, so snapshots and backups have them. In a sharded cluster only
  * shard 0 changes them, and the other shards get copies (replica/shard/definitions.h).
@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "kv/keyspace/keyspace.h"
-#include "search/search_error.h"
+#include "search/query/query.h"
 
 /* The first byte of the key of every such row. */
 #define CATALOG_ROW 'x'
@@ -19,6 +19,7 @@ enum {
     CATALOG_ALIASES_MAX = 4096,
     CATALOG_NAME_BYTES_MAX = 512,
     CATALOG_SCHEMA_BYTES_MAX = 1024 * 1024,
+    CATALOG_SYNONYMS_BYTES_MAX = 2 * 1024 * 1024, /* of one index */
 };
 
 /* It is borrowed until the library changes. */
@@ -43,6 +44,16 @@ typedef void alias_visitor(void *context, struct slice alias);
 void catalog_visit_aliases(struct keyspace *keyspace, struct slice index, alias_visitor *visit,
                            void *context);
 
+/* The bytes of search/words/synonyms.h for the index with this name. They are borrowed until the
+ * library changes. */
+struct slice catalog_find_synonyms(struct keyspace *keyspace, struct slice index);
+
+/* The dialect of queries without DIALECT. */
+uint32_t catalog_default_dialect(struct keyspace *keyspace);
+
+/* For queries that use the catalog of *keyspace, which may change during a pause or be NULL. */
+struct query_host catalog_query_host(struct keyspace **keyspace, struct search_work *work);
+
 uint32_t catalog_count_indexes(struct keyspace *keyspace);
 uint32_t catalog_count_aliases(struct keyspace *keyspace);
 
@@ -53,8 +64,11 @@ void catalog_add(struct keyspace *keyspace, struct slice name, struct slice sche
 /* Replaces the schema of an existing index. From LEVEL_ALTER_SCANS_ALL on, its first_index becomes
  * 0. */
 void catalog_alter(struct keyspace *keyspace, struct slice name, struct slice schema);
-/* Removes an index, if it exists, and its aliases. */
+/* Removes an index, if it exists, with its aliases and synonyms. */
 void catalog_remove(struct keyspace *keyspace, struct slice name);
+
+void catalog_set_synonyms(struct keyspace *keyspace, struct slice index, struct slice synonyms);
+void catalog_set_default_dialect(struct keyspace *keyspace, uint8_t dialect);
 
 /* Adds an alias of an existing index, or moves it there. */
 void catalog_set_alias(struct keyspace *keyspace, struct slice alias, struct slice index);
@@ -68,6 +82,9 @@ void catalog_flush(struct keyspace *keyspace);
 /* Whether the keyspace belongs to another shard than shard 0. */
 bool catalog_is_copy(struct keyspace *keyspace);
 
+/* Makes catalog_find give the same answer for a name in a scratch keyspace as in another one. */
+void catalog_lend(struct keyspace *keyspace, struct slice name, struct keyspace *scratch);
+
 /* True once after catalog_flush has removed definitions from shard 0, unless that was undone. */
 bool catalog_take_flush(struct keyspace *keyspace);
 
@@ -76,11 +93,15 @@ bool catalog_row_is_shared(struct slice key);
 /* Whether it names a row that holds an index of this shard's log, and means nothing in another. */
 bool catalog_row_is_local(struct slice key);
 
-/* The row of an index or of an alias. It borrows from the key and the value. */
+/* The feature level from which a shard can read a shared row. */
+uint32_t catalog_row_level(struct slice key);
+
+/* The row of an index, of an alias or of synonyms. It borrows from the key and the value. */
 struct catalog_row {
     bool is_alias;
+    bool is_synonyms;
     struct slice name;
-    struct slice content; /* the index's schema, or the name of the alias's index */
+    struct slice content; /* the index's schema or synonyms, or the name of the alias's index */
 };
 
 /* False: the key names another row of the library. The value of a deleted row is empty. */

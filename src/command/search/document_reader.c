@@ -59,8 +59,10 @@ struct document_reader *document_reader_create(const struct schema *schema,
     struct document_reader *reader = mem_alloc_zeroed(1, sizeof(*reader));
     reader->schema = schema;
     reader->fields = mem_alloc_zeroed(schema->fields_count, sizeof(*reader->fields));
-    bool is_valid = create_loader(reader, schema->language_field, &reader->language, error) &&
-                    create_loader(reader, schema->score_field, &reader->score, error);
+    bool is_valid =
+        create_loader(reader, schema_option_field(schema, DOCUMENT_LANGUAGE), &reader->language,
+                      error) &&
+        create_loader(reader, schema_option_field(schema, DOCUMENT_SCORE), &reader->score, error);
     if (schema->is_json) {
         reader->paths = mem_alloc_zeroed(schema->fields_count, sizeof(*reader->paths));
         while (is_valid && reader->paths_count < schema->fields_count) {

@@ -9,12 +9,13 @@
 enum { CURSOR_ROWS_DEFAULT = 1000 };
 
 static bool prepare(struct aggregation *aggregation, struct text_list arguments,
-                    const struct schema *schema, struct search_work *work,
+                    const struct schema *schema, const struct query_host *host,
                     struct search_error *error)
 {
+    struct search_work *work = host->work;
     const struct plan_input input = {&aggregation->request, schema, &aggregation->query};
     if (aggregate_request_parse(arguments, &aggregation->request, work, error) &&
-        query_parse(schema, &aggregation->request.options, &aggregation->query, error) &&
+        query_parse(schema, &aggregation->request.options, host, &aggregation->query, error) &&
         plan_build(&aggregation->plan, input, work, error)) {
         aggregation->pipeline = pipeline_create(&aggregation->plan, work, error);
     }
@@ -33,7 +34,7 @@ static bool collect(struct search_run *run, struct buf *part)
 {
     struct aggregation aggregation = {0};
     const bool is_good =
-        prepare(&aggregation, run->arguments, run->schema, run->work, run->error) &&
+        prepare(&aggregation, run->arguments, run->schema, &run->host, run->error) &&
         ft_aggregate_collect(run, &aggregation, part);
     end(&aggregation);
     return is_good;
@@ -85,7 +86,8 @@ static bool finish(const struct search_parts *parts)
 {
     struct aggregate_result result = {.parts = parts};
     struct aggregation *aggregation = &result.aggregation;
-    bool is_good = prepare(aggregation, parts->arguments, parts->schema, parts->work, parts->error);
+    bool is_good =
+        prepare(aggregation, parts->arguments, parts->schema, &parts->host, parts->error);
     for (uint32_t i = 0; is_good && i < parts->parts.count; i++) {
         is_good = pipeline_merge_part(aggregation->pipeline, parts->parts.items[i]);
     }

@@ -31,8 +31,10 @@ static inline bool ft_drop_is_piece(const struct command_context *context)
            context->arguments_count == FT_DROP_PIECE_ARGUMENTS;
 }
 
-/* Pays for decoding a stored schema, and checks the user's access to its keys. The caller destroys
- * the schema. NULL: the command has its error. */
+/* Pays for decoding a stored schema. The caller destroys it. NULL: the command has its error. */
+struct schema *ft_decode_schema(struct command_context *context, struct slice bytes);
+
+/* As ft_decode_schema, and checks the user's access to its keys. */
 struct schema *ft_open_schema(struct command_context *context, struct slice bytes, bool writes);
 
 #endif

@@ -127,7 +127,8 @@ static bool plan_sorting(struct collection *collection)
 static bool plan(struct collection *collection)
 {
     const struct ft_search_options *options = &collection->options;
-    const struct slice payload_field = collection->run->schema->payload_field;
+    const struct slice payload_field =
+        schema_option_field(collection->run->schema, DOCUMENT_PAYLOAD);
     collection->scores_payloads = slice_is_word(options->query.scorer, "hamming");
     collection->search = (struct index_search){
         .query = &collection->query,
@@ -234,9 +235,7 @@ static bool is_shown(const struct collection *collection, struct slice name)
             return false;
         }
     }
-    return name.size == 0 ||
-           !(slice_equals(name, schema->payload_field) || slice_equals(name, schema->score_field) ||
-             slice_equals(name, schema->language_field));
+    return !schema_is_option_field(schema, name);
 }
 
 static void put_all_fields(struct collection *collection, const struct value *document)
@@ -350,9 +349,9 @@ bool ft_search_collect(struct search_run *run, struct buf *part)
         return false;
     }
     search_run_set_timeout(run, collection.options.query.timeout_ms);
-    const bool is_done =
-        query_parse(run->schema, &collection.options.query, &collection.query, run->error) &&
-        plan(&collection) && find(&collection) && put_part(&collection, part);
+    const bool is_done = query_parse(run->schema, &collection.options.query, &run->host,
+                                     &collection.query, run->error) &&
+                         plan(&collection) && find(&collection) && put_part(&collection, part);
     for (uint32_t i = 0; i < collection.columns_count; i++) {
         document_loader_destroy(collection.columns[i].loader);
     }

@@ -322,7 +322,7 @@ static bool finish(const struct search_parts *parts)
     }
     const bool highlights = highlight->marks || highlight->summarizes;
     const bool is_done = (!highlights || query_parse(parts->schema, &merger.options.query,
-                                                     &merger.query, parts->error)) &&
+                                                     &parts->host, &merger.query, parts->error)) &&
                          merge(&merger) && reply_rows(&merger);
     if (highlights) {
         query_deinit(&merger.query);

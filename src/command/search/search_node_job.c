@@ -173,6 +173,7 @@ static bool collect(struct search_job *job)
                              .schema = job->schema,
                              .work = &job->task.work,
                              .error = &job->error,
+                             .host = catalog_query_host(&job->task.site->keyspace, &job->task.work),
                              .job = job};
     return job->form->collect(&run, &job->part);
 }
@@ -186,6 +187,7 @@ static bool finish(struct search_job *job)
         .parts = job->index == NULL ? job->parts : (struct text_list){&own_part, 1},
         .work = &job->task.work,
         .error = &job->error,
+        .host = catalog_query_host(&job->task.site->keyspace, &job->task.work),
         .cursors = search_node_cursors(job->node),
         .user = job->user,
         .now_ms = search_site_now_ms(job->task.site),

@@ -20,6 +20,7 @@ struct search_run {
     const struct schema *schema;
     struct search_work *work;
     struct search_error *error;
+    struct query_host host; /* for query_parse */
     struct search_job *job; /* private */
 };
 
@@ -58,6 +59,7 @@ struct search_parts {
     struct text_list parts;
     struct search_work *work;
     struct search_error *error;
+    struct query_host host;  /* for query_parse */
     struct cursors *cursors; /* of this node */
     struct slice user;       /* the name of the client's user */
     uint64_t now_ms;         /* monotonic */

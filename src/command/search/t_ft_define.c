@@ -1,4 +1,4 @@
-/* t_ft_define.c -- FT.CREATE, FT.ALTER, FT._LIST and the commands for aliases. */
+/* t_ft_define.c -- FT.CREATE, FT.ALTER, FT._LIST, and the commands for aliases and synonyms. */
 #include "command/search/ft_define.h"
 
 #include "command/command_handlers.h"
@@ -7,9 +7,15 @@
 #include "command/search/catalog.h"
 #include "command/search/document_reader.h"
 #include "command/search/search_access.h"
+#include "search/words/synonyms.h"
 
 /* Part of the replicated behaviour. */
-enum { SCHEMA_STEPS = 1000, SCHEMA_STEPS_A_BYTE = 16 };
+enum {
+    SCHEMA_STEPS = 1000,
+    SCHEMA_STEPS_A_BYTE = 16,
+    SYNONYM_STEPS = 200,
+    SYNONYM_BYTES_A_STEP = 4
+};
 
 bool ft_changes_catalog(const struct command *command)
 {
@@ -40,7 +46,7 @@ static bool pay_for_words(struct command_context *context, struct text_list word
     return pay_for_schema(context, bytes);
 }
 
-struct schema *ft_open_schema(struct command_context *context, struct slice bytes, bool writes)
+struct schema *ft_decode_schema(struct command_context *context, struct slice bytes)
 {
     if (!pay_for_schema(context, bytes.size)) {
         return NULL;
@@ -49,7 +55,14 @@ struct schema *ft_open_schema(struct command_context *context, struct slice byte
     struct schema *schema = schema_decode(bytes, &error);
     if (schema == NULL) {
         reply_error(context->reply, error.text);
-    } else if (!search_access_allows(context, schema, writes)) {
+    }
+    return schema;
+}
+
+struct schema *ft_open_schema(struct command_context *context, struct slice bytes, bool writes)
+{
+    struct schema *schema = ft_decode_schema(context, bytes);
+    if (schema != NULL && !search_access_allows(context, schema, writes)) {
         schema_destroy(schema);
         return NULL;
     }
@@ -95,6 +108,11 @@ static void store_schema(struct command_context *context, struct schema *schema,
 
 /* ---- Indexes ---- */
 
+static bool is_basic(const struct command_context *context)
+{
+    return keyspace_level(context->keyspace) < LEVEL_SEARCH_TEXT;
+}
+
 static bool check_new_name(struct command_context *context, struct slice name, bool is_alias)
 {
     const uint32_t count = is_alias ? catalog_count_aliases(context->keyspace)
@@ -130,7 +148,9 @@ void handle_ft_create(struct command_context *context)
                                         : "Index already exists as an alias: remove it with "
                                           "FT.ALIASDEL, or choose another name");
     } else if (check_new_name(context, name, false) && pay_for_words(context, words)) {
-        store_schema(context, schema_parse(words, &error), &error);
+        store_schema(context,
+                     (is_basic(context) ? schema_parse_basic : schema_parse)(words, &error),
+                     &error);
     }
 }
 
@@ -163,6 +183,7 @@ void handle_ft_alter(struct command_context *context)
     }
     struct schema *former = ft_open_schema(context, entry.schema, false);
     if (former != NULL && pay_for_words(context, arguments.rest)) {
+        former->is_basic = is_basic(context);
         store_schema(context, schema_extend(former, arguments.rest, &error), &error);
     }
     schema_destroy(former);
@@ -251,4 +272,87 @@ void handle_ft_aliasdel(struct command_context *context)
         catalog_remove_alias(context->keyspace, alias);
         reply_ok(context->reply);
     }
+}
+
+/* ---- Synonyms ---- */
+
+static bool find_readable(struct command_context *context, struct catalog_entry *out)
+{
+    if (!catalog_find(context->keyspace, context->arguments[1], out)) {
+        reply_error(context->reply, "Unknown index name");
+        return false;
+    }
+    return may_read_index(context, out);
+}
+
+static bool fits_synonyms(struct command_context *context, uint64_t bytes)
+{
+    if (bytes > CATALOG_SYNONYMS_BYTES_MAX) {
+        reply_error_format(context->reply,
+                           "ERR the synonyms of an index may have at most %d bytes, where each has "
+                           "%d besides its word and its group's name: use fewer, or shorter names",
+                           CATALOG_SYNONYMS_BYTES_MAX, SYNONYM_OVERHEAD_BYTES);
+    }
+    return bytes <= CATALOG_SYNONYMS_BYTES_MAX;
+}
+
+/* Queries look synonyms up, so they apply to all documents at once, also with SKIPINITIALSCAN. */
+void handle_ft_synupdate(struct command_context *context)
+{
+    const struct slice group = context->arguments[2];
+    const uint32_t first = slice_is_word(context->arguments[3], "skipinitialscan") ? 4 : 3;
+    const struct text_list words = {context->arguments + first, context->arguments_count - first};
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < words.count; i++) {
+        bytes += SYNONYM_OVERHEAD_BYTES + words.items[i].size + group.size;
+    }
+    struct catalog_entry entry;
+    if (!find_readable(context, &entry) || !fits_synonyms(context, bytes)) {
+        return;
+    }
+    const struct slice former = catalog_find_synonyms(context->keyspace, entry.name);
+    if (!command_spend(context, (uint64_t)words.count * SYNONYM_STEPS + bytes +
+                                    former.size / SYNONYM_BYTES_A_STEP)) {
+        return;
+    }
+    const struct synonyms synonyms = synonyms_of(former);
+    struct buf name = {0};
+    struct buf updated = {0};
+    buf_append_slice(&name, entry.name);
+    synonyms_add(&synonyms, group, words, &updated);
+    if (synonyms_of(buf_slice(&updated)).count == synonyms.count) {
+        reply_ok(context->reply);
+    } else if (fits_synonyms(context, buf_size(&updated)) && command_may_grow(context, bytes)) {
+        catalog_set_synonyms(context->keyspace, buf_slice(&name), buf_slice(&updated));
+        reply_ok(context->reply);
+    }
+    buf_deinit(&name);
+    buf_deinit(&updated);
+}
+
+void handle_ft_syndump(struct command_context *context)
+{
+    struct catalog_entry entry;
+    if (!find_readable(context, &entry)) {
+        return;
+    }
+    const struct synonyms synonyms =
+        synonyms_of(catalog_find_synonyms(context->keyspace, entry.name));
+    const size_t begin = reply_deferred_begin(context->reply);
+    uint32_t words_count = 0;
+    for (uint32_t rank = 0, end = 0; rank < synonyms.count; words_count++) {
+        const struct slice word = synonyms_at(&synonyms, SYNONYMS_BY_WORD, rank).word;
+        while (++end < synonyms.count &&
+               slice_equals(synonyms_at(&synonyms, SYNONYMS_BY_WORD, end).word, word)) {
+        }
+        if (!command_spend(context, (uint64_t)(end - rank) * METER_LOOKUP_STEPS)) {
+            return;
+        }
+        reply_bulk(context->reply, word);
+        reply_array(context->reply, end - rank);
+        for (; rank < end; rank++) {
+            reply_bulk(context->reply, synonyms_at(&synonyms, SYNONYMS_BY_WORD, rank).group);
+        }
+    }
+    reply_deferred_map(context->reply, begin, words_count);
 }

@@ -128,7 +128,7 @@ static void put_element(struct large_value *large, const struct container *conta
         record_put_time(out, time_ms);
         large->queue->body_work +=
             time_ms == FIELD_NEVER ? 0 : value_operations_of(VALUE_TYPE_ZSET)->element_work;
-    } else if (large->type == VALUE_TYPE_ZSET) {
+    } else if (value_type_is_sorted(large->type)) {
         uint64_t bits = 0;
         memcpy(&bits, &element->score, sizeof(bits));
         bytes_put_u64(out, bits);
@@ -159,7 +159,7 @@ static bool follow_members(struct large_value *large, const struct element_chang
     struct element element = {.member = change->element, .value = change->value};
     if (change->kind == CONTAINER_ADD) {
         if (large->position == count) {
-            if (large->type == VALUE_TYPE_ZSET) {
+            if (value_type_is_sorted(large->type)) {
                 DEBUG_ASSERT(change->value.size == sizeof(element.score));
                 memcpy(&element.score, change->value.bytes, sizeof(element.score));
             }

@@ -74,7 +74,7 @@ static bool fits_encoding(const struct container *container)
         return container->type == VALUE_TYPE_SET && has_only_integers(container);
     }
     if (container->encoding == VALUE_ENCODING_LISTPACK) {
-        return container->type == VALUE_TYPE_HASH || container->type == VALUE_TYPE_ZSET;
+        return container->type == VALUE_TYPE_HASH || value_type_is_sorted(container->type);
     }
     return container->encoding == value_operations_of(container->type)->large_encoding;
 }
@@ -241,7 +241,7 @@ static bool put_member(struct container *container, struct slice member,
     const struct container_limits *limits = &container_limits_default;
     if (container->type == VALUE_TYPE_SET) {
         (void)set_add(set_of(container), member, limits);
-    } else if (container->type == VALUE_TYPE_ZSET) {
+    } else if (value_type_is_sorted(container->type)) {
         uint64_t bits = bytes_get_u64(reader);
         double score = 0;
         memcpy(&score, &bits, sizeof(score));

@@ -11,9 +11,9 @@ static struct container_pack *create(enum value_type type, uint32_t layout)
 
 struct container_pack *pack_create(enum value_type type)
 {
-    return create(type, type == VALUE_TYPE_SET    ? 1
-                        : type == VALUE_TYPE_ZSET ? PACK_SORTED
-                                                  : PACK_RECORDS);
+    return create(type, type == VALUE_TYPE_SET       ? 1
+                        : value_type_is_sorted(type) ? PACK_SORTED
+                                                     : PACK_RECORDS);
 }
 
 void pack_free(struct container_pack *pack)

@@ -23,7 +23,7 @@ static uint64_t count_max(const struct full_container *container)
     if (head->encoding != VALUE_ENCODING_LISTPACK && head->encoding != VALUE_ENCODING_INTSET) {
         return DENSE_PACK_OTHER_COUNT_MAX;
     }
-    return head->type == VALUE_TYPE_ZSET ? COMPACT_SORTED_COUNT_MAX : COMPACT_COUNT_MAX;
+    return value_type_is_sorted(head->type) ? COMPACT_SORTED_COUNT_MAX : COMPACT_COUNT_MAX;
 }
 
 static bool fits(const struct container_pack *pack, uint64_t text_size)
@@ -52,7 +52,7 @@ void dense_container_unpack(struct dense_container *dense)
     if (dense->pack == NULL) {
         return;
     }
-    bool has_scores = dense->container.head.type == VALUE_TYPE_ZSET;
+    bool has_scores = value_type_is_sorted(dense->container.head.type);
     struct element_walk walk;
     element_walk_begin(&walk, &dense->pack->head, 0);
     dense->container.text_bytes = 0; /* the table counts them again */
@@ -71,7 +71,7 @@ void dense_container_unpack(struct dense_container *dense)
 
 static struct container_pack *append(struct container_pack *pack, const struct element *element)
 {
-    if (pack->head.type == VALUE_TYPE_ZSET) {
+    if (value_type_is_sorted(pack->head.type)) {
         return sorted_pack_add(pack, element->member, element->score);
     }
     if (pack->head.type == VALUE_TYPE_SET) {

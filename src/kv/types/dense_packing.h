@@ -32,7 +32,7 @@ bool dense_container_has_room(const struct dense_container *dense, uint64_t coun
 
 static inline uint64_t dense_pack_count_max(enum value_type type)
 {
-    return type == VALUE_TYPE_ZSET ? DENSE_PACK_SORTED_COUNT_MAX : DENSE_PACK_COUNT_MAX;
+    return value_type_is_sorted(type) ? DENSE_PACK_SORTED_COUNT_MAX : DENSE_PACK_COUNT_MAX;
 }
 
 /* Before an element is added or replaced, as for dense_container_has_room: sets outgrew_pack if a

@@ -126,7 +126,7 @@ static void put(struct container *container, const struct step *step, struct byt
     struct slice value = bytes_get_slice(reader);
     if (container->type == VALUE_TYPE_SET) {
         (void)set_add(set_of(container), member, limits);
-    } else if (container->type == VALUE_TYPE_ZSET) {
+    } else if (value_type_is_sorted(container->type)) {
         (void)sorted_set_put(sorted_set_of(container), member, step->score, limits);
     } else {
         if (step->kind != CONTAINER_SET_TIME) {
@@ -142,7 +142,7 @@ static void remove_at(struct container *container, uint64_t position)
     struct element element;
     if (container->type == VALUE_TYPE_SET) {
         set_remove_at(set_of(container), (uint32_t)position);
-    } else if (container->type == VALUE_TYPE_ZSET) {
+    } else if (value_type_is_sorted(container->type)) {
         (void)sorted_set_remove(sorted_set_of(container),
                                 elements_at(container, position, &element)->member);
     } else {

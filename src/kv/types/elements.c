@@ -11,13 +11,13 @@ void element_of_record(const struct container_pack *pack, struct pack_place plac
     out->value = pack->head.type == VALUE_TYPE_HASH
                      ? element_text(pack_token(pack, place), &out->value_scratch)
                      : slice_of(NULL, 0);
-    out->score = pack->head.type == VALUE_TYPE_ZSET ? sorted_pack_score(pack, place) : 0;
+    out->score = value_type_is_sorted(pack->head.type) ? sorted_pack_score(pack, place) : 0;
 }
 
 static struct pack_place place_of(const struct container_pack *pack, uint32_t position)
 {
-    return pack->head.type == VALUE_TYPE_ZSET ? sorted_pack_at(pack, position)
-                                              : pack_place_of(pack, position);
+    return value_type_is_sorted(pack->head.type) ? sorted_pack_at(pack, position)
+                                                 : pack_place_of(pack, position);
 }
 
 const struct element *elements_at(const struct container *container, uint64_t position,
@@ -56,8 +56,8 @@ uint64_t elements_position(const struct container *container, struct slice membe
         return UINT64_MAX;
     }
     const struct container_pack *pack = dense_container_pack(container);
-    return pack != NULL && container->type == VALUE_TYPE_ZSET ? sorted_pack_position(pack, place)
-                                                              : place.index;
+    return pack != NULL && value_type_is_sorted(container->type) ? sorted_pack_position(pack, place)
+                                                                 : place.index;
 }
 
 void elements_get_integers(const struct container *container, int64_t *out)

@@ -30,7 +30,7 @@ static inline void element_of_entry(enum value_type type, const struct dense_ent
     out->member = dense_entry_member(entry);
     out->value = type == VALUE_TYPE_HASH ? dense_entry_value(entry) : slice_of(NULL, 0);
     out->score = 0;
-    if (type == VALUE_TYPE_ZSET) {
+    if (value_type_is_sorted(type)) {
         memcpy(&out->score, dense_entry_value(entry).bytes, sizeof(out->score));
     }
 }

@@ -66,6 +66,7 @@ static struct container *close_to_pack(struct container *container)
         ASSERT(is_empty);
     }
     container = dense_container_close(&set->dense);
+    container->type = set->dense.container.head.type; /* see value_type_is_sorted */
     cell_free(set, sizeof(*set));
     return container;
 }

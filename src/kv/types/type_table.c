@@ -21,6 +21,10 @@
         .change_steps = 10                                                                         \
     }
 
+#define IN_SORTED_SET                                                                              \
+    .operations = &sorted_set_operations, .parts = &dense_parts_of_many, .undo = &member_undo,     \
+    .element_bytes = 88, .change_steps = 80
+
 const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_LIST] = {.operations = &list_operations,
                          .parts = &list_parts,
@@ -46,14 +50,8 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
                         .prefetched = PREFETCH_AFTER_KEY,
                         .element_bytes = 48,
                         .change_steps = 30},
-    [VALUE_TYPE_ZSET] = {.operations = &sorted_set_operations,
-                         .parts = &dense_parts_of_many,
-                         .undo = &member_undo,
-                         .row = STATE_ROW_ZSET,
-                         .large_row = STATE_ROW_LARGE_ZSET,
-                         .prefetched = PREFETCH_LAST,
-                         .element_bytes = 88,
-                         .change_steps = 80},
+    [VALUE_TYPE_ZSET] = {IN_SORTED_SET, .row = STATE_ROW_ZSET, .large_row = STATE_ROW_LARGE_ZSET,
+                         .prefetched = PREFETCH_LAST},
     [VALUE_TYPE_STREAM] = {.operations = &stream_operations,
                            .parts = &stream_parts,
                            .undo = &stream_undo,
@@ -71,6 +69,8 @@ const struct container_type container_types[VALUE_TYPE_COUNT] = {
     [VALUE_TYPE_CMS] = TYPE_IN_BLOCKS(STATE_ROW_CMS, STATE_ROW_LARGE_CMS, NULL),
     [VALUE_TYPE_TOP_K] = TYPE_IN_BLOCKS(STATE_ROW_TOP_K, STATE_ROW_LARGE_TOP_K, NULL),
     [VALUE_TYPE_T_DIGEST] = TYPE_IN_BLOCKS(STATE_ROW_T_DIGEST, STATE_ROW_LARGE_T_DIGEST, NULL),
+    [VALUE_TYPE_SUGGESTIONS] = {IN_SORTED_SET, .row = STATE_ROW_SUGGESTIONS,
+                                .large_row = STATE_ROW_LARGE_SUGGESTIONS},
 };
 
 enum value_type container_type_of_row(enum state_row_type row)

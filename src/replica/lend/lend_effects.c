@@ -19,7 +19,8 @@ enum {
 };
 
 #define TYPE_NEEDS_UPGRADE                                                                         \
-    "CROSSSLOT The command would store a JSON document or a sketch across shards, and has "        \
+    "CROSSSLOT The command would store a JSON document, a sketch or suggestions across shards, "   \
+    "and has "                                                                                     \
     "changed nothing. That works once all nodes are upgraded"
 
 void lend_put_action(struct buf *out, const struct action *action)
@@ -194,6 +195,18 @@ static void put_counters_of_reads(struct lend_scratch *scratch)
     }
 }
 
+/* Refuses the pass if the key's shard may not know the type of its new value. */
+static void check_type(struct lend_scratch *scratch, const struct lent_key *key,
+                       const struct item *item)
+{
+    const uint32_t level = key->lender->is_exact       ? LEVEL_EXACT_LENDING
+                           : scratch->setup.has_rounds ? LEVEL_UNDO
+                                                       : LEVEL_SHARDS;
+    if (value_operations_of(keyspace_item_value(item).type)->level > level) {
+        lend_refuse(scratch, TYPE_NEEDS_UPGRADE);
+    }
+}
+
 static void put_change(struct lend_scratch *scratch, struct lent_key *key, struct buf *out)
 {
     const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
@@ -203,9 +216,7 @@ static void put_change(struct lend_scratch *scratch, struct lent_key *key, struc
         return;
     }
     const struct value value = keyspace_item_value(item);
-    if (!scratch->setup.has_rounds && value_operations_of(value.type)->level > LEVEL_SHARDS) {
-        lend_refuse(scratch, TYPE_NEEDS_UPGRADE);
-    }
+    check_type(scratch, key, item);
     put_record(key->changer, key, &value, find_expiry_ms(scratch, key, item), out);
     put_counter(scratch, key, out);
     scratch->whole_bytes += keyspace_item_data_bytes(item);
@@ -277,6 +288,7 @@ void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
         put_record(key->changer, key, NULL, KEYSPACE_NEVER, &key->lender->changes);
     }
     if (lend_is_bulky(scratch, key)) {
+        check_type(scratch, key, keyspace_peek(scratch->keyspace, key->database, key->name));
         put_earlier_changes(key, &bytes);
         log_changes(scratch, key->lender, &bytes);
         const struct action action = reveal(scratch, key, &bytes);

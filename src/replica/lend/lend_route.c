@@ -9,8 +9,10 @@
 #include "command/across/across.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
+#include "command/search/catalog.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
+#include "replica/service.h"
 
 enum { LIKE_LAST_PASS = 4, LAST_REPLY_BYTES_MAX = 1024 };
 
@@ -358,7 +360,9 @@ static bool may_run_on_shard(struct lend_scratch *scratch, const struct routed *
     /* If several pieces fail, only the whole command shows which error comes first. */
     const bool is_divisible =
         command->id == COMMAND_JSON_MSET && lend_count_failures(scratch, routed) < 2;
-    bool may = (!routed->is_spread || is_divisible) && !sorts(command) && scratch->setup.has_rounds;
+    /* No lock holds an index, so a write that needs one could pass its trial and fail later. */
+    bool may = (!routed->is_spread || is_divisible) && !sorts(command) &&
+               scratch->setup.has_rounds && !command_names_index_and_keys(command);
     for (uint32_t i = 0; may && i < routed->keys.count; i++) {
         may = !lend_is_bulky(scratch, routed->keys.keys[i]);
     }
@@ -383,6 +387,9 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
         return;
     }
     gather_keys(scratch, &routed);
+    if (command_names_index_and_keys(run->command)) {
+        catalog_lend(replica_keyspace(scratch->replica), run->arguments[1], scratch->keyspace);
+    }
     if (run->command->id == COMMAND_SCAN && run->is_in_script) {
         scan(scratch, &routed);
     } else if (command_concerns_all_keys(run->command) || command_is_query(run->command)) {

@@ -18,6 +18,7 @@
 #include "command/acl/acl_reduce.h"
 #include "command/admin/cluster_options.h"
 #include "command/scripting/script_store.h"
+#include "command/search/catalog.h"
 #include "kv/value.h"
 
 /* A step ends at this size, but never splits the rows of one entry. */
@@ -76,7 +77,7 @@ static bool exceeds(const struct item *item, uint32_t level)
         return cluster_options_level_of_name(slice_of(key.bytes + 1, key.size - 1)) > level;
     }
     if (kind == DEFINITION_INDEX) {
-        return level < LEVEL_MODULE_TYPES;
+        return level < catalog_row_level(key);
     }
     return kind == DEFINITION_USER &&
            acl_rules_exceed(definitions_rules_of(keyspace_item_value(item).string), level);

@@ -7,6 +7,8 @@
 
 #include "base/ascii.h"
 
+enum { LEXEME_STEPS = 10, BYTE_STEPS = 2 }; /* these include what the parser does with it */
+
 /* 0 after the end. */
 static uint8_t byte_at(const struct lexer *lexer, size_t at)
 {
@@ -236,6 +238,7 @@ void lexer_advance(struct lexer *lexer)
          at = spaces_end(lexer, at + 1)) {
         struct lexeme lexeme = {.offset = at, .follows_field = lexer->current.kind == LEXEME_FIELD};
         lexer->offset = lexeme_end(lexer, at, &lexeme);
+        search_charge(lexer->work, LEXEME_STEPS + BYTE_STEPS * (lexer->offset - at));
         if (lexer->offset > at) {
             lexer->current = lexeme;
             lexer->is_in_brackets =

@@ -3,6 +3,7 @@
 #define QUORUM_SEARCH_QUERY_LEXER_H
 
 #include "base/buf.h"
+#include "search/search_work.h"
 
 /* Besides these, each of | ( ) { } [ ] : ; - ~ * % and an unpaired " is a kind of its own. */
 enum {
@@ -35,10 +36,11 @@ struct lexeme {
     bool follows_field;
 };
 
-/* Set the first two members, and call lexer_advance. A copy can be used to look ahead. */
+/* Set the first three members, and call lexer_advance. A copy can be used to look ahead. */
 struct lexer {
     struct slice text;
     bool is_first_dialect;
+    struct search_work *work; /* may pause before each lexeme */
     bool is_in_brackets;
     size_t offset;
     struct lexeme current;

@@ -103,8 +103,8 @@ static void apply_attribute(struct parser *parser, struct clause *clause, struct
         is_valid = read_flag(value, &node->is_in_order);
     } else if (slice_is_word(name, "phonetic")) {
         bool is_phonetic;
-        is_valid = read_flag(value, &is_phonetic) &&
-                   (!is_phonetic || search_refuse(parser->error, "$phonetic"));
+        is_valid = read_flag(value, &is_phonetic);
+        clause->phonetic = is_phonetic ? PHONETIC_ON : PHONETIC_OFF;
     } else if ((node->kind != QUERY_VECTOR_RANGE && node != parser->query->nearest) ||
                !apply_vector_attribute(parser, clause, name, value)) {
         search_fail(parser->error, "Invalid attribute %.*s", SEARCH_SHOWN(name));
@@ -345,18 +345,24 @@ static void parse_query(struct parser *parser)
     if (root == NULL) {
         root = parser_create(parser, nearest != NULL ? QUERY_ALL : QUERY_NOTHING);
     }
+    expand_words(parser, root);
     parser->query->root = &add_filters(parser, root)->node;
     name_distances(parser, nearest);
 }
 
 bool query_parse(const struct schema *schema, const struct query_options *options,
-                 struct query *out, struct search_error *error)
+                 const struct query_host *host, struct query *out, struct search_error *error)
 {
     *out = (struct query){.language = schema->language};
     if (options->language.size > 0 && !language_find(options->language, &out->language, error)) {
         return false;
     }
+    out->is_chinese = out->language == LANGUAGE_CHINESE || schema->language == LANGUAGE_CHINESE ||
+                      schema->language_field.size > 0;
+    struct search_work unlimited = {0};
     struct parser parser = {.schema = schema, .options = options, .error = error, .query = out};
+    parser.host = host != NULL ? *host : parser.host;
+    parser.host.work = parser.host.work != NULL ? parser.host.work : &unlimited;
     parser_init(&parser);
     if (options->in_fields.count > 0) {
         parser.fields = 0;

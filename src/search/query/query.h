@@ -2,18 +2,20 @@
  *
  * In the tree, parameters are replaced and fields are resolved. Words are unescaped and folded,
  * except the tags of a case-sensitive field. Stop words are gone, except those in parameters.
+ * Words have their synonyms, and Chinese words are split into their characters.
  */
 #ifndef QUORUM_SEARCH_QUERY_QUERY_H
 #define QUORUM_SEARCH_QUERY_QUERY_H
 
 #include "search/document.h"
+#include "search/search_work.h"
 
-/* Parsing cannot pause, so these limits also bound its time. */
+/* Parsing cannot pause within one word, so the limit on bytes also bounds that time. */
 enum {
     QUERY_DEPTH_MAX = 128,   /* of the tree */
-    QUERY_NODES_MAX = 16384, /* stop words count too, and a fraction counts four times */
+    QUERY_NODES_MAX = 65536, /* stop words and synonyms count too, and a fraction four times */
     /* Of the text, with each use of a parameter replaced. A vector counts a sixteenth. */
-    QUERY_BYTES_MAX = 256 << 10,
+    QUERY_BYTES_MAX = 2 << 20,
     QUERY_PARAMETERS_MAX = 4096,
     QUERY_DISTANCES_MAX = 64,
     QUERY_DIALECT_MAX = 4,
@@ -63,6 +65,14 @@ struct vector_query {
     bool is_exact;       /* HYBRID_POLICY ADHOC_BF */
     /* Its position in query.distance_names, or UINT32_MAX if the distance is not returned. */
     uint32_t distance;
+    struct slice parameter; /* the name of the vector in the query */
+};
+
+/* A group of synonyms that has a word of the query. */
+struct query_synonyms {
+    struct slice name;
+    struct text_list words;
+    const struct query_synonyms *next;
 };
 
 struct query_node {
@@ -76,7 +86,9 @@ struct query_node {
     int32_t slop;
     bool is_in_order;
     bool is_verbatim; /* of QUERY_WORD: other words with its stem do not match */
+    bool is_phonetic; /* of QUERY_WORD: words that sound like it match in PHONETIC fields */
     uint32_t edits;   /* of QUERY_FUZZY: 1 to 3 */
+    const struct query_synonyms *synonyms; /* of QUERY_WORD; their words match too */
     union {
         struct slice text;
         struct numeric_range range; /* != becomes QUERY_NOT of a range */
@@ -93,16 +105,20 @@ struct query {
     /* The names under which distances are returned. That of KNN is the first. */
     struct text_list distance_names;
     uint8_t language;
-    void *storage; /* private */
+    bool is_chinese; /* its words may be in Chinese documents */
+    void *storage;   /* private */
 };
+
+enum query_expander { EXPAND_ALL, EXPAND_STEMS, EXPAND_SYNONYMS, EXPAND_SOUNDS };
 
 /* The options that FT.SEARCH and FT.AGGREGATE share. */
 struct query_options {
     struct slice text;
-    uint32_t dialect;            /* 0 means 1 */
+    uint32_t dialect;            /* 0: the host's */
     struct text_list parameters; /* names and values in turn */
     struct slice language;       /* empty: that of the index */
     bool is_verbatim;
+    enum query_expander expander;
     bool keeps_stop_words; /* NOSTOPWORDS */
     bool has_slop;
     int32_t slop;
@@ -115,14 +131,24 @@ struct query_options {
     uint32_t filters_count;
 };
 
-/* Takes one of DIALECT, PARAMS, LANGUAGE, VERBATIM, NOSTOPWORDS, SLOP, INORDER, INFIELDS, SCORER
- * and TIMEOUT, and refuses EXPANDER. False: the next argument is none of them, or there is an
- * error. */
+/* Takes one of DIALECT, PARAMS, LANGUAGE, VERBATIM, NOSTOPWORDS, SLOP, INORDER, INFIELDS, SCORER,
+ * TIMEOUT and EXPANDER. False: the next argument is none of them, or there is an error. */
 bool query_take_option(struct search_arguments *arguments, struct query_options *options);
 
-/* A syntax error names the offset. Call query_deinit afterwards, also if this fails. */
+/* What a query depends on besides its schema and its options. Any member may be zero. */
+struct query_host {
+    struct search_work *work;
+    uint32_t dialect; /* of queries without DIALECT; 0 means 1 */
+    /* Returns the bytes of words/synonyms.h. They are valid until the work pauses. */
+    struct slice (*find_synonyms)(void *context, struct slice index);
+    void *context;
+};
+
+/* The host may be NULL. A syntax error names the offset. Call query_deinit afterwards, also if this
+ * fails. */
 MUST_CHECK bool query_parse(const struct schema *schema, const struct query_options *options,
-                            struct query *out, struct search_error *error);
+                            const struct query_host *host, struct query *out,
+                            struct search_error *error);
 void query_deinit(struct query *query);
 
 #endif

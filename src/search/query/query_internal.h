@@ -12,6 +12,22 @@ struct clause *parse_words(struct parser *parser);
 /* Parses what follows `@name:{`. */
 struct clause *parse_tags(struct parser *parser, const struct lexeme *name);
 
+/* Whether a query leaves a folded word out. */
+bool parser_is_stop_word(struct parser *parser, struct slice word);
+
+/* A word or a pattern. It copies the text. */
+struct clause *parser_create_word(struct parser *parser, enum query_kind kind, struct slice text);
+
+/* Adds a word or a pattern to a phrase, which may be NULL. Without positions in the index, the
+ * phrase only needs all its words. */
+struct clause *parser_extend_phrase(struct parser *parser, struct clause *phrase,
+                                    enum query_kind kind, struct slice text);
+
+/* query_expand.c */
+
+/* Adds what else the words of a complete tree match. */
+void expand_words(struct parser *parser, struct clause *root);
+
 /* query_ranges.c */
 
 /* Parses a numeric range or a circle, after `@name:[`. */

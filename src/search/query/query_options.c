@@ -30,6 +30,27 @@ static bool take_parameters(struct search_arguments *arguments, struct text_list
             search_fail(arguments->error, "Parameters must be specified in PARAM VALUE pairs"));
 }
 
+static bool take_expander(struct search_arguments *arguments, enum query_expander *out)
+{
+    static const char *const names[] = {[EXPAND_ALL] = "default",
+                                        [EXPAND_STEMS] = "sbstem",
+                                        [EXPAND_SYNONYMS] = "synonym",
+                                        [EXPAND_SOUNDS] = "phonetic"};
+    struct slice name;
+    if (!arguments_take_text(arguments, &name)) {
+        return false;
+    }
+    for (enum query_expander expander = EXPAND_ALL; expander <= EXPAND_SOUNDS; expander++) {
+        if (slice_is_word(name, names[expander])) {
+            *out = expander;
+            return true;
+        }
+    }
+    return search_fail(arguments->error,
+                       "No such expander %.*s; use DEFAULT, SBSTEM, SYNONYM or PHONETIC",
+                       SEARCH_SHOWN(name));
+}
+
 static bool take_flag(struct search_arguments *arguments, const char *keyword, bool *flag)
 {
     if (!arguments_take_keyword(arguments, keyword)) {
@@ -68,7 +89,7 @@ bool query_take_option(struct search_arguments *arguments, struct query_options 
         return is_valid;
     }
     if (arguments_take_keyword(arguments, "EXPANDER")) {
-        return search_refuse(arguments->error, "EXPANDER");
+        return take_expander(arguments, &options->expander);
     }
     return take_flag(arguments, "VERBATIM", &options->is_verbatim) ||
            take_flag(arguments, "NOSTOPWORDS", &options->keeps_stop_words) ||

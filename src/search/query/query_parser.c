@@ -14,7 +14,7 @@ struct block {
     alignas(struct clause) uint8_t bytes[];
 };
 
-enum { FIRST_BLOCK_BYTES = 960, BLOCK_BYTES = 16 << 10 };
+enum { FIRST_BLOCK_BYTES = 960, BLOCK_BYTES = 16 << 10, NODE_STEPS = 20 };
 
 void *parser_alloc(struct parser *parser, size_t size)
 {
@@ -24,6 +24,9 @@ void *parser_alloc(struct parser *parser, size_t size)
     if (block == NULL || block->size - block->used < needed) {
         const size_t usual = block == NULL ? FIRST_BLOCK_BYTES : BLOCK_BYTES;
         const size_t capacity = needed > usual ? needed : usual;
+        /* The limits bound the rest of the tree. The search after it notices a lack of memory. */
+        const bool has_room = search_reserve(parser->host.work, capacity);
+        (void)has_room;
         block = mem_alloc(sizeof(*block) + capacity);
         *block = (struct block){.next = parser->query->storage, .size = capacity};
         parser->query->storage = block;
@@ -50,7 +53,7 @@ struct slice parser_copy(struct parser *parser, struct slice text)
     return slice_of(memcpy(parser_alloc(parser, text.size), text.bytes, text.size), text.size);
 }
 
-static bool count_bytes(struct parser *parser, size_t size)
+bool parser_count_bytes(struct parser *parser, size_t size)
 {
     parser->bytes += size;
     return parser->bytes <= QUERY_BYTES_MAX ||
@@ -76,7 +79,7 @@ static void sort_parameters(struct parser *parser)
     parser->by_name = parser_alloc(parser, count * sizeof(const struct slice *));
     for (size_t i = 0; i < count; i++) {
         parser->by_name[i] = &parameters.items[2 * i];
-        if (!count_bytes(parser, parser->by_name[i]->size)) {
+        if (!parser_count_bytes(parser, parser->by_name[i]->size)) {
             return;
         }
     }
@@ -94,8 +97,10 @@ void parser_init(struct parser *parser)
 {
     const struct query_options *options = parser->options;
     parser->fields = TEXT_MASK_ALL;
-    parser->lexer = (struct lexer){.text = options->text, .is_first_dialect = options->dialect < 2};
-    if (count_bytes(parser, options->text.size)) {
+    const uint32_t dialect = options->dialect != 0 ? options->dialect : parser->host.dialect;
+    parser->lexer = (struct lexer){
+        .text = options->text, .is_first_dialect = dialect < 2, .work = parser->host.work};
+    if (parser_count_bytes(parser, options->text.size)) {
         sort_parameters(parser);
         lexer_advance(&parser->lexer);
     }
@@ -157,6 +162,7 @@ bool parser_fail(struct parser *parser)
 
 bool parser_count_node(struct parser *parser)
 {
+    search_charge(parser->host.work, NODE_STEPS);
     return ++parser->nodes_count <= QUERY_NODES_MAX ||
            search_fail(parser->error,
                        "ERR the query has more than %d terms and operators; split it",
@@ -237,7 +243,7 @@ static struct slice resolve(struct parser *parser, const struct lexeme *lexeme, 
         return SLICE_LITERAL("");
     }
     const struct slice value = (*found)[1];
-    return count_bytes(parser, value.size / divisor) ? value : SLICE_LITERAL("");
+    return parser_count_bytes(parser, value.size / divisor) ? value : SLICE_LITERAL("");
 }
 
 struct slice parser_resolve(struct parser *parser, const struct lexeme *lexeme)

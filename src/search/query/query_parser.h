@@ -9,11 +9,14 @@
 #include "search/query/lexer.h"
 #include "search/query/query.h"
 
+enum phonetic_choice { PHONETIC_UNSPECIFIED, PHONETIC_OFF, PHONETIC_ON };
+
 /* A node under construction. */
 struct clause {
     struct query_node node;
     struct clause *last_child;
     uint32_t height;
+    enum phonetic_choice phonetic; /* $phonetic */
     bool is_closed; /* it has attributes or a field, which must not reach later operands */
 };
 
@@ -25,6 +28,7 @@ struct distance {
 struct parser {
     const struct schema *schema;
     const struct query_options *options;
+    struct query_host host; /* it always has a work */
     struct search_error *error;
     struct query *query; /* it owns the memory */
     struct lexer lexer;
@@ -42,7 +46,7 @@ struct parser {
     struct buf folded;
 };
 
-/* Prepares a parser whose first four members are set. Call parser_deinit afterwards. */
+/* Prepares a parser whose first five members are set. Call parser_deinit afterwards. */
 void parser_init(struct parser *parser);
 void parser_deinit(struct parser *parser);
 
@@ -75,8 +79,11 @@ bool parser_fail(struct parser *parser);
 void *parser_alloc(struct parser *parser, size_t size);
 struct slice parser_copy(struct parser *parser, struct slice text);
 
-/* Counts a node or a stop word. False: there are too many. */
+/* Counts a node or a stop word, and may pause. False: there are too many. */
 bool parser_count_node(struct parser *parser);
+
+/* Counts the bytes of a further text. False: there are too many. */
+bool parser_count_bytes(struct parser *parser, size_t size);
 
 /* Never NULL, but it may make the parser fail. */
 struct clause *parser_create(struct parser *parser, enum query_kind kind);

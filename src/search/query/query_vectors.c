@@ -14,6 +14,7 @@ static struct clause *parse_vector(struct parser *parser, enum query_kind kind,
                                    const struct lexeme *name)
 {
     const struct schema_field *field = parser_find_field(parser, name, FIELD_VECTOR);
+    const struct slice parameter = parser->lexer.current.text;
     struct slice vector;
     if (!parser_take_vector(parser, &vector) || field == NULL) {
         return NULL;
@@ -32,6 +33,7 @@ static struct clause *parse_vector(struct parser *parser, enum query_kind kind,
     struct clause *clause = parser_create_for_field(parser, kind, field);
     clause->node.vector = (struct vector_query){
         .vector = vector,
+        .parameter = parameter,
         .ef_runtime = field->vector.ef_runtime,
         .epsilon = field->vector.epsilon,
         .distance = UINT32_MAX,

@@ -34,7 +34,7 @@ static void sort_stop_words(struct parser *parser)
 
 /* word_is_stop_word scans the schema's own list, which is too slow for each word of a long query.
  */
-static bool is_stop_word(struct parser *parser, struct slice word)
+bool parser_is_stop_word(struct parser *parser, struct slice word)
 {
     enum { SCANNED_WORDS_MAX = 16 };
     const struct schema *schema = parser->schema;
@@ -69,12 +69,24 @@ static bool allows_empty_text(const struct parser *parser)
     return parser->fields == TEXT_MASK_ALL;
 }
 
-static struct clause *create_word(struct parser *parser, enum query_kind kind, struct slice text)
+struct clause *parser_create_word(struct parser *parser, enum query_kind kind, struct slice text)
 {
     struct clause *clause = parser_create(parser, kind);
     clause->node.text = parser_copy(parser, text);
     clause->node.is_verbatim = parser->options->is_verbatim;
     return clause;
+}
+
+struct clause *parser_extend_phrase(struct parser *parser, struct clause *phrase,
+                                    enum query_kind kind, struct slice text)
+{
+    struct clause *word = parser_create_word(parser, kind, text);
+    word->node.is_verbatim = true;
+    phrase = parser_join(parser, parser->schema->has_no_offsets ? QUERY_AND : QUERY_PHRASE, phrase,
+                         word);
+    phrase->node.slop = -1;
+    phrase->node.is_in_order = false;
+    return phrase;
 }
 
 static enum query_kind choose_kind(bool has_star_before, bool has_star_after)
@@ -99,13 +111,33 @@ static struct clause *join_pieces(struct parser *parser, const struct lexeme *le
         const enum query_kind kind =
             choose_kind(lexeme->has_star_before && piece.bytes == word.bytes,
                         lexeme->has_star_after && rest.size == 0);
-        if (piece.size == 0 || (kind == QUERY_WORD && is_stop_word(parser, piece))) {
+        if (piece.size == 0 || (kind == QUERY_WORD && parser_is_stop_word(parser, piece))) {
             (void)parser_count_node(parser);
         } else {
-            all = parser_join(parser, QUERY_AND, all, create_word(parser, kind, piece));
+            all = parser_join(parser, QUERY_AND, all, parser_create_word(parser, kind, piece));
         }
     }
     return all;
+}
+
+/* Lets a wildcard or fuzzy word also match adjacent words, one for each of its pieces. */
+static struct clause *add_pieces(struct parser *parser, struct clause *whole)
+{
+    const struct query_node *node = &whole->node;
+    struct clause *phrase = NULL;
+    if (!has_pieces(node->text)) {
+        return whole;
+    }
+    for (struct slice rest = node->text; rest.size > 0 && parser_count_node(parser);) {
+        const struct slice piece = word_take_piece(&rest);
+        if (piece.size > 0 && !parser_is_stop_word(parser, piece)) {
+            phrase = parser_extend_phrase(parser, phrase, node->kind, piece);
+            (phrase->last_child != NULL ? phrase->last_child : phrase)->node.edits = node->edits;
+        }
+    }
+    struct clause *either = parser_join(parser, QUERY_OR, whole, phrase);
+    either->is_closed = true;
+    return either;
 }
 
 /* The punctuation around a number, as in "since 2020." or "C++11", is not part of a text's word. */
@@ -129,20 +161,21 @@ static struct clause *parse_word(struct parser *parser)
     if (has_pieces(word)) {
         return join_pieces(parser, &lexeme, word);
     }
-    if (lexeme.kind == LEXEME_WORD && is_stop_word(parser, word)) {
+    if (lexeme.kind == LEXEME_WORD && parser_is_stop_word(parser, word)) {
         (void)parser_count_node(parser);
         return NULL;
     }
     if (word.size == 0 && !allows_empty_text(parser)) {
         refuse_empty(parser);
     }
-    return create_word(parser, QUERY_WORD, word);
+    return parser_create_word(parser, QUERY_WORD, word);
 }
 
 static bool is_at_searched_word(struct parser *parser)
 {
     return parser_is_at(parser, LEXEME_WORD) &&
-           !is_stop_word(parser, fold(parser, parser_unescape(parser, parser->lexer.current.text)));
+           !parser_is_stop_word(parser,
+                                fold(parser, parser_unescape(parser, parser->lexer.current.text)));
 }
 
 /* In dialect 1, adjacent words are one operand of a field, a negation or a union. As in RediSearch,
@@ -166,16 +199,16 @@ static struct clause *parse_phrase(struct parser *parser)
         if (!allows_empty_text(parser)) {
             refuse_empty(parser);
         }
-        return create_word(parser, QUERY_WORD, tokenizer.text);
+        return parser_create_word(parser, QUERY_WORD, tokenizer.text);
     }
     struct clause *phrase = NULL;
     struct token token;
     while (!parser_has_failed(parser) && tokenizer_next(&tokenizer, &token)) {
-        if (is_stop_word(parser, token.word)) {
+        if (parser_is_stop_word(parser, token.word)) {
             (void)parser_count_node(parser);
             continue;
         }
-        struct clause *word = create_word(parser, QUERY_WORD, token.word);
+        struct clause *word = parser_create_word(parser, QUERY_WORD, token.word);
         word->node.is_verbatim = true;
         phrase = parser_join(parser, QUERY_PHRASE, phrase, word);
     }
@@ -200,7 +233,9 @@ static struct clause *parse_pattern(struct parser *parser, bool is_tag, bool kee
     if (!is_tag && kind != QUERY_WILDCARD && has_pieces(text)) {
         return join_pieces(parser, &lexeme, fold(parser, text));
     }
-    return create_word(parser, kind, keeps_case ? text : fold(parser, text));
+    struct clause *clause =
+        parser_create_word(parser, kind, keeps_case ? text : fold(parser, text));
+    return is_tag ? clause : add_pieces(parser, clause);
 }
 
 static struct clause *parse_fuzzy(struct parser *parser)
@@ -213,13 +248,13 @@ static struct clause *parse_fuzzy(struct parser *parser)
     if (!parser_take_value(parser, &word)) {
         return NULL;
     }
-    struct clause *clause = create_word(parser, word.size > 0 ? QUERY_FUZZY : QUERY_NOTHING,
-                                        fold(parser, parser_unescape(parser, word)));
+    struct clause *clause = parser_create_word(parser, word.size > 0 ? QUERY_FUZZY : QUERY_NOTHING,
+                                               fold(parser, parser_unescape(parser, word)));
     clause->node.edits = edits;
     while (edits > 0 && parser_expect(parser, '%')) {
         edits--;
     }
-    return clause;
+    return add_pieces(parser, clause);
 }
 
 struct clause *parse_words(struct parser *parser)
@@ -262,7 +297,7 @@ static struct clause *parse_tag(struct parser *parser, const struct schema_field
     if (tag.size == 0 && field != NULL && !field->indexes_empty) {
         refuse_empty(parser);
     }
-    return create_word(parser, QUERY_WORD, keeps_case ? tag : fold(parser, tag));
+    return parser_create_word(parser, QUERY_WORD, keeps_case ? tag : fold(parser, tag));
 }
 
 struct clause *parse_tags(struct parser *parser, const struct lexeme *name)

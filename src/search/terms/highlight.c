@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "search/terms/term_pattern.h"
+#include "search/words/phonetic.h"
 #include "search/words/stemmer.h"
 #include "search/words/tokenizer.h"
 
@@ -20,6 +21,11 @@ struct wanted {
     const struct query_node *node;
     size_t stem_begin;
     size_t stem_size;
+    struct sound sound;
+    size_t sound_size; /* 0: it is not phonetic here */
+    /* A Han character of a phrase is a part of a word, so it matches only with a neighbour. */
+    bool needs_neighbour;
+    struct slice before; /* the previous word of its phrase, if one of the two is such a part */
 };
 
 struct word {
@@ -44,6 +50,8 @@ struct marker {
     uint32_t wanted_capacity;
     struct buf stems;
     struct buf stem;
+    struct buf sound;
+    struct buf previous; /* the word before it, in Chinese text */
     struct word *words;
     uint32_t words_count;
     uint32_t words_capacity;
@@ -60,15 +68,23 @@ struct highlight_options highlight_defaults(void)
 
 /* ---- Finding the matches ---- */
 
-static void gather_wanted(struct marker *marker, const struct query_node *node, bool is_phrase)
+static bool is_han(const struct marker *marker, const struct query_node *node)
+{
+    return marker->highlight->query->is_chinese && node != NULL && node->kind == QUERY_WORD &&
+           node->text.size > 0 && word_han_size(node->text) == node->text.size;
+}
+
+static void gather_wanted(struct marker *marker, const struct query_node *node, bool is_phrase,
+                          const struct query_node *before)
 {
     const struct highlight *highlight = marker->highlight;
     search_charge(highlight->work, 1);
     if (node->kind == QUERY_NOT || node->kind == QUERY_TAG) {
         return;
     }
-    for (const struct query_node *child = node->child; child != NULL; child = child->next) {
-        gather_wanted(marker, child, node->kind == QUERY_PHRASE);
+    for (const struct query_node *child = node->child, *previous = NULL; child != NULL;
+         previous = child, child = child->next) {
+        gather_wanted(marker, child, node->kind == QUERY_PHRASE, previous);
     }
     if (node->kind < QUERY_WORD || node->kind > QUERY_FUZZY ||
         (node->fields >> highlight->field->text_id & 1) == 0) {
@@ -82,14 +98,39 @@ static void gather_wanted(struct marker *marker, const struct query_node *node, 
     }
     marker->wanted = mem_grow(marker->wanted, marker->wanted_count, &marker->wanted_capacity,
                               sizeof(struct wanted));
-    marker->wanted[marker->wanted_count++] =
-        (struct wanted){node, begin, buf_size(&marker->stems) - begin};
+    struct wanted *wanted = &marker->wanted[marker->wanted_count++];
+    *wanted = (struct wanted){.node = node,
+                              .stem_begin = begin,
+                              .stem_size = buf_size(&marker->stems) - begin,
+                              .needs_neighbour = is_phrase && is_han(marker, node)};
+    if (is_phrase && before != NULL && (wanted->needs_neighbour || is_han(marker, before))) {
+        wanted->before = before->text;
+    }
+    if (node->is_phonetic && highlight->field->is_phonetic) {
+        wanted->sound_size = phonetic_code(node->text, &wanted->sound).size;
+        search_charge(highlight->work, STEM_STEPS);
+    }
+}
+
+static bool is_alike(const struct marker *marker, const struct wanted *wanted, struct slice word)
+{
+    for (const struct query_synonyms *group = wanted->node->synonyms; group != NULL;
+         group = group->next) {
+        search_charge(marker->highlight->work, group->words.count);
+        for (uint32_t i = 0; i < group->words.count; i++) {
+            if (slice_equals(group->words.items[i], word)) {
+                return true;
+            }
+        }
+    }
+    return wanted->sound_size > 0 && slice_equals(slice_of(wanted->sound.bytes, wanted->sound_size),
+                                                  buf_slice(&marker->sound));
 }
 
 static bool matches(const struct marker *marker, const struct wanted *wanted, struct slice word)
 {
     if (wanted->node->kind == QUERY_WORD) {
-        return slice_equals(wanted->node->text, word) ||
+        return slice_equals(wanted->node->text, word) || is_alike(marker, wanted, word) ||
                (wanted->stem_size > 0 &&
                 slice_equals(slice_of(marker->stems.bytes + wanted->stem_begin, wanted->stem_size),
                              buf_slice(&marker->stem)));
@@ -99,6 +140,7 @@ static bool matches(const struct marker *marker, const struct wanted *wanted, st
            term_pattern_matches(wanted->node, word, marker->highlight->work);
 }
 
+/* It may also mark the previous word. */
 static bool is_wanted(struct marker *marker, struct slice word)
 {
     const struct highlight *highlight = marker->highlight;
@@ -110,25 +152,45 @@ static bool is_wanted(struct marker *marker, struct slice word)
         stemmer_stem(highlight->query->language, word, &marker->stem);
         search_charge(highlight->work, STEM_STEPS);
     }
-    for (uint32_t i = 0; i < marker->wanted_count && search_spend(highlight->work, 2); i++) {
-        if (matches(marker, &marker->wanted[i], word)) {
-            return true;
-        }
+    if (highlight->field->is_phonetic) {
+        buf_clear(&marker->sound);
+        stemmer_stem(STEMMER_SOUNDS, word, &marker->sound);
+        search_charge(highlight->work, STEM_STEPS);
     }
-    return false;
+    bool is_match = false;
+    for (uint32_t i = 0; i < marker->wanted_count && (!is_match || highlight->query->is_chinese) &&
+                         search_spend(highlight->work, 2);
+         i++) {
+        const struct wanted *wanted = &marker->wanted[i];
+        if (!matches(marker, wanted, word)) {
+            continue;
+        }
+        const bool follows =
+            wanted->before.size > 0 && slice_equals(wanted->before, buf_slice(&marker->previous));
+        if (follows) {
+            marker->words[marker->words_count - 1].is_match = true;
+        }
+        is_match |= follows || !wanted->needs_neighbour;
+    }
+    return is_match;
 }
 
 static bool split(struct marker *marker)
 {
     struct search_work *work = marker->highlight->work;
-    struct tokenizer tokenizer = {.text = marker->text};
+    struct tokenizer tokenizer = {.text = marker->text,
+                                  .is_chinese = marker->highlight->query->is_chinese};
     for (struct token token; tokenizer_next(&tokenizer, &token) &&
                              search_spend(work, WORD_STEPS + token.word.size / BYTES_A_STEP) &&
                              search_reserve(work, sizeof(struct word));) {
         marker->words = mem_grow(marker->words, marker->words_count, &marker->words_capacity,
                                  sizeof(struct word));
-        marker->words[marker->words_count++] =
-            (struct word){token.begin, token.end, is_wanted(marker, token.word)};
+        const bool is_match = is_wanted(marker, token.word);
+        marker->words[marker->words_count++] = (struct word){token.begin, token.end, is_match};
+        if (tokenizer.is_chinese) {
+            buf_clear(&marker->previous);
+            buf_append_slice(&marker->previous, token.word);
+        }
     }
     tokenizer_deinit(&tokenizer);
     return !work->is_stopped;
@@ -160,11 +222,16 @@ static void put_words(const struct marker *marker, uint32_t first, uint32_t end)
         const struct word *word = &marker->words[i];
         search_charge(marker->highlight->work, 1);
         if (word->is_match) {
+            /* Only Chinese words touch each other. They share one pair of tags. */
+            while (i + 1 < end && marker->words[i + 1].is_match &&
+                   marker->words[i + 1].begin == marker->words[i].end) {
+                i++;
+            }
             put_text(marker, done, word->begin);
+            done = marker->words[i].end;
             put(marker, options->open);
-            put_text(marker, word->begin, word->end);
+            put_text(marker, word->begin, done);
             put(marker, options->close);
-            done = word->end;
         }
     }
     put_text(marker, done,
@@ -237,7 +304,7 @@ bool highlight_text(const struct highlight *highlight, struct slice text, struct
 {
     struct marker marker = {.highlight = highlight, .text = text, .out = out};
     const uint64_t reserved = highlight->work->bytes;
-    gather_wanted(&marker, highlight->query->root, false);
+    gather_wanted(&marker, highlight->query->root, false, NULL);
     if (split(&marker)) {
         if (highlight->options.summarizes && marker.words_count > 0) {
             put_summary(&marker);
@@ -250,5 +317,7 @@ bool highlight_text(const struct highlight *highlight, struct slice text, struct
     mem_free(marker.words);
     buf_deinit(&marker.stems);
     buf_deinit(&marker.stem);
+    buf_deinit(&marker.sound);
+    buf_deinit(&marker.previous);
     return !highlight->work->is_stopped;
 }

@@ -27,7 +27,12 @@ struct match_set {
 };
 
 /* How the children of a MATCH_OR make its score. */
-enum match_union { UNION_SUM, UNION_BEST, UNION_STEM /* one term with all their occurrences */ };
+enum match_union {
+    UNION_SUM,
+    UNION_BEST,
+    UNION_STEM,  /* one term with all their occurrences, which count less */
+    UNION_ALIKE, /* one term with all occurrences of synonyms, or of words with one sound */
+};
 
 struct match_group {
     struct match **children; /* in the order of the query; MATCH_NOT and MATCH_OPTIONAL have one */
@@ -49,7 +54,7 @@ struct match {
     enum match_kind kind;
     uint32_t doc;
     double weight;
-    double idf;        /* of MATCH_TERM and UNION_STEM */
+    double idf;        /* of MATCH_TERM, UNION_STEM and UNION_ALIKE */
     uint64_t position; /* for its parent's check of the slop */
     union {
         struct match_term term;

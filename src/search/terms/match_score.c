@@ -105,10 +105,10 @@ static double score_set(const struct matcher *matcher, const struct match *match
 static double score_group(const struct matcher *matcher, const struct match *match)
 {
     const struct match_group *group = &match->group;
-    if (group->score == UNION_STEM) {
+    if (group->score == UNION_STEM || group->score == UNION_ALIKE) {
         uint64_t frequency = 0;
         for (uint32_t i = 0; i < group->present_count; i++) {
-            frequency += frequency_of(matcher, group->present[i], true);
+            frequency += frequency_of(matcher, group->present[i], group->score == UNION_STEM);
         }
         return score_term(matcher, match->doc, match->idf, frequency);
     }

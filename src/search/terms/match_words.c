@@ -1,9 +1,10 @@
-/* match_words.c -- makes the nodes of words, their stems, and patterns. See match.h. */
+/* match_words.c -- makes the nodes of words, their variants, and patterns. See match.h. */
 #include "search/terms/match.h"
 
 #include "base/min_max.h"
 #include "search/terms/stems.h"
 #include "search/terms/term_pattern.h"
+#include "search/words/phonetic.h"
 
 /* Where and how the terms of one word of the query are looked for. */
 struct lookup {
@@ -80,10 +81,21 @@ static struct match *finish_union(struct matcher *matcher, struct match *group)
                                           : match_finish_group(matcher, group);
 }
 
-/* ---- Stems ---- */
+/* ---- Stems, sounds and synonyms ---- */
+
+enum { STEMMING_STEPS = 100 };
+
+/* Words that score as one term, as they do in RediSearch. */
+struct word_class {
+    enum match_union score;
+    text_mask fields;       /* in which they belong together */
+    struct slice stem;      /* or their sound */
+    struct text_list words; /* if they have neither */
+};
 
 struct variants {
     struct lookup lookup;
+    const struct word_class *class;
     struct match *group;
     bool counts_records;
     bool has_other_languages;
@@ -99,7 +111,8 @@ static void add_variant(void *context, struct slice word, uint32_t languages)
     if (!find_term(&variants->lookup, word, &first)) {
         return;
     }
-    const bool has_all_languages = languages == index->languages;
+    const bool has_all_languages =
+        variants->class->score != UNION_STEM || languages == index->languages;
     variants->has_other_languages |= !has_all_languages;
     if (add_term(&variants->lookup, &first, has_all_languages ? UINT32_MAX : languages,
                  variants->group) &&
@@ -110,36 +123,43 @@ static void add_variant(void *context, struct slice word, uint32_t languages)
     }
 }
 
-static struct match *open_variants(struct variants *variants, struct slice stem)
+static struct match *open_variants(struct variants *variants)
 {
+    const struct word_class *class = variants->class;
     struct matcher *matcher = variants->lookup.matcher;
     variants->lookup.needs_idf = false;
     variants->group = match_create(matcher, MATCH_OR);
     if (variants->group == NULL) {
         return NULL;
     }
-    variants->group->group.score = UNION_STEM;
-    stems_visit(term_cursor_of(&matcher->setup.terms->stems.tree, matcher->setup.work), stem,
+    variants->group->group.score = class->score;
+    stems_visit(term_cursor_of(&matcher->setup.terms->stems.tree, matcher->setup.work), class->stem,
                 add_variant, variants);
+    for (uint32_t i = 0; i < class->words.count && search_spend(matcher->setup.work, 4); i++) {
+        add_variant(variants, class->words.items[i], 0);
+    }
     return match_finish_group(matcher, variants->group);
 }
 
-/* The words that are reduced to a stem score as one term, as they do in RediSearch. */
-static bool add_variants(const struct lookup *lookup, struct slice stem, struct match *word)
+static bool add_variants(const struct lookup *lookup, const struct word_class *class,
+                         struct match *word)
 {
     struct matcher *matcher = lookup->matcher;
     const struct term_index *index = matcher->setup.terms;
-    struct variants variants = {.lookup = *lookup, .counts_records = lookup->needs_idf};
-    struct match *group = open_variants(&variants, stem);
+    struct variants variants = {
+        .lookup = *lookup, .class = class, .counts_records = lookup->needs_idf};
+    variants.lookup.fields = simplify_fields(index, lookup->fields & class->fields);
+    struct match *group = open_variants(&variants);
     if (group == NULL || group->doc == DOC_NONE) {
         return group != NULL;
     }
-    const text_mask stemmed = simplify_fields(index, index->stemmed_fields);
-    const bool all_count = stemmed == TEXT_MASK_ALL && !variants.has_other_languages;
+    const text_mask fields = simplify_fields(index, class->fields);
+    const bool all_count = fields == TEXT_MASK_ALL && !variants.has_other_languages;
     if (lookup->needs_idf && !settles_idf(matcher, all_count ? variants.most_records : 0,
                                           variants.all_records, &group->idf)) {
-        variants = (struct variants){.lookup = {matcher, lookup->tree, stemmed, false}};
-        struct match *counted = open_variants(&variants, stem);
+        variants =
+            (struct variants){.lookup = {matcher, lookup->tree, fields, false}, .class = class};
+        struct match *counted = open_variants(&variants);
         if (counted == NULL) {
             return false;
         }
@@ -154,7 +174,6 @@ static bool add_variants(const struct lookup *lookup, struct slice stem, struct 
 
 static bool add_stems(struct lookup lookup, struct slice text, struct match *word)
 {
-    enum { STEMMING_STEPS = 100 };
     const struct matcher_setup *setup = &lookup.matcher->setup;
     if ((lookup.fields & setup->terms->stemmed_fields) == 0 || text.size > STEMMED_BYTES_MAX) {
         return true;
@@ -162,12 +181,34 @@ static bool add_stems(struct lookup lookup, struct slice text, struct match *wor
     lookup.fields = simplify_fields(setup->terms, lookup.fields & setup->terms->stemmed_fields);
     struct buf stem = {0};
     stemmer_stem(setup->query->language, text, &stem);
+    const struct word_class class = {
+        .score = UNION_STEM, .fields = setup->terms->stemmed_fields, .stem = buf_slice(&stem)};
     const bool is_done =
-        search_spend(setup->work, STEMMING_STEPS) &&
-        add_variants(&lookup, buf_slice(&stem), word) &&
+        search_spend(setup->work, STEMMING_STEPS) && add_variants(&lookup, &class, word) &&
         (slice_equals(buf_slice(&stem), text) || add_text(&lookup, buf_slice(&stem), word));
     buf_deinit(&stem);
     return is_done;
+}
+
+static bool add_alike(const struct lookup *lookup, const struct query_node *node,
+                      struct match *word)
+{
+    const struct matcher_setup *setup = &lookup->matcher->setup;
+    for (const struct query_synonyms *group = node->synonyms; group != NULL; group = group->next) {
+        const struct word_class class = {
+            .score = UNION_ALIKE, .fields = TEXT_MASK_ALL, .words = group->words};
+        if (!add_variants(lookup, &class, word)) {
+            return false;
+        }
+    }
+    if (!node->is_phonetic) {
+        return true;
+    }
+    struct sound sound;
+    const struct word_class class = {.score = UNION_ALIKE,
+                                     .fields = setup->terms->schema->phonetic_fields,
+                                     .stem = phonetic_code(node->text, &sound)};
+    return search_spend(setup->work, STEMMING_STEPS) && add_variants(lookup, &class, word);
 }
 
 /* ---- Patterns ---- */
@@ -265,6 +306,7 @@ struct match *match_word(struct matcher *matcher, const struct term_tree *tree,
         return match_pattern(&lookup, word, needs, match);
     }
     const bool is_done = add_text(&lookup, word->text, match) &&
-                         (!is_text || word->is_verbatim || add_stems(lookup, word->text, match));
+                         (!is_text || word->is_verbatim || add_stems(lookup, word->text, match)) &&
+                         add_alike(&lookup, word, match);
     return is_done ? finish_union(matcher, match) : NULL;
 }

@@ -4,7 +4,7 @@
  *
  * A word matches itself. Unless it is verbatim, it also matches its stem and the words with that
  * stem, in fields without NOSTEM. The query's language stems it, and a document's language stems
- * the document's words.
+ * the document's words. It also matches the synonyms and sounds that its node asks for.
  * Positions count the words of a document without its stop words, through all its TEXT fields in
  * the schema's order. A field's further value begins 100 after the previous word. A slop limits the
  * other words between the first and the last one. Children without words do not take part in it.

@@ -2,7 +2,7 @@
  *
  * A tree holds each word that differs from its stem, once for each language. A key's text is the
  * stem's size, the stem, the size of what the word shares with it, and the rest of the word. Its
- * number is the language.
+ * number is the language, or STEMMER_SOUNDS.
  */
 #ifndef QUORUM_SEARCH_TERMS_STEMS_H
 #define QUORUM_SEARCH_TERMS_STEMS_H

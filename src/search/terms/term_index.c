@@ -168,6 +168,10 @@ static void post_word(struct addition *addition, const struct posting *posting)
     const struct posting_effect effect = add_posting(addition, term_index_words(index), posting);
     addition->length += index->frequencies[posting->field];
     addition->highest_frequency = max_u64(addition->highest_frequency, effect.frequency);
+    /* The word may have appeared in another field first, so each occurrence adds its sound. */
+    if (schema->phonetic_fields != 0 && (schema->phonetic_fields >> posting->field & 1) != 0) {
+        stems_add(&index->stems, word, STEMMER_SOUNDS, addition->work);
+    }
     if (index->stemmed_fields == 0) {
         return;
     }
@@ -224,6 +228,7 @@ static void add_text(struct addition *addition, const struct schema_field *field
     }
     addition->tokenizer.text = text;
     addition->tokenizer.offset = 0;
+    addition->tokenizer.is_chinese = addition->language == LANGUAGE_CHINESE;
     struct token token;
     while (tokenizer_next(&addition->tokenizer, &token)) {
         if (!is_stop_word(addition, token.word)) {
@@ -344,6 +349,9 @@ static void forget_word(void *context, struct slice word, struct search_work *wo
     index->terms_count--;
     for (uint32_t rest = index->languages; rest != 0; rest &= rest - 1) {
         stems_remove(&index->stems, word, (uint8_t)__builtin_ctz(rest), work);
+    }
+    if (index->schema->phonetic_fields != 0) {
+        stems_remove(&index->stems, word, STEMMER_SOUNDS, work);
     }
 }
 

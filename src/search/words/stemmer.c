@@ -6,12 +6,22 @@
 #include "base/assert.h"
 #include "base/utf8.h"
 #include "search/language.h"
+#include "search/words/phonetic.h"
 
-enum { STEMMED_BYTES_MIN = 4 };
+enum { STEMMED_BYTES_MIN = 4, SOUNDED_BYTES_MIN = 3 };
+
+_Static_assert((int)STEMMER_SOUNDS >= LANGUAGES, "it is no language");
 
 void stemmer_run(struct stemmer *stemmer, uint8_t language, struct slice word, struct buf *out)
 {
-    if (word.size < STEMMED_BYTES_MIN || word.size > STEMMED_BYTES_MAX || !utf8_is_valid(word)) {
+    if (language == STEMMER_SOUNDS) {
+        struct sound sound;
+        const struct slice code = phonetic_code(word, &sound);
+        buf_append_slice(out, word.size < SOUNDED_BYTES_MIN || code.size == 0 ? word : code);
+        return;
+    }
+    if (word.size < STEMMED_BYTES_MIN || word.size > STEMMED_BYTES_MAX ||
+        language == LANGUAGE_CHINESE || !utf8_is_valid(word)) {
         buf_append_slice(out, word);
         return;
     }

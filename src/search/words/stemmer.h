@@ -7,6 +7,9 @@
 /* A longer word is its own stem, and no other stem is longer. */
 enum { STEMMED_BYTES_MAX = 120 };
 
+/* In place of a language: the stem of a word is its sound (phonetic.h). */
+enum { STEMMER_SOUNDS = 31 };
+
 /* Appends the stem of a folded word. That is the word itself where RediSearch would not stem it. */
 void stemmer_stem(uint8_t language, struct slice word, struct buf *out);
 

@@ -65,7 +65,44 @@ struct slice word_take_piece(struct slice *text)
     return whole;
 }
 
+size_t word_han_size(struct slice text)
+{
+    if (text.size == 0 || text.bytes[0] < 0xe3) {
+        return 0;
+    }
+    struct slice rest = text;
+    const uint32_t code = utf8_take(&rest);
+    const bool is_han = code == 0x3007 || (code >= 0x3400 && code <= 0x9fff) ||
+                        (code >= 0xf900 && code <= 0xfaff) || (code >= 0x20000 && code <= 0x3ffff);
+    return is_han ? text.size - rest.size : 0;
+}
+
+static inline size_t han_size_at(struct slice text, size_t offset)
+{
+    return word_han_size(slice_of(text.bytes + offset, text.size - offset));
+}
+
+struct slice word_take_chinese(struct slice *text)
+{
+    size_t size = word_han_size(*text);
+    if (size == 0) {
+        while (size < text->size && han_size_at(*text, size) == 0) {
+            size++;
+        }
+    }
+    *text = slice_of(text->bytes + size, text->size - size);
+    return slice_of(text->bytes - size, size);
+}
+
 /* ---- Case ---- */
+
+enum folding { FOLD_PLAINLY, FOLD_UNESCAPING, FOLD_PORTABLY };
+
+/* These ranges have gained no capital letter since Unicode 13, which utf8proc 2.6 has. */
+static bool has_settled_case(uint32_t code)
+{
+    return code < 0x1c80 || (code >= 0x1c90 && code < 0x2c2f) || (code >= 0xff21 && code <= 0xff3a);
+}
 
 /* Whether a text may begin with a combining accent, a Hangul vowel or final, or a kana voicing
  * mark. */
@@ -93,7 +130,8 @@ static uint32_t compose(uint32_t code, struct slice *text)
 }
 
 /* Writes the character at *offset in lower case, and returns its new size. */
-static inline size_t fold_character(struct slice text, size_t *offset, uint8_t out[4])
+static inline size_t fold_character(struct slice text, size_t *offset, enum folding folding,
+                                    uint8_t out[4])
 {
     enum { FINAL_SIGMA = 0x3c2, SIGMA = 0x3c3 };
     const uint8_t byte = text.bytes[*offset];
@@ -102,7 +140,9 @@ static inline size_t fold_character(struct slice text, size_t *offset, uint8_t o
         const uint32_t code = compose(utf8_take(&rest), &rest);
         if (text.size - rest.size > *offset + 1) {
             *offset = text.size - rest.size;
-            const uint32_t lower = (uint32_t)utf8proc_tolower((utf8proc_int32_t)code);
+            const uint32_t lower = folding == FOLD_PORTABLY && !has_settled_case(code)
+                                       ? code
+                                       : (uint32_t)utf8proc_tolower((utf8proc_int32_t)code);
             return utf8_encode(lower == FINAL_SIGMA ? SIGMA : lower, out);
         }
     }
@@ -118,7 +158,7 @@ static void charge(struct search_work *work, uint64_t steps)
     }
 }
 
-static void fold(struct slice text, bool unescapes, struct buf *out, struct search_work *work)
+static void fold(struct slice text, enum folding folding, struct buf *out, struct search_work *work)
 {
     if (text.size == 0) {
         return;
@@ -130,10 +170,10 @@ static void fold(struct slice text, bool unescapes, struct buf *out, struct sear
         const size_t end = min_u64(text.size, offset + STRETCH_BYTES);
         charge(work, end - offset);
         while (offset < end) {
-            if (unescapes && text.bytes[offset] == '\\' && ++offset == text.size) {
+            if (folding == FOLD_UNESCAPING && text.bytes[offset] == '\\' && ++offset == text.size) {
                 break;
             }
-            size += fold_character(text, &offset, bytes + size);
+            size += fold_character(text, &offset, folding, bytes + size);
         }
     }
     buf_commit(out, size);
@@ -141,12 +181,17 @@ static void fold(struct slice text, bool unescapes, struct buf *out, struct sear
 
 void word_fold(struct slice text, struct buf *out)
 {
-    fold(text, false, out, NULL);
+    fold(text, FOLD_PLAINLY, out, NULL);
+}
+
+void word_fold_portably(struct slice text, struct buf *out)
+{
+    fold(text, FOLD_PORTABLY, out, NULL);
 }
 
 void word_fold_long(struct slice text, struct buf *out, struct search_work *work)
 {
-    fold(text, false, out, work);
+    fold(text, FOLD_PLAINLY, out, work);
 }
 
 /* ---- Stop words ---- */
@@ -156,7 +201,7 @@ static bool folds_to(struct slice text, struct slice word)
     size_t size = 0;
     for (size_t offset = 0; offset < text.size;) {
         uint8_t bytes[4];
-        const size_t added = fold_character(text, &offset, bytes);
+        const size_t added = fold_character(text, &offset, FOLD_PLAINLY, bytes);
         if (added > word.size - size || memcmp(bytes, word.bytes + size, added) != 0) {
             return false;
         }
@@ -215,16 +260,30 @@ static void skip_separators(struct tokenizer *tokenizer)
     tokenizer->offset = offset;
 }
 
+static inline bool ends_word(struct slice text, size_t offset, bool is_chinese)
+{
+    const uint8_t byte = text.bytes[offset];
+    return byte < 0x80 ? is_ascii_separator(byte)
+                       : wide_separator_size(text, offset) > 0 ||
+                             (is_chinese && han_size_at(text, offset) > 0);
+}
+
 /* Returns the classes of all bytes of the word. */
 static unsigned skip_word(struct tokenizer *tokenizer)
 {
     const struct slice text = tokenizer->text;
     size_t offset = tokenizer->offset;
+    const bool is_chinese = tokenizer->is_chinese;
     unsigned classes = PLAIN;
-    while (offset < text.size && separator_size(text, offset) == 0) {
+    if (is_chinese && han_size_at(text, offset) > 0) {
+        tokenizer->offset += han_size_at(text, offset);
+        charge(tokenizer->work, 8);
+        return classes;
+    }
+    while (offset < text.size && !ends_word(text, offset, is_chinese)) {
         const size_t begin = offset;
         const size_t end = min_u64(text.size, offset + STRETCH_BYTES);
-        for (; offset < end && separator_size(text, offset) == 0; offset++) {
+        for (; offset < end && !ends_word(text, offset, is_chinese); offset++) {
             classes |= CLASSES[text.bytes[offset]];
             if (text.bytes[offset] == '\\') {
                 offset++;
@@ -276,7 +335,7 @@ bool tokenizer_next(struct tokenizer *tokenizer, struct token *out)
     out->word = slice_of(tokenizer->text.bytes + out->begin, out->end - out->begin);
     if (classes != PLAIN) {
         buf_clear(&tokenizer->scratch);
-        fold(out->word, true, &tokenizer->scratch, tokenizer->work);
+        fold(out->word, FOLD_UNESCAPING, &tokenizer->scratch, tokenizer->work);
         out->word = buf_slice(&tokenizer->scratch);
     }
     return out->word.size > 0; /* only a backslash at the end of the text is empty */

@@ -3,6 +3,9 @@
  * Unlike in RediSearch, control characters such as line breaks separate words, and so do the spaces
  * and punctuation beyond ASCII. Folding also joins letters with their combining accents.
  * Any bytes are accepted. Bytes that are not UTF-8 stay as they are.
+ *
+ * In Chinese text, each Han character is a word, and a query looks for sequences of them. That
+ * needs no dictionary, which could differ between nodes.
  */
 #ifndef QUORUM_SEARCH_WORDS_TOKENIZER_H
 #define QUORUM_SEARCH_WORDS_TOKENIZER_H
@@ -13,11 +16,21 @@
 /* Takes the text up to the next separator beyond ASCII off a text, and that separator too. */
 struct slice word_take_piece(struct slice *text);
 
+/* The size of the Han character that a text begins with, or 0. */
+size_t word_han_size(struct slice text);
+
+/* Takes one Han character off a text that is not empty, or else everything before the next one. */
+struct slice word_take_chinese(struct slice *text);
+
 /* Appends the text in lower case. */
 void word_fold(struct slice text, struct buf *out);
 
 /* As word_fold, for a text of any size. It reports its steps. */
 void word_fold_long(struct slice text, struct buf *out, struct search_work *work);
+
+/* As word_fold, for replicated state. It leaves out the rare scripts whose case depends on the
+ * version of Unicode that a node's library has. */
+void word_fold_portably(struct slice text, struct buf *out);
 
 /* Whether a folded word is one of the schema's stop words, or else of the default ones. */
 bool word_is_stop_word(const struct schema *schema, struct slice word);
@@ -26,6 +39,7 @@ bool word_is_stop_word(const struct schema *schema, struct slice word);
 struct tokenizer {
     struct slice text;
     size_t offset;
+    bool is_chinese;
     struct buf scratch;
     struct search_work *work; /* gets the steps, also within a huge word; may be NULL */
 };

@@ -120,7 +120,7 @@ static uint64_t query_ours(const char *text, const char *scorer)
     struct hits hits = {0};
     const struct index_search search = {
         .query = &query, .scorer = slice_of_string(scorer), .order = HIT_ORDER_SCORE, .limit = 10};
-    ASSERT(query_parse(schema, &options, &query, &error));
+    ASSERT(query_parse(schema, &options, NULL, &query, &error));
     ASSERT(search_index_find(ours, &search, &hits, &(struct search_work){0}, &error));
     const uint64_t total = hits.total;
     hits_deinit(&hits);

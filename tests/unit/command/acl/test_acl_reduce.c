@@ -41,6 +41,8 @@ static void check(struct slice line, uint32_t level)
     acl_user_destroy(read_user(buf_slice(&reduced), level, true));
     /* After its level has risen, the shard still has these rules for a moment. */
     struct acl_user *copy = read_user(buf_slice(&reduced), level, false);
+    /* It reads them again when it reaches the level of the latest commands. */
+    struct acl_user *later = read_user(buf_slice(&reduced), 0, false);
     CU_ASSERT(acl_user_accepts(copy, SLICE_LITERAL("pw")));
     for (uint32_t i = 0; i < 2 * COMMAND_ID_COUNT; i++) {
         const struct command *command = command_by_id(i / 2);
@@ -48,7 +50,8 @@ static void check(struct slice line, uint32_t level)
         bool may_be_lost = acl_names_level(slice_of_string(command->name)) > level ||
                            command_subcommands_count(command) > 0 ||
                            command_module(command) != NULL;
-        bool is_allowed = allows(copy, command, argument);
+        bool is_allowed =
+            allows(command->level < LEVEL_LASTING_DENIALS ? copy : later, command, argument);
         if (is_allowed != allows(user, command, argument) && (is_allowed || !may_be_lost)) {
             (void)fprintf(stderr, "%s differs at level %u for: %.*s\n", command->name, level,
                           (int)line.size, (const char *)line.bytes);
@@ -56,6 +59,7 @@ static void check(struct slice line, uint32_t level)
         }
     }
     acl_user_destroy(copy);
+    acl_user_destroy(later);
     acl_user_destroy(user);
     buf_deinit(&reduced);
     buf_deinit(&rules);

@@ -35,4 +35,9 @@ const struct contract_row contract_rows[VALUE_TYPE_COUNT] = {
                              "TDIGEST.ADD @ #.0 #.1 #.2 #.3 #.4 #.5 #.6 #.7 #.8 #.9 -#.1 -#.2 -#.3 "
                              "-#.4 -#.5 -#.6 -#.7 -#.8 -#.9 -#",
                              1000, "TDIGEST.ADD @ # 0.#"},
+    [VALUE_TYPE_SUGGESTIONS] =
+        {"FT.SUGADD @ Lima 1;FT.SUGADD @ a 2 PAYLOAD p", "FT.SUGADD @ a 1",
+         "FT.SUGADD @ A# 1 PAYLOAD ~;FT.SUGADD @ b~ #;FT.SUGADD @ c# 2", 600,
+         "FT.SUGADD @ a 0.1 INCR;FT.SUGADD @ x# 1;FT.SUGADD @ Y# # PAYLOAD ~;"
+         "FT.SUGADD @ Y# -# INCR;FT.SUGDEL @ x#"},
 };

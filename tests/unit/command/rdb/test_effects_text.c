@@ -107,6 +107,28 @@ UNIT_TEST(effects_text, search_indexes_are_defined_for_redisearch)
     end();
 }
 
+UNIT_TEST(effects_text, synonyms_and_suggestions_are_sent_as_commands)
+{
+    static const char *const rows[][2] = {
+        {"FT.CREATE i SCHEMA a TEXT PHONETIC dm:en", "FT.CREATE i ... a TEXT PHONETIC dm:en"},
+        {"FT.SYNUPDATE i g Boy child", "FT.SYNUPDATE i g boy child"},
+        {"FT.SYNUPDATE i g child kid", "FT.SYNUPDATE i g kid"},
+        {"FT.SUGADD s Lima 2 PAYLOAD p", "FT.SUGADD s Lima 2 PAYLOAD p"},
+        {"FT.SUGADD s Lima 1 INCR", "FT.SUGADD s Lima 3 PAYLOAD p"},
+        {"FT.SUGADD s Oslo 1", "FT.SUGADD s Oslo 1"},
+        {"FT.SUGADD s Oslo -1 INCR", "MULTI; FT.SUGADD s Oslo 1; FT.SUGADD s Oslo -1 INCR; EXEC"},
+        {"FT.SUGDEL s Lima", "FT.SUGDEL s Lima"},
+    };
+    begin();
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        (void)command_lab_run("%s", rows[i][0]);
+        EXPECT_TEXT(take_unit(), rows[i][1]);
+    }
+    keyspace_flush(keyspace, 1);
+    EXPECT_TEXT(take_unit(), "...FT.CREATE i ...; FT.SYNUPDATE i g boy child kid; EXEC");
+    end();
+}
+
 UNIT_TEST(effects_text, a_stream_is_sent_whole_only_if_redis_would_refuse_xsetid)
 {
     static const char *const rows[][2] = {

@@ -416,19 +416,29 @@ UNIT_TEST(undo, random_commands_are_undone_without_a_trace)
     CU_ASSERT(undoes_correctly(1));
 }
 
+static const struct command *find_never_undone(void)
+{
+    for (uint32_t id = 0; id < COMMAND_ID_COUNT; id++) {
+        const struct command *command = command_by_id((enum command_id)id);
+        if (command->class == COMMAND_CLASS_WRITE && command->handler != NULL &&
+            !needs_no_pattern(command) && !was_undone[id]) {
+            return command;
+        }
+    }
+    return NULL;
+}
+
+/* A new pattern changes what each seed draws, so further seeds run until no command is missing. */
 UNIT_TEST_LARGE(undo, every_write_command_is_undone_without_a_trace)
 {
     uint64_t first = number_from("UNDO_FIRST_SEED", 0);
     uint64_t count = number_from("UNDO_SEEDS", SEEDS);
-    for (uint64_t seed = first; seed < first + count; seed++) {
-        CU_ASSERT(undoes_correctly(seed));
+    const uint64_t most = count >= SEEDS ? 3 * count : count;
+    for (uint64_t i = 0; i < count || (i < most && find_never_undone() != NULL); i++) {
+        CU_ASSERT(undoes_correctly(first + i));
     }
-    for (uint32_t id = 0; id < COMMAND_ID_COUNT && count >= SEEDS; id++) {
-        const struct command *command = command_by_id((enum command_id)id);
-        if (command->class == COMMAND_CLASS_WRITE && command->handler != NULL &&
-            !needs_no_pattern(command) && !was_undone[id]) {
-            (void)fprintf(stderr, "no change by %s was undone\n", command->name);
-            CU_FAIL("a write command lacks a pattern in random_commands.c");
-        }
+    if (count >= SEEDS && find_never_undone() != NULL) {
+        (void)fprintf(stderr, "no change by %s was undone\n", find_never_undone()->name);
+        CU_FAIL("a write command lacks a pattern in random_commands.c");
     }
 }

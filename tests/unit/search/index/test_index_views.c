@@ -94,7 +94,7 @@ static void answer(const struct search_index *index, const struct schema *schema
                                             .order = HIT_ORDER_VALUE,
                                             .field = i % 2,
                                             .limit = UINT64_MAX};
-        CU_ASSERT_FATAL(query_parse(schema, &options, &query, &error) &&
+        CU_ASSERT_FATAL(query_parse(schema, &options, NULL, &query, &error) &&
                         search_index_find(index, &search, &hits, &work, &error));
         for (uint32_t k = 0; k < hits.count; k++) {
             buf_append_slice(out, hits.items[k].key);

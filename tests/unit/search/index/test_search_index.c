@@ -76,7 +76,7 @@ static const char *find(const char *text, struct index_search search)
     struct query query;
     struct hits hits = {0};
     search.query = &query;
-    if (query_parse(schema, &options, &query, &error) &&
+    if (query_parse(schema, &options, NULL, &query, &error) &&
         search_index_find(contents, &search, &hits, &work, &error)) {
         buf_append_format(&out, "%u:", (unsigned)hits.total);
     } else {

@@ -76,7 +76,7 @@ static const char *parse(const char *text, const char *arguments_line)
     options.filters_count = arguments_remain(&arguments);
     struct query query = {0};
     struct buf out = {0};
-    if (error.text[0] != '\0' || !query_parse(schema, &options, &query, &error)) {
+    if (error.text[0] != '\0' || !query_parse(schema, &options, NULL, &query, &error)) {
         buf_append_slice(&out, slice_of_string(error.text));
     } else {
         print(query.root, false, &out);
@@ -245,7 +245,7 @@ UNIT_TEST(query, errors_name_their_position_or_cause)
         {"@g:[1 1 1 yd]", "Invalid GeoFilter unit...", NULL},
         {"@g:[WITHIN $w]", "ERR GEOSHAPE is not supported...", NULL},
         {"ismissing(@t)", NULL, "'ismissing' requires ... at offset 10 near t"},
-        {"x=>{$phonetic:true}", "ERR $phonetic is not supported...", NULL},
+        {"x=>{$phonetic:true}", "field does not support phonetics...", NULL},
         {"x=>{$weight:-1}", "Invalid value (-1) for `weight`", NULL},
         {"x=>{$epsilon:1}", "Invalid attribute epsilon", NULL},
         {"*=>[KNN -1 @v $v]", NULL, "Syntax error at offset 8 near -1"},
@@ -278,7 +278,8 @@ UNIT_TEST(query, options_of_the_command)
         {"*", "PARAMS 1 a", "Parameters must be specified in PARAM VALUE pairs"},
         {"*", "PARAMS 6 a 1 b 2 a 3", "Duplicate parameter `a`"},
         {"*", "LANGUAGE klingon", "No such language..."},
-        {"*", "EXPANDER x", "ERR EXPANDER is not supported..."},
+        {"*", "EXPANDER x", "No such expander x..."},
+        {"x", "EXPANDER SYNONYM", "=x"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         EXPECT_TEXT(parse(rows[i][0], rows[i][1]), rows[i][2]);
@@ -306,9 +307,9 @@ UNIT_TEST(query, a_query_is_bounded)
     EXPECT_TEXT(parse_repeated("(", 200, "x", " y|z)"), "...nested too deeply...");
     EXPECT_TEXT(parse_repeated("(", 100000, "x", ")"), "...nested too deeply...");
     EXPECT_TEXT(parse_repeated("x|", QUERY_NODES_MAX - 2, "y", ""), "or(x,x,...y)");
-    EXPECT_TEXT(parse_repeated("x|", QUERY_NODES_MAX - 1, "y", ""), "...more than 16384 terms...");
-    EXPECT_TEXT(parse_repeated("the ", QUERY_NODES_MAX, "y", ""), "...more than 16384 terms...");
-    EXPECT_TEXT(parse_repeated("", QUERY_BYTES_MAX / 8, "@t:{", " $w"), "...262144 bytes...");
+    EXPECT_TEXT(parse_repeated("x|", QUERY_NODES_MAX - 1, "y", ""), "...more than 65536 terms...");
+    EXPECT_TEXT(parse_repeated("the ", QUERY_NODES_MAX, "y", ""), "...more than 65536 terms...");
+    EXPECT_TEXT(parse_repeated("", QUERY_BYTES_MAX / 8, "@t:{", " $w"), "...2097152 bytes...");
 }
 
 UNIT_TEST(query, a_long_query_finds_the_stop_words_of_its_index)
@@ -316,4 +317,17 @@ UNIT_TEST(query, a_long_query_finds_the_stop_words_of_its_index)
     definition = "i STOPWORDS 3 Zu DER Über SCHEMA " FIELDS;
     EXPECT_TEXT(parse_repeated("der über ZU ", 100, "the", ""), "the");
     definition = "i SCHEMA " FIELDS;
+}
+
+UNIT_TEST(query, a_filter_may_list_thousands_of_identifiers)
+{
+    struct buf text = {0};
+    for (int i = 0; i < 7000; i++) {
+        buf_append_format(&text, "%s%08x\\-1f2e\\-4d3c\\-8b4a\\-596877869504",
+                          i == 0 ? "@t:{" : "|", i);
+    }
+    buf_append(&text, "}", 2);
+    EXPECT_TEXT(parse((const char *)buf_slice(&text).bytes, LATER),
+                "tag(00000000-1f2e-...00001b57-1f2e-4d3c-8b4a-596877869504)");
+    buf_deinit(&text);
 }

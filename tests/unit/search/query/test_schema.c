@@ -59,6 +59,7 @@ UNIT_TEST(schema, every_option_is_kept)
         "i ON HASH PREFIX 1 p STOPWORDS 0 SCHEMA t TEXT WEIGHT 2.5 NOSTEM WITHSUFFIXTRIE "
         "INDEXEMPTY "
         "INDEXMISSING SORTABLE UNF g TAG SEPARATOR | CASESENSITIVE NOINDEX p GEO INDEXMISSING",
+        "i ON HASH PREFIX 1 p LANGUAGE chinese SCHEMA t TEXT PHONETIC dm:en",
         "i ON HASH PREFIX 1 p SCHEMA v VECTOR HNSW 14 TYPE BFLOAT16 DIM 9 DISTANCE_METRIC IP M 4 "
         "EF_CONSTRUCTION 5 EF_RUNTIME 6 EPSILON 0.25 INDEXMISSING w VECTOR FLAT 6 " VECTOR,
     };
@@ -112,9 +113,8 @@ UNIT_TEST(schema, errors_name_their_cause)
         {"i SCHEMA v VECTOR HNSW 8 " VECTOR " M 1", "Bad arguments for M..."},
         {"i SCHEMA v VECTOR HNSW 8 " VECTOR " EF_RUNTIME 65537", "Bad arguments for EF_RUNTIME..."},
         {"i TEMPORARY 5 SCHEMA a TAG", "ERR TEMPORARY is not supported..."},
-        {"i LANGUAGE chinese SCHEMA a TAG", "ERR LANGUAGE chinese is not supported..."},
         {"i SCHEMA a GEOSHAPE", "ERR GEOSHAPE is not supported..."},
-        {"i SCHEMA a TEXT PHONETIC dm:en", "ERR PHONETIC is not supported..."},
+        {"i SCHEMA a TEXT PHONETIC dm:xx", "...dm:en..."},
         {"i SCHEMA v VECTOR SVS-VAMANA 6 " VECTOR, "ERR SVS-VAMANA is not supported..."},
         {"i SCHEMA v VECTOR FLAT 2 TYPE uint8", "ERR UINT8 is not supported..."},
     };
@@ -168,4 +168,16 @@ UNIT_TEST(schema, fields_and_keys_are_found)
     CU_ASSERT(!schema_covers_key(schema, SLICE_LITERAL("a")));
     schema_destroy(schema);
     EXPECT_TEXT(describe(schema_decode(SLICE_LITERAL("\x09i"), &error), &error), "...is damaged");
+}
+
+UNIT_TEST(schema, the_basic_grammar_gives_the_errors_of_level_5)
+{
+    static const char *const rows[][2] = {
+        {"i LANGUAGE chinese SCHEMA a TAG", "ERR LANGUAGE chinese is not supported..."},
+        {"i SCHEMA a TEXT PHONETIC dm:en", "ERR PHONETIC is not supported..."},
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct search_error error = {""};
+        EXPECT_TEXT(describe(schema_parse_basic(words_of(rows[i][0]), &error), &error), rows[i][1]);
+    }
 }

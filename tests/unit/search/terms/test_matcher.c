@@ -17,7 +17,7 @@ static bool run(const char *text, enum scorer scorer)
 {
     const struct query_options options = {.text = slice_of_string(text), .dialect = 2};
     struct query query = {0};
-    CU_ASSERT(query_parse(fixture.schema, &options, &query, &fixture.error));
+    CU_ASSERT(query_parse(fixture.schema, &options, NULL, &query, &fixture.error));
     const bool is_done = query.root != NULL && term_fixture_find(&fixture, &query, scorer, scores);
     query_deinit(&query);
     return is_done;
@@ -195,7 +195,7 @@ UNIT_TEST(matcher, clauses_without_words_highlight_nothing)
         const struct query_options options = {.text = slice_of_string(texts[i]), .dialect = 2};
         struct query query;
         struct buf out = {0};
-        CU_ASSERT_FATAL(query_parse(fixture.schema, &options, &query, &fixture.error));
+        CU_ASSERT_FATAL(query_parse(fixture.schema, &options, NULL, &query, &fixture.error));
         struct highlight highlight = {highlight_defaults(), fixture.schema, &query,
                                       &fixture.schema->fields[0], &fixture.work};
         highlight.options.marks = true;

@@ -1,7 +1,9 @@
-/* test_words.c -- languages, the tokenizer, stop words and the stemmer. */
-#include "lib/unit.h"
+/* test_words.c -- languages, the tokenizer, stop words, the stemmer, sounds and synonyms. */
+#include "lib/unit_text.h"
 #include "search/language.h"
+#include "search/words/phonetic.h"
 #include "search/words/stemmer.h"
+#include "search/words/synonyms.h"
 #include "search/words/tokenizer.h"
 
 static bool splits_into(const char *text, const char *expected)
@@ -101,10 +103,48 @@ UNIT_TEST(words, stems_in_every_language)
     CU_ASSERT(stems_to("greek", "ανθρωποσ", "ανθρωπ"));
     CU_ASSERT(stems_to("GERMAN", "häuser", "haus"));
     for (uint32_t i = 0; i <= LANGUAGES; i++) {
-        CU_ASSERT(language_name(i) == NULL ? i == 4 || i == LANGUAGES
+        CU_ASSERT(language_name(i) == NULL ? i == LANGUAGES
                                            : stems_to(language_name(i), "12345", "12345"));
     }
     struct search_error error = {0};
-    CU_ASSERT(!language_find(SLICE_LITERAL("Chinese"), &(uint8_t){0}, &error));
-    CU_ASSERT(strstr(error.text, "chinese is not supported") != NULL);
+    CU_ASSERT(!language_find(SLICE_LITERAL("Klingon"), &(uint8_t){0}, &error));
+    CU_ASSERT(strstr(error.text, "No such language") != NULL);
+}
+
+UNIT_TEST(words, gives_the_primary_code_of_double_metaphone)
+{
+    static const char *const rows[][2] = {
+        {"john", "<JN"},     {"jon", "<JN"},        {"smith", "<SM0"},     {"schmidt", "<XMT"},
+        {"knight", "<NT"},   {"laugh", "<LF"},      {"caesar", "<SSR"},    {"michael", "<MKL"},
+        {"thomas", "<TMS"},  {"xavier", "<SF"},     {"jose", "<HS"},       {"edge", "<AJ"},
+        {"island", "<ALNT"}, {"phonetic", "<FNTK"}, {"accident", "<AKST"}, {"1234", ""},
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct buf code = {0};
+        buf_append_slice(&code, phonetic_code(slice_of_string(rows[i][0]), &(struct sound){{0}}));
+        EXPECT_TEXT(unit_text_take(&code), rows[i][1]);
+    }
+}
+
+UNIT_TEST(words, synonyms_are_found_by_word_and_by_group)
+{
+    const struct slice words[] = {SLICE_LITERAL("Kid"), SLICE_LITERAL("boy"), SLICE_LITERAL("KID"),
+                                  SLICE_LITERAL("goat")};
+    struct buf first = {0};
+    struct buf second = {0};
+    struct synonyms synonyms = synonyms_of(slice_of(NULL, 0));
+    synonyms_add(&synonyms, SLICE_LITERAL("people"), (struct text_list){words, 3}, &first);
+    synonyms = synonyms_of(buf_slice(&first));
+    synonyms_add(&synonyms, SLICE_LITERAL("animals"), (struct text_list){words + 2, 2}, &second);
+    synonyms = synonyms_of(buf_slice(&second));
+    CU_ASSERT_EQUAL(synonyms.count, 4);
+    struct synonym_range range = synonyms_find(&synonyms, SYNONYMS_BY_WORD, SLICE_LITERAL("kid"));
+    CU_ASSERT(range.first == 2 && range.end == 4);
+    range = synonyms_find(&synonyms, SYNONYMS_BY_GROUP, SLICE_LITERAL("animals"));
+    CU_ASSERT(range.first == 0 && range.end == 2);
+    CU_ASSERT(slice_equals(synonyms_at(&synonyms, SYNONYMS_BY_GROUP, 0).word, words[3]));
+    range = synonyms_find(&synonyms, SYNONYMS_BY_WORD, SLICE_LITERAL("ki"));
+    CU_ASSERT_EQUAL(range.first, range.end);
+    buf_deinit(&first);
+    buf_deinit(&second);
 }
