@@ -168,6 +168,8 @@ enum {
     LEVEL_ORPHANED_QUERIES = 6,
     /* Suggestions, synonyms, PHONETIC, Chinese, FT.ADD and related commands, and FT.CONFIG. */
     LEVEL_SEARCH_TEXT = 6,
+    /* A query across shards may take several rounds. FT.PROFILE, FT.HYBRID and FT.CURSOR GC. */
+    LEVEL_SEARCH_ROUNDS = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

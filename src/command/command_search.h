@@ -4,16 +4,18 @@
 
 #include "command/command.h"
 
-/* FT.SEARCH, FT.AGGREGATE, FT.INFO and FT.TAGVALS. They need all shards, and may leave a job. */
+/* FT.SEARCH, FT.AGGREGATE, FT.INFO and related commands. They need all shards, and may leave a job.
+ */
 static inline bool command_is_query(const struct command *command)
 {
     return command->merge == MERGE_SEARCH;
 }
 
-/* Only the client's node has the cursor. */
+/* Only the client's node has the cursor. FT.CURSOR READ may leave a job too. */
 static inline bool command_uses_cursor(const struct command *command)
 {
-    return command->id == COMMAND_FT_CURSOR_READ || command->id == COMMAND_FT_CURSOR_DEL;
+    return command->id == COMMAND_FT_CURSOR_READ || command->id == COMMAND_FT_CURSOR_DEL ||
+           command->id == COMMAND_FT_CURSOR_GC;
 }
 
 /* FT.ADD and related commands, which have keys and need the definition in their first argument. */

@@ -19,3 +19,9 @@ bool search_refuse(struct search_error *error, const char *feature)
 {
     return search_fail(error, "ERR %s is not supported by Quorum; leave it out", feature);
 }
+
+bool search_refuse_part(struct search_error *error)
+{
+    return search_fail(error, "ERR a shard has sent a malformed search result; check that all "
+                              "nodes run the same version");
+}

@@ -23,4 +23,7 @@ bool search_fail(struct search_error *error, const char *format, ...) PRINTF_LIK
 /* Refuses a feature of RediSearch by its name, and returns false. */
 bool search_refuse(struct search_error *error, const char *feature);
 
+/* Fails because another node's part of a result is malformed. */
+bool search_refuse_part(struct search_error *error);
+
 #endif

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """search.py -- what text and vector indexes cost, each beside its baseline.
 
-    tests/bench/search.py BUILD [--only text,vectors,build,queries,restart,neighbours]
+    tests/bench/search.py BUILD [--only text,vectors,build,queries,paging,restart,neighbours]
 
 The parts 'text' and 'vectors' run bench-text and bench-vectors in one process. The others use a node.
 """
@@ -120,10 +120,30 @@ def queries(options: argparse.Namespace, directory: str) -> Iterator[Line]:
         yield "longest event-loop iteration meanwhile", iterations(node), "at most 5 ms"
 
 
+def paging(options: argparse.Namespace, directory: str) -> Iterator[Line]:
+    """The last page of large documents, against the same page without their contents."""
+    count = 10_000
+    documents = (("HSET", f"page:{n}", "n", n, "embedding", "x" * 6144) for n in range(count))
+    with filled_node(options, directory, documents) as node, node.client() as client:
+        build(node, "pages SCHEMA n NUMERIC SORTABLE")
+
+        def median_seconds(*more: str) -> float:
+            def measure() -> float:
+                began = time.monotonic()
+                client.ask("FT.SEARCH", "pages", "*", "SORTBY", "n", "LIMIT", count - 10, 10, *more)
+                return time.monotonic() - began
+            return statistics.median(measure() for _ in range(101))
+
+        contents, keys = median_seconds(), median_seconds("NOCONTENT")
+        yield ("last page of 10,000 documents of 6 KB, against NOCONTENT",
+               f"{contents / keys:.2f} ({contents * 1000:.1f} ms against {keys * 1000:.1f} ms)", "at most 2")
+
+
 PARTS: dict[str, Callable[[argparse.Namespace, str], Iterator[Line]]] = {
     "text": lambda options, _: library(options, "bench-text"),
     "vectors": lambda options, _: library(options, "bench-vectors"),
-    "build": builds, "queries": queries, "restart": search_load.restarts, "neighbours": search_load.neighbours}
+    "build": builds, "queries": queries, "paging": paging,
+    "restart": search_load.restarts, "neighbours": search_load.neighbours}
 
 
 def parse(arguments: Sequence[str] | None) -> argparse.Namespace:

@@ -1,12 +1,14 @@
 /* fuzz_query.c -- definitions of search indexes, queries and expressions.
  *
  * The first byte chooses what the rest is: "s" the arguments of FT.CREATE with blanks between them,
- * "e" an expression, and anything else a query in dialect 1 or 2. An accepted definition must
- * survive its encoding. An accepted query is explained, and runs on a small index with and without
- * scores. For "y", the input is also taken as the stored synonyms.
+ * "e" an expression, "h" the arguments of FT.HYBRID, and anything else a query in dialect 1 or 2.
+ * An accepted definition must survive its encoding. An accepted query is explained, and runs on a
+ * small index with and without scores. For "y", the input is also taken as the stored synonyms.
  */
 #include "fuzz/fuzz.h"
 #include "search/aggregate/expression.h"
+#include "search/aggregate/hybrid_request.h"
+#include "search/aggregate/plan.h"
 #include "search/index/search_index.h"
 #include "search/query/query_explain.h"
 #include "search/words/synonyms.h"
@@ -180,6 +182,35 @@ static void try_query(struct slice input, uint32_t dialect, struct slice former_
     buf_deinit(&added);
 }
 
+static void try_hybrid(struct slice input)
+{
+    struct slice words[WORDS_MAX];
+    if (schema == NULL) {
+        create_index();
+    }
+    struct search_error error = {""};
+    struct search_work work = {0};
+    struct hybrid_request request;
+    struct aggregate_request steps;
+    const bool is_parsed =
+        hybrid_request_parse((struct search_arguments){split(input, words), &error, "FT.HYBRID"},
+                             schema, &request, &steps, &(struct query_host){.work = &work});
+    FUZZ_CHECK(is_parsed == (error.text[0] == '\0'));
+    if (is_parsed) {
+        const struct query scores = {.distance_names = {request.names, request.names_count}};
+        struct plan plan = {0};
+        FUZZ_CHECK(
+            plan_build(&plan,
+                       (struct plan_input){.request = &steps, .schema = schema, .query = &scores},
+                       &work, &error) == (error.text[0] == '\0'));
+        plan_deinit(&plan);
+        (void)count_matches(&request.text, HIT_ORDER_SCORE);
+        (void)count_matches(&request.vector, HIT_ORDER_DISTANCE);
+    }
+    hybrid_request_deinit(&request);
+    aggregate_request_deinit(&steps);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     fuzz_quiet();
@@ -189,6 +220,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         try_schema(input);
     } else if (kind == 'e') {
         try_expression(input);
+    } else if (kind == 'h') {
+        try_hybrid(input);
     } else {
         try_query(input, kind % 2 == 1 ? 1 : 2,
                   slice_of(input.bytes, kind == 'y' ? input.size : 0));

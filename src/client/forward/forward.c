@@ -12,6 +12,7 @@
 #include "client/transaction.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
+#include "command/search/search_node.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/watches.h"
 #include "replica/shard/definitions.h"
@@ -45,6 +46,18 @@ static bool reads_locally(const struct session *session, const struct command *c
     return !command_slots_find_unserved(&context, &slot);
 }
 
+struct command_context forward_describe_cursor(const struct session *session,
+                                               const struct command *command,
+                                               const struct slice *arguments, uint32_t count)
+{
+    return (struct command_context){.keyspace = replica_keyspace(session->executor->replica),
+                                    .search = replica_search(session->executor->replica),
+                                    .user = login_user((struct session *)(uintptr_t)session),
+                                    .command = command,
+                                    .arguments = arguments,
+                                    .arguments_count = count};
+}
+
 bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count)
 {
@@ -62,6 +75,11 @@ bool forward_takes(const struct session *session, const struct command *command,
     if (command_is_query(command) ||
         (command->id == COMMAND_EXEC && session->transaction->has_searches)) {
         return forward_searches(session);
+    }
+    if (command_uses_cursor(command)) {
+        const struct command_context cursor =
+            forward_describe_cursor(session, command, arguments, arguments_count);
+        return forward_searches(session) && search_cursor_spans_shards(&cursor);
     }
     if (!forward_is_on(session)) {
         /* A cluster client could wait in vain for a gap between locks. */

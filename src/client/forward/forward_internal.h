@@ -12,6 +12,8 @@ struct run *run_create(struct session *session);
 void run_destroy(struct run *run);
 /* Closes the calls of its search round, and abandons its job. */
 void run_end_search(struct run *run);
+/* Closes only the calls of that round, so that it can ask the shards again. */
+void run_end_search_calls(struct run *run);
 void run_free_spares(struct forwarder *forwarder);
 void run_enter(struct run *run, enum run_phase phase);
 
@@ -222,7 +224,12 @@ uint64_t run_queue_deadline_ms(const struct replica *replica, uint64_t deadline_
 void run_start(struct run *run);
 /* One of its calls has been answered. */
 void run_note_answer(struct run *run);
-/* Continues a run in PHASE_MERGE. */
+/* The context of FT.CURSOR for the functions about cursors in command/search/search_node.h. */
+struct command_context forward_describe_cursor(const struct session *session,
+                                               const struct command *command,
+                                               const struct slice *arguments, uint32_t count);
+
+/* Continues a run in PHASE_MERGE, or a search round that has sent no calls. */
 void run_continue_search(struct run *run);
 /* Ends a write as UNKNOWN if one of its calls has timed out, without looking at the state. */
 void run_give_up(struct run *run);

@@ -413,11 +413,16 @@ static void start_run(struct session *session)
     if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
         count_locks(run);
         run->row->start(run);
+        if (run->phase == PHASE_SEARCH && run->awaited == 0) {
+            run_continue_search(run);
+        }
     } else {
         run_enter(run, PHASE_OVER);
     }
     if (run->phase == PHASE_OVER) {
         end_run(run);
+    } else if (run->phase == PHASE_MERGE) {
+        go_on(session, 1);
     }
 }
 

@@ -66,17 +66,28 @@ static void free_run(struct run *run)
     mem_free(run);
 }
 
+void run_end_search_calls(struct run *run)
+{
+    struct search_round *round = run->search;
+    for (uint32_t i = 0; i < round->shards_count; i++) {
+        run->session->forwarding->fetched_bytes -= round->shards[i].large.bytes.capacity;
+        large_replies_clear(&round->shards[i].large);
+        calls_close(round->shards[i].call);
+    }
+    round->shards_count = 0;
+}
+
 void run_end_search(struct run *run)
 {
     struct search_round *round = run->search;
     if (round == NULL) {
         return;
     }
-    for (uint32_t i = 0; i < round->shards_count; i++) {
-        run->session->forwarding->fetched_bytes -= round->shards[i].large.bytes.capacity;
-        large_replies_clear(&round->shards[i].large);
-        calls_close(round->shards[i].call);
+    run_end_search_calls(run);
+    for (uint32_t i = 0; i < round->count; i++) {
+        search_inquiry_deinit(&round->inquiries[i]);
     }
+    mem_free(round->inquiries);
     search_job_end(round->job);
     buf_deinit(&round->reply);
     mem_free(round);

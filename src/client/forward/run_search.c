@@ -37,7 +37,7 @@ struct search_memo *run_search_memo(const struct run *run)
 
 static bool answers_items(const struct run *run)
 {
-    return command_is_query(forward_item_at(run->session->forwarding, 0)->command);
+    return command_searches(forward_item_at(run->session->forwarding, 0)->command);
 }
 
 /* Pipelined queries share a round. */
@@ -48,7 +48,7 @@ static void want_items(const struct run *run, struct search_memo *memo)
     for (size_t at = 0, count = 0; at < buf_size(&forwarding->items) && count < SEARCHES_MAX;
          at += forward_item_size(forward_item_at(forwarding, at)), count++) {
         const struct forward_item *item = forward_item_at(forwarding, at);
-        if (!command_is_query(item->command) ||
+        if (!command_searches(item->command) ||
             (at > 0 && buf_size(&memo->wanted) + item->bytes > RUN_BYTES_MAX)) {
             return;
         }
@@ -110,21 +110,33 @@ bool run_search_plan(struct run *run)
 
 /* ---- Asking ---- */
 
+/* While a cursor is refilled, its query takes the place of the question. */
 static const struct command *decode(const struct run *run, const struct search_question *question,
+                                    const struct search_inquiry *inquiry,
                                     const struct command_arguments **arguments)
 {
-    *arguments = forward_decode(run->session->executor, question->command);
+    *arguments =
+        forward_decode(run->session->executor,
+                       inquiry->cursor_id != 0 ? buf_slice(&inquiry->command) : question->command);
     return command_lookup_words((*arguments)->slices, (*arguments)->count);
 }
 
 /* Each shard checks the user's permissions against its own definitions. */
-static void put_queries(const struct run *run, struct bytes_reader questions, struct buf *out)
+static void put_queries(const struct run *run, uint32_t count, struct buf *out, struct buf *briefs)
 {
+    struct search_round *round = run->search;
+    struct bytes_reader questions = round->questions;
     const struct command_arguments *arguments;
-    for (struct search_question question; search_question_next(&questions, &question);) {
-        if (command_is_query(decode(run, &question, &arguments))) {
+    round->asked_end = round->first;
+    for (struct search_question question; count-- > 0 && buf_size(briefs) < RUN_BYTES_MAX &&
+                                          search_question_next(&questions, &question);) {
+        const struct search_inquiry *inquiry = &round->inquiries[round->asked_end++];
+        if (command_is_query(decode(run, &question, inquiry, &arguments))) {
             batch_put_command_with(out, arguments->database, arguments->slices, arguments->count,
                                    &(struct command_tail){.user = login_given(run->session)});
+            if (inquiry->has_briefs) {
+                bytes_put_slice(briefs, buf_slice(&inquiry->brief));
+            }
         }
     }
 }
@@ -154,36 +166,61 @@ void forward_note_input_end(struct session *session)
     }
 }
 
-void run_search_send(struct run *run)
+/* Asks the first questions that have no reply. With may_skip it sends no calls if none of them
+ * needs the shards. */
+static void ask(struct run *run, uint32_t count, bool may_skip)
 {
-    struct forwarding *forwarding = run->session->forwarding;
     const struct shard_catalog *catalog = shards_catalog(run->replica);
-    struct search_round *round = mem_alloc_zeroed(1, sizeof(*round));
+    struct search_round *round = run->search;
     struct buf commands = {0};
-    ASSERT(run->search == NULL && run->awaited == 0);
-    run->search = round;
+    struct buf briefs = {0};
+    run_end_search_calls(run);
     run_enter(run, PHASE_SEARCH);
-    round->questions = bytes_reader_of(buf_slice(&forwarding->searches.wanted));
-    if (forwarding->tries.since_us == 0) {
-        forwarding->tries.since_us = executor_clock_us(run->session->executor);
-    }
-    round->since_us = forwarding->tries.since_us;
-    put_queries(run, round->questions, &commands);
+    round->merged = round->questions;
+    round->position = round->first;
+    put_queries(run, count, &commands, &briefs);
+    const bool is_needed = buf_size(&commands) > 0 || !may_skip;
     const struct call call = {.kind = CALL_READ,
                               .flags = CALL_SEARCHES | CALL_CLAIMS_ALL | CALL_IS_BOUNDED |
                                        CALL_WANTS_TRACE | find_orphan_flag(run) |
                                        (run->strategy == STRATEGY_SEARCH ? CALL_FOLLOWS_LOCKS : 0),
-                              .definitions = forward_item_at(forwarding, 0)->is_unconfirmed
-                                                 ? run->definitions.version + 1
-                                                 : 0,
+                              .definitions =
+                                  forward_item_at(run->session->forwarding, 0)->is_unconfirmed
+                                      ? run->definitions.version + 1
+                                      : 0,
+                              .keys = buf_slice(&briefs),
                               .commands = buf_slice(&commands)};
     run_allow_time(run, 4);
-    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+    for (uint32_t shard = 0; is_needed && shard < LIMIT_SHARDS; shard++) {
         if (catalog->shards[shard].exists) {
             round->shards[round->shards_count++].call = run_send(run, shard, &call);
         }
     }
     buf_deinit(&commands);
+    buf_deinit(&briefs);
+}
+
+void run_search_send(struct run *run)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    struct search_round *round = mem_alloc_zeroed(1, sizeof(*round));
+    ASSERT(run->search == NULL && run->awaited == 0);
+    run->search = round;
+    round->questions = round->merged = bytes_reader_of(buf_slice(&forwarding->searches.wanted));
+    if (forwarding->tries.since_us == 0) {
+        forwarding->tries.since_us = executor_clock_us(run->session->executor);
+    }
+    round->since_us = forwarding->tries.since_us;
+    for (struct search_question question; search_question_next(&round->merged, &question);) {
+        round->count++;
+    }
+    round->inquiries = mem_alloc_zeroed(round->count + 1, sizeof(*round->inquiries));
+    const bool has_briefs = shards_are_at_level(run->replica, LEVEL_SEARCH_ROUNDS);
+    for (uint32_t i = 0; i < round->count; i++) {
+        round->inquiries[i].has_briefs = has_briefs;
+        round->inquiries[i].begun_us = round->since_us;
+    }
+    ask(run, round->count, answers_items(run));
 }
 
 /* No shard waits for another, because it would drop its parts meanwhile. */
@@ -222,7 +259,13 @@ static void take_answers(struct run *run)
 
 /* ---- Merging ---- */
 
-enum merging { MERGING_IS_DONE, MERGING_WAITS, MERGING_LACKS_PART, MERGING_IS_REFUSED };
+enum merging {
+    MERGING_IS_DONE,
+    MERGING_WAITS,
+    MERGING_LACKS_PART,
+    MERGING_IS_REFUSED,
+    MERGING_ASKS_AGAIN, /* its inquiry has the brief of a further round */
+};
 
 static bool cover_each_slot_once(struct text_list parts)
 {
@@ -270,7 +313,11 @@ static void note_denial(struct run *run, struct command_context *context, struct
 static enum merging merge_parts(struct run *run, struct command_context *context)
 {
     struct search_round *round = run->search;
+    struct search_inquiry *inquiry = &round->inquiries[round->position];
     struct slice parts[LIMIT_SHARDS];
+    if (round->position >= round->asked_end) {
+        return MERGING_LACKS_PART;
+    }
     for (uint32_t i = 0; i < round->shards_count; i++) {
         struct slice rest = round->shards[i].parts;
         parts[i] = reply_take_whole(&rest);
@@ -298,12 +345,15 @@ static enum merging merge_parts(struct run *run, struct command_context *context
     replica_prepare_read(run->replica, context);
     context->user = login_user(run->session);
     context->job = &round->job;
-    search_merge(context, (struct text_list){parts, round->shards_count});
+    search_merge(context, (struct text_list){parts, round->shards_count}, inquiry);
     if (run->session->queries.are_orphans) {
         search_job_orphan(round->job);
     }
     if (round->job != NULL) {
         return MERGING_WAITS;
+    }
+    if (search_inquiry_advance(inquiry)) {
+        return MERGING_ASKS_AGAIN;
     }
     /* The shards get a new definition at slightly different times. */
     const bool may_retry = reply_is_error(buf_slice(context->reply->out), "TRYAGAIN") &&
@@ -311,26 +361,49 @@ static enum merging merge_parts(struct run *run, struct command_context *context
     return may_retry ? MERGING_IS_REFUSED : MERGING_IS_DONE;
 }
 
-static enum merging make_reply(struct run *run, const struct search_question *question)
+static void drop_parts(struct search_round *round)
+{
+    for (uint32_t i = 0; i < round->shards_count; i++) {
+        (void)reply_take_whole(&round->shards[i].parts);
+    }
+}
+
+static enum merging use_cursor(struct run *run, struct command_context *context)
 {
     struct executor *executor = run->session->executor;
+    const struct command_context cursor = forward_describe_cursor(
+        run->session, context->command, context->arguments, context->arguments_count);
+    if (search_cursor_begin_round(&cursor, &run->search->inquiries[run->search->position])) {
+        return MERGING_ASKS_AGAIN;
+    }
+    context->client = run->session;
+    resting_begin(executor, NULL, false, NULL);
+    executor->resting->run = context;
+    executor_run(executor, context);
+    (void)resting_end(executor, &(size_t){0});
+    return MERGING_IS_DONE;
+}
+
+static enum merging make_reply(struct run *run, const struct search_question *question)
+{
     struct search_round *round = run->search;
+    struct search_inquiry *inquiry = &round->inquiries[round->position];
     const struct command_arguments *arguments;
-    const struct command *command = decode(run, question, &arguments);
+    const struct command *command = decode(
+        run, question, round->job != NULL ? search_job_inquiry(round->job) : inquiry, &arguments);
     struct reply reply = {.out = &round->reply, .protocol = question->protocol};
     struct command_context context = run_context(command, arguments, NULL, &reply);
     buf_clear(&round->reply);
     if (command_uses_cursor(command)) {
-        context.client = run->session;
-        resting_begin(executor, NULL, false, NULL);
-        executor->resting->run = &context;
-        executor_run(executor, &context);
-        (void)resting_end(executor, &(size_t){0});
-        return MERGING_IS_DONE;
+        return use_cursor(run, &context);
     }
     const enum merging merging = merge_parts(run, &context);
-    for (uint32_t i = 0; i < round->shards_count && merging == MERGING_IS_DONE; i++) {
-        (void)reply_take_whole(&round->shards[i].parts);
+    if (merging == MERGING_IS_DONE || merging == MERGING_ASKS_AGAIN) {
+        drop_parts(round);
+    }
+    if (merging == MERGING_IS_DONE && buf_size(&round->reply) == 0) { /* a cursor was refilled */
+        search_inquiry_deinit(inquiry);
+        return make_reply(run, question);
     }
     return merging;
 }
@@ -373,23 +446,66 @@ static bool keep_reply(struct run *run, const struct search_question *question)
     return true;
 }
 
+/* Whether the first shard's next part has statistics. */
+static bool has_statistics(const struct search_round *round)
+{
+    struct slice rest = round->shards_count == 0 ? slice_of(NULL, 0) : round->shards[0].parts;
+    struct slice part = reply_take_whole(&rest);
+    return round->position < round->asked_end && part.size > 0 && !reply_is_error(part, "") &&
+           search_part_kind(reply_take(&part).text) == PART_STATISTICS;
+}
+
+static enum search_progress ask_again(struct run *run, uint32_t count)
+{
+    run->deadline_ms =
+        max_u64(run->deadline_ms,
+                replica_now_ms(run->replica) + replica_options(run->replica)->request_timeout_ms);
+    ask(run, count, false);
+    return SEARCH_WAITS;
+}
+
+/* For a question after one that needs a further round. It must not overtake that one, so only its
+ * statistics are of use. */
+static enum merging look_ahead(struct run *run, const struct search_question *question)
+{
+    struct search_round *round = run->search;
+    const struct command_arguments *arguments;
+    if (command_uses_cursor(
+            decode(run, question, &(struct search_inquiry){.cursor_id = 0}, &arguments))) {
+        return MERGING_LACKS_PART;
+    }
+    if (has_statistics(round)) {
+        return make_reply(run, question);
+    }
+    drop_parts(round);
+    return MERGING_ASKS_AGAIN;
+}
+
 /* A shard may stop after its first part. The remaining questions then get another round. */
 static enum search_progress merge_all(struct run *run)
 {
     struct search_round *round = run->search;
     const uint64_t begin_us = executor_clock_us(run->session->executor);
-    struct bytes_reader rest = round->questions;
+    struct bytes_reader rest = round->merged;
     for (struct search_question question; search_question_next(&rest, &question);
-         round->questions = rest) {
+         round->merged = rest, round->position++) {
         if ((round->job != NULL && !search_job_is_done(round->job)) ||
             executor_clock_us(run->session->executor) - begin_us > MERGE_TURN_US) {
             return SEARCH_WAITS;
         }
-        const enum merging merging = make_reply(run, &question);
+        const bool is_ahead = round->position > round->first;
+        const bool shares_round = is_ahead || has_statistics(round);
+        const enum merging merging = (is_ahead ? look_ahead : make_reply)(run, &question);
         if (merging == MERGING_WAITS) {
             return SEARCH_WAITS;
         }
-        if (merging == MERGING_LACKS_PART && round->has_merged) {
+        if (merging == MERGING_ASKS_AGAIN && !shares_round) {
+            return ask_again(run, 1);
+        }
+        if (merging == MERGING_ASKS_AGAIN) {
+            continue;
+        }
+        if (is_ahead || (merging == MERGING_LACKS_PART && round->has_merged)) {
             break;
         }
         if (merging != MERGING_IS_DONE) {
@@ -400,6 +516,11 @@ static enum search_progress merge_all(struct run *run)
             return SEARCH_HAS_FAILED;
         }
         round->has_merged = true;
+        round->questions = rest;
+        round->first++;
+    }
+    if (round->position > round->first) {
+        return ask_again(run, round->position - round->first);
     }
     buf_clear(&run->session->forwarding->searches.wanted);
     return SEARCH_IS_DONE;

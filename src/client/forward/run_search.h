@@ -4,10 +4,13 @@
  * takes no locks, and the parts of a query count only if they cover every slot exactly once. It
  * serves:
  *
- *   - the oldest commands of the queue, if they are queries;
+ *   - the oldest commands of the queue, if they are queries or read a cursor that needs the shards;
  *   - the searches of a transaction, and the first search of a script. Their replies go to
  *     forwarding.searches, and the next run finds them there;
  *   - a later search of a script, between two passes of its run.
+ *
+ * A query may need the shards again (command/search/search_inquiry.h). After statistics, the
+ * remaining queries share that round too. Otherwise it has the round to itself.
  *
  * The queries of a transaction that may write are trials instead (replica/lend/lend_query.c).
  *
@@ -26,7 +29,8 @@ struct search_memo *run_search_memo(const struct run *run);
 /* Makes the run a search round, and returns true, if the oldest command needs one now. */
 bool run_search_plan(struct run *run);
 
-/* Sends the calls of that round, or of a round between two passes. */
+/* Sends the calls of that round, or of a round between two passes. If the commands of the queue
+ * only use cursors, it sends none, and run_search_advance has to follow at once. */
 void run_search_send(struct run *run);
 
 enum search_progress {

@@ -4,6 +4,7 @@
 
 #include "client/forward/large_replies.h"
 
+struct search_inquiry;
 struct search_job;
 
 /* The questions of one round. */
@@ -16,8 +17,15 @@ struct searched_shard {
 };
 
 struct search_round {
-    struct bytes_reader questions; /* that have no reply yet */
-    struct search_job *job;        /* that merges the parts of the first one */
+    struct bytes_reader questions;    /* that have no reply yet */
+    uint32_t first;                   /* the position of the first of them */
+    uint32_t count;                   /* of all questions */
+    struct search_inquiry *inquiries; /* one for each question */
+    uint32_t asked_end;               /* the shards got the questions up to this position */
+    /* The question whose parts are merged next. It is ahead if the first needs a further round. */
+    struct bytes_reader merged;
+    uint32_t position;
+    struct search_job *job; /* that merges those parts */
     struct buf reply;
     bool has_merged;
     size_t item;       /* of the first question, if the questions are items */

@@ -141,7 +141,7 @@ static enum progress run_read(struct session *session, const struct request *req
     executor->resting->run = &context;
     size_t events_before = buf_size(&executor->events.tape);
     uint64_t begin_us = executor_clock_us(executor);
-    bool is_valid = command_is_query(request->command)
+    bool is_valid = command_searches(request->command)
                         ? try_query(session, request, &context, &begin_us)
                         : try_read(session, request, &context, mode);
     done.took_us = executor_measure(executor, request->command, begin_us);
@@ -270,7 +270,7 @@ static bool has_to_wait(struct session *session, enum drain_mode mode, enum fate
 static bool is_query(const struct session *session, const struct request *request)
 {
     return session->queries.count > 0 && request_is_read(request) &&
-           command_is_query(request->command);
+           command_searches(request->command);
 }
 
 static bool query_waits(struct session *session, enum drain_mode mode)

@@ -165,7 +165,7 @@ static void queue_read(struct session *session, const struct admitted *read,
     if (request.notes_keys) {
         transaction_note_watch(session, read->arguments, read->arguments_count);
     }
-    session->queries.count += command_is_query(command);
+    session->queries.count += command_searches(command);
     if ((reads_locally(session) && !is_session) || command_uses_cursor(command)) {
         request.kind = REQUEST_READ_LOCAL;
     } else if (session->writes_count > 0 && !replica_has_sent(replica, session->write_batch)) {

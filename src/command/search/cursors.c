@@ -1,12 +1,16 @@
 /* cursors.c -- see cursors.h. */
 #include "command/search/cursors.h"
 
+#include <inttypes.h>
+
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/prng.h"
 
 /* JavaScript clients read an ID as a double. */
 #define ID_MAX (UINT64_C(1) << 52)
+
+enum { SPARE_BYTES = 4096 };
 
 struct entry {
     struct cursor cursor;
@@ -21,6 +25,7 @@ struct cursors {
     struct entry *entries[CURSORS_MAX];
     uint32_t count;
     uint64_t bytes;
+    uint64_t room;
     uint64_t due_ms; /* no cursor is due earlier */
     struct prng prng;
 };
@@ -33,13 +38,49 @@ struct cursors *cursors_create(uint64_t seed)
     return cursors;
 }
 
+void cursor_deinit(struct cursor *cursor)
+{
+    buf_deinit(&cursor->rows);
+    buf_deinit(&cursor->keys);
+    buf_deinit(&cursor->first_key);
+    buf_deinit(&cursor->command);
+}
+
+/* A large buffer keeps its memory, because copying it would take long. */
+static void trim(struct buf *buf, size_t spare_max)
+{
+    if (buf_size(buf) <= 2 * (size_t)CURSOR_SMALL_BYTES &&
+        buf->capacity > buf_size(buf) + spare_max) {
+        struct buf copy = {0};
+        buf_append_slice(&copy, buf_slice(buf));
+        buf_deinit(buf);
+        *buf = copy;
+    }
+}
+
+static uint64_t count_bytes(const struct cursor *cursor, struct cursor_owner owner)
+{
+    return sizeof(struct entry) + owner.index.size + owner.user.size + cursor->rows.capacity +
+           cursor->keys.capacity + cursor->first_key.capacity + cursor->command.capacity;
+}
+
+void cursors_note_change(struct cursors *cursors, struct cursor *cursor)
+{
+    struct entry *entry = (struct entry *)cursor;
+    trim(&cursor->rows, cursor->rows.capacity / 2 + SPARE_BYTES);
+    trim(&cursor->keys, cursor->keys.capacity / 2 + SPARE_BYTES);
+    cursors->bytes -= entry->bytes;
+    entry->bytes = count_bytes(cursor, entry->owner);
+    cursors->bytes += entry->bytes;
+}
+
 void cursors_drop(struct cursors *cursors, struct cursor *cursor)
 {
     struct entry *entry = (struct entry *)cursor;
     cursors->entries[entry->position] = cursors->entries[--cursors->count];
     cursors->entries[entry->position]->position = entry->position;
     cursors->bytes -= entry->bytes;
-    buf_deinit(&cursor->rows);
+    cursor_deinit(cursor);
     mem_free(entry);
 }
 
@@ -91,29 +132,37 @@ static struct slice copy_name(uint8_t *at, struct slice name)
     return slice_of(name.size == 0 ? at : memcpy(at, name.bytes, name.size), name.size);
 }
 
+void cursors_set_room(struct cursors *cursors, uint64_t bytes)
+{
+    cursors->room = bytes;
+}
+
 bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_owner owner,
                  uint64_t now_ms, struct search_error *error)
 {
-    const size_t size = sizeof(struct entry) + owner.index.size + owner.user.size;
-    const uint64_t bytes = size + cursor->rows.capacity;
+    trim(&cursor->rows, SPARE_BYTES);
+    trim(&cursor->keys, SPARE_BYTES);
+    const uint64_t bytes = count_bytes(cursor, owner);
+    const uint64_t bytes_max = max_u64(cursors->room, CURSORS_BYTES_MAX);
     (void)cursors_expire(cursors, now_ms);
-    if (cursors->count == CURSORS_MAX || cursors->bytes + bytes > CURSORS_BYTES_MAX) {
+    if (cursors->count == CURSORS_MAX || cursors->bytes + bytes > bytes_max) {
         return search_fail(error,
-                           "Too many cursors allocated for index: a node keeps at most %d cursors "
-                           "with %d bytes of rows; delete unused ones, or select fewer rows",
-                           CURSORS_MAX, CURSORS_BYTES_MAX);
+                           "Too many cursors allocated for index: this node keeps at most %d "
+                           "cursors with %" PRIu64 " bytes; delete unused ones, or sort or group "
+                           "fewer rows",
+                           CURSORS_MAX, bytes_max);
     }
     do {
         cursor->id = 1 + prng_below(&cursors->prng, ID_MAX);
     } while (find(cursors, cursor->id) != NULL);
-    struct entry *entry = mem_alloc(size);
+    struct entry *entry = mem_alloc(sizeof(*entry) + owner.index.size + owner.user.size);
     *entry = (struct entry){.cursor = *cursor,
                             .due_ms = now_ms + cursor->idle_ms,
                             .bytes = bytes,
                             .position = cursors->count};
     entry->owner.index = copy_name(entry->names, owner.index);
     entry->owner.user = copy_name(entry->names + owner.index.size, owner.user);
-    buf_init(&cursor->rows);
+    *cursor = (struct cursor){.id = cursor->id};
     cursors->entries[cursors->count++] = entry;
     cursors->bytes += bytes;
     cursors->due_ms = min_u64(cursors->due_ms, entry->due_ms);

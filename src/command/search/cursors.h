@@ -1,6 +1,7 @@
 /* cursors.h -- the rows of FT.AGGREGATE WITHCURSOR that clients have yet to read.
  *
- * The client's node keeps them, bounded in number, in bytes and in idle time.
+ * The client's node keeps them, bounded in number, in bytes and in idle time. Of a large result it
+ * keeps only keys, and loads their rows page by page (cursor_pages.h).
  */
 #ifndef QUORUM_COMMAND_SEARCH_CURSORS_H
 #define QUORUM_COMMAND_SEARCH_CURSORS_H
@@ -12,7 +13,8 @@
 
 enum {
     CURSORS_MAX = 1024,
-    CURSORS_BYTES_MAX = 256 * 1024 * 1024,
+    CURSORS_BYTES_MAX = 256 * 1024 * 1024, /* unless the node has room for more */
+    CURSOR_SMALL_BYTES = 2 * 1024 * 1024,  /* rows of up to this size are loaded at once */
     CURSOR_IDLE_MS_MAX = 300000,
 };
 
@@ -34,7 +36,22 @@ struct cursor {
     struct buf rows; /* reading consumes them */
     uint64_t page_rows;
     uint64_t idle_ms;
+    uint64_t total; /* of all rows, when it was opened */
+    /* Of the rows that are not loaded yet. */
+    struct buf keys;      /* as search_brief.keys */
+    struct buf first_key; /* after those, the result continues from this key on; empty: it ends */
+    struct buf command;   /* FT.AGGREGATE, as batch_put_command writes it */
+    uint64_t changes;     /* counts the rounds that have added rows or keys */
+    bool is_local;        /* it covers only this node's shard, which is one of several */
 };
+
+/* Frees its buffers, and leaves them empty. */
+void cursor_deinit(struct cursor *cursor);
+
+static inline bool cursor_has_unloaded_rows(const struct cursor *cursor)
+{
+    return buf_size(&cursor->keys) > 0 || buf_size(&cursor->first_key) > 0;
+}
 
 /* Only its user can use a cursor, and only with its index. */
 struct cursor_owner {
@@ -42,13 +59,19 @@ struct cursor_owner {
     struct slice user;
 };
 
-/* Adds a cursor, gives it an ID, and takes ownership of its rows. False: there is no room. */
+/* All cursors together may take this many bytes, or CURSORS_BYTES_MAX if that is more. */
+void cursors_set_room(struct cursors *cursors, uint64_t bytes);
+
+/* Adds a cursor, gives it an ID, and takes ownership of its buffers. False: there is no room. */
 MUST_CHECK bool cursors_add(struct cursors *cursors, struct cursor *cursor,
                             struct cursor_owner owner, uint64_t now_ms, struct search_error *error);
 
 /* Finds a cursor, and restarts its idle time. NULL: there is none. */
 struct cursor *cursors_use(struct cursors *cursors, uint64_t id, struct cursor_owner owner,
                            uint64_t now_ms);
+
+/* Call it after the buffers of such a cursor have changed. It frees what they no longer need. */
+void cursors_note_change(struct cursors *cursors, struct cursor *cursor);
 
 /* Drops a cursor that cursors_use has returned. */
 void cursors_drop(struct cursors *cursors, struct cursor *cursor);

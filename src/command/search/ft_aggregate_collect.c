@@ -7,9 +7,18 @@
 
 #include <math.h>
 
+#include "base/double_bytes.h"
 #include "base/mem.h"
 #include "command/search/document_load.h"
+#include "command/search/ft_aggregate_reply.h"
+#include "command/search/search_fetch.h"
 #include "search/words/tokenizer.h"
+
+enum {
+    /* A result is not small if it exceeds one of these while it is collected. */
+    SMALL_ROWS_MAX = CURSOR_SMALL_BYTES / 16,
+    SMALL_MEMORY_BYTES = 8 * CURSOR_SMALL_BYTES,
+};
 
 struct column_loader {
     uint32_t column;
@@ -30,7 +39,10 @@ struct loader_list {
 
 struct collector {
     struct search_run *run;
+    const struct aggregation *aggregation;
     const struct plan *plan;
+    const struct buf *part;
+    struct datum *row;
     uint32_t dialect;
     struct loader_list early;
     struct loader_list late;
@@ -110,6 +122,7 @@ static bool load_columns(const struct collector *collector, const struct loader_
     struct search_work *work = collector->run->work;
     struct value document;
     bool has_document = false;
+    const uint64_t begin_us = profile_now_us(collector->run->profile);
     for (uint32_t i = 0; i < list->count; i++) {
         struct column_loader *item = &list->items[i];
         if ((!has_document && !search_run_load(collector->run, row[0].text, &document)) ||
@@ -128,13 +141,26 @@ static bool load_columns(const struct collector *collector, const struct loader_
             convert(&list->items[i], value, work);
         }
     }
+    if (list->count > 0) {
+        profile_add(collector->run->profile, STAGE_LOADER, begin_us, 1);
+    }
     return search_spend(work, 4 * (uint64_t)collector->plan->sources_count);
+}
+
+/* Returns false, so that collecting ends, if the result is too large but has to be small. */
+static bool check_size(const struct collector *collector, bool is_large)
+{
+    if (is_large && collector->aggregation->must_be_small) {
+        collector->run->kind = PART_REFUSED;
+    }
+    return collector->run->kind != PART_REFUSED;
 }
 
 static bool complete_row(void *context, struct datum *row)
 {
     const struct collector *collector = context;
-    return load_columns(collector, &collector->late, row);
+    return check_size(collector, buf_size(collector->part) > CURSOR_SMALL_BYTES) &&
+           load_columns(collector, &collector->late, row);
 }
 
 static void describe_hit(const struct plan *plan, const struct hit *hit, struct datum *row)
@@ -145,7 +171,7 @@ static void describe_hit(const struct plan *plan, const struct hit *hit, struct 
             row[i] = datum_of_text(hit->key);
         } else if (source->kind == SOURCE_SCORE) {
             row[i] = datum_of_number(hit->score);
-        } else if (source->kind == SOURCE_DISTANCE) {
+        } else if (source->kind == SOURCE_DISTANCE && hit->distances != NULL) {
             row[i] = datum_of_number(hit->distances[source->distance]);
             row[i].kind = isnan(row[i].number) ? DATUM_MISSING : DATUM_NUMBER;
         }
@@ -176,46 +202,144 @@ static void delegate_limit(const struct plan *plan, const struct schema *schema,
     search->limit = plan_rows_wanted(step);
 }
 
-static bool push_matches(const struct collector *collector, const struct aggregation *aggregation)
+static bool keeps_all_rows(const struct plan *plan)
 {
-    const struct plan *plan = collector->plan;
+    for (uint32_t i = 0; i < plan->steps_count; i++) {
+        if (plan->steps[i].kind == STEP_FILTER || plan->steps[i].limit != PLAN_NO_LIMIT) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool push_matches(const struct collector *collector, struct index_search *search)
+{
+    struct pipeline *pipeline = collector->aggregation->pipeline;
+    delegate_limit(collector->plan, collector->run->schema, search);
+    const bool skips = search->limit != UINT64_MAX && search->first_key.size == 0;
+    const bool is_capped = collector->aggregation->must_be_small && keeps_all_rows(collector->plan);
+    if (is_capped) {
+        search->limit = SMALL_ROWS_MAX;
+    }
+    struct hits hits = {0};
+    bool is_good = search_run_find(collector->run, search, &hits) &&
+                   check_size(collector, is_capped && hits.total > hits.count);
+    for (uint32_t i = 0; is_good && i < hits.count; i++) {
+        describe_hit(collector->plan, &hits.items[i], collector->row);
+        is_good = load_columns(collector, &collector->early, collector->row) &&
+                  pipeline_push(pipeline, collector->row) &&
+                  check_size(collector, pipeline_part_bytes(pipeline) > SMALL_MEMORY_BYTES);
+    }
+    if (skips) {
+        pipeline_skip(pipeline, hits.total - hits.count);
+    }
+    hits_deinit(&hits);
+    return is_good;
+}
+
+static bool load_row(const struct collector *collector, const struct hit *hit)
+{
+    describe_hit(collector->plan, hit, collector->row);
+    return load_columns(collector, &collector->early, collector->row);
+}
+
+static bool fetch_row(void *context, const struct hit *hit, struct slice head, struct buf *out)
+{
+    const struct collector *collector = context;
+    struct hit scored = *hit;
+    scored.score = head.size == sizeof(double) ? bytes_read_double(head.bytes) : 0;
+    bool passes;
+    return load_row(collector, &scored) &&
+           pipeline_compute(collector->aggregation->pipeline, collector->row, &passes) &&
+           (!passes || (load_columns(collector, &collector->late, collector->row) &&
+                        ft_aggregate_put_row(out, collector->plan, collector->row,
+                                             collector->run->work, collector->run->error)));
+}
+
+/* Call close_collector afterwards, also if this fails. */
+static bool open_collector(struct collector *collector, struct search_run *run,
+                           const struct aggregation *aggregation, const struct buf *part)
+{
+    const struct plan *plan = &aggregation->plan;
+    *collector =
+        (struct collector){.run = run,
+                           .aggregation = aggregation,
+                           .plan = plan,
+                           .part = part,
+                           .row = mem_alloc_zeroed(plan->sources_count, sizeof(struct datum)),
+                           .dialect = aggregation->request.options.dialect};
+    bool is_good = true;
+    for (uint32_t i = 0; is_good && i < plan->sources_count; i++) {
+        const struct plan_source *source = &plan->sources[i];
+        is_good = source->kind < SOURCE_VALUE || !(source->is_used || source->is_replied) ||
+                  add_loader(collector, i);
+    }
+    profile_end_stage(run->profile, STAGE_PLANNING);
+    return is_good;
+}
+
+static void close_collector(struct collector *collector)
+{
+    free_loaders(&collector->early);
+    free_loaders(&collector->late);
+    mem_free(collector->row);
+}
+
+static bool collect(struct collector *collector, struct buf *part)
+{
+    struct search_run *run = collector->run;
+    const struct aggregation *aggregation = collector->aggregation;
     struct index_search search = {.query = &aggregation->query,
                                   .scorer = aggregation->request.options.scorer,
                                   .has_scores = aggregation->request.has_scores,
+                                  .first_key = run->brief.first_key,
                                   .limit = UINT64_MAX};
-    delegate_limit(plan, collector->run->schema, &search);
-    struct hits hits = {0};
-    struct datum *row = mem_alloc_zeroed(plan->sources_count, sizeof(*row));
-    bool is_good = search_run_find(collector->run, &search, &hits);
-    for (uint32_t i = 0; is_good && i < hits.count; i++) {
-        describe_hit(plan, &hits.items[i], row);
-        is_good = load_columns(collector, &collector->early, row) &&
-                  pipeline_push(aggregation->pipeline, row);
+    if (run->brief.task == ROUND_LOAD) {
+        return search_fetch_collect(run, &aggregation->query, fetch_row, collector, part);
     }
-    if (search.limit != UINT64_MAX) {
-        pipeline_skip(aggregation->pipeline, hits.total - hits.count);
+    if (search_run_lacks_statistics(run, &search)) {
+        return search_run_count_terms(run, &search, part);
     }
-    mem_free(row);
-    hits_deinit(&hits);
+    run->kind = collector->plan->key_column != 0 ? PART_KEYS : PART_ROWS;
+    const bool is_good = push_matches(collector, &search) &&
+                         pipeline_put_part(aggregation->pipeline, part, complete_row, collector);
+    if (run->kind == PART_REFUSED) {
+        buf_clear(part);
+        return true;
+    }
     return is_good;
 }
 
 bool ft_aggregate_collect(struct search_run *run, const struct aggregation *aggregation,
                           struct buf *part)
 {
-    const struct plan *plan = &aggregation->plan;
-    struct collector collector = {
-        .run = run, .plan = plan, .dialect = aggregation->request.options.dialect};
+    struct collector collector;
     search_run_set_timeout(run, aggregation->request.options.timeout_ms);
-    bool is_good = true;
-    for (uint32_t i = 0; is_good && i < plan->sources_count; i++) {
-        const struct plan_source *source = &plan->sources[i];
-        is_good = source->kind < SOURCE_VALUE || !(source->is_used || source->is_replied) ||
-                  add_loader(&collector, i);
-    }
-    is_good = is_good && push_matches(&collector, aggregation) &&
-              pipeline_put_part(aggregation->pipeline, part, complete_row, &collector);
-    free_loaders(&collector.early);
-    free_loaders(&collector.late);
+    const bool is_good =
+        open_collector(&collector, run, aggregation, part) && collect(&collector, part);
+    close_collector(&collector);
     return is_good;
+}
+
+bool ft_aggregate_put_sources(struct search_run *run, const struct aggregation *aggregation,
+                              const struct hits *hits, struct buf *part)
+{
+    struct collector collector;
+    bool is_good = open_collector(&collector, run, aggregation, part) &&
+                   datum_put_count(part, hits->count, run->work);
+    for (uint32_t i = 0; is_good && i < hits->count; i++) {
+        is_good = load_row(&collector, &(struct hit){.key = hits->items[i].key}) &&
+                  load_columns(&collector, &collector.late, collector.row) &&
+                  row_put(part, collector.row, aggregation->plan.sources_count, run->work);
+    }
+    close_collector(&collector);
+    return is_good;
+}
+
+void aggregation_deinit(struct aggregation *aggregation)
+{
+    pipeline_destroy(aggregation->pipeline);
+    plan_deinit(&aggregation->plan);
+    query_deinit(&aggregation->query);
+    aggregate_request_deinit(&aggregation->request);
 }

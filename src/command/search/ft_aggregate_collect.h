@@ -7,14 +7,25 @@
 
 /* A parsed command. Each shard and the client's node make an equal one. */
 struct aggregation {
+    enum round_task task;
+    struct search_profile *profile;
     struct aggregate_request request;
     struct query query;
     struct plan plan;
     struct pipeline *pipeline;
+    bool must_be_small; /* a large result is refused, so that its cursor can load it in pages */
 };
 
-/* False: an error, or the work was stopped. */
+void aggregation_deinit(struct aggregation *aggregation);
+
+/* Collects the part that the brief asks for. False: an error, or the work was stopped. */
 MUST_CHECK bool ft_aggregate_collect(struct search_run *run, const struct aggregation *aggregation,
                                      struct buf *part);
+
+/* Appends the number of hits, and for each a row with the values that the plan loads. Their scores
+ * and distances are the caller's to add. False: an error, or the work was stopped. */
+MUST_CHECK bool ft_aggregate_put_sources(struct search_run *run,
+                                         const struct aggregation *aggregation,
+                                         const struct hits *hits, struct buf *part);
 
 #endif

@@ -5,8 +5,6 @@
  */
 #include "command/search/ft_aggregate_reply.h"
 
-#include "search/aggregate/pipeline.h"
-
 enum {
     ROW_HEADER_BYTES = 12,
     FRAME_BYTES = 16, /* about what RESP adds to a name and its value */
@@ -74,7 +72,7 @@ bool ft_aggregate_put_row(struct buf *rows, const struct plan *plan, const struc
         while (is_good && bytes_left(&reader) > 0) {
             const struct slice name = bytes_get_slice(&reader);
             const struct slice text = bytes_get_slice(&reader);
-            is_good = reader.bad ? pipeline_refuse_part(error)
+            is_good = reader.bad ? search_refuse_part(error)
                                  : search_spend(work, 4 + plan->properties_count);
             if (is_good && !is_named(plan, row, name)) {
                 is_good = put_text(rows, name, work) && put_text(rows, text, work);
@@ -86,6 +84,40 @@ bool ft_aggregate_put_row(struct buf *rows, const struct plan *plan, const struc
     bytes_set_u64(header, buf_size(rows) - start);
     bytes_set_u32(header + sizeof(uint64_t), count);
     return is_good;
+}
+
+static void skip_values(struct bytes_reader *reader, uint64_t count, uint32_t depth,
+                        struct search_work *work)
+{
+    reader->bad |= depth > DATUM_DEPTH_MAX;
+    for (; count > 0 && !reader->bad; count--) {
+        const uint64_t tag = bytes_get_varint(reader);
+        if (tag % 2 == 1) {
+            skip_values(reader, tag / 2, depth + 1, work);
+        } else if (tag > 0) {
+            (void)bytes_get_bytes(reader, tag / 2 - 1);
+        }
+        search_charge(work, 2);
+    }
+}
+
+bool ft_aggregate_copy_row(struct buf *rows, struct slice row, struct search_work *work,
+                           struct search_error *error)
+{
+    if (row.size == 0) {
+        return true;
+    }
+    struct bytes_reader reader = bytes_reader_of(row);
+    const uint64_t size = bytes_get_u64(&reader);
+    skip_values(&reader, 2 * (uint64_t)bytes_get_u32(&reader), 0, work);
+    if (reader.bad || bytes_left(&reader) > 0 || size != row.size) {
+        return search_refuse_part(error);
+    }
+    if (!datum_make_room(rows, row.size, work)) {
+        return false;
+    }
+    buf_append_slice(rows, row);
+    return search_spend(work, row.size / 32);
 }
 
 struct aggregate_page ft_aggregate_find_page(struct slice rows, uint64_t wanted, size_t bytes_max,
@@ -120,6 +152,18 @@ static bool reply_values(struct reply *reply, struct bytes_reader *reader, uint6
     return is_good;
 }
 
+bool ft_aggregate_reply_row(struct reply *reply, struct bytes_reader *rows,
+                            struct search_work *work)
+{
+    const uint64_t size = bytes_get_u64(rows);
+    const uint64_t count = bytes_get_u32(rows);
+    if (!datum_make_room(reply->out, size + (count + 4) * FRAME_BYTES, work)) {
+        return false;
+    }
+    reply_map(reply, count);
+    return reply_values(reply, rows, 2 * count, work);
+}
+
 bool ft_aggregate_reply(struct reply *reply, struct aggregate_page page, uint64_t total,
                         struct search_work *work)
 {
@@ -139,17 +183,14 @@ bool ft_aggregate_reply(struct reply *reply, struct aggregate_page page, uint64_
     struct bytes_reader reader = bytes_reader_of(page.bytes);
     bool is_good = true;
     for (uint64_t i = 0; is_good && i < page.count; i++) {
-        const uint64_t size = bytes_get_u64(&reader);
-        const uint64_t count = bytes_get_u32(&reader);
-        if (!datum_make_room(reply->out, size + (count + 4) * FRAME_BYTES, work)) {
-            return false;
-        }
         if (has_maps) {
+            if (!datum_make_room(reply->out, 4 * FRAME_BYTES, work)) {
+                return false;
+            }
             reply_map(reply, 2);
             reply_status(reply, "extra_attributes");
         }
-        reply_map(reply, count);
-        is_good = reply_values(reply, &reader, 2 * count, work);
+        is_good = ft_aggregate_reply_row(reply, &reader, work);
         if (has_maps) {
             reply_status(reply, "values");
             reply_array(reply, 0);

@@ -13,6 +13,10 @@ MUST_CHECK bool ft_aggregate_put_row(struct buf *rows, const struct plan *plan,
                                      const struct datum *row, struct search_work *work,
                                      struct search_error *error);
 
+/* Appends such a row from another node, or nothing if it is empty. False as above. */
+MUST_CHECK bool ft_aggregate_copy_row(struct buf *rows, struct slice row, struct search_work *work,
+                                      struct search_error *error);
+
 struct aggregate_page {
     struct slice bytes;
     uint64_t count;
@@ -24,6 +28,10 @@ struct aggregate_page {
  */
 struct aggregate_page ft_aggregate_find_page(struct slice rows, uint64_t wanted, size_t bytes_max,
                                              struct search_work *work);
+
+/* Replies with the map of the next row. False: the work was stopped. */
+MUST_CHECK bool ft_aggregate_reply_row(struct reply *reply, struct bytes_reader *rows,
+                                       struct search_work *work);
 
 /* False: the work was stopped. */
 MUST_CHECK bool ft_aggregate_reply(struct reply *reply, struct aggregate_page page, uint64_t total,

@@ -9,6 +9,9 @@
  *   u8      enum sort_kind, and then a double or a slice
  *   u8      1 if a slice with the payload follows
  *   slices  names and values in turn, up to the end
+ *
+ * The bodies in PART_KEYS lack the payload and the fields. They are the heads of search_fetch.h,
+ * whose rows are whole bodies.
  */
 #ifndef QUORUM_COMMAND_SEARCH_FT_SEARCH_H
 #define QUORUM_COMMAND_SEARCH_FT_SEARCH_H
@@ -47,6 +50,14 @@ MUST_CHECK bool ft_search_parse(struct text_list arguments, struct ft_search_opt
 /* Takes the next property off the arguments of RETURN, with the name that the reply gives it. */
 bool ft_search_next_returned(struct text_list *returned, struct slice *property,
                              struct slice *name);
+
+/* How many rows a part leaves out at its beginning. Only a part that no other joins can do so, and
+ * not if the client's node has yet to order the nearest documents. */
+static inline uint64_t ft_search_skipped(const struct ft_search_options *options, bool is_alone,
+                                         bool has_nearest)
+{
+    return is_alone && !has_nearest ? options->offset : 0;
+}
 
 bool ft_search_collect(struct search_run *run, struct buf *part);
 

@@ -5,15 +5,17 @@
 
 #include "base/double_bytes.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "base/number.h"
 #include "command/search/document_load.h"
+#include "command/search/search_fetch.h"
 #include "search/aggregate/datum.h"
 
 #define NO_DISTANCE UINT32_MAX
 
 enum { LOAD_STEPS = 30, BYTES_A_STEP = 16 };
 
-/* A distance, or a value of the document, under the name that the reply gives it. */
+/* A distance, a value of the document, or else its key, under the name that the reply gives it. */
 struct column {
     struct slice name;
     uint32_t distance;
@@ -63,7 +65,9 @@ static bool add_column(struct collection *collection, struct slice property, str
         }
     }
     struct column column = {name, find_distance(&collection->query, property), NULL};
-    if (column.distance == NO_DISTANCE &&
+    const bool is_key = slice_equals(property, SLICE_LITERAL("__key")) &&
+                        schema_find_field(collection->run->schema, property) == NULL;
+    if (column.distance == NO_DISTANCE && !is_key &&
         (column.loader = create_loader(collection, property)) == NULL) {
         return false;
     }
@@ -275,7 +279,9 @@ static bool put_fields(struct collection *collection, const struct hit *hit, str
         }
         const struct column *column = &collection->columns[i];
         char text[NUMBER_DOUBLE_BYTES];
-        if (column->distance == NO_DISTANCE) {
+        if (column->distance == NO_DISTANCE && column->loader == NULL) {
+            put_pair(&collection->body, column->name, hit->key);
+        } else if (column->distance == NO_DISTANCE) {
             if (load(collection, column->loader, document, LOAD_AS_REPLIED)) {
                 put_pair(&collection->body, column->name, buf_slice(&collection->value));
             }
@@ -291,13 +297,15 @@ static bool put_fields(struct collection *collection, const struct hit *hit, str
     return true;
 }
 
-static bool put_row(struct collection *collection, const struct hit *hit, struct buf *part)
+static bool make_body(struct collection *collection, const struct hit *hit)
 {
     const struct ft_search_options *options = &collection->options;
     struct buf *body = &collection->body;
     struct value document = {0};
-    if ((options->has_content || options->has_payloads) &&
-        !search_run_load(collection->run, hit->key, &document)) {
+    const uint64_t begin_us = profile_now_us(collection->run->profile);
+    const bool loads =
+        (options->has_content || options->has_payloads) && collection->run->kind != PART_KEYS;
+    if (loads && !search_run_load(collection->run, hit->key, &document)) {
         return false;
     }
     buf_clear(body);
@@ -309,37 +317,78 @@ static bool put_row(struct collection *collection, const struct hit *hit, struct
     } else if (hit->sort.kind == SORT_TEXT) {
         bytes_put_slice(body, hit->sort.text);
     }
-    const bool has_payload = options->has_payloads && load(collection, collection->payload_loader,
-                                                           &document, LOAD_FIRST_VALUE);
+    const bool has_payload =
+        loads && options->has_payloads &&
+        load(collection, collection->payload_loader, &document, LOAD_FIRST_VALUE);
     bytes_put_u8(body, has_payload);
     if (has_payload) {
         bytes_put_slice(body, buf_slice(&collection->value));
     }
-    if (options->has_content && !put_fields(collection, hit, &document)) {
+    if (loads && options->has_content && !put_fields(collection, hit, &document)) {
         return false;
     }
-    const size_t size = hit->key.size + buf_size(body);
-    if (!search_reserve(collection->run->work, size) ||
-        !search_spend(collection->run->work, LOAD_STEPS + size / BYTES_A_STEP)) {
+    if (loads) {
+        profile_add(collection->run->profile, STAGE_LOADER, begin_us, 1);
+    }
+    return search_spend(collection->run->work,
+                        LOAD_STEPS + (hit->key.size + buf_size(body)) / BYTES_A_STEP);
+}
+
+static bool put_row(struct collection *collection, const struct hit *hit, struct buf *part)
+{
+    if (!make_body(collection, hit) ||
+        !search_reserve(collection->run->work, hit->key.size + buf_size(&collection->body))) {
         return false;
     }
-    put_pair(part, hit->key, buf_slice(body));
+    put_pair(part, hit->key, buf_slice(&collection->body));
     return true;
 }
 
-static bool put_part(struct collection *collection, struct buf *part)
+static bool fetch_row(void *context, const struct hit *hit, struct slice head, struct buf *row)
+{
+    struct collection *collection = context;
+    (void)head;
+    if (!make_body(collection, hit)) {
+        return false;
+    }
+    buf_append_slice(row, buf_slice(&collection->body));
+    return true;
+}
+
+static bool put_part(struct collection *collection, uint32_t first, struct buf *part)
 {
     const struct query_node *nearest = collection->query.nearest;
     const struct hits *hits = &collection->hits;
     bytes_put_varint(part, hits->total);
     bytes_put_varint(part, nearest == NULL ? 0 : nearest->vector.count + 1);
     bytes_put_varint(part, collection->search.order);
-    bytes_put_varint(part, hits->count);
+    bytes_put_varint(part, hits->count - first);
     bool is_valid = true;
-    for (uint32_t i = 0; is_valid && i < hits->count; i++) {
+    for (uint32_t i = first; is_valid && i < hits->count; i++) {
         is_valid = put_row(collection, &hits->items[i], part);
     }
     return is_valid;
+}
+
+static bool collect(struct collection *collection, struct buf *part)
+{
+    struct search_run *run = collection->run;
+    const struct ft_search_options *options = &collection->options;
+    profile_end_stage(run->profile, STAGE_PLANNING);
+    if (run->brief.task == ROUND_LOAD) {
+        return search_fetch_collect(run, &collection->query, fetch_row, collection, part);
+    }
+    if (!collection->scores_payloads && search_run_lacks_statistics(run, &collection->search)) {
+        return search_run_count_terms(run, &collection->search, part);
+    }
+    const uint64_t skipped =
+        ft_search_skipped(options, run->is_alone, collection->query.nearest != NULL);
+    if (run->brief.task != ROUND_ROWS && (options->has_content || options->has_payloads) &&
+        search_page_is_late(options->offset - skipped, options->count)) {
+        run->kind = PART_KEYS;
+    }
+    return find(collection) &&
+           put_part(collection, (uint32_t)min_u64(skipped, collection->hits.count), part);
 }
 
 bool ft_search_collect(struct search_run *run, struct buf *part)
@@ -349,9 +398,10 @@ bool ft_search_collect(struct search_run *run, struct buf *part)
         return false;
     }
     search_run_set_timeout(run, collection.options.query.timeout_ms);
-    const bool is_done = query_parse(run->schema, &collection.options.query, &run->host,
-                                     &collection.query, run->error) &&
-                         plan(&collection) && find(&collection) && put_part(&collection, part);
+    bool is_done = query_parse(run->schema, &collection.options.query, &run->host,
+                               &collection.query, run->error);
+    profile_end_stage(run->profile, STAGE_PARSING);
+    is_done = is_done && plan(&collection) && collect(&collection, part);
     for (uint32_t i = 0; i < collection.columns_count; i++) {
         document_loader_destroy(collection.columns[i].loader);
     }

@@ -7,6 +7,8 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/number.h"
+#include "command/search/search_fetch.h"
+#include "search/aggregate/datum.h"
 
 enum { ROW_STEPS = 30, BYTES_A_STEP = 16 };
 
@@ -26,14 +28,12 @@ struct merger {
     uint32_t capacity;
     uint64_t nearest; /* k + 1, or 0 */
     enum hit_order order;
+    uint64_t first; /* of the hits that the page has */
+    uint64_t count;
+    struct fetched_rows fetched;
     struct query query; /* only for highlighting */
     struct buf text;
 };
-
-static bool fail_malformed(const struct merger *merger)
-{
-    return search_fail(merger->parts->error, "ERR a shard has sent a malformed search result");
-}
 
 static bool decode_row(struct slice body, struct row *row)
 {
@@ -54,43 +54,56 @@ static bool decode_row(struct slice body, struct row *row)
     return !reader.bad;
 }
 
-/* take_part has checked the row, and its body is longer than any varint. */
-static struct row row_of(const struct hit *hit)
+/* take_row has checked the row, and its body is longer than any varint. */
+static struct slice body_of(const struct hit *hit)
 {
     enum { VARINT_BYTES_MAX = 10 };
     struct bytes_reader reader =
         bytes_reader_of(slice_of(hit->key.bytes + hit->key.size, VARINT_BYTES_MAX));
     const uint64_t size = bytes_get_varint(&reader);
+    return slice_of(reader.at, size);
+}
+
+static struct row row_of(const struct hit *hit)
+{
     struct row row;
-    (void)decode_row(slice_of(reader.at, size), &row);
+    (void)decode_row(body_of(hit), &row);
     return row;
+}
+
+static bool take_row(struct merger *merger, struct bytes_reader *reader)
+{
+    struct search_work *work = merger->parts->work;
+    struct hits *hits = &merger->hits;
+    const struct slice key = bytes_get_slice(reader);
+    struct row row;
+    if (!decode_row(bytes_get_slice(reader), &row)) {
+        return search_refuse_part(merger->parts->error);
+    }
+    if (!search_reserve(work, 2 * sizeof(struct hit)) || !search_spend(work, ROW_STEPS)) {
+        return false;
+    }
+    const struct sort_value distance = {.kind = isnan(row.distance) ? SORT_NONE : SORT_NUMBER,
+                                        .number = row.distance};
+    hits->items = mem_grow(hits->items, hits->count, &merger->capacity, sizeof(struct hit));
+    hits->items[hits->count++] = (struct hit){
+        .key = key, .score = row.score, .sort = merger->nearest != 0 ? distance : row.sort};
+    return true;
 }
 
 static bool take_part(struct merger *merger, struct slice part)
 {
-    struct search_work *work = merger->parts->work;
-    struct hits *hits = &merger->hits;
     struct bytes_reader reader = bytes_reader_of(part);
-    hits->total += bytes_get_varint(&reader);
+    merger->hits.total += bytes_get_varint(&reader);
     merger->nearest = bytes_get_varint(&reader);
     const uint64_t order = bytes_get_varint(&reader);
     for (uint64_t count = bytes_get_varint(&reader); count > 0; count--) {
-        const struct slice key = bytes_get_slice(&reader);
-        struct row row;
-        if (!decode_row(bytes_get_slice(&reader), &row)) {
-            return fail_malformed(merger);
-        }
-        if (!search_reserve(work, 2 * sizeof(struct hit)) || !search_spend(work, ROW_STEPS)) {
+        if (!take_row(merger, &reader)) {
             return false;
         }
-        const struct sort_value distance = {.kind = isnan(row.distance) ? SORT_NONE : SORT_NUMBER,
-                                            .number = row.distance};
-        hits->items = mem_grow(hits->items, hits->count, &merger->capacity, sizeof(struct hit));
-        hits->items[hits->count++] = (struct hit){
-            .key = key, .score = row.score, .sort = merger->nearest != 0 ? distance : row.sort};
     }
     if (reader.bad || order > HIT_ORDER_DISTANCE) {
-        return fail_malformed(merger);
+        return search_refuse_part(merger->parts->error);
     }
     merger->order = (enum hit_order)order;
     return true;
@@ -130,6 +143,50 @@ static bool merge(struct merger *merger)
            (merger->order == HIT_ORDER_NONE ||
             hits_sort(&merger->hits, merger->order, options->is_descending,
                       options->offset + options->count, parts->work));
+}
+
+static bool find_page(struct merger *merger)
+{
+    const struct search_parts *parts = merger->parts;
+    const struct ft_search_options *options = &merger->options;
+    const uint64_t begin_us = profile_now_us(parts->profile);
+    if (!merge(merger)) {
+        return false;
+    }
+    const uint64_t skipped = ft_search_skipped(options, parts->is_alone, merger->nearest != 0);
+    merger->first = min_u64(options->offset - skipped, merger->hits.count);
+    merger->count = min_u64(options->count, merger->hits.count - merger->first);
+    profile_add(parts->profile, STAGE_SORTER, begin_us, merger->count);
+    return true;
+}
+
+static bool ask_for_page(struct merger *merger)
+{
+    struct search_work *work = merger->parts->work;
+    bool is_good = true;
+    for (uint64_t i = 0; is_good && i < merger->count; i++) {
+        const struct hit *hit = &merger->hits.items[merger->first + i];
+        is_good = datum_put_slice(&merger->text, hit->key, work) &&
+                  datum_put_slice(&merger->text, body_of(hit), work);
+    }
+    if (is_good) {
+        search_fetch_ask(merger->parts, buf_slice(&merger->text), merger->hits.total);
+    }
+    return is_good;
+}
+
+/* The brief has the page that an earlier round has found. */
+static bool recall_page(struct merger *merger)
+{
+    const struct search_parts *parts = merger->parts;
+    bool is_good = search_fetch_merge(parts, &merger->fetched);
+    for (struct bytes_reader reader = bytes_reader_of(parts->brief.keys);
+         is_good && bytes_left(&reader) > 0;) {
+        is_good = take_row(merger, &reader);
+    }
+    merger->hits.total = parts->brief.total;
+    merger->count = merger->hits.count;
+    return is_good;
 }
 
 /* ---- Replying ---- */
@@ -181,10 +238,12 @@ static bool reply_value(struct merger *merger, struct slice name, struct slice v
             selects(options->highlighted, name) || selects(options->highlighted, own);
         highlight.options.summarizes &=
             selects(options->summarized, name) || selects(options->summarized, own);
+        const uint64_t begin_us = profile_now_us(parts->profile);
         buf_clear(&merger->text);
         if (!highlight_text(&highlight, value, &merger->text)) {
             return false;
         }
+        profile_add(parts->profile, STAGE_HIGHLIGHTER, begin_us, 1);
         value = buf_slice(&merger->text);
     }
     if (!search_reserve(parts->work, name.size + value.size)) {
@@ -204,7 +263,7 @@ static bool reply_fields(struct merger *merger, struct slice fields)
         (void)bytes_get_slice(&reader);
     }
     if (reader.bad) {
-        return fail_malformed(merger);
+        return search_refuse_part(merger->parts->error);
     }
     reply_map(merger->parts->reply, count);
     bool is_valid = true;
@@ -245,11 +304,16 @@ static uint64_t count_values(const struct ft_search_options *options)
            options->has_content;
 }
 
-static bool reply_row(struct merger *merger, const struct hit *hit)
+static bool reply_row(struct merger *merger, uint64_t position)
 {
     const struct ft_search_options *options = &merger->options;
     struct reply *reply = merger->parts->reply;
+    const struct hit *hit = &merger->hits.items[position];
     const struct row row = row_of(hit);
+    struct row loaded = row;
+    if (merger->fetched.items != NULL && !decode_row(merger->fetched.items[position], &loaded)) {
+        return search_refuse_part(merger->parts->error);
+    }
     if (reply->protocol == REPLY_RESP3) {
         reply_map(reply, count_values(options) + 1);
     }
@@ -261,7 +325,7 @@ static bool reply_row(struct merger *merger, const struct hit *hit)
     }
     if (options->has_payloads) {
         reply_name(reply, "payload");
-        row.has_payload ? reply_bulk(reply, row.payload) : reply_null(reply);
+        loaded.has_payload ? reply_bulk(reply, loaded.payload) : reply_null(reply);
     }
     if (options->has_sort_keys) {
         reply_name(reply, "sortkey");
@@ -269,7 +333,7 @@ static bool reply_row(struct merger *merger, const struct hit *hit)
     }
     if (options->has_content) {
         reply_name(reply, "extra_attributes");
-        if (!reply_fields(merger, row.fields)) {
+        if (!reply_fields(merger, loaded.fields)) {
             return false;
         }
     }
@@ -285,8 +349,7 @@ static bool reply_rows(struct merger *merger)
     const struct ft_search_options *options = &merger->options;
     const struct hits *hits = &merger->hits;
     struct reply *reply = merger->parts->reply;
-    const uint64_t first = min_u64(options->offset, hits->count);
-    const uint64_t count = min_u64(options->count, hits->count - first);
+    const uint64_t count = merger->count;
     if (reply->protocol == REPLY_RESP3) {
         reply_map(reply, 5);
         reply_name(reply, "attributes");
@@ -299,8 +362,8 @@ static bool reply_rows(struct merger *merger)
         reply_array(reply, 1 + count * count_values(options));
         reply_integer(reply, (int64_t)hits->total);
     }
-    for (uint64_t i = first; i < first + count; i++) {
-        if (!reply_row(merger, &hits->items[i])) {
+    for (uint64_t i = merger->first; i < merger->first + count; i++) {
+        if (!reply_row(merger, i)) {
             return false;
         }
     }
@@ -313,8 +376,25 @@ static bool reply_rows(struct merger *merger)
     return true;
 }
 
+static bool conclude(struct merger *merger)
+{
+    const struct search_parts *parts = merger->parts;
+    if (!(parts->brief.task == ROUND_LOAD ? recall_page(merger) : find_page(merger))) {
+        return false;
+    }
+    if (parts->brief.task == ROUND_LOAD && !merger->fetched.is_complete) {
+        search_fetch_retry(parts);
+        return true;
+    }
+    return parts->kind == PART_KEYS && merger->count > 0 ? ask_for_page(merger)
+                                                         : reply_rows(merger);
+}
+
 static bool finish(const struct search_parts *parts)
 {
+    if (parts->kind == PART_STATISTICS) {
+        return search_sum_statistics(parts);
+    }
     struct merger merger = {.parts = parts};
     const struct highlight_options *highlight = &merger.options.highlight;
     if (!ft_search_parse(parts->arguments, &merger.options, parts->error)) {
@@ -323,10 +403,11 @@ static bool finish(const struct search_parts *parts)
     const bool highlights = highlight->marks || highlight->summarizes;
     const bool is_done = (!highlights || query_parse(parts->schema, &merger.options.query,
                                                      &parts->host, &merger.query, parts->error)) &&
-                         merge(&merger) && reply_rows(&merger);
+                         conclude(&merger);
     if (highlights) {
         query_deinit(&merger.query);
     }
+    mem_free(merger.fetched.items);
     hits_deinit(&merger.hits);
     buf_deinit(&merger.text);
     return is_done;

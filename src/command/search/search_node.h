@@ -75,6 +75,9 @@ void search_node_visit(const struct search_node *node, index_state_visitor *visi
  * With context->wants_part, the reply is an error, or one bulk string for search_merge.
  */
 
+/* Lends a brief (search_inquiry.h) to the next such handler. Call it with NULL afterwards. */
+void search_node_set_brief(struct search_node *node, const struct slice *brief);
+
 /* search_node_turn makes a job progress, and ends its waits at request-timeout. */
 bool search_job_is_done(const struct search_job *job);
 
@@ -82,15 +85,37 @@ bool search_job_is_done(const struct search_job *job);
  * gone, so the job fails only if a stage runs for half a second. Accepts NULL. */
 void search_job_orphan(struct search_job *job);
 
+/* The inquiry that a job of search_merge holds. */
+const struct search_inquiry *search_job_inquiry(const struct search_job *job);
+
 /* Abandons a job at any time. Accepts NULL. */
 void search_job_end(struct search_job *job);
 
 /* The slots that its shard served at the instant of such a bulk string. False: it is malformed. */
 MUST_CHECK bool search_part_slots(struct slice part, struct slot_set *out);
 
+/* The kind of such a bulk string, if its query had a brief. */
+enum part_kind search_part_kind(struct slice part);
+
 /* Replies to the command of the context, from the bulk strings of all shards. It copies them, and
  * treats context->job as the handlers do; a later call for the same job ignores them. Of the node's
- * state it needs only context->search, and the budgets of context->keyspace. */
-void search_merge(struct command_context *context, struct text_list parts);
+ * state it needs only context->search, and the budgets of context->keyspace.
+ *
+ * The inquiry is that of the round, or NULL if the shards had no brief. It is empty while a job is
+ * left. If it has asks_again afterwards, there is no reply yet. */
+void search_merge(struct command_context *context, struct text_list parts,
+                  struct search_inquiry *inquiry);
+
+/* ---- Cursors ----
+ *
+ * These two need only the command, its user, the keyspace and context->search.
+ */
+
+/* Whether the command is FT.CURSOR READ, and its cursor still has rows to load from all shards. */
+bool search_cursor_spans_shards(const struct command_context *context);
+
+/* Replaces the inquiry with the round that has to precede such a command. False: it needs none. */
+bool search_cursor_begin_round(const struct command_context *context,
+                               struct search_inquiry *inquiry);
 
 #endif

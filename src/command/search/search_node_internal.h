@@ -37,7 +37,8 @@ struct search_node {
     uint64_t paused_at_us;     /* the end of the last slice of those */
     bool has_completed;        /* a job has become done in this turn */
 
-    struct cursors *cursors; /* NULL until they are needed */
+    const struct slice *brief; /* of the handler that is running; NULL: it has none */
+    struct cursors *cursors;   /* NULL until they are needed */
 };
 
 enum job_state {
@@ -79,6 +80,8 @@ struct search_job {
     struct slice user;
     void *texts; /* the memory of these three */
     uint64_t text_bytes;
+    struct search_inquiry inquiry;
+    uint64_t applied_index; /* when it was created */
     struct buf part;
     struct buf out;
     struct reply reply;
@@ -152,6 +155,26 @@ void search_job_explain_wait(struct search_job *job);
 
 /* Returns false, and sets the error, if the time of its TIMEOUT option has come. */
 bool search_job_is_in_time(struct search_job *job, uint64_t now_ms);
+
+/* ---- search_node_round.c ---- */
+
+/* Each runs a stage of the job's form. It first completes the run or the parts from the inquiry. */
+MUST_CHECK bool search_job_collect(struct search_job *job, struct search_run *run);
+MUST_CHECK bool search_job_finish(struct search_job *job, const struct search_parts *given);
+
+/* As search_index_find, and it adds the search to the run's profile. */
+MUST_CHECK bool search_run_measure(const struct search_run *run, const struct search_index *index,
+                                   struct index_search *search, struct hits *out);
+
+/* ---- t_ft_query.c ---- */
+
+/* Takes the job that an earlier run of the command has left. NULL: there is none. */
+struct search_job *search_query_take_job(const struct command_context *context);
+
+/* The handler of a query, which works until a monotonic time. Unless it continues a job, it takes
+ * ownership of the inquiry's contents. A round that refills a cursor replies only with an error. */
+void search_query_run(struct command_context *context, struct search_inquiry *inquiry,
+                      uint64_t end_us);
 
 /* ---- search_node_schedule.c: all jobs ---- */
 

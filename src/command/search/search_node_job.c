@@ -175,7 +175,7 @@ static bool collect(struct search_job *job)
                              .error = &job->error,
                              .host = catalog_query_host(&job->task.site->keyspace, &job->task.work),
                              .job = job};
-    return job->form->collect(&run, &job->part);
+    return search_job_collect(job, &run);
 }
 
 static bool finish(struct search_job *job)
@@ -192,7 +192,7 @@ static bool finish(struct search_job *job)
         .user = job->user,
         .now_ms = search_site_now_ms(job->task.site),
         .reply = &job->reply};
-    return job->form->finish(&parts);
+    return search_job_finish(job, &parts);
 }
 
 static void run_stage(void *context)
@@ -450,6 +450,7 @@ void search_job_end(struct search_job *job)
     job->node->job_bytes -= job->counted_bytes;
     job->node->jobs_count--;
     list_remove(&job->link);
+    search_inquiry_deinit(&job->inquiry);
     mem_free(job->slots);
     mem_free(job->texts);
     mem_free(job);

@@ -108,14 +108,28 @@ static bool begin_reading(struct search_job *job, uint32_t fields)
 
 bool search_run_find(struct search_run *run, const struct index_search *search, struct hits *out)
 {
+    return search_run_find_each(run, search, 1, out);
+}
+
+bool search_run_find_each(struct search_run *run, const struct index_search *searches,
+                          uint32_t count, struct hits *out)
+{
     struct search_job *job = run->job;
-    if (!begin_reading(job, index_search_count_fields(search, job->index->schema))) {
+    uint32_t fields = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        fields = max_u32(fields, index_search_count_fields(&searches[i], job->index->schema));
+    }
+    if (!begin_reading(job, fields)) {
         return false;
     }
-    struct index_search visible = *search;
-    visible.hidden = search_job_hidden_slots(job);
     const uint64_t steps_before = run->work->steps;
-    const bool is_found = search_index_find(job->contents, &visible, out, run->work, run->error);
+    bool is_found = true;
+    for (uint32_t i = 0; is_found && i < count; i++) {
+        struct index_search visible = searches[i];
+        visible.hidden = search_job_hidden_slots(job);
+        visible.statistics = run->brief.statistics;
+        is_found = search_run_measure(run, job->contents, &visible, &out[i]);
+    }
     live_index_note_steps(job->index, run->work->steps - steps_before);
     search_job_stop_reading(job);
     return is_found;
@@ -167,13 +181,4 @@ bool search_run_describe(struct search_run *run, struct index_state *out)
     search_job_note_slots(job);
     search_job_stop_reading(job);
     return true;
-}
-
-struct cursors *search_run_cursors(const struct command_context *context, uint64_t *now_ms)
-{
-    if (context->search == NULL) {
-        return NULL;
-    }
-    *now_ms = search_site_now_ms(&context->search->site);
-    return search_node_cursors(context->search);
 }

@@ -2,17 +2,20 @@
  * client's node makes the reply from all parts. Without shards there is one part.
  *
  * A part shows one instant of its shard. It is collected on a stack of its own, and pauses while
- * the node serves other clients and applies their writes.
+ * the node serves other clients and applies their writes. A query may repeat both stages in further
+ * rounds (search_inquiry.h).
  */
 #ifndef QUORUM_COMMAND_SEARCH_SEARCH_RUN_H
 #define QUORUM_COMMAND_SEARCH_SEARCH_RUN_H
 
 #include "command/command.h"
+#include "command/search/search_inquiry.h"
 #include "kv/value.h"
 #include "search/index/search_index.h"
+#include "search/search_profile.h"
 
-struct cursors;
 struct search_job;
+struct search_site;
 
 /* What a command collects its part with. All of it stays valid during pauses. */
 struct search_run {
@@ -21,7 +24,12 @@ struct search_run {
     struct search_work *work;
     struct search_error *error;
     struct query_host host; /* for query_parse */
-    struct search_job *job; /* private */
+    struct search_brief brief;
+    bool is_alone;                  /* no other part will join this one */
+    enum part_kind kind;            /* the command sets it, unless it is PART_ROWS */
+    struct search_profile *profile; /* NULL: nothing is measured */
+    const struct search_site *site; /* for its clock */
+    struct search_job *job;         /* private */
 };
 
 /* Stops the work with an error once the command has run for this long; 0 changes nothing. */
@@ -31,6 +39,20 @@ void search_run_set_timeout(struct search_run *run, uint64_t timeout_ms);
  * call it once. search->hidden is ignored. False: an error, or the work was stopped. */
 MUST_CHECK bool search_run_find(struct search_run *run, const struct index_search *search,
                                 struct hits *out);
+
+/* As search_run_find, with several searches at one instant. Each fills its own hits. */
+MUST_CHECK bool search_run_find_each(struct search_run *run, const struct index_search *searches,
+                                     uint32_t count, struct hits *out);
+
+/* Whether the scores of a search depend on statistics of other shards that the brief lacks. */
+bool search_run_lacks_statistics(const struct search_run *run, const struct index_search *search);
+
+/* In place of search_run_find: makes the part this shard's PART_STATISTICS. False as there. */
+MUST_CHECK bool search_run_count_terms(struct search_run *run, const struct index_search *search,
+                                       struct buf *part);
+
+/* Whether a key may have changed since the marks of the brief. False if it has none. */
+bool search_run_has_changed(const struct search_run *run, struct slice key);
 
 /* The hash or JSON value that a hit's key had at that instant. It is valid until the next call
  * that may pause. False: an error, or the work was stopped. */
@@ -63,8 +85,19 @@ struct search_parts {
     struct cursors *cursors; /* of this node */
     struct slice user;       /* the name of the client's user */
     uint64_t now_ms;         /* monotonic */
-    struct reply *reply;
+    struct reply *reply;     /* it is dropped if the inquiry asks for a further round */
+    struct search_inquiry *inquiry;
+    struct search_brief brief;
+    enum part_kind kind; /* of all parts, or PART_REFUSED if any has that */
+    struct slice marks;
+    bool is_alone;                  /* as search_run.is_alone */
+    bool omits_shards;              /* its part is alone, although there are other shards */
+    struct search_profile *profile; /* NULL: nothing is measured */
+    const struct search_site *site; /* for its clock */
 };
+
+/* Finishes a round of PART_STATISTICS: asks for another, with the sums. */
+MUST_CHECK bool search_sum_statistics(const struct search_parts *parts);
 
 /* Both functions return false after an error, or when the work was stopped. */
 struct search_form {
@@ -72,9 +105,7 @@ struct search_form {
     bool (*finish)(const struct search_parts *parts);
 };
 
-extern const struct search_form ft_search_form, ft_aggregate_form, ft_info_form, ft_tagvals_form;
-
-/* The cursors of the node, and its monotonic time, for FT.CURSOR. NULL: context->search is. */
-struct cursors *search_run_cursors(const struct command_context *context, uint64_t *now_ms);
+extern const struct search_form ft_search_form, ft_aggregate_form, ft_info_form, ft_tagvals_form,
+    ft_profile_form, ft_hybrid_form;
 
 #endif

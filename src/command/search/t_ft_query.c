@@ -1,7 +1,7 @@
-/* t_ft_query.c -- FT.SEARCH, FT.AGGREGATE, FT.INFO and FT.TAGVALS: turns a command into a job, and
+/* t_ft_query.c -- FT.SEARCH and the other queries: turns a command into a job for each round, and
  * a job that is done into a reply. See search_node.h.
  *
- * A part that is sent to another shard's node is ENVELOPE_VERSION (u8), the slots that it covers
+ * A part that is sent to another shard's node is an enum envelope (u8), the slots that it covers
  * (slot_set_encode), the encoded schema (slice), and then the bytes that the command has collected.
  */
 #include "base/bytes.h"
@@ -12,7 +12,7 @@
 #include "command/search/search_node_internal.h"
 #include "kv/keyspace/keyspace_probe.h"
 
-enum { ENVELOPE_VERSION = 1 };
+enum envelope { ENVELOPE_PLAIN = 1, ENVELOPE_WITH_BRIEF };
 
 #define ERROR_TOO_MANY_JOBS "TRYAGAIN too many queries are running or waiting on this node"
 
@@ -22,12 +22,19 @@ static const struct search_form *form_of(const struct command_context *context)
     return id == COMMAND_FT_SEARCH    ? &ft_search_form
            : id == COMMAND_FT_INFO    ? &ft_info_form
            : id == COMMAND_FT_TAGVALS ? &ft_tagvals_form
+           : id == COMMAND_FT_PROFILE ? &ft_profile_form
+           : id == COMMAND_FT_HYBRID  ? &ft_hybrid_form
                                       : &ft_aggregate_form;
+}
+
+static enum envelope envelope_of(const struct search_inquiry *inquiry)
+{
+    return inquiry->has_briefs ? ENVELOPE_WITH_BRIEF : ENVELOPE_PLAIN;
 }
 
 /* ---- Replies ---- */
 
-static struct search_job *take_job(const struct command_context *context)
+struct search_job *search_query_take_job(const struct command_context *context)
 {
     struct search_job *job = NULL;
     if (context->job != NULL) {
@@ -46,7 +53,7 @@ static void leave_job(const struct command_context *context, struct search_job *
 static void reply_part(struct reply *reply, const struct search_job *job)
 {
     const size_t begin = reply_bulk_begin(reply);
-    bytes_put_u8(reply->out, ENVELOPE_VERSION);
+    bytes_put_u8(reply->out, (uint8_t)envelope_of(&job->inquiry));
     slot_set_encode(&job->slots->served, reply->out);
     bytes_put_slice(reply->out, job->definition);
     buf_append_slice(reply->out, buf_slice(&job->part));
@@ -77,8 +84,9 @@ static bool has_failed(const struct search_job *job)
     return job->error.text[0] != '\0';
 }
 
-/* Replies and ends the job if it is done. */
-static void conclude(const struct command_context *context, struct search_job *job)
+/* Replies and ends the job if it is done. Unless inquiry is NULL, it then gets the job's. */
+static void conclude(const struct command_context *context, struct search_job *job,
+                     struct search_inquiry *inquiry)
 {
     if (job->state != JOB_DONE) {
         leave_job(context, job);
@@ -86,10 +94,14 @@ static void conclude(const struct command_context *context, struct search_job *j
     }
     if (has_failed(job)) {
         reply_error(context->reply, job->error.text);
-    } else if (job->is_finishing) {
-        copy_reply(context->reply, &job->reply);
-    } else {
+        job->inquiry.asks_again = false;
+    } else if (!job->is_finishing) {
         reply_part(context->reply, job);
+    } else if (!job->inquiry.asks_again && job->inquiry.cursor_id == 0) {
+        copy_reply(context->reply, &job->reply);
+    }
+    if (inquiry != NULL) {
+        *inquiry = search_inquiry_take(&job->inquiry);
     }
     search_job_end(job);
 }
@@ -142,22 +154,45 @@ static struct live_index *find_index(struct command_context *context)
     return NULL;
 }
 
-/* A job whose index was replaced starts over, but its time continues to run. */
-static struct search_job *find_job(struct command_context *context, struct search_job *former,
-                                   struct live_index *index)
+/* Rows that are loaded later need not wait for an expiry, because their keys were chosen earlier.
+ */
+static bool waits_for_expiry(const struct search_inquiry *inquiry)
 {
-    if (former != NULL && former->index == index) {
-        return former;
-    }
+    struct search_brief brief;
+    return inquiry->cursor_id == 0 &&
+           !(search_inquiry_brief(inquiry, &brief) && brief.task == ROUND_LOAD);
+}
+
+/* Takes ownership of the inquiry's contents. NULL: it has replied with an error. */
+static struct search_job *begin_round(const struct command_context *context,
+                                      struct live_index *index, struct search_inquiry *inquiry)
+{
     struct search_job *job =
         search_job_create(context, form_of(context), index, (struct text_list){NULL, 0});
     if (job == NULL) {
         reply_error(context->reply, ERROR_TOO_MANY_JOBS);
-    } else if (former == NULL) {
-        job->horizon_ms = keyspace_probe_horizon_ms(context->keyspace);
-        index->uses += context->command->id != COMMAND_FT_INFO;
-    } else {
-        job->horizon_ms = former->horizon_ms;
+        search_inquiry_deinit(inquiry);
+        return NULL;
+    }
+    job->inquiry = search_inquiry_take(inquiry);
+    job->applied_index = keyspace_applied_index(context->keyspace);
+    job->horizon_ms =
+        waits_for_expiry(&job->inquiry) ? keyspace_probe_horizon_ms(context->keyspace) : INT64_MIN;
+    return job;
+}
+
+/* A query whose index was replaced starts over, but its time continues to run. */
+static struct search_job *find_job(struct command_context *context, struct search_job *former,
+                                   struct live_index *index, struct search_inquiry *inquiry)
+{
+    if (former != NULL && former->index == index) {
+        return former;
+    }
+    const bool is_new =
+        former == NULL && context->command->id != COMMAND_FT_INFO && buf_size(&inquiry->brief) == 0;
+    struct search_job *job = begin_round(context, index, inquiry);
+    index->uses += is_new;
+    if (job != NULL && former != NULL) {
         job->begun_ms = former->begun_ms;
         search_job_restart(job);
     }
@@ -170,33 +205,23 @@ static struct search_job *find_job(struct command_context *context, struct searc
  * documents may be due after that one. So the next expiry of any key counts too. */
 static bool note_expiry(struct keyspace *keyspace, const struct search_job *job)
 {
-    if (!job->has_seen_index || !keyspace_probe_note(keyspace, job->next_expiry_ms)) {
+    if (!job->has_seen_index || !waits_for_expiry(&job->inquiry) ||
+        !keyspace_probe_note(keyspace, job->next_expiry_ms)) {
         return false;
     }
     (void)keyspace_probe_note(keyspace, keyspace_next_expiry(keyspace));
     return true;
 }
 
-void handle_ft_query(struct command_context *context)
+/* Returns whether the job is done, and has asked for a further round. */
+static bool advance(const struct command_context *context, struct search_job *job, uint64_t end_us)
 {
-    struct search_job *job = take_job(context);
-    struct live_index *index = find_index(context);
-    if (index == NULL) {
-        search_job_end(job);
-        return;
-    }
-    job = find_job(context, job, index);
-    if (job == NULL) {
-        return;
-    }
-    const uint64_t end_us = search_site_now_us(index->site) + SEARCH_SLICE_US;
     if (search_job_is_outdated(job)) {
         search_job_restart(job);
     }
     search_jobs_advance(job, end_us);
     if (job->state != JOB_DONE || has_failed(job)) {
-        conclude(context, job);
-        return;
+        return false;
     }
     const bool may_be_dropped = note_expiry(context->keyspace, job);
     if (!job->is_finishing && !context->wants_part) {
@@ -207,7 +232,42 @@ void handle_ft_query(struct command_context *context)
             search_jobs_advance(job, end_us);
         }
     }
-    conclude(context, job);
+    return job->state == JOB_DONE && job->is_finishing && !has_failed(job) &&
+           job->inquiry.asks_again;
+}
+
+void search_query_run(struct command_context *context, struct search_inquiry *inquiry,
+                      uint64_t end_us)
+{
+    struct search_job *job = search_query_take_job(context);
+    struct live_index *index = find_index(context);
+    if (index == NULL) {
+        search_job_end(job);
+        return;
+    }
+    job = find_job(context, job, index, inquiry);
+    while (job != NULL && advance(context, job, end_us)) {
+        struct search_inquiry further = search_inquiry_take(&job->inquiry);
+        (void)search_inquiry_advance(&further);
+        search_job_end(job);
+        job = begin_round(context, index, &further);
+    }
+    if (job != NULL) {
+        conclude(context, job, NULL);
+    }
+}
+
+void handle_ft_query(struct command_context *context)
+{
+    const struct slice *brief = context->search == NULL ? NULL : context->search->brief;
+    struct search_inquiry inquiry = {
+        .has_briefs = !context->wants_part || brief != NULL,
+        .begun_us = context->search == NULL ? 0 : search_site_now_us(&context->search->site)};
+    if (brief != NULL) {
+        buf_append_slice(&inquiry.brief, *brief);
+    }
+    search_query_run(context, &inquiry, inquiry.begun_us + SEARCH_SLICE_US);
+    search_inquiry_deinit(&inquiry);
 }
 
 /* ---- All shards ---- */
@@ -217,11 +277,11 @@ bool search_part_slots(struct slice part, struct slot_set *out)
     struct bytes_reader reader = bytes_reader_of(part);
     const uint8_t version = bytes_get_u8(&reader);
     slot_set_decode(&reader, out);
-    return !reader.bad && version == ENVELOPE_VERSION;
+    return !reader.bad && (version == ENVELOPE_PLAIN || version == ENVELOPE_WITH_BRIEF);
 }
 
 /* Replaces each envelope with its part. NULL: an error. */
-static struct schema *open_envelopes(struct slice *parts, uint32_t count,
+static struct schema *open_envelopes(struct slice *parts, uint32_t count, enum envelope expected,
                                      struct search_error *error)
 {
     struct slice first = slice_of(NULL, 0);
@@ -233,8 +293,8 @@ static struct schema *open_envelopes(struct slice *parts, uint32_t count,
         const struct slice definition = bytes_get_slice(&reader);
         parts[i] = bytes_get_bytes(&reader, bytes_left(&reader));
         first = i == 0 ? definition : first;
-        if (reader.bad || version != ENVELOPE_VERSION) {
-            (void)search_fail(error, "ERR a shard has sent a malformed search result");
+        if (reader.bad || version != expected) {
+            (void)search_refuse_part(error);
             return NULL;
         }
         if (!slice_equals(definition, first)) {
@@ -248,14 +308,14 @@ static struct schema *open_envelopes(struct slice *parts, uint32_t count,
 
 /* NULL: it has replied with an error. */
 static struct search_job *begin_merge(const struct command_context *context,
-                                      struct text_list envelopes)
+                                      struct text_list envelopes, struct search_inquiry *inquiry)
 {
     struct slice *parts = mem_alloc_zeroed(envelopes.count + 1, sizeof(*parts));
     for (uint32_t i = 0; i < envelopes.count; i++) {
         parts[i] = envelopes.items[i];
     }
     struct search_error error = {""};
-    struct schema *schema = open_envelopes(parts, envelopes.count, &error);
+    struct schema *schema = open_envelopes(parts, envelopes.count, envelope_of(inquiry), &error);
     struct search_job *job = schema == NULL
                                  ? NULL
                                  : search_job_create(context, form_of(context), NULL,
@@ -267,18 +327,22 @@ static struct search_job *begin_merge(const struct command_context *context,
         return NULL;
     }
     job->schema = schema;
+    job->inquiry = search_inquiry_take(inquiry);
     search_job_begin_finish(job, context->reply);
     return job;
 }
 
-void search_merge(struct command_context *context, struct text_list parts)
+void search_merge(struct command_context *context, struct text_list parts,
+                  struct search_inquiry *inquiry)
 {
-    struct search_job *job = take_job(context);
+    struct search_inquiry plain = {0};
+    struct search_job *job = search_query_take_job(context);
     if (job == NULL && has_node(context)) {
-        job = begin_merge(context, parts);
+        plain.begun_us = inquiry == NULL ? search_site_now_us(&context->search->site) : 0;
+        job = begin_merge(context, parts, inquiry == NULL ? &plain : inquiry);
     }
     if (job != NULL) {
         search_jobs_advance(job, search_site_now_us(job->task.site) + SEARCH_SLICE_US);
-        conclude(context, job);
+        conclude(context, job, inquiry);
     }
 }

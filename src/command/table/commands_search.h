@@ -88,6 +88,12 @@ SUBCOMMAND(FT_CURSOR_DEL, "ft.cursor", "del", READ, handle_ft_cursor_del, 4, 0, 
         .categories = "search",
         .syntax = "index cursor:integer",
         .summary = "Discards the remaining rows of a cursor.")
+SUBCOMMAND(FT_CURSOR_GC, "ft.cursor", "gc", READ, handle_ft_cursor_gc, 4, 0, 0, 0, RD,
+        .level = LEVEL_SEARCH_ROUNDS, .across = ACROSS_OWN_SHARD,
+        .since = "1.1.0", .group = "search", .complexity = "O(N), N being the cursors.",
+        .categories = "search",
+        .syntax = "index cursor:integer",
+        .summary = "Discards the cursors that were idle for too long, and returns their number.")
 SUBCOMMAND(FT_CURSOR_HELP, "ft.cursor", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
         .level = LEVEL_MODULE_TYPES,
         .since = "1.1.0", .group = "search", .complexity = "O(1)",

@@ -8,6 +8,7 @@
 #include "replica/apply/run.h"
 #include "replica/call/calls_internal.h"
 #include "replica/read/due_reads.h"
+#include "wire/reply_reader.h"
 
 enum {
     /* After this time, a call is answered with the parts that it has. */
@@ -24,9 +25,10 @@ struct query_call {
     const struct call *call;
     uint64_t arrived_ms;
     uint64_t begun_ms;
-    struct buf locks;       /* struct call_name: those that it still waits for */
-    struct slice commands;  /* that have no reply yet */
-    struct search_job *job; /* of the first of them */
+    struct buf locks;           /* struct call_name: those that it still waits for */
+    struct slice commands;      /* that have no reply yet */
+    struct bytes_reader briefs; /* of those commands; it has no bytes if they have none */
+    struct search_job *job;     /* of the first of them */
     struct due_wait due;
     struct buf replies;
     struct buf trace;
@@ -54,7 +56,8 @@ struct query_call *call_query_begin(struct replica *replica, const struct call *
     *query = (struct query_call){.call = call,
                                  .arrived_ms = arrived_ms,
                                  .begun_ms = replica->now_ms,
-                                 .commands = call->commands};
+                                 .commands = call->commands,
+                                 .briefs = bytes_reader_of(call->keys)};
     if ((call->flags & CALL_FOLLOWS_LOCKS) != 0) {
         list_locks(replica, &query->locks);
     }
@@ -114,9 +117,13 @@ static void run_handler(struct replica *replica, struct query_call *query, struc
     }
     struct command_context context = run_context(command, arguments, NULL, reply);
     context.user = run_find_user(replica);
+    struct bytes_reader briefs = query->briefs;
+    const struct slice brief = bytes_get_slice(&briefs);
     context.wants_part = true;
     context.job = &query->job;
+    search_node_set_brief(replica->search, briefs.bad ? NULL : &brief);
     replica->audience.run_read(replica->audience.context, &context);
+    search_node_set_brief(replica->search, NULL);
 }
 
 /* Runs the command in replica.arguments. False: it has no reply yet. */
@@ -146,6 +153,15 @@ static bool run_query(struct replica *replica, struct query_call *query)
     return true;
 }
 
+/* The origin then needs a round for that query alone, and would drop the parts of later ones. */
+static bool needs_own_round(const struct query_call *query, size_t reply_at)
+{
+    const struct slice all = buf_slice(&query->replies);
+    struct slice reply = slice_of(all.bytes + reply_at, all.size - reply_at);
+    return query->call->keys.size > 0 && !reply_is_error(reply, "") &&
+           search_part_kind(reply_take(&reply).text) > PART_STATISTICS;
+}
+
 /* False: the next query has no reply yet. */
 static bool run_queries(struct replica *replica, struct query_call *query)
 {
@@ -153,13 +169,15 @@ static bool run_queries(struct replica *replica, struct query_call *query)
     struct bytes_reader reader = bytes_reader_of(query->commands);
     while (bytes_left(&reader) > 0 &&
            batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
+        const size_t reply_at = buf_size(&query->replies);
         if (!run_query(replica, query)) {
             return false;
         }
+        (void)bytes_get_slice(&query->briefs);
         query->commands =
             slice_of(query->commands.bytes + query->commands.size - bytes_left(&reader),
                      bytes_left(&reader));
-        if (buf_size(&query->replies) >= CALL_STOP_BYTES ||
+        if (buf_size(&query->replies) >= CALL_STOP_BYTES || needs_own_round(query, reply_at) ||
             replica->now_ms >= query->begun_ms + STOP_MS ||
             replica_monotonic_us(replica) - begin_us >= STOP_US) {
             break;

@@ -56,7 +56,7 @@ void lend_merge_query(struct lend_scratch *scratch, const struct command_context
     merge.keyspace = scratch->replica->keyspace;
     merge.search = scratch->replica->search;
     if (is_allowed(scratch, &merge)) {
-        search_merge(&merge, (struct text_list){replies, count});
+        search_merge(&merge, (struct text_list){replies, count}, NULL);
         const struct slice reply = slice_of(buf_slice(out).bytes + start, buf_size(out) - start);
         if (lend_afford(scratch, reply.size) && !query->reply->is_cut) {
             lend_remember(scratch, reply_id, &(struct lend_answer){.bytes = reply});

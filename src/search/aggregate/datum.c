@@ -30,6 +30,15 @@ bool datum_to_number(const struct datum *datum, double *out, struct search_work 
     return number_parse_double(datum->text, out);
 }
 
+bool datum_to_operand(const struct datum *datum, double *out, struct search_work *work)
+{
+    if (datum->kind == DATUM_TEXT && datum->text.size == 0) {
+        *out = 0;
+        return true;
+    }
+    return datum_to_number(datum, out, work);
+}
+
 struct slice datum_format_number(double number, char out[NUMBER_DOUBLE_BYTES])
 {
     if (isnan(number)) {

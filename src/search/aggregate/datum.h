@@ -44,6 +44,11 @@ bool datum_is_true(const struct datum *datum);
 /* False: it is neither a number nor the text of one. */
 MUST_CHECK bool datum_to_number(const struct datum *datum, double *out, struct search_work *work);
 
+/* As datum_to_number, but an empty text is 0, as in the steps of RediSearch's aggregations. */
+MUST_CHECK bool datum_to_operand(const struct datum *datum, double *out, struct search_work *work);
+
+typedef bool datum_converter(const struct datum *datum, double *out, struct search_work *work);
+
 /* Writes an integer with all its digits, and any other number with 12. Returns that text. */
 struct slice datum_format_number(double number, char out[NUMBER_DOUBLE_BYTES]);
 

@@ -24,13 +24,18 @@ struct text_list expression_properties(const struct expression *expression)
     return (struct text_list){expression->properties, expression->properties_count};
 }
 
+void expression_take_empty_as_zero(struct expression *expression)
+{
+    expression->takes_empty_as_zero = true;
+}
+
 /* Replaces the first of two values with the result. */
-static bool calculate(struct datum *values, uint32_t sign, struct search_work *work,
-                      struct search_error *error)
+static bool calculate(struct datum *values, uint32_t sign, datum_converter *to_number,
+                      struct search_work *work, struct search_error *error)
 {
     double a;
     double b;
-    if (!datum_to_number(&values[0], &a, work) || !datum_to_number(&values[1], &b, work)) {
+    if (!to_number(&values[0], &a, work) || !to_number(&values[1], &b, work)) {
         return search_fail(error, "Could not convert value to a number for operator %c", (int)sign);
     }
     search_charge(work, sign == '^' ? 400 : sign == '%' ? 40 : 0);
@@ -44,8 +49,8 @@ static bool calculate(struct datum *values, uint32_t sign, struct search_work *w
 }
 
 /* A text is converted if the other value is a number. Null is less than every other value. */
-static bool compare(struct datum *values, uint32_t wanted, struct search_work *work,
-                    struct search_error *error)
+static bool compare(struct datum *values, uint32_t wanted, datum_converter *to_number,
+                    struct search_work *work, struct search_error *error)
 {
     uint32_t outcome = OUTCOME_UNORDERED;
     double a;
@@ -54,7 +59,7 @@ static bool compare(struct datum *values, uint32_t wanted, struct search_work *w
         values[0].kind == DATUM_NULL || values[1].kind == DATUM_NULL) {
         const int order = datum_compare(&values[0], &values[1], work);
         outcome = order < 0 ? OUTCOME_LESS : order > 0 ? OUTCOME_GREATER : OUTCOME_EQUAL;
-    } else if (datum_to_number(&values[0], &a, work) && datum_to_number(&values[1], &b, work)) {
+    } else if (to_number(&values[0], &a, work) && to_number(&values[1], &b, work)) {
         outcome = a < b ? OUTCOME_LESS : a > b ? OUTCOME_GREATER : a == b ? OUTCOME_EQUAL : outcome;
     } else if (wanted != OUTCOME_EQUAL && (wanted & OUTCOME_UNORDERED) == 0) {
         return search_fail(error, "Error converting string to number: only a number can be less "
@@ -76,6 +81,8 @@ bool expression_evaluate(struct expression *expression, const struct datum *prop
                          struct datum *out, struct search_work *work, struct search_error *error)
 {
     struct datum *top = expression->stack; /* after the last value */
+    datum_converter *to_number =
+        expression->takes_empty_as_zero ? datum_to_operand : datum_to_number;
     uint64_t bytes = 0;
     bool is_good = true;
     datum_store_clear(&expression->results);
@@ -98,6 +105,7 @@ bool expression_evaluate(struct expression *expression, const struct datum *prop
             struct function_call call = {.function = instruction->function,
                                          .arguments = top,
                                          .count = operand,
+                                         .to_number = to_number,
                                          .store = &expression->results,
                                          .bytes = &bytes,
                                          .work = work,
@@ -118,10 +126,10 @@ bool expression_evaluate(struct expression *expression, const struct datum *prop
             }
             break;
         case OPERATION_COMPARE:
-            is_good = compare(--top - 1, operand, work, error);
+            is_good = compare(--top - 1, operand, to_number, work, error);
             break;
         case OPERATION_ARITHMETIC:
-            is_good = calculate(--top - 1, operand, work, error);
+            is_good = calculate(--top - 1, operand, to_number, work, error);
             break;
         }
         is_good = is_good && search_spend(work, 2);

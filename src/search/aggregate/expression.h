@@ -22,6 +22,10 @@ struct expression *expression_parse(struct slice text, struct search_error *erro
 /* Accepts NULL. */
 void expression_destroy(struct expression *expression);
 
+/* From now on an empty text counts as the number 0. The FILTER of an index must not use this,
+ * because its stored definitions have to keep their meaning. */
+void expression_take_empty_as_zero(struct expression *expression);
+
 /* The properties that it names, each once and without the @. */
 struct text_list expression_properties(const struct expression *expression);
 

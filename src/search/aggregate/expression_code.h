@@ -44,6 +44,7 @@ struct expression {
     uint32_t properties_capacity;
     struct datum *stack;
     struct datum_store results;
+    bool takes_empty_as_zero;
 };
 
 #endif

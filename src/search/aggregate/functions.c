@@ -38,7 +38,7 @@ static bool give_copy(struct function_call *call, struct slice text)
 
 static bool get_number(const struct function_call *call, uint32_t position, double *out)
 {
-    return datum_to_number(&call->arguments[position], out, call->work);
+    return call->to_number(&call->arguments[position], out, call->work);
 }
 
 /* ---- Numbers ---- */

@@ -13,6 +13,7 @@ struct function_call {
     const struct datum *arguments;
     uint32_t count;
     struct datum result; /* null unless the function sets it */
+    datum_converter *to_number;
     struct datum_store *store;
     uint64_t *bytes; /* that this evaluation has taken from the store */
     struct search_work *work;

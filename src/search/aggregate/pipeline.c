@@ -15,12 +15,14 @@ enum { PART_VERSION = 1 };
 struct stage {
     struct top_rows top;
     struct groups groups;
+    struct profile_measure measure;
 };
 
 struct pipeline {
     const struct plan *plan;
     struct search_work *work;
     struct search_error *error;
+    struct search_profile *profile;
     uint32_t shared; /* the step whose state is the part */
     row_visitor *visit;
     void *context;
@@ -58,10 +60,22 @@ static void clear_stage(struct pipeline *pipeline, struct stage *stage)
     groups_deinit(&stage->groups);
 }
 
+static const char *name_step(const struct plan_step *step)
+{
+    return step->kind == STEP_APPLY    ? "Projector"
+           : step->kind == STEP_FILTER ? "Filter"
+           : step->kind == STEP_GROUP  ? "Grouper"
+           : step->order.count > 1     ? "Sorter"
+                                       : "Pager/Limiter";
+}
+
 void pipeline_destroy(struct pipeline *pipeline)
 {
     if (pipeline != NULL) {
         for (uint32_t i = 0; i < pipeline->plan->steps_count; i++) {
+            const struct plan_step *step = &pipeline->plan->steps[i];
+            profile_put_processor(pipeline->profile, PROCESSOR_STEPS + step->number,
+                                  name_step(step), pipeline->stages[i].measure);
             clear_stage(pipeline, &pipeline->stages[i]);
         }
         datum_store_deinit(&pipeline->scratch, pipeline->work);
@@ -69,33 +83,83 @@ void pipeline_destroy(struct pipeline *pipeline)
     }
 }
 
+void pipeline_set_profile(struct pipeline *pipeline, struct search_profile *profile)
+{
+    pipeline->profile = profile;
+}
+
+/* Runs an APPLY or a FILTER. */
+static bool evaluate(struct pipeline *pipeline, uint32_t position, struct datum *row, bool *passes)
+{
+    const struct plan_step *step = &pipeline->plan->steps[position];
+    const uint32_t count = expression_properties(step->expression).count;
+    const uint64_t begin_us = profile_now_us(pipeline->profile);
+    for (uint32_t i = 0; i < count; i++) {
+        pipeline->inputs[i] = row[step->inputs[i]];
+    }
+    struct datum result;
+    if (!expression_evaluate(step->expression, pipeline->inputs, &result, pipeline->work,
+                             pipeline->error)) {
+        return false;
+    }
+    if (step->kind == STEP_APPLY) {
+        row[step->output] = result;
+    }
+    *passes = step->kind == STEP_APPLY || datum_is_true(&result);
+    profile_measure(pipeline->profile, &pipeline->stages[position].measure, begin_us, *passes);
+    return true;
+}
+
+/* Gives a row to an ARRANGE or a GROUP. */
+static bool gather(struct pipeline *pipeline, uint32_t position, struct datum *row)
+{
+    const struct plan *plan = pipeline->plan;
+    struct stage *stage = &pipeline->stages[position];
+    const uint64_t begin_us = profile_now_us(pipeline->profile);
+    if (plan->is_kept != NULL && position == pipeline->shared) {
+        for (uint32_t i = 0; i < plan->sources_count; i++) {
+            row[i].kind = plan->is_kept[i] ? row[i].kind : DATUM_MISSING;
+        }
+    }
+    const bool is_good = plan->steps[position].kind == STEP_GROUP
+                             ? groups_add(&stage->groups, row)
+                             : top_rows_offer(&stage->top, row, pipeline->work);
+    profile_measure(pipeline->profile, &stage->measure, begin_us, 0);
+    return is_good;
+}
+
 static bool push_from(struct pipeline *pipeline, uint32_t first, struct datum *row)
 {
     for (uint32_t i = first; i < pipeline->plan->steps_count; i++) {
-        const struct plan_step *step = &pipeline->plan->steps[i];
-        if (step->kind == STEP_ARRANGE) {
-            return top_rows_offer(&pipeline->stages[i].top, row, pipeline->work);
+        bool passes;
+        if (pipeline->plan->steps[i].kind >= STEP_ARRANGE) {
+            return gather(pipeline, i, row);
         }
-        if (step->kind == STEP_GROUP) {
-            return groups_add(&pipeline->stages[i].groups, row);
-        }
-        const uint32_t count = expression_properties(step->expression).count;
-        for (uint32_t j = 0; j < count; j++) {
-            pipeline->inputs[j] = row[step->inputs[j]];
-        }
-        struct datum result;
-        if (!expression_evaluate(step->expression, pipeline->inputs, &result, pipeline->work,
-                                 pipeline->error)) {
+        if (!evaluate(pipeline, i, row, &passes)) {
             return false;
         }
-        if (step->kind == STEP_APPLY) {
-            row[step->output] = result;
-        } else if (!datum_is_true(&result)) {
+        if (!passes) {
             return true;
         }
     }
     pipeline->total++;
     return pipeline->visit(pipeline->context, row);
+}
+
+bool pipeline_compute(struct pipeline *pipeline, struct datum *row, bool *passes)
+{
+    bool is_good = true;
+    *passes = true;
+    for (uint32_t i = 0; is_good && *passes && i < pipeline->plan->steps_count; i++) {
+        is_good =
+            pipeline->plan->steps[i].kind >= STEP_ARRANGE || evaluate(pipeline, i, row, passes);
+    }
+    return is_good;
+}
+
+uint64_t pipeline_part_bytes(const struct pipeline *pipeline)
+{
+    return pipeline->stages[pipeline->shared].top.store.bytes;
 }
 
 bool pipeline_push(struct pipeline *pipeline, struct datum *row)
@@ -147,12 +211,6 @@ static bool merge_rows(struct pipeline *pipeline, struct top_rows *top, struct b
     return is_good;
 }
 
-bool pipeline_refuse_part(struct search_error *error)
-{
-    return search_fail(error, "ERR a shard sent a malformed result for this aggregation; check "
-                              "that all nodes run the same version");
-}
-
 bool pipeline_merge_part(struct pipeline *pipeline, struct slice part)
 {
     const struct plan_step *step = &pipeline->plan->steps[pipeline->shared];
@@ -163,7 +221,7 @@ bool pipeline_merge_part(struct pipeline *pipeline, struct slice part)
                          (step->kind == STEP_GROUP ? groups_merge(&stage->groups, &reader)
                                                    : merge_rows(pipeline, &stage->top, &reader)) &&
                          bytes_left(&reader) == 0;
-    return is_good || (!pipeline->work->is_stopped && pipeline_refuse_part(pipeline->error));
+    return is_good || (!pipeline->work->is_stopped && search_refuse_part(pipeline->error));
 }
 
 static bool push_at_position(struct pipeline *pipeline, uint32_t step, struct datum *row,
@@ -176,7 +234,10 @@ static bool push_at_position(struct pipeline *pipeline, uint32_t step, struct da
 static bool flush_groups(struct pipeline *pipeline, uint32_t step)
 {
     struct groups *groups = &pipeline->stages[step].groups;
+    const uint64_t begin_us = profile_now_us(pipeline->profile);
     bool is_good = groups_sort(groups);
+    profile_measure(pipeline->profile, &pipeline->stages[step].measure, begin_us,
+                    groups->list.count);
     for (size_t i = 0; is_good && i < groups->list.count; i++) {
         struct datum *row = groups_finish(groups, i);
         is_good = row != NULL && push_at_position(pipeline, step + 1, row, i);
@@ -188,7 +249,10 @@ static bool flush_rows(struct pipeline *pipeline, uint32_t step)
 {
     const struct plan_step *arrange = &pipeline->plan->steps[step];
     struct top_rows *top = &pipeline->stages[step].top;
+    const uint64_t begin_us = profile_now_us(pipeline->profile);
     bool is_good = top_rows_settle(top, pipeline->work);
+    profile_measure(pipeline->profile, &pipeline->stages[step].measure, begin_us,
+                    minus_u64(top->list.count, arrange->offset));
     if (arrange->counts_dropped) {
         pipeline->total += top->offered - minus_u64(top->list.count, arrange->offset);
     }

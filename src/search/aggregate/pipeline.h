@@ -10,6 +10,7 @@
 #define QUORUM_SEARCH_AGGREGATE_PIPELINE_H
 
 #include "search/aggregate/plan.h"
+#include "search/search_profile.h"
 
 struct pipeline;
 
@@ -21,6 +22,16 @@ struct pipeline *pipeline_create(const struct plan *plan, struct search_work *wo
                                  struct search_error *error);
 /* Accepts NULL. */
 void pipeline_destroy(struct pipeline *pipeline);
+
+/* pipeline_destroy adds the figures of the steps to this profile, which may be NULL. */
+void pipeline_set_profile(struct pipeline *pipeline, struct search_profile *profile);
+
+/* Runs only the APPLY and FILTER steps, for a row that a plan without GROUPBY has chosen earlier.
+ */
+MUST_CHECK bool pipeline_compute(struct pipeline *pipeline, struct datum *row, bool *passes);
+
+/* The memory of the rows that it keeps for the part. */
+uint64_t pipeline_part_bytes(const struct pipeline *pipeline);
 
 /* Takes a row with a column for each of the plan's sources, and fills the columns of APPLY. */
 MUST_CHECK bool pipeline_push(struct pipeline *pipeline, struct datum *row);
@@ -40,8 +51,5 @@ MUST_CHECK bool pipeline_merge_part(struct pipeline *pipeline, struct slice part
  * last GROUPBY have dropped. */
 MUST_CHECK bool pipeline_finish(struct pipeline *pipeline, row_visitor *visit, void *context,
                                 uint64_t *total);
-
-/* Fails because of a malformed part. */
-bool pipeline_refuse_part(struct search_error *error);
 
 #endif

@@ -37,6 +37,16 @@ static struct slice without_sigil(struct slice name)
     return has_sigil(name) ? slice_of(name.bytes + 1, name.size - 1) : name;
 }
 
+static bool is_direction(struct slice word)
+{
+    return slice_is_word(word, "asc") || slice_is_word(word, "desc");
+}
+
+static bool is_property(const struct builder *builder, struct slice word)
+{
+    return has_sigil(word) || (builder->input.request->takes_bare_names && !is_direction(word));
+}
+
 /* ---- Properties ---- */
 
 static bool add_column(struct builder *builder, enum source_kind kind, struct slice name,
@@ -49,7 +59,7 @@ static bool add_column(struct builder *builder, enum source_kind kind, struct sl
                                  sizeof(*plan->sources));
         plan->sources[plan->sources_count++] = (struct plan_source){.kind = kind, .name = name};
     }
-    return builder->width <= PLAN_COLUMNS_MAX ||
+    return builder->width - builder->input.selects <= PLAN_COLUMNS_MAX ||
            search_fail(builder->error, "ERR a row of an aggregation may have at most %d values",
                        PLAN_COLUMNS_MAX);
 }
@@ -197,6 +207,7 @@ static bool add_expression(struct builder *builder, const struct clause *clause)
     if (step->expression == NULL) {
         return false;
     }
+    expression_take_empty_as_zero(step->expression);
     const struct text_list names = expression_properties(step->expression);
     uint32_t *inputs = take(builder, names.count, sizeof(*inputs));
     bool is_good = inputs != NULL;
@@ -227,13 +238,13 @@ static bool add_sort(struct builder *builder, const struct clause *clause)
     uint32_t count = 0;
     for (uint32_t i = 0; keys != NULL && i < clause->words.count; i++) {
         const struct slice word = clause->words.items[i];
-        if (has_sigil(word)) {
+        if (is_property(builder, word)) {
             keys[count].is_descending = false;
             if (!use_property(builder, without_sigil(word), &keys[count++].column)) {
                 return false;
             }
-        } else if (i > 0 && has_sigil(clause->words.items[i - 1]) &&
-                   (slice_is_word(word, "asc") || slice_is_word(word, "desc"))) {
+        } else if (i > 0 && is_property(builder, clause->words.items[i - 1]) &&
+                   is_direction(word)) {
             keys[count - 1].is_descending = slice_is_word(word, "desc");
         } else {
             return search_fail(builder->error,
@@ -410,7 +421,7 @@ static bool add_group(struct builder *builder, const struct clause *clause, uint
     for (uint32_t i = 0; is_good && i < names.count; i++) {
         const struct slice name = names.items[i];
         keys[i].is_descending = false;
-        is_good = has_sigil(name)
+        is_good = is_property(builder, name)
                       ? use_property(builder, without_sigil(name), &keys[i].column)
                       : search_fail(builder->error,
                                     "Bad arguments for GROUPBY: Unknown property `%.*s`. Did you "
@@ -484,6 +495,11 @@ static bool begin_plan(struct builder *builder)
         step->order = (struct row_order){by_distance, 2};
         step->limit = query->nearest->vector.count;
     }
+    if (builder->input.selects) {
+        is_good = is_good &&
+                  add_column(builder, SOURCE_KEY, SLICE_LITERAL(""), &builder->plan->key_column);
+        builder->plan->score_column = builder->input.request->has_scores ? builder->width : 0;
+    }
     const struct slice score = SLICE_LITERAL("__score");
     return is_good && (!builder->input.request->has_scores ||
                        define_source(builder, SOURCE_SCORE, score, score) != NULL);
@@ -494,7 +510,8 @@ static void end_plan(struct builder *builder)
     struct plan *plan = builder->plan;
     const bool has_nearest = builder->input.query->nearest != NULL;
     if (builder->arrange == NULL && builder->groupings == 0 && !has_nearest) {
-        (void)add_step(builder, STEP_ARRANGE);
+        add_step(builder, STEP_ARRANGE)->limit =
+            builder->input.limit == 0 ? PLAN_NO_LIMIT : builder->input.limit;
     } else if (builder->arrange != NULL && builder->arrange->limit == PLAN_NO_LIMIT &&
                !builder->input.request->has_cursor) {
         builder->arrange->limit = DEFAULT_SORTED_ROWS;
@@ -507,6 +524,9 @@ static void end_plan(struct builder *builder)
         plan->sources[plan->properties[i].replied_column].is_replied = true;
     }
     plan->sources[plan->all_fields].is_replied = true;
+    for (uint32_t i = 0; i < plan->steps_count; i++) {
+        plan->steps[i].number = i;
+    }
 }
 
 bool plan_build(struct plan *plan, struct plan_input input, struct search_work *work,

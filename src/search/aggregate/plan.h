@@ -39,7 +39,8 @@ enum step_kind { STEP_APPLY, STEP_FILTER, STEP_ARRANGE, STEP_GROUP };
 
 struct plan_step {
     enum step_kind kind;
-    uint32_t width; /* of the rows that it takes */
+    uint32_t number; /* its position in a plan that has all steps */
+    uint32_t width;  /* of the rows that it takes */
     /* APPLY and FILTER */
     struct expression *expression;
     const uint32_t *inputs; /* a column for each property of the expression */
@@ -71,6 +72,10 @@ struct plan {
     struct plan_property *properties; /* of the reply's rows */
     uint32_t properties_count;
     uint32_t all_fields; /* their column with SOURCE_ALL_FIELDS, or 0 */
+    /* Of a plan that selects, and otherwise 0 and NULL. */
+    uint32_t key_column;
+    uint32_t score_column; /* 0: it has no scores */
+    const bool *is_kept;   /* for each column: whether it matters from the first ARRANGE on */
     struct datum_store store;
 };
 
@@ -78,6 +83,9 @@ struct plan_input {
     const struct aggregate_request *request;
     const struct schema *schema;
     const struct query *query;
+    /* It keeps the keys, so that plan_narrow can follow. The request must not have GROUPBY. */
+    bool selects;
+    uint64_t limit; /* for a request without SORTBY and LIMIT; 0: none */
 };
 
 /* Fills a zeroed plan. Call plan_deinit afterwards. False: an error, or the work was stopped. */

@@ -229,7 +229,7 @@ static bool add_value(const struct reducer *reducer, struct reducer_state *state
     enum { HASH_BYTES = 8 };
     if (reducer->kind <= REDUCER_QUANTILE) {
         struct datum number = datum_of_number(0);
-        if (!datum_to_number(value, &number.number, memory->work)) {
+        if (!datum_to_operand(value, &number.number, memory->work)) {
             return true;
         }
         if (reducer->kind == REDUCER_QUANTILE) {

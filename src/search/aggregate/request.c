@@ -56,6 +56,16 @@ static bool take_clause(struct search_arguments *arguments, bool may_reduce, str
     return arguments_refuse_next(arguments);
 }
 
+void aggregate_request_insert(struct aggregate_request *request, uint32_t position,
+                              struct clause clause)
+{
+    request->clauses = mem_grow(request->clauses, request->clauses_count,
+                                &request->clauses_capacity, sizeof(clause));
+    memmove(request->clauses + position + 1, request->clauses + position,
+            (request->clauses_count++ - position) * sizeof(clause));
+    request->clauses[position] = clause;
+}
+
 static bool add_clause(struct search_arguments *arguments, struct aggregate_request *request)
 {
     const uint32_t count = request->clauses_count;
@@ -70,9 +80,7 @@ static bool add_clause(struct search_arguments *arguments, struct aggregate_requ
                            "ERR an aggregation may have at most %d steps and reducers",
                            AGGREGATE_CLAUSES_MAX);
     }
-    request->clauses =
-        mem_grow(request->clauses, count, &request->clauses_capacity, sizeof(clause));
-    request->clauses[request->clauses_count++] = clause;
+    aggregate_request_insert(request, count, clause);
     return true;
 }
 
@@ -89,7 +97,7 @@ static bool take_format(struct search_arguments *arguments)
                                  SEARCH_SHOWN(format));
 }
 
-static bool take_next(struct search_arguments *arguments, struct aggregate_request *request)
+bool aggregate_request_take(struct search_arguments *arguments, struct aggregate_request *request)
 {
     if (arguments_take_keyword(arguments, "ADDSCORES")) {
         request->has_scores = true;
@@ -124,7 +132,7 @@ bool aggregate_request_parse(struct text_list words, struct aggregate_request *o
     *out = (struct aggregate_request){0};
     bool is_good = arguments_take_text(&arguments, &out->options.text);
     while (is_good && arguments_remain(&arguments)) {
-        is_good = take_next(&arguments, out) && search_spend(work, 50);
+        is_good = aggregate_request_take(&arguments, out) && search_spend(work, 50);
     }
     return is_good;
 }

@@ -33,6 +33,7 @@ struct aggregate_request {
     struct query_options options;
     bool has_scores;
     bool has_cursor;
+    bool takes_bare_names;  /* a property of SORTBY or GROUPBY need not begin with @ */
     int64_t cursor_rows;    /* 0: the default */
     int64_t cursor_idle_ms; /* 0: the default */
     struct clause *clauses;
@@ -45,5 +46,11 @@ struct aggregate_request {
 MUST_CHECK bool aggregate_request_parse(struct text_list words, struct aggregate_request *out,
                                         struct search_work *work, struct search_error *error);
 void aggregate_request_deinit(struct aggregate_request *request);
+
+/* Takes the next option or clause. False: an error. */
+MUST_CHECK bool aggregate_request_take(struct search_arguments *arguments,
+                                       struct aggregate_request *request);
+void aggregate_request_insert(struct aggregate_request *request, uint32_t position,
+                              struct clause clause);
 
 #endif

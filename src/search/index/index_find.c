@@ -99,6 +99,9 @@ static bool resolve(void *context, const struct query_node *node, struct doc_set
 {
     const struct finder *finder = context;
     const struct field_parts *parts = &finder->index->fields[node->field];
+    if (finder->search->counted != NULL) {
+        return true;
+    }
     if (node->kind == QUERY_NUMERIC) {
         return range_index_find_numbers(&parts->ranges, &node->range, out, finder->work);
     }
@@ -121,15 +124,19 @@ static struct matcher *open_matcher(struct finder *finder, bool has_scores)
 {
     const struct doc_table *table = &finder->index->table;
     /* Scores of words depend on all live documents, so only other queries may skip some. */
+    const bool ignores_others = !has_scores || finder->search->counted != NULL;
     const bool skips =
-        finder->is_restricted && (!has_scores || finder->search->query->root->kind == QUERY_ALL);
+        finder->is_restricted && (ignores_others || finder->search->query->root->kind == QUERY_ALL);
     const struct matcher_setup setup = {
         .terms = finder->index->terms,
         .live = skips ? &finder->restriction : &table->live,
-        .live_count = skips && !has_scores ? finder->restriction_count : table->counts.live,
+        .live_count = skips && ignores_others ? finder->restriction_count : table->counts.live,
         .query = finder->search->query,
         .has_scores = has_scores,
         .scorer = finder->scorer,
+        .statistics = finder->search->statistics,
+        .counted = finder->search->counted,
+        .profile = finder->search->profile,
         .resolve = resolve,
         .context = finder,
         .work = finder->work,
@@ -278,8 +285,9 @@ static bool offer(struct finder *finder, uint32_t doc, double score)
         return true;
     }
     const struct hit hit = hit_of(finder, doc, score);
-    if (!finder->has_cutoff ||
-        hit_compare(&hit, cutoff, search->order, search->is_descending) < 0) {
+    if ((!finder->has_cutoff ||
+         hit_compare(&hit, cutoff, search->order, search->is_descending) < 0) &&
+        (search->first_key.size == 0 || slice_compare(hit.key, search->first_key) >= 0)) {
         if (hits->count == finder->capacity && !make_room(finder)) {
             return false;
         }
@@ -350,6 +358,27 @@ static bool detach_hits(const struct finder *finder)
     return is_done;
 }
 
+/* Hidden documents are left out, because another shard counts them. */
+static bool count_terms(struct finder *finder, uint32_t visible)
+{
+    const struct doc_set *live = &finder->index->table.live;
+    if (finder->hidden != NULL) {
+        struct doc_set set = {0};
+        bool is_done = create_set(finder, &set);
+        for (uint32_t doc = 0; is_done && (doc = doc_set_next(live, doc)) != DOC_NONE; doc++) {
+            if (!is_hidden(finder, doc)) {
+                doc_set_add(&set, doc);
+            }
+            is_done = search_spend(finder->work, MATCH_STEPS);
+        }
+        restrict_to(finder, set, visible);
+    }
+    struct matcher *matcher = finder->work->is_stopped ? NULL : open_matcher(finder, true);
+    const bool is_open = matcher != NULL;
+    matcher_close(matcher);
+    return is_open;
+}
+
 static bool collect(struct finder *finder)
 {
     const struct index_search *search = finder->search;
@@ -357,6 +386,9 @@ static bool collect(struct finder *finder)
     const struct doc_table *table = &finder->index->table;
     const uint32_t visible = doc_table_count(table, search->hidden).live;
     finder->hidden = visible < table->counts.live ? search->hidden : NULL;
+    if (search->counted != NULL) {
+        return count_terms(finder, visible);
+    }
     if ((search->has_in_keys && !restrict_to_keys(finder)) ||
         (query->nearest != NULL && !restrict_to_nearest(finder))) {
         return false;
@@ -409,8 +441,7 @@ bool search_index_find(const struct search_index *index, const struct index_sear
                             .search = search,
                             .work = work,
                             .error = error,
-                            .has_scores = search->limit > 0 &&
-                                          (search->has_scores || search->order == HIT_ORDER_SCORE),
+                            .has_scores = index_search_has_scores(search),
                             .hits = out};
     if (!scorer_find(search->scorer, &finder.scorer, error)) {
         return false;

@@ -10,6 +10,7 @@
 #include "search/query/query.h"
 
 struct search_index;
+struct search_profile;
 struct slot_set;
 
 /* Borrows the schema. The seed keys its hash tables. */
@@ -64,10 +65,19 @@ struct index_search {
     uint32_t field;    /* of HIT_ORDER_VALUE: a NUMERIC field, or a SORTABLE TEXT or TAG field */
     uint32_t distance; /* of HIT_ORDER_DISTANCE: a position in query.distance_names */
     uint64_t limit;    /* only the first hits in that order are returned; UINT64_MAX: all */
+    struct slice first_key;         /* lower keys count in the total, but are no hits */
+    struct slice statistics;        /* for the scores (term_statistics.h); empty: the index's own */
+    struct buf *counted;            /* not NULL: it gets the index's own, and there are no hits */
+    struct search_profile *profile; /* NULL: nothing is measured */
 };
 
 /* How many of the schema's first fields include all that a search reads; at least 1. */
 uint32_t index_search_count_fields(const struct index_search *search, const struct schema *schema);
+
+static inline bool index_search_has_scores(const struct index_search *search)
+{
+    return search->limit > 0 && (search->has_scores || search->order == HIT_ORDER_SCORE);
+}
 
 /* Fills zeroed hits. Call hits_deinit afterwards. False: an error, or the query was stopped. */
 MUST_CHECK bool search_index_find(const struct search_index *index,

@@ -50,12 +50,22 @@ struct match_group {
     uint32_t heap_count;
 };
 
+/* What FT.PROFILE shows of a node. */
+struct match_profile {
+    struct profile_measure measure;
+    bool has_node; /* else it is a term of a word, or a group of such terms */
+    struct query_node node;
+    struct slice term;
+    uint64_t size;
+};
+
 struct match {
     enum match_kind kind;
     uint32_t doc;
     double weight;
-    double idf;        /* of MATCH_TERM, UNION_STEM and UNION_ALIKE */
-    uint64_t position; /* for its parent's check of the slop */
+    double idf;                    /* of MATCH_TERM, UNION_STEM and UNION_ALIKE */
+    uint64_t position;             /* for its parent's check of the slop */
+    struct match_profile *profile; /* usually NULL */
     union {
         struct match_term term;
         struct match_set set;
@@ -101,8 +111,26 @@ bool scorer_uses_distance(enum scorer scorer);
 /* Of a term that this many live documents contain. It never grows with their number. */
 double match_idf(const struct matcher *matcher, uint32_t documents);
 
+/* The name of a term of a tree in the statistics. Terms that score as one have a class above 0. */
+uint64_t match_name_term(const struct matcher *matcher, const struct term_tree *tree,
+                         uint64_t class, struct slice text);
+
+/* Finds the IDF of such a term in setup.statistics. False: they do not have it. */
+bool match_recall_idf(const struct matcher *matcher, uint64_t term, double *idf);
+
 /* A node's part of the score of its document. */
 double match_score(const struct matcher *matcher, struct match *match);
+
+/* ---- match_profile.c ---- */
+
+/* match_advance for a node that has a profile. */
+uint32_t match_advance_measured(const struct matcher *matcher, struct match *match, uint32_t doc);
+
+/* Notes which node of the query a node stands for, and returns it. It may be NULL. */
+struct match *match_label(struct match *match, const struct query_node *node);
+
+/* Writes the records of all nodes to setup.profile, if the nodes have profiles. */
+void match_describe(const struct matcher *matcher);
 
 /* ---- match_memory.c ---- */
 

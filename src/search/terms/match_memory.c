@@ -55,11 +55,16 @@ void match_free_all(struct matcher *matcher)
 struct match *match_create(struct matcher *matcher, enum match_kind kind)
 {
     struct match *match = match_alloc(matcher, sizeof(*match));
-    if (match != NULL) {
-        match->kind = kind;
-        match->weight = 1;
+    if (match == NULL) {
+        return NULL;
     }
-    return match;
+    match->kind = kind;
+    match->weight = 1;
+    if (matcher->setup.profile == NULL || !matcher->setup.profile->wants_iterators) {
+        return match;
+    }
+    match->profile = match_alloc(matcher, sizeof(*match->profile));
+    return match->profile == NULL ? NULL : match;
 }
 
 struct match *match_create_set(struct matcher *matcher)

@@ -7,8 +7,10 @@
 #include <math.h>
 
 #include "base/elementary.h"
+#include "base/hash.h"
 #include "base/min_max.h"
 #include "search/terms/matcher.h"
+#include "search/terms/term_statistics.h"
 
 /* RediSearch's constants have single precision, which shows in the last digits of a score. */
 static const double BM25_K1 = 1.2f;
@@ -46,15 +48,58 @@ bool scorer_uses_idf(enum scorer scorer)
     return scorer_uses_distance(scorer) || scorer == SCORER_BM25STD;
 }
 
-double match_idf(const struct matcher *matcher, uint32_t documents)
+static bool has_scored_words(const struct query_node *node)
 {
-    const uint64_t all = matcher->setup.live_count;
+    for (; node != NULL; node = node->next) {
+        if ((node->kind >= QUERY_WORD && node->kind <= QUERY_FUZZY) ||
+            (node->kind != QUERY_NOT && has_scored_words(node->child))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool matcher_uses_statistics(const struct query *query, struct slice scorer_name)
+{
+    enum scorer scorer;
+    return scorer_find(scorer_name, &scorer, &(struct search_error){""}) &&
+           scorer_uses_idf(scorer) &&
+           (scorer == SCORER_BM25 || scorer == SCORER_BM25STD || has_scored_words(query->root));
+}
+
+static double find_idf(const struct matcher *matcher, uint64_t documents, uint64_t all)
+{
     const uint64_t count = max_u64(min_u64(documents, all), 1);
     if (matcher->setup.scorer == SCORER_BM25STD) {
         return elementary_log(1 + ((double)minus_u64(all, count) + 0.5) / ((double)count + 0.5));
     }
     /* The logarithm is rounded down, and RediSearch counts one document too many. */
     return 63 - __builtin_clzll(1 + (all + 1) / count);
+}
+
+double match_idf(const struct matcher *matcher, uint32_t documents)
+{
+    return find_idf(matcher, documents, matcher->setup.live_count);
+}
+
+uint64_t match_name_term(const struct matcher *matcher, const struct term_tree *tree,
+                         uint64_t class, struct slice text)
+{
+    const size_t offset =
+        (size_t)((const char *)tree - (const char *)matcher->setup.terms->postings);
+    const bool is_text = tree == &term_index_words(matcher->setup.terms)->tree;
+    return hash_bytes(hash_mix(is_text ? UINT64_MAX : offset / sizeof(struct postings), class),
+                      text);
+}
+
+bool match_recall_idf(const struct matcher *matcher, uint64_t term, double *idf)
+{
+    const struct slice statistics = matcher->setup.statistics;
+    const uint64_t documents = term_statistics_find(statistics, term);
+    if (documents > 0) {
+        *idf = find_idf(matcher, documents, term_statistics_totals(statistics).documents);
+    }
+    return documents > 0;
 }
 
 /* As in RediSearch, occurrences also count in fields that the query leaves out. */
@@ -171,7 +216,7 @@ static double spread_of(const struct matcher *matcher)
     return squares > 0 ? floor(sqrt(squares)) : group->present_count - 1;
 }
 
-double matcher_score(struct matcher *matcher, double document_score)
+static double score_document(struct matcher *matcher, double document_score)
 {
     const enum scorer scorer = matcher->setup.scorer;
     if (scorer == SCORER_DOCSCORE || scorer == SCORER_HAMMING) {
@@ -188,4 +233,12 @@ double matcher_score(struct matcher *matcher, double document_score)
     }
     /* Huge weights can overflow, and infinity times 0 has no place in an order. */
     return isnan(score) ? 0 : score / spread_of(matcher);
+}
+
+double matcher_score(struct matcher *matcher, double document_score)
+{
+    const uint64_t begin_us = profile_now_us(matcher->setup.profile);
+    const double score = score_document(matcher, document_score);
+    profile_add(matcher->setup.profile, STAGE_SCORER, begin_us, 1);
+    return score;
 }

@@ -273,6 +273,9 @@ static uint32_t seek_optional(const struct matcher *matcher, struct match_group 
 uint32_t match_advance(const struct matcher *matcher, struct match *match, uint32_t doc)
 {
     struct match_group *group = &match->group;
+    if (match->profile != NULL) {
+        return match_advance_measured(matcher, match, doc);
+    }
     switch (match->kind) {
     case MATCH_TERM:
         match->doc = seek_term(matcher, &match->term, doc);

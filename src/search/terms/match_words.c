@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "search/terms/stems.h"
 #include "search/terms/term_pattern.h"
+#include "search/terms/term_statistics.h"
 #include "search/words/phonetic.h"
 
 /* Where and how the terms of one word of the query are looked for. */
@@ -40,7 +41,20 @@ static void open_term(const struct lookup *lookup, const struct term_cursor *fir
     out->term.languages = languages;
     posting_reader_open(&out->term.postings, first);
     match_begin(matcher, out);
-    if (lookup->needs_idf && out->doc != DOC_NONE) {
+    if (out->profile != NULL) {
+        out->profile->term = first->key.text;
+        out->profile->size = postings_count(first, matcher->setup.live);
+    }
+    if (!lookup->needs_idf) {
+        return;
+    }
+    const uint64_t name = match_name_term(matcher, lookup->tree, 0, first->key.text);
+    if (matcher->setup.counted != NULL) {
+        const bool are_all_live = matcher->setup.terms->held_count == matcher->setup.live_count;
+        term_statistics_put(matcher->setup.counted, name,
+                            postings_count(first, are_all_live ? NULL : matcher->setup.live),
+                            matcher->setup.work);
+    } else if (out->doc != DOC_NONE && !match_recall_idf(matcher, name, &out->idf)) {
         const uint32_t records = postings_count(first, NULL);
         if (!settles_idf(matcher, records, records, &out->idf)) {
             out->idf = match_idf(matcher, postings_count(first, matcher->setup.live));
@@ -73,12 +87,14 @@ static bool add_text(const struct lookup *lookup, struct slice text, struct matc
     return !find_term(lookup, text, &first) || add_term(lookup, &first, UINT32_MAX, group);
 }
 
-/* A union of one is left out where that cannot change a score. */
+/* A union of one is left out where that cannot change a score. A profile needs it, because
+ * other shards may have further terms. */
 static struct match *finish_union(struct matcher *matcher, struct match *group)
 {
     const bool is_plain = group->group.count == 1 && group->group.score != UNION_STEM;
-    return is_plain && group->weight == 1 ? group->group.children[0]
-                                          : match_finish_group(matcher, group);
+    return is_plain && group->weight == 1 && group->profile == NULL
+               ? group->group.children[0]
+               : match_finish_group(matcher, group);
 }
 
 /* ---- Stems, sounds and synonyms ---- */
@@ -141,6 +157,15 @@ static struct match *open_variants(struct variants *variants)
     return match_finish_group(matcher, variants->group);
 }
 
+static uint64_t name_class(const struct lookup *lookup, const struct word_class *class)
+{
+    uint64_t name = match_name_term(lookup->matcher, lookup->tree, class->score, class->stem);
+    for (uint32_t i = 0; i < class->words.count; i++) {
+        name = match_name_term(lookup->matcher, lookup->tree, name, class->words.items[i]);
+    }
+    return name;
+}
+
 static bool add_variants(const struct lookup *lookup, const struct word_class *class,
                          struct match *word)
 {
@@ -150,13 +175,16 @@ static bool add_variants(const struct lookup *lookup, const struct word_class *c
         .lookup = *lookup, .class = class, .counts_records = lookup->needs_idf};
     variants.lookup.fields = simplify_fields(index, lookup->fields & class->fields);
     struct match *group = open_variants(&variants);
-    if (group == NULL || group->doc == DOC_NONE) {
+    struct buf *statistics = lookup->needs_idf ? matcher->setup.counted : NULL;
+    if (group == NULL || (group->doc == DOC_NONE && statistics == NULL)) {
         return group != NULL;
     }
+    const uint64_t name = name_class(lookup, class);
     const text_mask fields = simplify_fields(index, class->fields);
     const bool all_count = fields == TEXT_MASK_ALL && !variants.has_other_languages;
-    if (lookup->needs_idf && !settles_idf(matcher, all_count ? variants.most_records : 0,
-                                          variants.all_records, &group->idf)) {
+    if (statistics != NULL || (lookup->needs_idf && !match_recall_idf(matcher, name, &group->idf) &&
+                               !settles_idf(matcher, all_count ? variants.most_records : 0,
+                                            variants.all_records, &group->idf))) {
         variants =
             (struct variants){.lookup = {matcher, lookup->tree, fields, false}, .class = class};
         struct match *counted = open_variants(&variants);
@@ -168,6 +196,9 @@ static bool add_variants(const struct lookup *lookup, const struct word_class *c
             (void)match_advance(matcher, counted, counted->doc + 1);
         }
         group->idf = match_idf(matcher, count);
+        if (statistics != NULL) {
+            term_statistics_put(statistics, name, count, matcher->setup.work);
+        }
     }
     return match_add_child(matcher, word, group);
 }

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "search/terms/match.h"
+#include "search/terms/term_statistics.h"
 
 /* NULL: an error, or the query was stopped. */
 static struct match *build(struct matcher *matcher, const struct query_node *node,
@@ -49,7 +50,8 @@ static struct match *build_group(struct matcher *matcher, const struct query_nod
         }
     }
     for (const struct query_node *child = node->child; child != NULL; child = child->next) {
-        if (!match_add_child(matcher, match, build_child(matcher, node, child, needs))) {
+        if (!match_add_child(matcher, match,
+                             match_label(build_child(matcher, node, child, needs), child))) {
             return NULL;
         }
     }
@@ -106,7 +108,7 @@ static struct match *build(struct matcher *matcher, const struct query_node *nod
     return build_set(matcher, node);
 }
 
-static double average_length(const struct matcher_setup *setup)
+static struct index_totals count_totals(const struct matcher_setup *setup)
 {
     const struct term_index *index = setup->terms;
     uint64_t total = index->total_length;
@@ -118,7 +120,15 @@ static double average_length(const struct matcher_setup *setup)
             total += term_index_doc(index, doc)->length;
         }
     }
-    return setup->live_count == 0 ? 0 : (double)total / setup->live_count;
+    return (struct index_totals){setup->live_count, total};
+}
+
+static double average_length(const struct matcher_setup *setup)
+{
+    const struct index_totals totals = setup->statistics.size > 0
+                                           ? term_statistics_totals(setup->statistics)
+                                           : count_totals(setup);
+    return totals.documents == 0 ? 0 : (double)totals.length / (double)totals.documents;
 }
 
 struct matcher *matcher_open(const struct matcher_setup *setup)
@@ -127,7 +137,9 @@ struct matcher *matcher_open(const struct matcher_setup *setup)
     const enum scorer scorer = setup->scorer;
     struct matcher *matcher = mem_alloc(sizeof(*matcher));
     *matcher = (struct matcher){.setup = *setup};
-    if (setup->has_scores && (scorer == SCORER_BM25 || scorer == SCORER_BM25STD)) {
+    if (setup->counted != NULL) {
+        term_statistics_begin(setup->counted, count_totals(setup));
+    } else if (setup->has_scores && (scorer == SCORER_BM25 || scorer == SCORER_BM25STD)) {
         matcher->average_length = average_length(setup);
     }
     matcher->scores_distance =
@@ -137,7 +149,7 @@ struct matcher *matcher_open(const struct matcher_setup *setup)
         .has_scores = setup->has_scores && (scorer_uses_idf(scorer) || scorer == SCORER_DISMAX),
         .has_positions = matcher->scores_distance && !setup->terms->schema->has_no_offsets,
     };
-    matcher->root = build(matcher, root, needs);
+    matcher->root = match_label(build(matcher, root, needs), root);
     if (matcher->root == NULL || setup->work->is_stopped) {
         matcher_close(matcher);
         return NULL;
@@ -148,6 +160,7 @@ struct matcher *matcher_open(const struct matcher_setup *setup)
 void matcher_close(struct matcher *matcher)
 {
     if (matcher != NULL) {
+        match_describe(matcher);
         match_free_all(matcher);
         mem_free(matcher);
     }

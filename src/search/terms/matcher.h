@@ -17,6 +17,9 @@
 /* Finds a scorer by its name. An empty name means TFIDF. */
 MUST_CHECK bool scorer_find(struct slice name, enum scorer *out, struct search_error *error);
 
+/* Whether the scores of a query depend on other documents than the scored one. */
+bool matcher_uses_statistics(const struct query *query, struct slice scorer_name);
+
 struct matcher;
 
 /* The setup is copied. NULL: an error, or the query was stopped. */

@@ -3,6 +3,7 @@
 #define QUORUM_SEARCH_TERMS_MATCHER_SETUP_H
 
 #include "search/query/query.h"
+#include "search/search_profile.h"
 #include "search/terms/term_index.h"
 
 enum scorer {
@@ -22,6 +23,9 @@ struct matcher_setup {
     const struct query *query;
     bool has_scores; /* matcher_score will be called */
     enum scorer scorer;
+    struct slice statistics; /* to score with (term_statistics.h); empty: those of live */
+    struct buf *counted; /* not NULL: matcher_open writes those of live, and nothing else follows */
+    struct search_profile *profile; /* NULL: nothing is measured */
     /* Finds the matches of a QUERY_NUMERIC, GEO, MISSING or VECTOR_RANGE, and may add dead
      * documents. The set is empty, and as large as live. False: the query was stopped. */
     bool (*resolve)(void *context, const struct query_node *node, struct doc_set *out);

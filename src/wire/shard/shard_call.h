@@ -160,7 +160,8 @@ enum {
     CALL_HAS_PARTS = 1 << 25, /* READ: keys divides it into parts, which are refused separately */
     /* READ with CALL_CLAIMS_ALL: the commands are queries, and each replies with this shard's part.
      * The parts name their slots, and the answer does not. No lock refuses the call. It may leave
-     * out any query but the first. */
+     * out any query but the first. From LEVEL_SEARCH_ROUNDS on, keys has a slice for each query
+     * with its brief (command/search/search_inquiry.h). */
     CALL_SEARCHES = 1 << 26,
     /* With CALL_SEARCHES: it first waits for the end of the granted locks that may write. */
     CALL_FOLLOWS_LOCKS = 1 << 27,

@@ -12,6 +12,7 @@ static uint64_t add(struct cursors *cursors, struct cursor_owner owner, size_t b
     struct search_error error = {0};
     struct cursor cursor = {.idle_ms = 100};
     (void)buf_reserve(&cursor.rows, bytes);
+    buf_commit(&cursor.rows, bytes);
     const bool is_added = cursors_add(cursors, &cursor, owner, now_ms, &error);
     CU_ASSERT(is_added || unit_begins(error.text, "Too many cursors"));
     buf_deinit(&cursor.rows);

@@ -336,6 +336,23 @@ UNIT_TEST(search_jobs, a_removed_key_stops_counting_before_its_memory_is_freed)
     job_lab_close();
 }
 
+static void change_page(void)
+{
+    (void)command_lab_run("HINCRBY d:999 n 1");
+    (void)command_lab_run("HINCRBY d:999 m 1");
+}
+
+UNIT_TEST(search_jobs, a_page_whose_document_keeps_changing_is_answered_in_the_end)
+{
+    static const char query[] = "FT.AGGREGATE i * LOAD 2 @n @m APPLY @n==@m AS same LIMIT 1999 1";
+    job_lab_open();
+    job_lab_settle();
+    struct search_job *job = job_lab_begin_paused(query);
+    EXPECT_TEXT(job_lab_complete(query, &job, change_page),
+                "*2\r\n:2000\r\n...same\r\n$1\r\n1\r\n");
+    job_lab_close();
+}
+
 static void collect_part(struct buf *part)
 {
     struct search_job *job = NULL;
@@ -354,7 +371,7 @@ static const char *merge(struct slice first, struct slice second)
     const struct slice parts[] = {first, second};
     struct reply reply;
     struct command_context context = job_lab_prepare(COUNT_ALL, NULL, &reply);
-    search_merge(&context, (struct text_list){parts, 2});
+    search_merge(&context, (struct text_list){parts, 2}, NULL);
     return unit_text_take(&job_lab.out);
 }
 

@@ -126,11 +126,13 @@ static bool run(struct scenario *scenario)
     const struct query query = {.nearest = scenario->nearest == 0 ? NULL : &nearest,
                                 .distance_names = {&distance, scenario->nearest != 0}};
     struct aggregate_request request;
-    const bool is_good = aggregate_request_parse(split(scenario->steps, words), &request,
-                                                 &scenario->work, &scenario->error) &&
-                         plan_build(&scenario->plan, (struct plan_input){&request, schema, &query},
-                                    &scenario->work, &scenario->error) &&
-                         run_plan(scenario);
+    const bool is_good =
+        aggregate_request_parse(split(scenario->steps, words), &request, &scenario->work,
+                                &scenario->error) &&
+        plan_build(&scenario->plan,
+                   (struct plan_input){.request = &request, .schema = schema, .query = &query},
+                   &scenario->work, &scenario->error) &&
+        run_plan(scenario);
     if (!is_good) {
         buf_clear(&scenario->out);
     }
@@ -286,7 +288,7 @@ UNIT_TEST(pipeline, malformed_parts_give_an_error)
             scenario.damage_mask = (const uint8_t[]){0, 0x07, 0xff}[at % 3];
             const bool is_good = run(&scenario);
             CU_ASSERT(is_good || scenario.error.text[0] != '\0');
-            CU_ASSERT(at % 3 != 0 || unit_begins(scenario.error.text, "ERR a shard sent"));
+            CU_ASSERT(at % 3 != 0 || unit_begins(scenario.error.text, "ERR a shard has sent"));
             buf_deinit(&scenario.out);
         }
     }
