@@ -18,7 +18,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
 from lib.cluster import Cluster, Node, environment  # noqa: E402
 from lib.own_network import enter_own_network  # noqa: E402
 
-REDIS_VERSION = "7.4"  # the suite skips the specs of later versions, and gives the reason
+# The version of Redis for the specs with these labels. The suite skips the specs of later versions, and gives the reason.
+VERSIONS = {"!fthybrid": "7.4", "fthybrid": "8.6"}
 LEFT_OUT = {  # the features that Quorum refuses by name, and the specs that use them
     "FT.SPELLCHECK": ["should FTSpellCheck", "should spellcheck using builder", "should handle FTSpellCheck with RESP3"],
     "FT.DICTADD": ["should FTDict opreations", "should manage dictionary using DictBuilder"],
@@ -33,23 +34,24 @@ EXCLUDED |= {
 TARGETS = {"follower": (1, 3), "shards": (3, 1), "one": (1, 1)}  # shards, and nodes in each
 
 
-def run_specs(program: Path, node: Node, labels: str) -> list[dict[str, Any]]:
+def run_specs(program: Path, node: Node, labels: str, version: str) -> list[dict[str, Any]]:
     """Returns Ginkgo's report of each spec that has the labels."""
     directory = node.cluster.directory
     endpoints, report = directory / "endpoints.json", directory / "report.json"
     endpoints.write_text(json.dumps({"quorum": {"endpoints": [f"redis://127.0.0.1:{node.plain}"]}}))
+    report.unlink(missing_ok=True)
     done = subprocess.run(
         [program, "-test.run=^TestGinkgoSuite$", f"-ginkgo.label-filter={labels}",
          *(f"-ginkgo.skip={name}$" for name in EXCLUDED),
          f"-ginkgo.json-report={report}", "-ginkgo.no-color", "-ginkgo.timeout=10m"],
-        env=environment(RE_CLUSTER="true", RE_DB_NAME="quorum", REDIS_VERSION=REDIS_VERSION,
+        env=environment(RE_CLUSTER="true", RE_DB_NAME="quorum", REDIS_VERSION=version,
                         REDIS_ENDPOINTS_CONFIG_PATH=str(endpoints)),
         cwd=directory, capture_output=True, text=True, check=False)
     if not report.exists():
         sys.exit(f"the suite wrote no report:\n{done.stdout}{done.stderr}")
     specs = json.loads(report.read_text())[0]["SpecReports"]
     for spec in specs:
-        if reason := EXCLUDED.get(spec["LeafNodeText"]):
+        if version == VERSIONS["!fthybrid"] and (reason := EXCLUDED.get(spec["LeafNodeText"])):
             spec["Failure"] = {"Message": reason, "Location": spec["LeafNodeLocation"]}
     # A spec that the labels leave out is skipped without a message.
     return [spec for spec in specs
@@ -83,7 +85,8 @@ def main() -> int:
     with Cluster(options.build, shards, nodes, first_leads=nodes > 1) as cluster:
         node = cluster.nodes[-1]
         assert nodes == 1 or node is not cluster.leader()
-        specs = run_specs(options.program.resolve(), node, options.labels)
+        specs = [spec for labels, version in VERSIONS.items()
+                 for spec in run_specs(options.program.resolve(), node, f"({options.labels}) && {labels}", version)]
         assert all(node.is_running() for node in cluster.nodes), "a node has exited"
     return summarize(specs)
 

@@ -19,6 +19,8 @@ struct lab_search_setup {
     uint32_t keys_count;
     const char *tags[LAB_SEARCH_TAGS]; /* appended to the keys in turn; NULL: nothing */
     bool is_slow;                      /* queries have many further clauses, which match nothing */
+    /* Some aggregations open a cursor. Their answer has to be one reply with all pages' rows. */
+    bool has_cursors;
     void (*send)(void *context, const struct slice *arguments, uint32_t count);
     void *context;
 };

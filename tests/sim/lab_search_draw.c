@@ -343,17 +343,62 @@ static void put_keys(struct lab_search *search, struct lab_query *query)
     }
 }
 
+/* Padding makes a result so large that its cursor loads the rows page by page. Those may then be
+ * newer than the scan, so keys must not expire. */
+static void put_cursor(struct lab_search *search)
+{
+    enum { PADDED_ONE_IN = 6, QUADRUPLINGS = 6 };
+    if (!search->has_expiry && is_one_in(search, PADDED_ONE_IN)) {
+        lab_search_put_words(search, "APPLY '%064d' AS __padding", 0);
+        for (uint32_t i = 0; i < QUADRUPLINGS; i++) {
+            lab_search_put_words(search, "APPLY format('%%s%%s%%s%%s',@__padding,@__padding,"
+                                         "@__padding,@__padding) AS __padding");
+        }
+    }
+    lab_search_put_words(search, "WITHCURSOR COUNT %u", 1 + lab_search_below(search, 4));
+}
+
+/* An aggregation orders titles, the values of JSON documents and ties after KNN differently. */
+static void put_steps(struct lab_search *search, struct lab_query *query)
+{
+    const bool has_cursor = search->setup.has_cursors && is_one_in(search, 2);
+    query->keys = UINT32_MAX;
+    if (query->order != LAB_ANY_ORDER) {
+        query->order = query->nearest > 0       ? LAB_BY_DISTANCE
+                       : search->schema.is_json ? LAB_ANY_ORDER
+                                                : LAB_BY_PRICE;
+    }
+    lab_search_put_words(search, "%s LOAD 4 @__key @price AS __price %s",
+                         query->is_verbatim ? "VERBATIM" : "", query->has_content ? "LOAD *" : "");
+    if (query->order != LAB_ANY_ORDER) {
+        lab_search_put_words(search, "SORTBY 2 %s %s",
+                             query->order == LAB_BY_PRICE ? "@__price" : "@distance",
+                             query->is_descending ? "DESC" : "ASC");
+    }
+    if (!has_cursor || query->offset > 0 || query->limit < LAB_SEARCH_KEYS_MAX) {
+        lab_search_put_words(search, "LIMIT %u %u", query->offset, query->limit);
+    }
+    if (has_cursor) {
+        put_cursor(search);
+    }
+}
+
 static void put_options(struct lab_search *search, struct lab_query *query)
 {
     static const char *const orders[] = {"", "price", "title", "distance"};
     query->order = (enum lab_order)lab_search_below(search, query->nearest > 0 ? 4 : 3);
     query->is_descending = is_one_in(search, 2);
     query->is_verbatim = is_one_in(search, 4);
-    query->has_content =
-        query->order == LAB_ANY_ORDER && query->nearest == 0 && is_one_in(search, 2);
-    query->offset = is_one_in(search, 4) ? lab_search_below(search, 4) : 0;
+    query->has_content = is_one_in(search, 2);
+    query->offset = is_one_in(search, 3) ? lab_search_below(search, 8) : 0;
     query->limit = is_one_in(search, 2) ? LAB_SEARCH_KEYS_MAX
                                         : (query->offset > 0) + lab_search_below(search, 5);
+    lab_search_put_words(search, "DIALECT 2 PARAMS 2 vector");
+    lab_search_put(search, slice_of(query->vector, sizeof(query->vector)));
+    if (query->is_aggregation) {
+        put_steps(search, query);
+        return;
+    }
     lab_search_put_words(search, "%s %s", query->has_content ? "" : "NOCONTENT",
                          query->is_verbatim ? "VERBATIM" : "");
     put_keys(search, query);
@@ -361,9 +406,7 @@ static void put_options(struct lab_search *search, struct lab_query *query)
         lab_search_put_words(search, "SORTBY %s %s", orders[query->order],
                              query->is_descending ? "DESC" : "ASC");
     }
-    lab_search_put_words(search, "LIMIT %u %u DIALECT 2 PARAMS 2 vector", query->offset,
-                         query->limit);
-    lab_search_put(search, slice_of(query->vector, sizeof(query->vector)));
+    lab_search_put_words(search, "LIMIT %u %u", query->offset, query->limit);
 }
 
 void lab_search_send_query(struct lab_search *search, struct lab_query *query)
@@ -387,7 +430,9 @@ void lab_search_send_query(struct lab_search *search, struct lab_query *query)
     if (query->nearest > 0) {
         buf_append_format(&text, "=>[KNN %u @point $vector AS distance]", query->nearest);
     }
-    lab_search_put_words(search, "FT.SEARCH items");
+    /* An aggregation has no INKEYS, which abandoned keys need. */
+    query->is_aggregation = search->names == search->setup.keys_count && is_one_in(search, 3);
+    lab_search_put_words(search, query->is_aggregation ? "FT.AGGREGATE items" : "FT.SEARCH items");
     lab_search_put(search, buf_slice(&text));
     buf_deinit(&text);
     put_options(search, query);

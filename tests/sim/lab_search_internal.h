@@ -70,6 +70,7 @@ struct lab_query {
     uint32_t nearest; /* 0: it has no KNN */
     bool is_verbatim;
     bool has_content;
+    bool is_aggregation; /* its rows have their keys as __key */
     enum lab_order order;
     bool is_descending;
     uint32_t offset;

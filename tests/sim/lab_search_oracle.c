@@ -371,14 +371,39 @@ static uint32_t find_all(const struct lab_search *search, const struct lab_query
 
 /* ---- Comparing ---- */
 
+/* The whole reply of a name's value in an array of names and values; empty: it has none. */
+static struct slice find_value(struct slice pairs, struct slice name)
+{
+    for (uint64_t count = reply_take(&pairs).count / 2; count > 0; count--) {
+        const bool is_found = slice_equals(reply_take(&pairs).text, name);
+        const struct slice value = reply_take_whole(&pairs);
+        if (is_found) {
+            return value;
+        }
+    }
+    return slice_of(NULL, 0);
+}
+
+/* The content also has the distance, what the query has sorted by, and names that begin with __. */
 static bool has_content(const struct lab_schema *schema, const struct scanned *document,
                         struct slice content)
 {
-    if (schema->is_json && (reply_take(&content).count != 2 ||
-                            !slice_equals(reply_take(&content).text, SLICE_LITERAL("$")))) {
-        return false;
+    if (schema->is_json) {
+        return slice_equals(find_value(content, SLICE_LITERAL("$")), document->content);
     }
-    return slice_equals(content, document->content);
+    uint64_t own = 0;
+    for (uint64_t count = reply_take(&content).count / 2; count > 0; count--) {
+        const struct slice name = reply_take(&content).text;
+        const struct slice value = reply_take_whole(&content);
+        if (name.bytes[0] != '_' && !slice_equals(name, SLICE_LITERAL("distance"))) {
+            own += 2;
+            if (!slice_equals(value, find_value(document->content, name))) {
+                return false;
+            }
+        }
+    }
+    struct slice scanned = document->content;
+    return own == reply_take(&scanned).count;
 }
 
 /* Returns what is wrong with a reply, or NULL. */
@@ -391,12 +416,15 @@ static const char *find_problem(const struct lab_search *search, const struct la
     }
     const uint32_t left = count > query->offset ? count - query->offset : 0;
     const uint32_t rows = left < query->limit ? left : query->limit;
-    if (head.count != 1 + (uint64_t)rows * (1 + query->has_content)) {
+    if (head.count != 1 + (uint64_t)rows * (1u + (query->has_content && !query->is_aggregation))) {
         return "the number of rows is wrong";
     }
     uint32_t seen = 0;
     for (uint32_t row = 0; row < rows; row++) {
-        const struct slice key = reply_take(&reply).text;
+        const struct slice first = reply_take_whole(&reply);
+        struct slice name =
+            query->is_aggregation ? find_value(first, SLICE_LITERAL("__key")) : first;
+        const struct slice key = name.size == 0 ? name : reply_take(&name).text;
         uint32_t i = 0;
         while (i < count && !slice_equals(key, slice_of_string(found[i]->key))) {
             i++;
@@ -409,7 +437,8 @@ static const char *find_problem(const struct lab_search *search, const struct la
             return "the order is wrong";
         }
         if (query->has_content &&
-            !has_content(&search->schema, found[i], reply_take_whole(&reply))) {
+            !has_content(&search->schema, found[i],
+                         query->is_aggregation ? first : reply_take_whole(&reply))) {
             return "the content of a document is wrong";
         }
     }

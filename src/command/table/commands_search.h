@@ -93,7 +93,7 @@ SUBCOMMAND(FT_CURSOR_GC, "ft.cursor", "gc", READ, handle_ft_cursor_gc, 4, 0, 0, 
         .since = "1.1.0", .group = "search", .complexity = "O(N), N being the cursors.",
         .categories = "search",
         .syntax = "index cursor:integer",
-        .summary = "Discards the cursors that were idle for too long, and returns their number.")
+        .summary = "Discards expired cursors, and returns their number.")
 SUBCOMMAND(FT_CURSOR_HELP, "ft.cursor", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
         .level = LEVEL_MODULE_TYPES,
         .since = "1.1.0", .group = "search", .complexity = "O(1)",
