@@ -159,13 +159,20 @@ struct pause_scope meter_pause_scope(struct meter *meter)
     return (struct pause_scope){.pause = pause_command, .context = meter};
 }
 
+/* The pieces of a command on several shards have no meter. */
 void command_pause_for_indexes(const struct command_context *context)
 {
-    if (keyspace_watcher_wants_pause(context->keyspace)) {
-        struct pause_scope *scope = pause_enter(NULL);
-        pause_command(context->meter);
-        (void)pause_enter(scope);
+    const struct watcher *watcher = keyspace_find_pausing_watcher(context->keyspace);
+    if (watcher == NULL) {
+        return;
     }
+    struct pause_scope *scope = pause_enter(NULL);
+    if (context->meter != NULL) {
+        pause_command(context->meter);
+    } else if (!context->is_in_script) {
+        watcher->pause(watcher->context);
+    }
+    (void)pause_enter(scope);
 }
 
 /* ---- Memory ---- */

@@ -12,8 +12,9 @@
 #include "kv/keyspace/keyspace_watcher.h"
 
 enum {
-    /* Of all indexes. Copies may take three quarters, and the names of other keys the rest. */
-    KEPT_BYTES_MAX = 128 * 1024 * 1024,
+    /* Of all indexes, unless queries have less room. Copies may take three quarters, and the names
+     * of other keys the rest. */
+    KEPT_BYTES_MAX = 1024 * 1024 * 1024,
     /* A larger copy would delay the write for more than a few milliseconds. */
     COPY_BYTES_MAX = 16 * 1024 * 1024,
     COPY_ELEMENTS_MAX = 32 * 1024,

@@ -263,7 +263,7 @@ void live_index_close_view(struct live_index *index, const struct search_index *
 {
     search_index_close_view(index->latest, view);
     index->readers--;
-    index->is_held = false;
+    index->is_held &= !search_index_has_garbage(index->latest);
     live_index_touch(index);
 }
 

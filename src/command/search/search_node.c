@@ -79,6 +79,14 @@ static bool wants_pause(void *context)
     return is_due;
 }
 
+static void pause_write(void *context)
+{
+    const struct search_host *host = &((const struct search_node *)context)->site.host;
+    if (host->pause != NULL) {
+        host->pause(host->context);
+    }
+}
+
 /* ---- Following the catalog ---- */
 
 static void append(struct index_list *list, struct live_index *index)
@@ -190,8 +198,8 @@ struct search_node *search_node_create(const struct search_host *host, uint64_t 
 {
     struct search_node *node = mem_alloc_zeroed(1, sizeof(*node));
     node->site = (struct search_site){.host = *host, .seed = seed, .walks = node->walks};
-    node->watcher =
-        (struct watcher){node, on_key, on_removal, on_row, on_database, on_hidden, wants_pause};
+    node->watcher = (struct watcher){node,        on_key,    on_removal,  on_row,
+                                     on_database, on_hidden, wants_pause, pause_write};
     list_init(&node->site.busy);
     list_init(&node->site.debtors);
     list_init(&node->jobs);

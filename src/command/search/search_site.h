@@ -18,6 +18,8 @@ struct search_host {
     /* The bytes that all queries together may take for a moment. */
     uint64_t (*find_query_room)(void *context);
     uint64_t (*request_timeout_ms)(void *context);
+    /* As meter_host.pause, for a write that has no meter. May be NULL. */
+    void (*pause)(void *context);
 };
 
 enum {

@@ -13,6 +13,9 @@
 /* Part of the replicated behaviour. */
 enum { SCAN_STEPS = 20, KEY_STEPS = 20, DELETION_STEPS = 50 };
 
+/* Freeing a document takes much longer than its price says, so the meter would pause too seldom. */
+enum { PAUSE_CELLS = 16 };
+
 /* ---- Arguments ---- */
 
 /* Versions of redis-py send an empty argument in place of the option. */
@@ -87,8 +90,15 @@ static bool delete_covered(struct command_context *context, struct document_read
 {
     struct deletion deletion = {.reader = reader};
     uint64_t cursor = 0;
+    uint32_t cells = 0;
+    struct pause_scope scope = meter_pause_scope(context->meter);
     bool goes_on = true;
     do {
+        if (++cells % PAUSE_CELLS == 0) {
+            struct pause_scope *outer = pause_enter(&scope);
+            pause_now();
+            (void)pause_enter(outer);
+        }
         buf_clear(&deletion.keys);
         deletion.steps = SCAN_STEPS;
         cursor = keyspace_scan_alike(context->keyspace, 0, cursor, note_key, &deletion);

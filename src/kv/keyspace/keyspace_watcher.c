@@ -27,11 +27,12 @@ void keyspace_call_watcher(const struct keyspace *keyspace, const struct spot *s
     (void)pause_enter(scope);
 }
 
-bool keyspace_watcher_wants_pause(const struct keyspace *keyspace)
+const struct watcher *keyspace_find_pausing_watcher(const struct keyspace *keyspace)
 {
     const struct watcher *watcher = keyspace->watcher;
-    return (keyspace->watched_databases & 1) != 0 && watcher->wants_pause != NULL &&
-           watcher->wants_pause(watcher->context);
+    return (keyspace->watched_databases & 1) != 0 && watcher->wants_pause(watcher->context)
+               ? watcher
+               : NULL;
 }
 
 const struct slot_set *keyspace_hidden_slots(const struct keyspace *keyspace)

@@ -25,8 +25,10 @@ struct watcher {
     void (*on_database)(void *context);
     /* Other slots are about to be hidden (keyspace_slots.h). */
     void (*on_hidden)(void *context);
-    /* Whether on_key has done much work since this last returned true. May be NULL. */
+    /* Whether on_key has done much work since this last returned true. */
     bool (*wants_pause)(void *context);
+    /* Lets the node pause then, in a command that has no meter to do that. */
+    void (*pause)(void *context);
 };
 
 /* The watcher is borrowed until the next call; NULL: there is none. on_key and on_removal are only
@@ -34,7 +36,8 @@ struct watcher {
 void keyspace_set_watcher(struct keyspace *keyspace, const struct watcher *watcher,
                           bool wants_keys);
 
-bool keyspace_watcher_wants_pause(const struct keyspace *keyspace);
+/* The watcher, if it wants a pause; otherwise NULL. */
+const struct watcher *keyspace_find_pausing_watcher(const struct keyspace *keyspace);
 
 /* NULL: no slot is hidden. */
 const struct slot_set *keyspace_hidden_slots(const struct keyspace *keyspace);

@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "command/search/search_node.h"
 #include "replica/apply/metering.h"
+#include "replica/apply/work.h"
 #include "replica/read/currency.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/memory_guard.h"
@@ -43,7 +44,8 @@ void indexes_create(struct replica *replica, uint64_t seed)
                                      .now_us = read_clock,
                                      .find_room = find_room,
                                      .find_query_room = find_query_room,
-                                     .request_timeout_ms = find_timeout_ms};
+                                     .request_timeout_ms = find_timeout_ms,
+                                     .pause = work_pause};
     replica->search = search_node_create(&host, seed);
 }
 

@@ -24,6 +24,12 @@ static uint64_t find_timeout(void *context)
     return TIMEOUT_MS;
 }
 
+void job_lab_pause(void *context)
+{
+    (void)context;
+    job_lab.pauses++;
+}
+
 void job_lab_settle(void)
 {
     for (uint32_t turns = 0; search_node_turn(job_lab.node); turns++) {
@@ -33,7 +39,8 @@ void job_lab_settle(void)
 
 void job_lab_open_empty(uint32_t level)
 {
-    const struct search_host host = {NULL, read_clock, find_room, find_room, find_timeout};
+    const struct search_host host = {NULL,      read_clock,   find_room,
+                                     find_room, find_timeout, job_lab_pause};
     memset(&job_lab, 0, sizeof(job_lab));
     job_lab.tick_us = 100;
     job_lab.room = UINT64_MAX;

@@ -23,10 +23,14 @@ struct job_lab {
     uint64_t room;
     bool wants_part;
     struct meter *meter;
+    uint32_t pauses; /* of writes */
     struct buf out;
 };
 
 extern struct job_lab job_lab;
+
+/* Counts in job_lab.pauses. */
+void job_lab_pause(void *context);
 
 /* Without keys or indexes. */
 void job_lab_open_empty(uint32_t level);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/level.h"
+#include "base/mem.h"
 #include "command/meter.h"
 #include "command/search/key_walk.h"
 #include "lib/unit_text.h"
@@ -228,6 +229,40 @@ UNIT_TEST(search_builds, a_slow_query_holds_up_neither_indexing_nor_other_querie
     job_lab_close();
 }
 
+UNIT_TEST(search_builds, an_index_stands_still_while_its_views_take_too_much_memory)
+{
+    enum { LARGE = 40, VALUE_BYTES = 1024 * 1024 };
+    job_lab_open();
+    (void)command_lab_run("FT.ALTER i SCHEMA ADD t TAG SORTABLE UNF NOINDEX");
+    uint8_t *value = mem_alloc_zeroed(VALUE_BYTES, 1);
+    for (int i = 0; i < LARGE; i++) {
+        char line[32];
+        struct reply reply;
+        (void)snprintf(line, sizeof(line), "HSET d:large%d t x", i);
+        struct command_context context = job_lab_prepare(line, NULL, &reply);
+        const struct slice words[] = {context.arguments[0], context.arguments[1],
+                                      context.arguments[2], slice_of(value, VALUE_BYTES)};
+        context.arguments = words;
+        context.command->handler(&context);
+    }
+    mem_free(value);
+    job_lab.tick_us = 1;
+    job_lab_settle();
+    struct search_job *slow = job_lab_begin_paused(SLOW);
+    struct search_job *job = NULL;
+    job_lab.tick_us = job_lab.room = 1; /* queries still get 32 MB */
+    int deleted = 0;
+    for (; job == NULL; deleted++) {
+        CU_ASSERT_FATAL(deleted < LARGE);
+        (void)command_lab_run("DEL d:large%d", deleted);
+        job_lab_call(COUNT_ALL, &job);
+    }
+    CU_ASSERT_EQUAL(deleted, 33);
+    EXPECT_TEXT(job_lab_complete(COUNT_ALL, &job, NULL), "*1\r\n:2007\r\n");
+    EXPECT_TEXT(job_lab_complete(SLOW, &slow, NULL), SLOW_REPLY);
+    job_lab_close();
+}
+
 UNIT_TEST(search_builds, only_a_slow_query_ends_when_its_client_may_be_gone)
 {
     job_lab_open();
@@ -241,28 +276,43 @@ UNIT_TEST(search_builds, only_a_slow_query_ends_when_its_client_may_be_gone)
     job_lab_close();
 }
 
-static void count_pause(void *context)
+static bool rest(void *context)
 {
-    ++*(uint32_t *)context;
+    (void)context;
+    return true;
 }
+
+static const struct meter_host pausing_host = {.rest = rest, .pause = job_lab_pause};
 
 UNIT_TEST(search_builds, a_write_under_many_indexes_pauses_only_if_they_cover_its_keys)
 {
-    static const struct meter_host host = {.pause = count_pause};
     job_lab_open_empty(LEVEL_LATEST);
     for (int i = 0; i < 500; i++) {
         (void)command_lab_run("FT.CREATE %d PREFIX 2 all: %d: SCHEMA n NUMERIC", i, i);
     }
     job_lab.tick_us = 1;
     job_lab_settle();
-    uint32_t pauses = 0;
-    struct meter meter;
-    meter_init(&meter, job_lab.keyspace, &host, &pauses);
-    job_lab.meter = &meter;
     job_lab_call("MSET 1:a 0 2:a 0 3:a 0 4:a 0", NULL);
-    CU_ASSERT_EQUAL(pauses, 0);
-    job_lab_call("MSET all:1 0 all:2 0 all:3 0 all:4 0", NULL);
-    job_lab_call("DEL all:1 all:2 all:3 all:4", NULL);
-    CU_ASSERT(pauses >= 4);
+    CU_ASSERT_EQUAL(job_lab.pauses, 0);
+    struct meter meter;
+    meter_init(&meter, job_lab.keyspace, &pausing_host, NULL);
+    for (int is_metered = 0; is_metered <= 1; is_metered++) {
+        job_lab.meter = is_metered ? &meter : NULL;
+        job_lab.pauses = 0;
+        job_lab_call("MSET all:1 0 all:2 0 all:3 0 all:4 0", NULL);
+        job_lab_call("DEL all:1 all:2 all:3 all:4", NULL);
+        CU_ASSERT(job_lab.pauses >= 4);
+    }
+    job_lab_close();
+}
+
+UNIT_TEST(search_builds, a_drop_with_documents_may_pause_after_a_few_of_them)
+{
+    job_lab_open();
+    struct meter meter;
+    meter_init(&meter, job_lab.keyspace, &pausing_host, NULL);
+    job_lab.meter = &meter;
+    job_lab_call("FT.DROPINDEX i DD", NULL);
+    CU_ASSERT(keyspace_keys_count(job_lab.keyspace, 0) == 0 && job_lab.pauses >= DOCUMENTS / 100);
     job_lab_close();
 }
