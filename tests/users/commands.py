@@ -233,8 +233,8 @@ memory|doctor,help,malloc-stats,purge,stats module|help,list,load,loadex,unload
 pubsub|channels,help,numpat,numsub,shardchannels,shardnumsub
 quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load
 slowlog|help,len,reset
-ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor|del,help,read
-ft.drop ft.dropindex ft.info ft.search ft.tagvals
+ft._list ft.aggregate ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.cursor|del,gc,help,read
+ft.drop ft.dropindex ft.hybrid ft.info ft.profile ft.search ft.tagvals
 ft.config|get,help,set ft.explain ft.explaincli ft.syndump ft.synupdate
 json.debug|help object|help xgroup|help xinfo|help
 asking auth bgrewriteaof bgsave dbsize discard echo exec hello info lastsave lolwut multi pfselftest

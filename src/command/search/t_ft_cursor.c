@@ -9,6 +9,7 @@
 #include "command/search/ft_define.h"
 #include "command/search/search_node_internal.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "kv/keyspace/keyspace_watcher.h"
 #include "wire/entry_payload.h"
 
 enum { INDEX_ARGUMENT = 2, ID_ARGUMENT, FIRST_OPTION };
@@ -125,7 +126,11 @@ static bool refill_here(struct command_context *context, const struct cursor *cu
     query.arguments_count = words.count;
     query.database = 0;
     const uint64_t size = reply_full_size(context->reply);
+    /* A read that meets a due field would be repeated, and its first page would be lost. */
+    const struct expiry_clock clock = keyspace_exchange_expiry(
+        context->keyspace, (struct expiry_clock){.due_ms = keyspace_due_ms(context->keyspace)});
     search_query_run(&query, inquiry, end_us);
+    (void)keyspace_exchange_expiry(context->keyspace, clock);
     command_arguments_deinit(&words);
     buf_deinit(&command);
     return reply_full_size(context->reply) == size;

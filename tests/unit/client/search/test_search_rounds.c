@@ -12,7 +12,7 @@
 
 enum { DOCUMENTS = 90, LINE_BYTES = 256, BODY_BYTES = 100 * 1000, PAGE_ROWS = 7 };
 
-#define FOR_BOTH_LAYOUTS(shards) for (uint32_t shards = 1; shards <= 3; shards += 2)
+#define FOR_BOTH_LAYOUTS(shards) for (uint32_t(shards) = 1; (shards) <= 3; (shards) += 2)
 #define CURSOR "FT.AGGREGATE i @n:[0,1000] LOAD 2 @n @body"
 
 static struct lab_client *client;
@@ -196,6 +196,19 @@ UNIT_TEST(search_rounds, scripts_and_transactions_read_a_large_cursor)
         }
         close_shards();
     }
+}
+
+UNIT_TEST(search_rounds, a_cursor_of_all_shards_is_not_read_from_one)
+{
+    open_shards(3, BODY_BYTES);
+    uint32_t seen[DOCUMENTS] = {0};
+    uint32_t rows;
+    const int64_t id = take_page(ask(CURSOR " WITHCURSOR COUNT 50"), &rows, seen);
+    EXPECT_TEXT(ask("CLIENT ROUTING SHARD;FT.CURSOR READ i %" PRId64, id),
+                "+OK\r\n-TRYAGAIN ...several shards...");
+    read_to_end(take_page(ask(CURSOR " WITHCURSOR COUNT %d", PAGE_ROWS), &rows, seen), seen);
+    CU_ASSERT(seen[82] == 1 && seen[81] == 0);
+    close_shards();
 }
 
 UNIT_TEST(search_rounds, a_cursor_scans_more_keys_than_it_holds)
