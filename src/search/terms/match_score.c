@@ -61,7 +61,7 @@ static bool has_scored_words(const struct query_node *node)
 
 bool matcher_uses_statistics(const struct query *query, struct slice scorer_name)
 {
-    enum scorer scorer;
+    enum scorer scorer = SCORER_TFIDF;
     return scorer_find(scorer_name, &scorer, &(struct search_error){""}) &&
            scorer_uses_idf(scorer) &&
            (scorer == SCORER_BM25 || scorer == SCORER_BM25STD || has_scored_words(query->root));
