@@ -14,19 +14,20 @@
 static const char *const RULES[26] = {
     ['a' - 'a'] = "^(a)=A ",
     ['b' - 'a'] = "(bb?)=P ",
-    ['c' - 'a'] = "[!aeiouy^]a(ch)[!ie]=K [bm]a(ch)er=K ^(ca)esar=S (ch)ia=K [!^](ch)ae=K "
-                  "^(ch)ore=X ^(ch)arac=K ^(ch)aris=K ^(ch)or=K ^(ch)[ye]m=K sch/(ch)=K or(ch)es=K "
-                  "ar(ch)it=K or(ch)id=K (ch)[ts]=K [aoue^](ch)[lrnmbhfvw$]=K mc/(ch)=K (ch)=X "
-                  "wi(c)z=K (cz)=S (cci)a=X ^m(c)c[ei]=K ^m(cc)=K (cc)hu=K ^a(cc[ieh])=KS "
-                  "u(cce)[es]=KS (cc[ieh])=X (c[iey])=S (c[ckgq]?)=K ",
+    ['c' - 'a'] =
+        ("[!aeiouy^]a(ch)[!ie]=K [bm]a(ch)er=K ^(ca)esar=S (ch)ia=K [!^](ch)ae=K "
+         "^(ch)ore=X ^(ch)arac=K ^(ch)aris=K ^(ch)or=K ^(ch)[ye]m=K sch/(ch)=K or(ch)es=K "
+         "ar(ch)it=K or(ch)id=K (ch)[ts]=K [aoue^](ch)[lrnmbhfvw$]=K mc/(ch)=K (ch)=X "
+         "wi(c)z=K (cz)=S (cci)a=X ^m(c)c[ei]=K ^m(cc)=K (cc)hu=K ^a(cc[ieh])=KS "
+         "u(cce)[es]=KS (cc[ieh])=X (c[iey])=S (c[ckgq]?)=K "),
     ['d' - 'a'] = "(dg[iey])=J (dg)=TK (d[td]?)=T ",
     ['e' - 'a'] = "^(e)=A ",
     ['f' - 'a'] = "(ff?)=F ",
-    ['g' - 'a'] = "^(g)n= [!aeiouy^](gh)=K ^(gh)i=J [bhd].(gh)= [bhd]..(gh)= [bh]...(gh)= "
-                  "[cglrt].u(gh)=F i(gh)= (gh)=K ^[aeiouy](gn)=KN (gn)ey=KN *(gn)=N (gn)=KN "
-                  "*(gl)i=KL ^(gy)=K ^(ge)[spblyir]=K ^(gi)[blne]=K sch/(g[eiyg])=K (ge)t=K "
-                  "[drm]anger/(g[eiy])=J [ro](gy)=J [!ei](ge)r=K [!ei](gy)=K (g[eiy])=J "
-                  "[ao](gg)i=J (gg?)=K ",
+    ['g' - 'a'] = ("^(g)n= [!aeiouy^](gh)=K ^(gh)i=J [bhd].(gh)= [bhd]..(gh)= [bh]...(gh)= "
+                   "[cglrt].u(gh)=F i(gh)= (gh)=K ^[aeiouy](gn)=KN (gn)ey=KN *(gn)=N (gn)=KN "
+                   "*(gl)i=KL ^(gy)=K ^(ge)[spblyir]=K ^(gi)[blne]=K sch/(g[eiyg])=K (ge)t=K "
+                   "[drm]anger/(g[eiy])=J [ro](gy)=J [!ei](ge)r=K [!ei](gy)=K (g[eiy])=J "
+                   "[ao](gg)i=J (gg?)=K "),
     ['h' - 'a'] = "[aeiouy^](h[aeiouy])=H ",
     ['i' - 'a'] = "^(i)=A ",
     ['j' - 'a'] = "^(j)ose$=H (j)ose=J ^(jj?)=J (j)$=J (j)[ltksnmbz]= [skl](jj?)= (jj?)=J ",
@@ -38,9 +39,9 @@ static const char *const RULES[26] = {
     ['p' - 'a'] = "^(p)[ns]= (ph)=F (p[pb]?)=P ",
     ['q' - 'a'] = "(qq?)=K ",
     ['r' - 'a'] = "m[ea]ie(r)$=R *ie(r)$= (rr?)=R ",
-    ['s' - 'a'] = "[iy](s)l= ^(s)ugar=X (sh)eim=S (sh)oek=S (sh)ol[mz]=S (sh)=X (si[oa])=S "
-                  "(sch)oo=SK (sch)uy=SK (sch)e[dm]=SK (sch)=X (sc[iey])=S (sc.)=SK [ao]i(s)$= "
-                  "(s[sz]?)=S ",
+    ['s' - 'a'] = ("[iy](s)l= ^(s)ugar=X (sh)eim=S (sh)oek=S (sh)ol[mz]=S (sh)=X (si[oa])=S "
+                   "(sch)oo=SK (sch)uy=SK (sch)e[dm]=SK (sch)=X (sc[iey])=S (sc.)=SK [ao]i(s)$= "
+                   "(s[sz]?)=S "),
     ['t' - 'a'] = "(tio)n=X (tia)=X (tch)=X (th)[oa]m=T sch/(t[th])=T (th)=0 (tt)h=0 (t[td]?)=T ",
     ['u' - 'a'] = "^(u)=A ",
     ['v' - 'a'] = "(vv?)=F ",
