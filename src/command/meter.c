@@ -1,9 +1,11 @@
 /* meter.c -- see meter.h. */
 #include "command/meter.h"
 
+#include "kv/keyspace/keyspace_watcher.h"
 #include <inttypes.h>
 
 #include "base/level.h"
+#include "base/min_max.h"
 #include "command/command_price.h"
 #include "command/value_types.h"
 #include "kv/json/json_parse.h"
@@ -157,6 +159,22 @@ struct pause_scope meter_pause_scope(struct meter *meter)
     return (struct pause_scope){.pause = pause_command, .context = meter};
 }
 
+/* The pieces of a command on several shards have no meter. */
+void command_pause_for_indexes(const struct command_context *context)
+{
+    const struct watcher *watcher = keyspace_find_pausing_watcher(context->keyspace);
+    if (watcher == NULL) {
+        return;
+    }
+    struct pause_scope *scope = pause_enter(NULL);
+    if (context->meter != NULL) {
+        pause_command(context->meter);
+    } else if (!context->is_in_script) {
+        watcher->pause(watcher->context);
+    }
+    (void)pause_enter(scope);
+}
+
 /* ---- Memory ---- */
 
 bool command_may_grow(const struct command_context *context, uint64_t bytes)
@@ -177,6 +195,24 @@ bool command_may_grow(const struct command_context *context, uint64_t bytes)
     }
     keyspace_reclaim(context->keyspace, bytes);
     return true;
+}
+
+bool command_may_reserve(const struct command_context *context, uint64_t bytes, uint64_t steps)
+{
+    struct meter *meter = context->meter;
+    if (meter == NULL || bytes < budgets_default.growth_bytes_max / 2 ||
+        keyspace_level(context->keyspace) < LEVEL_LARGE_FILTERS ||
+        keyspace_budgets(context->keyspace)->growth_bytes_max < budgets_default.growth_bytes_max) {
+        return command_may_grow(context, bytes);
+    }
+    if (bytes > meter->host->find_room(meter->host_context)) {
+        return refuse(meter, METER_NO_MEMORY);
+    }
+    meter->data_bytes_begin += bytes;
+    if (keyspace_budgets(context->keyspace)->steps_max >= budgets_default.steps_max) {
+        meter->steps_max = max_u64(meter->steps_max, steps + budgets_default.steps_max);
+    }
+    return command_may_grow(context, bytes);
 }
 
 bool command_may_allocate(const struct command_context *context, uint64_t bytes)
@@ -383,6 +419,7 @@ void command_run(struct command_context *context)
         context->command->handler(context);
         return;
     }
+    command_pause_for_indexes(context);
     struct reply *reply = context->reply;
     const size_t begin = buf_size(reply->out);
     const uint64_t size = reply_full_size(reply);

@@ -9,9 +9,18 @@
 #include "base/mem.h"
 #include "wire/reply_reader.h"
 
-enum { ARGUMENTS_MAX = 128, WORDS_BYTES = 256, OUTSIDE_ONE_IN = 6 };
+enum {
+    ARGUMENTS_MAX = 128,
+    WORDS_BYTES = 256,
+    OUTSIDE_ONE_IN = 6,
+    ALTER_ONE_IN = 12,
+    ALTERS_MAX = 20
+};
 
-_Static_assert(LAB_WRITES_MAX + LAB_QUERIES_MAX + 2 * LAB_SEARCH_KEYS_MAX <=
+const struct lab_synonym lab_synonyms[LAB_SYNONYMS] = {
+    {"a", "wall"}, {"a", "Plum"}, {"b", "plum"}, {"b", "grey"}, {"a", "walks"}, {"b", "apple"}};
+
+_Static_assert(1 + LAB_WRITES_MAX + LAB_QUERIES_MAX + 2 * LAB_SEARCH_KEYS_MAX <=
                    LAB_SEARCH_COMMANDS_MAX,
                "the longest round fits");
 
@@ -128,9 +137,14 @@ static bool scans_after_writes(const struct lab_search *search)
 
 static void send_round(struct lab_search *search, uint32_t writes_count, uint32_t queries_count)
 {
-    search->is_creating = false;
+    search->is_creating = search->is_altering = false;
     search->writes_count = writes_count;
     search->queries_count = search->has_index ? queries_count : 0;
+    if (search->adds_synonym) {
+        const struct lab_synonym *next = &lab_synonyms[search->synonyms_count];
+        lab_search_put_words(search, "FT.SYNUPDATE items %s %s", next->group, next->word);
+        lab_search_send(search, NULL);
+    }
     for (uint32_t i = 0; i < writes_count; i++) {
         search->written[i] = lab_search_send_write(search);
     }
@@ -159,8 +173,13 @@ void lab_search_ask(struct lab_search *search)
     } else if (!search->has_index) {
         search->is_creating = true;
         lab_search_send_definition(search);
+    } else if (search->alters_count < ALTERS_MAX && lab_search_below(search, ALTER_ONE_IN) == 0) {
+        search->is_altering = true;
+        lab_search_send_alter(search);
     } else {
         const uint32_t writes_count = dice < 2 ? 1 + lab_search_below(search, LAB_WRITES_MAX) : 0;
+        search->adds_synonym |=
+            search->synonyms_count < LAB_SYNONYMS && lab_search_below(search, 6) == 0;
         send_round(search, writes_count,
                    dice > 0 ? 1 + lab_search_below(search, LAB_QUERIES_MAX) : 0);
     }
@@ -226,9 +245,17 @@ static const char *describe(struct lab_search *search, const struct lab_query *q
 
 const char *lab_search_judge(struct lab_search *search, const struct lab_search_answer *answers)
 {
+    if (search->is_altering) {
+        search->last_alter = answers[0].reply.size > 0 ? search->alters_count : search->last_alter;
+        return NULL;
+    }
     if (search->is_creating) {
         search->has_index = answers[0].reply.size > 0;
         return NULL;
+    }
+    if (search->adds_synonym && (answers++)->reply.size > 0) {
+        search->adds_synonym = false;
+        search->synonyms_count++;
     }
     search->has_scan &= search->writes_count == 0;
     if (abandon_uncertain_keys(search, answers)) {
@@ -243,7 +270,8 @@ const char *lab_search_judge(struct lab_search *search, const struct lab_search_
         return NULL;
     }
     const bool is_unchanged = take_scan(search, answers + search->queries_count);
-    const bool is_known = search->has_expiry ? is_unchanged : search->has_scan;
+    const bool is_known =
+        !search->adds_synonym && (search->has_expiry ? is_unchanged : search->has_scan);
     for (uint32_t i = 0; is_known && i < search->queries_count; i++) {
         buf_clear(&search->problem);
         if (answers[i].reply.size > 0 &&

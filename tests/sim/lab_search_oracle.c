@@ -163,10 +163,22 @@ struct judgement {
     const struct lab_schema *schema;
     const struct lab_query *query;
     const struct scanned *document;
+    uint32_t synonyms_count;
 };
 
-static bool is_wanted(const struct lab_clause *clause, bool is_verbatim, const char *previous,
-                      const char *word)
+/* A bit for each group that has the word. */
+static uint32_t groups_of(const struct judgement *judgement, const char *word)
+{
+    uint32_t groups = 0;
+    for (uint32_t i = 0; i < judgement->synonyms_count; i++) {
+        groups |= (uint32_t)(strcasecmp(lab_synonyms[i].word, word) == 0)
+                  << (lab_synonyms[i].group[0] - 'a');
+    }
+    return groups;
+}
+
+static bool is_wanted(const struct judgement *judgement, const struct lab_clause *clause,
+                      const char *previous, const char *word)
 {
     const char *wanted = clause->words[0];
     if (clause->kind == LAB_PREFIX) {
@@ -175,8 +187,10 @@ static bool is_wanted(const struct lab_clause *clause, bool is_verbatim, const c
     if (clause->kind == LAB_PHRASE) {
         return strcasecmp(previous, wanted) == 0 && strcasecmp(word, clause->words[1]) == 0;
     }
-    return strcasecmp(word, wanted) == 0 || (!is_verbatim && strncasecmp(word, "walk", 4) == 0 &&
-                                             strncasecmp(wanted, "walk", 4) == 0);
+    const bool is_alike =
+        (strncasecmp(word, "walk", 4) == 0 && strncasecmp(wanted, "walk", 4) == 0) ||
+        (groups_of(judgement, word) & groups_of(judgement, wanted)) != 0;
+    return strcasecmp(word, wanted) == 0 || (!judgement->query->is_verbatim && is_alike);
 }
 
 /* As in RediSearch, a phrase skips stop words and continues into the next field, but not into the
@@ -196,7 +210,7 @@ static bool has_words(const struct judgement *judgement, const struct lab_clause
             previous = values++ > 0 ? "" : previous;
             char *rest = field->texts[i];
             for (const char *word; (word = strtok_r(rest, ". ", &rest)) != NULL;) {
-                if (is_wanted(clause, judgement->query->is_verbatim, previous, word)) {
+                if (is_wanted(judgement, clause, previous, word)) {
                     return true;
                 }
                 previous = strcmp(word, "the") == 0 ? previous : word;
@@ -338,7 +352,8 @@ static uint32_t find_all(const struct lab_search *search, const struct lab_query
         const double x = number_at(point, 0) - (double)query->vector[0];
         const double y = number_at(point, 1) - (double)query->vector[1];
         document->distance = point->is_present ? x * x + y * y : (double)INFINITY;
-        const struct judgement judgement = {&search->schema, query, document};
+        const struct judgement judgement = {&search->schema, query, document,
+                                            search->synonyms_count};
         if (matches(&judgement, 0) && (query->nearest == 0 || point->is_present)) {
             found[count++] = document;
         }
@@ -356,14 +371,39 @@ static uint32_t find_all(const struct lab_search *search, const struct lab_query
 
 /* ---- Comparing ---- */
 
+/* The whole reply of a name's value in an array of names and values; empty: it has none. */
+static struct slice find_value(struct slice pairs, struct slice name)
+{
+    for (uint64_t count = reply_take(&pairs).count / 2; count > 0; count--) {
+        const bool is_found = slice_equals(reply_take(&pairs).text, name);
+        const struct slice value = reply_take_whole(&pairs);
+        if (is_found) {
+            return value;
+        }
+    }
+    return slice_of(NULL, 0);
+}
+
+/* The content also has the distance, what the query has sorted by, and names that begin with __. */
 static bool has_content(const struct lab_schema *schema, const struct scanned *document,
                         struct slice content)
 {
-    if (schema->is_json && (reply_take(&content).count != 2 ||
-                            !slice_equals(reply_take(&content).text, SLICE_LITERAL("$")))) {
-        return false;
+    if (schema->is_json) {
+        return slice_equals(find_value(content, SLICE_LITERAL("$")), document->content);
     }
-    return slice_equals(content, document->content);
+    uint64_t own = 0;
+    for (uint64_t count = reply_take(&content).count / 2; count > 0; count--) {
+        const struct slice name = reply_take(&content).text;
+        const struct slice value = reply_take_whole(&content);
+        if (name.bytes[0] != '_' && !slice_equals(name, SLICE_LITERAL("distance"))) {
+            own += 2;
+            if (!slice_equals(value, find_value(document->content, name))) {
+                return false;
+            }
+        }
+    }
+    struct slice scanned = document->content;
+    return own == reply_take(&scanned).count;
 }
 
 /* Returns what is wrong with a reply, or NULL. */
@@ -376,12 +416,15 @@ static const char *find_problem(const struct lab_search *search, const struct la
     }
     const uint32_t left = count > query->offset ? count - query->offset : 0;
     const uint32_t rows = left < query->limit ? left : query->limit;
-    if (head.count != 1 + (uint64_t)rows * (1 + query->has_content)) {
+    if (head.count != 1 + (uint64_t)rows * (1u + (query->has_content && !query->is_aggregation))) {
         return "the number of rows is wrong";
     }
     uint32_t seen = 0;
     for (uint32_t row = 0; row < rows; row++) {
-        const struct slice key = reply_take(&reply).text;
+        const struct slice first = reply_take_whole(&reply);
+        struct slice name =
+            query->is_aggregation ? find_value(first, SLICE_LITERAL("__key")) : first;
+        const struct slice key = name.size == 0 ? name : reply_take(&name).text;
         uint32_t i = 0;
         while (i < count && !slice_equals(key, slice_of_string(found[i]->key))) {
             i++;
@@ -394,7 +437,8 @@ static const char *find_problem(const struct lab_search *search, const struct la
             return "the order is wrong";
         }
         if (query->has_content &&
-            !has_content(&search->schema, found[i], reply_take_whole(&reply))) {
+            !has_content(&search->schema, found[i],
+                         query->is_aggregation ? first : reply_take_whole(&reply))) {
             return "the content of a document is wrong";
         }
     }

@@ -22,12 +22,15 @@ void effects_add(struct effects *effects, const struct element_change *change, c
 void effects_add_key(struct effects *effects, uint32_t database, const char *name,
                      struct slice key);
 
+void effects_note_inexact(struct effects *effects, struct slice key);
+
 /* effects_stream.c: what happened to a part of a stream, and then to all of it. */
 void effects_of_stream(struct effects *effects, const struct element_change *change);
 void effects_end_stream(struct effects *effects, const struct mutation *mutation);
 
 /* effects_search.c: a mutation of the library, if it concerns a search index or an alias. */
 void effects_of_catalog(struct effects *effects, const struct mutation *mutation);
+void effects_of_suggestions(struct effects *effects, const struct element_change *change);
 /* Follows a FLUSHDB with the indexes that RediSearch drops for it and Quorum keeps. */
 void effects_keep_indexes(struct effects *effects, uint32_t flushed_database);
 

@@ -29,8 +29,8 @@ bool search_node_has_work(const struct search_node *node);
 /* When search_node_turn is due although no work is left, or UINT64_MAX. */
 uint64_t search_node_due_ms(const struct search_node *node);
 
-/* Whether queries wait for builds that follow search_node_attach. Builds that lack memory do not
- * count, because waiting does not end them. */
+/* Whether queries wait for builds that follow search_node_attach, or scan their vectors. Builds
+ * that lack memory do not count, because waiting does not end them. */
 bool search_node_is_rebuilding(const struct search_node *node);
 /* The keyspace has caught up with the log. Once no build runs, later ones are not rebuilds. */
 void search_node_note_caught_up(struct search_node *node);
@@ -38,7 +38,7 @@ void search_node_note_caught_up(struct search_node *node);
 /* Whether further writes should wait, because too many changed keys are not indexed yet. */
 bool search_node_is_behind(const struct search_node *node);
 
-/* Of indexes, marks, queries and cursors. This takes no longer than a visit of each index. */
+/* Of indexes, marks, queries and cursors. */
 uint64_t search_node_bytes(const struct search_node *node);
 
 /* The part of that which only removing keys or indexes would give back. It is an estimate, in which
@@ -48,11 +48,15 @@ uint64_t search_node_lasting_bytes(const struct search_node *node);
 /* What removing a key of database 0 takes off search_node_lasting_bytes. */
 uint64_t search_node_key_bytes(const struct search_node *node, const struct item *item);
 
-/* How many indexes search_node_key_bytes visits. */
+/* How many indexes search_node_key_bytes visits at most. */
 uint32_t search_node_indexes_count(const struct search_node *node);
 
 /* Of indexes that were dropped or replaced, and that search_node_turn has yet to free. */
 uint64_t search_node_freeing_bytes(const struct search_node *node);
+
+/* Whether a query with these arguments may have to wait for a build of an index. */
+bool search_node_may_wait(const struct search_node *node, struct slice name,
+                          struct text_list arguments);
 
 typedef void index_state_visitor(void *context, struct slice name, const struct index_state *state);
 void search_node_visit(const struct search_node *node, index_state_visitor *visit, void *context);
@@ -71,8 +75,18 @@ void search_node_visit(const struct search_node *node, index_state_visitor *visi
  * With context->wants_part, the reply is an error, or one bulk string for search_merge.
  */
 
+/* Lends a brief (search_inquiry.h) to the next such handler. Call it with NULL afterwards. */
+void search_node_set_brief(struct search_node *node, const struct slice *brief);
+
 /* search_node_turn makes a job progress, and ends its waits at request-timeout. */
 bool search_job_is_done(const struct search_job *job);
+
+/* Its client sends no more. One that only closes its sending side cannot be told from one that is
+ * gone, so the job fails only if a stage runs for half a second. Accepts NULL. */
+void search_job_orphan(struct search_job *job);
+
+/* The inquiry that a job of search_merge holds. */
+const struct search_inquiry *search_job_inquiry(const struct search_job *job);
 
 /* Abandons a job at any time. Accepts NULL. */
 void search_job_end(struct search_job *job);
@@ -80,9 +94,28 @@ void search_job_end(struct search_job *job);
 /* The slots that its shard served at the instant of such a bulk string. False: it is malformed. */
 MUST_CHECK bool search_part_slots(struct slice part, struct slot_set *out);
 
+/* The kind of such a bulk string, if its query had a brief. */
+enum part_kind search_part_kind(struct slice part);
+
 /* Replies to the command of the context, from the bulk strings of all shards. It copies them, and
  * treats context->job as the handlers do; a later call for the same job ignores them. Of the node's
- * state it needs only context->search, and the budgets of context->keyspace. */
-void search_merge(struct command_context *context, struct text_list parts);
+ * state it needs only context->search, and the budgets of context->keyspace.
+ *
+ * The inquiry is that of the round, or NULL if the shards had no brief. It is empty while a job is
+ * left. If it has asks_again afterwards, there is no reply yet. */
+void search_merge(struct command_context *context, struct text_list parts,
+                  struct search_inquiry *inquiry);
+
+/* ---- Cursors ----
+ *
+ * These two need only the command, its user, the keyspace and context->search.
+ */
+
+/* Whether the command is FT.CURSOR READ, and its cursor still has rows to load from all shards. */
+bool search_cursor_spans_shards(const struct command_context *context);
+
+/* Replaces the inquiry with the round that has to precede such a command. False: it needs none. */
+bool search_cursor_begin_round(const struct command_context *context,
+                               struct search_inquiry *inquiry);
 
 #endif

@@ -7,8 +7,10 @@
 #include <math.h>
 
 #include "base/elementary.h"
+#include "base/hash.h"
 #include "base/min_max.h"
 #include "search/terms/matcher.h"
+#include "search/terms/term_statistics.h"
 
 /* RediSearch's constants have single precision, which shows in the last digits of a score. */
 static const double BM25_K1 = 1.2f;
@@ -46,9 +48,27 @@ bool scorer_uses_idf(enum scorer scorer)
     return scorer_uses_distance(scorer) || scorer == SCORER_BM25STD;
 }
 
-double match_idf(const struct matcher *matcher, uint32_t documents)
+static bool has_scored_words(const struct query_node *node)
 {
-    const uint64_t all = matcher->setup.live_count;
+    for (; node != NULL; node = node->next) {
+        if ((node->kind >= QUERY_WORD && node->kind <= QUERY_FUZZY) ||
+            (node->kind != QUERY_NOT && has_scored_words(node->child))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool matcher_uses_statistics(const struct query *query, struct slice scorer_name)
+{
+    enum scorer scorer = SCORER_TFIDF;
+    return scorer_find(scorer_name, &scorer, &(struct search_error){""}) &&
+           scorer_uses_idf(scorer) &&
+           (scorer == SCORER_BM25 || scorer == SCORER_BM25STD || has_scored_words(query->root));
+}
+
+static double find_idf(const struct matcher *matcher, uint64_t documents, uint64_t all)
+{
     const uint64_t count = max_u64(min_u64(documents, all), 1);
     if (matcher->setup.scorer == SCORER_BM25STD) {
         return elementary_log(1 + ((double)minus_u64(all, count) + 0.5) / ((double)count + 0.5));
@@ -57,15 +77,38 @@ double match_idf(const struct matcher *matcher, uint32_t documents)
     return 63 - __builtin_clzll(1 + (all + 1) / count);
 }
 
+double match_idf(const struct matcher *matcher, uint32_t documents)
+{
+    return find_idf(matcher, documents, matcher->setup.live_count);
+}
+
+uint64_t match_name_term(const struct matcher *matcher, const struct term_tree *tree,
+                         uint64_t class, struct slice text)
+{
+    const size_t offset =
+        (size_t)((const char *)tree - (const char *)matcher->setup.terms->postings);
+    const bool is_text = tree == &term_index_words(matcher->setup.terms)->tree;
+    return hash_bytes(hash_mix(is_text ? UINT64_MAX : offset / sizeof(struct postings), class),
+                      text);
+}
+
+bool match_recall_idf(const struct matcher *matcher, uint64_t term, double *idf)
+{
+    const struct slice statistics = matcher->setup.statistics;
+    const uint64_t documents = term_statistics_find(statistics, term);
+    if (documents > 0) {
+        *idf = find_idf(matcher, documents, term_statistics_totals(statistics).documents);
+    }
+    return documents > 0;
+}
+
 /* As in RediSearch, occurrences also count in fields that the query leaves out. */
 static uint64_t frequency_of(const struct matcher *matcher, const struct match *match, bool is_stem)
 {
     const struct term_index *index = matcher->setup.terms;
-    struct occurrence_reader reader =
-        occurrence_reader_of(posting_reader_occurrences(&match->term.postings));
+    struct occurrence_reader reader = term_index_occurrences(index, &match->term.postings);
     uint64_t sum = reader.at == reader.end; /* a tag */
-    while (occurrence_next(&reader, index->format.field_bits) &&
-           search_spend(matcher->setup.work, 1)) {
+    while (occurrence_next(&reader) && search_spend(matcher->setup.work, 1)) {
         const uint32_t frequency = index->frequencies[reader.field];
         sum += !is_stem ? frequency
                : (index->stemmed_fields >> reader.field & 1) != 0
@@ -86,7 +129,8 @@ static double score_term(const struct matcher *matcher, uint32_t doc, double idf
         return idf * f / (f + BM25_K1 * (1 - BM25_B + BM25_B * average));
     }
     if (scorer == SCORER_BM25STD) {
-        const double length = average > 0 ? BM25_B * index->docs[doc].length / average : BM25_B;
+        const double length =
+            average > 0 ? BM25_B * term_index_doc(index, doc)->length / average : BM25_B;
         return idf * f * BM25_K1_PLUS_1 / (f + BM25_K1 * (1 - BM25_B + length));
     }
     return scorer == SCORER_DISMAX ? f : f * idf;
@@ -106,10 +150,10 @@ static double score_set(const struct matcher *matcher, const struct match *match
 static double score_group(const struct matcher *matcher, const struct match *match)
 {
     const struct match_group *group = &match->group;
-    if (group->score == UNION_STEM) {
+    if (group->score == UNION_STEM || group->score == UNION_ALIKE) {
         uint64_t frequency = 0;
         for (uint32_t i = 0; i < group->present_count; i++) {
-            frequency += frequency_of(matcher, group->present[i], true);
+            frequency += frequency_of(matcher, group->present[i], group->score == UNION_STEM);
         }
         return score_term(matcher, match->doc, match->idf, frequency);
     }
@@ -172,7 +216,7 @@ static double spread_of(const struct matcher *matcher)
     return squares > 0 ? floor(sqrt(squares)) : group->present_count - 1;
 }
 
-double matcher_score(struct matcher *matcher, double document_score)
+static double score_document(struct matcher *matcher, double document_score)
 {
     const enum scorer scorer = matcher->setup.scorer;
     if (scorer == SCORER_DOCSCORE || scorer == SCORER_HAMMING) {
@@ -183,10 +227,18 @@ double matcher_score(struct matcher *matcher, double document_score)
         score *= document_score;
     }
     if (scorer == SCORER_TFIDF || scorer == SCORER_TFIDF_DOCNORM) {
-        const struct doc_terms *doc = &matcher->setup.terms->docs[matcher->root->doc];
+        const struct doc_terms *doc = term_index_doc(matcher->setup.terms, matcher->root->doc);
         const uint32_t norm = scorer == SCORER_TFIDF ? doc->highest_frequency : doc->length;
         score = norm == 0 ? 0 : score / norm;
     }
     /* Huge weights can overflow, and infinity times 0 has no place in an order. */
     return isnan(score) ? 0 : score / spread_of(matcher);
+}
+
+double matcher_score(struct matcher *matcher, double document_score)
+{
+    const uint64_t begin_us = profile_now_us(matcher->setup.profile);
+    const double score = score_document(matcher, document_score);
+    profile_add(matcher->setup.profile, STAGE_SCORER, begin_us, 1);
+    return score;
 }

@@ -76,7 +76,7 @@ static const char *find(const char *text, struct index_search search)
     struct query query;
     struct hits hits = {0};
     search.query = &query;
-    if (query_parse(schema, &options, &query, &error) &&
+    if (query_parse(schema, &options, NULL, &query, &error) &&
         search_index_find(contents, &search, &hits, &work, &error)) {
         buf_append_format(&out, "%u:", (unsigned)hits.total);
     } else {
@@ -146,6 +146,15 @@ UNIT_TEST(search_index, hidden_keys_neither_match_nor_count_nor_take_a_place_of_
     search = (struct index_search){.hidden = &hidden, .order = HIT_ORDER_KEY, .limit = 2};
     EXPECT_TEXT(find("*", search), "7: k1 k3");
     EXPECT_TEXT(find("-odd", search), "3: k4 k6");
+    /* A larger index has counts for each slot. */
+    search_index_remove(contents, key_of(2), &work);
+    uint32_t visible = 7;
+    for (uint32_t i = 10; i < 2000; i++) {
+        put(i, i);
+        visible += !slot_set_has(&hidden, hash_slot(key_of(i)));
+        CU_ASSERT_FATAL(search_index_figures(contents, &hidden).documents == visible);
+    }
+    CU_ASSERT_EQUAL(search_index_figures(contents, &hidden).failures, 0);
     close_index();
 }
 
