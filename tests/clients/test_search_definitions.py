@@ -67,7 +67,7 @@ def test_other_flushes_and_an_undone_script_keep_them(cluster, client, shards):
     client.ask(*create("a", "a:"))
     for words in ("SELECT 1", "FLUSHDB", "SWAPDB 0 1", "SELECT 0", "SCRIPT FLUSH", "FUNCTION FLUSH"):
         client.ask(*words.split())
-    undone = "redis.call('FLUSHALL') redis.call('BF.RESERVE', 'huge', '0.01', '1000000000')"
+    undone = "redis.call('FLUSHALL') redis.call('CMS.INITBYDIM', 'huge', '1000000000', '10')"
     assert "changes nothing" in client.text("EVAL", undone, 0)
     client.ask(*create("b", "b:"))
     assert copies(cluster) == [[b"a", b"b"]] * shards
@@ -156,19 +156,20 @@ def test_a_denial_is_logged_and_deletes_nothing(cluster, client):
         assert ann.ask("FT.DROPINDEX", "a", "DD") == b"OK" and client.ask("DBSIZE") == 0
 
 
-def test_skipinitialscan_survives_changes_and_a_restart(new_cluster):
+def test_skipinitialscan_survives_a_restart_and_ends_with_alter(new_cluster):
     cluster = new_cluster()
     client = cluster.client()
-    write_documents(client, "a:old")
+    old_keys = write_documents(client, "a:old")
     client.ask(*create("a", "a:", "SKIPINITIALSCAN"))
     keys = write_documents(client, "a:new")
-    client.ask("FT.ALTER", "a", "SCHEMA", "ADD", "t", "TAG")
     assert found_keys(client, "a") == keys
     for node in cluster.nodes:
         node.ask("SAVE")
         node.restart()
-    assert found_keys(cluster.client(), "a") == keys
     client = cluster.client()
+    assert found_keys(client, "a") == keys
+    client.ask("FT.ALTER", "a", "SCHEMA", "ADD", "t", "TAG")
+    assert found_keys(client, "a") == old_keys | keys
     transaction(client, ["FT.DROPINDEX", "a"], create("a", "a:", "SKIPINITIALSCAN"))
     assert found_keys(client, "a") == set()
 
