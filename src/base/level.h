@@ -168,7 +168,7 @@ enum {
     LEVEL_DATED_SNAPSHOTS = 6,
     /* FT.ALTER also indexes the keys that SKIPINITIALSCAN left out. */
     LEVEL_ALTER_SCANS_ALL = 6,
-    /* The origin of a query notifies the other shards when its client may be gone. */
+    /* The origin of a query notifies the other shards when its client is gone. */
     LEVEL_ORPHANED_QUERIES = 6,
     /* Suggestions, synonyms, PHONETIC, Chinese, FT.ADD and related commands, and FT.CONFIG. */
     LEVEL_SEARCH_TEXT = 6,

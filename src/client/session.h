@@ -83,9 +83,6 @@ bool session_is_busy(const struct session *session);
  * client goes now, nothing is popped for it. */
 bool session_is_blocked(const struct session *session);
 
-/* The client has sent its last byte, and may be gone. Its slow queries end with an error. */
-void session_note_input_end(struct session *session);
-
 /* The entry of the log that made the newest write that was answered, or the last one that the
  * newest read saw; 0: neither was answered. */
 uint64_t session_answered_index(const struct session *session);

@@ -80,7 +80,6 @@ struct session_queries {
     struct search_job *job; /* of the one at the head, as are the times */
     uint64_t begun_us;      /* its first run */
     uint64_t waited_ms;     /* the last time that it was put off */
-    bool are_orphans;       /* session_note_input_end */
 };
 
 /* CLIENT REPLY. */

@@ -1,6 +1,7 @@
 """test_search_freshness.py -- an index follows its keys, however they change or arrive."""
 
 import socket
+import struct
 import time
 
 import pytest
@@ -204,14 +205,29 @@ def test_a_restarted_node_is_ready_once_its_indexes_are_built(new_cluster):
     assert 'quorum_index_build_ratio{index="i"} 1' in node.open("/metrics").read().decode()
 
 
+def cpu_seconds(cluster):
+    return sum(float(node.info("cpu")["used_cpu_user"]) for node in cluster.nodes)
+
+
 @pytest.mark.parametrize("key", ["d:{a}", "d:{b}"])
-def test_a_slow_query_ends_on_every_shard_when_its_client_stops_sending(cluster, client, key):
+def test_a_slow_query_ends_on_every_shard_when_its_client_is_gone(cluster, client, key):
+    def is_idle():
+        before = cpu_seconds(cluster)
+        time.sleep(0.3)
+        return cpu_seconds(cluster) < before + 0.03
+
     client.ask("CONFIG", "SET", "command-max-steps", 10**10)
     client.ask("HSET", key, "t", " ".join(f"w{i}" for i in range(30000)))
     assert count(client) == 4
-    for query, ending in (("hello", b"*1\r\n:3\r\n"), ("|".join(["%%%abcdefgh%%%"] * 8000), b"until the reply arrives\r\n")):
-        with cluster.client() as leaving:
-            leaving.send("FT.SEARCH", "i", query, "LIMIT", 0, 0)
-            leaving.socket.shutdown(socket.SHUT_WR)
-            assert leaving.read_raw().endswith(ending)
+    with cluster.client() as half_closed:
+        half_closed.send("FT.SEARCH", "i", "|".join(["hello", *["%%%abcdefgh%%%"] * 20]), "LIMIT", 0, 0)
+        half_closed.socket.shutdown(socket.SHUT_WR)
+        assert half_closed.read() == [3]
+    with cluster.client() as leaving:
+        begin = cpu_seconds(cluster)
+        leaving.send("FT.SEARCH", "i", "|".join(["%%%abcdefgh%%%"] * 60000), "LIMIT", 0, 0)
+        eventually("the query runs", lambda: cpu_seconds(cluster) > begin + 0.3)
+        leaving.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    eventually("the query ends", is_idle)
+    assert cpu_seconds(cluster) < begin + 15  # the whole query needs many times as much
     assert client.info("everything")["search_number_of_indexes"] == "1"

@@ -266,8 +266,8 @@ bool forward_holds_write_of(const struct executor *executor, uint64_t sender);
 
 /* The session is closed. Its commands go on without it, but none waits for an element. */
 void forward_leave(struct session *session);
-/* Passes session_note_input_end on to the shards that run a query of the session. */
-void forward_note_input_end(struct session *session);
+/* Ends the queries that the shards are running for a session that closes. */
+void forward_cancel_queries(struct session *session);
 
 /* Answers it with this reply in the next forward_turn, and goes on with the next command. */
 void forward_end_wait(struct session *session, struct slice reply);

@@ -141,22 +141,14 @@ static void put_queries(const struct run *run, uint32_t count, struct buf *out, 
     }
 }
 
-static uint32_t find_orphan_flag(const struct run *run)
-{
-    return run->session->queries.are_orphans &&
-                   keyspace_level(replica_keyspace(run->replica)) >= LEVEL_ORPHANED_QUERIES
-               ? CALL_IS_ORPHAN
-               : 0;
-}
-
-void forward_note_input_end(struct session *session)
+void forward_cancel_queries(struct session *session)
 {
     const struct run *run = session->forwarding->run;
-    if (run == NULL || run->search == NULL) {
+    if (run == NULL || run->search == NULL ||
+        !shards_are_at_level(run->replica, LEVEL_ORPHANED_QUERIES)) {
         return;
     }
-    search_job_orphan(run->search->job);
-    for (uint32_t i = 0; i < run->search->shards_count && find_orphan_flag(run) != 0; i++) {
+    for (uint32_t i = 0; i < run->search->shards_count; i++) {
         const struct open_call *open = run->search->shards[i].call;
         if (calls_answer(open) == NULL) {
             const struct call notice = {
@@ -180,16 +172,15 @@ static void ask(struct run *run, uint32_t count, bool may_skip)
     round->position = round->first;
     put_queries(run, count, &commands, &briefs);
     const bool is_needed = buf_size(&commands) > 0 || !may_skip;
-    const struct call call = {.kind = CALL_READ,
-                              .flags = CALL_SEARCHES | CALL_CLAIMS_ALL | CALL_IS_BOUNDED |
-                                       CALL_WANTS_TRACE | find_orphan_flag(run) |
-                                       (run->strategy == STRATEGY_SEARCH ? CALL_FOLLOWS_LOCKS : 0),
-                              .definitions =
-                                  forward_item_at(run->session->forwarding, 0)->is_unconfirmed
-                                      ? run->definitions.version + 1
-                                      : 0,
-                              .keys = buf_slice(&briefs),
-                              .commands = buf_slice(&commands)};
+    const struct call call = {
+        .kind = CALL_READ,
+        .flags = CALL_SEARCHES | CALL_CLAIMS_ALL | CALL_IS_BOUNDED | CALL_WANTS_TRACE |
+                 (run->strategy == STRATEGY_SEARCH ? CALL_FOLLOWS_LOCKS : 0),
+        .definitions = forward_item_at(run->session->forwarding, 0)->is_unconfirmed
+                           ? run->definitions.version + 1
+                           : 0,
+        .keys = buf_slice(&briefs),
+        .commands = buf_slice(&commands)};
     run_allow_time(run, 4);
     for (uint32_t shard = 0; is_needed && shard < LIMIT_SHARDS; shard++) {
         if (catalog->shards[shard].exists) {
@@ -346,9 +337,6 @@ static enum merging merge_parts(struct run *run, struct command_context *context
     context->user = login_user(run->session);
     context->job = &round->job;
     search_merge(context, (struct text_list){parts, round->shards_count}, inquiry);
-    if (run->session->queries.are_orphans) {
-        search_job_orphan(round->job);
-    }
     if (round->job != NULL) {
         return MERGING_WAITS;
     }

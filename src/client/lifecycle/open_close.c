@@ -130,15 +130,6 @@ void session_note_tls(struct session *session)
     pubsub_session_init(session->subscriptions, pubsub_of(session));
 }
 
-void session_note_input_end(struct session *session)
-{
-    if (!session->queries.are_orphans) {
-        session->queries.are_orphans = true;
-        search_job_orphan(session->queries.job);
-        forward_note_input_end(session);
-    }
-}
-
 void session_close(struct session *session)
 {
     ASSERT(session->is_open);
@@ -152,7 +143,7 @@ void session_close(struct session *session)
         audit_note(session, &(struct audit_act){.command = session->last_command,
                                                 .reply = SLICE_LITERAL("-UNKNOWN")});
     }
-    session_note_input_end(session);
+    forward_cancel_queries(session);
     search_job_end(session->queries.job);
     session->queries.job = NULL;
     blocked_leave(session);

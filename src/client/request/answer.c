@@ -97,9 +97,6 @@ static bool try_query(struct session *session, const struct request *request,
     if (!is_valid || !session->is_open || buf_slice(&session->output).bytes[reply_start] == '-') {
         end_job(session);
     }
-    if (queries->are_orphans) {
-        search_job_orphan(queries->job);
-    }
     return is_valid && queries->job == NULL;
 }
 

@@ -81,10 +81,6 @@ void search_node_set_brief(struct search_node *node, const struct slice *brief);
 /* search_node_turn makes a job progress, and ends its waits at request-timeout. */
 bool search_job_is_done(const struct search_job *job);
 
-/* Its client sends no more. One that only closes its sending side cannot be told from one that is
- * gone, so the job fails only if a stage runs for half a second. Accepts NULL. */
-void search_job_orphan(struct search_job *job);
-
 /* The inquiry that a job of search_merge holds. */
 const struct search_inquiry *search_job_inquiry(const struct search_job *job);
 

@@ -88,8 +88,6 @@ struct search_job {
     uint64_t counted_bytes; /* its share of job_bytes */
 
     uint64_t begun_ms;
-    uint64_t stage_begun_ms;
-    bool is_orphan;
     uint64_t timeout_at_ms;
     uint64_t steps_max;
     uint64_t steps_option; /* command-max-steps */

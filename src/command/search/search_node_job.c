@@ -17,7 +17,6 @@ enum {
     /* After a query of fewer steps than this, the paused ones get short slices for a while. */
     SHORT_JOB_STEPS = 100 * 1000,
     HURRIED_US = 100 * 1000,
-    ORPHAN_MS = 500, /* by default, RediSearch ends every query after this time */
 };
 
 /* ---- Budgets ---- */
@@ -45,13 +44,6 @@ static bool is_within_steps(struct search_job *job)
                        job->steps_option);
 }
 
-static bool is_still_wanted(struct search_job *job, uint64_t now_ms)
-{
-    return !job->is_orphan || now_ms < job->stage_begun_ms + ORPHAN_MS ||
-           search_fail(&job->error, "ERR the query was stopped because the client has closed its "
-                                    "side of the connection: keep it open until the reply arrives");
-}
-
 static void look(struct search_work *work)
 {
     struct search_job *job = work->context;
@@ -60,7 +52,7 @@ static void look(struct search_work *work)
         return;
     }
     const uint64_t now_us = search_site_now_us(job->task.site);
-    if (!search_job_is_in_time(job, now_us / 1000) || !is_still_wanted(job, now_us / 1000) ||
+    if (!search_job_is_in_time(job, now_us / 1000) ||
         !(job->caller != NULL ? pay_caller(job) : is_within_steps(job))) {
         work->is_stopped = true;
     } else if (job->caller == NULL && search_task_is_over(&job->task, now_us)) {
@@ -301,9 +293,6 @@ void search_job_run(struct search_job *job, uint64_t end_us)
         job->schema = job->index->schema;
         job->definition = buf_slice(&job->index->definition);
     }
-    if (job->state == JOB_READY) {
-        job->stage_begun_ms = end_us / 1000;
-    }
     job->state = JOB_RUNNING;
     if (job->caller != NULL) {
         run_stage(job);
@@ -423,13 +412,6 @@ struct search_job *search_job_create(const struct command_context *context,
 bool search_job_is_done(const struct search_job *job)
 {
     return job->state == JOB_DONE;
-}
-
-void search_job_orphan(struct search_job *job)
-{
-    if (job != NULL) {
-        job->is_orphan = true;
-    }
 }
 
 void search_job_end(struct search_job *job)

@@ -222,10 +222,6 @@ static void settle(struct http_connection *connection)
         connection->shut_ms = connection->server->loop->now_ms;
         connection_shut(&connection->socket);
     }
-    if (connection->socket.has_ended && connection->request != NULL &&
-        connection->request->session != NULL) {
-        session_note_input_end(connection->request->session);
-    }
     if (connection->socket.has_ended || connection->is_shut) {
         leave(connection);
     }

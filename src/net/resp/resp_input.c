@@ -243,7 +243,6 @@ void resp_input_on_read(struct connection *connection)
             return;
         }
         conn->ended_ms = resp_conn_now_ms(conn);
-        session_note_input_end(conn->session);
     }
     if (survives_limits(conn)) {
         resp_input_update(conn);

@@ -92,7 +92,7 @@ static bool awaits_lock(const struct replica *replica, struct query_call *query)
 bool call_query_waits(struct replica *replica, struct query_call *query)
 {
     if ((query->call->flags & CALL_IS_ORPHAN) != 0) {
-        search_job_orphan(query->job);
+        return false;
     }
     if (query->job != NULL) {
         return !search_job_is_done(query->job);
@@ -188,6 +188,10 @@ static bool run_queries(struct replica *replica, struct query_call *query)
 
 bool call_query_run(struct replica *replica, struct query_call *query, struct call_answer *answer)
 {
+    if ((query->call->flags & CALL_IS_ORPHAN) != 0) {
+        answer->outcome = CALL_ABORTED;
+        return true;
+    }
     if (buf_size(&query->locks) > 0) {
         answer->outcome = CALL_LOCKED;
         return true;

@@ -168,8 +168,8 @@ enum {
     /* Counts from LEVEL_ONE_CLOCK on. LOCK, STEP: the answer has has_clock. RUN: the home sets
      * time_ms in each FINISH among the participants that has this flag too. */
     CALL_HAS_CLOCK = 1 << 28,
-    /* From LEVEL_ORPHANED_QUERIES on. With CALL_SEARCHES: the client may be gone, so a slow query
-     * fails. A READ with only this flag sets it in the earlier READ whose number is in lock. */
+    /* From LEVEL_ORPHANED_QUERIES on. With CALL_SEARCHES: the client is gone, so the call is
+     * aborted. A READ with only this flag sets it in the earlier READ whose number is in lock. */
     CALL_IS_ORPHAN = 1 << 29,
 };
 

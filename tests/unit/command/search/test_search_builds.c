@@ -263,19 +263,6 @@ UNIT_TEST(search_builds, an_index_stands_still_while_its_views_take_too_much_mem
     job_lab_close();
 }
 
-UNIT_TEST(search_builds, only_a_slow_query_ends_when_its_client_may_be_gone)
-{
-    job_lab_open();
-    job_lab_settle();
-    for (uint64_t is_slow = 0; is_slow <= 1; is_slow++) {
-        struct search_job *job = job_lab_begin_paused(SLOW);
-        search_job_orphan(job);
-        job_lab.now_us += is_slow * 1000 * 1000;
-        EXPECT_TEXT(job_lab_complete(SLOW, &job, NULL), is_slow ? "-ERR ...closed..." : SLOW_REPLY);
-    }
-    job_lab_close();
-}
-
 static bool rest(void *context)
 {
     (void)context;
