@@ -216,6 +216,7 @@ static const char *gather(struct session *session, const struct command *command
     transaction->commands_count++;
     transaction->flags |= flags;
     transaction->has_searches |= command_searches(command);
+    transaction->uses_indexes |= command_searches(command) || command_names_index_and_keys(command);
     transaction->changes_indexes |=
         ft_changes_catalog(command) || command_replaces_database(command);
     transaction->may_write =
@@ -314,18 +315,21 @@ void transaction_refuse_exec(struct session *session, size_t start)
     transaction_reset(session);
 }
 
-/* Why a transaction with searches cannot run, or NULL. */
+/* Why a transaction that uses indexes cannot run, or NULL. */
 static const char *find_refusal_of_searches(const struct session *session)
 {
     const struct transaction *transaction = session->transaction;
+    if (transaction->changes_indexes && forward_searches(session)) {
+        return "on shards, a transaction cannot both use and change or flush indexes, because the "
+               "shards get such a change at different times. Send the change separately";
+    }
+    if (!transaction->has_searches) {
+        return NULL;
+    }
     if (transaction->may_write && forward_searches(session) &&
         !shards_are_at_level(session->executor->replica, LEVEL_TRIED_QUERIES)) {
         return "on shards, a transaction cannot both write and search until all nodes are "
                "upgraded. Send the queries separately, or use a pipeline without MULTI";
-    }
-    if (transaction->changes_indexes && forward_searches(session)) {
-        return "on shards, a transaction cannot both search and flush or change indexes, because "
-               "the shards get such a change only after the commit. Send the queries separately";
     }
     if (!transport_of_session(session)->covers_queries(session) &&
         (session->numbering->is_on ||
@@ -343,7 +347,7 @@ bool transaction_begin_exec(struct session *session, const struct slice *argumen
     size_t before = buf_size(&session->output);
     bool is_empty = transaction->commands_count == 0 && transaction->watches_count == 0 &&
                     transaction->queued_watches == 0;
-    const char *refusal = transaction->has_searches ? find_refusal_of_searches(session) : NULL;
+    const char *refusal = transaction->uses_indexes ? find_refusal_of_searches(session) : NULL;
     if (!transaction->is_open) {
         reply_error(&session->reply, "ERR EXEC without MULTI");
     } else if (transaction->is_aborted) {

@@ -145,6 +145,9 @@ def test_a_user_needs_access_to_the_prefix(cluster, client):
         written, searched = transaction(narrow, ["HSET", "doc:1", "n", 1], COUNT)
         assert written == 0 and searched.startswith("NOPERM")
         assert [fields(entry)["context"] for entry in narrow.ask("ACL", "LOG")] == ["multi"]
+        replies = transaction(narrow, ["FT.SYNDUMP", "docs"], ["FT.EXPLAIN", "docs", "*"], ["SET", "doc:1x", ""])
+        assert [reply[:6] for reply in replies] == ["NOPERM", "NOPERM", b"OK"]
+        assert transaction(narrow, ["FT.SYNDUMP", "docs"])[0].startswith("NOPERM")
         client.ask("ACL", "SETUSER", "narrow", "~doc:*")
         assert narrow.ask(*COUNT) == [DOCUMENTS]
 

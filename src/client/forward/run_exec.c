@@ -78,8 +78,9 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         run->planning.walks_keys |= part->across == ACROSS_ALL_SHARDS;
         run->definitions.are_changed |= run_is_definition_part(run, part);
         run->planning.has_scripts |= command_uses_other_keys(part);
-        run->planning.needs_user |=
-            command_uses_other_keys(part) || run_is_definition_part(run, part);
+        run->planning.needs_user |= part->across == ACROSS_FIRST_SHARD ||
+                                    command_uses_other_keys(part) ||
+                                    run_is_definition_part(run, part);
         run->is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
         if (run->definitions.are_changed && is_allowed(run, part, arguments, &denial)) {
             survey.uses_new_definitions |=

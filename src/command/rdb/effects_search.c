@@ -79,9 +79,13 @@ static void put_synonyms(struct effects *effects, struct slice index, struct sli
                slice_equals(synonyms_take(&ahead).group, first.group)) {
             count++;
         }
-        effects_begin(effects, 0, "FT.SYNUPDATE", 3 + count);
+        const bool is_like_option = slice_is_word(first.word, "skipinitialscan");
+        effects_begin(effects, 0, "FT.SYNUPDATE", 3 + is_like_option + count);
         effects_put(effects, index);
         effects_put(effects, first.group);
+        if (is_like_option) {
+            effects_put(effects, SLICE_LITERAL("SKIPINITIALSCAN"));
+        }
         for (; count > 0; count--) {
             effects_put(effects, synonyms_take(&reader).word);
         }

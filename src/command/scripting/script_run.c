@@ -58,6 +58,10 @@ struct running {
     "ERR A script cannot both write and search, nor search after a write of its transaction, "     \
     "because each node has its own indexes. To claim a document, search first, then WATCH its "    \
     "key, check its fields again, and change it with MULTI and EXEC"
+/* A script can store its error, so all nodes of a lower level must give the same one. */
+#define FORMER_SEARCH_AND_WRITE                                                                    \
+    "ERR A script or transaction cannot both write and search, because each node has its own "     \
+    "indexes: search first, and pass the keys to a separate script"
 #define SEARCH_IN_DEBUGGER "ERR Under the debugger, a script can search only with EVAL_RO"
 #define SEARCH_OF_ONE_SHARD                                                                        \
     "ERR This script sees only one shard, but a query needs all of them. Send the script to the "  \
@@ -148,6 +152,12 @@ static const char *find_refusal_of_fact(struct running *running, const struct co
     return is_read ? NULL : FACT_AND_WRITE;
 }
 
+static const char *search_and_write(const struct command_context *context)
+{
+    return keyspace_level(context->keyspace) < LEVEL_TRIED_QUERIES ? FORMER_SEARCH_AND_WRITE
+                                                                   : SEARCH_AND_WRITE;
+}
+
 static const char *find_refusal_of_search(struct running *running, const struct command *command)
 {
     const struct command_context *context = running->context;
@@ -156,7 +166,8 @@ static const char *find_refusal_of_search(struct running *running, const struct 
     }
     running->has_searched = true;
     if (find_refusal_of_fact(running, command) != NULL || context->search == NULL) {
-        return script_engine_has_debugger(context->scripts) ? SEARCH_IN_DEBUGGER : SEARCH_AND_WRITE;
+        return script_engine_has_debugger(context->scripts) ? SEARCH_IN_DEBUGGER
+                                                            : search_and_write(context);
     }
     return command_is_query(command) && !keyspace_serves_all(context->keyspace)
                ? SEARCH_OF_ONE_SHARD
@@ -165,7 +176,7 @@ static const char *find_refusal_of_search(struct running *running, const struct 
 
 static const char *find_refusal_of_write(const struct running *running)
 {
-    return running->has_searched ? SEARCH_AND_WRITE : FACT_AND_WRITE;
+    return running->has_searched ? search_and_write(running->context) : FACT_AND_WRITE;
 }
 
 /* Why a script may not run a command, or NULL. */

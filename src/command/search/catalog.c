@@ -392,7 +392,7 @@ bool catalog_is_copy(struct keyspace *keyspace)
 static void lend_row(struct keyspace *keyspace, enum row_kind kind, struct slice name,
                      struct keyspace *scratch)
 {
-    const struct slice row = read_row(keyspace, kind, name);
+    const struct slice row = keyspace == NULL ? slice_of(NULL, 0) : read_row(keyspace, kind, name);
     if (row.bytes != NULL && !slice_equals(row, read_row(scratch, kind, name))) {
         write_row(scratch, kind, name, row);
     } else if (row.bytes == NULL && find_row(scratch, kind, name) != NULL) {
@@ -402,8 +402,9 @@ static void lend_row(struct keyspace *keyspace, enum row_kind kind, struct slice
 
 void catalog_lend(struct keyspace *keyspace, struct slice name, struct keyspace *scratch)
 {
-    const struct slice index = read_row(keyspace, ROW_ALIAS, name);
     lend_row(keyspace, ROW_ALIAS, name, scratch);
+    const struct slice index =
+        keyspace == NULL ? slice_of(NULL, 0) : read_row(keyspace, ROW_ALIAS, name);
     lend_row(keyspace, ROW_INDEX, index.bytes != NULL ? index : name, scratch);
 }
 

@@ -82,7 +82,8 @@ void catalog_flush(struct keyspace *keyspace);
 /* Whether the keyspace belongs to another shard than shard 0. */
 bool catalog_is_copy(struct keyspace *keyspace);
 
-/* Makes catalog_find give the same answer for a name in a scratch keyspace as in another one. */
+/* Makes catalog_find give the same answer for a name in a scratch keyspace as in another one.
+ * NULL stands for a keyspace without indexes. */
 void catalog_lend(struct keyspace *keyspace, struct slice name, struct keyspace *scratch);
 
 /* True once after catalog_flush has removed definitions from shard 0, unless that was undone. */

@@ -183,11 +183,15 @@ static void begin_cursor(const struct aggregate_result *result, struct cursor *c
                        ? CURSOR_IDLE_MS_MAX
                        : min_u64((uint64_t)request->cursor_idle_ms, CURSOR_IDLE_MS_MAX)};
     if (parts->kind == PART_KEYS) {
-        const uint32_t count = parts->arguments.count + 2;
-        struct slice *words = mem_alloc(count * sizeof(*words));
+        uint32_t count = parts->arguments.count + 2;
+        struct slice *words = mem_alloc((count + 2) * sizeof(*words));
         words[0] = SLICE_LITERAL("FT.AGGREGATE");
         words[1] = parts->schema->name;
         memcpy(words + 2, parts->arguments.items, parts->arguments.count * sizeof(*words));
+        if (request->options.dialect == 0) { /* the default may change before the last page */
+            words[count++] = SLICE_LITERAL("DIALECT");
+            words[count++] = parts->host.dialect < 2 ? SLICE_LITERAL("1") : SLICE_LITERAL("2");
+        }
         batch_put_command(&cursor->command, 0, words, count);
         mem_free(words);
     }

@@ -110,6 +110,9 @@ void live_index_define(struct live_index *index, const struct catalog_entry *ent
 /* Adopts a definition that only adds fields, and begins to build those. False: it is another. */
 MUST_CHECK bool live_index_alter(struct live_index *index, const struct catalog_entry *entry);
 
+/* Whether another index has the same definition, or one that only adds fields. */
+bool live_index_is_continued(const struct live_index *index, const struct live_index *successor);
+
 /* Neither a job, nor a paused change, nor the contents may still use one. */
 void live_index_free_former_definitions(struct live_index *index);
 

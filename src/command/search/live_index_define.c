@@ -60,6 +60,13 @@ static bool only_adds_fields(const struct live_index *index, const struct schema
     return is_equal;
 }
 
+bool live_index_is_continued(const struct live_index *index, const struct live_index *successor)
+{
+    return slice_equals(buf_slice(&index->definition), buf_slice(&successor->definition)) ||
+           (index->schema != NULL && successor->schema != NULL &&
+            only_adds_fields(index, successor->schema));
+}
+
 /* A name in the filter may mean a new field from now on, so that other keys are covered. */
 static bool may_change_filter(const struct schema *schema, uint32_t first_new)
 {

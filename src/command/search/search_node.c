@@ -174,7 +174,8 @@ static void review_catalog(struct search_node *node)
     for (uint32_t i = 0; i < node->indexes.count; i++) {
         struct live_index *index = node->indexes.items[i];
         const struct live_index *successor = find_in(&review.indexes, buf_slice(&index->name));
-        if (successor == NULL && node->cursors != NULL) {
+        if (node->cursors != NULL &&
+            (successor == NULL || !live_index_is_continued(index, successor))) {
             cursors_drop_index(node->cursors, buf_slice(&index->name));
         }
         if (successor != index) {

@@ -27,6 +27,7 @@ static struct cursor *look_up(const struct command_context *context)
         !catalog_find(context->keyspace, context->arguments[INDEX_ARGUMENT], &entry)) {
         return NULL;
     }
+    (void)search_node_find(context->search, entry.name); /* which drops outdated cursors */
     const struct cursor_owner owner = {entry.name, context->user == NULL ? SLICE_LITERAL("")
                                                                          : context->user->name};
     return cursors_use(search_node_cursors(context->search), id, owner,

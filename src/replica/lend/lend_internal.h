@@ -147,6 +147,7 @@ struct lend_scratch {
     struct lender *lenders[LIMIT_SHARDS]; /* the home comes first */
     uint32_t lenders_count;
     struct lent_keys lent;
+    bool has_flushed;          /* the pass has flushed database 0, which removes all indexes */
     struct acl_denial denial;  /* of the running query */
     struct container *answers; /* a hash from IDs to what lend_remember has stored */
     uint64_t seed;
@@ -179,8 +180,9 @@ struct lend_scratch {
     struct undo_section section;
     struct recorder recorder;
     struct command_events events;
-    size_t events_done; /* bytes of the tape that the lenders have got */
-    struct meter meter; /* of all its commands together */
+    size_t events_done;      /* bytes of the tape that the lenders have got */
+    struct meter meter;      /* of all its commands together */
+    struct meter read_meter; /* the reads of a transaction have a budget of their own */
     struct meter node_meter;
     uint64_t base;    /* of all IDs */
     uint64_t history; /* of all keys together */

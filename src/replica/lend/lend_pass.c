@@ -213,7 +213,7 @@ static bool run_handler(struct lend_scratch *scratch, struct command_context *ru
     run->is_disk_low = (scratch->conditions & BATCH_DISK_IS_LOW) != 0;
     run->search = scratch->has_written ? NULL : run->search;
     run->events = &scratch->events;
-    run->meter = &scratch->meter;
+    run->meter = run->is_applied || is_script ? &scratch->meter : &scratch->read_meter;
     if (is_script) {
         return run_undoable_script(scratch, run, kill);
     }
@@ -282,7 +282,7 @@ void lend_begin_pass(struct lend_scratch *scratch)
     scratch->passes++;
     scratch->base = scratch->history = hash_mix(scratch->seed, (uint64_t)scratch->now_ms);
     scratch->script_us = scratch->lent_script_us;
-    scratch->has_taken_time = scratch->has_written = false;
+    scratch->has_taken_time = scratch->has_written = scratch->has_flushed = false;
     if (scratch->setup.searches != NULL) {
         search_memo_rewind(scratch->setup.searches, scratch->setup.searches->scripts_at);
     }
@@ -299,6 +299,7 @@ void lend_begin_pass(struct lend_scratch *scratch)
     replica_meter_read(scratch->replica, &scratch->node_meter);
     meter_init(&scratch->meter, scratch->keyspace, &host, scratch);
     scratch->meter.string_bytes_max = scratch->node_meter.string_bytes_max;
+    scratch->read_meter = scratch->meter;
     scratch->is_journaled = true;
     command_undo_begin(&scratch->section, scratch->keyspace, &scratch->events);
 }
@@ -308,6 +309,7 @@ void lend_renew_budget(struct lend_scratch *scratch)
     const struct meter spent = scratch->meter;
     meter_init(&scratch->meter, scratch->keyspace, spent.host, scratch);
     scratch->meter.string_bytes_max = spent.string_bytes_max;
+    scratch->read_meter = scratch->meter;
     scratch->has_written = false;
 }
 

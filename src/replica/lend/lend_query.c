@@ -11,6 +11,10 @@
 #include "replica/replica_internal.h"
 #include "wire/reply_reader.h"
 
+#define INDEX_IS_NOT_READY                                                                         \
+    "TRYAGAIN A shard is building or changing an index that this transaction searches. Nothing "   \
+    "was changed"
+
 /* A trial has no user, so this node checks the prefixes. */
 static bool is_allowed(struct lend_scratch *scratch, struct command_context *query)
 {
@@ -29,10 +33,27 @@ static bool is_allowed(struct lend_scratch *scratch, struct command_context *que
     return allows;
 }
 
+static void merge_parts(struct lend_scratch *scratch, const struct command_context *query,
+                        struct slice *replies, uint32_t count)
+{
+    struct command_context merge = *query;
+    for (uint32_t i = 0; i < count; i++) {
+        if (reply_is_error(replies[i], "")) {
+            buf_append_slice(query->reply->out, replies[i]);
+            return;
+        }
+        replies[i] = reply_take(&replies[i]).text;
+    }
+    merge.keyspace = scratch->replica->keyspace;
+    merge.search = scratch->replica->search;
+    if (is_allowed(scratch, &merge)) {
+        search_merge(&merge, (struct text_list){replies, count}, NULL);
+    }
+}
+
 void lend_merge_query(struct lend_scratch *scratch, const struct command_context *query,
                       uint64_t id, struct slice *replies, uint32_t count)
 {
-    struct command_context merge = *query;
     struct buf *out = query->reply->out;
     const size_t start = buf_size(out);
     const uint64_t reply_id = hash_mix(hash_mix(id, MERGE_SEARCH), query->reply->protocol);
@@ -46,20 +67,12 @@ void lend_merge_query(struct lend_scratch *scratch, const struct command_context
         buf_append_slice(out, known.bytes);
         return;
     }
-    for (uint32_t i = 0; i < count; i++) {
-        if (reply_is_error(replies[i], "")) {
-            buf_append_slice(out, replies[i]);
-            return;
-        }
-        replies[i] = reply_take(&replies[i]).text;
-    }
-    merge.keyspace = scratch->replica->keyspace;
-    merge.search = scratch->replica->search;
-    if (is_allowed(scratch, &merge)) {
-        search_merge(&merge, (struct text_list){replies, count}, NULL);
-        const struct slice reply = slice_of(buf_slice(out).bytes + start, buf_size(out) - start);
-        if (lend_afford(scratch, reply.size) && !query->reply->is_cut) {
-            lend_remember(scratch, reply_id, &(struct lend_answer){.bytes = reply});
-        }
+    merge_parts(scratch, query, replies, count);
+    const struct slice reply = slice_of(buf_slice(out).bytes + start, buf_size(out) - start);
+    if (reply_is_error(reply, "TRYAGAIN")) { /* a client that retries must not write twice */
+        lend_refuse(scratch, INDEX_IS_NOT_READY);
+    } else if (!reply_is_error(reply, "") && lend_afford(scratch, reply.size) &&
+               !query->reply->is_cut) {
+        lend_remember(scratch, reply_id, &(struct lend_answer){.bytes = reply});
     }
 }

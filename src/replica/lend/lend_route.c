@@ -321,6 +321,9 @@ static void run_on_all(struct lend_scratch *scratch, struct routed *routed)
         scratch->base = hash_mix(scratch->base, routed->id);
         lend_forget_listed(scratch);
         scratch->listed.is_off = true;
+        const enum command_id id = routed->run->command->id;
+        scratch->has_flushed |=
+            id == COMMAND_FLUSHALL || (id == COMMAND_FLUSHDB && routed->run->database == 0);
     }
 }
 
@@ -388,7 +391,8 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
     }
     gather_keys(scratch, &routed);
     if (command_names_index_and_keys(run->command)) {
-        catalog_lend(replica_keyspace(scratch->replica), run->arguments[1], scratch->keyspace);
+        catalog_lend(scratch->has_flushed ? NULL : replica_keyspace(scratch->replica),
+                     run->arguments[1], scratch->keyspace);
     }
     if (run->command->id == COMMAND_SCAN && run->is_in_script) {
         scan(scratch, &routed);

@@ -548,7 +548,7 @@ bool plan_build(struct plan *plan, struct plan_input input, struct search_work *
 
 void plan_deinit(struct plan *plan)
 {
-    for (uint32_t i = 0; i < plan->steps_count; i++) {
+    for (uint32_t i = 0; i < plan->steps_count + plan->dropped_count; i++) {
         expression_destroy(plan->steps[i].expression);
     }
     mem_free(plan->sources);

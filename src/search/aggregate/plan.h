@@ -69,6 +69,7 @@ struct plan {
     uint32_t sources_count;
     struct plan_step *steps; /* at least one of them is ARRANGE or GROUP */
     uint32_t steps_count;
+    uint32_t dropped_count; /* further steps, which do not run; sources borrow names from them */
     struct plan_property *properties; /* of the reply's rows */
     uint32_t properties_count;
     uint32_t all_fields; /* their column with SOURCE_ALL_FIELDS, or 0 */

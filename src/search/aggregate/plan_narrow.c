@@ -27,8 +27,10 @@ bool plan_narrow(struct plan *plan, struct search_work *work)
     for (uint32_t i = plan->steps_count; i-- > 0;) {
         struct plan_step *step = &plan->steps[i];
         if (step->kind == STEP_APPLY && !is_needed[step->output]) {
-            expression_destroy(step->expression);
+            const struct plan_step dropped = *step;
             memmove(step, step + 1, (--plan->steps_count - i) * sizeof(*step));
+            plan->steps[plan->steps_count] = dropped;
+            plan->dropped_count++;
         } else {
             note_inputs(step, is_needed);
             if (step->kind == STEP_ARRANGE) {

@@ -91,6 +91,31 @@ UNIT_TEST(search_rounds, a_late_page_loads_only_its_own_documents)
     }
 }
 
+UNIT_TEST(search_rounds, a_late_page_sorts_by_a_field_that_an_apply_names_first)
+{
+    FOR_BOTH_LAYOUTS(shards)
+    {
+        open_shards(shards, 1);
+        EXPECT_TEXT(ask("FT.AGGREGATE i * APPLY @n*2 AS twice SORTBY 2 @n DESC LIMIT 10 1"),
+                    "...$5\r\ntwice\r\n$3\r\n158\r\n");
+        close_shards();
+    }
+}
+
+UNIT_TEST(search_rounds, an_expensive_query_leaves_the_writes_of_its_transaction_their_budget)
+{
+    FOR_BOTH_LAYOUTS(shards)
+    {
+        open_shards(shards, BODY_BYTES);
+        EXPECT_TEXT(ask("CONFIG SET command-max-steps 1000000"), "+OK\r\n");
+        EXPECT_TEXT(
+            ask("MULTI;SET a 1;FT.AGGREGATE i * LOAD 1 @body APPLY upper(lower(upper(@body))) "
+                "AS x GROUPBY 1 @x;SET b 1;SET c 1;EXEC"),
+            "...*4\r\n+OK\r\n-ERR ...\r\n+OK\r\n+OK\r\n");
+        close_shards();
+    }
+}
+
 /* The client's own shard, which has 82{c}, sends its keys long before the others do. */
 UNIT_TEST(search_rounds, a_page_starts_over_if_one_of_its_documents_changes)
 {
@@ -157,6 +182,41 @@ UNIT_TEST(search_rounds, a_large_cursor_leaves_out_only_documents_that_no_longer
         for (uint32_t n = 0; n < DOCUMENTS; n++) {
             CU_ASSERT_EQUAL(seen[n], n > 2);
         }
+        close_shards();
+    }
+}
+
+/* In dialect 1, the query matches all documents. In dialect 2, it matches only some. */
+UNIT_TEST(search_rounds, a_large_cursor_keeps_its_dialect)
+{
+    FOR_BOTH_LAYOUTS(shards)
+    {
+        open_shards(shards, BODY_BYTES);
+        uint32_t seen[DOCUMENTS] = {0};
+        uint32_t rows;
+        const int64_t cursor = take_page(
+            ask("FT.AGGREGATE i -absent\twall LOAD 2 @n @body WITHCURSOR COUNT 7"), &rows, seen);
+        EXPECT_TEXT(ask("FT.CONFIG SET DEFAULT_DIALECT 2"), "+OK\r\n");
+        read_to_end(cursor, seen);
+        for (uint32_t n = 0; n < DOCUMENTS; n++) {
+            CU_ASSERT_EQUAL(seen[n], 1);
+        }
+        close_shards();
+    }
+}
+
+UNIT_TEST(search_rounds, a_cursor_ends_when_a_transaction_replaces_its_index)
+{
+    FOR_BOTH_LAYOUTS(shards)
+    {
+        open_shards(shards, BODY_BYTES);
+        uint32_t seen[DOCUMENTS] = {0};
+        uint32_t rows;
+        const int64_t cursor = take_page(ask(CURSOR " WITHCURSOR COUNT 7"), &rows, seen);
+        EXPECT_TEXT(ask("FT.ALTER i SCHEMA ADD z TAG"), "+OK\r\n");
+        EXPECT_TEXT(ask("FT.CURSOR READ i %" PRId64, cursor), "*2\r\n...");
+        (void)ask("MULTI;FT.DROPINDEX i;FT.CREATE i PREFIX 1 e: SCHEMA n NUMERIC;EXEC");
+        EXPECT_TEXT(ask("FT.CURSOR READ i %" PRId64, cursor), "-Cursor not found...");
         close_shards();
     }
 }

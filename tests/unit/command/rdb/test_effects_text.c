@@ -113,6 +113,8 @@ UNIT_TEST(effects_text, synonyms_and_suggestions_are_sent_as_commands)
         {"FT.CREATE i SCHEMA a TEXT PHONETIC dm:en", "FT.CREATE i ... a TEXT PHONETIC dm:en"},
         {"FT.SYNUPDATE i g Boy child", "FT.SYNUPDATE i g boy child"},
         {"FT.SYNUPDATE i g child kid", "FT.SYNUPDATE i g kid"},
+        {"FT.SYNUPDATE i h SKIPINITIALSCAN SKIPINITIALSCAN",
+         "FT.SYNUPDATE i h SKIPINITIALSCAN skipinitialscan"},
         {"FT.SUGADD s Lima 2 PAYLOAD p", "FT.SUGADD s Lima 2 PAYLOAD p"},
         {"FT.SUGADD s Lima 1 INCR", "FT.SUGADD s Lima 3 PAYLOAD p"},
         {"FT.SUGADD s Oslo 1", "FT.SUGADD s Oslo 1"},
@@ -125,7 +127,7 @@ UNIT_TEST(effects_text, synonyms_and_suggestions_are_sent_as_commands)
         EXPECT_TEXT(take_unit(), rows[i][1]);
     }
     keyspace_flush(keyspace, 1);
-    EXPECT_TEXT(take_unit(), "...FT.CREATE i ...; FT.SYNUPDATE i g boy child kid; EXEC");
+    EXPECT_TEXT(take_unit(), "...FT.CREATE i ...; FT.SYNUPDATE i g boy child kid; ...; EXEC");
     end();
 }
 
