@@ -144,6 +144,7 @@ def check_restore(archive, until, tellers, beginnings):
 
 
 @pytest.mark.one_topology(3, "transfers span shards, and slots move")
+@pytest.mark.long
 def test_every_restore_has_whole_transfers(new_cluster, in_s3, in_directory):
     print(f"BANK_SEED={SEED}")
     archive, cluster, choices = in_s3, new_cluster(nodes=3), random.Random(SEED)

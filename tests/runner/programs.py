@@ -78,7 +78,6 @@ def _scripts() -> Iterator[Program]:
         "finding": "redis-tests/finding/finding.py $BUILD",
         "redis-suite/sample": "redis-tests/suite/quick.sh $BUILD build/redis-suite",
         "cluster-clients": "redis-tests/shards/clients.py $BUILD",
-        "kubernetes": "PROGRAMS=$BUILD tests/kubernetes/run.sh $BUILD",
         "export/migration": "tests/export/run.sh $BUILD",
         "docs/info-and-metrics": "tests/docs/reference.py $BUILD",
         "reload": "tests/reload/run.sh $BUILD",
@@ -90,7 +89,6 @@ def _scripts() -> Iterator[Program]:
         "tls/secret": "OLDER_RELEASES=no tests/tls/secret.sh $BUILD",
         "install": "tests/package/install.sh $BUILD",
         "demo": "make --no-print-directory demo",
-        "version": "tests/version/run.sh",
         "shell-helpers": "tests/tools/test_helpers.sh",
     }.items():
         yield Program(name, command)
@@ -176,7 +174,8 @@ def _searches() -> Iterator[Program]:
                         needs="$BUILD/simulator", mode="sim")
     storage = "$BUILD/sim-storage"
     yield Program("sim/storage-quick", f"{storage} --seed 1 --seeds 20 --exhaustive 0", Tier.CHECK, needs=storage)
-    yield Program("sim/storage", f"{storage} --seed 1 --seeds 250 --exhaustive 71 --floors", needs=storage)
+    yield Program("sim/storage", f"{storage} --seed 1 --seeds 250 --exhaustive 71 --floors", Tier.LONG,
+                  needs=storage)
     yield _computed("fuzz-corpora", "make --no-print-directory MODE=asan fuzz-replay", needs="fuzz-targets",
                     mode="asan")
 
@@ -207,9 +206,11 @@ def _long() -> Iterator[Program]:
         "upgrade/tls-secret": "tests/tls/secret.sh $BUILD",
         "containers/dockerfile": "tests/compose/run.sh",
         "containers/compose-shards": "PROGRAMS=$BUILD tests/compose/shards.sh $BUILD",
+        "containers/kubernetes": "PROGRAMS=$BUILD tests/kubernetes/run.sh $BUILD",
         "containers/helm": "PROGRAMS=$BUILD tests/kubernetes/helm.sh $BUILD",
         "containers/cgroup": f"PROGRAMS=$BUILD {make} test-cgroup",
         "package": "tests/package/run.sh",
+        "version": "tests/version/run.sh",
         "arm64": f"{make} test-arm64",
         "libraries/go-redis": f"{make} test-go-redis",
         "libraries/go-redis-shards": f"{make} test-go-redis SHARDS=3",

@@ -443,11 +443,10 @@ static bool has_statistics(const struct search_round *round)
            search_part_kind(reply_take(&part).text) == PART_STATISTICS;
 }
 
+/* A further round gets the time of a further try, so that all of them share the query's limit. */
 static enum search_progress ask_again(struct run *run, uint32_t count)
 {
-    run->deadline_ms =
-        max_u64(run->deadline_ms,
-                replica_now_ms(run->replica) + replica_options(run->replica)->request_timeout_ms);
+    run->grace_ms = run_begin_try(run->replica, run_limit_ms(run), &run->deadline_ms);
     ask(run, count, false);
     return SEARCH_WAITS;
 }

@@ -103,6 +103,11 @@ bool call_query_waits(struct replica *replica, struct query_call *query)
     return due_reads_state(replica, &query->due) == DUE_WAITS;
 }
 
+bool call_query_awaits_expiry(const struct query_call *query)
+{
+    return query->job == NULL && query->due.clock_ms != 0;
+}
+
 static void run_handler(struct replica *replica, struct query_call *query, struct reply *reply)
 {
     const struct command_arguments *arguments = &replica->arguments;

@@ -122,15 +122,15 @@ UNIT_TEST(meter, only_memory_and_lowered_budgets_limit_a_large_reservation)
 {
     const uint64_t gb = UINT64_C(1) << 30;
     const struct {
-        uint32_t level;
         uint64_t growth_max;
         uint64_t free_bytes;
+        uint32_t level;
         enum meter_refusal refusal;
     } cases[] = {
-        {LEVEL_LARGE_FILTERS, gb, 40 * gb, METER_ALLOWS},
-        {LEVEL_LARGE_FILTERS, gb, 40 * gb - 1, METER_NO_MEMORY},
-        {LEVEL_LARGE_FILTERS, gb - 1, 40 * gb, METER_NO_GROWTH},
-        {LEVEL_MODULE_TYPES, gb, 40 * gb, METER_NO_GROWTH},
+        {gb, 40 * gb, LEVEL_LARGE_FILTERS, METER_ALLOWS},
+        {gb, 40 * gb - 1, LEVEL_LARGE_FILTERS, METER_NO_MEMORY},
+        {gb - 1, 40 * gb, LEVEL_LARGE_FILTERS, METER_NO_GROWTH},
+        {gb, 40 * gb, LEVEL_MODULE_TYPES, METER_NO_GROWTH},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct budgets budgets = budgets_default;

@@ -42,6 +42,8 @@ static const struct {
     {"TDIGEST.CREATE %c", "TDIGEST.BYRANK a 0,TDIGEST.BYREVRANK a 0,TDIGEST.CDF a 0,TDIGEST.INFO a,"
                           "TDIGEST.MAX a,TDIGEST.MIN a,TDIGEST.QUANTILE a 0,TDIGEST.RANK a 0,"
                           "TDIGEST.REVRANK a 0,TDIGEST.TRIMMED_MEAN a 0 1"},
+    {"FT.SUGADD %c m 1", "FT.SUGGET a m,FT.SUGLEN a"},
+    {"HSET %c f v", "FT.GET i a,FT.MGET i a b"},
 };
 
 enum way { ALONE, IN_TRANSACTION, IN_SCRIPT, UNDECLARED, WAYS };
@@ -71,6 +73,9 @@ static void check(const char *fill, const char *command, enum way way)
 {
     char words[64];
     (void)ask(1, "FLUSHALL"); /* which also forgets the remembered keys */
+    if (strncmp(command, "FT.", 3) == 0) {
+        EXPECT(1, "FT.CREATE i SCHEMA f TAG", "+OK\r\n");
+    }
     for (char key = 'a'; key <= 'b' && fill != NULL; key++) {
         (void)snprintf(words, sizeof(words), fill, key);
         CU_ASSERT(ask(1, words)[0] != '-');

@@ -229,7 +229,7 @@ UNIT_TEST(search_builds, a_slow_query_holds_up_neither_indexing_nor_other_querie
     job_lab_close();
 }
 
-UNIT_TEST(search_builds, an_index_stands_still_while_its_views_take_too_much_memory)
+UNIT_TEST_LARGE(search_builds, an_index_stands_still_while_its_views_take_too_much_memory)
 {
     enum { LARGE = 40, VALUE_BYTES = 1024 * 1024 };
     job_lab_open();

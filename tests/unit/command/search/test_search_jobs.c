@@ -49,7 +49,7 @@ UNIT_TEST(search_jobs, a_count_does_not_load_the_values_to_sort_by)
     job_lab_close();
 }
 
-UNIT_TEST(search_jobs, queries_show_one_instant_although_writes_outrun_the_indexer)
+UNIT_TEST_LARGE(search_jobs, queries_show_one_instant_although_writes_outrun_the_indexer)
 {
     job_lab_open();
     job_lab_settle();

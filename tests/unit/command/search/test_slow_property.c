@@ -85,7 +85,7 @@ static uint64_t run_seed(uint64_t seed)
 }
 
 /* SEARCH_SEEDS in the environment asks for a longer run. */
-UNIT_TEST(slow_property, paused_queries_agree_with_a_scan_of_the_keys)
+UNIT_TEST_LARGE(slow_property, paused_queries_agree_with_a_scan_of_the_keys)
 {
     const char *wanted = getenv("SEARCH_SEEDS");
     const uint64_t seeds = wanted == NULL ? SEEDS : strtoull(wanted, NULL, 10);
