@@ -278,6 +278,25 @@ static bool holds_commands(const struct replica *replica)
     return holds;
 }
 
+/* A node that runs a long write reports that to its origin, which then waits (docs/sharding.md). */
+static void excuse_origin(const struct replica *runner)
+{
+    const struct running_call *running = &runner->calls->running;
+    if (running->name.number == 0 || running->is_read || replica_is_cut_off(runner)) {
+        return;
+    }
+    for (uint32_t i = 0; i < run.world.labs.count; i++) {
+        struct lab *lab = &run.world.sites[i].sim.lab;
+        for (struct lab_node *node = lab->nodes; node < lab->nodes + lab->nodes_count; node++) {
+            const struct call_origin origin =
+                node->replica == NULL ? (struct call_origin){0} : calls_origin(node->replica);
+            if (call_origin_equals(&running->name.origin, &origin)) {
+                node->working_ms = sim->lab.now_ms;
+            }
+        }
+    }
+}
+
 static void run_sites(uint64_t ms)
 {
     lab_run_for(&sim->lab, ms);
@@ -287,6 +306,7 @@ static void run_sites(uint64_t ms)
             struct lab_node *node = &site->sim.lab.nodes[n];
             if (node->replica != NULL && holds_commands(node->replica)) {
                 node->working_ms = sim->lab.now_ms;
+                excuse_origin(node->replica);
             }
             sim_world_observe(&run.world, node);
             sim_world_count(&run.world, node);
