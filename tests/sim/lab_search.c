@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "wire/reply_reader.h"
 
@@ -178,11 +179,17 @@ void lab_search_ask(struct lab_search *search)
         lab_search_send_alter(search);
     } else {
         const uint32_t writes_count = dice < 2 ? 1 + lab_search_below(search, LAB_WRITES_MAX) : 0;
-        search->adds_synonym |=
-            search->synonyms_count < LAB_SYNONYMS && lab_search_below(search, 6) == 0;
+        search->adds_synonym |= search->synonyms_count < LAB_SYNONYMS &&
+                                lab_search_below(search, 6) == 0 && !search->lacks_synonyms;
         send_round(search, writes_count,
                    dice > 0 ? 1 + lab_search_below(search, LAB_QUERIES_MAX) : 0);
     }
+}
+
+bool lab_search_suits_level(struct lab_search *search, uint32_t level)
+{
+    search->lacks_synonyms = level < LEVEL_SEARCH_TEXT;
+    return !(search->lacks_synonyms && search->adds_synonym);
 }
 
 /* ---- Judging ---- */

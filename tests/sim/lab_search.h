@@ -32,6 +32,8 @@ void lab_search_destroy(struct lab_search *search);
 
 /* Sends the commands of a round. */
 void lab_search_ask(struct lab_search *search);
+/* Sets the feature level of the node that gets the next round. False: that round needs a higher. */
+bool lab_search_suits_level(struct lab_search *search, uint32_t level);
 /* Sends a round of queries without writes, or nothing if the index may not exist yet. */
 void lab_search_ask_queries(struct lab_search *search);
 bool lab_search_has_index(const struct lab_search *search);

@@ -97,6 +97,7 @@ struct lab_search {
     bool has_scan;           /* no write was sent after it */
     uint32_t synonyms_count; /* that were acknowledged */
     bool adds_synonym;       /* each round begins with the next one, until that is acknowledged */
+    bool lacks_synonyms;     /* the feature level does */
 
     /* The round that is under way. */
     bool is_creating;

@@ -30,7 +30,10 @@ static void ask(struct sim_asker *asker)
         }
         searcher->search = lab_search_create(&setup);
     }
-    lab_search_ask(searcher->search);
+    if (lab_search_suits_level(
+            searcher->search, keyspace_level(replica_keyspace(asker->line.client.node->replica)))) {
+        lab_search_ask(searcher->search);
+    }
 }
 
 static void judge(struct sim_asker *asker)
