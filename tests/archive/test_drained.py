@@ -1,5 +1,6 @@
-"""test_drained.py -- the archive while shard 0 has no slots, and is down."""
+"""test_drained.py -- the archive while a shard has no slots, and is down."""
 
+import contextlib
 import re
 import threading
 import time
@@ -102,7 +103,8 @@ def test_its_last_transaction_is_whole_or_absent(new_cluster, in_directory, is_d
     assert archive.data() == expected
     with Cluster(archive.build, 0) as copy:
         for shard in range(3):
-            assert "because shard 0 was down" in archive.restore_into(*copy.prepare(), "--shard", f"{shard}/3")
+            output = archive.restore_into(*copy.prepare(), "--shard", f"{shard}/3")
+        assert "Downloading shard 2 of" in output
         for node in copy.nodes:
             node.start()
         assert eventually("the shards serve", lambda: data_of(copy.running())) == expected
@@ -161,6 +163,71 @@ def test_points_form_after_its_crash_under_load(new_cluster, in_directory):
     for (source, target), count in zip(accounts, acknowledged):
         assert -int(data[source.encode()]) == int(data[target.encode()]) >= count
     assert_no_gap(archive)
+
+
+@contextlib.contextmanager
+def hung_disk(node):
+    (fault := node.cluster.directory / f"faults-{node.pid}").write_text("HANG")
+    yield
+    fault.unlink()
+
+
+@contextlib.contextmanager
+def closed_port(node):
+    """Only the other shards reach the node meanwhile."""
+    with node.client() as client:
+        client("CONFIG", "SET", "maxclients", 1)
+        client("CLIENT", "KILL", "TYPE", "normal")
+        yield
+        client("CONFIG", "SET", "maxclients", 1000)
+
+
+@pytest.mark.parametrize("shard", [0, 2])
+@pytest.mark.parametrize("fault", [hung_disk, closed_port])
+def test_points_form_while_it_runs_but_gives_no_log(build, in_directory, fault, shard):
+    archive, cluster = in_directory, Cluster(build, 3, [1, 1, 1])
+    [sick] = cluster.shards[shard]
+    sick.environment = {"LD_PRELOAD": str(build / "disk_faults_preload.so"),
+                        "DISK_FAULTS": str(cluster.directory / "faults-")}
+    with cluster:
+        cluster.move("10922-16383" if shard else "0-5460", 1)
+        archiver = archive.follow(cluster, "-p", cluster.running(1).port, "--every", "4s", "--keep", 9)
+        archiver.wait_for_set()
+        keys, states = [cluster.key_in(1)], []
+        archive.wait_for(set_all(cluster, keys, b"before"), 1)
+        with fault(sick):
+            for i in range(3):
+                archive.wait_for(value := set_all(cluster, keys, b"meanwhile-%d" % i), 1)
+                states.append((value, now()))
+            if shard != 0:
+                archiver.wait_for_set(archiver.log().count("is complete") + 1)
+        eventually("it takes slots", lambda: cluster.move("0-100", shard) or True)
+        archiver.wait_for_set(archiver.log().count("is complete") + 2)
+        archive.wait_for(set_all(cluster, keys, b"after"), 1)
+        archiver.stop()
+        assert_no_gap(archive)
+        for value, at in states:
+            assert value in archive.export("--until", at)
+        assert archive.data() == data_of(sick)
+
+
+def test_a_script_that_was_loaded_meanwhile_is_restored(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    archiver, keys = drained(cluster, archive)
+    cluster.running().kill()
+    digests = [eventually("the script is loaded", lambda: cluster.running(shard).ask("SCRIPT", "LOAD", text))
+               for shard, text in ((1, "return 1"), (2, "return 1"), (2, "return 2"))]
+    archive.wait_for(set_all(cluster, keys[:1], b"meanwhile"), 1)
+    archiver.stop()
+    with archive.restored() as (node, _):
+        assert node.ask("SCRIPT", "EXISTS", *digests) == [1, 1, 1]
+    with Cluster(archive.build, 0) as copy:
+        for shard in range(3):
+            archive.restore_into(*copy.prepare(), "--shard", f"{shard}/3")
+        for node in copy.nodes:
+            node.start()
+        for node in copy.nodes:
+            assert eventually("the shards serve", lambda: node.ask("EVALSHA", digests[2], 0)) == 2
 
 
 def test_it_loses_its_majority_and_is_replaced(build, in_directory):

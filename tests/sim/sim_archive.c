@@ -24,6 +24,7 @@ void sim_archive_init(struct sim_archive *archive, struct sim *sim, uint64_t see
     archive->hurry_ms =
         prng_below(&archive->prng, 5) == 0 ? 0 : 20 + prng_below(&archive->prng, HURRY_MS_MAX);
     archive->loses_announcements = prng_below(&archive->prng, 3) > 0;
+    archive->drains_first = archive->is_used && prng_below(&archive->prng, 3) == 0;
 }
 
 void sim_archive_add_lab(struct sim_archive *archive, struct lab *lab)

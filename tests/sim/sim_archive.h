@@ -7,7 +7,8 @@
  * At the end, each point is replayed from the one before, and settled. Its states must have the
  * hashes that the nodes had, and all that was committed before its first mark was appended. Each
  * slot must have one owner, and the summaries must be true. The caller checks the data
- * (sim_shards_points.c).
+ * (sim_shards_points.c). For stretches of points, the oracle does without optional shards, as an
+ * archiver does that gets no marks from them.
  */
 #ifndef QUORUM_TESTS_SIM_SIM_ARCHIVE_H
 #define QUORUM_TESTS_SIM_SIM_ARCHIVE_H
@@ -32,6 +33,7 @@ struct sim_archive {
     uint64_t hurry_at_ms;
     uint64_t records_count; /* the locks and decisions of all leaders, at the last look */
     bool loses_announcements;
+    bool drains_first;                   /* the operator keeps shard 0 without slots */
     struct lab *labs[SIM_ARCHIVE_SITES]; /* by site */
     uint32_t labs_count;
     struct sim_mark_birth seen;
@@ -50,8 +52,11 @@ struct sim_point {
     uint32_t count;
     struct keyspace *keyspaces[SIM_ARCHIVE_SITES];
     struct shard_state states[SIM_ARCHIVE_SITES]; /* as shard_owners_settle leaves them */
-    uint32_t shares_count;                        /* that settling has run */
-    uint32_t shared_count;                        /* of those, with shared locks */
+    bool omits_shard;
+    bool reuses_first;
+    uint32_t shares_count;  /* that settling has run */
+    uint32_t shared_count;  /* of those, with shared locks */
+    uint32_t awaited_count; /* if shard 0 is reused: locks whose origin has a record or a receipt */
 };
 
 /* It is used in one of so many seeds. */

@@ -16,12 +16,15 @@
 #include "wire/shard/shard_mark.h"
 #include "wire/shard/shard_summary.h"
 
-enum { WINDOW_BYTES_MAX = 20000, GAP_MS_MAX = 2000 };
+enum { WINDOW_BYTES_MAX = 20000, GAP_MS_MAX = 2000, TURN_ONE_IN = 6 };
 
 struct site {
     const struct lab *lab;
     uint64_t mark_index;    /* of its first mark that is not below the point, or after its log */
     struct shard_mark mark; /* at that index */
+    uint64_t cut;           /* of the last point that it was in */
+    uint64_t basis;         /* of that point's mark */
+    bool is_late;           /* the points do without it if they can */
     struct lab_image image; /* of the last point that it was in */
     uint64_t read_index;
     struct replay *replay;
@@ -33,6 +36,8 @@ struct restoring {
     struct site *members[SIM_ARCHIVE_SITES]; /* of the point, by ascending shard */
     struct replay_shares shares;
     struct sim_point point;
+    struct shard_mark roster; /* of the last point that shard 0 has marked */
+    uint64_t last_mark;       /* of shard 0 */
     uint64_t points_count;
     uint64_t born_ms; /* of the last point */
 };
@@ -62,25 +67,68 @@ static bool find_cut(struct site *site, uint64_t number)
     return entry != NULL && shard_mark_cuts(&site->mark, number);
 }
 
-/* False: the point cannot be restored. */
-static bool find_members(struct restoring *restoring)
+/* Finds the other shards of the roster that have a part in the point. Returns those that it omits.
+ */
+static uint64_t find_others(struct restoring *restoring, const struct shard_mark *roster,
+                            uint64_t optional)
 {
     struct sim_point *point = &restoring->point;
-    const struct shard_mark *first = &restoring->sites[0].mark;
-    if (!find_cut(&restoring->sites[0], point->number)) {
-        return false;
-    }
-    restoring->members[point->count++] = &restoring->sites[0];
+    uint64_t omitted = roster->members & ~(UINT64_C(1) << SHARD_FIRST);
+    restoring->members[0] = &restoring->sites[0];
+    point->count = 1;
     for (uint32_t shard = 1; shard < LIMIT_SHARDS; shard++) {
-        for (uint32_t i = 1; (first->members >> shard & 1) != 0 && i < SIM_ARCHIVE_SITES; i++) {
+        for (uint32_t i = 1; (omitted >> shard & 1) != 0 && i < SIM_ARCHIVE_SITES; i++) {
             struct site *site = &restoring->sites[i];
             if (site->lab != NULL && find_cut(site, point->number) && site->mark.shard == shard &&
-                site->mark.tag == first->tags[shard]) {
+                site->mark.tag == roster->tags[shard] &&
+                !(site->is_late && (optional >> shard & 1) != 0)) {
                 restoring->members[point->count++] = site;
+                omitted &= ~(UINT64_C(1) << shard);
             }
         }
     }
-    return point->count == (uint32_t)__builtin_popcountll(first->members);
+    return omitted;
+}
+
+static bool can_reuse_first(struct restoring *restoring)
+{
+    const struct sim_point *point = &restoring->point;
+    const uint64_t basis = restoring->sites[0].basis;
+    const uint64_t omitted =
+        find_others(restoring, &restoring->roster, restoring->roster.optional) | UINT64_C(1)
+                                                                                     << SHARD_FIRST;
+    bool is_allowed = basis != 0 && point->count > 1;
+    for (uint32_t i = 1; i < point->count; i++) {
+        const struct shard_mark *mark = &restoring->members[i]->mark;
+        is_allowed &= mark->basis == basis && (omitted & ~mark->optional) == 0;
+    }
+    return is_allowed;
+}
+
+/* False: the point cannot be restored. The last point has all shards. */
+static bool find_members(struct restoring *restoring)
+{
+    struct sim_point *point = &restoring->point;
+    struct site *first = &restoring->sites[0];
+    for (struct site *site = first; site < first + SIM_ARCHIVE_SITES; site++) {
+        site->is_late ^= prng_below(&restoring->archive->prng, TURN_ONE_IN) == 0;
+        site->is_late &= point->number < restoring->last_mark;
+    }
+    const bool has_first = find_cut(first, point->number);
+    point->reuses_first = (first->is_late || !has_first) && can_reuse_first(restoring);
+    if (!point->reuses_first) {
+        if (!has_first || (find_others(restoring, &first->mark, first->mark.optional) &
+                           ~first->mark.optional) != 0) {
+            return false;
+        }
+        restoring->roster = first->mark;
+    }
+    point->omits_shard = point->count < (uint32_t)__builtin_popcountll(restoring->roster.members);
+    for (uint32_t i = point->reuses_first; i < point->count; i++) {
+        restoring->members[i]->cut = restoring->members[i]->mark_index - 1;
+        restoring->members[i]->basis = restoring->members[i]->mark.basis;
+    }
+    return true;
 }
 
 /* ---- Replaying ---- */
@@ -151,7 +199,7 @@ static void replay_site(struct restoring *restoring, struct site *site)
     const struct replay_input input = {.context = site,
                                        .begin = begin,
                                        .next = next,
-                                       .last_index = site->mark_index - 1,
+                                       .last_index = site->cut,
                                        .window_bytes =
                                            prng_below(prng, 2) * prng_below(prng, WINDOW_BYTES_MAX),
                                        .script_part_steps = site->lab->options.script_part_steps};
@@ -166,7 +214,8 @@ static void replay_site(struct restoring *restoring, struct site *site)
     if (!has_nodes_state(site, input.last_index)) {
         fail(restoring, "a replay ends in another state than the nodes");
     }
-    if (input.last_index < restoring->point.birth->committed[site - restoring->sites]) {
+    const bool is_reused = site == restoring->sites && restoring->point.reuses_first;
+    if (!is_reused && site->cut < restoring->point.birth->committed[site - restoring->sites]) {
         fail(restoring, "an entry is missing that was committed before the first mark");
     }
 }
@@ -194,12 +243,12 @@ static void read_rows(struct restoring *restoring, uint32_t at)
 static void check_summary(struct restoring *restoring, const struct site *site)
 {
     struct shard_summary summary = {.index = 0};
-    for (uint64_t index = site->mark_index;
-         entry_at(site, index) != NULL && !(shard_summary_read(entry_at(site, index), &summary) &&
-                                            summary.index >= site->mark_index - 1);
+    for (uint64_t index = site->cut + 1;
+         entry_at(site, index) != NULL &&
+         !(shard_summary_read(entry_at(site, index), &summary) && summary.index >= site->cut);
          index++) {
     }
-    if (summary.index != site->mark_index - 1) {
+    if (summary.index != site->cut) {
         return;
     }
     uint64_t difference = 0;
@@ -212,7 +261,8 @@ static void check_summary(struct restoring *restoring, const struct site *site)
         struct call_name name;
         if (row.slot == STATE_ROW_LIBRARY_SLOT &&
             (slice_equals(row.key, SHARD_STATE_ROW) ||
-             call_row_is(row.key, CALL_ROW_DECISION, &name))) {
+             call_row_is(row.key, CALL_ROW_DECISION, &name) ||
+             (call_row_is(row.key, CALL_ROW_RECEIPTS, &name) && name.number == SHARD_FIRST))) {
             difference -= hash_bytes(hash_bytes(0, row.key), row.value);
         }
     }
@@ -233,6 +283,15 @@ static void count_shares(struct restoring *restoring, const struct site *site)
     }
 }
 
+static void count_receipts(struct restoring *restoring, const struct site *site)
+{
+    for (uint32_t i = 0; restoring->point.reuses_first && i < site->image.rows_count; i++) {
+        const struct state_row row = lab_image_row(&site->image, i);
+        restoring->point.awaited_count +=
+            replay_shares_await(&restoring->shares, site->mark.shard, &row);
+    }
+}
+
 static void settle(struct restoring *restoring)
 {
     struct sim_point *point = &restoring->point;
@@ -245,6 +304,7 @@ static void settle(struct restoring *restoring)
         struct site *site = restoring->members[i];
         point->keyspaces[i] = replay_keyspace(site->replay);
         count_shares(restoring, site);
+        count_receipts(restoring, site);
         if (replay_settle(site->replay, &restoring->shares) != RESULT_OK) {
             fail(restoring, "a committed transaction has not got its lock");
         }
@@ -328,6 +388,9 @@ uint64_t sim_archive_restore(struct sim_archive *archive, sim_point_visitor *vis
     for (uint32_t i = 0; i < archive->labs_count; i++) {
         restoring->sites[i] = (struct site){.lab = archive->labs[i], .mark_index = 1};
     }
+    struct site first = restoring->sites[0];
+    (void)find_cut(&first, UINT64_MAX);
+    restoring->last_mark = first.mark.number;
     for (uint32_t i = 0; i < archive->births_count && is_well(restoring); i++) {
         restoring->point = (struct sim_point){.number = i + 1, .birth = &archive->births[i]};
         if (find_members(restoring)) {

@@ -9,6 +9,7 @@ enum {
     DRAIN_ONE_IN = 25,
     CANCEL_ONE_IN = 12,
     FLUSH_ONE_IN = 5,
+    STILL_ONE_IN = 8,
     NEIGHBOURS_MAX = 2000,
     JOIN_MS_MAX = 1500
 };
@@ -122,7 +123,11 @@ static void move_tag(struct sim_world *world, const struct shard_catalog *catalo
         memset(&slots, 0, sizeof(slots));
         slot_set_add_range(&slots, range);
     }
-    move(world, &slots, draw_shard(world, catalog, from));
+    const uint32_t to = draw_shard(world, catalog, from);
+    if (to != SHARD_FIRST || !world->archive.drains_first ||
+        sim_world_below(world, DRAIN_ONE_IN) == 0) {
+        move(world, &slots, to);
+    }
 }
 
 static void ask_for_something(struct sim_world *world, const struct shard_catalog *catalog)
@@ -137,6 +142,11 @@ static void ask_for_something(struct sim_world *world, const struct shard_catalo
         sim_line_say(&mover->line, 0, "FLUSHDB");
     } else if (sim_world_below(world, CANCEL_ONE_IN) == 0) {
         sim_line_say(&mover->line, 0, "QUORUM CANCEL-MOVE %" PRIu64, catalog->last_move);
+    } else if (world->archive.drains_first &&
+               slot_set_count(&catalog->shards[SHARD_FIRST].slots) > 0) {
+        move(world, &catalog->shards[SHARD_FIRST].slots, draw_shard(world, catalog, SHARD_FIRST));
+    } else if (world->archive.drains_first && sim_world_below(world, STILL_ONE_IN) > 0) {
+        return; /* Each move makes the next point need shard 0. */
     } else if (mover->drained == SHARD_FIRST) {
         move_tag(world, catalog);
         if (sim_world_below(world, DRAIN_ONE_IN) == 0) {

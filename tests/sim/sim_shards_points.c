@@ -150,6 +150,9 @@ static void count(uint64_t *counts, const struct sim_point *point)
     counts[SIM_MOVING_POINTS] += is_moving;
     counts[SIM_SETTLED_SHARES] += point->shares_count;
     counts[SIM_SETTLED_SHARED] += point->shared_count;
+    counts[SIM_OMITTING_POINTS] += point->omits_shard;
+    counts[SIM_REUSING_POINTS] += point->reuses_first;
+    counts[SIM_RECEIPT_SHARES] += point->awaited_count;
 }
 
 static void check_point(void *context, const struct sim_point *point)

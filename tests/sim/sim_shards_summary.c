@@ -79,6 +79,11 @@ static const struct {
     {SIM_MOVING_POINTS, "points of archives restored: with frozen slots", {25, 925, 47}},
     {SIM_SETTLED_SHARES, "shares run in restored points", {100, 2050, 86}},
     {SIM_SETTLED_SHARED, "shares run in restored points: of shared locks", {50, 1460, 78}},
+    {SIM_OMITTING_POINTS, "points of archives restored: without an empty shard", {0, 300, 20}},
+    {SIM_REUSING_POINTS,
+     "points of archives restored: with an earlier part of shard 0",
+     {0, 300, 20}},
+    {SIM_RECEIPT_SHARES, "locks to settle in points with an earlier part of shard 0", {0, 300, 20}},
     {SIM_CROSSING_RUNS, "runs with two-phase commits", {500, 936, 1}},
     {SIM_FAULTLESS_RUNS, "runs without faults", {25, 150, 1}},
 };

@@ -110,28 +110,27 @@ static uint64_t all_parts(const struct archive_point *point)
 void archive_select(struct archive *archive, const struct archive_point *point,
                     struct reshard_place place, struct archive_selection *out)
 {
-    if (archive_point_reuses_first(point)) {
-        return;
-    }
     struct slot_set wanted = {{0}};
     uint64_t owners = place.shard == SHARD_FIRST;
+    uint64_t defining = 0;
     slot_set_add_range(&wanted, reshard_place_slots(place, true));
     for (uint32_t i = 0; i < point->count; i++) {
         struct shard_state state;
         if (find_summary(archive, &point->parts[i], &out->summaries[i], &out->rows[i]) &&
             shard_summary_read_state(&out->summaries[i], &state)) {
             owners |= (uint64_t)slot_set_overlaps(&state.owned, &wanted) << i;
+            defining |= (uint64_t)(out->summaries[i].definitions == 0) << i;
         } else {
             out->summaries[i].definitions = 0;
             out->unknown |= UINT64_C(1) << i;
         }
     }
     const uint64_t needed = owners | out->unknown;
-    const int first = needed == 0 ? 0 : __builtin_ctzll(needed);
+    const int first = (needed | defining) == 0 ? 0 : __builtin_ctzll(needed | defining);
     const uint64_t definitions = out->summaries[first].definitions;
-    out->needs_definitions =
-        first != 0 && (definitions == 0 || definitions != out->summaries[0].definitions);
-    out->skipped = ~(needed | (needed == 0 || out->needs_definitions)) & all_parts(point);
+    defining |= first != 0 && (definitions == 0 || definitions != out->summaries[0].definitions);
+    out->needs_definitions = (defining & ~needed) != 0;
+    out->skipped = ~(needed | defining | (needed == 0)) & all_parts(point);
 }
 
 static void print_shards(const struct archive_point *point, uint64_t parts)
@@ -154,10 +153,9 @@ void archive_selection_print(const struct archive_selection *selection,
     if (selection->unknown != 0) {
         (void)printf(", because the log has no summary of this point for ");
         print_shards(point, selection->unknown);
-    } else if (archive_point_reuses_first(point)) {
-        (void)printf(", because shard 0 was down at this point");
     } else if (selection->needs_definitions) {
-        (void)printf(", because only shard 0 had the newest users, functions, scripts and options");
+        (void)printf(
+            ", because not all shards had the newest users, functions, scripts and options");
     }
     (void)printf(".\n");
     (void)fflush(stdout);

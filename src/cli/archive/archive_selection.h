@@ -1,9 +1,9 @@
 /* archive_selection.h -- which shards of a point the restore of one new shard has to download.
  *
  * It needs those that own some of its slots. A summary (wire/shard/shard_summary.h) stands in for
- * each other one. A shard without a summary is downloaded too. So is shard 0, if the new shard is
- * shard 0, or if the first downloaded shard has other definitions. A point that reuses a part of
- * shard 0 needs all shards, because summaries lack the receipts (replica/replay/replay_settle.h).
+ * each other one. A shard without a summary is downloaded too. So is one with loaded scripts that
+ * shard 0 may lack, and shard 0 if the new shard is shard 0 or the first downloaded shard has other
+ * definitions.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_SELECTION_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_SELECTION_H
@@ -16,7 +16,7 @@
 struct archive_selection {
     uint64_t skipped;
     uint64_t unknown;                             /* have no summary */
-    bool needs_definitions;                       /* shard 0 is downloaded only for these */
+    bool needs_definitions;                       /* a shard is downloaded only for these */
     struct shard_summary summaries[LIMIT_SHARDS]; /* of the states that a replay would give */
     struct buf rows[LIMIT_SHARDS];                /* which they borrow */
 };

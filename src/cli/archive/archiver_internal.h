@@ -110,7 +110,7 @@ struct archiver {
         bool awaits_check;     /* this is that new session, and no check has passed yet */
         bool is_held_up;       /* changes have waited too long for a point */
         uint64_t publications; /* of batches of points */
-        double delayed_ms;     /* when the publisher last found that changes wait for a point */
+        double looked_ms;      /* when the publisher last looked for a point */
         double hurry_until_ms; /* a new snapshot waits for its point */
         struct tracks tracks;
         struct archive_point published; /* the newest point that is in the archive */

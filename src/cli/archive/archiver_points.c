@@ -8,6 +8,7 @@
 #include "cli/archive/archive_log.h"
 #include "cli/archive/archive_retention.h"
 #include "cli/archive/archive_timeline.h"
+#include "cli/archive/archiver_absence.h"
 
 enum {
     BATCH_POINTS = 256,
@@ -142,18 +143,28 @@ static bool read_marks(struct archiver *archiver, struct archive *archive, struc
     return is_read;
 }
 
+/* With the lock held. No shard is to blame for a time in which the archiver stood still or could
+ * not upload. */
+static void note_time(struct archiver *archiver)
+{
+    struct archiver_session *session = &archiver->session;
+    const double now_ms = archiver_now_ms();
+    const bool is_excused =
+        now_ms > session->looked_ms + STALL_MS || archiver_outage_ms(archiver) > 0;
+    session->looked_ms = now_ms;
+    if (is_excused && session->point_complaint.begun_ms != 0) {
+        session->point_complaint.begun_ms = now_ms; /* Only this thread uses it. */
+    }
+    absence_note_time(&session->tracks, now_ms, archiver_upload_ms(archiver), is_excused);
+}
+
 /* With the lock held, while no point can be made. */
 static void note_delay(struct archiver *archiver)
 {
     struct archiver_session *session = &archiver->session;
     uint32_t shard;
     if (archiver_has_point(session) && tracks_find_delay(&session->tracks, &shard)) {
-        /* No shard is to blame for a time in which the archiver stood still or could not upload. */
         const double now_ms = archiver_now_ms();
-        if (now_ms > session->delayed_ms + STALL_MS || archiver_outage_ms(archiver) > 0) {
-            session->point_complaint.begun_ms = now_ms; /* Only this thread uses it. */
-        }
-        session->delayed_ms = now_ms;
         /* The last changes of an upload wait for the next one, which has their mark. */
         const double interval_ms = (double)archiver_upload_ms(archiver) - ARCHIVER_TICK_MS;
         const double begun_ms = session->point_complaint.begun_ms;
@@ -163,6 +174,8 @@ static void note_delay(struct archiver *archiver)
                           "it up. That shard may be running a long script, be down, or have no "
                           "snapshot in the archive yet",
                           ARCHIVE_GAP_MS / 1000, shard);
+    } else if (session->point_complaint.logged_ms == 0) {
+        session->point_complaint.begun_ms = 0;
     }
 }
 
@@ -176,6 +189,7 @@ static uint32_t collect(struct archiver *archiver, struct archive *archive,
     archiver_lock(archiver);
     while (is_read && count < BATCH_POINTS && !archiver_is_stopping()) {
         struct track *unscanned;
+        note_time(archiver);
         if (tracks_advance(tracks, count > 0)) {
             count += count == 0 || tracks->newest.time_ms != batch[count - 1].time_ms;
             batch[count - 1] = tracks->newest;

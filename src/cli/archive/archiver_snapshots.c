@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_snapshot.h"
+#include "cli/archive/archiver_absence.h"
 #include "cli/ctl_reply.h"
 #include "cli/ctl_text.h"
 
@@ -83,7 +84,8 @@ static struct track *choose_track(const struct archiver_session *session)
     }
     for (struct track *track = session->tracks.first; track != NULL; track = track->next) {
         if (track->is_ended || track->node.port == 0 || track->retry_ms > now_ms ||
-            !needs_snapshot(session, track)) {
+            !needs_snapshot(session, track) ||
+            absence_applies(&session->tracks, track->group.number)) {
             continue;
         }
         if (track->snapshots_count == 0) {
@@ -102,7 +104,8 @@ static bool is_still_wanted(const struct upload *upload)
     archiver_lock(upload->archiver);
     const struct track *track = upload->track;
     bool is_wanted = !track->is_ended && track->node.port == upload->link.target.port &&
-                     strcmp(track->node.host, upload->link.target.host) == 0;
+                     strcmp(track->node.host, upload->link.target.host) == 0 &&
+                     !absence_applies(&upload->archiver->session.tracks, track->group.number);
     archiver_unlock(upload->archiver);
     return is_wanted;
 }
@@ -300,7 +303,8 @@ static void pin_set(struct archiver *archiver, struct pins *pins)
                session->followers[shard] != NULL && !tracks_leave_out(&session->tracks, shard) &&
                archiver_wait(archiver, until_ms)) {
         }
-        if (track != NULL && begins_set(track, pins->set)) {
+        if (track != NULL && begins_set(track, pins->set) &&
+            !absence_applies(&session->tracks, shard)) {
             pin_shard(archiver, pins, track);
         }
     }

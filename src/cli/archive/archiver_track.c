@@ -11,9 +11,11 @@
 /* Either holds the marks of about 15 minutes. Those of shard 0 list all shards. */
 enum { QUEUE_BYTES = 112 << 10, FIRST_QUEUE_BYTES = 960 << 10 };
 
-/* In the queue, it is lead_ms as a varint, and then the entry as in wire/entry_run.h. */
+/* In the queue, it is lead_ms and quiet_ms as varints, and then the entry as in wire/entry_run.h.
+ */
 struct queued_mark {
-    uint64_t lead_ms; /* how long before the mark the first commands after the previous one ran */
+    uint64_t lead_ms;  /* how long before the mark the first commands after the previous one ran */
+    uint64_t quiet_ms; /* how long before the mark the last commands ran */
     uint64_t index;
     uint64_t checksum;
     struct shard_mark mark;
@@ -122,13 +124,16 @@ bool track_scan(struct tracks *tracks, struct track *track, const struct raft_en
         return false;
     }
     track->scanned++;
-    if (header.batches_count > 0 && track->changed_ms == 0) {
-        track->changed_ms = header.stamp_ms;
+    if (header.batches_count > 0) {
+        track->changed_ms = track->changed_ms == 0 ? header.stamp_ms : track->changed_ms;
+        track->last_changed_ms = header.stamp_ms;
     }
     if (is_mark) {
         bool has_lead = track->changed_ms != 0 && header.stamp_ms > track->changed_ms;
         bytes_put_varint(&track->marks,
                          has_lead ? (uint64_t)(header.stamp_ms - track->changed_ms) : 0);
+        bytes_put_varint(&track->marks,
+                         minus_u64((uint64_t)header.stamp_ms, (uint64_t)track->last_changed_ms));
         entry_run_put(&track->marks, entry);
         track->changed_ms = 0;
     }
@@ -144,6 +149,7 @@ static bool read_queued(struct bytes_reader *reader, struct queued_mark *out)
         return false;
     }
     out->lead_ms = bytes_get_varint(reader);
+    out->quiet_ms = bytes_get_varint(reader);
     if (!entry_run_next(reader, &head, &payload)) {
         return false;
     }
@@ -183,6 +189,11 @@ static void drop_passed(struct tracks *tracks, struct track *track)
     size_t left = bytes_left(&reader);
     while (read_queued(&reader, &queued) && queued.mark.number < tracks->next_number) {
         note_change(tracks, track, &queued);
+        /* The newest point has formed without this shard, whose last changes need another mark. */
+        if (queued.mark.number == tracks->newest.number && queued.index - 1 > track->cut &&
+            track->change_index > max_u64(track->cut, track->unmarked_index)) {
+            track->unmarked_index = max_u64(queued.index, track->change_index);
+        }
         left = bytes_left(&reader);
     }
     buf_consume(&track->marks, buf_size(&track->marks) - left);
@@ -249,11 +260,8 @@ static void take_part(struct track *track, struct answer *answer)
 
 bool tracks_leave_out(const struct tracks *tracks, uint32_t shard)
 {
-    const struct archive_point *newest = &tracks->newest;
-    if (archive_point_reuses_first(newest) && tracks->roster.number <= newest->number) {
-        return shard == SHARD_FIRST || archive_point_part(newest, shard) == NULL;
-    }
-    return tracks->roster.members != 0 && (tracks->roster.members >> shard & 1) == 0;
+    return absence_applies(tracks, shard) ||
+           (tracks->roster.members != 0 && (tracks->roster.members >> shard & 1) == 0);
 }
 
 static bool has_snapshot_at_cut(const struct tracks *tracks, const struct archive_part *part,
@@ -327,7 +335,8 @@ static struct answer ask_shard(const struct tracks *tracks, const struct shard_m
         answer.waits = may_come;
         answer.skip_to = first->number + 1;
     }
-    answer.waits &= is_reachable || !tracks_leave_out(tracks, shard);
+    answer.waits &=
+        !absence_applies(tracks, shard) && (is_reachable || !tracks_leave_out(tracks, shard));
     return answer;
 }
 
@@ -344,26 +353,56 @@ static bool find_first_mark(const struct tracks *tracks, struct queued_mark *out
 
 struct candidate {
     struct archive_point point;
-    struct track *tracks[LIMIT_SHARDS]; /* NULL: the part is reused */
+    uint32_t reused; /* 1: the part of shard 0 is reused, and has no track */
+    struct track *tracks[LIMIT_SHARDS];
 };
+
+/* Returns the members of the first mark, less the optional ones that have no part in the point or
+ * whose late marks would delay its time. */
+static uint64_t find_members(const struct tracks *tracks, const struct shard_mark *first)
+{
+    int64_t times_ms[LIMIT_SHARDS] = {0};
+    int64_t needed_ms = 0;
+    uint64_t members = first->members;
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS && (members & first->optional) != 0; shard++) {
+        if ((members >> shard & 1) == 0 || (shard == SHARD_FIRST && first->basis != 0)) {
+            continue;
+        }
+        const struct answer answer = ask_shard(tracks, first, shard);
+        const bool may_come = answer.waits && (tracks->late >> shard & 1) == 0;
+        times_ms[shard] = answer.track != NULL ? answer.queued.mark.time_ms
+                          : may_come           ? 0
+                                               : INT64_MAX;
+        if ((first->optional >> shard & 1) == 0 && times_ms[shard] > needed_ms) {
+            needed_ms = times_ms[shard];
+        }
+    }
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        if (times_ms[shard] == INT64_MAX || times_ms[shard] - ABSENCE_DELAY_MS > needed_ms) {
+            members &= ~(first->optional & UINT64_C(1) << shard);
+        }
+    }
+    return members;
+}
 
 /* Adds the parts of all shards. first is the mark of shard 0, or its substitute. False: it has to
  * wait, or it has raised next_number. */
 static bool gather(struct tracks *tracks, const struct shard_mark *first, struct candidate *out)
 {
     struct archive_point *point = &out->point;
+    const uint64_t members = find_members(tracks, first);
     uint64_t skip_to = tracks->next_number;
+    uint64_t quiet_ms = 0;
     bool is_whole = true;
     bool is_declared = true;
-    bool shares_basis = false;
     *point = (struct archive_point){.number = first->number, .set = UINT64_MAX};
-    if (first->absent != 0) {
-        out->tracks[0] = NULL;
+    out->reused = (members >> SHARD_FIRST & 1) == 0;
+    if (out->reused != 0) {
         point->parts[point->count++] = tracks->newest.parts[0];
         point->set = tracks->newest.set;
     }
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
-        if ((first->members >> shard & 1) == 0) {
+        if ((members >> shard & 1) == 0) {
             continue;
         }
         const struct answer answer = ask_shard(tracks, first, shard);
@@ -380,12 +419,12 @@ static bool gather(struct tracks *tracks, const struct shard_mark *first, struct
         point->number = min_u64(point->number, mark->number);
         point->set = min_u64(point->set, answer.set);
         point->time_ms = mark->time_ms > point->time_ms ? mark->time_ms : point->time_ms;
-        is_declared &= first->absent == 0 || absence_is_declared(first, mark);
-        shares_basis |= shard != SHARD_FIRST && mark->basis == first->basis;
+        is_declared &= out->reused == 0 || absence_is_declared(first, mark);
+        quiet_ms = shard == SHARD_FIRST ? answer.queued.quiet_ms : quiet_ms;
     }
     tracks->next_number = is_whole && !is_declared ? point->number + 1 : skip_to;
     if (is_whole) {
-        absence_date_first(&tracks->newest, point, shares_basis);
+        absence_date_first(&tracks->newest, point, quiet_ms);
     }
     return is_whole && is_declared;
 }
@@ -424,7 +463,7 @@ static int64_t find_wait(struct tracks *tracks, const struct candidate *candidat
 {
     const struct archive_point *point = &candidate->point;
     int64_t time_ms = 0;
-    for (uint32_t i = candidate->tracks[0] == NULL; i < point->count; i++) {
+    for (uint32_t i = candidate->reused; i < point->count; i++) {
         struct queued_mark queued;
         if (peek(candidate->tracks[i], &queued)) {
             note_change(tracks, candidate->tracks[i], &queued);
@@ -441,7 +480,7 @@ static void find_gap(struct tracks *tracks, struct candidate *candidate)
     const struct archive_point *before = &tracks->newest;
     struct archive_point *point = &candidate->point;
     const int64_t changed_ms = point->time_ms - find_wait(tracks, candidate);
-    for (uint32_t i = candidate->tracks[0] == NULL; i < point->count; i++) {
+    for (uint32_t i = candidate->reused; i < point->count; i++) {
         const struct track *track = candidate->tracks[i];
         const struct archive_part *part = archive_point_part(before, track->group.number);
         point->is_lost |= part != NULL && shard_id_equals(&part->group.id, &track->group.id) &&
@@ -492,7 +531,7 @@ static void take_point(struct tracks *tracks, struct candidate *candidate, bool 
         point->gap_ms = point->is_lost || elapsed_ms > 0 ? point->gap_ms : 0;
     }
     point->stepped_ms = follows_step(before, point) ? point->time_ms : before->stepped_ms;
-    for (uint32_t i = candidate->tracks[0] == NULL; i < point->count; i++) {
+    for (uint32_t i = candidate->reused; i < point->count; i++) {
         candidate->tracks[i]->cut = point->parts[i].cut;
     }
     if (point->number % SHARD_MARK_SET_STEP == 0) {
@@ -518,14 +557,18 @@ bool tracks_advance(struct tracks *tracks, bool may_replace)
             return false;
         }
         const bool has_first = find_first_mark(tracks, &first);
-        if (has_first && !shard_mark_cuts(&first.mark, tried)) {
-            tracks->next_number =
-                (first.mark.previous == 0 ? first.mark.number : first.mark.previous) + 1;
-        } else if ((has_first && gather(tracks, &first.mark, &candidate)) ||
-                   (tracks->next_number == tried && absence_make_mark(tracks, &first.mark) &&
-                    gather(tracks, &first.mark, &candidate))) {
+        const bool is_useless = has_first && !shard_mark_cuts(&first.mark, tried);
+        const uint64_t late = tracks->late | (uint64_t)is_useless << SHARD_FIRST;
+        struct shard_mark substitute;
+        if ((has_first && !is_useless && gather(tracks, &first.mark, &candidate)) ||
+            (tracks->next_number == tried && absence_make_mark(tracks, late, &substitute) &&
+             gather(tracks, &substitute, &candidate))) {
             take_point(tracks, &candidate, may_replace);
             return true;
+        }
+        if (is_useless && tracks->next_number == tried) {
+            tracks->next_number =
+                (first.mark.previous == 0 ? first.mark.number : first.mark.previous) + 1;
         }
     }
     return false;
@@ -537,8 +580,10 @@ bool tracks_find_delay(const struct tracks *tracks, uint32_t *shard)
     bool has_mark = false;
     struct queued_mark first;
     for (const struct track *track = tracks->first; track != NULL; track = track->next) {
-        const bool is_absent =
-            track->group.number == SHARD_FIRST && tracks_leave_out(tracks, SHARD_FIRST);
+        const uint32_t number = track->group.number;
+        const bool is_absent = absence_applies(tracks, number) ||
+                               ((tracks->roster.optional >> number & 1) != 0 &&
+                                archive_point_part(&tracks->newest, number) == NULL);
         changed =
             !track->is_ended && !is_absent && track->change_index > track->cut ? track : changed;
         has_mark |= buf_size(&track->marks) > 0;

@@ -36,9 +36,10 @@ struct track {
     uint64_t stray_from; /* one that has this entry or later ones is to be compared; 0: none */
     /* The queue. */
     struct buf marks;
-    uint64_t scanned;   /* the entries up to this index have been searched for marks */
-    int64_t changed_ms; /* the stamp of the first commands after the last mark; 0: none */
-    uint64_t cut;       /* of the newest point */
+    uint64_t scanned;        /* the entries up to this index have been searched for marks */
+    int64_t changed_ms;      /* the stamp of the first commands after the last mark; 0: none */
+    int64_t last_changed_ms; /* the stamp of the last commands; 0: none */
+    uint64_t cut;            /* of the newest point */
     /* A stamp less this is comparable with those of the other tracks, whatever the clocks show. */
     int64_t base_ms;
     bool has_base;
@@ -60,6 +61,11 @@ struct tracks {
     uint64_t next_number;     /* lower points are published or skipped */
     int64_t changed_ms;       /* of the first change that no point has, less base_ms; 0: none */
     uint32_t awaited;         /* the shard that the last attempt at a point had to wait for */
+    uint64_t late;            /* a bit for each shard whose marks are overdue */
+    struct {
+        uint64_t number; /* of the shard's last mark */
+        double since_ms; /* its next one is missed from then on; 0: it is not */
+    } waits[LIMIT_SHARDS];
     struct archive_point newest;
     struct archive_point pinned; /* the last one of a set's mark, unless the shards have changed */
 };
@@ -89,7 +95,7 @@ struct track *tracks_find_unscanned(const struct tracks *tracks);
  * place and key. */
 MUST_CHECK bool tracks_advance(struct tracks *tracks, bool may_replace);
 
-/* Whether the newest marks have left out the shard: it was removed, or is down and has no slots. */
+/* Whether the newest marks have left out the shard: it was removed, or is absent. */
 bool tracks_leave_out(const struct tracks *tracks, uint32_t shard);
 /* The first point of the set that this point completes. That is the pinned one if all snapshots
  * were taken there, although it was published with those of an earlier set. */

@@ -19,6 +19,8 @@
 #include "command/search/catalog.h"
 #include "command/value_types.h"
 #include "kv/types/type_table.h"
+#include "replica/shard/definitions.h"
+#include "script/script.h"
 #include "storage/file/file_copy.h"
 #include "wire/shard/shard_call.h"
 #include "wire/shard/shard_catalog.h"
@@ -37,6 +39,7 @@ struct source {
     struct state_row row;  /* the next one to restore, in its new slot; see is_at_key */
     struct slot_set slots; /* that it gives to the new shard */
     int64_t shift_ms;
+    struct buf offers; /* its DEFINITIONS_OFFERS_ROW, which precedes the scripts */
     struct large_value *large;
     uint32_t large_count;
     uint32_t large_capacity;
@@ -55,14 +58,18 @@ struct resharding {
     struct source sources[LIMIT_SHARDS];
 };
 
+static bool has_level(const struct state_db *db, uint32_t level)
+{
+    struct reshard_settings settings;
+    return reshard_read_settings(db->meta.replica_state, &settings) && settings.level >= level;
+}
+
 /* Two restores of one point of an archive may begin with the snapshots of different nodes, which
  * store their databases in different slots. Backups of earlier levels keep the IDs that they had.
  */
 static uint64_t stamp_of(const struct state_db *db)
 {
-    struct reshard_settings settings;
-    if (!reshard_read_settings(db->meta.replica_state, &settings) ||
-        settings.level < LEVEL_ARCHIVE) {
+    if (!has_level(db, LEVEL_ARCHIVE)) {
         return db->stamp;
     }
     struct state_meta meta = db->meta;
@@ -124,6 +131,21 @@ static bool is_of_drops(const struct state_row *row)
     return row->slot == STATE_ROW_LIBRARY_SLOT && slice_equals(row->key, STATE_ROW_DROPS_KEY);
 }
 
+/* Whether the row is that of a script (command/scripting/script_store.c) which the source's shard
+ * has loaded, and shard 0 may lack. */
+static bool is_offered(const struct source *source, struct slice key)
+{
+    const struct slice offers = buf_slice(&source->offers);
+    const bool is_script = key.size == 1 + SCRIPT_DIGEST_BYTES && key.bytes[0] == 's';
+    for (size_t at = 0; is_script && at + SCRIPT_DIGEST_BYTES <= offers.size;
+         at += SCRIPT_DIGEST_BYTES) {
+        if (memcmp(offers.bytes + at, key.bytes + 1, SCRIPT_DIGEST_BYTES) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether the source has a row left that is no part of a large value. */
 static bool is_at_key(const struct source *source)
 {
@@ -136,10 +158,16 @@ static bool take_row(const struct resharding *resharding, struct source *source)
     struct state_row *row = &source->row;
     *row = source->cursor.row;
     if (row->slot == STATE_ROW_LIBRARY_SLOT) {
+        /* Earlier backups must give the same state as with earlier versions of this program. */
+        if (slice_equals(row->key, DEFINITIONS_OFFERS_ROW) &&
+            has_level(source->cursor.db, LEVEL_SUMMARIES)) {
+            buf_append_slice(&source->offers, row->value);
+        }
         /* Keys keep the modification indexes of their old logs, which cannot be compared. */
         const bool is_void = resharding->parts->count > 1 && catalog_row_is_local(row->key);
-        return is_of_drops(row) || (source == &resharding->sources[resharding->base] &&
-                                    !is_of_old_shard(row->key) && !is_void);
+        return is_of_drops(row) || is_offered(source, row->key) ||
+               (source == &resharding->sources[resharding->base] && !is_of_old_shard(row->key) &&
+                !is_void);
     }
     if (row->slot == STATE_ROW_RETRIES_SLOT) {
         return true;
@@ -232,6 +260,18 @@ static enum result add_key(struct resharding *resharding, struct source *source)
     enum result result =
         is_sound ? state_db_add_row(&resharding->out, &row) : malformed(resharding, "a value");
     return result == RESULT_OK ? advance(resharding, source) : result;
+}
+
+/* Only offered scripts occur twice. The last copy is a loaded one. */
+static enum result add_definition(struct resharding *resharding, struct source *source)
+{
+    for (struct source *other = source + 1; other < resharding->sources + resharding->parts->count;
+         other++) {
+        if (is_at_key(other) && state_row_compare(&other->row, &source->row) == 0) {
+            return advance(resharding, source);
+        }
+    }
+    return add_key(resharding, source);
 }
 
 /* A reply does not name its keys, so every new shard gets the replies of all, as after a move. */
@@ -403,9 +443,10 @@ static enum result write_rows(struct resharding *resharding, struct reshard_plac
     }
     for (struct source *source;
          result == RESULT_OK && (source = find_lowest(resharding)) != NULL;) {
-        result = source->row.slot == STATE_ROW_RETRIES_SLOT ? add_replies(resharding, source)
-                 : is_of_drops(&source->row)                ? add_drops(resharding)
-                                                            : add_key(resharding, source);
+        result = source->row.slot == STATE_ROW_RETRIES_SLOT   ? add_replies(resharding, source)
+                 : is_of_drops(&source->row)                  ? add_drops(resharding)
+                 : source->row.slot == STATE_ROW_LIBRARY_SLOT ? add_definition(resharding, source)
+                                                              : add_key(resharding, source);
     }
     if (result == RESULT_OK && place.count > 1) {
         result = add_shard_rows(resharding, place);
@@ -440,6 +481,7 @@ enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place plac
     for (uint32_t i = 0; i < parts->count; i++) {
         state_cursor_end(&resharding->sources[i].cursor);
         mem_free(resharding->sources[i].large);
+        buf_deinit(&resharding->sources[i].offers);
     }
     buf_deinit(&resharding->value);
     mem_free(resharding);

@@ -70,6 +70,19 @@ struct slice call_row_read(struct keyspace *keyspace, uint8_t letter, const stru
     return item == NULL ? slice_of(NULL, 0) : keyspace_item_value(item).string;
 }
 
+bool call_row_put(struct keyspace *keyspace, uint8_t letter, const struct call_name *name,
+                  size_t bytes_max, struct buf *out)
+{
+    uint8_t key[CALL_ROW_KEY_BYTES];
+    const struct slice value = call_row_read(keyspace, letter, name);
+    const bool fits = buf_size(out) + sizeof(key) + value.size <= bytes_max;
+    if (fits && value.size > 0) {
+        bytes_put_slice(out, call_row_key(letter, name, key));
+        bytes_put_slice(out, value);
+    }
+    return fits;
+}
+
 struct row_walk {
     uint8_t letter;
     call_row_visitor *visit;

@@ -36,6 +36,10 @@ bool call_row_is_hidden(struct slice key, struct call_name *lock, uint32_t *numb
 
 /* Borrowed until the keyspace changes; without bytes: there is no such row. */
 struct slice call_row_read(struct keyspace *keyspace, uint8_t letter, const struct call_name *name);
+/* Appends the row's key and value as two slices, if it exists. False: out would exceed bytes_max.
+ */
+MUST_CHECK bool call_row_put(struct keyspace *keyspace, uint8_t letter,
+                             const struct call_name *name, size_t bytes_max, struct buf *out);
 
 /* Visits the rows with that letter, in no order. */
 typedef void call_row_visitor(void *context, const struct call_name *name, struct slice value);

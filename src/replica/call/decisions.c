@@ -104,14 +104,9 @@ bool decisions_put_rows(struct replica *replica, size_t bytes_max, struct buf *o
     const struct call_table *table = &replica->calls->decisions;
     for (const struct call_record *record = NULL;
          (record = call_table_next(table, record)) != NULL;) {
-        uint8_t key[CALL_ROW_KEY_BYTES];
-        const struct slice value =
-            call_row_read(replica->keyspace, CALL_ROW_DECISION, &record->name);
-        if (buf_size(out) + sizeof(key) + value.size > bytes_max) {
+        if (!call_row_put(replica->keyspace, CALL_ROW_DECISION, &record->name, bytes_max, out)) {
             return false;
         }
-        bytes_put_slice(out, call_row_key(CALL_ROW_DECISION, &record->name, key));
-        bytes_put_slice(out, value);
     }
     return true;
 }

@@ -30,6 +30,9 @@ struct definition_request;
 struct item;
 struct replica;
 
+/* A row of the library of other shards than 0: the digests of loaded scripts that it may lack. */
+#define DEFINITIONS_OFFERS_ROW SLICE_LITERAL("Do")
+
 /* Whether a command of the log changes definitions. */
 static inline bool definitions_are_changed_by(const struct command *command)
 {

@@ -13,9 +13,8 @@
 #define DEFINITIONS_REMOVAL_ROW SLICE_LITERAL("Dr")  /* the last version that may have removed */
 #define DEFINITIONS_FLUSH_ROW SLICE_LITERAL("Df")    /* the version of the last SCRIPT FLUSH */
 /* On the others: */
-#define DEFINITIONS_OFFERS_ROW SLICE_LITERAL("Do") /* digests of scripts that shard 0 may lack */
-#define DEFINITIONS_LEVEL_ROW SLICE_LITERAL("Dv")  /* definitions_level, above LEVEL_SHARDS */
-#define DEFINITIONS_STAGED_ROWS 's'                /* "Ds" and a key: a row of an unfinished copy */
+#define DEFINITIONS_LEVEL_ROW SLICE_LITERAL("Dv") /* definitions_level, above LEVEL_SHARDS */
+#define DEFINITIONS_STAGED_ROWS 's'               /* "Ds" and a key: a row of an unfinished copy */
 
 /* What one command changes must fit into a message. A longer script stays where it was loaded. */
 enum { DEFINITIONS_COMMAND_BYTES_MAX = 64 * 1024 * 1024 };

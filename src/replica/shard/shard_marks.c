@@ -13,9 +13,7 @@
 #include "wire/shard/call_entry.h"
 #include "wire/shard/shard_mark.h"
 
-enum { MARK_EVERY_MS = 500 };
-/* Longer than the time between two reports, and shorter than what an archive counts as a gap. */
-enum { ABSENT_MS = 3500 };
+enum { MARK_EVERY_MS = 500, COMPARE_EVERY_MS = 100 };
 
 /* A new leader does not know whether the last changes of its predecessor are in a point. */
 static struct shard_marks *marks_of_leader(struct replica *replica)
@@ -51,7 +49,10 @@ static void make_summary(struct replica *replica, bool begins_set)
     buf_clear(&pending->rows);
     bytes_put_slice(&pending->rows, SHARD_STATE_ROW);
     bytes_put_slice(&pending->rows, shard_store_read(replica, SHARD_STATE_ROW));
-    const bool fits = decisions_put_rows(replica, SHARD_SUMMARY_BYTES_MAX, &pending->rows);
+    const bool fits = call_row_put(replica->keyspace, CALL_ROW_RECEIPTS,
+                                   &(struct call_name){.number = SHARD_FIRST},
+                                   SHARD_SUMMARY_BYTES_MAX, &pending->rows) &&
+                      decisions_put_rows(replica, SHARD_SUMMARY_BYTES_MAX, &pending->rows);
     pending->summary = (struct shard_summary){.index = fits ? replica->applied_index : 0,
                                               .definitions = definitions_fingerprint(replica),
                                               .level = keyspace_level(replica->keyspace),
@@ -197,35 +198,31 @@ static bool has_unapplied(const struct replica *replica, bool (*matches)(const s
     return is_found;
 }
 
-/* Returns a bit for each shard that the next point does not wait for. Another shard than 0 names
- * some only while shard 0 cannot. */
-static uint64_t find_absent(const struct replica *replica)
+static uint64_t find_optional(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
     const uint32_t own = shards->state.number;
-    uint64_t absent = 0;
+    uint64_t optional = 0;
     if (!knows_catalog(replica) ||
-        (own != SHARD_FIRST && (shards_silent_ms(replica, SHARD_FIRST) <= ABSENT_MS ||
-                                find_basis(replica) == 0 || has_lock_of_first(replica)))) {
+        (own != SHARD_FIRST && (find_basis(replica) == 0 || has_lock_of_first(replica)))) {
         return 0;
     }
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
-        const bool is_absent = i != own && shards->catalog->shards[i].exists &&
-                               shards_silent_ms(replica, i) > ABSENT_MS &&
-                               is_empty(shards->catalog, i);
-        absent |= (uint64_t)is_absent << i;
+        const bool is_optional =
+            i != own && shards->catalog->shards[i].exists && is_empty(shards->catalog, i);
+        optional |= (uint64_t)is_optional << i;
     }
     if (own != SHARD_FIRST) {
-        return absent; /* Each shard has checked its own slots for its basis. */
+        return optional; /* Each shard has checked its own slots for its basis. */
     }
-    for (uint32_t i = 0; absent != 0 && i < LIMIT_SHARDS; i++) {
-        const bool counts = shards->catalog->shards[i].exists && (absent >> i & 1) == 0;
-        absent = counts && !confirms_slots(replica, i) ? 0 : absent;
+    for (uint32_t i = 0; optional != 0 && i < LIMIT_SHARDS; i++) {
+        const bool counts = shards->catalog->shards[i].exists && (optional >> i & 1) == 0;
+        optional = counts && !confirms_slots(replica, i) ? 0 : optional;
     }
-    return absent;
+    return optional;
 }
 
-static void describe_shards(const struct replica *replica, uint64_t absent, struct shard_mark *mark)
+static void describe_shards(const struct replica *replica, struct shard_mark *mark)
 {
     const struct shards *shards = replica->shards;
     if (shards->state.standing == SHARD_ALONE) {
@@ -235,15 +232,18 @@ static void describe_shards(const struct replica *replica, uint64_t absent, stru
     mark->shard = shards->state.number;
     mark->tag = shards_tag(shards->catalog, mark->shard);
     mark->basis = find_basis(replica);
+    mark->optional = find_optional(replica);
     if (mark->shard != SHARD_FIRST) {
-        mark->absent = absent != 0 && !has_unapplied(replica, is_lock_of_first) ? absent : 0;
+        if (mark->optional != 0 && has_unapplied(replica, is_lock_of_first)) {
+            mark->optional = 0;
+        }
         return;
     }
     if (mark->basis != 0 && has_unapplied(replica, may_change_definitions)) {
         mark->basis = 0;
     }
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
-        if (shards->catalog->shards[i].exists && (absent >> i & 1) == 0) {
+        if (shards->catalog->shards[i].exists) {
             mark->members |= UINT64_C(1) << i;
             mark->tags[i] = shards_tag(shards->catalog, i);
         }
@@ -267,10 +267,9 @@ static bool append(struct replica *replica, uint64_t number)
     struct shard_mark mark = {.number = number,
                               .previous = is_point ? last_in_log(marks) : 0,
                               .applied_index = replica->applied_index};
-    const uint64_t absent = find_absent(replica);
     set_time(replica, &mark);
     if (mark.previous != 0) {
-        describe_shards(replica, absent, &mark);
+        describe_shards(replica, &mark);
     }
     struct buf bytes = {0};
     const struct shard_step step = shard_mark_encode(&mark, &bytes);
@@ -283,7 +282,7 @@ static bool append(struct replica *replica, uint64_t number)
             marks->has_changes ? replica->status.last_index : marks->changed_index;
         marks->wants_set &= !shard_mark_cuts_set(&mark);
         marks->has_changes = mark.previous == 0 || marks->wants_set;
-        marks->absent = mark.shard == SHARD_FIRST ? absent : mark.absent;
+        marks->optional = mark.optional;
         marks->basis = mark.basis;
     }
     return is_appended;
@@ -298,6 +297,12 @@ bool shard_marks_admit(struct replica *replica)
     if (keyspace_level(replica->keyspace) < LEVEL_ARCHIVE) {
         /* The entries of earlier terms may raise the level, and contain marks. */
         return replica->applied_term == replica->status.term;
+    }
+    /* A mark that cuts no point would leave a gap for all the time in which the shard was down. */
+    if (replica->applied_term != replica->status.term &&
+        replica->shards->state.standing == SHARD_MEMBER &&
+        is_empty(replica->shards->catalog, replica->shards->state.number)) {
+        return false;
     }
     return append(replica, replica->highest_mark);
 }
@@ -347,14 +352,15 @@ static void tell_other_shards(struct replica *replica)
     }
 }
 
-/* The last changes may wait for a point that an absent shard has not marked. When shard 0 returns,
- * its own last changes need a point. */
-static bool is_last_mark_outdated(const struct replica *replica)
+/* The last changes may wait for a shard that is down, and that their mark did not call optional. */
+static bool is_last_mark_outdated(struct replica *replica)
 {
-    const struct shard_marks *marks = &replica->shards->marks;
-    const uint64_t absent = find_absent(replica);
-    return ((absent ^ marks->absent) & (absent | UINT64_C(1) << SHARD_FIRST)) != 0 ||
-           find_basis(replica) != marks->basis;
+    struct shard_marks *marks = &replica->shards->marks;
+    if (replica->now_ms < marks->compare_ms) {
+        return false;
+    }
+    marks->compare_ms = replica->now_ms + COMPARE_EVERY_MS;
+    return (find_optional(replica) & ~marks->optional) != 0 || find_basis(replica) != marks->basis;
 }
 
 void shard_marks_turn(struct replica *replica)

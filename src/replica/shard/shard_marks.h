@@ -10,18 +10,20 @@
  * consequences also fall after the point. A point is thus what a simultaneous crash of all shards
  * could leave. Marks do not travel through clients.
  *
- * Shard 0 leaves a silent shard out of the points if it could be removed: it has no slots, and no
- * move. Such a shard has no data, and is the home of no transaction (move_source.c). It gets slots
- * only after a later entry of shard 0, and so after the point.
+ * Shard 0's mark calls a shard optional if it could be removed: it has no slots, and no move. Such
+ * a shard has no data, and is the home of no transaction (move_source.c). It gets slots only after
+ * a later entry of shard 0, and so after the point. An archiver that does not get the mark of an
+ * optional shard leaves it out of the point (cli/archive/archiver_absence.h).
  *
- * If shard 0 itself is silent and has no slots, a point can reuse its part of an earlier point. The
- * other shards then must not depend on its later entries, which can be of three kinds:
+ * If shard 0 itself has no slots, the marks of the other shards can call it optional, and a point
+ * can reuse its part of an earlier point. The other shards then must not depend on its later
+ * entries, which can be of three kinds:
  *
  * - Moves and definitions. Each mark has a basis, which changes with both. All must be equal.
  * - Decisions. A transaction without locks has run in all of its shards, or in none. One with
  * shared locks is completed if a shard has its receipt (replica/replay/replay_settle.h), and was
  * not acknowledged otherwise. An exclusive lock lacks its share, so a shard that has one with shard
- * 0 as its home does not declare shard 0 absent.
+ * 0 as its home does not call shard 0 optional.
  * - Stored replies of numbered writes without keys. Such a point may lack them.
  *
  * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log.
@@ -42,7 +44,8 @@ struct shard_marks {
     uint64_t register_index; /* of the last STEP_REGISTER or STEP_REMOVE */
     uint64_t plan_index;     /* of the last step that can change the basis */
     uint64_t basis;          /* of the last mark */
-    uint64_t absent;         /* a bit for each shard that the last mark has left out */
+    uint64_t optional;       /* of the last mark */
+    uint64_t compare_ms;     /* when it next compares those two with its state */
     bool has_changes;        /* that no point contains yet */
     bool wants_set;          /* the next mark that it begins is that of a full set */
     uint64_t changed_index;  /* of the last mark that follows changes */

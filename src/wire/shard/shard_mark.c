@@ -20,7 +20,7 @@ struct shard_step shard_mark_encode(const struct shard_mark *mark, struct buf *b
                                .index = mark->applied_index,
                                .keys = mark->has_lead ? mark->lead_ms + UINT64_C(1) : 0,
                                .definitions = mark->basis,
-                               .request = mark->absent,
+                               .request = mark->optional,
                                .bytes = buf_slice(bytes)};
 }
 
@@ -48,7 +48,7 @@ bool shard_mark_read(const struct raft_entry *entry, struct shard_mark *out)
                                .applied_index = step.index,
                                .shard = step.shard,
                                .basis = step.definitions,
-                               .absent = step.request,
+                               .optional = step.request,
                                .tag = shard_number_decode(&reader, UINT32_MAX)};
     while (!reader.bad && bytes_left(&reader) > 0) {
         uint32_t member = shard_number_decode(&reader, LIMIT_SHARDS);

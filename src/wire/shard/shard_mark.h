@@ -5,7 +5,7 @@
  *
  * A mark is a STEP_MARK (shard_step.h), from LEVEL_ARCHIVE on. Its token is the number, chunk is
  * previous, index is applied_index, keys is lead_ms + 1 or 0, definitions is basis, and request is
- * absent. Its bytes are varints: the shard's own tag, and then the number and the tag of each
+ * optional. Its bytes are varints: the shard's own tag, and then the number and the tag of each
  * member.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_MARK_H
@@ -39,9 +39,9 @@ struct shard_mark {
     /* A 63-bit hash of the definitions' version and of the last planned move, as this shard has
      * them. It is 0 unless shard 0 has no slots and no move, and below LEVEL_RECEIPTS. */
     uint64_t basis;
-    /* Only in other shards than 0, and only with a basis: a bit for each silent shard whose mark
-     * these points do not need. If it is not 0, shard 0 is among them. */
-    uint64_t absent;
+    /* A bit for each other shard without slots that these points can do without. Another shard
+     * than 0 names some only with a basis, and then shard 0 is among them. */
+    uint64_t optional;
     /* Only in shard 0, and only if previous is not 0. */
     uint64_t members; /* a bit for each shard of these points */
     uint32_t tags[LIMIT_SHARDS];

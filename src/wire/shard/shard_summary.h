@@ -6,7 +6,8 @@
  * It is a STEP_SUMMARY (shard_step.h), from LEVEL_SUMMARIES on. The step's index, definitions and
  * time_ms are index, definitions and clock_ms. Its chunk is the level, and its token the epoch. Its
  * bytes are rows of the keyspace's library, each as a slice with the key and a slice with the
- * value: SHARD_STATE_ROW, and then every CALL_ROW_DECISION.
+ * value: SHARD_STATE_ROW, the CALL_ROW_RECEIPTS of shard 0 if any, and then every
+ * CALL_ROW_DECISION.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_SUMMARY_H
 #define QUORUM_WIRE_SHARD_SHARD_SUMMARY_H

@@ -1,6 +1,7 @@
 /* test_archiver_track.c -- which points an archiver publishes for the marks of two shards. */
 #include "cli/archive/archiver_track.h"
 
+#include "cli/archive/archiver_absence.h"
 #include "lib/unit.h"
 #include "wire/entry_payload.h"
 
@@ -180,7 +181,7 @@ UNIT_TEST(archiver_track, an_idle_shard_is_restored_from_the_end_of_its_archived
     CU_ASSERT(stored.snapshot == 20 && stored.cut == 21 && stored.end == 21);
 }
 
-UNIT_TEST(archiver_track, a_shard_that_is_left_out_is_awaited_only_while_it_answers)
+UNIT_TEST(archiver_track, a_removed_shard_is_awaited_only_while_it_answers)
 {
     begin();
     second->node.port = 1;
@@ -196,18 +197,85 @@ UNIT_TEST(archiver_track, a_shard_that_is_left_out_is_awaited_only_while_it_answ
     CU_ASSERT(second->is_ended && !first->is_ended);
 }
 
-/* ---- A shard 0 without slots ---- */
+/* ---- Shards without slots ---- */
+
+static void mark_first(uint64_t number, uint64_t optional)
+{
+    upload(first, (struct shard_mark){.number = number,
+                                      .previous = number - 1,
+                                      .time_ms = 1000 * (int64_t)number,
+                                      .optional = optional});
+}
+
+/* Returns the shards that are late after that time. */
+static uint64_t wait_for(double ms)
+{
+    static double now_ms = 1;
+    absence_note_time(&tracks, now_ms, 1000, false);
+    absence_note_time(&tracks, now_ms += ms, 1000, false);
+    return tracks.late & 7;
+}
+
+UNIT_TEST(archiver_track, an_optional_shard_is_left_out_while_it_gives_no_marks)
+{
+    begin();
+    first->node.port = second->node.port = 1;
+    CU_ASSERT_EQUAL(wait_for(9000) & 3, 0);
+    mark_first(2, 0);
+    mark_first(3, 2);
+    CU_ASSERT((wait_for(2000) & 3) == 0 && advance() == 0);
+    CU_ASSERT((wait_for(2000) & 3) == 2 && advance() == 3 && tracks.newest.count == 1);
+    tracks.newest.set++;
+    tracks_end_outdated(&tracks, &tracks.newest);
+    CU_ASSERT(second->is_ended && tracks_leave_out(&tracks, 1));
+
+    second = add_track(1, 20);
+    second->node.port = 1;
+    mark(second, 1, 3, 3900);
+    mark_first(4, 2);
+    CU_ASSERT((wait_for(2000) & 3) == 0 && advance() == 0);
+    mark(second, 3, 4, 4000);
+    CU_ASSERT(advance() == 4 && tracks.newest.count == 2);
+    mark_first(5, 0); /* It has got slots. */
+    CU_ASSERT((wait_for(9000) & 3) == 2 && advance() == 0 && !tracks_leave_out(&tracks, 1));
+}
+
+UNIT_TEST(archiver_track, the_late_mark_of_an_optional_shard_causes_no_gap)
+{
+    begin();
+    for (uint64_t number = 2; number <= 9; number++) {
+        mark_first(number, 2);
+    }
+    mark(second, 1, 2, 2000);
+    mark(second, 2, 9, 20000);
+    for (uint64_t number = 2; number <= 9; number++) {
+        CU_ASSERT(advance() == number && tracks.newest.count == (number == 2 ? 2 : 1));
+        CU_ASSERT(tracks.newest.time_ms == 1000 * (int64_t)number && tracks.newest.gap_ms == 0);
+    }
+}
+
+static void upload_command(struct track *track, int64_t stamp_ms)
+{
+    uint8_t payload[ENTRY_PAYLOAD_HEADER_BYTES + BATCH_HEADER_BYTES] = {0};
+    entry_payload_set_header(
+        payload,
+        &(struct entry_header){.kind = ENTRY_BATCHES, .stamp_ms = stamp_ms, .batches_count = 1});
+    const struct raft_entry entry = {++track->durable, 1, RAFT_ENTRY_COMMAND, 0,
+                                     blob_copy(slice_of(payload, sizeof(payload)))};
+    CU_ASSERT(track_scan(&tracks, track, &entry));
+    blob_release(entry.payload);
+}
 
 enum { BASIS = 7 };
 
-static void mark_drained(struct track *track, uint64_t number, uint64_t basis, uint64_t absent)
+static void mark_drained(struct track *track, uint64_t number, uint64_t basis, uint64_t optional)
 {
     upload(track, (struct shard_mark){.number = number,
                                       .previous = number - 1,
                                       .time_ms = 1000 * (int64_t)number,
                                       .members = track == first ? 7 : 0,
                                       .basis = basis,
-                                      .absent = absent});
+                                      .optional = optional});
 }
 
 /* Publishes the point 2 of three shards, and returns the third. */
@@ -222,7 +290,8 @@ static struct track *begin_drained(void)
     return third;
 }
 
-UNIT_TEST(archiver_track, reuses_the_part_of_shard_0_once_all_others_declare_it_absent)
+UNIT_TEST(archiver_track,
+          reuses_the_part_of_shard_0_once_it_is_late_and_all_others_call_it_optional)
 {
     struct track *third = begin_drained();
     const struct archive_point *point = &tracks.newest;
@@ -234,6 +303,8 @@ UNIT_TEST(archiver_track, reuses_the_part_of_shard_0_once_all_others_declare_it_
     CU_ASSERT_EQUAL(advance(), 0);
     mark_drained(second, 5, BASIS, 1);
     mark_drained(third, 5, BASIS, 1);
+    second->node.port = third->node.port = 1;
+    CU_ASSERT(advance() == 0 && wait_for(4000) == 1);
     CU_ASSERT(advance() == 5 && point->count == 3 && archive_point_reuses_first(point));
     CU_ASSERT(point->parts[0].cut == 10 && point->parts[0].mark.time_ms == 5000);
     CU_ASSERT(point->gap_ms == 0 && tracks_leave_out(&tracks, 0) && !tracks_leave_out(&tracks, 2));
@@ -241,23 +312,38 @@ UNIT_TEST(archiver_track, reuses_the_part_of_shard_0_once_all_others_declare_it_
     mark_drained(second, 6, BASIS, 1); /* The third shard, which has no slots, is down too. */
     CU_ASSERT_EQUAL(advance(), 0);
     mark_drained(second, 7, BASIS, 1 | 4);
+    CU_ASSERT(advance() == 0 && wait_for(4000) == (1 | 4));
     CU_ASSERT(advance() == 7 && point->count == 2 && tracks_leave_out(&tracks, 2));
+
+    upload_command(first, 2100); /* Shard 0 returns with a change that needs another mark. */
+    upload(first, (struct shard_mark){.number = 7, .previous = 2, .time_ms = 9000, .members = 7});
+    CU_ASSERT(advance() == 0 && first->unmarked_index == first->mark_index);
 }
 
-UNIT_TEST(archiver_track, a_late_mark_of_shard_0_dates_only_its_own_definitions)
+UNIT_TEST(archiver_track, reuses_the_part_of_shard_0_if_its_mark_cuts_no_point)
 {
-    for (uint64_t basis = BASIS; basis <= BASIS + 1; basis++) {
+    struct track *third = begin_drained();
+    mark_drained(second, 3, BASIS, 1);
+    mark_drained(third, 3, BASIS, 1);
+    mark(first, 0, 3, 20000);
+    CU_ASSERT(advance() == 3 && archive_point_reuses_first(&tracks.newest));
+}
+
+UNIT_TEST(archiver_track, a_late_mark_of_shard_0_dates_only_definitions_from_after_its_return)
+{
+    for (int is_late = 0; is_late < 2; is_late++) {
         struct track *third = begin_drained();
+        upload_command(first, is_late ? 19000 : 2100);
         for (uint64_t number = 3; number <= 9; number++) {
             mark_drained(second, number, BASIS, 0);
             mark_drained(third, number, BASIS, 0);
         }
         upload(first,
                (struct shard_mark){
-                   .number = 9, .previous = 2, .time_ms = 20000, .members = 7, .basis = basis});
+                   .number = 9, .previous = 2, .time_ms = 20000, .members = 7, .basis = BASIS + 1});
         CU_ASSERT(advance() == 3 && !archive_point_reuses_first(&tracks.newest));
-        CU_ASSERT_EQUAL(tracks.newest.time_ms, basis == BASIS ? 3000 : 20000);
-        CU_ASSERT_EQUAL(tracks.newest.gap_ms, basis == BASIS ? 0 : 3000);
+        CU_ASSERT_EQUAL(tracks.newest.time_ms, is_late ? 20000 : 3000);
+        CU_ASSERT_EQUAL(tracks.newest.gap_ms, is_late ? 3000 : 0);
     }
     tracks_sweep(&tracks, true);
 }

@@ -242,7 +242,7 @@ UNIT_TEST(shard_marks, have_a_basis_that_changes_with_definitions_and_moves)
 {
     open_drained(1);
     uint64_t basis = last_mark(0).basis;
-    CU_ASSERT(basis != 0 && last_mark(1).basis == basis && last_mark(1).absent == 0);
+    CU_ASSERT(basis != 0 && last_mark(1).basis == basis && last_mark(1).optional == 1);
     shard_lab_expect(0, "ACL SETUSER reader", "+OK");
     shard_lab_run(2000);
     CU_ASSERT(last_mark(0).basis != basis && last_mark(1).basis == last_mark(0).basis);
@@ -256,14 +256,42 @@ UNIT_TEST(shard_marks, have_a_basis_that_changes_with_definitions_and_moves)
     shard_lab_close();
 }
 
-UNIT_TEST(shard_marks, follow_the_silence_and_the_return_of_shard_0)
+UNIT_TEST(shard_marks, call_a_shard_optional_while_it_has_no_slots)
 {
-    open_drained(1);
+    open_archived(2, 1);
+    CU_ASSERT(last_mark(0).members == 3 && last_mark(0).optional == 2 &&
+              last_mark(1).optional == 0);
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
+    shard_lab_run(2000);
+    CU_ASSERT_EQUAL(last_mark(0).optional + last_mark(1).optional, 0);
+    shard_lab_close();
+}
+
+/* The new leader learns of the marks before it has applied its log. */
+UNIT_TEST(shard_marks, of_a_returning_shard_0_cut_all_points_of_its_absence)
+{
+    open_drained(3);
+    struct lab *first = shard_lab.labs[0];
+    const uint64_t before = last_mark(0).number;
+    const uint64_t index = last_index(0);
     crash_first();
-    CU_ASSERT_EQUAL(last_mark(1).absent, 1);
-    lab_start(&shard_lab.labs[0]->nodes[0]);
-    shard_lab_run(5000);
-    CU_ASSERT(last_mark(1).absent == 0 && last_mark(0).number == last_mark(1).number);
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_start(&first->nodes[i]);
+    }
+    while (lab_leader(first) == NULL) {
+        shard_lab_run(1);
+    }
+    struct lab_node *leader = lab_leader(first);
+    CU_ASSERT_FATAL(leader->replica->applied_term < leader->replica->status.term);
+    lab_begin_turn(leader);
+    replica_note_mark(leader->replica, before + 9);
+    CU_ASSERT_FALSE(shard_marks_admit(leader->replica));
+    shard_lab_run(3000);
+    struct shard_mark mark = {.number = 0};
+    for (uint64_t i = index + 1; i <= last_index(0) && !shard_mark_read(entry_at(0, i), &mark);
+         i++) {
+    }
+    CU_ASSERT(shard_mark_cuts(&mark, before + 1) && mark.basis != 0);
     shard_lab_close();
 }
 
@@ -286,7 +314,7 @@ UNIT_TEST(shard_marks, need_shard_0_while_it_may_have_decided_an_exclusive_lock)
     CU_ASSERT_FATAL(shard_lab_leader(1)->replica->has_locks);
     shard_lab_expect(1, "QUORUM BACKUP MARK", "+OK");
     shard_lab_run(1000);
-    CU_ASSERT(last_mark(1).basis != 0 && last_mark(1).absent == 0);
+    CU_ASSERT(last_mark(1).basis != 0 && last_mark(1).optional == 0);
     lab_client_deinit(&client);
     shard_lab_close();
 }
@@ -297,7 +325,7 @@ UNIT_TEST(shard_marks, count_a_lock_that_the_leader_has_not_applied)
     struct buf lock = {0};
     open_drained(3);
     crash_first();
-    CU_ASSERT_EQUAL(last_mark(1).absent, 1);
+    CU_ASSERT_EQUAL(last_mark(1).optional, 1);
     struct lab_node *leader = shard_lab_leader(1);
     lab_isolate(leader);
     call_entry_put_head(&head, &(struct call_entry){.conditions = 0});
@@ -309,7 +337,7 @@ UNIT_TEST(shard_marks, count_a_lock_that_the_leader_has_not_applied)
         &(struct given_command){.arguments_count = CALL_ENTRY_ARGUMENTS, .arguments = arguments});
     const uint64_t before = last_mark(1).number;
     shard_lab_run(50);
-    CU_ASSERT(last_mark(1).number > before && last_mark(1).absent == 0);
+    CU_ASSERT(last_mark(1).number > before && last_mark(1).optional == 0);
     buf_deinit(&head);
     buf_deinit(&lock);
     shard_lab_close();
