@@ -2,6 +2,8 @@
 #include "sim/sim_shards_internal.h"
 
 #include "base/hash.h"
+#include "client/executor_internal.h"
+#include "client/scripting/remote_scripts.h"
 #include "replica/call/call_link.h"
 #include "replica/call/calls_internal.h"
 #include "sim/sim_crowd.h"
@@ -278,19 +280,24 @@ static bool holds_commands(const struct replica *replica)
     return holds;
 }
 
-/* A node that runs a long write reports that to its origin, which then waits (docs/sharding.md). */
-static void excuse_origin(const struct replica *runner)
+/* A node that runs a long write reports that to its origin, and a leader reports a long script to
+ * all nodes. Those then wait (docs/sharding.md). */
+static void excuse_waiting(const struct replica *runner)
 {
     const struct running_call *running = &runner->calls->running;
-    if (running->name.number == 0 || running->is_read || replica_is_cut_off(runner)) {
-        return;
-    }
+    const bool has_origin =
+        running->name.number != 0 && !running->is_read && !replica_is_cut_off(runner);
+    const bool may_report = replica_is_paused(runner) && runner->status.role == RAFT_LEADER;
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         struct lab *lab = &run.world.sites[i].sim.lab;
         for (struct lab_node *node = lab->nodes; node < lab->nodes + lab->nodes_count; node++) {
-            const struct call_origin origin =
-                node->replica == NULL ? (struct call_origin){0} : calls_origin(node->replica);
-            if (call_origin_equals(&running->name.origin, &origin)) {
+            if (node->replica == NULL) {
+                continue;
+            }
+            const struct call_origin origin = calls_origin(node->replica);
+            if ((has_origin && call_origin_equals(&running->name.origin, &origin)) ||
+                (may_report && remote_scripts_of_shard(executor_of(node->replica),
+                                                       shards_state(runner)->number) != NULL)) {
                 node->working_ms = sim->lab.now_ms;
             }
         }
@@ -306,7 +313,7 @@ static void run_sites(uint64_t ms)
             struct lab_node *node = &site->sim.lab.nodes[n];
             if (node->replica != NULL && holds_commands(node->replica)) {
                 node->working_ms = sim->lab.now_ms;
-                excuse_origin(node->replica);
+                excuse_waiting(node->replica);
             }
             sim_world_observe(&run.world, node);
             sim_world_count(&run.world, node);
