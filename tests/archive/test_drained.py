@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from archives import data_of, ranges, time_text, write
+from archives import data_of, ranges, seconds_of, time_text, write
 from lib.cluster import Cluster, eventually, wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.one_topology(3, "two shards serve without shard 0")]
@@ -125,6 +125,10 @@ def test_points_that_need_its_last_entries_form_when_it_returns(new_cluster, in_
     archiver = archive.follow(cluster, "-p", cluster.running(1).port)
     value, at = set_all(cluster, keys[:1], b"meanwhile"), now()
     archiver.wait_for_log("because shard 0 holds it up")
+    set_all(cluster, keys[1:], b"later")
+    [(_, end)] = ranges(archive.run("times", archive.location))
+    wait_until("a time just after the newest point gets a warning", lambda: "lacks later writes" in archive.verify(
+        "--until", time_text(seconds_of(end) + 1)))
     assert value not in archive.export()
     first.start()
     archive.wait_for(set_all(cluster, keys, b"after-its-return"), 2)
@@ -251,3 +255,21 @@ def test_it_loses_its_majority_and_is_replaced(build, in_directory):
         archive.run("shard", "replace", 0, "--with", f"127.0.0.1:{new.port}", "--from", archive.location,
                     "-p", survivor.port, "--yes")
         assert eventually("the new shard serves", lambda: data_of(new)) == archive.data()
+
+
+def test_points_form_after_another_shard_is_replaced(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    cluster.move("10922-16383", 1)
+    archiver, first, key = archive.follow(cluster), cluster.running(), cluster.key_in(0)
+    archiver.wait_for_set()
+    archive.wait_for(write(cluster, shards=(0, 1)), 2)
+    for shard in (2, 1):
+        cluster.running(shard).kill()
+    [new] = cluster.prepare(1, f"--shard-of=127.0.0.1:{first.raft}", joins=False)
+    new.start()
+    eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
+    eventually("the shard is replaced", lambda: cluster.control(
+        "shard", "replace", 1, "--with", f"127.0.0.1:{new.port}", "--from", archive.location, "--exclude", 2,
+        "--yes").returncode == 0)
+    first.ask("SET", key, "after-the-replacement")
+    archive.wait_for(b"after-the-replacement", 1)

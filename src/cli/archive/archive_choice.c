@@ -297,6 +297,10 @@ static bool choose_time(struct choosing *choosing, struct archive_moment *moment
     if (out->backup.object.key != 0) {
         return true;
     }
+    if (moment->is_covered && moment->after.point.number == 0 &&
+        moment->until_ms > moment->before.point.clock_ms) {
+        out->overhang = archive_overhang_find(choosing->archive, &moment->before.point);
+    }
     if (moment->is_covered && moment->complete.point.number != 0) {
         (void)fprintf(stderr,
                       "quorumctl: the newest point up to %s lacks the last writes before that "

@@ -231,7 +231,9 @@ static void try_node(struct watch *watch, const struct ctl_target *target, bool 
         ctl_shards_release(&view);
     }
     if (!leads) {
-        (void)link_fail(link, "TRYAGAIN the node does not lead shard 0");
+        (void)link_fail(link, is_of_first(link)
+                                  ? "TRYAGAIN the node does not lead shard 0"
+                                  : "TRYAGAIN only nodes of other shards answer, such as this one");
     }
 }
 

@@ -172,7 +172,8 @@ static void note_delay(struct archiver *archiver)
         archiver_complain(&session->point_complaint, interval_ms + ARCHIVE_GAP_MS,
                           "changes have waited for a point for over %d s, because shard %u holds "
                           "it up. That shard may be running a long script, be down, or have no "
-                          "snapshot in the archive yet",
+                          "snapshot in the archive yet. Points do without a shard only if it has "
+                          "no slots, and no unarchived move or definition",
                           ARCHIVE_GAP_MS / 1000, shard);
     } else if (session->point_complaint.logged_ms == 0) {
         session->point_complaint.begun_ms = 0;

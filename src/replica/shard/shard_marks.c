@@ -259,11 +259,24 @@ static void set_time(struct replica *replica, struct shard_mark *mark)
     mark->time_ms = date.time_ms + date.lead_ms;
 }
 
+/* A shard below LEVEL_ARCHIVE may ignore marks, so no point forms while there can be one. A new
+ * group never learns the level of a shard that is down, which does not matter if that is empty. */
+static bool all_follow_marks(const struct replica *replica)
+{
+    const struct shard_catalog *catalog = replica->shards->catalog;
+    for (uint32_t i = 0; catalog != NULL && i < LIMIT_SHARDS; i++) {
+        if (catalog->shards[i].exists && !shard_identity_is_at_level_5(replica, i) &&
+            !(knows_catalog(replica) && is_empty(catalog, i))) {
+            return false;
+        }
+    }
+    return shard_identity_heard_at_level_5(replica);
+}
+
 static bool append(struct replica *replica, uint64_t number)
 {
     struct shard_marks *marks = &replica->shards->marks;
-    /* A shard below LEVEL_ARCHIVE may ignore marks, so no point forms while there can be one. */
-    const bool is_point = knows_log(replica) && shard_identity_all_at_level_5(replica);
+    const bool is_point = knows_log(replica) && all_follow_marks(replica);
     struct shard_mark mark = {.number = number,
                               .previous = is_point ? last_in_log(marks) : 0,
                               .applied_index = replica->applied_index};
