@@ -171,7 +171,8 @@ bool identity_may_send(const struct replica *replica, const struct shard_message
     const struct shard_identity *identity = &replica->shards->identity;
     enum shard_message_type type = message->type;
     if (identity->rejection != REJECTION_NONE) {
-        return type == SHARD_MESSAGE_INQUIRY || type == SHARD_MESSAGE_ADMIT;
+        return type == SHARD_MESSAGE_INQUIRY || type == SHARD_MESSAGE_ADMIT ||
+               (type == SHARD_MESSAGE_RECORD && message->hops > 0);
     }
     /* These take effect even if the answers go to the original of a clone. */
     bool is_request = type == SHARD_MESSAGE_STEP || type == SHARD_MESSAGE_DEFINE ||

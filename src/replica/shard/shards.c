@@ -252,6 +252,12 @@ static bool check_identities(struct replica *replica, const struct shard_message
     } else if (message->type == SHARD_MESSAGE_ADMIT) {
         identity_receive_admission(replica, message);
     } else if (shards->identity.rejection != REJECTION_NONE) {
+        /* The leader may have missed the last answer, which this node has relayed. */
+        if (shards->identity.rejection == REJECTION_LOST_DATA &&
+            shards->identity.logged.rejection == REJECTION_NONE &&
+            message->type == SHARD_MESSAGE_STATUS) {
+            identity_ask_stranger(replica, message);
+        }
         return false;
     } else if (message->type == SHARD_MESSAGE_INQUIRY ||
                (is_member && !identity_check_sender(replica, message))) {

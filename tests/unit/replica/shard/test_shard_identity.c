@@ -315,6 +315,12 @@ UNIT_TEST(shard_identity, two_wiped_shards_do_not_serve_as_a_new_cluster)
     shard_lab_close();
 }
 
+static bool is_between_shards(struct lab_node *from, struct lab_node *to, struct slice bytes)
+{
+    (void)bytes;
+    return from->lab != to->lab;
+}
+
 UNIT_TEST(shard_identity, a_wiped_shard_stops_although_the_others_do_not_know_its_leader)
 {
     open_shards(2);
@@ -328,7 +334,11 @@ UNIT_TEST(shard_identity, a_wiped_shard_stops_although_the_others_do_not_know_it
         start(0);
     }
     CU_ASSERT_PTR_EQUAL_FATAL(shard_lab_leader(0), &lab->nodes[2]);
+    shard_lab.filter = is_between_shards; /* The followers' first notices are lost. */
     start(1);
+    shard_lab_run(LONG_MS);
+    shard_lab.filter = NULL;
+    shard_lab_run(LONG_MS);
     expect_on(&lab->nodes[2], "SET a 1", LOST_DATA);
     shard_lab_close();
 }
