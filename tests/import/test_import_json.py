@@ -195,6 +195,21 @@ def test_the_version_comes_from_the_base_or_the_option(rig):
     rig.load(preamble("7.4.2") + aof(EMPTYING[0], "JSON.DEL d $[?(@==1)]"), 0, "before 2.8.18")
 
 
+def test_valkey_adds_the_last_member_to_every_object(rig):
+    """The results follow Selector::traverseToObjectMember and processFilterResult of valkey-json."""
+    head = preamble("8.1.0", b"valkey-ver") + aof('JSON.SET d $ [{"n":1},{"m":2},3]')
+    for line, wanted in (("JSON.SET d $[*].n 5", [{"n": 5}, {"m": 2, "n": 5}, 3]),
+                         ("JSON.SET d $[*].x 5 NX", [{"n": 1, "x": 5}, {"m": 2, "x": 5}, 3]),
+                         ("JSON.SET d $[?(@.m==2)].n 5", [{"n": 1}, {"m": 2, "n": 5}, 3]),
+                         ("JSON.MSET d $[*].n 5 d $[0].y 6", [{"n": 5, "y": 6}, {"m": 2, "n": 5}, 3]),
+                         ("JSON.SET d $..n 5", [{"n": 5}, {"m": 2}, 3])):
+        rig.empty()
+        rig.load(head + aof(line))
+        assert json.loads(rig("JSON.GET", "d")) == wanted, line
+    rig.empty()
+    rig.load(head + aof("JSON.SET d $[0][?(@.n==1)].n 5"), 1, DOUBT)
+
+
 def test_a_command_fails_if_the_source_may_have_created_its_path(rig):
     some = {"p": {"n": 1}, "q": {}}
     for version in ("8.12.0", None):

@@ -303,6 +303,16 @@ static bool has_simple_filters(const struct json_path *path)
     return true;
 }
 
+static bool descends(const struct json_path *path)
+{
+    for (uint32_t i = 1; i < path->count; i++) {
+        if (path->nodes[i].kind == PATH_DESCEND) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* NULL, or why the source may have read the path in a way that the cluster cannot replay. */
 static const char *find_misreading(const struct adaptation *adaptation,
                                    const struct json_path *path)
@@ -340,6 +350,11 @@ static void adapt_path(struct adaptation *adaptation, const struct json_path *pa
     }
     uint32_t quirks = adaptation->era.quirks & concerns;
     uint32_t doubts = adaptation->era.doubts & concerns;
+    if (json->origin == IMPORT_JSON_VALKEY) { /* Its filters test an object itself. */
+        quirks |=
+            adaptation->assigns && !path->is_static && !descends(path) ? QUIRK_ADDS_MEMBERS : 0;
+        doubts |= concerns & EARLY;
+    }
     const bool differs = (quirks | doubts) != 0 || (adaptation->is_mset && path->count > 1);
     if (!differs && creation == 0) {
         return;

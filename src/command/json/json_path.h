@@ -89,13 +89,15 @@ enum path_quirk {
     QUIRK_CLEARS_SCALARS = 8192,
     /* The search fails if json-auto-create-deep-paths would have added a member to an object. */
     QUIRK_NO_MISSING_NAMES = 16384,
+    /* An assignment also adds its last name to the objects that lack it, as in Valkey. */
+    QUIRK_ADDS_MEMBERS = 32768,
 
-    QUIRKS_ALL = 32767,
+    QUIRKS_ALL = 65535,
     QUIRKS_OF_LEVEL_5 = QUIRK_OLD_FILTERS | QUIRK_OLD_COMPARISONS | QUIRK_REPEATS,
 };
 
 #define JSON_PATH_REPLAY ";replay="
-#define JSON_PATH_REPLAY_BYTES sizeof(JSON_PATH_REPLAY "32767,32767")
+#define JSON_PATH_REPLAY_BYTES sizeof(JSON_PATH_REPLAY "65535,65535")
 
 /* A value as filters compare it. */
 struct path_scalar {

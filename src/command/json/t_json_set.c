@@ -77,10 +77,11 @@ static bool add_to_parent(struct json_write *write, void *argument)
            add_member(write, argument);
 }
 
-/* RedisJSON has no such command, so a replayed path adds nothing. */
+/* RedisJSON has no such command, so a path that is replayed for it adds nothing. */
 static bool has_parents(const struct command_context *context, const struct json_path *path)
 {
-    return !path->is_static && !path->is_replayed && json_path_ends_in_member(path) &&
+    return !path->is_static && (!path->is_replayed || (path->quirks & QUIRK_ADDS_MEMBERS) != 0) &&
+           json_path_ends_in_member(path) &&
            keyspace_level(context->keyspace) >= LEVEL_FULL_JSON_PATHS;
 }
 
@@ -113,18 +114,15 @@ static bool find_places(struct json_write *write, const struct json_path *path,
 }
 
 /* Without a value, it only checks the path. */
-static bool assign_within(struct command_context *context, struct assignment *assignment)
+static bool assign_at(struct command_context *context, const struct json_path *path,
+                      struct assignment *assignment)
 {
     const uint64_t size = buf_size(&assignment->value.packed);
-    struct json_path path;
-    if (!json_read_path(context, context->arguments[assignment->key + 1], &path)) {
-        return false;
-    }
     struct json_write write;
     json_changer *change;
     json_write_begin(&write, context, assignment->key, JSON_ANY);
     const bool is_done =
-        find_places(&write, &path, assignment, &change) &&
+        find_places(&write, path, assignment, &change) &&
         (change == NULL || size == 0 ||
          ((assignment->if_absent || json_write_may_add(&write, size)) &&
           json_write_each(&write,
@@ -132,10 +130,29 @@ static bool assign_within(struct command_context *context, struct assignment *as
                                                                           : JSON_ORDER_OUTERMOST,
                           change, assignment)));
     buf_deinit(&assignment->object);
-    assignment->is_made = write.changes > 0;
-    assignment->is_replayed = path.is_replayed;
-    json_path_deinit(&path);
+    assignment->is_made |= write.changes > 0;
     return json_write_end(&write, is_done, assignment->event);
+}
+
+static bool assign_within(struct command_context *context, struct assignment *assignment)
+{
+    struct json_path path;
+    if (!json_read_path(context, context->arguments[assignment->key + 1], &path)) {
+        return false;
+    }
+    const bool does_both = path.is_replayed && has_parents(context, &path) &&
+                           !assignment->if_absent && !assignment->if_present;
+    assignment->is_replayed = path.is_replayed;
+    assignment->if_present |= does_both;
+    bool is_done = assign_at(context, &path, assignment);
+    if (does_both) {
+        assignment->if_present = false;
+        assignment->if_absent = true;
+        is_done = is_done && assign_at(context, &path, assignment);
+        assignment->if_absent = false;
+    }
+    json_path_deinit(&path);
+    return is_done;
 }
 
 static bool assign(struct command_context *context, struct assignment *assignment)
