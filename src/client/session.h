@@ -83,6 +83,10 @@ bool session_is_busy(const struct session *session);
  * client goes now, nothing is popped for it. */
 bool session_is_blocked(const struct session *session);
 
+/* If its next output is the reply to a query that is under way: the first byte of that reply unless
+ * the query fails. Otherwise 0. */
+char session_expected_type(struct session *session);
+
 /* The entry of the log that made the newest write that was answered, or the last one that the
  * newest read saw; 0: neither was answered. */
 uint64_t session_answered_index(const struct session *session);

@@ -219,6 +219,7 @@ static const char *gather(struct session *session, const struct command *command
     transaction->uses_indexes |= command_searches(command) || command_names_index_and_keys(command);
     transaction->changes_indexes |=
         ft_changes_catalog(command) || command_replaces_database(command);
+    transaction->flushes |= command_replaces_database(command);
     transaction->may_write =
         transaction->may_write || may_write(command, flags, arguments, arguments_count);
     transaction->is_unsettling |= is_unsettling(session, command, arguments_count);
@@ -319,24 +320,19 @@ void transaction_refuse_exec(struct session *session, size_t start)
 static const char *find_refusal_of_searches(const struct session *session)
 {
     const struct transaction *transaction = session->transaction;
-    if (transaction->changes_indexes && forward_searches(session)) {
-        return "on shards, a transaction cannot both use and change or flush indexes, because the "
-               "shards get such a change at different times. Send the change separately";
-    }
-    if (!transaction->has_searches) {
-        return NULL;
-    }
-    if (transaction->may_write && forward_searches(session) &&
+    if (((transaction->has_searches && transaction->may_write) || transaction->changes_indexes) &&
+        forward_searches(session) &&
         !shards_are_at_level(session->executor->replica, LEVEL_TRIED_QUERIES)) {
-        return "on shards, a transaction cannot both write and search until all nodes are "
-               "upgraded. Send the queries separately, or use a pipeline without MULTI";
+        return "on shards, a transaction cannot both write and search, or both use and change "
+               "indexes, until all nodes are upgraded. Send the commands separately, or use a "
+               "pipeline without MULTI";
     }
-    if (!transport_of_session(session)->covers_queries(session) &&
-        (session->numbering->is_on ||
+    if (transaction->has_searches && !transport_of_session(session)->covers_queries(session) &&
+        (session->numbering->is_on || transaction->flushes ||
          transaction->watches_count + transaction->queued_watches > 0)) {
-        return "a cluster client's WATCH and CLIENT SESSION concern one shard, but a query needs "
-               "all "
-               "of them. Send the queries separately, or use the plain port";
+        return "a cluster client's WATCH, CLIENT SESSION and flushes concern one shard, but a "
+               "query "
+               "needs all of them. Send the queries separately, or use the plain port";
     }
     return NULL;
 }

@@ -37,6 +37,7 @@ struct transaction {
     bool has_searches;     /* command_searches is true of one of its commands */
     bool uses_indexes;     /* one of them searches, or names an index as FT.ADD does */
     bool changes_indexes;  /* one of them changes a definition, or flushes or swaps a database */
+    bool flushes;          /* one of them flushes or swaps a database */
     bool may_write;        /* one of its commands may change the state */
     bool selects;          /* it has a valid SELECT */
     uint32_t database;     /* of the last such SELECT */

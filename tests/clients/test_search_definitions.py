@@ -126,10 +126,11 @@ def test_a_transaction_sees_its_own_changes(cluster, client, shards):
     assert transaction(client, ["SUNION", first, "a:0"], ["FT._LIST"]) == [[], [b"j", b"k"]]
     forged = transaction(client, ["KEYS", "none"], ["FT.DROPINDEX", "j", "DD", "schema"])
     assert "wrong number" in forged[1]
-    if shards == 3:
-        for last in (["FT.DROP", "j"], ["FLUSHALL"]):
-            assert "outside MULTI" in transaction(client, *lent, create("l", "a:"), last)
-    assert client.ask("FT._LIST") == [b"j", b"k"] and client.ask("EXISTS", "a:1") == 1
+    assert transaction(client, *lent, create("l", "b:"), ["FT.DROP", "j"], ["FT._LIST"]) == [b"OK"] * 4 + [[b"k", b"l"]]
+    assert copies(cluster) == [[b"k", b"l"]] * shards and client.ask("EXISTS", "a:1", second) == 1
+    assert transaction(client, *lent, create("m", "a:"), ["EVAL", "return redis.call('FLUSHALL')", 0],
+                       create("n", "a:")) == [b"OK"] * 5
+    assert copies(cluster) == [[b"n"]] * shards and client.ask("DBSIZE") == 0
 
 
 def test_a_numbered_change_runs_once(cluster, client):

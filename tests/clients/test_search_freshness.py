@@ -209,8 +209,8 @@ def cpu_seconds(cluster):
     return sum(float(node.info("cpu")["used_cpu_user"]) for node in cluster.nodes)
 
 
-@pytest.mark.parametrize("key", ["d:{a}", "d:{b}"])
-def test_a_slow_query_ends_on_every_shard_when_its_client_is_gone(cluster, client, key):
+@pytest.mark.parametrize("key, resets", [("d:{a}", True), ("d:{b}", False)])
+def test_a_slow_query_ends_on_every_shard_when_its_client_is_gone(cluster, client, key, resets):
     def is_idle():
         before = cpu_seconds(cluster)
         time.sleep(0.3)
@@ -227,7 +227,34 @@ def test_a_slow_query_ends_on_every_shard_when_its_client_is_gone(cluster, clien
         begin = cpu_seconds(cluster)
         leaving.send("FT.SEARCH", "i", "|".join(["%%%abcdefgh%%%"] * 60000), "LIMIT", 0, 0)
         eventually("the query runs", lambda: cpu_seconds(cluster) > begin + 0.3)
-        leaving.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        leaving.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", resets, 0))
     eventually("the query ends", is_idle)
     assert cpu_seconds(cluster) < begin + 15  # the whole query needs many times as much
     assert client.info("everything")["search_number_of_indexes"] == "1"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_a_half_closed_client_gets_the_first_byte_of_a_slow_reply_early(new_cluster, shards, protocol):
+    def ask_half_closed(*query, then=lambda: None):
+        with cluster.client() as client:
+            client.ask("HELLO", protocol)
+            client.send("FT.SEARCH", "i", *query)
+            client.send("PING")
+            client.socket.shutdown(socket.SHUT_WR)
+            first = client.socket.recv(1)
+            then()
+            return first + b"".join(iter(lambda: client.socket.recv(1000), b""))
+
+    cluster = new_cluster()
+    with cluster.client() as client:
+        client.ask("CONFIG", "SET", "command-max-steps", 10**10)
+        client.ask("HSET", "d:1", "t", " ".join(f"w{i}" for i in range(30000)))
+        define(client)
+        assert count(client) == 1
+    failed = ask_half_closed("|".join(["%%%abcdefgh%%%"] * 60000), "TIMEOUT", 4000)
+    assert failed == {2: b"*1\r\n", 3: b"%1\r\n+error\r\n"}[protocol] + b"-Timeout limit was reached\r\n+PONG\r\n"
+    if shards > 1:
+        quick, slow = ask_half_closed("w1", "NOCONTENT"), cluster.running(2)
+        slow.pause()
+        assert ask_half_closed("w1", "NOCONTENT", then=slow.resume) == quick

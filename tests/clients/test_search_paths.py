@@ -3,6 +3,7 @@
 import json
 import select
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 import pytest
@@ -200,15 +201,68 @@ def test_nobody_sees_the_states_between_the_writes_of_a_transaction(cluster, cli
             assert client.ask(*LIST) == ALL
 
 
-def test_on_shards_a_transaction_that_searches_changes_no_index(cluster, client, shards):
-    reply = transaction(client, ["FLUSHALL"], CREATE, ["HSET", "doc:1", "n", 1], COUNT)
-    if shards == 1:
-        assert reply == [b"OK", b"OK", 1, [1]]
-    else:
-        assert reply.startswith("EXECABORT") and client.ask(*LIST) == ALL
+def test_a_transaction_may_flush_define_and_search(cluster, client, shards):
+    keys = [cluster.key_in(shard, "doc:new").encode() for shard in range(3)]
+    assert transaction(client, COUNT, ["FT.CREATE", "gone", "SCHEMA", "n", "TAG"], ["FLUSHALL"], COUNT, CREATE,
+                       *(["HSET", key, "n", 1] for key in keys), COUNT, ["FT._LIST"]) == \
+        [[DOCUMENTS], b"OK", b"OK", "docs: no such index", b"OK", 1, 1, 1, [len(set(keys))], [b"docs"]]
+    for node in cluster.nodes:
+        assert node.ask("FT._LIST") == [b"docs"] and node.ask(*COUNT) == [len(set(keys))]
     with Client(cluster.running(0).port) as cluster_client:
         key = cluster.key_in(0, "doc:own").encode()
         assert transaction(cluster_client, ["HSET", key, "n", 99], find(99)) == [1, [1, key]]
+        reply = transaction(cluster_client, ["FLUSHALL"], COUNT)
+        assert reply[0] == b"OK" if shards == 1 else "concern one shard" in reply
+
+
+def test_each_search_of_a_transaction_sees_its_earlier_definitions_only(cluster, client):
+    def count(index, query):
+        return ["FT.SEARCH", index, query, "LIMIT", 0, 0]
+
+    client.pipeline(["HSET", f"doc:{n}", "word", "odd" if n % 2 else "even"] for n in range(10))
+    with cluster.client(2) as other:
+        replies = transaction(
+            other, count("docs", "@word:odd"), ["FT.ALTER", "docs", "SCHEMA", "ADD", "word", "TEXT"],
+            count("docs", "@word:odd"), ["FT.SYNUPDATE", "docs", "g", "odd", "even"], count("docs", "@word:odd"),
+            "FT.CREATE new PREFIX 1 doc:1 SCHEMA word TAG".split(), ["FT.ALIASADD", "alias", "new"], CREATE,
+            count("alias", "@word:{odd}"), ["FT.CONFIG", "SET", "DEFAULT_DIALECT", 2], count("docs", "@n<3"),
+            ["FT.CONFIG", "SET", "DEFAULT_DIALECT", 1], ["FT.ADD", "alias", "doc:100", 1, "FIELDS", "word", "odd"],
+            count("new", "@word:{odd}"), ["FT.DROPINDEX", "new", "DD"], count("alias", "*"), COUNT,
+            ["EXISTS", "doc:1", "doc:100", "doc:2"], ["FT.DROPINDEX", "new", "DD"])
+    left = sum(not str(n).startswith("1") for n in range(DOCUMENTS))
+    assert replies == [[0], b"OK", [5], b"OK", [10], b"OK", b"OK", "Index already exists", [1], b"OK", [3], b"OK", b"OK",
+                       [2], b"OK", "alias: no such index", [left], 1, "Unknown Index name"]
+    for node in cluster.nodes:
+        assert node.ask("FT._LIST") == [b"docs"] and node.ask(*count("docs", "@word:odd")) == [9]
+
+
+def test_of_two_transactions_that_define_an_index_one_succeeds(cluster):
+    def define(shard, name):
+        with cluster.client(shard) as connection:
+            return transaction(connection, f"FT.CREATE {name} PREFIX 1 doc: SCHEMA f{shard} TAG".split(),
+                               ["FT.SEARCH", name, f"@f{shard}:{{x}}", "DIALECT", 2])
+
+    with ThreadPoolExecutor(2) as pool:
+        for name in range(10):
+            winner, loser = sorted(pool.map(define, (1, 2), [name] * 2), key=lambda reply: reply[0] != b"OK")
+            assert winner == [b"OK", [0]] and loser[0] == "Index already exists" and "Unknown field" in loser[1]
+
+
+def test_a_transaction_that_writes_scores_and_pages_as_a_query_does(client):
+    client.ask("FT.ALTER", "docs", "SCHEMA", "ADD", "text", "TEXT")
+    client.pipeline(["HSET", f"doc:{n}", "text", "rare " * (n % 7 == 0) + "word " * (n % 5 + 1)]
+                    for n in range(DOCUMENTS))
+    queries = ["FT.SEARCH docs rare|word WITHSCORES LIMIT 0 8".split(), "FT.SEARCH docs word LIMIT 20 3".split()]
+    assert transaction(client, ["HSET", "doc:3", "text", "rare rare"], *queries)[1:] == client.pipeline(queries)
+
+
+def test_every_kind_of_client_reads_a_large_cursor_in_a_script(cluster, client):
+    client.pipeline(["HSET", f"doc:{n}", "body", "x" * 400_000] for n in range(DOCUMENTS))
+    with Client(cluster.running(1).port) as cluster_client:
+        for reader in (client, cluster_client):
+            _, cursor = reader.ask(*"FT.AGGREGATE docs * LOAD 1 @body WITHCURSOR COUNT 2".split())
+            assert reader.ask("EVAL", "return #redis.call('FT.CURSOR', 'READ', 'docs', ARGV[1])[1]", 0, cursor) == 3
+            assert reader.ask("FT.CURSOR", "DEL", "docs", cursor) == b"OK"
 
 
 def test_a_script_that_only_reads_may_search(client):

@@ -58,6 +58,18 @@ struct command_context forward_describe_cursor(const struct session *session,
                                     .arguments_count = count};
 }
 
+/* A cluster client's script may read a cursor. That of a large result needs all shards. */
+static bool names_cursor(const struct session *session, const struct command *command,
+                         const struct slice *arguments, uint32_t count)
+{
+    if (!command_runs_script(command) || !forward_searches(session)) {
+        return false;
+    }
+    const struct command_context script =
+        forward_describe_cursor(session, command, arguments, count);
+    return search_cursor_is_named(&script);
+}
+
 bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count)
 {
@@ -83,7 +95,8 @@ bool forward_takes(const struct session *session, const struct command *command,
     }
     if (!forward_is_on(session)) {
         /* A cluster client could wait in vain for a gap between locks. */
-        return met_locks_find(session, command, arguments, arguments_count).needs_calls &&
+        return (met_locks_find(session, command, arguments, arguments_count).needs_calls ||
+                names_cursor(session, command, arguments, arguments_count)) &&
                !script_debug_takes(session, command);
     }
     if (script_debug_takes(session, command)) {
@@ -197,8 +210,9 @@ void forward_push(struct session *session, const struct admitted *given,
         logged.number = numbering_given(session);
     }
     logged.database |= forward_is_wanted(session) ? 0 : BATCH_IS_FOR_SHARD;
-    item.is_confined =
-        !forward_is_wanted(session) && !item.has_searches && met_locks_confine(session);
+    item.is_confined = !forward_is_wanted(session) && !item.has_searches &&
+                       met_locks_confine(session) &&
+                       !names_cursor(session, command, given->arguments, given->arguments_count);
     struct slice words[EXEC_ARGUMENTS];
     struct buf watches = {0};
     if (command->id == COMMAND_EXEC && !forward_is_on(session) && given->arguments[1].size > 0) {

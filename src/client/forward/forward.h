@@ -268,6 +268,8 @@ bool forward_holds_write_of(const struct executor *executor, uint64_t sender);
 void forward_leave(struct session *session);
 /* Ends the queries that the shards are running for a session that closes. */
 void forward_cancel_queries(struct session *session);
+/* Gives the command and the arguments of the query whose reply comes next. False: there is none. */
+bool forward_describe_query(struct session *session, struct command_context *out);
 
 /* Answers it with this reply in the next forward_turn, and goes on with the next command. */
 void forward_end_wait(struct session *session, struct slice reply);

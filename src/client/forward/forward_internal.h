@@ -190,6 +190,10 @@ void run_catalog_add_drop(struct run *run, const struct command *command,
 /* Notes what the next command of a transaction needs because of search indexes. */
 void run_catalog_survey(struct run *run, const struct command *part,
                         const struct command_arguments *arguments);
+/* Whether that transaction needs lent values, because other shards get its definitions too late. */
+bool run_catalog_needs_lending(const struct run *run);
+/* For a lent transaction: decides whether its passes run the commands on indexes. */
+void run_catalog_lend(struct run *run);
 /* Completes the plan of a run that may flush or drop indexes. It may end the oldest item. */
 void run_catalog_review(struct run *run);
 

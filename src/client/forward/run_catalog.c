@@ -6,6 +6,9 @@
  */
 #include "client/forward/forward_internal.h"
 
+#include "base/level.h"
+#include "command/command_search.h"
+#include "command/command_slots.h"
 #include "command/command_support.h"
 #include "command/search/catalog.h"
 #include "command/search/ft_define.h"
@@ -18,8 +21,8 @@
 #define ERROR_LENT                                                                                 \
     FORWARD_ABORT_PREFIX                                                                           \
     "CROSSSLOT this transaction has a script, or a command that combines keys of several shards. " \
-    "It cannot also delete the documents of an index, or both flush and use the definitions of "   \
-    "indexes. Send those commands outside MULTI\r\n"
+    "Until all nodes are upgraded, it cannot also delete the documents of an index, or both "      \
+    "flush and use the definitions of indexes. Send those commands outside MULTI\r\n"
 
 /* ---- Drops ---- */
 
@@ -117,9 +120,28 @@ void run_catalog_survey(struct run *run, const struct command *part,
 {
     run->definitions.drops_documents |= ft_drop_deletes(part, arguments->slices, arguments->count);
     run->claims_all |= run->definitions.drops_documents;
-    run->planning.uses_catalog |= ft_changes_catalog(part) || part->across == ACROSS_FIRST_SHARD;
+    run->planning.uses_catalog |= ft_uses_catalog(part);
+    run->planning.changes_indexes |= ft_changes_catalog(part) || command_replaces_database(part);
+    run->planning.names_index |= command_names_index_and_keys(part) && !run_is_confined(run);
+    run->claims_all |=
+        run_catalog_needs_lending(run) || (run->planning.uses_catalog && run_tries(run)->locks_all);
     /* Beside lent values, shard 0 runs commands only in its log. */
     run->is_read &= !run->planning.uses_catalog;
+}
+
+bool run_catalog_needs_lending(const struct run *run)
+{
+    return run->planning.changes_indexes && run->planning.names_index;
+}
+
+void run_catalog_lend(struct run *run)
+{
+    run->definitions.lends_catalog =
+        run->claims_all && !run->is_read &&
+        (run->planning.uses_catalog || run->planning.changes_indexes) &&
+        shards_are_at_level(run->replica, LEVEL_TRIED_QUERIES);
+    run_tries(run)->may_replace |=
+        run->definitions.lends_catalog && run->definitions.drops_documents;
 }
 
 void run_catalog_review(struct run *run)
@@ -129,8 +151,9 @@ void run_catalog_review(struct run *run)
         return;
     }
     /* Shard 0 would run those commands after the effects of all others, and so out of order. */
-    if (run_is_lent(run) && (run->definitions.drops_documents ||
-                             (run->planning.uses_catalog && forwarding->tries.may_replace))) {
+    if (run_is_lent(run) && !run->definitions.lends_catalog &&
+        (run->definitions.drops_documents ||
+         (run->planning.uses_catalog && forwarding->tries.may_replace))) {
         const size_t reply_at = buf_size(&forwarding->replies);
         buf_append_slice(&forwarding->replies, SLICE_LITERAL(ERROR_LENT));
         forward_item_end(forwarding, 0, REQUEST_REFUSED, reply_at);

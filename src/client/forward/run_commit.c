@@ -112,7 +112,8 @@ void run_commit_decide(struct run *run)
         call.commands = run->is_read ? slice_of(NULL, 0) : buf_slice(&home->commands);
         call.effects = buf_slice(&home->effects);
         /* The members of a group may have arrived after the shards checked the LOCK. */
-        const bool needs_current = run->definitions.drops_documents || run_has_members(run);
+        const bool needs_current = run->definitions.drops_documents ||
+                                   run->definitions.lends_catalog || run_has_members(run);
         call.definitions = needs_current ? run->definitions.version + 1 : 0;
     }
     call.participants = buf_slice(&participants);

@@ -6,6 +6,7 @@
 #include "client/auth/identity.h"
 #include "command/command_modules.h"
 #include "command/command_slots.h"
+#include "command/search/ft_define.h"
 #include "replica/apply/run.h"
 #include "replica/shard/definitions.h"
 #include "replica/shard/definitions_preview.h"
@@ -68,6 +69,9 @@ struct keyspace *run_define_library(const struct run *run, const struct command 
 bool run_define_needs_first(const struct run *run, const struct command *part)
 {
     const char *group = part->container;
+    if (run->definitions.lends_catalog && ft_uses_catalog(part)) {
+        return false;
+    }
     if (run->definitions.preview == NULL || group == NULL || command_module(part) != NULL) {
         return run_is_definition_part(run, part) || part->across == ACROSS_FIRST_SHARD;
     }

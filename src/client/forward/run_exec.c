@@ -10,6 +10,7 @@
 #include "command/command_search.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
+#include "command/search/ft_define.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/run.h"
 #include "replica/shard/definitions.h"
@@ -74,6 +75,7 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         survey.has_definitions |=
             definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD;
         run_catalog_survey(run, part, arguments);
+        survey.needs_lending |= run_catalog_needs_lending(run);
         run->claims_all |= run_concerns_all_shards(run, part, arguments);
         run->planning.walks_keys |= part->across == ACROSS_ALL_SHARDS;
         run->definitions.are_changed |= run_is_definition_part(run, part);
@@ -192,7 +194,7 @@ static void add_part(struct run *run, const struct command *part,
         run_add_local_step(run, SLICE_LITERAL("+OK\r\n"));
         return;
     }
-    if (run_catalog_is_drop(part, arguments)) {
+    if (run_catalog_is_drop(part, arguments) && !run->definitions.lends_catalog) {
         run_catalog_add_drop(run, part, arguments);
         return;
     }
@@ -203,6 +205,9 @@ static void add_part(struct run *run, const struct command *part,
     if (run_is_lent(run) && !run_define_needs_first(run, part)) {
         (void)run_add_step(run, MERGE_FIRST);
         run_lend_plan(run, part, arguments);
+        if (ft_uses_catalog(part)) {
+            run->shares[0]->command_flags |= part->flags;
+        }
         return;
     }
     uint32_t place = place_of_part(run, part, arguments);
@@ -308,6 +313,7 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
     }
     if (is_lent || (run->planning.has_scripts && run->expects_rounds && is_spread)) {
         run_lend_begin(run);
+        run_catalog_lend(run);
         run->definitions.are_changed |= survey.has_definitions;
     }
     run_choose_form(run, is_spread);

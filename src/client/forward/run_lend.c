@@ -79,6 +79,7 @@ static bool begin_scratch(struct run *run)
     const struct lend_setup setup = {
         .has_rounds = run->has_rounds,
         .is_no_touch = forward_item_at(run->session->forwarding, 0)->is_no_touch,
+        .uses_catalog = run->definitions.lends_catalog,
         .width = {.has_all = run->claims_all, .may_replace = run_tries(run)->may_replace},
         .searches = run_lend_searches(run)};
     bool is_sound = true;

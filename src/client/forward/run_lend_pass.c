@@ -7,6 +7,7 @@
 #include "client/scripting/script_renewals.h"
 #include "client/scripting/trace.h"
 #include "command/command_search.h"
+#include "command/search/ft_define.h"
 #include "replica/apply/run.h"
 #include "wire/reply_reader.h"
 
@@ -33,7 +34,8 @@ static void run_one(struct pass *pass, size_t item, uint32_t part, const struct 
     if (command_runs_script(command)) {
         script_calls_listen(executor, &context);
     }
-    if (command_runs_script(command) || command_is_query(command)) { /* it may be denied a prefix */
+    /* Each of these may be denied a key or a prefix. */
+    if (command_runs_script(command) || command_is_query(command) || ft_uses_catalog(command)) {
         trace_begin(executor, &run->trace, run_traces_arguments(run));
     }
     const enum lend_kill kill = run_kill_begin_command(pass->host, at, was_lacking);

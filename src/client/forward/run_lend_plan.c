@@ -85,7 +85,9 @@ struct slice run_lend_note_keys(const struct run *run)
 static void look_ahead(struct run *run)
 {
     run->lent.scratch = lend_begin(
-        run->replica, &(struct lend_setup){.has_rounds = true, .searches = run_lend_searches(run)});
+        run->replica, &(struct lend_setup){.has_rounds = true,
+                                           .uses_catalog = run->definitions.lends_catalog,
+                                           .searches = run_lend_searches(run)});
     run_lend_pass(run);
     (void)run_lend_note_keys(run);
     if (lend_next(run->lent.scratch) == LEND_WIDER && !run->is_pipeline) {

@@ -158,6 +158,21 @@ void forward_cancel_queries(struct session *session)
     }
 }
 
+bool forward_describe_query(struct session *session, struct command_context *out)
+{
+    const struct forwarding *forwarding = session->forwarding;
+    const struct run *run = forwarding->run;
+    if (run == NULL || run->search == NULL || !answers_items(run) ||
+        forward_item_at(forwarding, 0)->waiter.is_silent ||
+        forward_item_at(forwarding, 0)->state != REQUEST_PENDING) {
+        return false;
+    }
+    *out = run_context(forward_item_at(forwarding, 0)->command,
+                       forward_decode(session->executor, forward_item_command(forwarding, 0)), NULL,
+                       NULL);
+    return command_is_query(out->command) || out->command->id == COMMAND_FT_CURSOR_READ;
+}
+
 /* Asks the first questions that have no reply. With may_skip it sends no calls if none of them
  * needs the shards. */
 static void ask(struct run *run, uint32_t count, bool may_skip)

@@ -164,6 +164,8 @@ struct run_planning {
     bool has_scripts;             /* or SORT, which may use keys that they do not name */
     bool walks_keys;              /* it uses keys that it does not name, which no watch can check */
     bool uses_catalog;            /* a transaction lists or changes search indexes */
+    bool changes_indexes;         /* it changes or flushes them */
+    bool names_index;             /* it has FT.ADD or a related command */
 };
 
 /* How a run uses and changes users, functions, scripts, options and indexes: run_define.c. */
@@ -171,6 +173,8 @@ struct run_definitions {
     uint64_t version; /* when it was planned */
     bool are_changed;
     bool drops_documents; /* it was planned by the definition of an index, which must not change */
+    bool
+        lends_catalog; /* its passes run the commands on indexes, so those must not change either */
     uint64_t first_index; /* of shard 0's last answer */
     /* While the commands of a transaction are walked, from its first change of definitions on. */
     struct definitions_preview *preview;

@@ -22,6 +22,7 @@
 #include "client/replication/export.h"
 #include "client/stats/monitor.h"
 #include "client/transaction.h"
+#include "command/command_search.h"
 #include "command/search/search_node.h"
 
 /* The session and its parts, in one allocation. */
@@ -217,6 +218,38 @@ void session_refill(struct session *session)
 bool session_is_blocked(const struct session *session)
 {
     return blocked_is_parked(session);
+}
+
+static char type_of_reply(const struct session *session, const struct command_context *query)
+{
+    if (session->reply.protocol == REPLY_RESP2 || query->command->id == COMMAND_FT_CURSOR_READ) {
+        return '*';
+    }
+    for (uint32_t i = 3; query->command->id == COMMAND_FT_AGGREGATE && i < query->arguments_count;
+         i++) {
+        if (slice_is_word(query->arguments[i], "withcursor")) {
+            return '*';
+        }
+    }
+    return query->command->id == COMMAND_FT_TAGVALS ? '~' : '%';
+}
+
+char session_expected_type(struct session *session)
+{
+    struct command_context query;
+    struct request request;
+    if (replica_is_paused(session->executor->replica) || session_is_listener(session) ||
+        session->tracking->is_on || change_feed_is_on(session)) {
+        return 0;
+    }
+    if (session->queries.job != NULL && session_peek(session, &request) && !request.is_silent) {
+        query = (struct command_context){.command = request.command,
+                                         .arguments = session_arguments(session, &request, 0),
+                                         .arguments_count = request.arguments_count};
+    } else if (!forward_describe_query(session, &query)) {
+        return 0;
+    }
+    return type_of_reply(session, &query);
 }
 
 bool session_is_subscriber(const struct session *session)

@@ -89,6 +89,8 @@ static struct executor *allocate(void)
     executor->forwarder = &whole->forwarder;
     executor->readers = &whole->readers;
     executor->resting = &whole->resting;
+    executor->resting->upkeep =
+        (struct command_context){.command = command_by_id(COMMAND_DEL), .is_applied = true};
     executor->remote_scripts = &whole->remote_scripts;
     executor->long_reads = &whole->long_reads;
     executor->fanout = &whole->fanout;

@@ -157,6 +157,7 @@ static void end_command(void *context, struct applied_command *command)
     if (command->is_part) {
         resting_note_kill(executor);
         (void)complete(executor, command, false, measure(executor, command));
+        executor->resting->run = &executor->resting->upkeep; /* further effects may follow */
         return;
     }
     export_note_end(executor, executor->export);
@@ -254,6 +255,7 @@ static struct command_events *begin_changes(void *context)
 {
     struct executor *executor = context;
     executor->ended_us = 0;
+    resting_note_changes(executor);
     fanout_renew(executor->fanout);
     return notify_listen(executor);
 }

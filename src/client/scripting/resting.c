@@ -27,8 +27,19 @@ void resting_begin(struct executor *executor, struct session *client, bool is_he
     }
     resting->reply_start = resting->session == NULL ? 0 : buf_size(&resting->session->output);
     resting->begun_ms = 0;
+    resting->has_begun = true;
     resting->runs++;
     fanout_renew(executor->fanout);
+}
+
+void resting_note_changes(struct executor *executor)
+{
+    struct resting *resting = executor->resting;
+    if (!resting->has_begun) {
+        resting->run = &resting->upkeep;
+        resting->waiting = NULL;
+        resting->begun_ms = 0;
+    }
 }
 
 void resting_note_given_up(struct executor *executor, const struct waiter *waiter)
@@ -78,6 +89,7 @@ struct session *resting_end(struct executor *executor, size_t *reply_start)
     resting->client = NULL;
     replica_note_client(executor->replica, NULL);
     resting->session = NULL;
+    resting->has_begun = false;
     resting_note_kill(executor);
     return client;
 }

@@ -12,9 +12,8 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "command/command.h"
 
-struct command;
-struct command_context;
 struct executor;
 struct session;
 struct waiter;
@@ -45,6 +44,8 @@ struct resting {
     uint64_t runs;          /* commands that have begun so */
     uint64_t killed_run;    /* the last whose script was killed */
     const struct command_context *run; /* the command that runs, or the one in EXEC */
+    bool has_begun;                    /* between resting_begin and resting_end */
+    struct command_context upkeep;     /* stands for work of the log that is no command */
     const struct command *waiting;     /* NULL, or the later script that a kill would end instead */
     /* The session's output for the network while the script is at rest, and meanwhile, when it goes
      * on, what is left of that. */
@@ -62,6 +63,8 @@ void resting_note_given_up(struct executor *executor, const struct waiter *waite
 /* It has ended. reply_start: where in the output its reply began, and does now. Returns the client,
  * to be released when nobody looks at the command any more; or NULL. */
 struct session *resting_end(struct executor *executor, size_t *reply_start);
+/* Changes begin that may be no command's doing, such as expiry. They can pause too. */
+void resting_note_changes(struct executor *executor);
 
 /* The audience's pause. */
 void resting_pause(void *executor, bool is_begin);

@@ -27,13 +27,14 @@ enum row_kind {
     /* Each shard writes this row once, when it learns of an index with SKIPINITIALSCAN. Its
      * modification index is the first_index. */
     ROW_START = 's',
-    ROW_FLUSH = 'f', /* for catalog_take_flush */
+    ROW_CHANGE = 'f', /* for catalog_take_change */
     /* From LEVEL_SEARCH_TEXT on. */
     ROW_SYNONYMS = 'y', /* of the index with this name */
     ROW_DIALECT = 'd',  /* a u8 */
 };
 
 #define NO_NAME SLICE_LITERAL("")
+#define TRIED_NAME SLICE_LITERAL("the index that this transaction defines\0")
 
 /* ---- Rows ---- */
 
@@ -371,13 +372,9 @@ void catalog_flush(struct keyspace *keyspace)
     if (find_row(keyspace, ROW_INDEXES, NO_NAME) == NULL || catalog_is_copy(keyspace)) {
         return;
     }
-    struct shard_state state;
-    read_shard(keyspace, &state);
     delete_list(keyspace, ROW_ALIASES, ROW_ALIAS);
     delete_list(keyspace, ROW_INDEXES, ROW_INDEX);
-    if (state.standing != SHARD_ALONE) {
-        write_row(keyspace, ROW_FLUSH, NO_NAME, slice_of(NULL, 0));
-    }
+    catalog_note_change(keyspace);
 }
 
 /* ---- Shards ---- */
@@ -389,32 +386,95 @@ bool catalog_is_copy(struct keyspace *keyspace)
     return state.standing != SHARD_ALONE && state.number != SHARD_FIRST;
 }
 
+/* A row without bytes is deleted. */
+static void set_row(struct keyspace *keyspace, enum row_kind kind, struct slice name,
+                    struct slice row)
+{
+    if (row.size > 0 && !slice_equals(row, read_row(keyspace, kind, name))) {
+        write_row(keyspace, kind, name, row);
+    } else if (row.size == 0 && find_row(keyspace, kind, name) != NULL) {
+        delete_row(keyspace, kind, name);
+    }
+}
+
 static void lend_row(struct keyspace *keyspace, enum row_kind kind, struct slice name,
                      struct keyspace *scratch)
 {
-    const struct slice row = keyspace == NULL ? slice_of(NULL, 0) : read_row(keyspace, kind, name);
-    if (row.bytes != NULL && !slice_equals(row, read_row(scratch, kind, name))) {
+    const struct slice row = read_row(keyspace, kind, name);
+    if (row.bytes != NULL) {
         write_row(scratch, kind, name, row);
-    } else if (row.bytes == NULL && find_row(scratch, kind, name) != NULL) {
-        delete_row(scratch, kind, name);
     }
 }
 
 void catalog_lend(struct keyspace *keyspace, struct slice name, struct keyspace *scratch)
 {
+    const struct slice alias = read_row(keyspace, ROW_ALIAS, name);
+    const struct slice index = alias.bytes != NULL ? alias : name;
+    if (find_row(scratch, ROW_INDEX, index) == NULL) {
+        lend_row(keyspace, ROW_INDEX, index, scratch);
+    }
     lend_row(keyspace, ROW_ALIAS, name, scratch);
-    const struct slice index =
-        keyspace == NULL ? slice_of(NULL, 0) : read_row(keyspace, ROW_ALIAS, name);
-    lend_row(keyspace, ROW_INDEX, index.bytes != NULL ? index : name, scratch);
 }
 
-bool catalog_take_flush(struct keyspace *keyspace)
+void catalog_lend_all(struct keyspace *keyspace, struct keyspace *scratch)
 {
-    const bool has_flushed = find_row(keyspace, ROW_FLUSH, NO_NAME) != NULL;
-    if (has_flushed) {
-        delete_row(keyspace, ROW_FLUSH, NO_NAME);
+    struct slice name;
+    for (struct bytes_reader list = read_list(keyspace, ROW_INDEXES); next_name(&list, &name);) {
+        lend_row(keyspace, ROW_INDEX, name, scratch);
+        lend_row(keyspace, ROW_SYNONYMS, name, scratch);
     }
-    return has_flushed;
+    for (struct bytes_reader list = read_list(keyspace, ROW_ALIASES); next_name(&list, &name);) {
+        lend_row(keyspace, ROW_ALIAS, name, scratch);
+    }
+    lend_row(keyspace, ROW_INDEXES, NO_NAME, scratch);
+    lend_row(keyspace, ROW_ALIASES, NO_NAME, scratch);
+    lend_row(keyspace, ROW_DIALECT, NO_NAME, scratch);
+}
+
+void catalog_put_index(struct keyspace *keyspace, struct slice name, struct buf *out)
+{
+    bytes_put_slice(out, name);
+    bytes_put_slice(out, read_row(keyspace, ROW_INDEX, name));
+    bytes_put_slice(out, read_row(keyspace, ROW_SYNONYMS, name));
+    bytes_put_slice(out, read_row(keyspace, ROW_DIALECT, NO_NAME));
+}
+
+struct slice catalog_try_index(struct keyspace *keyspace, struct slice bytes)
+{
+    struct bytes_reader reader = bytes_reader_of(bytes);
+    const struct slice name = bytes_get_slice(&reader);
+    const struct slice row = bytes_get_slice(&reader);
+    if (reader.bad || name.size > CATALOG_NAME_BYTES_MAX) {
+        return TRIED_NAME;
+    }
+    set_row(keyspace, ROW_SYNONYMS, name, bytes_get_slice(&reader));
+    set_row(keyspace, ROW_DIALECT, NO_NAME, bytes_get_slice(&reader));
+    if (slice_equals(row, read_row(keyspace, ROW_INDEX, name))) {
+        return name;
+    }
+    reader = bytes_reader_of(row);
+    const bool skips_initial_scan = bytes_get_u64(&reader) != 0;
+    catalog_add(keyspace, TRIED_NAME, bytes_get_bytes(&reader, bytes_left(&reader)),
+                skips_initial_scan);
+    return TRIED_NAME;
+}
+
+void catalog_note_change(struct keyspace *keyspace)
+{
+    struct shard_state state;
+    read_shard(keyspace, &state);
+    if (state.standing != SHARD_ALONE && state.number == SHARD_FIRST) {
+        write_row(keyspace, ROW_CHANGE, NO_NAME, slice_of(NULL, 0));
+    }
+}
+
+bool catalog_take_change(struct keyspace *keyspace)
+{
+    const bool has_changed = find_row(keyspace, ROW_CHANGE, NO_NAME) != NULL;
+    if (has_changed) {
+        delete_row(keyspace, ROW_CHANGE, NO_NAME);
+    }
+    return has_changed;
 }
 
 static bool is_row(struct slice key, enum row_kind kind)

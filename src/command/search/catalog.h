@@ -82,12 +82,22 @@ void catalog_flush(struct keyspace *keyspace);
 /* Whether the keyspace belongs to another shard than shard 0. */
 bool catalog_is_copy(struct keyspace *keyspace);
 
-/* Makes catalog_find give the same answer for a name in a scratch keyspace as in another one.
- * NULL stands for a keyspace without indexes. */
+/* Makes catalog_find give the same answer for a name in a scratch keyspace as in another one. */
 void catalog_lend(struct keyspace *keyspace, struct slice name, struct keyspace *scratch);
+/* Copies all definitions into a scratch keyspace. */
+void catalog_lend_all(struct keyspace *keyspace, struct keyspace *scratch);
 
-/* True once after catalog_flush has removed definitions from shard 0, unless that was undone. */
-bool catalog_take_flush(struct keyspace *keyspace);
+/* Appends all that a query needs of the index with this name, which must exist. Log entries have
+ * these bytes: a slice each with the name, and with the rows of the index, synonyms and dialect. */
+void catalog_put_index(struct keyspace *keyspace, struct slice name, struct buf *out);
+/* Defines such an index, in a trial that will be undone. Returns the name to query. That is a
+ * private one if the index differs from the present one, whose contents thus stay. */
+struct slice catalog_try_index(struct keyspace *keyspace, struct slice bytes);
+
+/* Notes a change of shard 0's definitions that no command of its log has made by itself. */
+void catalog_note_change(struct keyspace *keyspace);
+/* True once after catalog_note_change or catalog_flush, unless that was undone. */
+bool catalog_take_change(struct keyspace *keyspace);
 
 /* Whether a key of the library names a row that all shards have. */
 bool catalog_row_is_shared(struct slice key);

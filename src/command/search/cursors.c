@@ -169,6 +169,12 @@ bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_o
     return true;
 }
 
+const struct cursor *cursors_find(const struct cursors *cursors, uint64_t id)
+{
+    const struct entry *entry = find(cursors, id);
+    return entry == NULL ? NULL : &entry->cursor;
+}
+
 struct cursor *cursors_use(struct cursors *cursors, uint64_t id, struct cursor_owner owner,
                            uint64_t now_ms)
 {

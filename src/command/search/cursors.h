@@ -70,6 +70,9 @@ MUST_CHECK bool cursors_add(struct cursors *cursors, struct cursor *cursor,
 struct cursor *cursors_use(struct cursors *cursors, uint64_t id, struct cursor_owner owner,
                            uint64_t now_ms);
 
+/* Finds a cursor of any owner. NULL: there is none. */
+const struct cursor *cursors_find(const struct cursors *cursors, uint64_t id);
+
 /* Call it after the buffers of such a cursor have changed. It frees what they no longer need. */
 void cursors_note_change(struct cursors *cursors, struct cursor *cursor);
 

@@ -16,10 +16,20 @@ enum { FT_DROP_PIECE_ARGUMENTS = 4 };
 /* Whether a command changes indexes or aliases, other than by a flush. */
 bool ft_changes_catalog(const struct command *command);
 
+/* Whether it changes them, or only reads them. Shard 0 has the answer to such a command. */
+static inline bool ft_uses_catalog(const struct command *command)
+{
+    return ft_changes_catalog(command) || command->across == ACROSS_FIRST_SHARD;
+}
+
 static inline bool ft_is_drop(const struct command *command)
 {
     return command->id == COMMAND_FT_DROP || command->id == COMMAND_FT_DROPINDEX;
 }
+
+/* The name of an option of FT.CREATE or FT.ALTER that needs LEVEL_SEARCH_TEXT, or no bytes. */
+struct slice ft_find_text_feature(const struct command *command, const struct slice *arguments,
+                                  uint32_t count);
 
 /* Whether a command is FT.DROPINDEX with DD, or FT.DROP without KEEPDOCS. */
 bool ft_drop_deletes(const struct command *command, const struct slice *arguments, uint32_t count);
@@ -30,6 +40,9 @@ static inline bool ft_drop_is_piece(const struct command_context *context)
     return ft_is_drop(context->command) && context->locks_all_shards &&
            context->arguments_count == FT_DROP_PIECE_ARGUMENTS;
 }
+
+/* Replies to a query whose index does not exist. */
+void ft_refuse_unknown_index(const struct command_context *query);
 
 /* Pays for decoding a stored schema. The caller destroys it. NULL: the command has its error. */
 struct schema *ft_decode_schema(struct command_context *context, struct slice bytes);

@@ -13,7 +13,7 @@
 /* Of the keys in one brief. */
 enum { FETCH_KEYS_BYTES_MAX = 2 * 1024 * 1024 };
 
-/* Whether a page has so many rows before it that a further round costs less than loading them. */
+/* Whether a further round costs less than loading the rows before the page. */
 static inline bool search_page_is_late(uint64_t offset, uint64_t count)
 {
     return count > 0 && offset >= count;

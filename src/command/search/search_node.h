@@ -104,11 +104,14 @@ void search_merge(struct command_context *context, struct text_list parts,
 
 /* ---- Cursors ----
  *
- * These two need only the command, its user, the keyspace and context->search.
+ * These need only the command, its user, the keyspace and context->search.
  */
 
 /* Whether the command is FT.CURSOR READ, and its cursor still has rows to load from all shards. */
 bool search_cursor_spans_shards(const struct command_context *context);
+
+/* Whether an argument of any command is the ID of such a cursor. */
+bool search_cursor_is_named(const struct command_context *context);
 
 /* Replaces the inquiry with the round that has to precede such a command. False: it needs none. */
 bool search_cursor_begin_round(const struct command_context *context,

@@ -173,13 +173,16 @@ static bool collect(struct search_job *job)
 static bool finish(struct search_job *job)
 {
     const struct slice own_part = buf_slice(&job->part);
+    /* A transaction on shards may have definitions of its own. */
+    struct keyspace *given = job->caller == NULL ? NULL : job->caller->keyspace;
     const struct search_parts parts = {
         .arguments = job->arguments,
         .schema = job->schema,
         .parts = job->index == NULL ? job->parts : (struct text_list){&own_part, 1},
         .work = &job->task.work,
         .error = &job->error,
-        .host = catalog_query_host(&job->task.site->keyspace, &job->task.work),
+        .host =
+            catalog_query_host(given != NULL ? &given : &job->task.site->keyspace, &job->task.work),
         .cursors = search_node_cursors(job->node),
         .user = job->user,
         .now_ms = search_site_now_ms(job->task.site),

@@ -90,21 +90,38 @@ static bool begin_refill(struct cursor *cursor, int64_t wanted, struct search_in
     return cursor_begin_refill(cursor, inquiry);
 }
 
+static bool spans_shards(const struct cursor *cursor)
+{
+    return cursor != NULL && !cursor->is_local && cursor_has_unloaded_rows(cursor);
+}
+
 bool search_cursor_spans_shards(const struct command_context *context)
 {
-    const struct cursor *cursor =
-        context->command->id == COMMAND_FT_CURSOR_READ ? look_up(context) : NULL;
-    return cursor != NULL && !cursor->is_local && cursor_has_unloaded_rows(cursor);
+    return context->command->id == COMMAND_FT_CURSOR_READ && spans_shards(look_up(context));
+}
+
+bool search_cursor_is_named(const struct command_context *context)
+{
+    const struct cursors *cursors = context->search->cursors;
+    for (uint32_t i = 1; cursors != NULL && i < context->arguments_count; i++) {
+        uint64_t id;
+        if (number_parse_uint64(context->arguments[i], &id) &&
+            spans_shards(cursors_find(cursors, id))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool search_cursor_begin_round(const struct command_context *context,
                                struct search_inquiry *inquiry)
 {
     int64_t wanted;
+    struct cursor *cursor =
+        context->command->id == COMMAND_FT_CURSOR_READ ? look_up(context) : NULL;
     search_inquiry_deinit(inquiry);
-    return search_cursor_spans_shards(context) &&
-           parse_options(context, &wanted, &(struct search_error){""}) &&
-           begin_refill(look_up(context), wanted, inquiry);
+    return spans_shards(cursor) && parse_options(context, &wanted, &(struct search_error){""}) &&
+           begin_refill(cursor, wanted, inquiry);
 }
 
 /* Begins or continues a round on this node. False: the command has its error, or has left a job. */

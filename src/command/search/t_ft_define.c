@@ -22,6 +22,22 @@ bool ft_changes_catalog(const struct command *command)
     return command->across == ACROSS_DEFINITION && command_module(command) != NULL;
 }
 
+struct slice ft_find_text_feature(const struct command *command, const struct slice *arguments,
+                                  uint32_t count)
+{
+    const bool defines = command->id == COMMAND_FT_CREATE || command->id == COMMAND_FT_ALTER;
+    for (uint32_t i = 3; defines && i < count; i++) {
+        if ((slice_is_word(arguments[i - 1], "language") &&
+             slice_is_word(arguments[i], "chinese")) ||
+            (slice_is_word(arguments[i - 1], "phonetic") && arguments[i].size > 2 &&
+             arguments[i].bytes[2] == ':')) {
+            return arguments[i].bytes[2] == ':' ? SLICE_LITERAL("PHONETIC")
+                                                : SLICE_LITERAL("LANGUAGE chinese");
+        }
+    }
+    return slice_of(NULL, 0);
+}
+
 /* ---- Schemas ---- */
 
 /* Pays for parsing or compiling a definition of this size, or refuses it. */

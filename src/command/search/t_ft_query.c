@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "command/command_handlers.h"
+#include "command/search/ft_define.h"
 #include "command/search/search_access.h"
 #include "command/search/search_node_internal.h"
 #include "kv/keyspace/keyspace_probe.h"
@@ -119,6 +120,15 @@ static bool has_node(const struct command_context *context)
     return true;
 }
 
+void ft_refuse_unknown_index(const struct command_context *query)
+{
+    if (query->command->id == COMMAND_FT_INFO) {
+        reply_error(query->reply, "Unknown index name");
+    } else {
+        reply_error_format(query->reply, "%.*s: no such index", SEARCH_SHOWN(query->arguments[1]));
+    }
+}
+
 /* NULL: it has replied with an error. */
 static struct live_index *find_index(struct command_context *context)
 {
@@ -141,10 +151,8 @@ static struct live_index *find_index(struct command_context *context)
     }
     if (context->search->is_off) { /* the client's shard has another value of the option */
         reply_error(context->reply, "TRYAGAIN json-and-search is changing, and is no on a shard");
-    } else if (index == NULL && context->command->id == COMMAND_FT_INFO) {
-        reply_error(context->reply, "Unknown index name");
     } else if (index == NULL) {
-        reply_error_format(context->reply, "%.*s: no such index", SEARCH_SHOWN(name));
+        ft_refuse_unknown_index(context);
     } else if (index->schema == NULL) {
         reply_error_format(context->reply, "ERR this node cannot use the index's definition: %s",
                            index->error.text);

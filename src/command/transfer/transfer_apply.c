@@ -11,6 +11,7 @@
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "kv/keyspace/keyspace_watcher.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
 #include "kv/types/set.h"
@@ -379,6 +380,7 @@ static enum result apply_records(const struct transfer_target *target, struct sl
                 return RESULT_CORRUPT;
             }
         }
+        keyspace_pause_for_watcher(target->keyspace);
     }
     return reader.bad ? RESULT_CORRUPT : RESULT_OK;
 }

@@ -10,6 +10,7 @@
 #include "base/slab.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
+#include "kv/keyspace/keyspace_watcher.h"
 
 enum {
     /* Some 0.2 ms of moving buckets a call. */
@@ -313,6 +314,7 @@ uint32_t keyspace_remove_due(struct keyspace *keyspace, uint32_t count_max)
         ASSERT(spot.link != NULL);
         expire(keyspace, &spot);
         removed++;
+        keyspace_pause_for_watcher(keyspace);
     }
     return removed + keyspace_remove_due_fields(keyspace, count_max - removed);
 }

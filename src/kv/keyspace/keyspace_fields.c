@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cost.h"
+#include "kv/keyspace/keyspace_watcher.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/sorted_set.h"
 
@@ -152,6 +153,7 @@ uint32_t keyspace_remove_due_fields(struct keyspace *keyspace, uint32_t keys_max
             break;
         }
         removed += remove_some(keyspace, number, count_max - removed);
+        keyspace_pause_for_watcher(keyspace);
     }
     return removed;
 }

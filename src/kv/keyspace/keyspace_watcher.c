@@ -35,6 +35,14 @@ const struct watcher *keyspace_find_pausing_watcher(const struct keyspace *keysp
                : NULL;
 }
 
+void keyspace_pause_for_watcher(const struct keyspace *keyspace)
+{
+    const struct watcher *watcher = keyspace_find_pausing_watcher(keyspace);
+    if (watcher != NULL) {
+        watcher->pause(watcher->context);
+    }
+}
+
 const struct slot_set *keyspace_hidden_slots(const struct keyspace *keyspace)
 {
     return keyspace->slots.has_hidden ? &keyspace->slots.hidden : NULL;

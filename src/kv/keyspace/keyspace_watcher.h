@@ -39,6 +39,9 @@ void keyspace_set_watcher(struct keyspace *keyspace, const struct watcher *watch
 /* The watcher, if it wants a pause; otherwise NULL. */
 const struct watcher *keyspace_find_pausing_watcher(const struct keyspace *keyspace);
 
+/* For work of the log that is no command, such as expiry: lets the node pause if that is wanted. */
+void keyspace_pause_for_watcher(const struct keyspace *keyspace);
+
 /* NULL: no slot is hidden. */
 const struct slot_set *keyspace_hidden_slots(const struct keyspace *keyspace);
 /* NULL: all slots are served. */

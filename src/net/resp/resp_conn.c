@@ -100,6 +100,7 @@ static const struct connection_protocol RESP_PROTOCOL = {
     .room = resp_input_room,
     .take = resp_input_take,
     .on_read = resp_input_on_read,
+    .refill = resp_probe_refill,
     .on_sent = resp_output_on_sent,
     .on_broken = on_broken,
     .has_more = has_more,
@@ -180,7 +181,8 @@ void resp_conn_tick(struct resp_conn *conn)
         (void)resp_conn_close_with(conn, "closed, its TLS handshake was not finished in time");
         return;
     }
-    if (conn->socket.has_ended && now - conn->ended_ms >= RESP_HALF_CLOSED_MS) {
+    if (conn->socket.has_ended &&
+        (now - conn->ended_ms >= RESP_HALF_CLOSED_MS || !resp_probe_tick(conn))) {
         resp_conn_close(conn);
         return;
     }

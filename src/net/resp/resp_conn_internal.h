@@ -27,6 +27,8 @@ struct resp_conn {
     bool has_had_feed;  /* has run QUORUM CHANGES, so its socket holds little unsent output */
     bool may_be_tls;    /* its first byte will show whether it uses TLS */
     bool is_read_ahead; /* it has stopped reading its replies, perhaps until it has sent all */
+    char early_type;    /* the first byte of the next reply, if it was sent ahead; otherwise 0 */
+    uint64_t early_at;  /* socket.sent_bytes before that byte */
     uint64_t ended_ms;
     uint64_t stranger_since_ms;  /* 0: is none */
     uint64_t soft_over_since_ms; /* 0: output is under the soft limit */
@@ -85,6 +87,14 @@ void resp_input_update(struct resp_conn *conn);
 
 /* Tells the session how large the connection's buffers are. */
 void resp_input_note_buffers(struct resp_conn *conn);
+
+/* ---- resp_probe.c ---- */
+
+/* For a client that has sent its last byte. False: it is gone. */
+bool resp_probe_tick(struct resp_conn *conn);
+
+/* Before each send: takes the byte that was sent ahead out of its reply. */
+void resp_probe_refill(struct connection *connection);
 
 /* ---- resp_output.c ---- */
 

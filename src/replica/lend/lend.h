@@ -46,6 +46,9 @@ struct lend_setup {
     /* All shards are at LEVEL_UNDO. Otherwise a command that would need a round is refused. */
     bool has_rounds;
     bool is_no_touch; /* CLIENT NO-TOUCH */
+    /* Its commands may list and change indexes. All shards are locked then, the home is shard 0,
+     * and the commit has to fail if the definitions there are not this node's. */
+    bool uses_catalog;
     struct lend_width width;
     struct search_memo *searches; /* search_memo.h; NULL: no search has a reply */
 };

@@ -10,6 +10,9 @@
 #include "command/command_search.h"
 #include "command/command_undo.h"
 #include "command/meter.h"
+#include "command/search/catalog.h"
+#include "command/search/ft_define.h"
+#include "command/search/search_node.h"
 #include "command/transfer/transfer.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_peek.h"
@@ -230,11 +233,25 @@ static bool run_command(struct acting *acting, struct bytes_reader *head, struct
     const uint64_t bits = bytes_get_varint(head);
     const uint64_t seed = bytes_get_u64(head);
     const int64_t now_ms = (int64_t)bytes_get_u64(head);
+    const bool is_query = (bits & ACTION_IS_QUERY) != 0;
+    const struct slice brief = is_query ? bytes_get_slice(head) : slice_of(NULL, 0);
+    const struct slice definition = is_query ? bytes_get_slice(head) : slice_of(NULL, 0);
     const struct command *command = read_command(acting, bytes);
-    if (head->bad || command == NULL || now_ms > INT64_MAX / 8) {
+    if (head->bad || command == NULL || now_ms > INT64_MAX / 8 ||
+        (is_query && !command_is_query(command)) ||
+        (definition.size > 0 && (acting->answers == NULL || !acting->may_write))) {
         return false;
     }
+    if (definition.size > 0) {
+        acting->arguments.slices[1] = catalog_try_index(replica->keyspace, definition);
+    }
     const bool is_asked = (bits & ACTION_IS_ASKED) != 0 && acting->answers != NULL;
+    if (ft_changes_catalog(command) && acting->answers == NULL) {
+        catalog_note_change(replica->keyspace);
+    } else if (ft_changes_catalog(command) &&
+               !ft_drop_deletes(command, acting->arguments.slices, acting->arguments.count)) {
+        return true; /* Undoing it would rebuild the index, and no query of a trial needs it. */
+    }
     struct meter unlimited = unlimited_meter(replica);
     struct meter *meter =
         is_asked && (bits & ACTION_IS_UNMETERED) == 0 ? &acting->meter : &unlimited;
@@ -247,7 +264,9 @@ static bool run_command(struct acting *acting, struct bytes_reader *head, struct
                                    .is_call = true};
     const uint64_t steps = meter->steps;
     part.run.is_in_script = (bits & ACTION_IS_IN_SCRIPT) != 0;
+    search_node_set_brief(replica->search, is_query ? &brief : NULL);
     run_at(replica, &part, seed, now_ms);
+    search_node_set_brief(replica->search, NULL);
     acting->steps += command->class == COMMAND_CLASS_WRITE ? meter->steps - steps : 0;
     if (is_asked) {
         answer_command(acting, &reply, meter->steps - steps);

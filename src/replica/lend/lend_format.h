@@ -34,6 +34,9 @@
  *     FETCH     database, slice cursor                    a key, whose next piece is the answer
  *     STAGED    number                                    none: that hidden value has events
  *
+ * With ACTION_IS_QUERY, the head continues with a slice that has a brief (search_inquiry.h), and
+ * one that is empty or from catalog_put_index.
+ *
  * STAGED exists from LEVEL_EXACT_LENDING on. The answer to an action of a trial is ANSWER_* bits,
  * steps, a slice and a slice cursor.
  */
@@ -59,6 +62,7 @@ enum {
     ACTION_IS_RESP3 = 1 << 1,
     ACTION_IS_IN_SCRIPT = 1 << 2,
     ACTION_IS_UNMETERED = 1 << 3, /* although it is asked */
+    ACTION_IS_QUERY = 1 << 4,     /* from LEVEL_TRIED_QUERIES on */
 };
 
 enum {

@@ -10,6 +10,8 @@
  *     lend_remote.c    commands on a shard: their trials, answers and guesses
  *     lend_scan.c      keys that are read ahead for a loop of SCAN
  *     lend_listed.c    keys that KEYS or SCAN has listed, which need not be lent
+ *     lend_query.c     queries, and the rounds that they need
+ *     lend_catalog.c   commands that use or change the definitions of indexes
  *     lend_effects.c   what each shard has to apply
  *     lend_stage.c     how large effects get there before the commit
  *     lend_round.c     the questions of a round, and their answers
@@ -147,8 +149,8 @@ struct lend_scratch {
     struct lender *lenders[LIMIT_SHARDS]; /* the home comes first */
     uint32_t lenders_count;
     struct lent_keys lent;
-    bool has_flushed;          /* the pass has flushed database 0, which removes all indexes */
-    struct acl_denial denial;  /* of the running query */
+    bool has_catalog;         /* the pass has copied the indexes into the scratch, to change them */
+    struct acl_denial denial; /* of the running command on an index */
     struct container *answers; /* a hash from IDs to what lend_remember has stored */
     uint64_t seed;
     uint32_t conditions; /* of all lenders together */
@@ -220,6 +222,7 @@ struct routed {
     struct key_list needed; /* the stubs among them that do not suffice for it */
     uint64_t likeness;      /* a hash of its arguments */
     uint64_t id;
+    struct slice query; /* the end of its action's head, if it has ACTION_IS_QUERY */
     bool writes;
     bool is_spread;  /* over several shards */
     bool is_guessed; /* one of its keys is */
@@ -306,6 +309,8 @@ void lend_choose_time(struct lend_scratch *scratch);
 void lend_route(struct lend_scratch *scratch, struct command_context *run);
 /* The same for a piece of one. */
 void lend_route_piece(struct lend_scratch *scratch, struct command_context *run, bool is_certain);
+/* Runs a command that concerns all keys, or those of a slot. */
+void lend_run_on_all(struct lend_scratch *scratch, struct routed *routed);
 /* Sets the likeness, and the ID as it is before any key counts. */
 void lend_identify(const struct lend_scratch *scratch, struct routed *routed);
 
@@ -323,9 +328,17 @@ void lend_ask_lenders(struct lend_scratch *scratch, const struct routed *routed,
 
 /* ---- lend_query.c ---- */
 
-/* Replies to a query with this ID, from the replies of all lenders. It changes those slices. */
-void lend_merge_query(struct lend_scratch *scratch, const struct command_context *query,
-                      uint64_t id, struct slice *replies, uint32_t count);
+/* Runs a query on all lenders, which must have got all changes so far. */
+void lend_run_query(struct lend_scratch *scratch, const struct routed *routed);
+
+/* ---- lend_catalog.c ---- */
+
+/* Lets catalog_find work for this name in the scratch. */
+void lend_use_index(struct lend_scratch *scratch, struct slice name);
+/* Removes all indexes from the scratch, as a flush of database 0 does. */
+void lend_flush_catalog(struct lend_scratch *scratch);
+/* Runs a command of ft_uses_catalog. The home must be shard 0. */
+void lend_run_on_catalog(struct lend_scratch *scratch, const struct routed *routed);
 
 /* ---- lend_local.c ---- */
 

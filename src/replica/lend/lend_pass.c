@@ -282,7 +282,7 @@ void lend_begin_pass(struct lend_scratch *scratch)
     scratch->passes++;
     scratch->base = scratch->history = hash_mix(scratch->seed, (uint64_t)scratch->now_ms);
     scratch->script_us = scratch->lent_script_us;
-    scratch->has_taken_time = scratch->has_written = scratch->has_flushed = false;
+    scratch->has_taken_time = scratch->has_written = scratch->has_catalog = false;
     if (scratch->setup.searches != NULL) {
         search_memo_rewind(scratch->setup.searches, scratch->setup.searches->scripts_at);
     }

@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "command/across/across.h"
+#include "command/search/ft_define.h"
 #include "replica/lend/lend_internal.h"
 #include "wire/reply_reader.h"
 
@@ -88,9 +89,7 @@ static void merge(struct pieces *pieces, enum merge rule, uint64_t seed)
     for (size_t i = 0; i < all.count && is_wanted; i++) {
         all.replies[i] = reply_take_whole(&rest);
     }
-    if (all.count > 0 && is_wanted && rule == MERGE_SEARCH) {
-        lend_merge_query(pieces->scratch, whole, seed, all.replies, (uint32_t)all.count);
-    } else if (all.count > 0 && is_wanted) {
+    if (all.count > 0 && is_wanted) {
         across_merge(&all, whole->reply);
     } else if (all.count > 0) {
         reply_null(whole->reply);
@@ -190,7 +189,8 @@ void lend_ask_lenders(struct lend_scratch *scratch, const struct routed *routed,
             (void)lend_afford(scratch, 2 * buf_size(&pieces.replies));
         }
     }
-    merge(&pieces, routed->run->command->merge, routed->id);
+    const struct command *command = routed->run->command;
+    merge(&pieces, ft_is_drop(command) ? MERGE_FIRST : command->merge, routed->id);
 }
 
 /* Runs the keys, paths and values that belong to one lender, if there are any. */

@@ -1,11 +1,12 @@
 /* lend_query.c -- the queries of a transaction that also writes.
  *
- * Such a transaction locks all shards. Each shard tries the earlier writes, collects its part of
- * the query, and undoes them. The reply changes no state, so the nodes' indexes need not agree.
+ * Such a transaction locks all shards. In each round of a query (command/search/search_inquiry.h),
+ * each shard tries the earlier writes, collects its part, and undoes them. The reply changes no
+ * state, so the nodes' indexes need not agree.
  */
 #include "base/hash.h"
 #include "command/search/catalog.h"
-#include "command/search/search_access.h"
+#include "command/search/ft_define.h"
 #include "command/search/search_node.h"
 #include "replica/lend/lend_internal.h"
 #include "replica/replica_internal.h"
@@ -15,64 +16,108 @@
     "TRYAGAIN A shard is building or changing an index that this transaction searches. Nothing "   \
     "was changed"
 
-/* A trial has no user, so this node checks the prefixes. */
-static bool is_allowed(struct lend_scratch *scratch, struct command_context *query)
+/* Appends the reply of each lender to one round, or a guess. */
+static void ask_for_parts(struct lend_scratch *scratch, const struct routed *routed,
+                          struct slice head, struct buf *out)
 {
-    struct catalog_entry entry;
-    struct search_error error = {""};
-    struct schema *schema = catalog_find(query->keyspace, query->arguments[1], &entry)
-                                ? schema_decode(entry.schema, &error)
-                                : NULL;
-    if (schema == NULL) {
-        reply_error_format(query->reply, "%.*s: no such index", SEARCH_SHOWN(query->arguments[1]));
-        return false;
+    struct command_context run = *routed->run;
+    struct routed piece = *routed;
+    run.reply = &(struct reply){.out = out, .protocol = run.reply->protocol};
+    piece.run = &run;
+    piece.query = head;
+    piece.id = hash_bytes(routed->id, head);
+    for (uint32_t i = 0; i < scratch->lenders_count && !scratch->is_stopped; i++) {
+        /* Only a logged trial may define an index. */
+        scratch->lenders[i]->has_actions |= scratch->has_catalog;
+        (void)lend_run_remotely(scratch, scratch->lenders[i], &piece);
+        (void)lend_afford(scratch, 2 * buf_size(out));
     }
-    const bool allows = search_access_allows(query, schema, false);
-    scratch->denial = query->denial;
-    schema_destroy(schema);
-    return allows;
 }
 
-static void merge_parts(struct lend_scratch *scratch, const struct command_context *query,
-                        struct slice *replies, uint32_t count)
+/* A shard's error becomes the reply. */
+static void merge_parts(const struct lend_scratch *scratch, struct command_context *query,
+                        struct slice replies, struct search_inquiry *inquiry)
 {
-    struct command_context merge = *query;
-    for (uint32_t i = 0; i < count; i++) {
-        if (reply_is_error(replies[i], "")) {
-            buf_append_slice(query->reply->out, replies[i]);
+    struct slice parts[LIMIT_SHARDS];
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        parts[i] = reply_take_whole(&replies);
+        if (reply_is_error(parts[i], "")) {
+            buf_append_slice(query->reply->out, parts[i]);
             return;
         }
-        replies[i] = reply_take(&replies[i]).text;
+        parts[i] = reply_take(&parts[i]).text;
     }
-    merge.keyspace = scratch->replica->keyspace;
-    merge.search = scratch->replica->search;
-    if (is_allowed(scratch, &merge)) {
-        search_merge(&merge, (struct text_list){replies, count}, NULL);
-    }
+    search_merge(query, (struct text_list){parts, scratch->lenders_count}, inquiry);
 }
 
-void lend_merge_query(struct lend_scratch *scratch, const struct command_context *query,
-                      uint64_t id, struct slice *replies, uint32_t count)
+/* A merge may open a cursor, so none runs for a guess. */
+static void run_rounds(struct lend_scratch *scratch, const struct routed *routed,
+                       struct command_context *query, struct slice definition)
 {
-    struct buf *out = query->reply->out;
-    const size_t start = buf_size(out);
-    const uint64_t reply_id = hash_mix(hash_mix(id, MERGE_SEARCH), query->reply->protocol);
+    struct search_inquiry inquiry = {.has_briefs = true,
+                                     .begun_us = replica_monotonic_us(scratch->replica)};
+    struct buf head = {0};
+    struct buf replies = {0};
+    do {
+        buf_clear(&head);
+        buf_clear(&replies);
+        bytes_put_slice(&head, buf_slice(&inquiry.brief));
+        bytes_put_slice(&head, definition);
+        ask_for_parts(scratch, routed, buf_slice(&head), &replies);
+        if (scratch->is_guessing || scratch->is_stopped) {
+            reply_null(query->reply);
+        } else {
+            merge_parts(scratch, query, buf_slice(&replies), &inquiry);
+        }
+    } while (search_inquiry_advance(&inquiry));
+    search_inquiry_deinit(&inquiry);
+    buf_deinit(&head);
+    buf_deinit(&replies);
+}
+
+/* A trial has no user, so this node checks the prefixes. */
+static void check_and_run(struct lend_scratch *scratch, const struct routed *routed)
+{
+    struct command_context query = *routed->run;
+    struct catalog_entry entry;
+    struct buf definition = {0};
+    query.keyspace = scratch->has_catalog ? scratch->keyspace : scratch->replica->keyspace;
+    query.search = scratch->replica->search;
+    if (!catalog_find(query.keyspace, query.arguments[1], &entry)) {
+        ft_refuse_unknown_index(&query);
+        return;
+    }
+    if (scratch->has_catalog) {
+        catalog_put_index(scratch->keyspace, entry.name, &definition);
+    }
+    struct schema *schema = ft_open_schema(&query, entry.schema, false);
+    scratch->denial = query.denial;
+    if (schema != NULL) {
+        run_rounds(scratch, routed, &query, buf_slice(&definition));
+    }
+    schema_destroy(schema);
+    buf_deinit(&definition);
+}
+
+void lend_run_query(struct lend_scratch *scratch, const struct routed *routed)
+{
+    const struct reply *given = routed->run->reply;
+    const size_t start = buf_size(given->out);
+    const uint64_t reply_id = hash_mix(hash_mix(routed->id, MERGE_SEARCH), given->protocol);
     struct lend_answer known;
-    /* A merge may open a cursor, so it runs only once, and never for a guess. */
-    if (scratch->is_guessing) {
-        reply_null(query->reply);
+    if (lend_recall(scratch, reply_id, &known)) { /* a cursor is opened only once */
+        buf_append_slice(given->out, known.bytes);
         return;
     }
-    if (lend_recall(scratch, reply_id, &known)) {
-        buf_append_slice(out, known.bytes);
-        return;
-    }
-    merge_parts(scratch, query, replies, count);
-    const struct slice reply = slice_of(buf_slice(out).bytes + start, buf_size(out) - start);
-    if (reply_is_error(reply, "TRYAGAIN")) { /* a client that retries must not write twice */
+    check_and_run(scratch, routed);
+    const struct slice reply =
+        slice_of(buf_slice(given->out).bytes + start, buf_size(given->out) - start);
+    /* A client that retries must not write twice. But the build of an index that the transaction
+     * defines would be as slow in every try, so only the query fails then, as on one shard. */
+    if (reply_is_error(reply, "TRYAGAIN") && !scratch->has_catalog) {
         lend_refuse(scratch, INDEX_IS_NOT_READY);
-    } else if (!reply_is_error(reply, "") && lend_afford(scratch, reply.size) &&
-               !query->reply->is_cut) {
+    } else if (!scratch->is_guessing && !scratch->is_stopped && !reply_is_error(reply, "") &&
+               lend_afford(scratch, reply.size) && !given->is_cut) {
         lend_remember(scratch, reply_id, &(struct lend_answer){.bytes = reply});
     }
 }

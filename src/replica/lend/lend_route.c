@@ -9,7 +9,7 @@
 #include "command/across/across.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
-#include "command/search/catalog.h"
+#include "command/search/ft_define.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
 #include "replica/service.h"
@@ -288,7 +288,7 @@ static void want_width(struct lend_scratch *scratch, const struct routed *routed
     reply_null(routed->run->reply);
 }
 
-static void run_on_all(struct lend_scratch *scratch, struct routed *routed)
+void lend_run_on_all(struct lend_scratch *scratch, struct routed *routed)
 {
     const struct lend_width *width = &scratch->setup.width;
     const uint32_t slot = across_find_slot(routed->run);
@@ -310,6 +310,10 @@ static void run_on_all(struct lend_scratch *scratch, struct routed *routed)
         return;
     }
     routed->id = hash_mix(routed->id, scratch->history);
+    if (command_is_query(routed->run->command)) {
+        lend_run_query(scratch, routed);
+        return;
+    }
     lend_ask_lenders(scratch, routed, slot);
     note_history(scratch, routed);
     for (uint32_t i = 0; i < scratch->lent.count && routed->writes; i++) {
@@ -322,8 +326,9 @@ static void run_on_all(struct lend_scratch *scratch, struct routed *routed)
         lend_forget_listed(scratch);
         scratch->listed.is_off = true;
         const enum command_id id = routed->run->command->id;
-        scratch->has_flushed |=
-            id == COMMAND_FLUSHALL || (id == COMMAND_FLUSHDB && routed->run->database == 0);
+        if (id == COMMAND_FLUSHALL || (id == COMMAND_FLUSHDB && routed->run->database == 0)) {
+            lend_flush_catalog(scratch);
+        }
     }
 }
 
@@ -331,7 +336,7 @@ static void scan(struct lend_scratch *scratch, struct routed *routed)
 {
     const size_t start = buf_size(routed->run->reply->out);
     if (!lend_scan_continue(scratch, routed->run)) {
-        run_on_all(scratch, routed);
+        lend_run_on_all(scratch, routed);
         lend_scan_begin(scratch, routed->run, start);
     }
 }
@@ -391,13 +396,14 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
     }
     gather_keys(scratch, &routed);
     if (command_names_index_and_keys(run->command)) {
-        catalog_lend(scratch->has_flushed ? NULL : replica_keyspace(scratch->replica),
-                     run->arguments[1], scratch->keyspace);
+        lend_use_index(scratch, run->arguments[1]);
     }
     if (run->command->id == COMMAND_SCAN && run->is_in_script) {
         scan(scratch, &routed);
     } else if (command_concerns_all_keys(run->command) || command_is_query(run->command)) {
-        run_on_all(scratch, &routed);
+        lend_run_on_all(scratch, &routed);
+    } else if (scratch->setup.uses_catalog && ft_uses_catalog(run->command)) {
+        lend_run_on_catalog(scratch, &routed);
     } else if (uses_library(run->command)) {
         run_on_library(scratch, &routed);
     } else if (has_pieces(&routed) &&

@@ -14,6 +14,7 @@
 #include "command/command_events.h"
 #include "command/search/search_node.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "kv/keyspace/keyspace_watcher.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/memory_guard.h"
 
@@ -367,6 +368,7 @@ void eviction_apply(struct replica *replica, const struct batch_header *header,
                                    SLICE_LITERAL("evicted"), key);
             }
             replica->eviction->evicted_keys++;
+            keyspace_pause_for_watcher(replica->keyspace);
         }
     }
     audience->end_changes(audience->context);

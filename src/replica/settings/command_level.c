@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "command/admin/cluster_options.h"
 #include "command/command_modules.h"
+#include "command/search/ft_define.h"
 #include "replica/replica_internal.h"
 #include "replica/settings/settings.h"
 #include "replica/shard/shard_identity.h"
@@ -77,6 +78,15 @@ static void put_not_reached(struct slice name, uint32_t level,
                    (int)name.size, (const char *)name.bytes, level);
 }
 
+static void put_old_shard(struct slice name, uint32_t level,
+                          char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
+{
+    (void)snprintf(refusal, COMMAND_LEVEL_REFUSAL_BYTES,
+                   "ERR '%.*s' is not supported by all shards yet: finish the upgrade, so that "
+                   "each shard has feature level %u",
+                   (int)name.size, (const char *)name.bytes, level);
+}
+
 /* What concerns modules may reach any shard, and clients of all shards must see the same. A shard
  * below an option's level would ignore the option. */
 static bool refuses_for_shards(const struct replica *replica, struct slice name, uint32_t level,
@@ -88,14 +98,10 @@ static bool refuses_for_shards(const struct replica *replica, struct slice name,
         is_any_below |=
             i != shards_state(replica)->number && status != NULL && status->level < level;
     }
-    if (!is_any_below) {
-        return false;
+    if (is_any_below) {
+        put_old_shard(name, level, refusal);
     }
-    (void)snprintf(refusal, COMMAND_LEVEL_REFUSAL_BYTES,
-                   "ERR '%.*s' is not supported by all shards yet: finish the upgrade, so that "
-                   "each shard has feature level %u",
-                   (int)name.size, (const char *)name.bytes, level);
-    return true;
+    return is_any_below;
 }
 
 bool command_level_refuses(const struct replica *replica, const struct command *command,
@@ -121,6 +127,19 @@ bool command_level_refuses(const struct replica *replica, const struct command *
                        command->name, awaited);
     }
     return true;
+}
+
+bool command_level_refuses_index(const struct replica *replica, const struct command *command,
+                                 const struct slice *arguments, uint32_t count,
+                                 char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
+{
+    const struct slice feature = ft_find_text_feature(command, arguments, count);
+    if (feature.size > 0 && keyspace_level(replica->keyspace) < LEVEL_SEARCH_TEXT &&
+        shards_state(replica)->number != SHARD_FIRST) {
+        put_old_shard(feature, LEVEL_SEARCH_TEXT, refusal);
+        return true;
+    }
+    return feature.size > 0 && refuses_for_shards(replica, feature, LEVEL_SEARCH_TEXT, refusal);
 }
 
 bool command_level_refuses_option(const struct replica *replica, struct slice name,

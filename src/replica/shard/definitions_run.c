@@ -375,7 +375,7 @@ void definitions_end_entry(struct replica *replica)
 {
     const struct shard_state *state = &replica->shards->state;
     if (state->standing != SHARD_ALONE && state->number == SHARD_FIRST &&
-        catalog_take_flush(replica->keyspace)) {
+        catalog_take_change(replica->keyspace)) {
         note_change(replica, COMMAND_FLUSHALL);
     }
 }

@@ -7,6 +7,7 @@
 
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "kv/keyspace/keyspace_watcher.h"
 #include "replica/write/throttle.h"
 
 enum { BUCKETS_A_TURN = 1024, ENTRY_BYTES = 24 * 1024 };
@@ -45,6 +46,7 @@ void shard_purge_apply(struct replica *replica, struct slice bytes)
     for (uint32_t count; (count = read_names(replica, &reader, names)) > 0;) {
         for (uint32_t i = 0; i < count; i++) {
             (void)keyspace_delete(replica->keyspace, names[i].database, names[i].key);
+            keyspace_pause_for_watcher(replica->keyspace);
         }
     }
     if (keyspace_slot_keys(replica->keyspace, &state->purging).all == 0) {
