@@ -63,7 +63,7 @@ bool session_is_busy(const struct session *session)
 
 bool session_is_put_off(const struct session *session)
 {
-    return session_waits(session) || session->is_held_back;
+    return session_waits(session) || session->is_held_back || session->queries.job != NULL;
 }
 
 bool session_is_closing(const struct session *session)

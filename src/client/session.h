@@ -91,7 +91,8 @@ char session_expected_type(struct session *session);
  * newest read saw; 0: neither was answered. */
 uint64_t session_answered_index(const struct session *session);
 
-/* Whether a command waits, untaken, for what may take long or never come (WAIT, CLIENT PAUSE). */
+/* Whether a command waits, untaken, for what may take long or never come (WAIT, CLIENT PAUSE, a
+ * slow query). */
 bool session_is_put_off(const struct session *session);
 
 /* Whether it is subscribed to channels: it has output limits of its own. */

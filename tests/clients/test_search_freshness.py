@@ -226,6 +226,7 @@ def test_a_slow_query_ends_on_every_shard_when_its_client_is_gone(cluster, clien
     with cluster.client() as leaving:
         begin = cpu_seconds(cluster)
         leaving.send("FT.SEARCH", "i", "|".join(["%%%abcdefgh%%%"] * 60000), "LIMIT", 0, 0)
+        leaving.send("INCR", "waits-for-the-query")
         eventually("the query runs", lambda: cpu_seconds(cluster) > begin + 0.3)
         leaving.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", resets, 0))
     eventually("the query ends", is_idle)

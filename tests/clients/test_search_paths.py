@@ -236,6 +236,20 @@ def test_each_search_of_a_transaction_sees_its_earlier_definitions_only(cluster,
         assert node.ask("FT._LIST") == [b"docs"] and node.ask(*count("docs", "@word:odd")) == [9]
 
 
+@pytest.mark.parametrize("later", [[["SWAPDB", 0, 1]], [["FLUSHALL"], CREATE]], ids=["swap", "flush"])
+def test_a_search_of_several_rounds_sees_no_later_flush_of_its_transaction(client, later):
+    client.ask("FT.ALTER", "docs", "SCHEMA", "ADD", "text", "TEXT")
+    client.pipeline(["HSET", f"doc:{n}", "text", "word"] for n in range(DOCUMENTS))
+    replies = transaction(client, "FT.SEARCH docs word NOCONTENT WITHSCORES LIMIT 0 1".split(), *later, COUNT)
+    assert replies[0][0] == DOCUMENTS and replies[-1] == [0]
+
+
+def test_a_search_in_a_transaction_has_the_same_errors_everywhere(client):
+    script = ["EVAL", "return " + LUA_COUNT, 0]
+    assert BOTH in transaction(client, ["FT.SYNUPDATE", "docs", "group", "a", "b"], script)[1]
+    assert "database 0" in transaction(client, ["SELECT", 1], ["FT.SEARCH", "none", "*"], ["DEL", "a"], ["SELECT", 0])[1]
+
+
 def test_of_two_transactions_that_define_an_index_one_succeeds(cluster):
     def define(shard, name):
         with cluster.client(shard) as connection:

@@ -122,7 +122,12 @@ void run_catalog_survey(struct run *run, const struct command *part,
     run->claims_all |= run->definitions.drops_documents;
     run->planning.uses_catalog |= ft_uses_catalog(part);
     run->planning.changes_indexes |= ft_changes_catalog(part) || command_replaces_database(part);
-    run->planning.names_index |= command_names_index_and_keys(part) && !run_is_confined(run);
+    run->planning.names_index |= (command_names_index_and_keys(part) ||
+                                  (run->planning.skips_scan && part->class == COMMAND_CLASS_WRITE &&
+                                   !ft_changes_catalog(part))) &&
+                                 !run_is_confined(run);
+    run->planning.skips_scan |= ft_may_skip_scan(part, arguments->slices, arguments->count) &&
+                                shards_are_at_level(run->replica, LEVEL_TRIED_QUERIES);
     run->claims_all |=
         run_catalog_needs_lending(run) || (run->planning.uses_catalog && run_tries(run)->locks_all);
     /* Beside lent values, shard 0 runs commands only in its log. */

@@ -76,6 +76,9 @@ static void run_parts(struct pass *pass, struct slice commands)
         }
         if (is_left_to_shard(step)) {
             reply_null(&pass->reply);
+            if (ft_changes_catalog(part)) {
+                lend_note_write(pass->host->lent.scratch);
+            }
         } else {
             run_one(pass, 0, i, part, &executor->forwarder->parts);
         }

@@ -165,7 +165,8 @@ struct run_planning {
     bool walks_keys;              /* it uses keys that it does not name, which no watch can check */
     bool uses_catalog;            /* a transaction lists or changes search indexes */
     bool changes_indexes;         /* it changes or flushes them */
-    bool names_index;             /* it has FT.ADD or a related command */
+    bool names_index; /* it has FT.ADD or a related command, or writes after skips_scan */
+    bool skips_scan;  /* it has created an index with SKIPINITIALSCAN */
 };
 
 /* How a run uses and changes users, functions, scripts, options and indexes: run_define.c. */

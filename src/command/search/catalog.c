@@ -25,7 +25,7 @@ enum row_kind {
     ROW_INDEX = 'i',
     ROW_ALIAS = 'a', /* the name of its index */
     /* Each shard writes this row once, when it learns of an index with SKIPINITIALSCAN. Its
-     * modification index is the first_index. */
+     * modification index is the first_index. It has a byte if it is from catalog_start_early. */
     ROW_START = 's',
     ROW_CHANGE = 'f', /* for catalog_take_change */
     /* From LEVEL_SEARCH_TEXT on. */
@@ -459,6 +459,13 @@ struct slice catalog_try_index(struct keyspace *keyspace, struct slice bytes)
     return TRIED_NAME;
 }
 
+void catalog_start_early(struct keyspace *keyspace, struct slice name)
+{
+    if (name.size <= CATALOG_NAME_BYTES_MAX) {
+        write_row(keyspace, ROW_START, name, SLICE_LITERAL("e"));
+    }
+}
+
 void catalog_note_change(struct keyspace *keyspace)
 {
     struct shard_state state;
@@ -538,7 +545,7 @@ void catalog_copy_row(struct keyspace *keyspace, struct slice key, struct slice 
     const uint64_t creation = is_row(key, ROW_INDEX) ? read_creation(keyspace, name) : 0;
     if (creation != former && (creation == 0 || is_late)) {
         delete_row(keyspace, ROW_START, name);
-    } else if (creation != former) {
+    } else if (creation != former && read_row(keyspace, ROW_START, name).size == 0) {
         write_row(keyspace, ROW_START, name, slice_of(NULL, 0));
     }
 }

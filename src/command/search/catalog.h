@@ -94,6 +94,10 @@ void catalog_put_index(struct keyspace *keyspace, struct slice name, struct buf 
  * private one if the index differs from the present one, whose contents thus stay. */
 struct slice catalog_try_index(struct keyspace *keyspace, struct slice bytes);
 
+/* In another shard than 0: the present entry's transaction creates this index with SKIPINITIALSCAN.
+ * The index is to cover the keys that change from now on, although its copy may arrive later. */
+void catalog_start_early(struct keyspace *keyspace, struct slice name);
+
 /* Notes a change of shard 0's definitions that no command of its log has made by itself. */
 void catalog_note_change(struct keyspace *keyspace);
 /* True once after catalog_note_change or catalog_flush, unless that was undone. */

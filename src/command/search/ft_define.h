@@ -27,6 +27,9 @@ static inline bool ft_is_drop(const struct command *command)
     return command->id == COMMAND_FT_DROP || command->id == COMMAND_FT_DROPINDEX;
 }
 
+/* Whether a command may be FT.CREATE with SKIPINITIALSCAN. */
+bool ft_may_skip_scan(const struct command *command, const struct slice *arguments, uint32_t count);
+
 /* The name of an option of FT.CREATE or FT.ALTER that needs LEVEL_SEARCH_TEXT, or no bytes. */
 struct slice ft_find_text_feature(const struct command *command, const struct slice *arguments,
                                   uint32_t count);

@@ -22,6 +22,16 @@ bool ft_changes_catalog(const struct command *command)
     return command->across == ACROSS_DEFINITION && command_module(command) != NULL;
 }
 
+bool ft_may_skip_scan(const struct command *command, const struct slice *arguments, uint32_t count)
+{
+    for (uint32_t i = 2; command->id == COMMAND_FT_CREATE && i < count; i++) {
+        if (slice_is_word(arguments[i], "skipinitialscan")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct slice ft_find_text_feature(const struct command *command, const struct slice *arguments,
                                   uint32_t count)
 {

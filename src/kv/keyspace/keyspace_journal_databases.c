@@ -75,6 +75,9 @@ struct database *journal_flushed_database(struct keyspace *keyspace, uint32_t po
 void journal_restore_databases(struct keyspace *keyspace, const struct journal_section *section)
 {
     struct journal *journal = keyspace->journal;
+    if (keyspace->watcher != NULL && keyspace->databases[0].slot != section->databases.slots[0]) {
+        keyspace->watcher->on_database(keyspace->watcher->context);
+    }
     while (journal->flushed_count > section->flushed_count) {
         const struct flushed_database *flushed = &journal->flushed[--journal->flushed_count];
         struct database *database =

@@ -21,7 +21,7 @@ struct watcher {
     void (*on_removal)(void *context, const struct item *item);
     /* A row of KEYSPACE_LIBRARY is about to change. */
     void (*on_row)(void *context, struct slice key);
-    /* Database 0 is flushed or swapped. If that is undone, it happens within the same entry. */
+    /* Database 0 is flushed or swapped, or that is undone. */
     void (*on_database)(void *context);
     /* Other slots are about to be hidden (keyspace_slots.h). */
     void (*on_hidden)(void *context);

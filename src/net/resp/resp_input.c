@@ -165,6 +165,8 @@ void resp_input_tick(struct resp_conn *conn)
     if (conn->socket.is_full && conn->hold != HOLD_NONE && !conn->is_stranger && !conn->is_left &&
         resp_conn_now_ms(conn) - conn->socket.active_ms >= RESP_NOT_READING_MS) {
         conn->is_read_ahead = true;
+    }
+    if (conn->hold != HOLD_NONE && !conn->is_left) { /* A query may have turned out to be slow. */
         resp_input_update(conn);
     }
 }

@@ -104,6 +104,9 @@ enum lend_kill {
  * Returns whether SCRIPT KILL has stopped the script during this call. */
 bool lend_run(struct lend_scratch *scratch, struct command_context *context, enum lend_kill kill);
 
+/* A shard runs a write of this request in its log, so later scripts may not search. */
+void lend_note_write(struct lend_scratch *scratch);
+
 /* The next commands are another request, with a budget of their own. */
 void lend_renew_budget(struct lend_scratch *scratch);
 void lend_end_pass(struct lend_scratch *scratch);

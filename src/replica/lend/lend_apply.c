@@ -227,6 +227,22 @@ static const struct command *read_command(struct acting *acting, struct slice by
     return command->class == COMMAND_CLASS_READ || acting->may_write ? command : NULL;
 }
 
+/* Returns whether a command that changes the indexes has to run here. */
+static bool prepare_definition(const struct acting *acting, const struct command *command)
+{
+    struct keyspace *keyspace = acting->replica->keyspace;
+    const struct command_arguments *arguments = &acting->arguments;
+    if (acting->answers != NULL) { /* An undo would rebuild the index, and no query needs it. */
+        return ft_drop_deletes(command, arguments->slices, arguments->count);
+    }
+    if (command->id == COMMAND_FT_CREATE && catalog_is_copy(keyspace)) {
+        catalog_start_early(keyspace, arguments->slices[1]);
+        return false;
+    }
+    catalog_note_change(keyspace);
+    return true;
+}
+
 static bool run_command(struct acting *acting, struct bytes_reader *head, struct slice bytes)
 {
     struct replica *replica = acting->replica;
@@ -246,11 +262,8 @@ static bool run_command(struct acting *acting, struct bytes_reader *head, struct
         acting->arguments.slices[1] = catalog_try_index(replica->keyspace, definition);
     }
     const bool is_asked = (bits & ACTION_IS_ASKED) != 0 && acting->answers != NULL;
-    if (ft_changes_catalog(command) && acting->answers == NULL) {
-        catalog_note_change(replica->keyspace);
-    } else if (ft_changes_catalog(command) &&
-               !ft_drop_deletes(command, acting->arguments.slices, acting->arguments.count)) {
-        return true; /* Undoing it would rebuild the index, and no query of a trial needs it. */
+    if (ft_changes_catalog(command) && !prepare_definition(acting, command)) {
+        return true;
     }
     struct meter unlimited = unlimited_meter(replica);
     struct meter *meter =

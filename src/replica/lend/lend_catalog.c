@@ -62,8 +62,12 @@ static void run_on_copy(struct lend_scratch *scratch, const struct routed *route
     run.reply = &(struct reply){.out = &bytes, .protocol = run.reply->protocol};
     command_run(&run);
     routed->run->denial = run.denial;
-    if (routed->writes && !reply_is_error(buf_slice(&bytes), "") && scratch->lenders_count > 0) {
-        lend_log_command(scratch, scratch->lenders[0], routed);
+    if (routed->writes && !reply_is_error(buf_slice(&bytes), "")) {
+        /* The other shards have to note where such an index begins. */
+        const bool is_for_all = ft_may_skip_scan(run.command, run.arguments, run.arguments_count);
+        for (uint32_t i = 0; i < scratch->lenders_count && (i == 0 || is_for_all); i++) {
+            lend_log_command(scratch, scratch->lenders[i], routed);
+        }
         scratch->history = hash_mix(scratch->history, routed->id);
     }
     buf_append_slice(routed->run->reply->out, buf_slice(&bytes));

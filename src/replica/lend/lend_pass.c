@@ -304,6 +304,11 @@ void lend_begin_pass(struct lend_scratch *scratch)
     command_undo_begin(&scratch->section, scratch->keyspace, &scratch->events);
 }
 
+void lend_note_write(struct lend_scratch *scratch)
+{
+    scratch->has_written = true;
+}
+
 void lend_renew_budget(struct lend_scratch *scratch)
 {
     const struct meter spent = scratch->meter;

@@ -83,6 +83,10 @@ static void check_and_run(struct lend_scratch *scratch, const struct routed *rou
     struct buf definition = {0};
     query.keyspace = scratch->has_catalog ? scratch->keyspace : scratch->replica->keyspace;
     query.search = scratch->replica->search;
+    if (query.database != 0) { /* The shards have the error for that. */
+        run_rounds(scratch, routed, &query, slice_of(NULL, 0));
+        return;
+    }
     if (!catalog_find(query.keyspace, query.arguments[1], &entry)) {
         ft_refuse_unknown_index(&query);
         return;

@@ -362,6 +362,23 @@ UNIT_TEST(search_rounds, shards_score_as_one_index_does_also_while_slots_move)
     }
 }
 
+UNIT_TEST(search_rounds, an_index_without_a_scan_has_the_later_writes_of_its_transaction)
+{
+    FOR_BOTH_LAYOUTS(shards)
+    {
+        open_shards(shards, 1);
+        client = shard_lab_client(0);
+        (void)ask("MULTI");
+        (void)ask("FT.CREATE new SKIPINITIALSCAN SCHEMA n NUMERIC");
+        for (int tag = 'a'; tag <= 'c'; tag++) {
+            (void)ask("HSET {%c} n 1", tag);
+        }
+        EXPECT_TEXT(ask("EXEC"), "*4\r\n+OK...");
+        EXPECT_TEXT(ask("FT.SEARCH new * LIMIT 0 0"), "*1\r\n:3\r\n");
+        close_shards();
+    }
+}
+
 UNIT_TEST(search_rounds, below_their_level_a_query_takes_one_round)
 {
     forward_lab_open_at(5);
