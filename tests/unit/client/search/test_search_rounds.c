@@ -9,6 +9,7 @@
 #include "replica/service.h"
 #include "unit/client/forward/forward_lab.h"
 #include "wire/reply_reader.h"
+#include "wire/shard/shard_message.h"
 
 enum { DOCUMENTS = 90, LINE_BYTES = 256, BODY_BYTES = 100 * 1000, PAGE_ROWS = 7 };
 
@@ -362,6 +363,14 @@ UNIT_TEST(search_rounds, shards_score_as_one_index_does_also_while_slots_move)
     }
 }
 
+static bool is_no_step(struct lab_node *from, struct lab_node *to, struct slice bytes)
+{
+    struct shard_message message;
+    (void)from;
+    (void)to;
+    return shard_message_decode(bytes, &message) && message.type != SHARD_MESSAGE_STEP;
+}
+
 UNIT_TEST(search_rounds, an_index_without_a_scan_has_the_later_writes_of_its_transaction)
 {
     FOR_BOTH_LAYOUTS(shards)
@@ -373,7 +382,11 @@ UNIT_TEST(search_rounds, an_index_without_a_scan_has_the_later_writes_of_its_tra
         for (int tag = 'a'; tag <= 'c'; tag++) {
             (void)ask("HSET {%c} n 1", tag);
         }
-        EXPECT_TEXT(ask("EXEC"), "*4\r\n+OK...");
+        shard_lab.filter = is_no_step; /* so the definition arrives after the writes */
+        lab_client_say(client, "EXEC");
+        shard_lab_run(200);
+        shard_lab.filter = NULL;
+        EXPECT_TEXT(lab_client_hear(client, 5000), "*4\r\n+OK...");
         EXPECT_TEXT(ask("FT.SEARCH new * LIMIT 0 0"), "*1\r\n:3\r\n");
         close_shards();
     }
