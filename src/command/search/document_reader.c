@@ -368,7 +368,7 @@ static bool load_option(struct document_reader *reader, struct document_loader *
 /* As in RediSearch, an invalid language or score leaves the default of the index. */
 static void read_options(struct document_reader *reader, const struct value *value)
 {
-    uint8_t language;
+    uint8_t language = 0;
     struct search_error ignored;
     ignored.text[0] = '\0';
     if (load_option(reader, reader->language, value) &&
