@@ -174,6 +174,8 @@ enum {
     LEVEL_SEARCH_TEXT = 6,
     /* A query across shards may take several rounds. FT.PROFILE, FT.HYBRID and FT.CURSOR GC. */
     LEVEL_SEARCH_ROUNDS = 6,
+    /* A few random members of a large container are priced by their number. */
+    LEVEL_CHEAP_PICKS = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

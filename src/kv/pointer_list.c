@@ -34,6 +34,7 @@ static void rebuild(struct pointer_list *list, uint64_t *bytes)
     if (pointer_list_has_block(list)) {
         struct pointer_block *old = pointer_list_block(list);
         memcpy(block->items, old->items + old->start, count * sizeof(void *));
+        block->tally = old->tally;
         free_block(old, bytes);
     } else {
         block->items[0] = list->word;

@@ -16,6 +16,7 @@ struct pointer_block {
     uint32_t start; /* items[start..start + count) are the list */
     uint32_t count; /* at least 2 */
     uint32_t capacity;
+    uint32_t tally; /* a figure of the owner's; 0 when the second pointer is added */
     void *items[];
 };
 

@@ -12,7 +12,7 @@
 #include "command/command.h"
 
 /* Chooses count different positions below size (count <= size), each set of them equally likely,
- * in no particular order. Returns an array of count; the caller frees with mem_free. */
+ * in ascending order. Returns an array of count; the caller frees with mem_free. */
 uint32_t *random_positions(const struct command_context *context, uint32_t size, uint32_t count);
 
 /* Whether a reply may have count elements picked with repetition; else replies with an error. */

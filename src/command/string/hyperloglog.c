@@ -298,15 +298,33 @@ enum result hyperloglog_raise(struct buf *buf, uint32_t index, uint8_t value,
     return RESULT_OK;
 }
 
+/* The register of an element, and the value that it needs. */
+static uint32_t locate(struct slice element, uint8_t *value)
+{
+    uint64_t hash = murmur_64(element, HASH_SEED);
+    /* A bit behind the last one: there is always a first. */
+    uint64_t rest = hash >> INDEX_BITS | (uint64_t)1 << RANK_BITS;
+    *value = (uint8_t)(__builtin_ctzll(rest) + 1);
+    return (uint32_t)(hash & (HYPERLOGLOG_REGISTERS - 1));
+}
+
 enum result hyperloglog_add(struct buf *buf, struct slice element, uint64_t sparse_bytes_max,
                             bool *changed)
 {
-    uint64_t hash = murmur_64(element, HASH_SEED);
-    uint32_t index = (uint32_t)(hash & (HYPERLOGLOG_REGISTERS - 1));
-    /* A bit behind the last one: there is always a first. */
-    uint64_t rest = hash >> INDEX_BITS | (uint64_t)1 << RANK_BITS;
-    return hyperloglog_raise(buf, index, (uint8_t)(__builtin_ctzll(rest) + 1), sparse_bytes_max,
-                             changed);
+    uint8_t value = 0;
+    uint32_t index = locate(element, &value);
+    return hyperloglog_raise(buf, index, value, sparse_bytes_max, changed);
+}
+
+bool hyperloglog_covers(struct slice bytes, struct slice element)
+{
+    uint8_t value = 0;
+    uint32_t index = locate(element, &value);
+    struct place place;
+    if (hyperloglog_is_dense(bytes)) {
+        return dense_get(bytes.bytes + HEADER_BYTES, index) >= value;
+    }
+    return find_place(bytes, index, &place) && place.run.value >= value;
 }
 
 /* ---- Counting ---- */

@@ -52,6 +52,9 @@ void hyperloglog_init(struct buf *buf);
 MUST_CHECK enum result hyperloglog_add(struct buf *buf, struct slice element,
                                        uint64_t sparse_bytes_max, bool *changed);
 
+/* Whether hyperloglog_add would succeed and change nothing. */
+bool hyperloglog_covers(struct slice bytes, struct slice element);
+
 /* Raises a register to at least a value of 1 to 63. As hyperloglog_add. */
 MUST_CHECK enum result hyperloglog_raise(struct buf *buf, uint32_t index, uint8_t value,
                                          uint64_t sparse_bytes_max, bool *changed);

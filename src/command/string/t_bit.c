@@ -140,11 +140,32 @@ static bool read_range(struct command_context *context, uint32_t argument, uint6
     return true;
 }
 
+enum { BLOCK_WORDS = 16, BLOCK_BITS = BLOCK_WORDS * 64 };
+
+/* Counts the bits of each byte in parallel, which compilers do with vector instructions. Without a
+ * flag for the processor, __builtin_popcountll is a call. */
+static uint64_t count_block(const uint8_t *bytes)
+{
+    uint64_t sums = 0;
+    for (size_t i = 0; i < BLOCK_WORDS; i++) {
+        uint64_t word;
+        memcpy(&word, bytes + i * sizeof(word), sizeof(word));
+        word -= word >> 1 & UINT64_C(0x5555555555555555);
+        word = (word & UINT64_C(0x3333333333333333)) + (word >> 2 & UINT64_C(0x3333333333333333));
+        sums += (word + (word >> 4)) & UINT64_C(0x0f0f0f0f0f0f0f0f);
+    }
+    sums = (sums & UINT64_C(0x00ff00ff00ff00ff)) + (sums >> 8 & UINT64_C(0x00ff00ff00ff00ff));
+    return sums * UINT64_C(0x0001000100010001) >> 48;
+}
+
 static uint64_t count_bits(struct slice text, uint64_t first, uint64_t end)
 {
     uint64_t count = 0;
     for (; first < end && first % 8 != 0; first++) {
         count += bit_at(text, first);
+    }
+    for (; end - first >= BLOCK_BITS; first += BLOCK_BITS) {
+        count += count_block(text.bytes + first / 8);
     }
     for (; end - first >= 64; first += 64) {
         uint64_t word;

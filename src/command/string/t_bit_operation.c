@@ -35,45 +35,56 @@ static bool read_operation(struct command_context *context, enum operation *out)
     return false;
 }
 
-static uint64_t combine_words(enum operation operation, uint64_t left, uint64_t right)
+/* Compilers use vector instructions for a loop of a fixed length. */
+enum { BLOCK_BYTES = 256 };
+#define SET_EACH_BYTE(value)                                                                       \
+    for (size_t i = 0; i < BLOCK_BYTES; i++) {                                                     \
+        left[i] = (uint8_t)(value);                                                                \
+    }
+
+static void combine_block(enum operation operation, uint8_t *restrict left,
+                          const uint8_t *restrict right)
 {
     switch (operation) {
     case OPERATION_AND:
-        return left & right;
-    case OPERATION_OR:
-        return left | right;
-    case OPERATION_XOR:
-        return left ^ right;
-    case OPERATION_NOT:
-        return ~right;
-    case OPERATION_DIFF:
-        return ~left & right;
-    case OPERATION_DIFF1:
-        return left & ~right;
     case OPERATION_ANDOR:
-        return left & right;
+        SET_EACH_BYTE(left[i] & right[i])
+        break;
+    case OPERATION_OR:
+        SET_EACH_BYTE(left[i] | right[i])
+        break;
+    case OPERATION_XOR:
+        SET_EACH_BYTE(left[i] ^ right[i])
+        break;
+    case OPERATION_NOT:
+        SET_EACH_BYTE(~right[i])
+        break;
+    case OPERATION_DIFF:
+        SET_EACH_BYTE(~left[i] & right[i])
+        break;
+    case OPERATION_DIFF1:
+        SET_EACH_BYTE(left[i] & ~right[i])
+        break;
     case OPERATION_ONE:
     case OPERATIONS:
         break;
     }
-    return left;
 }
 
-/* Combines one more string into the result of size bytes; what a string lacks are zeros. */
+/* Combines one more string into the result, which has room for whole blocks. Bytes that the string
+ * lacks are zeros. */
 static void combine(enum operation operation, uint8_t *result, uint64_t size, struct slice text)
 {
     uint64_t at = 0;
-    for (; text.size - at >= sizeof(uint64_t); at += sizeof(uint64_t)) {
-        uint64_t left;
-        uint64_t right;
-        memcpy(&left, result + at, sizeof(left));
-        memcpy(&right, text.bytes + at, sizeof(right));
-        left = combine_words(operation, left, right);
-        memcpy(result + at, &left, sizeof(left));
+    for (; text.size - at >= BLOCK_BYTES; at += BLOCK_BYTES) {
+        combine_block(operation, result + at, text.bytes + at);
     }
-    for (; at < size; at++) {
-        uint8_t byte = at < text.size ? text.bytes[at] : 0;
-        result[at] = (uint8_t)combine_words(operation, result[at], byte);
+    for (; at < size; at += BLOCK_BYTES) {
+        uint8_t padded[BLOCK_BYTES] = {0};
+        if (at < text.size) {
+            memcpy(padded, text.bytes + at, text.size - at);
+        }
+        combine_block(operation, result + at, padded);
     }
 }
 
@@ -163,7 +174,7 @@ void handle_bitop(struct command_context *context)
     if (!find_size(context, &size) || !command_may_extend(context, 0, size)) {
         return;
     }
-    uint8_t *result = mem_alloc_zeroed(size + 1, 1);
+    uint8_t *result = mem_alloc_zeroed(size + BLOCK_BYTES, 1);
     if (operation == OPERATION_ONE) {
         combine_one(context, result, size);
     } else {

@@ -35,9 +35,9 @@ static bool find(struct command_context *context, uint32_t argument, struct comm
 enum { REGISTERS_STEPS = HYPERLOGLOG_REGISTERS / 2 };
 
 /* The price of raising a register: a sparse form is searched from its beginning. */
-static uint64_t raise_steps(const struct buf *bytes)
+static uint64_t raise_steps(struct slice bytes)
 {
-    return hyperloglog_is_dense(buf_slice(bytes)) ? METER_LOOKUP_STEPS : buf_size(bytes) / 2;
+    return hyperloglog_is_dense(bytes) ? METER_LOOKUP_STEPS : bytes.size / 2;
 }
 
 static uint64_t sparse_bytes_max(const struct command_context *context)
@@ -68,14 +68,24 @@ void handle_pfadd(struct command_context *context)
     if (!find(context, 1, &string)) {
         return;
     }
+    /* Most elements change nothing, and need no copy of the value. */
+    uint32_t i = 2;
+    for (; string.item != NULL && i < context->arguments_count &&
+           hyperloglog_covers(string.text, context->arguments[i]);
+         i++) {
+        command_charge(context, raise_steps(string.text));
+    }
     struct buf bytes = {0};
-    copy_or_make(&string, &bytes);
-    command_charge(context, command_calibrate(context, buf_size(&bytes) / METER_BYTES_A_STEP, 6));
+    if (string.item == NULL || i < context->arguments_count) {
+        copy_or_make(&string, &bytes);
+    }
+    uint64_t size = string.item == NULL ? buf_size(&bytes) : string.text.size;
+    command_charge(context, command_calibrate(context, size / METER_BYTES_A_STEP, 6));
     bool is_changed = string.item == NULL;
     enum result result = RESULT_OK;
-    for (uint32_t i = 2; i < context->arguments_count && result == RESULT_OK; i++) {
+    for (; i < context->arguments_count && result == RESULT_OK; i++) {
         bool grew = false;
-        command_charge(context, raise_steps(&bytes));
+        command_charge(context, raise_steps(buf_slice(&bytes)));
         result = hyperloglog_add(&bytes, context->arguments[i], sparse_bytes_max(context), &grew);
         is_changed |= grew;
     }
@@ -163,7 +173,7 @@ static enum result raise_all(const struct command_context *context, struct buf *
     for (uint32_t i = 0; i < HYPERLOGLOG_REGISTERS && result == RESULT_OK; i++) {
         bool grew = false;
         if (registers[i] > 0) {
-            command_charge(context, command_calibrate(context, raise_steps(bytes), 2));
+            command_charge(context, command_calibrate(context, raise_steps(buf_slice(bytes)), 2));
             result = hyperloglog_raise(bytes, i, registers[i], sparse_max, &grew);
         }
     }

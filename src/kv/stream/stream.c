@@ -195,6 +195,7 @@ void stream_insert_node(struct stream *stream, uint32_t position, struct stream_
     *bytes += stream_node_memory(node);
     stream_part_add(stream, STREAM_PART_NODE, &node->part, number);
     pointer_list_insert(&stream->nodes, position, node, bytes);
+    stream_tree_note(stream, position, true);
     stream->head.length += node->live;
     stream->container.count += node->live + 1u;
     stream->container.text_bytes += node->listpack_size;
@@ -217,6 +218,7 @@ uint32_t stream_drop_node(struct stream *stream, uint32_t position)
     stream->container.text_bytes -= node->listpack_size;
     stream->container.bytes -= stream_node_memory(node);
     stream_part_remove(stream, &node->part);
+    stream_tree_note(stream, position, false);
     pointer_list_remove(&stream->nodes, position, &stream->container.bytes);
     stream_node_free(node);
     return elements;

@@ -165,6 +165,11 @@ uint32_t stream_drop_node(struct stream *stream, uint32_t position);
  * Returns the new offset of the entry after them. */
 uint32_t stream_thin_out(struct stream *stream, uint32_t position, uint32_t offset, uint32_t count);
 
+/* ---- stream_tree.c ---- */
+
+/* Call it after a node was added at a position, and before one is removed from there. */
+void stream_tree_note(struct stream *stream, uint32_t position, bool is_added);
+
 /* ---- stream_group.c ---- */
 
 /* As stream_group_create and stream_consumer_create, without a note; number 0: a new one. */
