@@ -169,13 +169,30 @@ static double distance_to_center(const struct geo_shape *shape, struct geo_point
     return distance_between(shape->functions, shape->center, shape->center_cosine, point);
 }
 
+/* At most the magnitude of the sine of half an angle. */
+static double half_sine_bound(double angle)
+{
+    double half = fabs(angle) / 2;
+    return half < 2 ? half - half * half * half / 6 : 0;
+}
+
+/* Whether a lower bound of the distance exceeds the radius by more than any rounding. That holds
+ * for most points of the searched cells, and needs no trigonometry. */
+static bool is_clearly_outside(const struct geo_shape *shape, struct geo_point point)
+{
+    const double margin = 1.000001;
+    double north = radians(point.latitude) - radians(shape->center.latitude);
+    double u = half_sine_bound(north);
+    double v = half_sine_bound(radians(point.longitude) - radians(shape->center.longitude));
+    double cosine = shape->center_cosine > fabs(north) ? shape->center_cosine - fabs(north) : 0;
+    double limit = shape->radius * margin / (2 * earth_radius);
+    return u * u + shape->center_cosine * cosine * v * v > limit * limit;
+}
+
 bool geo_is_within(const struct geo_shape *shape, struct geo_point point, double *distance)
 {
     if (!shape->is_box) {
-        /* Too far north or south already, by more than any rounding: most of the cells' points are.
-         */
-        const double margin = 1.0000001;
-        if (latitude_distance(point.latitude, shape->center.latitude) > shape->radius * margin) {
+        if (is_clearly_outside(shape, point)) {
             return false;
         }
         *distance = distance_to_center(shape, point);

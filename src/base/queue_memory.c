@@ -16,13 +16,18 @@
 #endif
 
 struct piece {
-    size_t used;    /* bytes from its begin */
-    uint32_t count; /* of things in it that are not freed */
+    size_t used;      /* bytes from its begin */
+    size_t populated; /* bytes from its begin that have their pages */
+    uint32_t count;   /* of things in it that are not freed */
     enum queue_memory_use use;
     struct piece *next; /* of the spare ones */
 };
 
-enum { ALIGNMENT = alignof(max_align_t) };
+enum {
+    ALIGNMENT = alignof(max_align_t),
+    /* On a virtual machine, a whole piece of fresh memory can take 4 ms. */
+    POPULATE_BYTES = 64 * 1024,
+};
 
 static const size_t piece_begin = (sizeof(struct piece) + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
 
@@ -41,10 +46,10 @@ static struct piece *begin_piece(enum queue_memory_use use)
         spares_left_over = spares_left_over < spares_count ? spares_left_over : spares_count;
     } else {
         piece = mem_reserve(QUEUE_MEMORY_PIECE_BYTES);
-        mem_populate(piece, QUEUE_MEMORY_PIECE_BYTES);
+        mem_avoid_huge_pages(piece, QUEUE_MEMORY_PIECE_BYTES);
         mapped_bytes += QUEUE_MEMORY_PIECE_BYTES;
     }
-    *piece = (struct piece){.used = piece_begin, .use = use};
+    *piece = (struct piece){.used = piece_begin, .populated = piece->populated, .use = use};
     return piece;
 }
 
@@ -79,6 +84,11 @@ void *queue_memory_alloc(enum queue_memory_use use, size_t size)
     uint8_t *memory = (uint8_t *)piece + piece->used;
     piece->used += rounded;
     piece->count++;
+    if (piece->used > piece->populated) {
+        size_t end = (piece->used + POPULATE_BYTES - 1) / POPULATE_BYTES * POPULATE_BYTES;
+        mem_populate((uint8_t *)piece + piece->populated, end - piece->populated);
+        piece->populated = end;
+    }
     ASAN_UNPOISON_MEMORY_REGION(memory, size);
     return memory;
 }

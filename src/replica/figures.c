@@ -24,6 +24,7 @@ void replica_get_figures(const struct replica *replica, struct replica_figures *
         .check_hash = replica->divergence->check_hash,
         .writes_count = batches_count_commands(&replica->batches),
         .writes_us = &replica->batches.applied_us,
+        .write_times = replica->write_times,
         .rounds_us = &replica->rounds.confirmed_us,
         .snapshot_save = replica->save,
         .snapshot_receivers_count = replica->send->receivers_count,

@@ -10,6 +10,7 @@
 
 struct replica;
 struct snapshot_save;
+struct write_times;
 
 struct replica_figures {
     struct raft_status raft;
@@ -28,6 +29,7 @@ struct replica_figures {
     uint64_t writes_count; /* of this node's clients, not applied yet */
     /* Borrowed for the replica's life: */
     const struct histogram *writes_us;         /* from taking a batch to its being applied */
+    const struct write_times *write_times;     /* write/write_times.h */
     const struct histogram *rounds_us;         /* of reads, to their confirmation */
     const struct snapshot_save *snapshot_save; /* snapshot.h */
     uint32_t snapshot_receivers_count;

@@ -44,6 +44,7 @@
 #include "replica/write/give_up.h"
 #include "replica/write/pace.h"
 #include "replica/write/throttle.h"
+#include "replica/write/write_times.h"
 #include "script/script.h"
 
 /* The replica and its parts, in one allocation. */
@@ -70,6 +71,7 @@ struct whole_replica {
     struct due_reads due_reads;
     struct recency recency;
     struct pace pace;
+    struct write_times write_times;
     struct throttle throttle;
     struct log_debt debt;
     struct disk_stall stall;
@@ -109,6 +111,7 @@ static struct replica *allocate(void)
     replica->due_reads = &whole->due_reads;
     replica->recency = &whole->recency;
     replica->pace = &whole->pace;
+    replica->write_times = &whole->write_times;
     replica->throttle = &whole->throttle;
     replica->debt = &whole->debt;
     replica->stall = &whole->stall;

@@ -113,6 +113,7 @@ struct replica {
 
     struct inbox inbox;
     struct pace *pace;
+    struct write_times *write_times;
     struct throttle *throttle;
     struct log_debt *debt;
     struct disk_stall *stall;

@@ -7,6 +7,7 @@
 #include "replica/resources/disk_stall.h"
 #include "replica/time/patience.h"
 #include "replica/write/pace.h"
+#include "replica/write/write_times.h"
 
 enum {
     /* A read round was refused because no leader is known: until one is, ask again this often. */
@@ -45,6 +46,7 @@ enum result replica_step(struct replica *replica, const struct raft_event *event
     raft_get_status(replica->raft, &replica->status);
     replica->commit_index = ready.commit_index;
     pace_note_step(replica);
+    write_times_note_step(replica, &before, &ready);
     disk_stall_note_step(replica, event, &ready.persist);
     skips_note_step(replica, &ready);
     outbox_take_raft(&replica->outbox, &ready);

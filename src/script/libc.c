@@ -55,7 +55,7 @@ double script_libc_strtod(const char *text, char **end)
 
 int script_libc_strcoll(const char *a, const char *b)
 {
-    while (budget_current->is_calibrated && strncmp(a, b, PIECE_BYTES) == 0 &&
+    while (*a == *b && budget_current->is_calibrated && strncmp(a, b, PIECE_BYTES) == 0 &&
            strnlen(a, PIECE_BYTES) == PIECE_BYTES) {
         budget_meter(STEPS_A_PIECE);
         a += PIECE_BYTES;

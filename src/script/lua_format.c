@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/number.h"
 #include "script/budget.h"
 #include "script/lua_number.h"
 #include "script/lua_original.h"
@@ -39,6 +40,9 @@ static const char *skip_digits(const char *at)
 /* Behind flags, width and precision: where the letter of the item is. */
 static const char *letter_of(lua_State *lua, const char *item)
 {
+    if (*item == 's' || *item == 'd') {
+        return item;
+    }
     const char *at = item + strspn(item, "-+ #0");
     if (at - item > FLAGS_MAX) {
         luaL_error(lua, "invalid format (repeated flags)");
@@ -92,6 +96,10 @@ static void add_text(lua_State *lua, luaL_Buffer *result, int argument, const ch
         luaL_addvalue(result);
         return;
     }
+    if (item[1] == 's') {
+        luaL_addstring(result, text);
+        return;
+    }
     char output[OUTPUT_MAX];
     (void)snprintf(output, sizeof(output), item, text);
     luaL_addstring(result, output);
@@ -107,7 +115,9 @@ static void add_number(lua_State *lua, luaL_Buffer *result, int argument, char *
     }
     lua_Number number = luaL_checknumber(lua, argument);
     char kind = *letter;
-    if (kind == 'c') {
+    if (kind == 'd' && letter == item + 1) {
+        output[number_format_int64(lua_number_to_int64(number), output)] = '\0';
+    } else if (kind == 'c') {
         int c = number > -0x1p31 - 1 && number < 0x1p31 ? (int)number : INT32_MIN;
         (void)snprintf(output, sizeof(output), item, c);
     } else if (strchr("eEfgG", kind) != NULL) {

@@ -16,6 +16,7 @@ static void commit(struct server *server, const struct replica_state_meta *of_re
 {
     struct state_meta meta = state_facts_for_storage(of_replica);
     meta.gone_percent = of_replica->gone_percent;
+    meta.data_bytes = of_replica->data_bytes;
     state_store_commit(server->state, &meta);
     if (meta.gone_percent > 0) {
         log_store_drop_spares(server->store);

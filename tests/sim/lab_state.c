@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
@@ -31,6 +32,7 @@ static void forget(struct lab_state *state)
     lab_image_deinit(&state->loading);
     state->is_begun = false;
     state->has_crashed = false;
+    state->copy_due_ms = 0;
 }
 
 void lab_state_crash(struct lab_state *state, struct prng *prng)
@@ -117,7 +119,8 @@ void lab_state_submit(struct lab_node *node, const struct replica_order *order)
 
 uint64_t lab_state_due_ms(const struct lab_state *state)
 {
-    return state->operations_count == 0 ? UINT64_MAX : state->operations[0].due_ms;
+    uint64_t due_ms = state->operations_count == 0 ? UINT64_MAX : state->operations[0].due_ms;
+    return state->copy_due_ms != 0 && state->copy_due_ms < due_ms ? state->copy_due_ms : due_ms;
 }
 
 uint64_t lab_state_backlog(const struct lab_state *state, enum replica_order_type type)
@@ -313,7 +316,8 @@ static void tell(struct lab_node *node, const struct lab_operation *operation,
     switch (operation->type) {
     case REPLICA_ORDER_STATE_COMMIT:
         if (outcome->result == RESULT_OK) {
-            state->copy_bytes_at_save = buf_size(&state->copy);
+            state->copy_bytes_at_save =
+                max_u64(buf_size(&state->copy), snapshot_send_bytes_under_way(node->replica));
             replica_on_state_saved(node->replica, operation->meta->index);
         } else {
             state->given_up++;
@@ -321,7 +325,11 @@ static void tell(struct lab_node *node, const struct lab_operation *operation,
         }
         break;
     case REPLICA_ORDER_COPY_MAKE:
-        replica_on_copy_made(node->replica, outcome->result, &state->copy_snapshot);
+        if (outcome->result == RESULT_OK && state->copy_ms > 0) {
+            state->copy_due_ms = node->lab->now_ms + state->copy_ms;
+        } else {
+            replica_on_copy_made(node->replica, outcome->result, &state->copy_snapshot);
+        }
         break;
     case REPLICA_ORDER_COPY_READ:
         replica_on_copy_read(node->replica, operation->number, outcome->bytes);
@@ -388,6 +396,11 @@ void lab_state_complete(struct lab_node *node)
 {
     struct lab_state *state = &node->state;
     while (!state->has_crashed && lab_state_due_ms(state) <= node->lab->now_ms) {
+        if (state->copy_due_ms != 0 && state->copy_due_ms <= node->lab->now_ms) {
+            state->copy_due_ms = 0;
+            replica_on_copy_made(node->replica, RESULT_OK, &state->copy_snapshot);
+            continue;
+        }
         struct lab_operation operation = state->operations[0];
         if (crashes(state, false)) {
             return;

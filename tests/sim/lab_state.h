@@ -50,6 +50,8 @@ struct lab_state {
     uint32_t operations_capacity;
 
     /* Set by the test at any time. */
+    uint64_t copy_ms;         /* a copy takes this much longer, while other operations go on */
+    uint64_t copy_due_ms;     /* when it is reported; 0: none is under way */
     uint64_t delay_ms_max;    /* an operation takes 0 to this */
     uint64_t fails_per_mille; /* commits, copies, verdicts and installs fail */
     uint64_t padding_bytes;   /* makes files larger */

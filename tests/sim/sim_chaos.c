@@ -255,6 +255,7 @@ static void slow_disk(struct sim *sim, struct lab_node *node)
 {
     node->disk.delay_ms_max = below(sim, 2) == 0 ? below(sim, 400) : below(sim, 10);
     node->state.delay_ms_max = below(sim, 2) == 0 ? below(sim, 400) : below(sim, 10);
+    node->state.copy_ms = node->state.delay_ms_max % 4 * 500;
     count(sim, LAB_DISK_SLOW);
 }
 
@@ -486,6 +487,7 @@ void sim_chaos_end(struct sim_chaos *chaos)
         node->disk.fails_next = false;
         node->crashes_in_turn = false;
         node->state.delay_ms_max = 3;
+        node->state.copy_ms = 0;
         node->state.fails_per_mille = 0;
         node->state.crash_at = 0;
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/ctl_text.h"
+#include "cli/doctor/doctor_writes.h"
 #include "cli/doctor/doctor_zones.h"
 
 enum {
@@ -252,6 +253,7 @@ void doctor_judge_cluster(const struct ctl_survey *survey, struct ctl_findings *
     judge_links(survey, out);
     doctor_judge_zones(survey, out);
     judge_flushes(survey, out);
+    doctor_judge_writes(survey, out);
     judge_room(survey, out);
     judge_memory_limits(survey, out);
     judge_certificates(survey, out);

@@ -11,6 +11,7 @@
 #include "replica/settings/command_level.h"
 #include "replica/time/round_trips.h"
 #include "replica/time/wall_clocks.h"
+#include "replica/write/write_times.h"
 
 typedef unsigned long long u64; /* what %llu takes */
 
@@ -93,6 +94,18 @@ static void raft_health(struct buf *out, struct replica *replica)
     LINE("raft_has_state:%s\r\n", replica_is_state_missing(replica) ? "no" : "yes");
 }
 
+static void raft_write_times(struct buf *out, const struct write_times *times, uint64_t now_ms)
+{
+    struct write_sample slowest = write_times_slowest(times, now_ms);
+    LINE("write_batches:%llu\r\n", (u64)times->samples_count);
+    for (enum write_part part = 0; part < WRITE_PARTS; part++) {
+        LINE("write_%s_usec:%llu\r\n", write_part_name(part), (u64)times->parts_us[part].sum);
+    }
+    for (enum write_part part = 0; part < WRITE_PARTS; part++) {
+        LINE("slowest_write_%s_usec:%llu\r\n", write_part_name(part), (u64)slowest.parts_us[part]);
+    }
+}
+
 void info_raft(struct buf *out, struct replica *replica, const struct replica_figures *figures,
                const struct host_facts *facts)
 {
@@ -134,6 +147,7 @@ void info_raft(struct buf *out, struct replica *replica, const struct replica_fi
     struct raft_timers timers = round_trips_timers(replica);
     LINE("raft_election_timeout_min_ms:%u\r\nraft_election_timeout_max_ms:%u\r\n",
          timers.election_ms_min, timers.election_ms_max);
+    raft_write_times(out, figures->write_times, replica_now_ms(replica));
     raft_nodes(out, replica);
     struct difference_lines lines = {out, 0};
     replica_visit_differences(replica, write_difference, &lines);

@@ -5,6 +5,7 @@
 #include "replica/members/leader_priority.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/time/wall_clocks.h"
+#include "replica/write/write_times.h"
 
 static void write_members(struct metrics *metrics)
 {
@@ -88,6 +89,13 @@ static void write_proposals(struct metrics *metrics)
                       "Time from the arrival of a write until it is committed and applied on this "
                       "node. The writes of one event-loop iteration are one sample.");
     metric_text_histogram(text, metrics->figures.writes_us, METRIC_MICRO);
+    metric_text_begin(text, METRIC_HISTOGRAM, "quorum_write_part_duration_seconds",
+                      "Time that those writes spend in each part: waiting, log, replication and "
+                      "apply.");
+    for (enum write_part part = 0; part < WRITE_PARTS; part++) {
+        metric_text_label(text, "part", write_part_name(part));
+        metric_text_histogram(text, &metrics->figures.write_times->parts_us[part], METRIC_MICRO);
+    }
     metric_text_begin(text, METRIC_HISTOGRAM, "quorum_read_index_duration_seconds",
                       "Time from the arrival of a read until the leader confirms its index. The "
                       "reads of one event-loop iteration are one sample.");

@@ -1,6 +1,7 @@
 /* t_geo.c -- points in sorted sets, whose scores are geohashes: GEOADD, GEOPOS, GEOHASH, GEODIST.
  * Searches are in t_geo_search.c.
  */
+#include <math.h>
 #include <stdio.h>
 
 #include "base/level.h"
@@ -59,8 +60,17 @@ bool command_find_point(const struct sorted_set *set, struct slice member, struc
 void command_reply_distance(struct command_context *context, double distance)
 {
     char text[NUMBER_DOUBLE_BYTES];
-    int size = snprintf(text, sizeof(text), "%.4f", distance);
-    reply_bulk(context->reply, slice_of(text, (size_t)size));
+    double rounded = floor(distance * 1e4 + 0.5);
+    size_t size;
+    if (rounded >= 1e4 && rounded < 1e12 && fabs(distance * 1e4 - rounded) < 0.499) {
+        /* Far from a tie, so printf would round in the same way. */
+        size = number_format_uint64((uint64_t)rounded, text) + 1;
+        memmove(text + size - 4, text + size - 5, 4);
+        text[size - 5] = '.';
+    } else {
+        size = (size_t)snprintf(text, sizeof(text), "%.4f", distance);
+    }
+    reply_bulk(context->reply, slice_of(text, size));
 }
 
 void command_reply_point(struct command_context *context, struct geo_point point)

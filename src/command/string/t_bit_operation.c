@@ -118,12 +118,16 @@ static void combine_all(struct command_context *context, enum operation operatio
 {
     bool is_first_last = operation >= OPERATION_DIFF;
     struct command_string string;
-    for (uint32_t i = is_first_last ? 4 : 3;
-         i < context->arguments_count && may_combine(context, size); i++) {
+    const uint32_t first = is_first_last ? 4 : 3;
+    for (uint32_t i = first; i < context->arguments_count && may_combine(context, size); i++) {
         bool is_string = command_find_string(context, i, &string);
         ASSERT(is_string);
         bool is_joined = is_first_last || (i == 3 && operation != OPERATION_NOT);
-        combine(is_joined ? OPERATION_OR : operation, result, size, string.text);
+        if (is_joined && i == first && string.text.size > 0) {
+            memcpy(result, string.text.bytes, string.text.size);
+        } else {
+            combine(is_joined ? OPERATION_OR : operation, result, size, string.text);
+        }
     }
     if (is_first_last) {
         bool is_string = command_find_string(context, 3, &string);

@@ -38,6 +38,7 @@
 #include "replica/write/forward.h"
 #include "replica/write/origin.h"
 #include "replica/write/propose.h"
+#include "replica/write/write_times.h"
 
 static bool is_own(const struct replica *replica, const struct batch_header *header)
 {
@@ -233,6 +234,7 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         }
     }
     if (own != NULL) {
+        write_times_note_applied(replica, own);
         batches_note_applied(&replica->batches, own);
         batches_remove(&replica->batches, own);
         forward_applied(replica);

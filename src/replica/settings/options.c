@@ -39,7 +39,6 @@ static void fill_defaults(struct replica_options *options)
     DEFAULT(snapshot->log_entries, LOG_ENTRIES_DEFAULT);
     DEFAULT(snapshot->step_items, STEP_ITEMS_DEFAULT);
     DEFAULT(snapshot->throttle_bytes, THROTTLE_BYTES_DEFAULT);
-    DEFAULT(snapshot->trailing_bytes, snapshot->log_bytes / 2);
     DEFAULT(snapshot->memory_bytes, MEMORY_BYTES_DEFAULT);
     DEFAULT(options->budgets.steps_max, budgets_default.steps_max);
     DEFAULT(options->budgets.growth_bytes_max, budgets_default.growth_bytes_max);

@@ -54,6 +54,7 @@ struct replica_state_meta {
     uint32_t next_slot;
     struct slice replica_state; /* opaque outside of the replica; at most 4,096 bytes; borrowed */
     uint32_t gone_percent; /* of the earlier files' data, if that is known to be most of it; or 0 */
+    uint64_t data_bytes;   /* keyspace_data_bytes */
 };
 #define REPLICA_STATE_BYTES_MAX 4096
 

@@ -20,6 +20,7 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "replica/call/calls.h"
 #include "replica/quarantine/skips.h"
@@ -64,14 +65,18 @@ static void trail_add(const struct replica *replica, struct trail *trail,
     }
 }
 
+static uint64_t trailing_bytes_max(const struct replica *replica)
+{
+    return schedule_trailing_bytes(&replica->save->schedule, &replica->options.snapshot,
+                                   keyspace_data_bytes(replica->keyspace));
+}
+
 /* Never less than the trailing part, whatever the options. */
 static uint64_t held_bytes_max(const struct replica *replica)
 {
-    const struct replica_snapshot_options *options = &replica->options.snapshot;
-    uint64_t copy_bytes = snapshot_send_bytes_under_way(replica);
-    uint64_t bytes = options->log_bytes * HELD_FACTOR;
-    bytes = bytes > copy_bytes ? bytes : copy_bytes;
-    return bytes > options->trailing_bytes ? bytes : options->trailing_bytes;
+    uint64_t bytes = max_u64(replica->options.snapshot.log_bytes * HELD_FACTOR,
+                             snapshot_send_bytes_under_way(replica));
+    return max_u64(bytes, trailing_bytes_max(replica));
 }
 
 /* What nobody is likely to need stays on the disk only. The newest entry stays in memory, however
@@ -121,7 +126,7 @@ static void count_entry(struct replica *replica, const struct raft_entry *entry)
 {
     struct snapshot_save *save = replica->save;
     save->log_bytes += snapshot_entry_bytes(entry);
-    trail_add(replica, &save->trailing, entry, replica->options.snapshot.trailing_bytes);
+    trail_add(replica, &save->trailing, entry, trailing_bytes_max(replica));
     trail_add(replica, &save->held, entry, held_bytes_max(replica));
     trail_add(replica, &save->recent, entry, replica->options.snapshot.memory_bytes);
     drop_payloads(replica);
@@ -313,6 +318,7 @@ static void begin(struct replica *replica)
     save->begun_log_bytes = save->log_bytes;
     save->begun_data_bytes = keyspace_data_bytes(replica->keyspace);
     save->meta.gone_percent = schedule_shrunk_percent(&save->schedule, save->begun_data_bytes);
+    save->meta.data_bytes = save->begun_data_bytes;
     set_pace(replica);
     schedule_note_begun(&save->schedule);
     if (save->is_wanted) { /* an operator may have asked every member */

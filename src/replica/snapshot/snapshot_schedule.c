@@ -9,6 +9,9 @@ enum {
     LOG_DISK_FACTOR = 4,
     /* A member that saved within this fraction of an interval is already in its place. */
     CLOSE_DIVISOR = 8,
+    /* A follower that is behind by less than this part of the data is cheaper to serve from the
+       log. */
+    TRAILING_DIVISOR = 10,
 };
 
 void schedule_resize(struct snapshot_schedule *schedule,
@@ -21,6 +24,20 @@ void schedule_resize(struct snapshot_schedule *schedule,
     bytes = min_u64(bytes, spare_bytes / LOG_DISK_FACTOR);
     schedule->interval_bytes = max_u64(bytes, options->log_bytes);
     schedule->peak_bytes = max_u64(schedule->peak_bytes, bytes);
+}
+
+uint64_t schedule_trailing_bytes(const struct snapshot_schedule *schedule,
+                                 const struct replica_snapshot_options *options,
+                                 uint64_t data_bytes)
+{
+    if (options->trailing_bytes != 0) {
+        return options->trailing_bytes;
+    }
+    uint64_t bytes = data_bytes / TRAILING_DIVISOR;
+    if (schedule->resources.memory_bytes != 0) { /* else the disk was not measured yet */
+        bytes = min_u64(bytes, schedule->resources.disk_free_bytes / LOG_DISK_FACTOR);
+    }
+    return max_u64(bytes, options->log_bytes / 2);
 }
 
 void schedule_anchor(struct snapshot_schedule *schedule, struct schedule_point point)

@@ -72,6 +72,11 @@ struct schedule_view {
 void schedule_resize(struct snapshot_schedule *schedule,
                      const struct replica_snapshot_options *options, uint64_t state_bytes);
 
+/* How much of the newest log stays for followers that lag, although a snapshot covers it. */
+uint64_t schedule_trailing_bytes(const struct snapshot_schedule *schedule,
+                                 const struct replica_snapshot_options *options,
+                                 uint64_t data_bytes);
+
 /* Notes an applied entry. The first entry of a term is an anchor. */
 void schedule_note_applied(struct snapshot_schedule *schedule, struct schedule_point point,
                            uint64_t term);

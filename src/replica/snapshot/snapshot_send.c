@@ -25,6 +25,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/logger.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
 
@@ -206,6 +207,8 @@ static void make_copy(struct replica *replica, uint64_t index)
     struct replica_order order = {.type = REPLICA_ORDER_COPY_MAKE, .is_whole = send->is_whole};
     orders_add(&replica->orders, &order);
     send->phase = COPY_MAKING;
+    send->snapshot = (struct peer_snapshot){.index = replica->save->index,
+                                            .bytes = keyspace_data_bytes(replica->keyspace)};
 }
 
 void snapshot_send_start_from(struct replica *replica, const struct replica_transfers *transfers)
@@ -556,7 +559,8 @@ static bool is_needed(const struct replica *replica)
 {
     const struct snapshot_send *send = replica->send;
     for (uint32_t i = 0; i < send->receivers_count; i++) {
-        if (serves(replica, &send->receivers[i])) {
+        /* Later snapshots may end while the copy is being made. */
+        if (send->phase == COPY_MAKING || serves(replica, &send->receivers[i])) {
             return true;
         }
     }

@@ -212,6 +212,7 @@ void batches_mark_sent(struct batches *batches, struct batch *batch)
     list_remove(&batch->link);
     list_push_back(&batches->sent, &batch->link);
     batch->sequence = batches->next_sequence++;
+    batch->sent_us = batches->now_us;
     batches->generation_sent = batch->generation;
     batches->sent_count++;
 }

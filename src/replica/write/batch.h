@@ -29,6 +29,7 @@ struct batch {
     uint64_t generation; /* counts batches opened on this node */
     uint64_t opened_ms;  /* when its first command came */
     uint64_t opened_us;
+    uint64_t sent_us;    /* when it got its sequence */
     struct buf commands; /* as batch_put_command */
     uint32_t commands_count;
     uint64_t arguments_count; /* of all of them */

@@ -43,28 +43,27 @@ static int make_writable(int descriptor)
 }
 
 /* After a failure, the rest is freed by the last close. */
-static void free_in_steps(int descriptor, off_t bytes)
+int file_ownership_release_some(int descriptor)
 {
-    bool is_ours = take_lease(descriptor);
-    while (is_ours && bytes > TRUNCATE_BYTES) {
-        bytes -= TRUNCATE_BYTES;
-        is_ours = fcntl(descriptor, F_GETLEASE) == F_WRLCK && ftruncate(descriptor, bytes) == 0 &&
-                  fsync(descriptor) == 0;
+    struct stat status;
+    if (fstat(descriptor, &status) == 0 && status.st_nlink == 0 &&
+        status.st_size > TRUNCATE_BYTES) {
+        descriptor = make_writable(descriptor);
+        bool is_ours = fcntl(descriptor, F_GETLEASE) == F_WRLCK || take_lease(descriptor);
+        if (is_ours && ftruncate(descriptor, status.st_size - TRUNCATE_BYTES) == 0 &&
+            fsync(descriptor) == 0) {
+            return descriptor;
+        }
     }
+    (void)close(descriptor);
+    return -1;
 }
 
 void file_ownership_release(int descriptor)
 {
-    struct stat status;
-    if (descriptor < 0) {
-        return;
+    while (descriptor >= 0) {
+        descriptor = file_ownership_release_some(descriptor);
     }
-    if (fstat(descriptor, &status) == 0 && status.st_nlink == 0 &&
-        status.st_size > TRUNCATE_BYTES) {
-        descriptor = make_writable(descriptor);
-        free_in_steps(descriptor, status.st_size);
-    }
-    (void)close(descriptor);
 }
 
 bool file_ownership_may_reuse(const char *path)

@@ -37,6 +37,9 @@ int file_ownership_open(const char *path);
  * fork) may still be in use, because the kernel counts duplicates as one. -1 is allowed. */
 void file_ownership_release(int descriptor);
 
+/* One step of that, for an open descriptor. Returns the descriptor for the next step, or -1. */
+int file_ownership_release_some(int descriptor);
+
 /* Whether the file may be overwritten: path is its only name, and no process has it open. */
 bool file_ownership_may_reuse(const char *path);
 

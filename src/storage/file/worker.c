@@ -242,7 +242,7 @@ void worker_clear(struct worker *worker)
     ASSERT(size == sizeof(count) || errno == EAGAIN || errno == EINTR);
 }
 
-bool worker_pause(struct worker *worker, unsigned milliseconds)
+static bool wait_for(struct worker *worker, unsigned milliseconds, bool yields_to_jobs)
 {
     struct timespec end;
     (void)clock_gettime(CLOCK_MONOTONIC, &end);
@@ -251,13 +251,24 @@ bool worker_pause(struct worker *worker, unsigned milliseconds)
     end.tv_nsec = (long)(nanoseconds % 1000000000);
     worker_lock(worker);
     int code = 0;
-    while (!worker->is_stopping && code == 0) {
+    while (!worker->is_stopping && code == 0 &&
+           !(yields_to_jobs && worker->pending.first != NULL)) {
         code = pthread_cond_timedwait(&worker->work, &worker->mutex, &end);
         ASSERT(code == 0 || code == ETIMEDOUT);
     }
     bool is_to_go_on = !worker->is_stopping;
     worker_unlock(worker);
     return is_to_go_on;
+}
+
+bool worker_pause(struct worker *worker, unsigned milliseconds)
+{
+    return wait_for(worker, milliseconds, false);
+}
+
+void worker_rest(struct worker *worker, unsigned milliseconds)
+{
+    (void)wait_for(worker, milliseconds, true);
 }
 
 void worker_stop(struct worker *worker)

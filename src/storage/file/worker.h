@@ -73,6 +73,9 @@ void worker_clear(struct worker *worker);
  * go on. */
 bool worker_pause(struct worker *worker, unsigned milliseconds);
 
+/* As worker_pause, but a job also ends the wait. */
+void worker_rest(struct worker *worker, unsigned milliseconds);
+
 /* Waits until all that is queued was worked off, and ends the thread. */
 void worker_stop(struct worker *worker);
 

@@ -33,6 +33,10 @@ enum {
     FILE_WALS = 4,    /* a file of the log is full with so many times the bytes of wal_bytes_max */
     DENSE_FACTOR = 3, /* a WAL with more bytes than so many times its rows is worth folding */
     SMALL_COMMIT_BYTES = 32 * 1024,
+    /* Commits wait for a fold, and its time follows the bytes of its rows. It also takes three
+     * flushes, which so many commits must share. */
+    FOLD_ROW_BYTES = 256 * 1024,
+    FOLD_COMMITS_MIN = 48,
     GROUP_BYTES_MAX = 64 * 1024 * 1024, /* a unit that alone has more is a group of its own */
     FULL_PAUSE_MS = 100,                /* between two tries on a full disk */
     /* What a commit may take on a disk that the loop thread waits for. After one that took longer
@@ -95,14 +99,16 @@ static enum result put_unit(struct raft_db *db, const struct unit *unit)
 
 /* ---- What becomes of a WAL ---- */
 
-static bool wal_is_long(const struct log_store *store)
-{
-    return sqlite_file_wal_bytes(&store->db.file) > store->wal_bytes_max;
-}
-
 static bool has_small_commits(const struct log_store *store)
 {
     return raft_db_commit_bytes(&store->db) < SMALL_COMMIT_BYTES;
+}
+
+static bool wal_is_long(const struct log_store *store)
+{
+    return sqlite_file_wal_bytes(&store->db.file) > store->wal_bytes_max ||
+           (store->db.row_bytes >= FOLD_ROW_BYTES && store->db.wal_commits >= FOLD_COMMITS_MIN &&
+            has_small_commits(store));
 }
 
 static bool is_worth_folding(const struct log_store *store)
@@ -116,11 +122,13 @@ static bool is_larger_than(const struct log_store *store, uint64_t bytes)
     return store->file_bytes + sqlite_file_wal_bytes(&store->db.file) > bytes;
 }
 
-/* Before it is needed: about when the file is half full. */
+/* The steps begin when the file is half full. Commits wait for each of them, so they are spread
+ * over the file's next quarter. */
 static bool next_is_due(const struct log_store *store)
 {
+    uint64_t passed_bytes = store->wal_bytes_max / 100 * raft_db_next_percent(&store->db);
     return !store->is_in_one_file && !raft_db_has_next(&store->db) && !store->is_full &&
-           is_larger_than(store, store->wal_bytes_max * (FILE_WALS / 2));
+           is_larger_than(store, store->wal_bytes_max * (FILE_WALS / 2) + passed_bytes);
 }
 
 static enum result prepare_next(struct log_store *store)

@@ -132,6 +132,8 @@ struct raft_db {
     struct raft_db_numbers spare_wals; /* of files that are gone */
     uint32_t extra_spares;             /* allowed beyond RAFT_DB_SPARE_WALS */
     bool keeps_no_spares;
+    bool is_releasing;     /* a spare WAL has lost its name, and is freed in steps: */
+    int releasing;         /* its descriptor */
     struct kept_log *kept; /* takes the files that go; NULL: none does */
     /* The file that is written. */
     struct sqlite_file file;
@@ -321,6 +323,9 @@ MUST_CHECK enum result raft_db_prepare_next(struct raft_db *db, uint32_t wal_byt
                                             uint64_t ready_bytes);
 bool raft_db_has_next(const struct raft_db *db); /* prepared whole */
 
+/* How much of that work is done, at least. */
+uint32_t raft_db_next_percent(const struct raft_db *db);
+
 /* In a transaction, its last in this file: the log goes on in the next. */
 MUST_CHECK enum result raft_db_end_file(struct raft_db *db);
 
@@ -332,7 +337,7 @@ void raft_db_go_on(struct raft_db *db);
 bool raft_db_has_old_file(const struct raft_db *db);
 MUST_CHECK enum result raft_db_remove_old_file(struct raft_db *db);
 
-/* Removes one spare WAL if there are more than allowed; returns whether it did. */
+/* Does one step of removing the spare WALs that are more than allowed; false: there was none. */
 bool raft_db_remove_extra_spare(struct raft_db *db);
 
 /* Ends the statements of the file that is written. */

@@ -29,19 +29,20 @@
 
 enum {
     WAL_HEADER_BYTES = 32,
-    FILL_BYTES = 512 * 1024, /* of zeros, in one step */
+    FILL_BYTES = 128 * 1024, /* of zeros, in one step */
     PAGE_BYTES = 4096,
     /* In wal_bytes_max: twice a full file. Only a huge transaction makes a longer WAL. */
     REUSED_WAL_FACTOR = 8,
 };
 
-enum stage { STAGE_TABLES, STAGE_WAL, STAGE_CONNECT, STAGE_READY };
+enum stage { STAGE_SPARE, STAGE_TABLES, STAGE_WAL, STAGE_CONNECT, STAGE_READY };
 
 struct raft_db_next {
     enum stage stage;
     struct raft_db db; /* the file alone */
     uint32_t wal_bytes_max;
     uint64_t ready_bytes;
+    uint32_t steps; /* that are done */
 };
 
 /* ---- Files beside SQLite's hands ---- */
@@ -250,12 +251,14 @@ static enum result connect_next(struct raft_db *db, struct raft_db_next *next)
 static enum result step(struct raft_db *db, struct raft_db_next *next)
 {
     enum result result = RESULT_OK;
+    next->steps++;
     switch (next->stage) {
-    case STAGE_TABLES:
+    case STAGE_SPARE:
         result = take_spare_wal(db, next->db.number);
-        if (result == RESULT_OK) {
-            result = make_file(db, next->db.number, RAFT_DB_FILE, 0);
-        }
+        next->stage = STAGE_TABLES;
+        break;
+    case STAGE_TABLES:
+        result = make_file(db, next->db.number, RAFT_DB_FILE, 0);
         next->stage = STAGE_WAL;
         break;
     case STAGE_WAL:
@@ -313,6 +316,14 @@ enum result raft_db_prepare_next(struct raft_db *db, uint32_t wal_bytes_max, uin
         drop_next(db, true);
     }
     return result;
+}
+
+uint32_t raft_db_next_percent(const struct raft_db *db)
+{
+    const struct raft_db_next *next = db->next;
+    return next == NULL
+               ? 0
+               : next->steps * 100 / (uint32_t)(STAGE_READY + 1 + next->ready_bytes / FILL_BYTES);
 }
 
 bool raft_db_has_next(const struct raft_db *db)
@@ -375,11 +386,16 @@ bool raft_db_remove_extra_spare(struct raft_db *db)
 {
     char path[PATH_MAX];
     struct raft_db_numbers *spare = &db->spare_wals;
-    if (spare->count <= spares_max(db)) {
+    if (db->is_releasing) {
+        db->releasing = file_ownership_release_some(db->releasing);
+    } else if (spare->count > spares_max(db)) {
+        raft_db_wal_path(db->directory, spare->numbers[--spare->count], path);
+        db->releasing = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+        remove_file(path);
+    } else {
         return false;
     }
-    raft_db_wal_path(db->directory, spare->numbers[--spare->count], path);
-    remove_file(path);
+    db->is_releasing = db->releasing >= 0;
     return true;
 }
 
@@ -454,6 +470,9 @@ void raft_db_close_others(struct raft_db *db, bool is_clean)
         raft_db_full_close(&db->full[i]);
     }
     mem_free(db->full);
+    if (db->is_releasing) {
+        (void)close(db->releasing);
+    }
     if (db->next != NULL) {
         drop_next(db, is_clean);
     }

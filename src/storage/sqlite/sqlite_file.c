@@ -30,6 +30,7 @@ enum {
     PATH_BYTES = 4096,
     MESSAGE_BYTES = 512,
     PRAGMA_VALUE_BYTES = 32,
+    WAL_MARGIN_DIVISOR = 32,
     WAL_HEADER_BYTES = 32,
     WAL_FRAME_HEADER_BYTES = 24
 };
@@ -420,7 +421,9 @@ enum result sqlite_file_configure_new(struct sqlite_file *file, uint64_t wal_byt
     for (size_t i = 0; i < sizeof(pragmas) / sizeof(pragmas[0]) && result == RESULT_OK; i++) {
         result = sqlite_file_set_pragma(file, &pragmas[i]);
     }
-    /* One large transaction may outgrow the limit; the file shrinks at the next restart of it. */
+    /* One large transaction may outgrow the limit; the file shrinks at the next restart of it. The
+     * commit that passes the limit usually fits in the margin, and that saves the truncation. */
+    wal_bytes_max += wal_bytes_max / WAL_MARGIN_DIVISOR;
     char limit[PRAGMA_VALUE_BYTES];
     (void)snprintf(limit, sizeof(limit), "%llu", (unsigned long long)wal_bytes_max);
     struct sqlite_file_pragma size_limit = {"journal_size_limit", limit, limit};

@@ -202,27 +202,25 @@ void state_bundle_remove(const char *path)
     state_bundle_unlink_changes(path);
 }
 
-static enum result hash_all(const char *path, uint64_t bytes, uint64_t *hash)
+enum result state_bundle_hash(const char *path, struct still_span span, struct hash_stream *stream)
 {
     struct state_bundle *bundle = state_bundle_open(path);
     enum result result = bundle == NULL ? failed("open", path) : RESULT_OK;
     uint8_t *piece = mem_alloc(HASH_PIECE_BYTES);
-    struct hash_stream *stream = hash_stream_create(0);
-    for (uint64_t at = 0; at < bytes && result == RESULT_OK; at += HASH_PIECE_BYTES) {
-        uint64_t size = bytes - at < HASH_PIECE_BYTES ? bytes - at : HASH_PIECE_BYTES;
-        if (state_bundle_read(bundle, at, piece, size)) {
+    for (uint64_t at = 0; at < span.bytes && result == RESULT_OK; at += HASH_PIECE_BYTES) {
+        uint64_t size = span.bytes - at < HASH_PIECE_BYTES ? span.bytes - at : HASH_PIECE_BYTES;
+        if (state_bundle_read(bundle, span.offset + at, piece, size)) {
             hash_stream_add(stream, slice_of(piece, size));
         } else {
             result = failed("read", path);
         }
     }
-    *hash = hash_stream_finish(stream);
     mem_free(piece);
     state_bundle_close(bundle);
     return result;
 }
 
-enum result state_bundle_link_only(const struct state_files *files, const char *path)
+enum result state_bundle_link(const struct state_files *files, const char *path)
 {
     enum result result = RESULT_OK;
     uint32_t linked = 0;
@@ -235,17 +233,6 @@ enum result state_bundle_link_only(const struct state_files *files, const char *
         linked += result == RESULT_OK;
     }
     if (result != RESULT_OK && linked > 0) {
-        unlink_all(path);
-    }
-    return result;
-}
-
-enum result state_bundle_link(const struct state_files *files, const char *path, uint64_t *bytes,
-                              uint64_t *hash)
-{
-    enum result result = state_bundle_link_only(files, path);
-    *bytes = state_bundle_bytes(path);
-    if (result == RESULT_OK && (result = hash_all(path, *bytes, hash)) != RESULT_OK) {
         unlink_all(path);
     }
     return result;

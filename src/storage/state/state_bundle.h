@@ -16,13 +16,13 @@
 
 /* ---- Sending ---- */
 
-/* Gives the files their second names, for good, and tells size and XXH3 of them all. Logs why not,
- * and leaves nothing behind then. */
-MUST_CHECK enum result state_bundle_link(const struct state_files *files, const char *path,
-                                         uint64_t *bytes, uint64_t *hash);
+/* Gives the files their second names, for good. Logs why not, and leaves nothing behind then. */
+MUST_CHECK enum result state_bundle_link(const struct state_files *files, const char *path);
 
-/* As state_bundle_link, without reading the files. */
-MUST_CHECK enum result state_bundle_link_only(const struct state_files *files, const char *path);
+/* Adds a part of the bundle to a hash. Failures are logged. */
+struct hash_stream;
+MUST_CHECK enum result state_bundle_hash(const char *path, struct still_span span,
+                                         struct hash_stream *stream);
 
 /* The second name of the file at that position: first itself, or out. */
 const char *state_bundle_path(const char *first, uint32_t number, char out[PATH_MAX]);

@@ -277,11 +277,6 @@ static enum result remove_part(const struct state_files *files, const struct sta
 void state_files_merged(struct state_files *files, uint32_t from, uint32_t to,
                         const struct state_part *part)
 {
-    for (uint32_t i = from; i <= to; i++) {
-        if (i > 0) { /* The base was replaced by the rename. What stays is known to be stale. */
-            (void)remove_part(files, &files->parts[i]);
-        }
-    }
     files->parts[from] = *part;
     memmove(&files->parts[from + 1], &files->parts[to + 1],
             (files->count - to - 1) * sizeof(*files->parts));

@@ -66,7 +66,7 @@ uint64_t state_files_bytes(const struct state_files *files, uint32_t from, uint3
 void state_files_add(struct state_files *files, const struct state_part *part,
                      const struct state_meta *meta);
 
-/* A merged part was put in the place of those from..to. Removes what it made needless. */
+/* A merged part was put in the place of those from..to. The caller removes their files. */
 void state_files_merged(struct state_files *files, uint32_t from, uint32_t to,
                         const struct state_part *part);
 

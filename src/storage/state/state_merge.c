@@ -127,17 +127,28 @@ static bool counts(struct state_merge *merge, const struct state_row *row)
            state_meta_has_slot(state_merge_meta(merge), row->slot);
 }
 
+enum result state_merge_advance(struct state_merge *merge, const struct state_row **row,
+                                bool *is_dropped)
+{
+    enum result result = leave_taken(merge);
+    if (result != RESULT_OK) {
+        return result;
+    }
+    merge->taken = choose(merge);
+    *row = merge->taken == NONE ? NULL : &merge->sources[merge->taken].cursor.row;
+    *is_dropped = *row != NULL && !counts(merge, *row);
+    return *row == NULL || *is_dropped
+               ? RESULT_OK
+               : state_cursor_load_value(&merge->sources[merge->taken].cursor);
+}
+
 enum result state_merge_next(struct state_merge *merge, const struct state_row **row)
 {
-    do {
-        enum result result = leave_taken(merge);
-        if (result != RESULT_OK) {
-            return result;
-        }
-        merge->taken = choose(merge);
-        *row = merge->taken == NONE ? NULL : &merge->sources[merge->taken].cursor.row;
-    } while (*row != NULL && !counts(merge, *row));
-    return *row == NULL ? RESULT_OK : state_cursor_load_value(&merge->sources[merge->taken].cursor);
+    enum result result = RESULT_OK;
+    for (bool is_dropped = true; is_dropped && result == RESULT_OK;) {
+        result = state_merge_advance(merge, row, &is_dropped);
+    }
+    return result;
 }
 
 static struct state_merge *create(uint32_t count)

@@ -40,6 +40,10 @@ MUST_CHECK enum result state_merge_open_spans(const struct state_span *spans, ui
  * end. Every row of every part is verified on the way. */
 MUST_CHECK enum result state_merge_next(struct state_merge *merge, const struct state_row **row);
 
+/* As state_merge_next, but also stops at each row that the merge drops. */
+MUST_CHECK enum result state_merge_advance(struct state_merge *merge, const struct state_row **row,
+                                           bool *is_dropped);
+
 /* What the newest part leads to, and what the oldest is built on; NULL: it is the base. Borrowed.
  */
 const struct state_meta *state_merge_meta(const struct state_merge *merge);

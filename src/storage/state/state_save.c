@@ -181,7 +181,7 @@ enum result state_save_end(struct state_save *save, const struct state_meta *met
     }
     save->written_count = 0;
     save->is_begun = false;
-    state_tidy_wake(save->tidy);
+    state_tidy_wake(save->tidy, meta->data_bytes);
     return RESULT_OK;
 }
 

@@ -149,22 +149,22 @@ uint64_t state_store_backlog(const struct state_store *store)
     return backlog;
 }
 
-static void submit_copy(struct state_store *store, const char *path, bool is_bundle)
+static void submit_copy(struct state_store *store, const char *path, bool merges)
 {
     ASSERT(!store->is_copying);
     store->is_copying = true;
-    submit(store, (struct state_job){
-                      .kind = JOB_COPY, .path = mem_copy_string(path), .is_bundle = is_bundle});
+    submit(store,
+           (struct state_job){.kind = JOB_COPY, .path = mem_copy_string(path), .merges = merges});
 }
 
 void state_store_copy(struct state_store *store, const char *path)
 {
-    submit_copy(store, path, false);
+    submit_copy(store, path, true);
 }
 
 void state_store_bundle(struct state_store *store, const char *path)
 {
-    submit_copy(store, path, true);
+    submit_copy(store, path, false);
 }
 
 void state_store_visit(struct state_store *store, bool merges, state_store_visitor *visit,

@@ -33,8 +33,9 @@ struct state_meta {
     uint32_t slots[LIMIT_DATABASES]; /* kv/keyspace/keyspace_snapshot.h */
     uint32_t next_slot;
     struct slice replica_state; /* opaque here; at most STATE_REPLICA_STATE_BYTES_MAX */
-    /* For state_store_commit, and not stored: at least this much of the earlier files is gone. */
-    uint32_t gone_percent;
+    /* For state_store_commit, and not stored: */
+    uint32_t gone_percent; /* at least this much of the earlier files is gone */
+    uint64_t data_bytes;   /* about what the whole state takes; 0: unknown */
 };
 #define STATE_REPLICA_STATE_BYTES_MAX 4096
 
@@ -90,8 +91,9 @@ uint64_t state_store_backlog(const struct state_store *store);
 
 /* Merges the state as of the last commit into one file, and gives that a second name, path, synced,
  * directory included; what a backup and a restore are given. Nobody may write to it:
- * the store goes on in the same file. Done between snapshots, in the thread. path must not exist.
- * May fail (full disk): the outcome comes with state_store_completed. One at a time. */
+ * the store goes on in the same file. Done in the thread, in steps, and later snapshots may end
+ * first. path must not exist. May fail (full disk): the outcome comes with state_store_completed.
+ * One at a time. */
 void state_store_copy(struct state_store *store, const char *path);
 
 /* The same without the merge, so that nothing is written: the copy is all files as they are, which
@@ -99,7 +101,7 @@ void state_store_copy(struct state_store *store, const char *path);
 void state_store_bundle(struct state_store *store, const char *path);
 
 /* Calls visit once, in the store's thread and between snapshots, with the files of the last commit.
- * Closing the store does not skip it. */
+ * Of their meta, only index and term are set. Closing the store does not skip it. */
 struct state_files;
 typedef void state_store_visitor(const struct state_files *files, void *context);
 /* merges: it first makes one file of them, unless the disk has no space for that. */

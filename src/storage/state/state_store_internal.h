@@ -6,6 +6,7 @@
 
 #include "storage/file/bounded_queue.h"
 #include "storage/file/worker.h"
+#include "storage/state/state_copy.h"
 #include "storage/state/state_save.h"
 #include "storage/state/state_store.h"
 
@@ -26,10 +27,14 @@ struct state_job {
     struct blob *rows;          /* PUT */
     struct state_meta *meta;    /* COMMIT; its replica_state lie behind it in the same memory */
     char *path;                 /* COPY, INSTALL */
-    bool is_bundle;             /* COPY */
-    bool merges;                /* VISIT */
+    bool merges;                /* COPY, VISIT */
     state_store_visitor *visit; /* VISIT */
     void *visit_context;
+    bool is_admitted; /* COPY, VISIT: the next three name the state that it is owed */
+    uint64_t last_number;
+    uint64_t index;
+    uint64_t term;
+    bool has_merged;
 };
 
 /* Rows on their way to whoever loads them. */
@@ -45,13 +50,13 @@ struct state_store {
     char *node_name;
     struct buf found_replica_state; /* what the meta given at open borrows */
     struct bounded_queue *loaded;
-    struct state_files files; /* the store thread's while it runs, as are the next five */
+    struct state_files files; /* the store thread's while it runs, as are the next six */
     struct state_tidy tidy;
     struct state_save save;
     struct worker_job *gathered; /* in whose blobs the rows of the save lie */
-    bool passes_over; /* what was begun was given up; what belongs to it is passed over */
-    struct state_job *waiting_copy;
-    struct worker_job *waiting_visits;
+    bool passes_over;           /* what was begun was given up; what belongs to it is passed over */
+    struct worker_job *readers; /* copies and visits, the oldest first */
+    struct state_copy copy;     /* of the first of them */
     struct worker *worker;
     struct worker_job *spent; /* worked off, to be freed; loop thread only, as is the next */
     bool is_copying;
@@ -78,5 +83,20 @@ void state_jobs_close(struct state_store *store);
 /* For a thread that has ended: gives up what was begun, and makes a copy that waited for it, of
  * what there is. */
 void state_jobs_end(struct state_store *store);
+
+void state_jobs_hand_back(struct state_store *store, struct state_job *job);
+
+/* ---- Copies and visits: state_store_readers.c ---- */
+
+void state_readers_add(struct state_store *store, struct state_job *job);
+
+/* After every job: unless a save is under way, assigns the present state to new readers. */
+void state_readers_admit(struct state_store *store);
+
+/* Does a bounded amount of work for the first reader. False: none is ready for that. */
+bool state_readers_step(struct state_store *store);
+
+/* Serves all readers now. No save may be under way. */
+void state_readers_finish(struct state_store *store);
 
 #endif

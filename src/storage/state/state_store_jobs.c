@@ -1,28 +1,34 @@
 /* state_store_jobs.c -- what the state store's thread does: loading, saves in order, copies, and
  * other files in their place.
  *
- * A copy that is asked for while a save is under way waits for its commit, because it is of a whole
- * state. While nothing is queued the thread merges files (state_tidy.h).
+ * While nothing is queued, the thread serves copies and visits (state_store_readers.c), or else
+ * merges files (state_tidy.h).
  *
  * Loading reads and verifies ahead of the loop thread by a few blobs of rows. A save that finds the
  * disk full is given up and what is left of it is passed over, up to the next begin. Other
  * failures, but those of a copy and of an install, have ended the process before any function here
  * sees them.
  */
-#include <limits.h>
+#include <time.h>
 
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "storage/file/disk_reserve.h"
 #include "storage/file/file_copy.h"
 #include "storage/file/storage_fatal.h"
-#include "storage/state/state_bundle.h"
 #include "storage/state/state_store_internal.h"
 
 enum {
     LOAD_BLOB_BYTES = 256 * 1024,
     /* Rows of this size hold a long value, of which no needless copy may exist. */
     LONG_BLOB_BYTES = 8 * 1024 * 1024,
+    /* While merging is behind, a save pays for this much of it, plus a multiple of its own size. */
+    OWED_BYTES_MIN = 64 * 1024 * 1024,
+    OWED_FACTOR = 4,
+    /* Otherwise the thread rests this many times as long as a step has taken. */
+    REST_FACTOR = 3,
+    REST_MS_MAX = 100,
 };
 
 /* ---- Loading ---- */
@@ -135,7 +141,7 @@ static void begin(struct state_store *store)
     state_save_begin(&store->save);
 }
 
-static void hand_back(struct state_store *store, struct state_job *job)
+void state_jobs_hand_back(struct state_store *store, struct state_job *job)
 {
     worker_lock(store->worker);
     worker_hand_back(store->worker, &job->job, &job->job);
@@ -155,7 +161,7 @@ static void put(struct state_store *store, struct state_job *job)
 {
     if (store->passes_over) {
         lower_backlog(store, job);
-        hand_back(store, job);
+        state_jobs_hand_back(store, job);
         return;
     }
     state_save_put(&store->save, blob_slice(job->rows));
@@ -180,100 +186,30 @@ static void put(struct state_store *store, struct state_job *job)
     }
 }
 
+/* Before a save is reported: a small state then has its disk space back, and saves that follow each
+ * other without a pause cannot put off merging for ever. */
+static void catch_up(struct state_store *store, uint64_t saved_bytes)
+{
+    uint64_t owed_bytes = OWED_BYTES_MIN + OWED_FACTOR * saved_bytes;
+    for (uint64_t bytes = 0; bytes < owed_bytes && state_tidy_is_behind(&store->tidy) &&
+                             (state_readers_step(store) || state_tidy_step(&store->tidy));
+         bytes += STATE_TIDY_STEP_BYTES) {
+    }
+}
+
 static void commit(struct state_store *store, const struct state_job *job)
 {
+    uint32_t first_new = store->files.count;
     if (store->passes_over || !is_done(store, state_save_end(&store->save, job->meta))) {
         return;
     }
     let_go(store);
     /* Their memory has served; a large save's is not kept for the small ones behind it. */
     row_batch_deinit(&store->save.rows);
-    /* Reported behind that: whoever asked for a save to have room again has it then, and saves that
-     * follow each other without a pause cannot put off merging for ever. */
-    while ((state_tidy_is_urgent(&store->tidy) || state_tidy_has_too_many_files(&store->tidy)) &&
-           state_tidy_step(&store->tidy)) {
-    }
+    catch_up(store, state_files_bytes(&store->files, first_new, store->files.count));
     worker_lock(store->worker);
     store->outcome.index = job->meta->index;
     worker_unlock(store->worker);
-}
-
-/* The base of a state without changes, as it lies on the disk: every row is read when nobody knows
- * its hash, which tells later whether the disk has spoilt it. */
-static enum result check_base(struct state_store *store, const char *place)
-{
-    struct state_part *base = &store->files.parts[0];
-    uint64_t hash = 0;
-    enum result result = base->is_hashed ? RESULT_OK : state_merge_verify(&store->files);
-    if (result == RESULT_OK) {
-        result = state_file_hash(place, &base->bytes, &hash);
-    }
-    if (result == RESULT_CORRUPT ||
-        (result == RESULT_OK && base->is_hashed && hash != base->hash)) {
-        storage_fatal("trust", place, "its contents differ from what was written",
-                      "restart the node, and it will fetch the state from the other nodes");
-    }
-    base->hash = hash;
-    base->is_hashed = result == RESULT_OK;
-    return result;
-}
-
-/* A copy is another name of the base, once that has everything. */
-static enum result make_copy(struct state_store *store, const char *path)
-{
-    char place[PATH_MAX];
-    bool is_new = store->files.count > 1;
-    enum result result = state_tidy_finish(&store->tidy);
-    struct state_part *base = &store->files.parts[0];
-    state_files_path(&store->files, base, place);
-    if (result == RESULT_OK && is_new) {
-        result = state_file_hash(place, &base->bytes, &base->hash);
-        base->is_hashed = result == RESULT_OK;
-    } else if (result == RESULT_OK) {
-        result = check_base(store, place);
-    }
-    return result == RESULT_OK ? state_file_link(place, path) : result;
-}
-
-static void copy(struct state_store *store, const struct state_job *job)
-{
-    uint64_t bytes = 0;
-    uint64_t hash = 0;
-    enum result result;
-    if (job->is_bundle) {
-        result = state_bundle_link(&store->files, job->path, &bytes, &hash);
-    } else {
-        result = make_copy(store, job->path);
-        bytes = store->files.parts[0].bytes;
-        hash = store->files.parts[0].hash;
-    }
-    worker_lock(store->worker);
-    store->outcome.is_copy_done = true;
-    store->outcome.copy_result = result;
-    store->outcome.copy_index = store->files.meta.index;
-    store->outcome.copy_term = store->files.meta.term;
-    store->outcome.copy_bytes = bytes;
-    store->outcome.copy_hash = hash;
-    worker_unlock(store->worker);
-}
-
-static void copy_if_waiting(struct state_store *store)
-{
-    while (store->waiting_visits != NULL && !store->save.is_begun) {
-        struct state_job *visit = state_job_of(store->waiting_visits);
-        store->waiting_visits = visit->job.next;
-        if (visit->merges) {
-            state_tidy_try_finish(&store->tidy);
-        }
-        visit->visit(&store->files, visit->visit_context);
-        hand_back(store, visit);
-    }
-    struct state_job *job = store->waiting_copy;
-    if (job != NULL && !store->save.is_begun) {
-        store->waiting_copy = NULL;
-        copy(store, job);
-        hand_back(store, job);
-    }
 }
 
 /* ---- The files ---- */
@@ -312,7 +248,7 @@ static void install(struct state_store *store, const struct state_job *job)
 {
     give_up(store);
     store->passes_over = false;
-    copy_if_waiting(store);
+    state_readers_finish(store);
     state_jobs_close(store);
     enum result result = state_file_install(&store->options, job->path);
     bool is_moved = file_bytes(job->path) == 0;
@@ -346,20 +282,14 @@ static void run_job(struct state_store *store, struct state_job *job)
         commit(store, job);
         break;
     case JOB_COPY:
-        store->waiting_copy = job;
-        copy_if_waiting(store);
-        return;
     case JOB_VISIT:
-        job->job.next = store->waiting_visits;
-        store->waiting_visits = &job->job;
-        copy_if_waiting(store);
+        state_readers_add(store, job);
         return;
     case JOB_INSTALL:
         install(store, job);
         break;
     }
-    hand_back(store, job);
-    copy_if_waiting(store);
+    state_jobs_hand_back(store, job);
 }
 
 /* A stop does not wait for a save's rows: those not gathered yet are passed over, and with them its
@@ -374,7 +304,7 @@ static bool is_passed_over(struct state_store *store, struct state_job *job)
     }
     store->passes_over = true;
     lower_backlog(store, job);
-    hand_back(store, job);
+    state_jobs_hand_back(store, job);
     return true;
 }
 
@@ -385,19 +315,36 @@ void state_jobs_run(struct worker_job *first, void *context)
         struct worker_job *next = first->next;
         if (!is_passed_over(store, state_job_of(first))) {
             run_job(store, state_job_of(first));
+            state_readers_admit(store);
         }
         first = next;
     }
 }
 
+static uint64_t now_us(void)
+{
+    struct timespec now;
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
 bool state_jobs_tidy(void *context)
 {
     struct state_store *store = context;
-    return state_tidy_step(&store->tidy);
+    uint64_t begun_us = now_us();
+    if (state_readers_step(store)) {
+        return true;
+    }
+    bool goes_on = state_tidy_step(&store->tidy);
+    if (goes_on && !state_tidy_is_pressed(&store->tidy)) {
+        worker_rest(store->worker,
+                    (unsigned)min_u64((now_us() - begun_us) * REST_FACTOR / 1000, REST_MS_MAX));
+    }
+    return goes_on;
 }
 
 void state_jobs_end(struct state_store *store)
 {
     give_up(store);
-    copy_if_waiting(store);
+    state_readers_finish(store);
 }

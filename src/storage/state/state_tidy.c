@@ -1,18 +1,25 @@
 /* state_tidy.c -- see state_tidy.h. */
 #include "storage/state/state_tidy.h"
 
+#include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "base/logger.h"
+#include "base/mem.h"
+#include "base/min_max.h"
 #include "storage/file/file_copy.h"
 #include "storage/file/storage_fatal.h"
 
 enum {
     SLACK_BYTES_MAX_DEFAULT = 16 * 1024 * 1024,
-    CHANGES_MAX = 16,         /* before the newest are merged */
-    STEP_BYTES = 1024 * 1024, /* of rows, in one step */
-    ROW_OVERHEAD_BYTES = 40,  /* that SQLite's table needs beside key and value, about */
+    CHANGES_MAX = 16, /* before the newest are merged */
+    LARGE_CHANGES_MAX = 64,
+    LARGE_BYTES = 32 * 1024 * 1024, /* of changes, allow one more file */
+    PRESSED_DIVISOR = 4,     /* of a merge's input: what may be saved while it takes its time */
+    ROW_OVERHEAD_BYTES = 40, /* that SQLite's table needs beside key and value, about */
     /* Reading a file takes about a fiftieth of this. */
     MEMORY_BYTES_PER_FILE = 8 * 1024 * 1024,
 };
@@ -22,7 +29,8 @@ enum {
 void state_tidy_init(struct state_tidy *tidy, struct state_files *files,
                      const struct state_store_options *options)
 {
-    *tidy = (struct state_tidy){.files = files, .options = options, .is_resting = true};
+    *tidy = (struct state_tidy){
+        .files = files, .options = options, .is_resting = true, .releasing = -1};
 }
 
 /* ---- What is gone ---- */
@@ -43,14 +51,17 @@ void state_tidy_note_live(struct state_tidy *tidy, uint64_t rows, uint64_t bytes
     uint64_t live = bytes + rows * ROW_OVERHEAD_BYTES;
     uint64_t all = all_bytes(tidy);
     tidy->gone_bytes = all > live ? all - live : 0;
-    tidy->is_resting = false;
+    state_tidy_wake(tidy, live);
 }
 
 void state_tidy_note_removals(struct state_tidy *tidy, uint64_t rows)
 {
-    const struct state_part *base = &tidy->files->parts[0];
-    if (base->rows > 0) {
-        tidy->gone_bytes += rows * (base->bytes / base->rows);
+    uint64_t all_rows = 0;
+    for (uint32_t i = 0; i < tidy->files->count; i++) {
+        all_rows += tidy->files->parts[i].rows;
+    }
+    if (all_rows > 0) {
+        tidy->gone_bytes += rows * (all_bytes(tidy) / all_rows);
     }
 }
 
@@ -99,16 +110,56 @@ void state_tidy_note_shrunk(struct state_tidy *tidy, uint32_t percent)
     tidy->gone_bytes = bytes > tidy->gone_bytes ? bytes : tidy->gone_bytes;
 }
 
-bool state_tidy_is_urgent(const struct state_tidy *tidy)
+static bool is_urgent(const struct state_tidy *tidy)
 {
     return tidy->gone_bytes > slack_bytes_max(tidy) && tidy->gone_bytes > all_bytes(tidy) / 2;
 }
 
-bool state_tidy_has_too_many_files(const struct state_tidy *tidy)
+static bool has_too_many_files(const struct state_tidy *tidy)
 {
     uint64_t memory_bytes = tidy->options->memory_bytes;
     return memory_bytes != 0 &&
            tidy->files->count > 1 + CHANGES_MAX + memory_bytes / MEMORY_BYTES_PER_FILE;
+}
+
+/* ---- Files that a merge has replaced ---- */
+
+static bool has_obsolete(const struct state_tidy *tidy)
+{
+    return tidy->releasing >= 0 || tidy->obsolete_count > 0;
+}
+
+static int open_to_release(const char *path)
+{
+    return open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+}
+
+/* A file that stays is known to be stale at the next start. */
+static void remove_some(struct state_tidy *tidy)
+{
+    if (tidy->releasing >= 0) {
+        tidy->releasing = file_ownership_release_some(tidy->releasing);
+        return;
+    }
+    char path[PATH_MAX];
+    state_files_path(tidy->files, &tidy->obsolete[--tidy->obsolete_count], path);
+    tidy->releasing = open_to_release(path);
+    (void)state_file_remove(path);
+    if (tidy->obsolete_count == 0) {
+        mem_free(tidy->obsolete);
+        tidy->obsolete = NULL;
+    }
+}
+
+/* The base was replaced by the rename. */
+static void note_obsolete(struct state_tidy *tidy)
+{
+    uint32_t first = max_u32(tidy->from, 1);
+    tidy->obsolete_count = tidy->to + 1 - first;
+    if (tidy->obsolete_count > 0) {
+        size_t size = tidy->obsolete_count * sizeof(*tidy->obsolete);
+        tidy->obsolete = memcpy(mem_alloc(size), &tidy->files->parts[first], size);
+    }
 }
 
 /* ---- One merge ---- */
@@ -127,6 +178,9 @@ void state_tidy_stop(struct state_tidy *tidy)
         tidy->merge = NULL;
         state_db_close(&tidy->out, false);
         (void)state_file_remove(path);
+    }
+    while (has_obsolete(tidy)) {
+        remove_some(tidy);
     }
 }
 
@@ -167,7 +221,7 @@ static enum result begin(struct state_tidy *tidy, uint32_t from, uint32_t to)
     path_of_output(tidy, path);
     tidy->from = from;
     tidy->to = to;
-    tidy->gone_before = from == 0 ? tidy->gone_bytes : 0;
+    tidy->gone_before = from == 0 && to + 1 == tidy->files->count ? tidy->gone_bytes : 0;
     enum result result = state_merge_open(tidy->files, from, to, &tidy->merge);
     if (result == RESULT_OK) {
         result = state_db_create(&tidy->out, path, tidy->options, expected_bytes(tidy, from, to));
@@ -190,29 +244,45 @@ static enum result end(struct state_tidy *tidy)
     state_merge_close(tidy->merge); /* First: a base that is still open is not freed in steps. */
     tidy->merge = NULL;
     if (result == RESULT_OK) {
+        tidy->releasing = open_to_release(place); /* else the next call would free it at once */
         result = state_file_put_in_place(path, place);
     }
     if (result != RESULT_OK) {
+        if (tidy->releasing >= 0) { /* The rename may not be durable, so the content must stay. */
+            (void)close(tidy->releasing);
+            tidy->releasing = -1;
+        }
         (void)state_file_remove(path);
         return give_up(tidy, result);
     }
     merged.bytes = file_bytes(place);
+    note_obsolete(tidy);
     state_files_merged(files, tidy->from, tidy->to, &merged);
     tidy->gone_bytes -= tidy->gone_before;
     return RESULT_OK;
 }
 
-/* Copies rows for one step; ends the merge behind the last one. */
+static bool is_under_way(const struct state_tidy *tidy)
+{
+    return tidy->merge != NULL || has_obsolete(tidy);
+}
+
+/* One step: copies rows, ends the merge behind the last one, or removes what it has replaced. */
 static enum result go_on(struct state_tidy *tidy)
 {
+    if (has_obsolete(tidy)) {
+        remove_some(tidy);
+        return RESULT_OK;
+    }
     uint64_t bytes = 0;
-    while (bytes < STEP_BYTES) {
+    while (bytes < STATE_TIDY_STEP_BYTES) {
         const struct state_row *row = NULL;
-        enum result result = state_merge_next(tidy->merge, &row);
+        bool is_dropped = false;
+        enum result result = state_merge_advance(tidy->merge, &row, &is_dropped);
         if (result == RESULT_OK && row == NULL) {
             return end(tidy);
         }
-        if (result == RESULT_OK) {
+        if (result == RESULT_OK && !is_dropped) {
             result = state_db_add_row(&tidy->out, row);
         }
         if (result != RESULT_OK) {
@@ -246,22 +316,24 @@ static bool choose(const struct state_tidy *tidy, uint32_t *from, uint32_t *to)
 {
     const struct state_files *files = tidy->files;
     uint64_t changes_bytes = state_files_bytes(files, 1, files->count);
-    bool are_many =
-        changes_bytes > 2 * files->parts[0].bytes && changes_bytes > slack_bytes_max(tidy);
+    bool are_many = changes_bytes > 2 * files->parts[0].bytes &&
+                    changes_bytes > slack_bytes_max(tidy) && all_bytes(tidy) > 2 * tidy->live_bytes;
     *from = 0;
     *to = files->count - 1;
-    if (are_many || state_tidy_is_urgent(tidy)) {
+    if (are_many || is_urgent(tidy)) {
         return true;
     }
-    if (files->count - 1 <= CHANGES_MAX) {
+    uint64_t changes_max = min_u64(CHANGES_MAX + changes_bytes / LARGE_BYTES, LARGE_CHANGES_MAX);
+    if (files->count - 1 <= changes_max && !has_too_many_files(tidy)) {
         return false;
     }
     *from = first_of_newest(files);
     return true;
 }
 
-void state_tidy_wake(struct state_tidy *tidy)
+void state_tidy_wake(struct state_tidy *tidy, uint64_t live_bytes)
 {
+    tidy->live_bytes = live_bytes;
     tidy->is_resting = false;
 }
 
@@ -269,7 +341,7 @@ bool state_tidy_step(struct state_tidy *tidy)
 {
     uint32_t from;
     uint32_t to;
-    if (tidy->merge != NULL) {
+    if (is_under_way(tidy)) {
         return go_on(tidy) == RESULT_OK;
     }
     if (tidy->is_resting || !choose(tidy, &from, &to)) {
@@ -282,19 +354,33 @@ bool state_tidy_step(struct state_tidy *tidy)
     return begin(tidy, from, to) == RESULT_OK;
 }
 
-enum result state_tidy_finish(struct state_tidy *tidy)
+bool state_tidy_is_behind(const struct state_tidy *tidy)
 {
-    enum result result = RESULT_OK;
-    while (result == RESULT_OK && (tidy->merge != NULL || tidy->files->count > 1)) {
-        result = tidy->merge != NULL ? go_on(tidy) : begin(tidy, 0, tidy->files->count - 1);
-    }
-    return result;
+    return is_urgent(tidy) || has_too_many_files(tidy) || has_obsolete(tidy);
 }
 
-void state_tidy_try_finish(struct state_tidy *tidy)
+bool state_tidy_is_pressed(const struct state_tidy *tidy)
 {
-    if (tidy->files->count > 1 && has_room(tidy, 0, tidy->files->count - 1)) {
-        const enum result logged = state_tidy_finish(tidy);
-        (void)logged;
+    const struct state_files *files = tidy->files;
+    if (is_urgent(tidy) || has_too_many_files(tidy)) {
+        return true;
     }
+    return tidy->merge != NULL &&
+           (!has_room(tidy, tidy->from, tidy->to) ||
+            state_files_bytes(files, tidy->to + 1, files->count) >
+                state_files_bytes(files, tidy->from, tidy->to + 1) / PRESSED_DIVISOR);
+}
+
+bool state_tidy_has_room(const struct state_tidy *tidy, uint32_t count)
+{
+    return has_room(tidy, 0, count - 1);
+}
+
+enum result state_tidy_merge_first(struct state_tidy *tidy, uint32_t count)
+{
+    if (!is_under_way(tidy) && count == 1) {
+        return RESULT_OK;
+    }
+    enum result result = is_under_way(tidy) ? go_on(tidy) : begin(tidy, 0, count - 1);
+    return result == RESULT_OK ? RESULT_BUSY : result;
 }

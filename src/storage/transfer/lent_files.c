@@ -69,7 +69,7 @@ static void link_files(const struct state_files *state, void *context)
         .file_bytes = mem_alloc_zeroed(state->count + 1, sizeof(uint64_t)),
         .file_hashes = mem_alloc_zeroed(state->count + 1, sizeof(uint64_t)),
     };
-    bundle->result = state_bundle_link_only(state, bundle->path);
+    bundle->result = state_bundle_link(state, bundle->path);
     worker_submit(bundle->files->worker, &bundle->job);
 }
 

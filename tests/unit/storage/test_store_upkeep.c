@@ -223,7 +223,7 @@ UNIT_TEST(store_upkeep, a_copy_of_an_unreadable_base_fails_and_of_a_damaged_one_
     small_state(&fixture.base, "state.db", 1, "a1", 0);
     open_state(&fixture);
     CU_ASSERT(state_fixture_copy(&fixture, "copy") == RESULT_OK && fixture.outcome.copy_hash != 0);
-    call_faults_arm((struct call_fault){.calls = "read", .error = EIO, .in_any_thread = true});
+    call_faults_arm((struct call_fault){.calls = "pread", .error = EIO, .in_any_thread = true});
     CU_ASSERT_EQUAL(state_fixture_copy(&fixture, "again"), RESULT_IO);
     state_fixture_close(&fixture);
     fixture_sql_on(&fixture.base, "state.db", "UPDATE rows SET modified = 7");

@@ -80,6 +80,20 @@ UNIT_TEST(doctor_cluster, finds_slow_and_full_disks)
     ctl_findings_clear(&findings);
 }
 
+UNIT_TEST(doctor_cluster, names_the_largest_part_of_a_write)
+{
+    CU_ASSERT_EQUAL(judge(HEALTHY "write_batches:3\r\nwrite_log_usec:5000\r\n",
+                          HEALTHY "write_batches:1\r\nwrite_log_usec:3000\r\n"
+                                  "write_apply_usec:6000\r\nslowest_write_log_usec:20000\r\n"
+                                  "slowest_write_replication_usec:300000\r\n"),
+                    CTL_HINT);
+    CU_ASSERT_STRING_EQUAL(
+        text(3), "a write takes 3.5 ms on average; the largest part is the log write, with 2.0 ms");
+    CU_ASSERT_STRING_EQUAL(
+        text(4), "a recent write on c took 320 ms; the largest part was replication, with 300 ms");
+    ctl_findings_clear(&findings);
+}
+
 UNIT_TEST(doctor_cluster, finds_certificates_that_end)
 {
     CU_ASSERT_EQUAL(judge(HEALTHY "tls_certificate_days_left:90\r\n",

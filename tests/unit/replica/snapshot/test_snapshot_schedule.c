@@ -31,6 +31,17 @@ UNIT_TEST(replica_snapshot_schedule, the_interval_follows_the_state_within_its_l
     }
 }
 
+UNIT_TEST(replica_snapshot_schedule, the_trailing_log_follows_the_data_and_the_free_disk)
+{
+    struct replica_snapshot_options options = defaults;
+    struct snapshot_schedule schedule = {.resources = {2000 * MB, 4000 * MB}};
+    CU_ASSERT_EQUAL(schedule_trailing_bytes(&schedule, &options, 100 * MB), 32 * MB);
+    CU_ASSERT_EQUAL(schedule_trailing_bytes(&schedule, &options, 5000 * MB), 500 * MB);
+    CU_ASSERT_EQUAL(schedule_trailing_bytes(&schedule, &options, 50000 * MB), 1000 * MB);
+    options.trailing_bytes = MB;
+    CU_ASSERT_EQUAL(schedule_trailing_bytes(&schedule, &options, 5000 * MB), MB);
+}
+
 static struct snapshot_schedule grown_to_400_mb(void)
 {
     struct snapshot_schedule schedule = {.resources = {2000 * MB, 90000 * MB}};

@@ -32,6 +32,22 @@ UNIT_TEST(replica_snapshot_transfer, a_member_that_is_far_behind_fetches_the_sta
     snapshot_lab_close_with(&lab, &client);
 }
 
+UNIT_TEST(replica_snapshot_transfer, snapshots_that_overtake_a_copy_leave_it_its_log)
+{
+    struct lab_node *leader = snapshot_lab_open_with(&lab, &client, 3, 1);
+    leader->state.copy_ms = 20000;
+    struct lab_node *follower = snapshot_lab_leave_behind(&lab, &client);
+    lab_network_heal(&lab.network);
+    lab_run_for(&lab, 2000);
+    uint64_t commits = leader->state.commits;
+    snapshot_lab_write(&client, 1, 200);
+    CU_ASSERT(leader->state.copy_due_ms != 0 && leader->state.commits >= commits + 2);
+    CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 60000));
+    CU_ASSERT_EQUAL(follower->state.installs, 1);
+    CU_ASSERT_EQUAL(leader->state.copies, 1);
+    snapshot_lab_close_with(&lab, &client);
+}
+
 UNIT_TEST(replica_snapshot_transfer, several_receivers_share_a_copy_which_goes_when_it_is_done)
 {
     struct lab_node *first = NULL;

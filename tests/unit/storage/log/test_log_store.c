@@ -376,7 +376,7 @@ UNIT_TEST(log_store, every_pragma_holds_on_the_connection)
         {"PRAGMA trusted_schema", "0"},
         {"PRAGMA temp_store", "2"},
         {"PRAGMA auto_vacuum", "0"},
-        {"PRAGMA journal_size_limit", "65536"},
+        {"PRAGMA journal_size_limit", "67584"},
         {"PRAGMA page_size", "4096"},
     };
     struct fixture fixture;

@@ -220,6 +220,15 @@ bool state_fixture_has(const struct state_fixture *fixture, uint32_t slot, const
     return row != NULL && slice_equals(row->value, slice_of_string(value));
 }
 
+enum result state_fixture_merge_all(struct state_tidy *tidy)
+{
+    enum result result;
+    do {
+        result = state_tidy_merge_first(tidy, tidy->files->count);
+    } while (result == RESULT_BUSY);
+    return result;
+}
+
 void state_fixture_merge(struct state_fixture *fixture)
 {
     struct state_files files;
@@ -227,7 +236,7 @@ void state_fixture_merge(struct state_fixture *fixture)
     require(state_files_open(&files, fixture->base.directory, &fixture->options) == RESULT_OK,
             "find the files of the state");
     state_tidy_init(&tidy, &files, &fixture->options);
-    require(state_tidy_finish(&tidy) == RESULT_OK, "merge them");
+    require(state_fixture_merge_all(&tidy) == RESULT_OK, "merge them");
     state_files_close(&files);
 }
 

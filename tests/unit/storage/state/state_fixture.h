@@ -52,6 +52,10 @@ void state_fixture_remove(struct state_fixture *fixture, uint32_t slot, const ch
 void state_fixture_put(struct state_fixture *fixture);
 void state_fixture_commit(struct state_fixture *fixture, uint64_t index);
 
+/* Runs all steps of a merge into one file. */
+struct state_tidy;
+enum result state_fixture_merge_all(struct state_tidy *tidy);
+
 /* For a closed store: makes one file of the state, state.db. */
 void state_fixture_merge(struct state_fixture *fixture);
 

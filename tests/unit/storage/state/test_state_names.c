@@ -230,13 +230,11 @@ UNIT_TEST(state_names, moving_a_bundle_frees_its_names_even_if_a_rename_fails)
 UNIT_TEST(state_names, a_bundle_does_not_replace_a_file_of_its_name)
 {
     struct state_files files;
-    uint64_t bytes;
-    uint64_t hash;
     fixture_init(&fixture);
     small_state_in_three_files(&fixture);
     small_write_text(&fixture, "b", "text");
     CU_ASSERT_EQUAL(state_files_open(&files, fixture.directory, NULL), RESULT_OK);
-    CU_ASSERT_EQUAL(state_bundle_link(&files, at("b"), &bytes, &hash), RESULT_EXISTS);
+    CU_ASSERT_EQUAL(state_bundle_link(&files, at("b")), RESULT_EXISTS);
     CU_ASSERT_STRING_EQUAL(small_read_text(&fixture, "b"), "text");
     state_files_close(&files);
     fixture_deinit(&fixture);

@@ -5,10 +5,12 @@
 #include "storage/offline/backup_file.h"
 #include "storage/offline/offline.h"
 #include "storage/state/state_bundle.h"
+#include "storage/state/state_copy.h"
 #include "storage/state/state_db.h"
 #include "storage/state/state_save.h"
 #include "unit/storage/fault_sweep.h"
 #include "unit/storage/small_data.h"
+#include "unit/storage/state/state_fixture.h"
 
 static struct state_meta meta;
 static uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
@@ -153,7 +155,7 @@ static enum result merge(struct fixture *fixture)
     struct state_store_options owner = small_owner(fixture);
     find_files(fixture, &files);
     state_tidy_init(&tidy, &files, &owner);
-    enum result result = state_tidy_finish(&tidy);
+    enum result result = state_fixture_merge_all(&tidy);
     CU_ASSERT_EQUAL(files.count, result == RESULT_OK ? 1 : 3);
     state_files_close(&files);
     return result;
@@ -226,10 +228,12 @@ UNIT_TEST(state_sweeps, a_save_counts_whole_or_not_at_all)
 static enum result link_bundle(struct fixture *fixture)
 {
     struct state_files files;
-    uint64_t bytes;
-    uint64_t hash;
+    struct state_copy copy;
     find_files(fixture, &files);
-    enum result result = state_bundle_link(&files, small_path(fixture, "sent"), &bytes, &hash);
+    enum result result = state_copy_begin(&copy, &files, small_path(fixture, "sent"), false);
+    while (result == RESULT_BUSY) {
+        result = state_copy_step(&copy);
+    }
     state_files_close(&files);
     return result;
 }

@@ -9,6 +9,7 @@
 #include "storage/state/state_save.h"
 #include "unit/storage/call_faults.h"
 #include "unit/storage/small_data.h"
+#include "unit/storage/state/state_fixture.h"
 
 enum { MANY = 17 }; /* files of changes, from which on the newest are merged */
 
@@ -48,7 +49,7 @@ static void end(void)
 /* The position of the first file of the merge that begins, or -1. */
 static int first_merged(void)
 {
-    state_tidy_wake(&tidy);
+    state_tidy_wake(&tidy, tidy.live_bytes);
     int from = state_tidy_step(&tidy) ? (int)tidy.from : -1;
     state_tidy_stop(&tidy);
     CU_ASSERT_FALSE(small_exists(&fixture, "state.merged.part"));
@@ -71,6 +72,20 @@ UNIT_TEST(state_tidy_choice, all_is_merged_when_changes_exceed_the_slack_and_twi
     end();
 }
 
+UNIT_TEST(state_tidy_choice, files_of_new_data_stay_as_they_are)
+{
+    begin(MANY);
+    uint64_t bytes = 0;
+    for (uint32_t i = 1; i <= MANY; i++) {
+        bytes += files.parts[i].bytes = UINT64_C(64) << 20;
+    }
+    state_tidy_wake(&tidy, bytes * 6 / 10);
+    CU_ASSERT_EQUAL(first_merged(), -1);
+    state_tidy_wake(&tidy, bytes * 4 / 10);
+    CU_ASSERT_EQUAL(first_merged(), 0);
+    end();
+}
+
 UNIT_TEST(state_tidy_choice, it_is_urgent_when_more_than_the_slack_and_than_half_is_gone)
 {
     static const struct {
@@ -83,13 +98,13 @@ UNIT_TEST(state_tidy_choice, it_is_urgent_when_more_than_the_slack_and_than_half
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         options.slack_bytes_max = cases[i].slack;
         state_tidy_note_live(&tidy, 0, cases[i].live);
-        CU_ASSERT_EQUAL(state_tidy_is_urgent(&tidy), cases[i].is_urgent);
+        CU_ASSERT_EQUAL(state_tidy_is_behind(&tidy), cases[i].is_urgent);
         CU_ASSERT_EQUAL(first_merged(), cases[i].is_urgent ? 0 : -1);
     }
     state_tidy_note_removals(&tidy, 1); /* of two rows */
-    CU_ASSERT_FALSE(state_tidy_is_urgent(&tidy));
+    CU_ASSERT_FALSE(state_tidy_is_behind(&tidy));
     state_tidy_note_removals(&tidy, 1);
-    CU_ASSERT(state_tidy_is_urgent(&tidy));
+    CU_ASSERT(state_tidy_is_behind(&tidy));
     end();
 }
 
@@ -144,6 +159,7 @@ UNIT_TEST(state_tidy_choice, without_twice_the_room_it_waits_for_the_next_save)
     CU_ASSERT_FALSE(state_tidy_step(&tidy));
     CU_ASSERT_EQUAL(first_merged(), 0);
     state_tidy_note_live(&tidy, 0, 600); /* What is gone needs no room. */
+    state_tidy_wake(&tidy, 0);
     call_faults_set_free_bytes(1200);
     CU_ASSERT_EQUAL(first_merged(), 0);
     call_faults_arm((struct call_fault){.calls = "statvfs", .error = EIO});
@@ -157,15 +173,15 @@ UNIT_TEST(state_tidy_choice, finishing_ends_a_merge_of_the_base_alone)
     options.slack_bytes_max = 10;
     state_tidy_note_live(&tidy, 0, 0);
     CU_ASSERT(state_tidy_step(&tidy));
-    CU_ASSERT_EQUAL(state_tidy_finish(&tidy), RESULT_OK);
-    CU_ASSERT(!state_tidy_is_urgent(&tidy) && !small_exists(&fixture, "state.merged.part"));
+    CU_ASSERT_EQUAL(state_fixture_merge_all(&tidy), RESULT_OK);
+    CU_ASSERT(!state_tidy_is_behind(&tidy) && !small_exists(&fixture, "state.merged.part"));
     end();
 }
 
 static void finish(struct fixture *own)
 {
     (void)own;
-    _Exit((int)state_tidy_finish(&tidy));
+    _Exit((int)state_fixture_merge_all(&tidy));
 }
 
 UNIT_TEST(state_tidy_choice, damage_that_a_merge_finds_stops_the_process)
@@ -224,13 +240,13 @@ UNIT_TEST(state_tidy_choice, a_save_that_removes_a_slot_makes_its_rows_count_as_
 UNIT_TEST(state_tidy_choice, a_small_process_has_too_many_files_once_they_can_be_merged)
 {
     begin(MANY);
-    CU_ASSERT_FALSE(state_tidy_has_too_many_files(&tidy));
+    CU_ASSERT_FALSE(state_tidy_is_behind(&tidy));
     options.memory_bytes = 512 * 1024 * 1024;
-    CU_ASSERT_FALSE(state_tidy_has_too_many_files(&tidy));
+    CU_ASSERT_FALSE(state_tidy_is_behind(&tidy));
     options.memory_bytes = 1;
-    CU_ASSERT(state_tidy_has_too_many_files(&tidy));
-    state_tidy_wake(&tidy);
-    while (state_tidy_has_too_many_files(&tidy) && state_tidy_step(&tidy)) {
+    CU_ASSERT(state_tidy_is_behind(&tidy));
+    state_tidy_wake(&tidy, tidy.live_bytes);
+    while (state_tidy_is_behind(&tidy) && state_tidy_step(&tidy)) {
     }
     CU_ASSERT(files.count <= MANY);
     end();
