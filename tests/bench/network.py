@@ -79,7 +79,7 @@ CASES = (Case("SET"), Case("SET", "follower"), Case("GET"), Case("GET", "followe
 TARGETS = {Case("SET"): (1.1, 1.05), Case("SET", "follower"): (1.25, 1.25),
            Case("GET"): (1.15, 1.15), Case("GET", "follower"): (1.15, 1.15)}
 # The bar and the aim at 1 ms, as multiples of the latency at IDLE_RATE.
-LOADED_TARGETS = {Case("SET", rate=3000): (1.3, 1.15), Case("GET", rate=3000): (1.2, 1.2)}
+LOADED_TARGETS = {Case("SET", rate=3000): (1.25, 1.1), Case("GET", rate=3000): (1.2, 1.2)}
 
 
 def ports_of(cluster: servers.Quorum) -> dict[str, int]:

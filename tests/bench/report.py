@@ -2,7 +2,7 @@
 import csv
 import html
 import statistics
-from typing import NamedTuple
+from typing import Mapping, NamedTuple
 
 COLUMNS = ("redis a", "redis b", "redis c", "other", "bare", "one node", "quorum")
 HEADS = ("redis (a)", "redis (b)", "redis (c)", "other", "bare", "one node", "quorum")
@@ -165,3 +165,31 @@ def write_svg(path, rows):
     lines += [chart_line(row, TOP + LINE_HEIGHT * i) for i, row in enumerate(shown)]
     with open(path, "w") as out:
         out.write("\n".join([*lines, "</svg>"]) + "\n")
+
+
+SERIES_COLOURS = ("#1f6fb2", "#e08a1e", "#7a8ca5")
+
+
+def write_bars(path: str, title: str, groups: Mapping[str, Mapping[str, float]]) -> None:
+    """A bar for each series of each group, on a linear scale from 0."""
+    left, width, bar, gap = 250, 420, 15, 12
+    series = list(next(iter(groups.values())))
+    largest = max(value for group in groups.values() for value in group.values())
+    parts, x, y = [f'<text x="12" y="24" font-size="16">{html.escape(title)}</text>'], 12, 64
+    for name, colour in zip(series, SERIES_COLOURS):
+        parts.append(f'<rect x="{x}" y="37" width="12" height="12" fill="{colour}"/>'
+                     f'<text x="{x + 17}" y="48">{html.escape(name)}</text>')
+        x += 40 + 7 * len(name)
+    for label, group in groups.items():
+        parts.append(f'<text x="{left - 8}" y="{y + len(series) * bar // 2 + 4}" text-anchor="end">'
+                     f'{html.escape(label)}</text>')
+        for name, colour in zip(series, SERIES_COLOURS):
+            length = group[name] / largest * width
+            parts.append(f'<rect x="{left}" y="{y}" width="{length:.1f}" height="{bar - 2}" fill="{colour}"/>'
+                         f'<text x="{left + length + 5:.1f}" y="{y + 11}" font-size="11">{group[name]:.1f}</text>')
+            y += bar
+        y += gap
+    with open(path, "w", encoding="utf-8") as out:
+        out.write("\n".join([f'<svg xmlns="http://www.w3.org/2000/svg" width="{left + width + 50}" height="{y}" '
+                             'font-family="sans-serif" font-size="13">',
+                             '<rect width="100%" height="100%" fill="white"/>', *parts, "</svg>"]) + "\n")

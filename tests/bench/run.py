@@ -21,6 +21,7 @@ import tempfile
 import time
 
 import archive
+import commands
 import forwarding
 import loads
 import memory
@@ -32,6 +33,7 @@ import search
 import servers
 import shards
 import spanning
+import steady
 import storage
 import throughput
 import untagged
@@ -65,7 +67,7 @@ class Plan:
             self.phases += ["overload", "types", "growth", "nodes", "values", "dataset", "storage",
                             "amplification", "start", "containers", "snapshots", "network",
                             "pipelines", "writes", "memory", "shards", "forwarding", "spanning",
-                            "untagged", "scaling", "archive", "modules", "search"]
+                            "untagged", "scaling", "archive", "modules", "search", "steady", "commands"]
 
 
 class Bench:
@@ -119,6 +121,7 @@ class Bench:
                    throughput.texts(self.compared) + self.profiles.texts() + self.texts)
         write_csv(f"{self.out}/bench.csv", self.rows, self.figures)
         write_svg(f"{self.out}/bench.svg", self.rows)
+        throughput.write_chart(f"{self.out}/throughput.svg", self.compared)
 
     # ---- Rounds ----
 
@@ -385,6 +388,12 @@ class Bench:
         """Bytes that one node writes for large values, with its snapshots."""
         keys, size, count = 10000, 64000, 40000
         quorum = self.quorum(1)
+        fresh_count = 200 * MILLION // size
+        fresh = storage.written_by(quorum, lambda port: loads.sets(port, fresh_count, size, 1000 * MILLION))
+        self.cost("written for a byte of value, one node, 200 MB of new keys", "bytes", (2.2, 2.0),
+                  fresh.bytes / (fresh_count * size))
+        quorum.kill()
+        quorum = self.quorum(1)
         large = storage.written_by(quorum, lambda port: loads.sets(port, count, size, keys))
         row = self.cost("written for a byte of value, one node, 10,000 keys of 64000 bytes",
                         "bytes", (2.2, 2.0), large.bytes / (count * size))
@@ -478,6 +487,13 @@ class Bench:
 
     def phase_search(self) -> None:
         self.texts.append(search.run(self.build, self.directory))
+
+    def phase_steady(self) -> None:
+        self.add(steady.run(self.build, self.directory, f"{self.out}/latency.svg"))
+
+    def phase_commands(self) -> None:
+        for results in commands.run(self.build, self.directory):
+            self.add(results)
 
     def run(self, phases):
         try:

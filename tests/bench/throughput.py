@@ -2,7 +2,7 @@
 from typing import Mapping, NamedTuple
 
 import loads
-from report import Row, layout, number
+from report import Row, layout, number, write_bars
 
 # The heading, the column that is measured, and the column that it is divided by.
 RATIOS = (("Three nodes to Redis", "quorum", "redis b"),
@@ -34,7 +34,7 @@ class Work(NamedTuple):
 
 
 RESP_WORKS = (
-    Work("set", pipeline=32, bars=(1.0, 1.4), has_bare=True),
+    Work("set", pipeline=32, bars=(1.0, 1.2), has_bare=True),
     Work("set", 200, pipeline=32),
     Work("set", bars=(0.95, 1.1), has_bare=True),
     Work("set", bars=(0.75, 0.9), way="follower", has_bare=True),
@@ -74,3 +74,13 @@ def texts(rows: Mapping[Work, Row]) -> list[str]:
                           *("" if ratio is None else f"{ratio:.2f}" for ratio in ratios)))
     heads = ("Load", "Clients", "Redis, requests/s", *(head for head, _, _ in RATIOS))
     return ["\n".join(layout([heads, *cells]))] if cells else []
+
+
+def write_chart(path: str, rows: Mapping[Work, Row]) -> None:
+    """Writes the chart of docs/benchmarks.md, if its loads were measured."""
+    columns = {"One node": "one node", "Three nodes": "quorum", "Redis with two replicas": "redis c"}
+    groups = {work.load(): {name: row.ratio(column) for name, column in columns.items()}
+              for work, row in rows.items()
+              if work.connections == 50 and row.values["one node"] and work in RESP_WORKS + DATASET_WORKS}
+    if groups:
+        write_bars(path, "Requests a second from 50 clients, as a multiple of one durable Redis", groups)

@@ -98,12 +98,14 @@ static void raft_write_times(struct buf *out, const struct write_times *times, u
 {
     struct write_sample slowest = write_times_slowest(times, now_ms);
     LINE("write_batches:%llu\r\n", (u64)times->samples_count);
-    for (enum write_part part = 0; part < WRITE_PARTS; part++) {
-        LINE("write_%s_usec:%llu\r\n", write_part_name(part), (u64)times->parts_us[part].sum);
-    }
-    for (enum write_part part = 0; part < WRITE_PARTS; part++) {
-        LINE("slowest_write_%s_usec:%llu\r\n", write_part_name(part), (u64)slowest.parts_us[part]);
-    }
+    LINE("write_waiting_usec:%llu\r\nwrite_log_usec:%llu\r\n",
+         (u64)times->parts_us[WRITE_WAITING].sum, (u64)times->parts_us[WRITE_LOG].sum);
+    LINE("write_replication_usec:%llu\r\nwrite_apply_usec:%llu\r\n",
+         (u64)times->parts_us[WRITE_REPLICATION].sum, (u64)times->parts_us[WRITE_APPLY].sum);
+    LINE("slowest_write_waiting_usec:%llu\r\nslowest_write_log_usec:%llu\r\n",
+         (u64)slowest.parts_us[WRITE_WAITING], (u64)slowest.parts_us[WRITE_LOG]);
+    LINE("slowest_write_replication_usec:%llu\r\nslowest_write_apply_usec:%llu\r\n",
+         (u64)slowest.parts_us[WRITE_REPLICATION], (u64)slowest.parts_us[WRITE_APPLY]);
 }
 
 void info_raft(struct buf *out, struct replica *replica, const struct replica_figures *figures,
