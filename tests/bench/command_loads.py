@@ -63,7 +63,7 @@ LPUSH list a;LTRIM list 0 -2|LRANGE list -3 -1|LSET list -1 z|LREM list -1 y;RPU
 XINFO STREAM stream|XINFO STREAM stream FULL COUNT 2|XINFO GROUPS stream|XPENDING stream g|XACK stream g %-1
 XAUTOCLAIM stream g c 0 % COUNT 2 JUSTID|XDEL stream %-1|XADD stream * a b|GETRANGE text % 5|SETRANGE text % ab
 APPEND text a|BITFIELD text INCRBY u8 % 1|EXPIRE text 9999;PERSIST text|RENAME zset z;RENAME z zset"""
-# Redis 7.0 lacks these.
+# Redis 7.0 lacks these. FT.SUGGET ranks all matches, so its prefix has few.
 OWN_GROWTH = """HEXPIRE hash 9999 FIELDS 1 f%|HTTL hash FIELDS 1 f%|HGETDEL hash FIELDS 1 f%
 JSON.GET array $[%]|JSON.SET array $[%] 7|JSON.NUMINCRBY array $[%] 1|JSON.ARRLEN array $|JSON.TYPE array $
 JSON.ARRAPPEND array $ 1;JSON.ARRPOP array $|JSON.ARRINDEX array $ 1|JSON.GET array $[2:5]|JSON.MGET array $[%]
@@ -72,7 +72,7 @@ JSON.MERGE object $ {"f%":2}|JSON.MSET object $.f% 3|JSON.STRLEN string $|JSON.T
 BF.ADD bloom x%|BF.EXISTS bloom %|BF.INFO bloom|BF.CARD bloom|CF.ADD cuckoo x%|CF.COUNT cuckoo %|CF.INFO cuckoo
 CF.ADD cuckoo y;CF.DEL cuckoo y|CMS.INCRBY counts % 1|CMS.QUERY counts %|CMS.INFO counts|TOPK.ADD top %
 TOPK.QUERY top %|TOPK.LIST top|TDIGEST.ADD digest %|TDIGEST.QUANTILE digest 0.9|TDIGEST.RANK digest %
-FT.SUGGET words w1 MAX 3|FT.SUGADD words w% 1|FT.SUGLEN words"""
+FT.SUGGET words w% MAX 3|FT.SUGADD words w% 1|FT.SUGLEN words"""
 
 
 def growth_data(size: int, has_own: bool) -> Iterator[Sequence[object]]:

@@ -17,6 +17,14 @@
 /* More than a row has beside its key and value: numbers, and the header that tells their sizes. */
 enum { ROW_OVERHEAD_BYTES = 128, SMALL_BYTES = 1024 * 1024, SMALL_PAGE_BYTES = 4096 };
 
+/* The short last part of a value leaves a gap of up to one part in its page. That matters unless
+ * the value fills many pages, so smaller values get smaller parts. Each part repeats the key. */
+enum {
+    SMALL_PART_BYTES = 4000,
+    SHORT_KEY_BYTES = 64,
+    MEDIUM_VALUE_BYTES = 4 * STATE_DB_PAGE_BYTES
+};
+
 uint64_t state_db_row_checksum(const struct state_row *row)
 {
     uint8_t head[32];
@@ -100,7 +108,9 @@ static size_t part_bytes_for(const struct state_db *db, size_t key_size)
 
 static enum result add_parts(struct state_db *db, const struct state_row *row)
 {
-    size_t part_bytes = part_bytes_for(db, row->key.size);
+    bool has_small_parts =
+        row->key.size <= SHORT_KEY_BYTES && row->value.size <= MEDIUM_VALUE_BYTES;
+    size_t part_bytes = has_small_parts ? SMALL_PART_BYTES : part_bytes_for(db, row->key.size);
     enum result result = RESULT_OK;
     uint64_t part = 0;
     for (size_t at = 0; at < row->value.size && result == RESULT_OK; at += part_bytes) {

@@ -164,8 +164,8 @@ UNIT_TEST(state_rows, a_value_is_cut_when_it_does_not_fit_into_a_part_with_its_k
 {
     fixture_init(&fixture);
     CU_ASSERT_EQUAL(parts_of(10, STATE_DB_PART_BYTES - 10), 0);
-    CU_ASSERT_EQUAL(parts_of(10, STATE_DB_PART_BYTES - 9), 2);
-    CU_ASSERT_EQUAL(parts_of(10, 2 * (STATE_DB_PART_BYTES - 10)), 2);
+    CU_ASSERT_EQUAL(parts_of(10, STATE_DB_PART_BYTES - 9), 5);
+    CU_ASSERT_EQUAL(parts_of(100, 2 * (STATE_DB_PART_BYTES - 100)), 2);
     CU_ASSERT_EQUAL(parts_of(STATE_DB_PART_BYTES, STATE_DB_PART_BYTES), 0);
     CU_ASSERT_EQUAL(parts_of(STATE_DB_PART_BYTES, STATE_DB_PART_BYTES + 1), 2);
     fixture_deinit(&fixture);
