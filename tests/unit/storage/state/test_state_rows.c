@@ -30,7 +30,7 @@ static const struct {
     {"UPDATE rows SET key = x'1f207e7f5c27' WHERE key = x'61'", RESULT_CORRUPT,
      "key '\\x1f ~\\x7f\\x5c\\x27' in slot 1"},
     {"DELETE FROM parts WHERE part = 0", RESULT_CORRUPT, "lacks a part of its value"},
-    {"INSERT INTO parts VALUES (9, x'00', 0, x'00')", RESULT_CORRUPT, "3 parts of values"},
+    {"INSERT INTO parts VALUES (9, x'00', 0, x'00')", RESULT_CORRUPT, "6 parts of values"},
     {"UPDATE identity SET format_version = 0", RESULT_VERSION, "has format version 0"},
     {"UPDATE identity SET format_version = 1", RESULT_CORRUPT, "checksum of table identity"},
     {"UPDATE identity SET format_version = 4", RESULT_VERSION, "has format version 4"},
