@@ -223,7 +223,9 @@ static void note_budget(const struct run *run)
     struct forwarding *forwarding = run->session->forwarding;
     uint32_t limit = run->may_stop ? forwarding->done_count : 1;
     if (run->refusal == CALL_LATER) {
-        forward_restart_timeout(forwarding, executor_now_ms(run->session->executor));
+        if (!run->reported.has_escaped) { /* else it waits for the level of another shard */
+            forward_restart_timeout(forwarding, executor_now_ms(run->session->executor));
+        }
         limit = run->items_count / 2;
     }
     if (run->is_pipeline && limit < forwarding->run_limit) {

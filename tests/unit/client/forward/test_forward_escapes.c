@@ -6,8 +6,9 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "kv/keyspace/keyspace_cost.h"
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shards_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
 /* Pops from a, and pushes to the key that the popped element names. */
@@ -59,6 +60,22 @@ UNIT_TEST(forward_escapes, a_new_shard_runs_scripts_while_a_shard_that_they_do_n
     (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, shard_lab_leader(0));
     shard_lab_run(4000);
     forward_lab_expect(shard_lab_client(3), FOLLOW ";LLEN b", ":1 :1");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_escapes, a_script_that_waits_for_the_level_of_a_shard_times_out)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_expect(client, "RPUSH a b", ":1");
+    lab_crash(shard_lab_leader(1));
+    lab_client_say(client, FOLLOW);
+    for (uint32_t ms = 0; ms < 3 * client->node->replica->options.request_timeout_ms; ms++) {
+        /* As after a new shard's first report, which has no generation yet. */
+        client->node->replica->shards->identity.known[1] = (struct shard_record){0};
+        shard_lab_run(1);
+    }
+    EXPECT_TEXT(lab_client_hear(client, 0), "-TRYAGAIN the script needs keys ...");
     shard_lab_close();
 }
 
