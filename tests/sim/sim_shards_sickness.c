@@ -128,6 +128,23 @@ static bool has_idle_disks(const struct lab *lab)
     return is_idle;
 }
 
+/* A shard accepts no message from one that it does not know, and the cut may keep it from learning
+ * of a shard that has just joined. */
+static bool has_relay(struct sim_world *world, uint32_t members)
+{
+    uint32_t relays = members & ~world->sickness.sites;
+    for (uint32_t end = 0; end < world->labs.count; end++) {
+        const struct lab_node *leader = lab_leader(world->labs.labs[end]);
+        bool is_cut_off = world->sickness.is_cut && (world->sickness.sites >> end & 1) != 0;
+        for (uint32_t i = 0; is_cut_off && leader != NULL && i < world->labs.count; i++) {
+            if (sim_site_number(&world->sites[i], shards_catalog(leader->replica)) == SHARD_NONE) {
+                relays &= ~(1u << i);
+            }
+        }
+    }
+    return relays != 0;
+}
+
 bool sim_sickness_goes_on(struct sim_world *world)
 {
     struct sim_sickness *sickness = &world->sickness;
@@ -137,7 +154,7 @@ bool sim_sickness_goes_on(struct sim_world *world)
     sickness->commits = world->counts[SIM_COMMITS];
     /* The operator may have removed one of these shards, or the last one that reaches both. */
     if (sim->lab.now_ms >= sickness->until_ms || (sickness->sites & ~members) != 0 ||
-        members == sickness->sites) {
+        !has_relay(world, members)) {
         sickness->is_cut = false;
         return false;
     }
