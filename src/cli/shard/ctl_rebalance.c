@@ -533,7 +533,7 @@ const struct ctl_command ctl_command_rebalance = {
 
 const struct ctl_command ctl_command_shard = {
     .name = "shard",
-    .summary = "drain, fill, remove, replace or admit a shard",
+    .summary = "move slots, or drain, remove, replace or admit a shard",
     .usage = "drain N | move SLOTS N | remove N | admit [--force]\n"
              "       | replace N --with HOST:PORT (--from SOURCE | --empty) [--force]\n"
              "       " SOURCE_USAGE "\n"

@@ -228,6 +228,7 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         metering_note_steps(replica, outcome.steps);
         if ((is_write || is_call) && fair_share_charge(replica, header, outcome.steps)) {
             if (own != NULL) {
+                write_times_note_applied(replica, own);
                 fair_share_requeue(replica, i + 1, client);
             }
             return;

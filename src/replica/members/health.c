@@ -69,6 +69,8 @@ static void judge_member(const struct health_facts *facts, char *reason)
         FAIL(reason, "%s",
              facts->was_member ? "this node was removed from its cluster"
                                : "this node has not been added to a cluster yet");
+    } else if (facts->awaits_vote) {
+        FAIL(reason, "this node has a new disk or has just been added, and does not vote yet");
     } else if (facts->is_rejected) {
         FAIL(reason, "this node is a copy or a former node of its shard, or has lost its data; "
                      "quorumctl doctor says what to do");
@@ -192,6 +194,14 @@ static bool reaches_leader(const struct replica *replica)
     return link.is_connected && replica->now_ms - oldest_ms <= HEALTH_LEADER_SILENT_MS;
 }
 
+/* A rolling restart stops the next node when this one is ready, and then needs its vote. */
+static bool awaits_vote(const struct replica *replica)
+{
+    const struct raft_member *self =
+        raft_configuration_find(replica_configuration(replica), replica->self);
+    return self != NULL && self->role != RAFT_LEARNER && !replica->status.is_voter;
+}
+
 void replica_get_health_facts(const struct replica *replica, struct health_facts *out)
 {
     *out = (struct health_facts){.is_loading = replica == NULL};
@@ -206,6 +216,7 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     out->reaches_leader = reaches_leader(replica);
     out->is_member = status->is_member;
     out->was_member = !status->is_member && replica_configuration(replica)->members_count > 0;
+    out->awaits_vote = awaits_vote(replica);
     out->is_rejected = shard_identity_rejection(replica) != REJECTION_NONE;
     out->is_unconfirmed = !shard_identity_is_confirmed(replica);
     out->is_shard_joining = shards_route(replica, 0) == SLOT_UNREGISTERED;
@@ -244,6 +255,7 @@ bool replica_is_ready_itself(const struct replica *replica)
         facts.reaches_leader = true;
     }
     facts.is_catching_up = false; /* announce.c reports this at once */
+    facts.awaits_vote = false;
     facts.is_rejected = false;
     facts.is_unconfirmed = false;
     facts.is_shard_joining = false;

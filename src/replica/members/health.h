@@ -36,6 +36,7 @@ struct health_facts {
     bool is_leader_overdue; /* raft_is_leader_overdue */
     bool reaches_leader;    /* what it sends gets there, and is answered */
     bool is_member;
+    bool awaits_vote; /* it is no learner, and no voter yet */
     bool was_member;  /* it has members, and is none of them */
     bool is_rejected; /* shard/shard_identity.h */
     bool is_unconfirmed;

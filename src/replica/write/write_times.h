@@ -41,7 +41,8 @@ struct write_times {
 void write_times_note_step(struct replica *replica, const struct raft_status *before,
                            const struct raft_ready *ready);
 
-/* A batch of this node was applied, as a part of the entry after the applied index. */
+/* A batch of this node was applied, whole or up to its fair share, in the entry after the applied
+ * index. */
 void write_times_note_applied(struct replica *replica, const struct batch *batch);
 
 /* The slowest sample of this period and the one before; all zero if there is none. */

@@ -240,6 +240,28 @@ UNIT_TEST(health, a_node_that_has_lost_its_state_is_not_ready_before_the_fetch_b
     snapshot_lab_close_with(&lab, &clients[0]);
 }
 
+UNIT_TEST(health, a_wiped_node_is_not_ready_before_it_votes)
+{
+    static struct lab own;
+    static struct lab_client writer;
+    struct lab_node *leader = snapshot_lab_open_with(&own, &writer, 3, 1);
+    struct lab_node *wiped = &own.nodes[(leader->number + 1) % 3];
+    snapshot_lab_write(&writer, 1, 20);
+    lab_crash(wiped);
+    lab_wipe(wiped);
+    snapshot_lab_start(wiped);
+    wiped->disk.delay_ms_min = 30;
+    char reasons[HEALTH_TEXT_BYTES] = "not asked";
+    for (uint32_t ms = 0; ms < 10000 && reasons[0] != '\0'; ms++) {
+        lab_client_say(&writer, "INCR n");
+        lab_run_for(&own, 1);
+        replica_describe_health(wiped->replica, reasons);
+    }
+    CU_ASSERT_STRING_EQUAL(reasons, "");
+    CU_ASSERT_TRUE(wiped->replica->status.is_voter);
+    snapshot_lab_close_with(&own, &writer);
+}
+
 UNIT_TEST(health, a_node_that_was_removed_is_not_ready)
 {
     struct lab_node *leader = open_three(3);

@@ -1,5 +1,5 @@
 /* test_write_times.c -- a delay shows in the part of a write's time that caused it. */
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "replica/replica_internal.h"
 #include "replica/write/write_times.h"
 #include "unit/replica/snapshot_lab.h"
@@ -50,6 +50,21 @@ UNIT_TEST(write_times, slow_links_show_as_replication_on_leader_and_follower)
     expect_slowest(leader, WRITE_REPLICATION, DELAY_MS / 2);
     CU_ASSERT_STRING_EQUAL(snapshot_lab_ask(follower, "SET k w", 500), "+OK\r\n");
     expect_slowest(follower, WRITE_REPLICATION, DELAY_MS / 2);
+    snapshot_lab_close_with(&lab, &client);
+}
+
+UNIT_TEST(write_times, a_script_that_uses_up_its_share_is_counted)
+{
+    struct lab_node *leader = snapshot_lab_open_with(&lab, &client, 3, 1);
+    leader->replica->options.script_part_steps = 1000;
+    uint64_t count = leader->replica->write_times->samples_count;
+    const struct slice words[] = {
+        SLICE_LITERAL("EVAL"),
+        SLICE_LITERAL("redis.call('SET', 'k', 'v') for i = 1, 15000 do end return 1"),
+        SLICE_LITERAL("0")};
+    lab_client_send(&client, words, 3);
+    EXPECT_TEXT(lab_client_hear(&client, 2000), ":1\r\n");
+    CU_ASSERT_EQUAL(leader->replica->write_times->samples_count, count + 1);
     snapshot_lab_close_with(&lab, &client);
 }
 
