@@ -69,7 +69,8 @@ UNIT_TEST(forward_escapes, a_script_that_waits_for_the_level_of_a_shard_times_ou
     struct lab_client *client = shard_lab_client(0);
     forward_lab_expect(client, "RPUSH a b", ":1");
     lab_crash(shard_lab_leader(1));
-    lab_client_say(client, FOLLOW);
+    shard_lab_leader(2)->replica->options.script_part_steps = 1000;
+    lab_client_say(client, "EVAL for\ti=1,15000\tdo\tend\tredis.call('SET','b',1) 1 a");
     for (uint32_t ms = 0; ms < 3 * client->node->replica->options.request_timeout_ms; ms++) {
         /* As after a new shard's first report, which has no generation yet. */
         client->node->replica->shards->identity.known[1] = (struct shard_record){0};
