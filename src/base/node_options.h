@@ -470,8 +470,8 @@ OPTION(snapshot, log_entries, LONG, "snapshot-entries", "100000", snapshots, "N"
        "take a snapshot when the Raft log has grown by this many entries",
        RANGE(1, UINT32_MAX), .flags = CONFIG_MUTABLE)
 OPTION(snapshot, trailing_bytes, BYTES, "snapshot-trailing-bytes", "0", snapshots, "BYTES",
-       "Raft log to keep before a snapshot, for slow followers; 0: a tenth of the data, and at least "
-       "half of snapshot-log-bytes",
+       "Raft log to keep before a snapshot, for slow followers; 0: a tenth of the data, and at "
+       "least half of snapshot-log-bytes",
        RANGE(0, 1024 * GB), .flags = CONFIG_MUTABLE)
 OPTION(snapshot, memory_bytes, BYTES, "log-memory-bytes", "8mb", snapshots, "BYTES",
        "memory for caching the newest Raft log entries",

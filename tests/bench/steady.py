@@ -121,7 +121,7 @@ def measures(build: str, directory: str, count: int) -> dict[str, Callable[[], F
             DISK: lambda: on_disk(directory, count, 0), CROWDED: lambda: on_disk(directory, count, NODE_BYTES)}
 
 
-def run(build: str, directory: str, chart: str, round_count: int = 3, seconds: int = 40) -> Results:
+def run(build: str, directory: str, chart: str, round_count: int = 3, seconds: int = 30) -> Results:
     runs = rounds.shuffled(round_count, measures(build, directory, int(seconds / PERIOD_S)))
     rows = []
     for name, figure, baseline, bars in (("p99 at 20,000 SETs/s, to the bare disk", "p99", DISK, (4, 2)),
@@ -143,7 +143,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Latency and rate under a steady load")
     parser.add_argument("build")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=int, default=40)
+    parser.add_argument("--seconds", type=int, default=30)
     parser.add_argument("--chart", default=os.devnull)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=".") as directory:

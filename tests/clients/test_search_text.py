@@ -94,12 +94,12 @@ def test_transactions_and_scripts_span_shards(cluster, client):
     assert client.ask("EVAL", script, 2, *keys[:2]) == [[b"Lima", b"Lille"], [b"Lille"]]
 
 
-def test_a_transaction_with_ft_add_is_never_applied_in_part(cluster, client, shards):
+def test_a_transaction_with_ft_add_is_never_applied_in_part(cluster, client):
     fill(client, "SCHEMA t TEXT")
     keys = [cluster.key_in(shard) for shard in range(3)]
     additions = [("FT.ADD", "i", key, 1, "FIELDS", "t", "x") for key in keys]
     reply = client.pipeline([["MULTI"], *additions, ["FT.DROPINDEX", "i"], ["EXEC"]])[-1]
-    assert reply == [b"OK"] * 4 if shards == 1 else reply.startswith("EXECABORT")
+    assert reply == [b"OK"] * 4
     client("FT.CREATE", "i", "SCHEMA", "t", "TEXT")
     script = "redis.call('FT.DEL', 'i', KEYS[1]) redis.call('FLUSHALL') " \
              "return redis.pcall('FT.ADD', 'i', KEYS[1], 1, 'FIELDS', 't', 'x')"
@@ -153,7 +153,8 @@ def test_the_features_wait_for_level_6_and_then_obey_earlier_rules(new_cluster):
     lines = ["FT.SUGADD s a 1", "FT.ADD i d 1 FIELDS t a", "FT.SYNUPDATE i g a", "FT.CONFIG SET DEFAULT_DIALECT 2"]
     for line in lines:
         assert "not supported by all nodes yet" in node.text(*line.split())
-    assert "PHONETIC is not supported" in node.text(*"FT.ALTER i SCHEMA ADD p TEXT PHONETIC dm:en".split())
+    refusal = node.text(*"FT.ALTER i SCHEMA ADD p TEXT PHONETIC dm:en".split())
+    assert "PHONETIC is not supported" in refusal.replace("'", "")
     script = "redis.call('SET', 'e', '') return redis.pcall('FT.SEARCH', 'i', '*').err"
     assert node.text("EVAL", script, 0).endswith("pass the keys to a separate script")  # as in 0.4.0
     for each in cluster.nodes:

@@ -10,14 +10,12 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
-#include "base/hash.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "storage/file/file_copy.h"
 #include "storage/state/state_merge.h"
 
 enum {
-    HASH_PIECE_BYTES = 1024 * 1024,
     PROGRESS_BYTES = 256 * 1024,
     OPEN_FILES_MAX = 4, /* the others are opened per read */
 };
@@ -200,24 +198,6 @@ void state_bundle_remove(const char *path)
         (void)state_file_remove(state_bundle_path(path, i, other));
     }
     state_bundle_unlink_changes(path);
-}
-
-enum result state_bundle_hash(const char *path, struct still_span span, struct hash_stream *stream)
-{
-    struct state_bundle *bundle = state_bundle_open(path);
-    enum result result = bundle == NULL ? failed("open", path) : RESULT_OK;
-    uint8_t *piece = mem_alloc(HASH_PIECE_BYTES);
-    for (uint64_t at = 0; at < span.bytes && result == RESULT_OK; at += HASH_PIECE_BYTES) {
-        uint64_t size = span.bytes - at < HASH_PIECE_BYTES ? span.bytes - at : HASH_PIECE_BYTES;
-        if (state_bundle_read(bundle, span.offset + at, piece, size)) {
-            hash_stream_add(stream, slice_of(piece, size));
-        } else {
-            result = failed("read", path);
-        }
-    }
-    mem_free(piece);
-    state_bundle_close(bundle);
-    return result;
 }
 
 enum result state_bundle_link(const struct state_files *files, const char *path)

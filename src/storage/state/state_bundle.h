@@ -19,10 +19,21 @@
 /* Gives the files their second names, for good. Logs why not, and leaves nothing behind then. */
 MUST_CHECK enum result state_bundle_link(const struct state_files *files, const char *path);
 
-/* Adds a part of the bundle to a hash. Failures are logged. */
-struct hash_stream;
-MUST_CHECK enum result state_bundle_hash(const char *path, struct still_span span,
-                                         struct hash_stream *stream);
+/* Links a bundle and then reads it in steps, between which the store's thread writes snapshots. */
+struct state_copy {
+    const char *path;
+    struct state_merge *unverified; /* the rows that are still to be read; or NULL */
+    struct hash_stream *stream;     /* NULL: no copy is under way */
+    uint64_t hashed_bytes;
+    uint64_t bytes; /* of the bundle */
+    uint64_t hash;  /* its XXH3, once the copy is done */
+};
+
+/* Both return RESULT_BUSY while another step is needed. Failures are logged, and leave no name
+ * behind. The path is borrowed. verifies: also checks every row of the only file. */
+MUST_CHECK enum result state_copy_begin(struct state_copy *copy, const struct state_files *files,
+                                        const char *path, bool verifies);
+MUST_CHECK enum result state_copy_step(struct state_copy *copy);
 
 /* The second name of the file at that position: first itself, or out. */
 const char *state_bundle_path(const char *first, uint32_t number, char out[PATH_MAX]);

@@ -6,7 +6,7 @@
 
 #include "storage/file/bounded_queue.h"
 #include "storage/file/worker.h"
-#include "storage/state/state_copy.h"
+#include "storage/state/state_bundle.h"
 #include "storage/state/state_save.h"
 #include "storage/state/state_store.h"
 

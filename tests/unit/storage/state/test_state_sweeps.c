@@ -5,7 +5,6 @@
 #include "storage/offline/backup_file.h"
 #include "storage/offline/offline.h"
 #include "storage/state/state_bundle.h"
-#include "storage/state/state_copy.h"
 #include "storage/state/state_db.h"
 #include "storage/state/state_save.h"
 #include "unit/storage/fault_sweep.h"

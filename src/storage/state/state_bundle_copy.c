@@ -1,12 +1,16 @@
-/* state_copy.c -- see state_copy.h. */
-#include "storage/state/state_copy.h"
+/* state_bundle_copy.c -- struct state_copy: see state_bundle.h. */
+#include "storage/state/state_bundle.h"
+
+#include <errno.h>
+#include <string.h>
 
 #include "base/hash.h"
+#include "base/logger.h"
+#include "base/mem.h"
 #include "base/min_max.h"
-#include "storage/state/state_bundle.h"
 #include "storage/state/state_merge.h"
 
-enum { STEP_BYTES = 8 * 1024 * 1024, ROW_STEP_BYTES = 256 };
+enum { STEP_BYTES = 8 * 1024 * 1024, PIECE_BYTES = 1024 * 1024, ROW_STEP_BYTES = 256 };
 
 static enum result end(struct state_copy *copy, enum result result)
 {
@@ -49,17 +53,29 @@ static enum result verify_some(struct state_copy *copy)
     return RESULT_OK;
 }
 
+static enum result hash_some(struct state_copy *copy)
+{
+    struct state_bundle *bundle = state_bundle_open(copy->path);
+    uint8_t *piece = mem_alloc(PIECE_BYTES);
+    const uint64_t end_bytes = min_u64(copy->hashed_bytes + STEP_BYTES, copy->bytes);
+    bool is_read = bundle != NULL;
+    while (is_read && copy->hashed_bytes < end_bytes) {
+        uint64_t size = min_u64(end_bytes - copy->hashed_bytes, PIECE_BYTES);
+        is_read = state_bundle_read(bundle, copy->hashed_bytes, piece, size);
+        hash_stream_add(copy->stream, slice_of(piece, is_read ? size : 0));
+        copy->hashed_bytes += size;
+    }
+    if (!is_read) {
+        logger_log(LOGGER_ERROR, "cannot read %s: %s", copy->path, strerror(errno));
+    }
+    mem_free(piece);
+    state_bundle_close(bundle);
+    return is_read ? RESULT_OK : RESULT_IO;
+}
+
 enum result state_copy_step(struct state_copy *copy)
 {
-    enum result result;
-    if (copy->unverified != NULL) {
-        result = verify_some(copy);
-    } else {
-        uint64_t bytes = min_u64(copy->bytes - copy->hashed_bytes, STEP_BYTES);
-        result = state_bundle_hash(copy->path, (struct still_span){copy->hashed_bytes, bytes},
-                                   copy->stream);
-        copy->hashed_bytes += bytes;
-    }
+    enum result result = copy->unverified != NULL ? verify_some(copy) : hash_some(copy);
     bool goes_on = result == RESULT_OK && copy->hashed_bytes < copy->bytes;
     return goes_on ? RESULT_BUSY : end(copy, result);
 }
