@@ -27,6 +27,8 @@ enum {
     ALIGNMENT = alignof(max_align_t),
     /* On a virtual machine, a whole piece of fresh memory can take 4 ms. */
     POPULATE_BYTES = 64 * 1024,
+    /* Things of this size fill a piece soon, and one huge page costs less than its small ones. */
+    HEAVY_BYTES = 32 * 1024,
 };
 
 static const size_t piece_begin = (sizeof(struct piece) + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
@@ -37,7 +39,7 @@ static uint32_t spares_count;
 static uint32_t spares_left_over; /* the least there were since the last trim */
 static size_t mapped_bytes;
 
-static struct piece *begin_piece(enum queue_memory_use use)
+static struct piece *begin_piece(enum queue_memory_use use, size_t size)
 {
     struct piece *piece = spares;
     if (piece != NULL) {
@@ -46,7 +48,12 @@ static struct piece *begin_piece(enum queue_memory_use use)
         spares_left_over = spares_left_over < spares_count ? spares_left_over : spares_count;
     } else {
         piece = mem_reserve(QUEUE_MEMORY_PIECE_BYTES);
-        mem_avoid_huge_pages(piece, QUEUE_MEMORY_PIECE_BYTES);
+        if (size >= HEAVY_BYTES) {
+            mem_populate(piece, QUEUE_MEMORY_PIECE_BYTES);
+            piece->populated = QUEUE_MEMORY_PIECE_BYTES;
+        } else {
+            mem_avoid_huge_pages(piece, QUEUE_MEMORY_PIECE_BYTES);
+        }
         mapped_bytes += QUEUE_MEMORY_PIECE_BYTES;
     }
     *piece = (struct piece){.used = piece_begin, .populated = piece->populated, .use = use};
@@ -78,7 +85,7 @@ void *queue_memory_alloc(enum queue_memory_use use, size_t size)
     size_t rounded = (size + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
     struct piece *piece = current[use];
     if (piece == NULL || piece->used + rounded > QUEUE_MEMORY_PIECE_BYTES) {
-        piece = begin_piece(use);
+        piece = begin_piece(use, size);
         current[use] = piece;
     }
     uint8_t *memory = (uint8_t *)piece + piece->used;
