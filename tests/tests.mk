@@ -119,10 +119,10 @@ $(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c
                       src/cli/data/shard_owners.c) \
                     $(call archives,$(LAYERS_client))
 	$(call link,-lstemmer -lutf8proc -lcrypto -lm)
-sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3]
+sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3] [COLD=1]
 	@$(MAKE) --no-print-directory MODE=$(SIM_MODE) BUILD=$(dir $(BUILD))$(SIM_MODE) \
 	    $(dir $(BUILD))$(SIM_MODE)/simulator
-	@SEED=$(SEED) SEEDS=$(SEEDS) JOBS=$(JOBS) HISTORY=$(HISTORY) CLOCKS=$(CLOCKS) $(call by_shards,WITH_SHARDS=1) \
+	@SEED=$(SEED) SEEDS=$(SEEDS) JOBS=$(JOBS) HISTORY=$(HISTORY) CLOCKS=$(CLOCKS) COLD=$(COLD) $(call by_shards,WITH_SHARDS=1) \
 	    $(dir $(BUILD))$(SIM_MODE)/simulator
 
 # The storage code on a simulated disk: its own file calls and waits are wrapped by the linker.
@@ -323,7 +323,7 @@ $(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/j
 $(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,search base)
 	$(call link,-lsqlite3 -lstemmer -lutf8proc -lm)
 BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bench-text bench-vectors \
-             bare-http bare-majority delay-proxy)
+             bare-http bare-majority delay-proxy disk_faults_preload.so)
 bench: bench-$(or $(PHASE),all)          ## benchmark against Redis and etcd (an hour); PHASE=quick runs a part
 bench-all: $(BENCHED)
 	@deps/install.sh build test bench
@@ -362,6 +362,11 @@ bench-search: $(addprefix $(BUILD)/,quorum bench-text bench-vectors)
 bench-modules: $(addprefix $(BUILD)/,quorum bench-json)
 	@deps/install.sh build test
 	@cd build && ../tests/bench/modules.py $(abspath $(BUILD))
+.PHONY: bench-cold
+# Measure three nodes with ten times as much data as memory
+bench-cold: $(addprefix $(BUILD)/,quorum bench disk_faults_preload.so)
+	@deps/install.sh build test bench
+	@cd build && ../tests/bench/cold.py $(abspath $(BUILD))
 .PHONY: bench-steps
 # Compare the prices of metered operations with CPU time, beside Redis
 bench-steps: $(BUILD)/quorum

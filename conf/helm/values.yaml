@@ -55,8 +55,9 @@ storage:
   size: 10Gi
   className: "" # "" means the default class
 
-# Options of conf/quorum.conf for every node, for example 'maxmemory: 700mb'. A Job applies changes
-# of cluster-wide options. Such an option keeps its value when you remove it here.
+# Options of conf/quorum.conf for every node, for example 'maxmemory: 700mb' or 'maxdata: 10gb'.
+# A Job applies changes of cluster-wide options. Such an option keeps its value when you remove it
+# here.
 options:
   # Port 6379 serves Redis Cluster clients.
   cluster-enabled: "yes"

@@ -164,6 +164,7 @@ groups:
         expr: >-
           quorum_memory_used_bytes > 0.9 * quorum_memory_max_bytes
           and quorum_memory_max_bytes > 0 and quorum_memory_evicts == 0
+          unless quorum_data_max_bytes > 0
         for: 5m
         labels:
           severity: warning
@@ -174,6 +175,32 @@ groups:
           description: >-
             Above maxmemory, writes are refused with OOM. Delete keys, give them a time to live, or
             raise the limit with CONFIG SET maxmemory on any node.
+      - alert: QuorumDataNearlyFull
+        expr: >-
+          (quorum_data_bytes / (quorum_data_max_bytes > 0) > 0.9
+          or quorum_memory_pinned_bytes / (quorum_memory_pinned_max_bytes > 0) > 0.9)
+          and quorum_memory_evicts == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The data on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxdata, or
+            of the memory for keys.
+          description: >-
+            At either limit, writes are refused with OOM. Compare data_bytes and pinned_memory in
+            INFO with their limits. Delete keys, or raise maxdata or maxmemory.
+      - alert: QuorumColdReadsSlow
+        expr: >-
+          histogram_quantile(0.99, rate(quorum_cold_read_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'One in 100 reads of cold values on {{ $labels.instance }} takes over 100 ms.'
+          description: >-
+            The disk is slow or overloaded. Use a local SSD, or raise maxmemory so that more values
+            stay in memory.
       - alert: QuorumSafeMemoryLimitNear
         expr: >-
           quorum_memory_safe_limit_used_bytes / (quorum_memory_safe_limit_bytes > 0) > 0.9

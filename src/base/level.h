@@ -176,6 +176,8 @@ enum {
     LEVEL_SEARCH_ROUNDS = 6,
     /* A few random members of a large container are priced by their number. */
     LEVEL_CHEAP_PICKS = 6,
+    /* The option maxdata, and the budgets of command/command_values.h that come with it. */
+    LEVEL_COLD_VALUES = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

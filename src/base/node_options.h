@@ -355,6 +355,13 @@ OPTION(server, tls_client_key_file_pass, STRING, "tls-client-key-file-pass", "",
 OPTION(memory, bytes_max, BYTES, "maxmemory", "0", memory, "BYTES",
        "memory limit for keys and values; 0: only the automatic safe limit applies",
        RANGE(0, INT64_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(budgets, data_bytes_max, BYTES, "maxdata", "0", memory, "BYTES",
+       "limit for the data of a shard, whose least used values then stay on disk; 0: all data is "
+       "in memory",
+       RANGE(0, INT64_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(server, scrub_seconds, INTEGER, "scrub-interval", "604800", memory, "SECONDS",
+       "with maxdata, time in which the node verifies all its state files once; 0: never",
+       RANGE(0, INT32_MAX), .flags = CONFIG_MUTABLE)
 OPTION(server, maxmemory_clients, SHARE, "maxmemory-clients", "0", memory, "BYTES|N%",
        "memory limit for the buffers of all Redis clients, in bytes or as a percentage of "
        "maxmemory; 0: derived from the node's memory",
@@ -372,6 +379,10 @@ OPTION(memory, policy, WORD, "maxmemory-policy", "noeviction", memory, "POLICY",
 OPTION(memory, evicts_at_safe_limit, BOOLEAN, "evict-at-safe-limit", "no", memory, "yes|no",
        "apply maxmemory-policy at the automatic safe limit even if maxmemory is 0",
        .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(memory, value_bytes_max, BYTES, "debug-value-memory", "0", memory, "BYTES",
+       "for tests: keep only this much of the droppable values in memory, even without maxdata; "
+       "1: save and drop them after every write; 0: off",
+       RANGE(0, INT64_MAX), .flags = CONFIG_MUTABLE | CONFIG_HIDDEN)
 OPTION(memory, samples, INTEGER, "maxmemory-samples", "5", memory, "N",
        "number of keys sampled for each eviction",
        RANGE(1, INT32_MAX), .flags = CONFIG_MUTABLE)

@@ -84,6 +84,14 @@ struct state_row {
     struct slice value; /* borrowed */
 };
 
+/* Identifies one version of a key's row. */
+struct row_name {
+    uint32_t slot;
+    enum state_row_type type;
+    uint64_t modified_index;
+    struct slice key; /* borrowed */
+};
+
 /* Appends a row. */
 void state_row_encode(const struct state_row *row, struct buf *out);
 /* The same without the bytes of its value, which the caller appends. */

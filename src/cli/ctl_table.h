@@ -6,7 +6,7 @@
 
 #include "base/buf.h"
 
-enum { CTL_TABLE_COLUMNS_MAX = 16 };
+enum { CTL_TABLE_COLUMNS_MAX = 20 };
 
 struct ctl_column {
     const char *title;

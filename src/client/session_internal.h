@@ -17,6 +17,7 @@
 
 #include "base/limits.h"
 #include "base/list.h"
+#include "client/request/cold_reads.h"
 #include "client/session.h"
 #include "client/session_wait.h"
 #include "command/command.h"
@@ -51,6 +52,7 @@ struct request {
     bool has_caching; /* CLIENT CACHING applies to it */
     bool may_block;   /* XREAD BLOCK */
     bool notes_keys;  /* a WATCH whose transaction has not ended yet */
+    bool is_cold;     /* a value was not in memory when it was admitted */
 };
 
 static inline bool request_is_read(const struct request *request)
@@ -157,6 +159,7 @@ struct session {
     uint64_t selecting_write; /* writes_taken after the last EXEC that may change the database */
     struct list resumed_link; /* of those that continue after the entries of this turn */
     struct due_wait due;      /* of the read at the head of the queue */
+    struct cold_reads cold;
     struct session_queries queries;
     struct followers *followers;
     uint64_t write_index;    /* entry of the newest write that was answered; 0: none */

@@ -6,6 +6,7 @@
 #include "command/command_extent.h"
 #include "command/command_support.h"
 #include "command/value_types.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/types/container_types.h"
 #include "script/script.h"
@@ -38,13 +39,17 @@ static struct measure measure_key(const struct command_context *context, uint32_
     if (item == NULL) {
         return (struct measure){0, 0};
     }
-    struct value value = keyspace_item_value(item);
-    if (value.type == VALUE_TYPE_STRING) {
-        return (struct measure){value.encoding == VALUE_ENCODING_INT ? 0 : value.string.size, 0};
+    const struct item_facts facts = keyspace_item_facts(item);
+    if (facts.type == VALUE_TYPE_STRING) {
+        return (struct measure){facts.bytes, 0};
     }
-    const struct value_operations *type = value_operations_of(value.type);
-    uint64_t count = type->count_elements == NULL ? 0 : type->count_elements(value.container);
-    return (struct measure){container_data_bytes(value.container) + count * ELEMENT_BYTES, count};
+    const struct value_operations *type = value_operations_of(facts.type);
+    const uint64_t count =
+        type->count_elements == NULL ? 0
+        : keyspace_item_is_cold(item)
+            ? facts.count
+            : type->count_elements(keyspace_item_container(context->keyspace, item));
+    return (struct measure){facts.bytes + count * ELEMENT_BYTES, count};
 }
 
 /* Arguments that are no keys are hardly ever the name of a large one. */

@@ -4,16 +4,19 @@
 #include "command/collection/zset_support.h"
 #include "command/stream/stream_read.h"
 #include "command/stream/stream_support.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_peek.h"
 
-/* A container of a type at a key; NULL: there is none. */
+/* A container of a type at a key; NULL: there is none in memory. A cold one is too small to matter.
+ */
 static const struct container *peek(const struct command_context *context, uint32_t key,
                                     enum value_type type)
 {
     const struct item *item =
         keyspace_peek(context->keyspace, context->database, context->arguments[key]);
-    return item != NULL && keyspace_item_value(item).type == type ? keyspace_item_container(item)
-                                                                  : NULL;
+    return item != NULL && keyspace_item_type(item) == type && !keyspace_item_is_cold(item)
+               ? keyspace_item_container(context->keyspace, item)
+               : NULL;
 }
 
 /* ---- Ranges ---- */

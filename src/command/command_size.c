@@ -19,14 +19,16 @@ static bool appends_too_much(const struct command_context *context, uint64_t pen
 {
     const struct item *item =
         keyspace_peek(context->keyspace, context->database, context->arguments[1]);
-    struct value value = value_of_bytes(slice_of(NULL, 0));
-    if (item != NULL) {
-        value = keyspace_item_value(item);
+    if (item != NULL && keyspace_item_type(item) != VALUE_TYPE_STRING) {
+        return false;
     }
-    char scratch[NUMBER_INT64_BYTES];
-    return value.type == VALUE_TYPE_STRING &&
-           (uint64_t)value_text(&value, scratch).size + context->arguments[2].size + pending_bytes >
-               context->bulk_bytes_max;
+    uint64_t size = item == NULL ? 0 : keyspace_item_facts(item).bytes;
+    if (item != NULL && size == 0) { /* it may be an integer */
+        char scratch[NUMBER_INT64_BYTES];
+        const struct value value = keyspace_item_value(context->keyspace, item);
+        size = value_text(&value, scratch).size;
+    }
+    return size + context->arguments[2].size + pending_bytes > context->bulk_bytes_max;
 }
 
 static bool makes_long_string(const struct command_context *context, uint64_t pending_bytes)

@@ -169,11 +169,11 @@ bool command_find_container(struct command_context *context, uint32_t argument,
     if (item == NULL) {
         return true;
     }
-    if (keyspace_item_value(item).type != type) {
+    if (keyspace_item_type(item) != type) {
         command_refuse_type(context);
         return false;
     }
-    *out = keyspace_item_container(item);
+    *out = keyspace_item_container(context->keyspace, item);
     return true;
 }
 
@@ -188,8 +188,8 @@ bool command_find_string(struct command_context *context, uint32_t argument,
                          struct command_string *out)
 {
     out->item = command_find(context, argument);
-    out->value =
-        out->item == NULL ? value_of_bytes(slice_of(NULL, 0)) : keyspace_item_value(out->item);
+    out->value = out->item == NULL ? value_of_bytes(slice_of(NULL, 0))
+                                   : keyspace_item_value(context->keyspace, out->item);
     if (out->value.type != VALUE_TYPE_STRING) {
         command_refuse_type(context);
         return false;

@@ -7,6 +7,7 @@
 #include "base/level.h"
 #include "base/min_max.h"
 #include "command/command_price.h"
+#include "command/command_values.h"
 #include "command/value_types.h"
 #include "kv/json/json_parse.h"
 #include "kv/keyspace/keyspace_change.h"
@@ -60,6 +61,7 @@ void meter_init(struct meter *meter, const struct keyspace *keyspace, const stru
                             .steps_max = find_steps_max(keyspace),
                             .data_bytes_begin = keyspace_data_bytes(keyspace),
                             .unpacked_bytes_begin = keyspace_unpacked_bytes(keyspace),
+                            .altered_bytes_begin = keyspace_altered_bytes(keyspace),
                             .free_bytes = FREE_BYTES,
                             .host = host,
                             .host_context = host_context};
@@ -83,6 +85,8 @@ struct meter meter_for_script(const struct command_context *context)
     meter.look_at = SCRIPT_LOOK_STEPS;
     meter.script = context->scripts;
     meter.has_refused = false;
+    meter.declared_keys = context->arguments_count;
+    meter.key_uses = 0;
     /* A script may store its own arguments, as a plain command may. */
     meter.free_bytes +=
         count_argument_bytes(context) + (uint64_t)context->arguments_count * ELEMENT_BYTES;
@@ -101,7 +105,7 @@ uint64_t meter_steps_left(const struct meter *meter)
     return meter->steps < meter->steps_max ? meter->steps_max - meter->steps : 0;
 }
 
-static bool refuse(struct meter *meter, enum meter_refusal refusal)
+bool meter_refuse(struct meter *meter, enum meter_refusal refusal)
 {
     meter->refusal = refusal;
     meter->look_at = 0; /* every further command_spend of the handler fails, too */
@@ -117,14 +121,14 @@ static bool look(struct meter *meter)
         uint64_t steps = meter->steps;
         meter->steps = 0;
         meter->look_at = SCRIPT_LOOK_STEPS;
-        return script_engine_spend(meter->script, steps) || refuse(meter, METER_NO_STEPS);
+        return script_engine_spend(meter->script, steps) || meter_refuse(meter, METER_NO_STEPS);
     }
     if (meter->steps > meter->steps_max) {
-        return refuse(meter, METER_NO_STEPS);
+        return meter_refuse(meter, METER_NO_STEPS);
     }
     uint64_t left = meter_steps_left(meter);
     meter->look_at = meter->steps + (left < LOOK_STEPS ? left + 1 : LOOK_STEPS);
-    return meter->host->rest(meter->host_context) || refuse(meter, METER_ABANDONED);
+    return meter->host->rest(meter->host_context) || meter_refuse(meter, METER_ABANDONED);
 }
 
 bool meter_look(struct meter *meter)
@@ -187,10 +191,10 @@ bool command_may_grow(const struct command_context *context, uint64_t bytes)
     uint64_t growth = after > meter->data_bytes_begin ? after - meter->data_bytes_begin : 0;
     if (growth > (meter->is_overrun ? 0 : meter->free_bytes)) {
         if (growth > keyspace_budgets(context->keyspace)->growth_bytes_max) {
-            return refuse(meter, METER_NO_GROWTH);
+            return meter_refuse(meter, METER_NO_GROWTH);
         }
         if (bytes > meter->host->find_room(meter->host_context)) {
-            return refuse(meter, METER_NO_MEMORY);
+            return meter_refuse(meter, METER_NO_MEMORY);
         }
     }
     keyspace_reclaim(context->keyspace, bytes);
@@ -206,7 +210,7 @@ bool command_may_reserve(const struct command_context *context, uint64_t bytes, 
         return command_may_grow(context, bytes);
     }
     if (bytes > meter->host->find_room(meter->host_context)) {
-        return refuse(meter, METER_NO_MEMORY);
+        return meter_refuse(meter, METER_NO_MEMORY);
     }
     meter->data_bytes_begin += bytes;
     if (keyspace_budgets(context->keyspace)->steps_max >= budgets_default.steps_max) {
@@ -219,7 +223,8 @@ bool command_may_allocate(const struct command_context *context, uint64_t bytes)
 {
     struct meter *meter = context->meter;
     return meter == NULL || bytes <= FREE_TEMPORARY_BYTES ||
-           bytes <= meter->host->find_room(meter->host_context) || refuse(meter, METER_NO_MEMORY);
+           bytes <= meter->host->find_room(meter->host_context) ||
+           meter_refuse(meter, METER_NO_MEMORY);
 }
 
 bool command_needs_memory(const struct keyspace *keyspace, const struct command *command,
@@ -243,7 +248,7 @@ bool command_may_lengthen(const struct command_context *context, uint64_t size)
 {
     struct meter *meter = context->meter;
     return meter == NULL || meter->string_bytes_max == 0 || size <= meter->string_bytes_max ||
-           refuse(meter, METER_LONG_STRING);
+           meter_refuse(meter, METER_LONG_STRING);
 }
 
 bool command_may_extend(const struct command_context *context, uint64_t size_before, uint64_t size)
@@ -256,7 +261,7 @@ bool command_may_extend(const struct command_context *context, uint64_t size_bef
 bool command_may_copy(const struct command_context *context, const struct item *item)
 {
     uint64_t bytes = keyspace_item_data_bytes(item);
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_item_value(context->keyspace, item);
     uint64_t steps =
         value.container == NULL ? 0 : value_operations_of(value.type)->copy_steps(value.container);
     return command_may_grow(context, bytes) &&
@@ -312,6 +317,13 @@ static void reply_refusal(const struct command_context *context, enum meter_refu
                            "node has no memory for a string of more than %" PRIu64
                            " bytes: split the value, or give that node more memory. %s",
                            context->meter->string_bytes_max, outcome);
+        break;
+    case METER_MANY_VALUES:
+        reply_error_format(context->reply,
+                           "OOM with maxdata, the values that one command, transaction or script "
+                           "uses and changes must fit into %" PRIu64
+                           " bytes of memory: split it. %s",
+                           context->meter->values_bytes_max, outcome);
         break;
     case METER_ABANDONED:
     case METER_ALLOWS:
@@ -385,7 +397,7 @@ static inline bool has_room_to_unpack(const struct command_context *context)
     return (!meter->is_overrun &&
             bytes - FREE_UNPACKED_BYTES <=
                 meter->host->find_room(meter->host_context) / UNPACKED_ROOM_DIVISOR) ||
-           refuse(meter, METER_NO_MEMORY);
+           meter_refuse(meter, METER_NO_MEMORY);
 }
 
 /* Only differences are meaningful. */
@@ -412,6 +424,20 @@ static void run_handler(struct command_context *context)
     (void)pause_enter(outer);
 }
 
+/* Not inlined, so that it costs other clusters nothing. */
+static __attribute__((noinline)) void run_with_cold_values(struct command_context *context)
+{
+    const bool was_allowed = keyspace_allow_waits(context->keyspace, true);
+    keyspace_make_room(context->keyspace);
+    if (command_take_values(context)) {
+        run_handler(context);
+    }
+    if (context->meter->script == NULL) {
+        command_forget_values(context->meter);
+    }
+    (void)keyspace_allow_waits(context->keyspace, was_allowed);
+}
+
 void command_run(struct command_context *context)
 {
     struct meter *meter = context->meter;
@@ -432,7 +458,12 @@ void command_run(struct command_context *context)
                                    ? command_calibrate(context, price, 2)
                                    : price) &&
         has_room_to_unpack(context) && (!context->is_in_script || pay_for_arguments(context))) {
-        run_handler(context);
+        if (keyspace_has_stubs(context->keyspace) ||
+            keyspace_budgets(context->keyspace)->data_bytes_max != 0) {
+            run_with_cold_values(context);
+        } else {
+            run_handler(context);
+        }
     }
     if (meter->refusal != METER_ALLOWS) {
         buf_truncate(reply->out, begin);

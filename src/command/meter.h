@@ -19,6 +19,7 @@
 #include "command/command.h"
 
 struct container;
+struct used_keys;
 
 enum {
     /* Bytes that are compared, hashed or copied for one step. */
@@ -45,6 +46,7 @@ enum meter_refusal {
     METER_NO_GROWTH, /* command-max-growth */
     METER_NO_MEMORY,
     METER_LONG_STRING,
+    METER_MANY_VALUES, /* command_values.h */
     METER_ABANDONED,
 };
 
@@ -59,6 +61,13 @@ struct meter {
     bool is_overrun;           /* memory is so short that free_bytes does not apply */
     bool has_refused;          /* a budget has stopped a command */
     enum meter_refusal refusal;
+    /* For command_values.h. values_bytes_max is 0 if its rules do not apply. */
+    uint32_t declared_keys;
+    uint32_t key_uses;
+    uint64_t values_bytes_max;
+    uint64_t altered_bytes_begin;
+    uint64_t held_bytes;
+    struct used_keys *used_keys;
     struct script_engine *script; /* that pays for the steps; NULL outside of scripts */
     const struct meter_host *host;
     void *host_context;
@@ -86,6 +95,9 @@ struct pause_scope meter_pause_scope(struct meter *meter);
 /* A change of a key is work for each index that covers it, which has no price. This may pause after
  * much of that work. Call it between the keys of a command that changes many. */
 void command_pause_for_indexes(const struct command_context *context);
+
+/* Stops the command, and returns false. */
+bool meter_refuse(struct meter *meter, enum meter_refusal refusal);
 
 /* The slow path of command_spend. */
 bool meter_look(struct meter *meter);

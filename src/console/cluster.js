@@ -96,6 +96,17 @@ export function cluster(view) {
       return us === null ? null : us / 1000;
     }, (value) => `${number(value)} ms`),
   ];
+  const coldCharts = [
+    chart('Data only on disk', (info) => Number(info.cold_bytes), size),
+    chart('Hit rate in memory', (...step) => {
+      const misses = rate('cold_reads', 'key_lookups')(...step);
+      return misses === null ? null : 100 * Math.max(0, 1 - misses);
+    }, (value) => `${number(value)} %`),
+    chart('Cold read time', (...step) => {
+      const us = rate('cold_read_usec', 'cold_reads')(...step);
+      return us === null ? null : us / 1000;
+    }, (value) => `${number(value)} ms`),
+  ];
   const figures = el('section', {class: 'charts', 'aria-label': 'The last five minutes'}, charts);
   view.append(el('h1', {}, 'Cluster'), advice, members, el('h2', {}, 'This node in the last five minutes'),
     figures);
@@ -112,6 +123,10 @@ export function cluster(view) {
         members.replaceChildren(nodes(list, info));
         told = now;
       }
+    }
+    if (Number(info?.maxdata) > 0 && !charts.includes(coldCharts[0])) {
+      charts.push(...coldCharts);
+      figures.append(...coldCharts);
     }
     charts.forEach((figure) => figure.draw(history));
   };

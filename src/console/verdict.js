@@ -68,7 +68,6 @@ function judgeSafeLimit(info, add) {
 
 function judgeNode(info, isWell, add) {
   const self = info.raft_node_id;
-  const most = Number(info.maxmemory), used = Number(info.used_memory);
   const clients = Number(info.connected_clients), clientsMost = Number(info.maxclients);
   if (isWell && info.raft_is_ready === 'no' && info.raft_disk_state !== 'low') {
     add(WARNING, `${self} is not ready: ${info.raft_not_ready_reason}`);
@@ -77,9 +76,18 @@ function judgeNode(info, isWell, add) {
     add(WARNING, `${self} could not save a snapshot, so its Raft log keeps growing`,
       'check the node\'s log. The usual cause is a full disk');
   }
-  if (most > 0 && used > 0.9 * most && info.maxmemory_policy === 'noeviction') {
-    add(WARNING, `the data uses ${Math.round(100 * used / most)} % of maxmemory`,
-      'writes are refused at the limit. Delete keys, or raise maxmemory');
+  const judgeShare = (subject, used, limit, most, option) => {
+    if (most > 0 && used > 0.9 * most && info.maxmemory_policy === 'noeviction') {
+      add(WARNING, `${subject} ${Math.round(100 * used / most)} % of ${limit}`,
+        `writes are refused at the limit. Delete keys, or raise ${option}`);
+    }
+  };
+  if (Number(info.maxdata) > 0) {
+    judgeShare('the data uses', Number(info.data_bytes), 'maxdata', Number(info.maxdata), 'maxdata');
+    judgeShare('keys, indexes and pinned values use', Number(info.pinned_memory), 'their memory',
+      Number(info.pinned_memory_limit), 'maxmemory');
+  } else {
+    judgeShare('the data uses', Number(info.used_memory), 'maxmemory', Number(info.maxmemory), 'maxmemory');
   }
   judgeSafeLimit(info, add);
   if (clientsMost > 0 && clients > 0.9 * clientsMost) {

@@ -11,6 +11,7 @@
 
 #include "base/histogram.h"
 #include "base/slice.h"
+#include "base/state_row.h"
 #include "replica/remote_call.h"
 #include "replica/snapshot/rdb_stream.h"
 #include "wire/reply.h"
@@ -150,6 +151,12 @@ struct replica_host {
     enum rdb_stream_state (*rdb_take)(void *context, struct rdb_stream *stream, size_t bytes_max,
                                       struct buf *out);
     void (*rdb_end)(void *context, struct rdb_stream *stream);
+    /* Reads the value of a row of the state files in another thread, and reports it through
+     * replica_on_row_read with this number. name is borrowed for the call. */
+    void (*order_row)(void *context, uint64_t number, const struct row_name *name, bool is_urgent);
+    /* The same at once, where nothing can pause. It waits for the disk, and ends the process if the
+     * row is damaged. NULL for both: all values stay in memory. */
+    void (*read_row)(void *context, const struct row_name *name, struct buf *out);
     /* QUORUM BACKUP LOG and FILES: snapshot/archive_source.h. NULL: there are no files. */
     const struct archive_source *archive;
     /* MEMORY PURGE: begins to return unused memory to the operating system, and returns a ticket.

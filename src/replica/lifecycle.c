@@ -5,6 +5,7 @@
 #include "command/acl/acl_users.h"
 #include "command/search/search_node.h"
 #include "replica/apply/apply.h"
+#include "replica/apply/entry_values.h"
 #include "replica/apply/metering.h"
 #include "replica/apply/retries.h"
 #include "replica/apply/script_permit.h"
@@ -21,9 +22,11 @@
 #include "replica/read/currency.h"
 #include "replica/read/due_reads.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/indexes.h"
+#include "replica/resources/loads.h"
 #include "replica/resources/log_debt.h"
 #include "replica/resources/recency.h"
 #include "replica/settings/access.h"
@@ -74,6 +77,9 @@ struct whole_replica {
     struct write_times write_times;
     struct throttle throttle;
     struct log_debt debt;
+    struct loads loads;
+    struct cold_limit cold;
+    struct entry_values entry_values;
     struct disk_stall stall;
     struct membership membership;
     struct leader_priority priority;
@@ -114,6 +120,9 @@ static struct replica *allocate(void)
     replica->write_times = &whole->write_times;
     replica->throttle = &whole->throttle;
     replica->debt = &whole->debt;
+    replica->loads = &whole->loads;
+    replica->cold = &whole->cold;
+    replica->entry_values = &whole->entry_values;
     replica->stall = &whole->stall;
     replica->membership = &whole->membership;
     replica->priority = &whole->priority;
@@ -140,6 +149,7 @@ static void init_parts(struct replica *replica, const struct replica_start *star
     replica->self_info.candidacy.start_id = start->incarnation;
     memcpy(replica->new_cluster_id, start->new_cluster_id, RAFT_CLUSTER_ID_BYTES);
     batches_init(&replica->batches);
+    loads_init(replica);
     forward_applied(replica);
     read_rounds_init(&replica->rounds, hash_mix(seed, 1) << 20);
     list_init(&replica->inbox.batches);
@@ -156,6 +166,7 @@ static void init_parts(struct replica *replica, const struct replica_start *star
         replica->hash_seed = replica_hash_seed(start->raft.configuration.cluster_id);
         replica->keyspace = keyspace_create(replica->hash_seed);
         search_node_attach(replica->search, replica->keyspace);
+        loads_attach(replica);
         replica->applied_configuration = start->raft.configuration;
         sequences_set_members(&replica->sequences, &start->raft.configuration);
     }
@@ -224,9 +235,11 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
     replica_begin_turn(replica, now_ms, wall_ms);
     struct raft_event event = {.type = RAFT_EVENT_DEADLINE};
     (void)replica_step(replica, &event);
+    (void)cold_limit_turn(replica);
     while (turn_work_on_log(replica, apply_committed)) {
         /* What the log deletes or overwrites is freed now, or the replay could exhaust memory. */
-        while (!replica_is_paused(replica) && keyspace_do_housekeeping(replica->keyspace)) {
+        while (!replica_is_paused(replica) &&
+               (keyspace_do_housekeeping(replica->keyspace) || cold_limit_turn(replica))) {
         }
         if (start->on_replayed != NULL) {
             start->on_replayed(start->host->context);
@@ -255,6 +268,7 @@ void replica_destroy(struct replica *replica)
     read_rounds_deinit(&replica->rounds);
     inbox_deinit(&replica->inbox);
     eviction_deinit(replica->eviction);
+    loads_deinit(replica->loads);
     recency_deinit(replica->recency);
     skips_deinit(replica->skips);
     work_deinit(replica);

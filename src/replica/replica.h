@@ -57,6 +57,9 @@ struct replica_restore;
  * its opaque part cannot be read, RESULT_VERSION when a later version of Quorum wrote it. */
 MUST_CHECK enum result replica_restore_begin(const struct replica_state_meta *meta,
                                              struct replica_restore **out);
+/* Before the rows: if the state is that of a node with cold values, keeps only the values that fit.
+ * safe_bytes is this node's safe limit of memory, or UINT64_MAX. The host has to read rows. */
+void replica_restore_allow_cold(struct replica_restore *restore, uint64_t safe_bytes);
 /* Adds encoded rows, in the order of slots and keys. RESULT_CORRUPT, logged, for one that cannot
  * be.
  */

@@ -116,6 +116,9 @@ struct replica {
     struct write_times *write_times;
     struct throttle *throttle;
     struct log_debt *debt;
+    struct loads *loads;
+    struct cold_limit *cold;
+    struct entry_values *entry_values;
     struct disk_stall *stall;
     uint64_t highest_mark; /* that this node has applied or received: shard/shard_marks.h */
     /* Nodes whose clients have waited for elements: a leader tells them of every commit at once,

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "replica/apply/apply.h"
+#include "replica/apply/entry_values.h"
 #include "replica/apply/script_permit.h"
 #include "replica/apply/work.h"
 #include "replica/call/calls_turn.h"
@@ -24,6 +25,7 @@
 #include "replica/read/currency.h"
 #include "replica/read/due_reads.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/indexes.h"
@@ -374,6 +376,9 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     script_permit_turn(replica);
     (void)calls_turn(replica); /* the rest of this turn does what that leaves */
     propose_entries(replica);
+    if (!replica_is_paused(replica)) {
+        entry_values_order(replica);
+    }
     disk_stall_turn(replica);
     has_more = shards_turn(replica) || has_more;
     forward_batches(replica);
@@ -388,6 +393,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     }
     if (!replica_is_paused(replica)) {
         has_more = keyspace_do_housekeeping(replica->keyspace) || has_more;
+        has_more = cold_limit_turn(replica) || has_more;
     }
     has_more = calls_turn(replica) || indexes_have_work(replica) || has_more;
     shards_flush(replica);

@@ -18,9 +18,9 @@
 
 enum {
     POLLED_AT_ONCE = 1024,
-    /* The log has at most 24 open (RAFT_DB_FULL_OPEN_MAX), the state 20 (two merges) and snapshot
-     * transfers 20. The rest is for listeners, event descriptors, the process's own log and
-     * briefly opened files. */
+    /* The log has at most 24 open (RAFT_DB_FULL_OPEN_MAX), the state 20 (two merges), snapshot
+     * transfers 20, and the readers of cold values 20. The rest is for listeners, event
+     * descriptors, the process's own log and briefly opened files. */
     RESERVED_FOR_FILES = 112,
     RESERVED_FOR_PEERS = 48, /* three connections for each of LIMIT_MEMBERS */
     RESERVED = RESERVED_FOR_FILES + RESERVED_FOR_PEERS,

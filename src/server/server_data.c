@@ -142,6 +142,10 @@ static enum result load_state(struct server *server, struct server_data *data)
     struct replica_state_meta meta = state_facts_for_replica(&data->state);
     enum result result = replica_restore_begin(&meta, &data->restore);
     if (result == RESULT_OK) {
+        const struct peer_memory memory = memory_guard_report_of(&server->memory);
+        replica_restore_allow_cold(data->restore, memory.limit_bytes == 0
+                                                      ? UINT64_MAX
+                                                      : memory_guard_safe_bytes(&memory, 0));
         result = load_rows(server, data);
     }
     if (result != RESULT_OK) {

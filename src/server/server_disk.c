@@ -6,6 +6,7 @@
 #include "base/logger.h"
 #include "base/min_max.h"
 #include "replica/members/health.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/service.h"
 #include "server/server_internal.h"
@@ -52,6 +53,8 @@ static bool is_leader_with_followers(const struct server *server)
 
 void server_disk_watch_speed(struct server *server)
 {
+    const bool has_cold_values = cold_limit_is_on(server->loop.replica);
+    state_store_set_scrub(server->state, has_cold_values ? server->config->scrub_seconds : 0);
     uint64_t limit_ms = server->config->slow_disk_ms;
     struct log_store_stats stats;
     log_store_get_stats(server->store, &stats);
@@ -63,17 +66,21 @@ void server_disk_watch_speed(struct server *server)
         slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index, now_ms);
     uint64_t log_ms = stats.is_full ? waited_ms : min_u64(waited_ms, lag_ms);
     uint64_t snapshot_ms = disk_stall_snapshot_ms(server->loop.replica);
-    if (!slow_disk_hands_over(max_u64(log_ms, snapshot_ms), limit_ms, server->handed_over_ms,
+    const uint64_t row_ms = replica_row_waited_ms(server->loop.replica);
+    const uint64_t write_ms = max_u64(log_ms, snapshot_ms);
+    if (!slow_disk_hands_over(max_u64(write_ms, row_ms), limit_ms, server->handed_over_ms,
                               now_ms) ||
         !is_leader_with_followers(server)) {
         return;
     }
     server->handed_over_ms = now_ms;
     logger_log(LOGGER_WARNING,
-               "disk: a write to %s has been waiting for %llu ms (slow-disk-ms is %llu)%s: "
+               "disk: %s has been waiting for %llu ms (slow-disk-ms is %llu)%s: "
                "transferring leadership",
-               snapshot_ms > 0 ? "a snapshot" : "raft.db",
-               (unsigned long long)max_u64(waited_ms, snapshot_ms), (unsigned long long)limit_ms,
-               stats.is_full ? ", and the disk is full" : "");
+               row_ms > write_ms ? "a read of a cold value"
+               : snapshot_ms > 0 ? "a write to a snapshot"
+                                 : "a write to raft.db",
+               (unsigned long long)(row_ms > write_ms ? row_ms : max_u64(waited_ms, snapshot_ms)),
+               (unsigned long long)limit_ms, stats.is_full ? ", and the disk is full" : "");
     replica_transfer_leadership(server->loop.replica);
 }

@@ -290,6 +290,8 @@ void server_host_init(struct server *server)
                                          .purge_memory = server_release_purge,
                                          .is_purged = server_release_is_purged,
                                          .sleep = host_sleep,
+                                         .order_row = server_state_order_row,
+                                         .read_row = server_state_read_row,
                                          .read_state = host_read_state,
                                          .debug = host_debug,
                                          .shutdown = host_shutdown};

@@ -196,6 +196,11 @@ bool server_state_open(struct server *server);
 /* What was there of them when it was opened. */
 struct replica_transfers server_state_transfers(const struct server *server);
 void server_state_carry_out(struct server *server, const struct replica_ready *ready);
+
+/* The host's order_row and read_row; context is the server. */
+void server_state_order_row(void *context, uint64_t number, const struct row_name *name,
+                            bool is_urgent);
+void server_state_read_row(void *context, const struct row_name *name, struct buf *out);
 void server_state_close(struct server *server);
 
 /* server_memory.c: finds the memory limit at the start, before there are threads, and again some

@@ -8,6 +8,7 @@
 #include "base/logger.h"
 #include "server/server_internal.h"
 #include "server/state_facts.h"
+#include "storage/file/storage_fatal.h"
 #include "storage/transfer/lent_files.h"
 
 /* ---- Orders ---- */
@@ -133,6 +134,52 @@ static void report_copy(struct server *server, const struct state_store_outcome 
     replica_on_copy_made(server->loop.replica, outcome->copy_result, &snapshot);
 }
 
+static _Noreturn void stop_for_row(const struct server *server, enum result result)
+{
+    storage_fatal("read a cold value in", server->config->data,
+                  result == RESULT_NOT_FOUND ? "no state file has its row"
+                  : result == RESULT_OK      ? "its row does not fit its key"
+                                             : "see the previous message",
+                  "restart the node, and it will fetch damaged state from the other nodes");
+}
+
+void server_state_order_row(void *context, uint64_t number, const struct row_name *name,
+                            bool is_urgent)
+{
+    const struct server *server = context;
+    state_store_order_row(server->state, number, name, is_urgent);
+}
+
+void server_state_read_row(void *context, const struct row_name *name, struct buf *out)
+{
+    const struct server *server = context;
+    const enum result result = state_store_read_row(server->state, name, out);
+    if (result != RESULT_OK) {
+        stop_for_row(server, result);
+    }
+}
+
+/* Decoding the values takes a turn about a millisecond. */
+static void report_rows(struct server *server)
+{
+    enum { TURN_US = 1000 };
+    uint64_t end_us = 0;
+    for (struct state_store_row row; state_store_take_row(server->state, &row);) {
+        const struct slice value = buf_slice(&row.value);
+        if (replica_on_row_read(server->loop.replica, row.number,
+                                row.result == RESULT_OK ? &value : NULL) != RESULT_OK) {
+            stop_for_row(server, row.result);
+        }
+        buf_deinit(&row.value);
+        const uint64_t now_us = loop_monotonic_us();
+        end_us = end_us == 0 ? now_us + TURN_US : end_us;
+        if (now_us >= end_us) {
+            state_store_leave_rows(server->state);
+            return;
+        }
+    }
+}
+
 static void on_state(evutil_socket_t descriptor, short what, void *context)
 {
     (void)descriptor;
@@ -155,6 +202,7 @@ static void on_state(evutil_socket_t descriptor, short what, void *context)
     if (outcome.is_copy_done) {
         report_copy(server, &outcome);
     }
+    report_rows(server);
 }
 
 /* Returns whether the replica takes more in this turn. */

@@ -21,6 +21,7 @@ import tempfile
 import time
 
 import archive
+import cold
 import commands
 import forwarding
 import loads
@@ -67,7 +68,8 @@ class Plan:
             self.phases += ["overload", "types", "growth", "nodes", "values", "dataset", "storage",
                             "amplification", "start", "containers", "snapshots", "network",
                             "pipelines", "writes", "memory", "shards", "forwarding", "spanning",
-                            "untagged", "scaling", "archive", "modules", "search", "steady", "commands"]
+                            "untagged", "scaling", "archive", "modules", "search", "steady", "commands",
+                            "cold"]
 
 
 class Bench:
@@ -494,6 +496,9 @@ class Bench:
     def phase_commands(self) -> None:
         for results in commands.run(self.build, self.directory):
             self.add(results)
+
+    def phase_cold(self) -> None:
+        self.add(cold.run(self.build, self.directory))
 
     def run(self, phases):
         try:

@@ -104,7 +104,7 @@ static void put_fields(struct buf *out)
     const struct item *item =
         keyspace_lookup_read(keyspace, 0, SLICE_LITERAL("k"), KEYSPACE_UNTOUCHED);
     if (item != NULL) {
-        codec()->write(keyspace_item_container(item), out);
+        codec()->write(keyspace_item_container(keyspace, item), out);
     }
 }
 

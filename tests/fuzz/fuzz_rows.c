@@ -74,7 +74,7 @@ static void check_container(const struct value *value, struct slice encoded)
 static void encode(const struct item *item, void *context)
 {
     struct encoding *encoding = context;
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_row_value(item);
     struct buf encoded = {0};
     if (value.type != VALUE_TYPE_STRING) {
         container_encode(value.container, &encoded);

@@ -75,7 +75,8 @@ static void run_all(struct keyspace *keyspace, struct slice text, bool is_loaded
 
 static const struct container *find(struct keyspace *keyspace)
 {
-    return keyspace_item_container(keyspace_lookup_write(keyspace, 0, SLICE_LITERAL("k")));
+    return keyspace_item_container(keyspace,
+                                   keyspace_lookup_write(keyspace, 0, SLICE_LITERAL("k")));
 }
 
 /* Returns whether the key holds a value now. */

@@ -38,6 +38,8 @@ LATEST_LEVEL = int(re.findall(r"LEVEL_LATEST = (\d+)", (Path(__file__).parents[2
 DIES_WITH_PARENT = ["setpriv", "--pdeathsig=KILL"]
 _starter = ThreadPoolExecutor(1)
 PORTS = range(*map(int, os.environ.get("BENCH_PORTS", "10000-30000").split("-")))
+# With COLD=1, every node saves and drops its values after each write.
+COLD_OPTIONS = ["--debug-value-memory=1"] if os.environ.get("COLD") == "1" else []
 _reservations: list[socket.socket] = []
 
 
@@ -152,7 +154,7 @@ class Node:
     def command(self) -> list[str]:
         return [*self.wrapper, str(self.binary), f"--id={self.name}", f"--data={self.data}",
                 f"--port={self.raft}", f"--http={self.http}", f"--redis={self.port}",
-                *self.cluster.options, *self.options]
+                *COLD_OPTIONS, *self.cluster.options, *self.options]
 
     def start(self, *options: str) -> None:
         """Does not wait. The options apply to this start only."""

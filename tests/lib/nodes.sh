@@ -47,6 +47,7 @@ launch() { # name, command...
 node_options() { # node
     options=("--id=$1" "--port=${raft[$1]}" "--http=${http[$1]}" "--redis=${redis[$1]}"
         "--data=$directory/$1" ${peers[$1]+"--peers=${peers[$1]}"})
+    if [ "${COLD:-}" = 1 ]; then options+=(--debug-value-memory=1); fi # as in cluster.py
 }
 
 start_node() { # node, program, option...

@@ -200,6 +200,39 @@ tests:
                 Reads and DEL still work. Delete keys, or give more memory to the node that
                 memory_safe_limit_member in INFO names.
 
+  - name: with maxdata, a full memory is normal, but not a full disk limit or slow reads
+    interval: 1m
+    input_series:
+      - {series: 'quorum_memory_used_bytes{instance="a"}', values: '99x20'}
+      - {series: 'quorum_memory_max_bytes{instance="a"}', values: '100x20'}
+      - {series: 'quorum_memory_evicts{instance="a"}', values: '0x20'}
+      - {series: 'quorum_data_max_bytes{instance="a"}', values: '1000x20'}
+      - {series: 'quorum_data_bytes{instance="a"}', values: '500x10 950x10'}
+      - {series: 'quorum_cold_read_duration_seconds_bucket{instance="a",le="0.128"}', values: '0+90x20'}
+      - {series: 'quorum_cold_read_duration_seconds_bucket{instance="a",le="0.256"}', values: '0+100x20'}
+      - {series: 'quorum_cold_read_duration_seconds_bucket{instance="a",le="+Inf"}', values: '0+100x20'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: QuorumMemoryNearlyFull}
+      - {eval_time: 10m, alertname: QuorumDataNearlyFull}
+      - eval_time: 20m
+        alertname: QuorumDataNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: 'The data on a uses 95% of maxdata, or of the memory for keys.'
+              description: >-
+                At either limit, writes are refused with OOM. Compare data_bytes and pinned_memory
+                in INFO with their limits. Delete keys, or raise maxdata or maxmemory.
+      - eval_time: 20m
+        alertname: QuorumColdReadsSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: 'One in 100 reads of cold values on a takes over 100 ms.'
+              description: >-
+                The disk is slow or overloaded. Use a local SSD, or raise maxmemory so that more
+                values stay in memory.
+
   - name: an old lock raises one alert for its shard, and a series of short locks none
     interval: 1m
     input_series:

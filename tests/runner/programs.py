@@ -161,13 +161,19 @@ def _searches() -> Iterator[Program]:
     yield _simulation("quick", 300, Tier.CHECK)
     yield _simulation("1-shard", 1500, Tier.TEST)
     yield _simulation("shards", 400, Tier.TEST, settings=shards)
+    yield _simulation("cold", 150, Tier.TEST, settings="COLD=1")
+    yield _simulation("cold-shards", 50, Tier.TEST, settings=f"COLD=1 {shards}")
     yield _simulation("leases", 100, Tier.TEST, settings="CLOCKS=wild")
     yield _simulation("asan", 30, Tier.TEST, "asan")
     yield _simulation("asan-shards", 10, Tier.TEST, "asan", shards)
     yield _simulation("long", 4000, Tier.LONG)
     yield _simulation("long-shards", 1000, Tier.LONG, settings=shards)
+    yield _simulation("long-cold", 5000, Tier.LONG, settings="COLD=1")
+    yield _simulation("long-cold-shards", 5000, Tier.LONG, settings=f"COLD=1 {shards}")
+    yield _simulation("long-cold-asan", 100, Tier.LONG, "asan", "COLD=1")
     yield _simulation("long-asan", 300, Tier.LONG, "asan")
-    settings = {"sim": "", "sim-shards": shards, "sim-leases": "CLOCKS=wild"}
+    settings = {"sim": "", "sim-shards": shards, "sim-leases": "CLOCKS=wild", "sim-cold": "COLD=1",
+                "sim-cold-shards": f"COLD=1 {shards}"}
     for kind, seed in re.findall(r"^(sim\S*) (\d+)", (ROOT / "tests/sim/regressions.txt").read_text(),
                                  re.MULTILINE):
         yield _computed(f"sim/regression/{kind}-{seed}", f"SEED={seed} SEEDS=1 {settings[kind]} $BUILD/simulator",
@@ -196,6 +202,10 @@ def _long() -> Iterator[Program]:
     for name, command in {
         "redis-suite/1-shard": f"{make} test-redis-suite",
         "redis-suite/3-shards": f"{make} test-redis-suite SHARDS=3",
+        "redis-suite/cold": f"{make} test-redis-suite COLD=1",
+        "redis-suite/cold-3-shards": f"{make} test-redis-suite COLD=1 SHARDS=3",
+        "redis/cold": f"{make} side-by-side COLD=1",
+        "redis/cold-3-shards": f"{make} side-by-side COLD=1 SHARDS=3",
         "redis-suite/cluster": f"{make} test-redis-cluster",
         **{f"upgrade/{version}": f"RELEASES={commit} tests/upgrade/run.sh $BUILD"
            for version, commit in OLDER_RELEASES.items()},

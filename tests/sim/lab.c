@@ -318,7 +318,7 @@ static void take_turn(struct lab_node *node)
         replica_on_persisted(node->replica, persist_id);
     }
     lab_state_complete(node);
-    if (node->state.has_crashed) {
+    if (node->state.has_crashed || !lab_rows_complete(node)) {
         lab->faults.counts[LAB_NODE_CRASHED_IN_ORDERS]++;
         node->state.crash_at = 0;
         lab_crash(node);
@@ -349,7 +349,7 @@ static uint64_t due_ms(const struct lab_node *node)
     }
     uint64_t due = node->deadline_ms;
     uint64_t disk_ms = lab_disk_due_ms(&node->disk);
-    uint64_t state_ms = lab_state_due_ms(&node->state);
+    uint64_t state_ms = min_u64(lab_state_due_ms(&node->state), lab_rows_due_ms(&node->rows));
     due = state_ms < due ? state_ms : due;
     uint64_t packet_ms = lab_network_due_ms(&lab->network, node->number);
     due = disk_ms < due ? disk_ms : due;
@@ -511,6 +511,7 @@ void lab_close(struct lab *lab)
         }
         lab_disk_deinit(&node->disk);
         lab_state_deinit(&node->state);
+        lab_rows_forget(&node->rows);
         lab_backup_deinit(&node->backup);
         peer_frame_scratch_deinit(&node->scratch);
         buf_deinit(&node->audit);

@@ -23,6 +23,7 @@
 #include "sim/lab_disk.h"
 #include "sim/lab_network.h"
 #include "sim/lab_oracle.h"
+#include "sim/lab_rows.h"
 #include "sim/lab_state.h"
 
 #define LAB_EPOCH_WALL_MS INT64_C(1700000000000)
@@ -64,6 +65,7 @@ struct lab_node {
     uint64_t directory;         /* as in shard_identity_locate */
     struct lab_disk disk;
     struct lab_state state;
+    struct lab_rows rows;
     bool is_state_missing;          /* the next start says so; until a snapshot was installed */
     enum lab_alteration alteration; /* its state may differ from the others' */
     struct lab_backup backup;

@@ -43,10 +43,11 @@ bool lab_flip(struct lab_node *node)
     }
     const struct item *item = keyspace_lookup_read(
         node->replica->keyspace, 0, SLICE_LITERAL(LAB_DAMAGE_COUNTER), KEYSPACE_UNTOUCHED);
-    if (item == NULL || keyspace_item_value(item).encoding != VALUE_ENCODING_INT) {
+    if (item == NULL || keyspace_item_facts(item).encoding != VALUE_ENCODING_INT) {
         return false;
     }
-    struct value value = value_of_integer(keyspace_item_value(item).integer ^ 1024);
+    struct value value =
+        value_of_integer(keyspace_item_value(node->replica->keyspace, item).integer ^ 1024);
     bool is_written = item_overwrite((struct item *)(uintptr_t)item, &value);
     ASSERT(is_written);
     node->alteration = LAB_FLIPPED;

@@ -151,7 +151,7 @@ static void note_sleep(void *context, uint64_t microseconds)
 
 static struct replica_restore *read_state(void *context)
 {
-    return lab_state_restore(context);
+    return lab_state_restore(context, true);
 }
 
 /* There is no process to copy. */
@@ -229,4 +229,6 @@ void lab_host_init(struct replica_host *host, struct lab_node *node)
                                   .debug = debug,
                                   .shutdown = note_shutdown};
     host->send_to_shard = node->replica == NULL ? send_to_shard : send_nowhere;
+    host->order_row = node->replica == NULL ? lab_rows_order : NULL;
+    host->read_row = node->replica == NULL ? lab_rows_read : NULL;
 }

@@ -53,16 +53,29 @@ struct state_row lab_image_row(const struct lab_image *image, uint32_t at)
     return decode_row(blob_slice(image->rows[at]));
 }
 
-struct replica_restore *lab_image_restore(const struct lab_image *image)
+static struct replica_restore *load(const struct lab_image *image, bool allows_cold)
 {
     struct replica_restore *restore = NULL;
     enum result result = replica_restore_begin(&image->meta, &restore);
+    if (allows_cold && result == RESULT_OK) {
+        replica_restore_allow_cold(restore, UINT64_MAX);
+    }
     for (uint32_t i = 0; i < image->rows_count && result == RESULT_OK; i++) {
         result = replica_restore_rows(restore, blob_slice(image->rows[i]));
     }
     result = result == RESULT_OK ? replica_restore_end(restore) : result;
     ASSERT(result == RESULT_OK);
     return restore;
+}
+
+struct replica_restore *lab_image_restore(const struct lab_image *image)
+{
+    return load(image, false);
+}
+
+struct replica_restore *lab_image_restore_cold(const struct lab_image *image)
+{
+    return load(image, true);
 }
 
 static void image_remove(struct lab_image *image, uint32_t first, uint32_t end)
@@ -99,6 +112,14 @@ static uint32_t image_find(const struct lab_image *image, const struct state_row
         }
     }
     return first;
+}
+
+bool lab_image_find(const struct lab_image *image, struct state_row *row)
+{
+    bool found = false;
+    const uint32_t at = image_find(image, row, &found);
+    *row = found ? lab_image_row(image, at) : *row;
+    return found;
 }
 
 static void image_remove_slot(struct lab_image *image, uint32_t slot)

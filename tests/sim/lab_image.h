@@ -32,8 +32,12 @@ void lab_image_set_meta(struct lab_image *image, const struct replica_state_meta
 /* Borrowed until the image changes. */
 struct state_row lab_image_row(const struct lab_image *image, uint32_t at);
 
-/* Loads an image whose index is not 0. */
+/* Completes a row by its slot and key, if the image has it. */
+bool lab_image_find(const struct lab_image *image, struct state_row *row);
+
+/* Loads an image whose index is not 0. The second leaves values in it, as a node may. */
 struct replica_restore *lab_image_restore(const struct lab_image *image);
+struct replica_restore *lab_image_restore_cold(const struct lab_image *image);
 
 /* Applies a sequence of encoded rows. */
 void lab_image_put_all(struct lab_image *image, struct slice bytes);

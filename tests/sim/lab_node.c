@@ -163,7 +163,8 @@ static struct replica *create_replica(struct lab_node *node, uint64_t incarnatio
         put_members(lab, &start.raft.configuration);
     }
     start.transfers = lab_transfer_find(&node->state);
-    start.restore = node->is_state_missing ? NULL : lab_state_restore(node);
+    start.restore = node->is_state_missing ? NULL : lab_state_restore(node, host.read_row != NULL);
+    start.options.memory.value_bytes_max = host.read_row == NULL ? 0 : lab_rows_start(node);
     uint64_t name[2] = {prng_next(&lab->prng), node->number};
     memcpy(start.new_cluster_id, name, sizeof(start.new_cluster_id));
     if (lab_level(node) >= LEVEL_MODULE_TYPES) {
@@ -321,6 +322,7 @@ void lab_crash(struct lab_node *node)
     lab_disk_crash(&node->disk, &lab->prng);
     check_disk(node);
     lab_state_crash(&node->state, &lab->prng);
+    lab_rows_forget(&node->rows);
     lab_network_drop_for(&lab->network, node->number);
     lab_network_drop_for(&lab->inbound, node->number);
 }

@@ -55,7 +55,7 @@ static uint64_t content_hash(struct lab_node *node)
     return keyspace_stored_hash(node->replica->keyspace);
 }
 
-struct replica_restore *lab_state_restore(struct lab_node *node)
+struct replica_restore *lab_state_restore(struct lab_node *node, bool allows_cold)
 {
     const struct lab_image *saved = &node->state.saved;
     if (saved->meta.index == 0) {
@@ -66,6 +66,10 @@ struct replica_restore *lab_state_restore(struct lab_node *node)
         saved->alteration == LAB_SOUND) {
         lab_fail(node->lab, "node %u has saved something else than it had at index %llu",
                  node->number + 1, (unsigned long long)saved->meta.index);
+    }
+    if (allows_cold && restore->state.memory_bytes_max != 0) {
+        replica_restore_destroy(restore);
+        restore = lab_image_restore_cold(saved);
     }
     return restore;
 }

@@ -85,6 +85,6 @@ uint64_t lab_state_backlog(const struct lab_state *state, enum replica_order_typ
 void lab_state_crash(struct lab_state *state, struct prng *prng);
 
 /* Reads what is saved, NULL when that is nothing. */
-struct replica_restore *lab_state_restore(struct lab_node *node);
+struct replica_restore *lab_state_restore(struct lab_node *node, bool allows_cold);
 
 #endif

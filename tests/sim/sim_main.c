@@ -32,6 +32,7 @@
 #include "base/slab.h"
 #include "base/version.h"
 #include "sim/lab_floor.h"
+#include "sim/lab_rows.h"
 #include "sim/sim_replace.h"
 #include "sim/sim_shards.h"
 
@@ -353,6 +354,7 @@ static void print_replay(const struct plan *plan)
         }
     }
     printf("replay: make %s SEED=%" PRIu64, target_name(), plan->base);
+    printf("%s", lab_rows_are_drawn ? " COLD=1" : "");
     if (plan->runs > 1) {
         printf(" SEEDS=%" PRIu64, plan->runs);
     }
@@ -367,6 +369,7 @@ int main(void)
     (void)mallopt(M_MMAP_THRESHOLD, 16 << 20);
     (void)mallopt(M_TRIM_THRESHOLD, 256 << 20);
     has_shards = number_from("WITH_SHARDS", 0) != 0;
+    lab_rows_are_drawn = number_from("COLD", 0) != 0;
     plan.base = number_from("SEED", 0);
     plan.base = plan.base == 0 ? draw_seed() : plan.base;
     plan.jobs_count = (uint32_t)number_from("JOBS", 1);

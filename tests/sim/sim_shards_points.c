@@ -75,7 +75,7 @@ static int64_t read_number(const struct checking *checking, const char *stem, ui
 {
     char scratch[NUMBER_INT64_BYTES];
     const struct item *item = find_numbered(checking, stem, number, tag);
-    const struct value value = item == NULL ? value_of_integer(0) : keyspace_item_value(item);
+    const struct value value = item == NULL ? value_of_integer(0) : keyspace_row_value(item);
     return number_of(value_text(&value, scratch));
 }
 
@@ -112,7 +112,7 @@ static bool has_one_cargo(const struct checking *checking)
         (void)snprintf(name, sizeof(name), "cargo%s", sim_asker_tag(checking->crowd->askers[0], i));
         const struct slice key = slice_of_string(name);
         is_right &= (find(checking, CARGO_DATABASE, key) != NULL) ==
-                    (place != NULL && slice_equals(keyspace_item_value(place).string, key));
+                    (place != NULL && slice_equals(keyspace_row_value(place).string, key));
     }
     return is_right;
 }
@@ -126,7 +126,7 @@ static bool follow_list(struct checking *checking, uint32_t number)
     if (item == NULL) {
         return buf_size(known) == 0;
     }
-    list_walk_begin(&walk, list_value_of_const(keyspace_item_value(item).container), 0, false);
+    list_walk_begin(&walk, list_value_of_const(keyspace_row_value(item).container), 0, false);
     for (struct slice text; list_walk_next(&walk, &text); at += sizeof(uint64_t)) {
         const uint64_t value = (uint64_t)number_of(text);
         if (at == buf_size(known) && value <= checking->crowd->lists.values) {

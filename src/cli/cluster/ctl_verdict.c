@@ -203,17 +203,41 @@ static void judge_safe_limit(const struct ctl_node *node, struct ctl_findings *o
     }
 }
 
+struct share {
+    const char *subject;
+    const char *used_field; /* of INFO */
+    const char *limit;
+    const char *limit_field;
+    const char *option;
+};
+
+static void judge_share(const struct ctl_node *node, const struct share *share,
+                        struct ctl_findings *out)
+{
+    const uint64_t used = ctl_info_number(node->info, share->used_field, 0);
+    const uint64_t most = ctl_info_number(node->info, share->limit_field, 0);
+    if (most > 0 && used > most / 10 * 9) {
+        ctl_findings_add(out, CTL_WARNING, "%s %.0f %% of %s", share->subject,
+                         100 * (double)used / (double)most, share->limit);
+        ctl_findings_remedy(out, "delete keys or raise %s; writes are refused at the limit",
+                            share->option);
+    }
+}
+
 /* The data is the same on all nodes; so one of them tells. */
 static void judge_memory(const struct ctl_node *node, struct ctl_findings *out)
 {
+    static const struct share all = {"the data uses", "used_memory", "maxmemory", "maxmemory",
+                                     "maxmemory"};
+    static const struct share data = {"the data uses", "data_bytes", "maxdata", "maxdata",
+                                      "maxdata"};
+    static const struct share pinned = {"keys, indexes and pinned values use", "pinned_memory",
+                                        "their memory", "pinned_memory_limit", "maxmemory"};
     char policy[32];
-    uint64_t used = ctl_info_number(node->info, "used_memory", 0);
-    uint64_t most = ctl_info_number(node->info, "maxmemory", 0);
     (void)ctl_info_value(node->info, "maxmemory_policy", policy, sizeof(policy));
-    if (most > 0 && used > most / 10 * 9 && strcmp(policy, "noeviction") == 0) {
-        ctl_findings_add(out, CTL_WARNING, "the data uses %.0f %% of maxmemory",
-                         100 * (double)used / (double)most);
-        ctl_findings_remedy(out, "delete keys or raise maxmemory; writes are refused at the limit");
+    if (strcmp(policy, "noeviction") == 0) {
+        judge_share(node, ctl_info_number(node->info, "maxdata", 0) == 0 ? &all : &data, out);
+        judge_share(node, &pinned, out);
     }
 }
 

@@ -9,6 +9,7 @@
 #include "storage/offline/backup_file.h"
 
 #define MAXMEMORY_ROW SLICE_LITERAL("omaxmemory")
+#define MAXDATA_ROW SLICE_LITERAL("omaxdata")
 #define POLICY_ROW SLICE_LITERAL("omaxmemory-policy")
 
 bool restore_memory_scale(const struct state_row *row, uint32_t old_shards, uint32_t new_shards,
@@ -16,7 +17,7 @@ bool restore_memory_scale(const struct state_row *row, uint32_t old_shards, uint
 {
     if (old_shards <= new_shards || row->slot != STATE_ROW_LIBRARY_SLOT ||
         row->type != STATE_ROW_INTEGER || row->value.size != sizeof(uint64_t) ||
-        !slice_equals(row->key, MAXMEMORY_ROW)) {
+        !(slice_equals(row->key, MAXMEMORY_ROW) || slice_equals(row->key, MAXDATA_ROW))) {
         return false;
     }
     uint64_t bytes = bytes_read_u64(row->value.bytes);
@@ -30,23 +31,29 @@ static bool find_option(const char *path, struct slice key, struct buf *value)
     return backup_file_find_row(path, &wanted, value) == RESULT_OK;
 }
 
-void restore_memory_put_note(const char *directory, bool is_scaled, struct buf *out)
+static void put_limit(const char *path, struct slice key, bool is_scaled, struct buf *out)
 {
-    char path[PATH_MAX];
     struct buf limit = {0};
-    struct buf policy = {0};
-    (void)snprintf(path, sizeof(path), "%s/state.db", directory);
-    uint64_t bytes =
-        find_option(path, MAXMEMORY_ROW, &limit) && buf_size(&limit) == sizeof(uint64_t)
-            ? bytes_read_u64(buf_slice(&limit).bytes)
-            : 0;
+    const uint64_t bytes = find_option(path, key, &limit) && buf_size(&limit) == sizeof(uint64_t)
+                               ? bytes_read_u64(buf_slice(&limit).bytes)
+                               : 0;
     if (bytes != 0) {
-        buf_append_format(out, "\nmaxmemory is ");
+        buf_append_format(out, "\n%.*s is ", (int)key.size - 1, (const char *)key.bytes + 1);
         ctl_text_bytes(out, bytes);
         buf_append_format(out, ", %s.\nChange it with CONFIG SET; flags and files do not.\n",
                           is_scaled ? "raised so that fewer shards hold as much as the old ones"
                                     : "as in the backup");
     }
+    buf_deinit(&limit);
+}
+
+void restore_memory_put_note(const char *directory, bool is_scaled, struct buf *out)
+{
+    char path[PATH_MAX];
+    struct buf policy = {0};
+    (void)snprintf(path, sizeof(path), "%s/state.db", directory);
+    put_limit(path, MAXMEMORY_ROW, is_scaled, out);
+    put_limit(path, MAXDATA_ROW, is_scaled, out);
     if (find_option(path, POLICY_ROW, &policy) &&
         !slice_equals(buf_slice(&policy), SLICE_LITERAL("noeviction"))) {
         buf_append_format(out, "\nmaxmemory-policy is ");
@@ -57,6 +64,5 @@ void restore_memory_put_note(const char *directory, bool is_scaled, struct buf *
                           "writes evict keys.\nWithout maxmemory, that needs evict-at-safe-limit. "
                           "Check INFO memory before clients write.\n");
     }
-    buf_deinit(&limit);
     buf_deinit(&policy);
 }

@@ -135,6 +135,23 @@ static void judge_flushes(const struct ctl_survey *survey, struct ctl_findings *
     }
 }
 
+/* Old versions of rows, a merge and a copy for a backup or another node need the rest. */
+static void judge_maxdata(const struct ctl_node *node, struct ctl_findings *out)
+{
+    enum { DISK_FACTOR = 5 };
+    const uint64_t maxdata = ctl_info_number(node->info, "maxdata", 0);
+    const uint64_t disk = ctl_info_number(node->info, "disk_size_bytes", CTL_UNKNOWN);
+    if (disk / DISK_FACTOR < maxdata) {
+        char size[CTL_SIZE_BYTES];
+        char fitting[CTL_SIZE_BYTES];
+        ctl_text_size(size, disk);
+        ctl_text_size(fitting, disk / DISK_FACTOR);
+        ctl_findings_add(out, CTL_WARNING, "the disk of %s has %s, less than five times maxdata",
+                         node->member.id, size);
+        ctl_findings_remedy(out, "enlarge the file system, or lower maxdata to %s", fitting);
+    }
+}
+
 static void judge_room(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     uint64_t least = CTL_UNKNOWN;
@@ -147,7 +164,9 @@ static void judge_room(const struct ctl_survey *survey, struct ctl_findings *out
         }
         uint64_t free = ctl_info_number(node->info, "disk_free_bytes", CTL_UNKNOWN);
         uint64_t data = ctl_info_number(node->info, "used_memory_dataset", 0);
+        data += ctl_info_number(node->info, "cold_bytes", 0);
         least = free < least ? free : least;
+        judge_maxdata(node, out);
         if (free < data || node->is_disk_low) {
             is_well = false;
             ctl_text_size(room, free);
@@ -185,7 +204,8 @@ static void judge_memory_limits(const struct ctl_survey *survey, struct ctl_find
         }
     }
     uint64_t safe = reporter == NULL ? 0 : ctl_info_number(reporter->info, "memory_safe_limit", 0);
-    if (safe != 0 && ctl_info_number(reporter->info, "memory_safe_limit_reached", 0) == 0) {
+    if (safe != 0 && ctl_info_number(reporter->info, "memory_safe_limit_reached", 0) == 0 &&
+        ctl_info_number(reporter->info, "maxdata", 0) == 0) {
         char member[LIMIT_NODE_NAME_BYTES];
         (void)ctl_info_value(reporter->info, "memory_safe_limit_member", member, sizeof(member));
         ctl_text_size(size, safe);

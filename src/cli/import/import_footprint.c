@@ -9,6 +9,7 @@
 #include "cli/import/import_elements.h"
 #include "cli/import/import_entries.h"
 #include "kv/container.h"
+#include "kv/keyspace/keyspace_cold.h"
 
 /* All figures are bytes, except the counts. Those of tables and trees are averages. */
 enum {
@@ -50,6 +51,7 @@ enum {
     CONSUMER = 92,
     CONSUMER_IN_USE = 52, /* more for a consumer with pending entries */
     PENDING_ENTRY = 58,
+    WHOLE_CONTAINER_MAX = 256 * 1024, /* a larger one has parts, and stays in memory */
 };
 
 /* What the elements of a value take in each form that it may have. */
@@ -196,9 +198,11 @@ static uint64_t key_bytes(const struct import_rdb_item *item, uint64_t inside)
            (item->expiry_ms != 0 ? ITEM_EXPIRY + KEY_IN_EXPIRY_HEAP : 0);
 }
 
-uint64_t import_footprint(const struct import_rdb_item *item)
+uint64_t import_footprint(const struct import_rdb_item *item, uint64_t *droppable)
 {
+    *droppable = 0;
     if (item->module != NULL) {
+        *droppable = container_parts_of(item->module) == NULL ? container_memory(item->module) : 0;
         return key_bytes(item, ITEM_POINTER) + container_memory(item->module);
     }
     enum rdb_kind kind = rdb_kind_of(item->type);
@@ -210,6 +214,11 @@ uint64_t import_footprint(const struct import_rdb_item *item)
     uint64_t outside = outside_bytes(&sums.elements, item);
     uint64_t inside = outside > 0 ? ITEM_POINTER : sums.elements.tokens - 1;
     uint64_t bytes = key_bytes(item, inside) + outside;
+    const uint64_t most = kind == RDB_KIND_STRING ? COLD_VALUE_BYTES_MAX : WHOLE_CONTAINER_MAX;
+    if (kind != RDB_KIND_STREAM && sums.times.count == 0 && outside >= COLD_VALUE_BYTES_MIN &&
+        outside <= most) {
+        *droppable = outside;
+    }
     if (sums.times.count > 0) {
         bytes += FIELD_TIMES + item->key.size + hash_or_set_bytes(&sums.times);
         bytes += sums.times.count > PACK_COUNT_MAX ? sums.times.count * FIELD_TIME_SLACK : 0;

@@ -10,7 +10,8 @@
 #include "cli/import/import_rdb.h"
 
 /* The bytes that the key adds to used_memory, with the default limits of the packed encodings.
- * Returns 0 for a value that is damaged or has no elements, because that is not imported. */
-uint64_t import_footprint(const struct import_rdb_item *item);
+ * Returns 0 for a value that is damaged or has no elements, because that is not imported.
+ * *droppable: the part of that which can be cold (maxdata). */
+uint64_t import_footprint(const struct import_rdb_item *item, uint64_t *droppable);
 
 #endif

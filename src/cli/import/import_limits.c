@@ -61,6 +61,12 @@ static void read_memory(const char *info, struct import_limits *out)
     out->data_max = out->is_maxmemory ? minus_u64(chosen, startup) : safe;
     out->data_used = minus_u64(ctl_info_number(info, "used_memory", 0),
                                startup + ctl_info_number(info, "mem_not_counted_for_evict", 0));
+    out->maxdata = ctl_info_number(info, "maxdata", 0);
+    if (out->maxdata != 0) {
+        out->maxdata_used = ctl_info_number(info, "data_bytes", 0);
+        out->data_max = ctl_info_number(info, "pinned_memory_limit", 0);
+        out->data_used = ctl_info_number(info, "pinned_memory", 0);
+    }
 }
 
 bool import_limits_read(redisContext *node, uint64_t bulk_max, struct import_limits *out)

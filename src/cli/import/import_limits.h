@@ -16,6 +16,9 @@ struct import_limits {
     uint64_t memory_max; /* of all data; 0: unknown */
     uint64_t data_max;   /* memory_max without what a node takes when it is empty */
     uint64_t data_used;  /* of data_max */
+    /* With maxdata, the two figures above are of pinned memory, and these are of all data. */
+    uint64_t maxdata;
+    uint64_t maxdata_used;
     uint64_t level;      /* the cluster's feature level */
     char cluster_id[40]; /* raft_cluster_id; "": unknown */
     bool has_info;       /* the node answered INFO */

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "cli/ctl_text.h"
 #include "cli/import/import_footprint.h"
 #include "cli/import/import_shards.h"
@@ -25,7 +26,9 @@ struct estimate {
     uint32_t count;
     uint64_t keys;
     uint64_t needed; /* bytes for those keys */
+    uint64_t whole;  /* the same with their cold values */
     uint64_t kept;   /* bytes of the cluster's own keys that are not known to be replaced */
+    uint64_t kept_whole;
     struct import_pipeline query;
     uint64_t database; /* that the query has selected */
     bool has_failed;   /* the cluster did not answer a query */
@@ -63,15 +66,37 @@ static void visit_keys(struct estimate *estimate, key_visitor *visit)
 static bool add_key(struct estimate *all, const struct import_rdb_item *item)
 {
     struct estimate *estimate = &all[import_target_index(all->target, item->key)];
-    uint64_t bytes = import_footprint(item);
+    uint64_t droppable;
+    const uint64_t bytes = import_footprint(item, &droppable);
     estimate->keys += bytes > 0;
-    estimate->needed += bytes;
+    estimate->whole += bytes;
+    estimate->needed += bytes - (estimate->shard->limits.maxdata != 0 ? droppable : 0);
     return true;
+}
+
+static uint64_t beyond_maxdata(const struct estimate *estimate)
+{
+    const uint64_t maxdata = estimate->shard->limits.maxdata;
+    return maxdata == 0 ? 0 : minus_u64(estimate->whole + estimate->kept_whole, maxdata);
+}
+
+static uint64_t beyond_memory(const struct estimate *estimate)
+{
+    const struct import_limits *limits = &estimate->shard->limits;
+    return limits->memory_max == 0 ? 0
+                                   : minus_u64(estimate->needed + estimate->kept, limits->data_max);
 }
 
 static bool fits(const struct estimate *estimate)
 {
-    return estimate->needed + estimate->kept <= estimate->shard->limits.data_max;
+    return beyond_maxdata(estimate) == 0 && beyond_memory(estimate) == 0;
+}
+
+static bool fits_alone(const struct estimate *estimate)
+{
+    struct estimate alone = *estimate;
+    alone.kept = alone.kept_whole = 0;
+    return fits(&alone);
 }
 
 /* ---- Keys that the import replaces ---- */
@@ -85,7 +110,8 @@ static void send_query(struct estimate *estimate)
     for (uint32_t i = 0; i < query->count && !estimate->has_failed; i++) {
         if (query->replies[i]->type == REDIS_REPLY_INTEGER) {
             uint64_t bytes = (uint64_t)query->replies[i]->integer;
-            estimate->kept -= bytes < estimate->kept ? bytes : estimate->kept;
+            estimate->kept = minus_u64(estimate->kept, bytes);
+            estimate->kept_whole = minus_u64(estimate->kept_whole, bytes);
         }
     }
     import_pipeline_clear(query);
@@ -118,6 +144,13 @@ static void print_estimate(const struct estimate *estimate)
     struct buf text = {0};
     buf_append_format(&text, "%llu keys need about ", (unsigned long long)estimate->keys);
     ctl_text_bytes(&text, estimate->needed);
+    if (limits->maxdata != 0) {
+        buf_append_format(&text, " of memory, and ");
+        ctl_text_bytes(&text, estimate->whole);
+        buf_append_format(&text, " of maxdata's ");
+        ctl_text_bytes(&text, limits->maxdata);
+        buf_append_format(&text, ",");
+    }
     buf_append_format(&text, " on each node; ");
     if (!limits->has_info) {
         buf_append_format(&text, "the limit is not checked, because the cluster refused INFO");
@@ -127,7 +160,7 @@ static void print_estimate(const struct estimate *estimate)
         buf_append_format(&text, "%s allows ",
                           limits->is_maxmemory ? "maxmemory" : "the cluster's safe limit");
         ctl_text_bytes(&text, limits->data_max);
-        buf_append_format(&text, " of data");
+        buf_append_format(&text, limits->maxdata != 0 ? " of pinned data" : " of data");
     }
     if (limits->memory_max != 0 && estimate->kept > 0) {
         buf_append_format(&text, ", and the cluster holds ");
@@ -142,22 +175,22 @@ static void print_refusal(const struct estimate *estimate)
 {
     const struct import_limits *limits = &estimate->shard->limits;
     char missing[CTL_SIZE_BYTES];
-    ctl_text_size(missing, estimate->needed + estimate->kept - limits->data_max);
-    import_report_say(
-        estimate->target->report,
-        "quorumctl: %sthe data will not fit: about %s more are needed; %s%s. The "
-        "cluster is unchanged. To import anyway, add --ignore-memory.",
-        estimate->name, missing,
-        limits->is_maxmemory ? "raise maxmemory"
-                             : "give the nodes more memory, or set maxmemory (see docs/memory.md)",
-        estimate->needed <= limits->data_max ? ", or delete keys in the cluster" : "");
+    const uint64_t beyond = beyond_maxdata(estimate);
+    ctl_text_size(missing, beyond > 0 ? beyond : beyond_memory(estimate));
+    const char *remedy = limits->is_maxmemory
+                             ? "raise maxmemory"
+                             : "give the nodes more memory, or set maxmemory (see docs/memory.md)";
+    import_report_say(estimate->target->report,
+                      "quorumctl: %sthe data will not fit: about %s more are needed; %s%s. The "
+                      "cluster is unchanged. To import anyway, add --ignore-memory.",
+                      estimate->name, missing, beyond > 0 ? "raise maxdata" : remedy,
+                      fits_alone(estimate) ? ", or delete keys in the cluster" : "");
 }
 
 static enum ctl_exit judge(struct estimate *estimate)
 {
-    const struct import_limits *limits = &estimate->shard->limits;
     struct import_report *report = estimate->target->report;
-    if (estimate->keys == 0 || limits->memory_max == 0 || fits(estimate)) {
+    if (estimate->keys == 0 || fits(estimate)) {
         return CTL_OK;
     }
     if (estimate->target->ignores_memory) {
@@ -165,7 +198,7 @@ static enum ctl_exit judge(struct estimate *estimate)
                           estimate->name);
         return CTL_OK;
     }
-    if (estimate->needed <= limits->data_max) {
+    if (fits_alone(estimate)) {
         visit_keys(estimate, subtract_replaced);
         send_query(estimate);
     }
@@ -196,7 +229,8 @@ enum ctl_exit import_memory_check(struct import_target *target,
                                    .shard = shard,
                                    .contents = contents,
                                    .count = count,
-                                   .kept = replaces ? 0 : shard->limits.data_used};
+                                   .kept = replaces ? 0 : shard->limits.data_used,
+                                   .kept_whole = replaces ? 0 : shard->limits.maxdata_used};
         if (shard->shard != NULL) {
             (void)snprintf(all[i].name, sizeof(all[i].name),
                            "shard %u: ", shard->shard->view->number);

@@ -274,7 +274,8 @@ static void complete(struct replay *replay, uint32_t database, const struct resp
     if (!replay->needs_whole &&
         (import_keys_count(command) > 1 ||
          buf_size(&replay->effects) <=
-             SMALL_EFFECTS_BYTES + container_text_bytes(keyspace_item_container(item)))) {
+             SMALL_EFFECTS_BYTES +
+                 container_text_bytes(keyspace_item_container(replay->scratch, item)))) {
         return;
     }
     buf_clear(&replay->effects);
@@ -286,7 +287,8 @@ static void complete(struct replay *replay, uint32_t database, const struct resp
             (void)put_effect(replay, (struct slice[]){SLICE_LITERAL("DEL"), key}, 2);
         } else if (add_name(replay->names, NAMES_WRITTEN, key)) {
             (void)import_split(&splitter,
-                               &(struct import_rdb_item){.module = keyspace_item_container(item)});
+                               &(struct import_rdb_item){
+                                   .module = keyspace_item_container(replay->scratch, item)});
         }
     }
     keyspace_flush(replay->names, NAMES_WRITTEN);

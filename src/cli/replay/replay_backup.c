@@ -117,28 +117,31 @@ static enum result read_locks(struct settling *settling, uint32_t at)
 
 /* ---- Applying them ---- */
 
-static enum result load_state(void *source, struct replica_restore **out)
+static enum result load_state(void *file, struct replica_restore **out)
 {
-    return replay_file_load(source, out);
+    return replay_file_load(file, out);
 }
 
 static enum result apply_shares(struct settling *settling, uint32_t at)
 {
     struct backup_part *part = &settling->set.parts[at];
-    struct shard_replay source = {.snapshot_path = settling->point->paths[at]};
-    const struct replay_input input = {
-        .context = &source, .begin = load_state, .last_index = part->index};
+    const struct shard_replay source = {.snapshot_path = settling->point->paths[at]};
+    char settled[PATH_MAX + 16];
+    (void)snprintf(settled, sizeof(settled), "%s.settled", source.snapshot_path);
+    struct replay_file *file = replay_file_create(&source, settled);
+    const struct replay_input input = {.context = file,
+                                       .begin = load_state,
+                                       .last_index = part->index++,
+                                       .store = replay_file_store(file)};
     struct replay *replay = NULL;
     enum result result = replay_run(&input, &replay);
     result = result == RESULT_OK ? replay_settle(replay, &settling->shares) : result;
-    if (result != RESULT_OK) {
+    if (result == RESULT_OK) {
+        result = replay_file_save(file, replay);
+    } else {
         replay_destroy(replay);
-        return result;
     }
-    char settled[PATH_MAX + 16];
-    (void)snprintf(settled, sizeof(settled), "%s.settled", source.snapshot_path);
-    part->index++;
-    result = replay_file_save(&source, replay, settled);
+    replay_file_destroy(file);
     result = result == RESULT_OK ? state_file_put_in_place(settled, source.snapshot_path) : result;
     (void)remove(settled);
     return result;

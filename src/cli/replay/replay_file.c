@@ -1,12 +1,14 @@
 /* replay_file.c -- see replay_file.h.
  *
  * A replay yields the changed rows in no order. They are sorted into files of changes, which are
- * then merged with the snapshot, as a node does with its own.
+ * then merged with the snapshot, as a node does with its own. With maxdata, a replay saves many
+ * times, and reads cold values from the snapshot and from those files.
  */
 #include "cli/replay/replay_file.h"
 
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/logger.h"
 #include "base/mem.h"
@@ -16,6 +18,7 @@
 #include "kv/keyspace/keyspace_cost.h"
 #include "storage/file/file_copy.h"
 #include "storage/state/state_bundle.h"
+#include "storage/state/state_reader.h"
 #include "storage/state/state_save.h"
 
 enum {
@@ -23,6 +26,19 @@ enum {
     /* Files of changes grow with the data, so that there are about this many at most. */
     CHANGE_FILES_MAX = 32,
     NAME_BYTES = PATH_MAX + 32,
+};
+
+struct replay_file {
+    const struct shard_replay *source;
+    const char *path;
+    struct state_reader *reader;
+    struct state_spans snapshot;
+    uint64_t snapshot_index;
+    uint64_t *indexes; /* for each file of changes: that of its save */
+    uint32_t files_count;
+    uint32_t files_capacity;
+    uint64_t file_bytes_max;
+    struct buf rows;
 };
 
 static const struct state_store_options owner = {.node_name = "backup"};
@@ -55,6 +71,69 @@ enum result replay_file_change_meta(const char *path,
     return result;
 }
 
+/* ---- The files of changes ---- */
+
+static void name_changes(const struct replay_file *file, uint32_t number, char out[NAME_BYTES])
+{
+    (void)snprintf(out, NAME_BYTES, "%s.changes-%u", file->path, number);
+}
+
+static void forget_changes(struct replay_file *file)
+{
+    state_reader_destroy(file->reader);
+    file->reader = NULL;
+    while (file->files_count > 0) {
+        char name[NAME_BYTES];
+        name_changes(file, --file->files_count, name);
+        (void)remove(name);
+    }
+}
+
+struct replay_file *replay_file_create(const struct shard_replay *source, const char *path)
+{
+    struct replay_file *file = mem_alloc_zeroed(1, sizeof(*file));
+    file->source = source;
+    file->path = path;
+    return file;
+}
+
+void replay_file_destroy(struct replay_file *file)
+{
+    forget_changes(file);
+    buf_deinit(&file->rows);
+    mem_free(file->indexes);
+    mem_free(file->snapshot.items);
+    mem_free(file);
+}
+
+/* The order is that of a node (storage/state/state_reader.h). */
+static void read_row(void *context, const struct row_name *name, struct buf *out)
+{
+    struct replay_file *file = context;
+    const struct state_spans *snapshot = &file->snapshot;
+    enum result result = RESULT_NOT_FOUND;
+    for (uint32_t i = name->modified_index <= file->snapshot_index ? 0 : snapshot->count;
+         i < snapshot->count && result == RESULT_NOT_FOUND; i++) {
+        result = state_reader_read_in(file->reader, i, &snapshot->items[i], name, out);
+    }
+    for (uint32_t i = 0; i < file->files_count && result == RESULT_NOT_FOUND; i++) {
+        if (file->indexes[i] >= name->modified_index) {
+            char path[NAME_BYTES];
+            name_changes(file, i, path);
+            result = state_reader_read_in(file->reader, snapshot->count + i,
+                                          &(struct state_span){.path = path}, name, out);
+        }
+    }
+    if (result != RESULT_OK) {
+        logger_log(LOGGER_ERROR,
+                   "a value that was saved beside %s cannot be read back; check that disk, and run "
+                   "the command again",
+                   file->path);
+        forget_changes(file);
+        exit(EXIT_FAILURE);
+    }
+}
+
 /* ---- Loading ---- */
 
 struct loading {
@@ -83,15 +162,23 @@ static enum result load_rows(struct loading *loading, struct state_merge *merge)
     return result;
 }
 
-enum result replay_file_load(const struct shard_replay *source, struct replica_restore **out)
+enum result replay_file_load(struct replay_file *file, struct replica_restore **out)
 {
-    struct loading loading = {.source = source};
+    struct loading loading = {.source = file->source};
     struct state_merge *merge;
-    enum result result = replay_file_open(source, &merge);
+    forget_changes(file);
+    file->reader = state_reader_create(NULL);
+    file->snapshot.count = 0;
+    enum result result = replay_file_open(file->source, &merge);
     if (result == RESULT_OK) {
         struct replica_state_meta meta;
         STATE_META_CONVERT(&meta, state_merge_meta(merge));
+        file->snapshot_index = meta.index;
         result = replica_restore_begin(&meta, &loading.restore);
+    }
+    if (result == RESULT_OK) {
+        replay_allow_cold(loading.restore);
+        result = state_bundle_find_spans(file->source->snapshot_path, &file->snapshot);
     }
     result = result == RESULT_OK ? load_rows(&loading, merge) : result;
     result = result == RESULT_OK ? restore_rows(&loading) : result;
@@ -104,29 +191,19 @@ enum result replay_file_load(const struct shard_replay *source, struct replica_r
 
 /* ---- Saving ---- */
 
-struct saving {
-    const struct shard_replay *source;
-    const char *path;
-    uint64_t file_bytes_max;
-    struct buf rows;
-    uint32_t files_count;
-};
-
-static void name_changes(const struct saving *saving, uint32_t number, char out[NAME_BYTES])
-{
-    (void)snprintf(out, NAME_BYTES, "%s.changes-%u", saving->path, number);
-}
-
 /* The merge takes the meta of the last file, and does not check what a file is built on. */
-static enum result write_changes(struct saving *saving, const struct state_meta *meta)
+static enum result write_changes(struct replay_file *file, const struct state_meta *meta)
 {
     char name[NAME_BYTES];
     struct row_batch batch = {.count = 0};
     struct state_db db;
-    name_changes(saving, saving->files_count++, name);
-    row_batch_add(&batch, buf_slice(&saving->rows));
+    file->indexes =
+        mem_grow(file->indexes, file->files_count, &file->files_capacity, sizeof(*file->indexes));
+    file->indexes[file->files_count] = 0;
+    name_changes(file, file->files_count++, name);
+    row_batch_add(&batch, buf_slice(&file->rows));
     row_batch_sort(&batch);
-    enum result result = state_db_create(&db, name, &owner, buf_size(&saving->rows));
+    enum result result = state_db_create(&db, name, &owner, buf_size(&file->rows));
     for (size_t i = 0; i < batch.count && result == RESULT_OK; i++) {
         const struct state_row row = row_batch_at(&batch, i);
         result = state_db_add_row(&db, &row);
@@ -134,65 +211,71 @@ static enum result write_changes(struct saving *saving, const struct state_meta 
     result = result == RESULT_OK ? state_db_finish(&db, meta, &(uint64_t){0}) : result;
     state_db_close(&db, false);
     row_batch_deinit(&batch);
-    buf_clear(&saving->rows);
+    buf_clear(&file->rows);
     return result;
 }
 
 static enum result gather_rows(void *context, struct slice rows)
 {
-    struct saving *saving = context;
-    buf_append_slice(&saving->rows, rows);
-    return buf_size(&saving->rows) < saving->file_bytes_max
+    struct replay_file *file = context;
+    buf_append_slice(&file->rows, rows);
+    return buf_size(&file->rows) < file->file_bytes_max
                ? RESULT_OK
-               : write_changes(saving, &(struct state_meta){.index = 0});
+               : write_changes(file, &(struct state_meta){.index = 0});
 }
 
-static enum result merge_files(const struct saving *saving)
+static enum result merge_files(const struct replay_file *file)
 {
-    const uint32_t count = saving->files_count + 1;
+    const uint32_t count = file->files_count + 1;
     const char **paths = mem_alloc(count * sizeof(*paths));
     char(*names)[NAME_BYTES] = mem_alloc(count * sizeof(*names));
     struct state_merge *merge = NULL;
-    paths[0] = saving->source->snapshot_path;
+    paths[0] = file->source->snapshot_path;
     uint64_t bytes = file_bytes(paths[0]);
     for (uint32_t i = 1; i < count; i++) {
-        name_changes(saving, i - 1, names[i]);
+        name_changes(file, i - 1, names[i]);
         paths[i] = names[i];
         bytes += file_bytes(names[i]);
     }
     enum result result = state_bundle_open_rows(paths, count, &merge);
-    const struct state_progress progress = {saving->source->on_progress, saving->source->context};
-    result = result == RESULT_OK ? state_bundle_write_rows(merge, saving->path, bytes, progress)
-                                 : result;
+    const struct state_progress progress = {file->source->on_progress, file->source->context};
+    result =
+        result == RESULT_OK ? state_bundle_write_rows(merge, file->path, bytes, progress) : result;
     state_merge_close(merge);
     mem_free(names);
     mem_free(paths);
     return result;
 }
 
-enum result replay_file_save(const struct shard_replay *source, struct replay *replay,
-                             const char *path)
+static enum result save_changes(void *context, struct replay *replay)
 {
-    const uint64_t data_bytes = keyspace_data_bytes(replay_keyspace(replay));
-    struct saving saving = {.source = source,
-                            .path = path,
-                            .file_bytes_max =
-                                max_u64(SAVE_GATHERED_BYTES_MAX, data_bytes / CHANGE_FILES_MAX)};
+    struct replay_file *file = context;
+    const uint32_t first = file->files_count;
     const struct replica_state_meta *saved = NULL;
-    enum result result = replay_save(replay, gather_rows, &saving, &saved);
+    file->file_bytes_max = max_u64(SAVE_GATHERED_BYTES_MAX,
+                                   keyspace_data_bytes(replay_keyspace(replay)) / CHANGE_FILES_MAX);
+    enum result result = replay_save(replay, gather_rows, file, &saved);
     if (result == RESULT_OK) {
         struct state_meta meta;
         STATE_META_CONVERT(&meta, saved);
-        result = write_changes(&saving, &meta);
-    }
-    buf_deinit(&saving.rows);
-    replay_destroy(replay);
-    slab_trim_all(); /* the page cache of the new file can then reuse the keyspace's memory */
-    result = result == RESULT_OK ? merge_files(&saving) : result;
-    for (uint32_t i = 0; i < saving.files_count; i++) {
-        char name[NAME_BYTES];
-        name_changes(&saving, i, name);
-        (void)remove(name);
+        result = write_changes(file, &meta);
+        for (uint32_t i = first; i < file->files_count; i++) {
+            file->indexes[i] = meta.index;
+        }
     }
     return result;
+}
+
+struct replay_store replay_file_store(struct replay_file *file)
+{
+    return (struct replay_store){file, save_changes, read_row};
+}
+
+enum result replay_file_save(struct replay_file *file, struct replay *replay)
+{
+    const enum result result = save_changes(file, replay);
+    buf_deinit(&file->rows);
+    replay_destroy(replay);
+    slab_trim_all(); /* the page cache of the new file can then reuse the keyspace's memory */
+    return result == RESULT_OK ? merge_files(file) : result;
 }

@@ -13,13 +13,21 @@
 MUST_CHECK enum result replay_file_open(const struct shard_replay *source,
                                         struct state_merge **out);
 
-/* Loads the snapshot. The caller destroys *out, also after a failure. */
-MUST_CHECK enum result replay_file_load(const struct shard_replay *source,
-                                        struct replica_restore **out);
+/* One replay's snapshot, and the changes that it has saved since. */
+struct replay_file;
+
+/* path is where the result goes. Both are borrowed. */
+struct replay_file *replay_file_create(const struct shard_replay *source, const char *path);
+/* Removes the temporary files. */
+void replay_file_destroy(struct replay_file *file);
+
+struct replay_store replay_file_store(struct replay_file *file);
+
+/* Loads the snapshot, and forgets any changes. The caller destroys *out, also after a failure. */
+MUST_CHECK enum result replay_file_load(struct replay_file *file, struct replica_restore **out);
 
 /* Writes the state of a replay that began with that snapshot. It destroys the replay. */
-MUST_CHECK enum result replay_file_save(const struct shard_replay *source, struct replay *replay,
-                                        const char *path);
+MUST_CHECK enum result replay_file_save(struct replay_file *file, struct replay *replay);
 
 /* Lets a function change the meta of a file that nobody reads yet. */
 MUST_CHECK enum result replay_file_change_meta(const char *path,

@@ -15,6 +15,7 @@ enum { IDLE_ENTRIES_MAX = 256 * 1024 };
 
 struct reading {
     const struct shard_replay *source;
+    struct replay_file *file;
     /* The entries that were read before it was known whether the data has to be loaded. */
     struct raft_entry *ahead;
     uint32_t ahead_count;
@@ -142,18 +143,22 @@ static enum result begin(void *context, struct replica_restore **out)
     struct reading *reading = context;
     const enum result result = reading->has_begun ? rewind_log(reading) : RESULT_OK;
     reading->has_begun = true;
-    return result == RESULT_OK ? replay_file_load(reading->source, out) : result;
+    return result == RESULT_OK ? replay_file_load(reading->file, out) : result;
 }
 
 static enum result replay_log(struct reading *reading, const char *path)
 {
+    reading->file = replay_file_create(reading->source, path);
     const struct replay_input input = {.context = reading,
                                        .begin = begin,
                                        .next = next_entry,
-                                       .last_index = reading->source->last_index};
+                                       .last_index = reading->source->last_index,
+                                       .store = replay_file_store(reading->file)};
     struct replay *replay = NULL;
-    const enum result result = replay_run(&input, &replay);
-    return result == RESULT_OK ? replay_file_save(reading->source, replay, path) : result;
+    enum result result = replay_run(&input, &replay);
+    result = result == RESULT_OK ? replay_file_save(reading->file, replay) : result;
+    replay_file_destroy(reading->file);
+    return result;
 }
 
 enum result shard_replay_write(const struct shard_replay *replay, const char *path)

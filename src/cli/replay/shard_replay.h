@@ -1,8 +1,8 @@
 /* shard_replay.h -- turns snapshots and logs into states, with the server's own state machine.
  *
- * Only one shard's data is in memory at a time, and the log is streamed. The results depend only on
- * the input, so machines that restore the same point get the same data. Failures are reported on
- * standard error, and the caller removes what was written.
+ * Only one shard's data, without its cold values, is in memory at a time, and the log is streamed.
+ * The results depend only on the input, so machines that restore the same point get the same data.
+ * Failures are reported on standard error, and the caller removes what was written.
  */
 #ifndef QUORUM_CLI_REPLAY_SHARD_REPLAY_H
 #define QUORUM_CLI_REPLAY_SHARD_REPLAY_H

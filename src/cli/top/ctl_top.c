@@ -133,7 +133,7 @@ static void read_loads(struct watch *watch, const struct buf *writes)
     const char *names = (const char *)buf_slice(writes).bytes;
     for (int i = 0; i < look->survey.nodes_count; i++) {
         const struct ctl_node *node = &look->survey.nodes[i];
-        look->rates[i] = (struct top_rates){-1, -1, -1};
+        look->rates[i] = (struct top_rates){-1, -1, -1, -1, -1};
         if (!node->is_reachable) {
             continue;
         }

@@ -110,6 +110,11 @@ void top_load_read(const char *info, const char *names, struct top_load *out)
         /* This program is one of them. */
         .clients = clients == 0 || clients == CTL_UNKNOWN ? clients : clients - 1,
         .memory_bytes = ctl_info_number(info, "used_memory", CTL_UNKNOWN),
+        .maxdata = ctl_info_number(info, "maxdata", 0),
+        .cold_bytes = ctl_info_number(info, "cold_bytes", CTL_UNKNOWN),
+        .lookups = ctl_info_number(info, "key_lookups", CTL_UNKNOWN),
+        .cold_reads = ctl_info_number(info, "cold_reads", CTL_UNKNOWN),
+        .cold_reads_us = ctl_info_number(info, "cold_read_usec", CTL_UNKNOWN),
         .disk_free_bytes = ctl_info_number(info, "disk_free_bytes", CTL_UNKNOWN),
         .log_bytes = ctl_info_number(info, "snapshot_log_bytes", CTL_UNKNOWN),
         .snapshot_age_s = read_age(info, time_us),
@@ -128,7 +133,7 @@ static double growth(uint64_t before, uint64_t now)
 
 struct top_rates top_load_compare(const struct top_load *before, const struct top_load *now)
 {
-    struct top_rates rates = {-1, -1, -1};
+    struct top_rates rates = {-1, -1, -1, -1, -1};
     double seconds = growth(before->time_us, now->time_us) / US_PER_SECOND;
     double commands = growth(before->commands, now->commands);
     double writes = growth(before->writes, now->writes);
@@ -140,6 +145,14 @@ struct top_rates top_load_compare(const struct top_load *before, const struct to
     }
     if (flushes > 0 && flushes_us >= 0) {
         rates.flush_ms = flushes_us / flushes / 1000;
+    }
+    const double lookups = growth(before->lookups, now->lookups);
+    const double reads = growth(before->cold_reads, now->cold_reads);
+    if (lookups > 0 && reads >= 0) {
+        rates.hit_percent = reads < lookups ? 100 * (1 - reads / lookups) : 0;
+    }
+    if (reads > 0) {
+        rates.read_ms = growth(before->cold_reads_us, now->cold_reads_us) / reads / 1000;
     }
     return rates;
 }

@@ -17,6 +17,11 @@ struct top_load {
     uint64_t flushes_us; /* that these took */
     uint64_t clients;
     uint64_t memory_bytes;
+    uint64_t maxdata; /* 0: all data is in memory, and the next four do not matter */
+    uint64_t cold_bytes;
+    uint64_t lookups;
+    uint64_t cold_reads;
+    uint64_t cold_reads_us;
     uint64_t disk_free_bytes;
     uint64_t log_bytes;      /* behind the newest snapshot */
     uint64_t snapshot_age_s; /* CTL_UNKNOWN: there is none */
@@ -25,9 +30,11 @@ struct top_load {
 
 /* Between two moments; negative: not known. */
 struct top_rates {
-    double commands; /* a second */
-    double writes;   /* a second */
-    double flush_ms; /* a flush, on average */
+    double commands;    /* a second */
+    double writes;      /* a second */
+    double flush_ms;    /* a flush, on average */
+    double hit_percent; /* of the lookups, which needed no disk read */
+    double read_ms;     /* a cold value, on average */
 };
 
 /* Appends the names of the commands that write, as INFO commandstats has them, each between two

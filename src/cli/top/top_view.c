@@ -31,6 +31,9 @@ enum {
     WRITES,
     CLIENTS,
     MEMORY,
+    COLD,
+    HITS,
+    READ,
     FLUSH,
     FREE,
     LOG,
@@ -43,12 +46,13 @@ static const struct ctl_column columns[COLUMNS_COUNT] = {
     [PRIORITY] = {"PRIORITY", true}, [TERM] = {"TERM", true},         [LAG] = {"LAG", true},
     [COMMANDS] = {"CMDS/S", true},   [WRITES] = {"WRITES/S", true},   [CLIENTS] = {"CLIENTS", true},
     [MEMORY] = {"MEMORY", true},     [FLUSH] = {"FLUSH", true},       [FREE] = {"DISK FREE", true},
-    [LOG] = {"LOG", true},           [SNAPSHOT] = {"SNAPSHOT", true},
+    [LOG] = {"LOG", true},           [SNAPSHOT] = {"SNAPSHOT", true}, [COLD] = {"COLD", true},
+    [HITS] = {"HITS", true},         [READ] = {"READ", true},
 };
 
 /* In a narrow window, the first goes first. */
-static const int leaving[] = {TERM,   PRIORITY, SNAPSHOT, LOG,   ZONE, CLIENTS,
-                              MEMORY, FREE,     WRITES,   FLUSH, LAG,  COMMANDS};
+static const int leaving[] = {TERM,   PRIORITY, SNAPSHOT, LOG,    ZONE,  CLIENTS, COLD,    READ,
+                              MEMORY, FREE,     HITS,     WRITES, FLUSH, LAG,     COMMANDS};
 
 /* ---- Cells ---- */
 
@@ -118,6 +122,9 @@ static void add_node(const struct top_look *look, int at, struct ctl_table *tabl
         put_rate(texts[WRITES], rates->writes, 0, "");
         put_number(texts[CLIENTS], load->clients);
         put_bytes(texts[MEMORY], load->memory_bytes);
+        put_bytes(texts[COLD], load->cold_bytes);
+        put_rate(texts[HITS], rates->hit_percent, 0, " %");
+        put_rate(texts[READ], rates->read_ms, 1, " ms");
         put_rate(texts[FLUSH], rates->flush_ms, 1, " ms");
         put_bytes(texts[FREE], load->disk_free_bytes);
         put_bytes(texts[LOG], load->log_bytes);
@@ -204,8 +211,13 @@ void top_view_write(const struct top_look *look, size_t width, struct buf *out)
 {
     struct ctl_table *table = ctl_table_create(columns, COLUMNS_COUNT);
     write_headline(look, width, out);
+    bool has_maxdata = false;
     for (int i = 0; i < look->survey.nodes_count; i++) {
         add_node(look, i, table);
+        has_maxdata |= look->survey.nodes[i].is_reachable && look->loads[i].maxdata != 0;
+    }
+    for (int column = COLD; column <= READ && !has_maxdata; column++) {
+        ctl_table_leave_out(table, column);
     }
     if (!ctl_survey_has_placement(&look->survey)) {
         ctl_table_leave_out(table, ZONE);
@@ -248,15 +260,21 @@ static json_t *json_node(const struct top_look *look, int at)
         return json_pack("{s:s, s:b, s:s}", "id", node->member.id, "reachable", 0, "error",
                          node->error);
     }
-    return json_pack("{s:s, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b}", "id",
-                     node->member.id, "reachable", 1, "role", node->role, "term",
-                     json_count(node->term), "lag", json_count(ctl_survey_lag(&look->survey, node)),
-                     "commands_per_second", json_rate(rates->commands), "writes_per_second",
-                     json_rate(rates->writes), "clients", json_count(load->clients), "memory_bytes",
-                     json_count(load->memory_bytes), "flush_ms", json_rate(rates->flush_ms),
-                     "disk_free_bytes", json_count(load->disk_free_bytes), "log_bytes",
-                     json_count(load->log_bytes), "snapshot_age_seconds",
-                     json_count(load->snapshot_age_s), "saving", load->is_saving);
+    json_t *row = json_pack(
+        "{s:s, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b}", "id",
+        node->member.id, "reachable", 1, "role", node->role, "term", json_count(node->term), "lag",
+        json_count(ctl_survey_lag(&look->survey, node)), "commands_per_second",
+        json_rate(rates->commands), "writes_per_second", json_rate(rates->writes), "clients",
+        json_count(load->clients), "memory_bytes", json_count(load->memory_bytes), "flush_ms",
+        json_rate(rates->flush_ms), "disk_free_bytes", json_count(load->disk_free_bytes),
+        "log_bytes", json_count(load->log_bytes), "snapshot_age_seconds",
+        json_count(load->snapshot_age_s), "saving", load->is_saving);
+    if (load->maxdata != 0) {
+        (void)json_object_set_new(row, "cold_bytes", json_count(load->cold_bytes));
+        (void)json_object_set_new(row, "hit_percent", json_rate(rates->hit_percent));
+        (void)json_object_set_new(row, "cold_read_ms", json_rate(rates->read_ms));
+    }
+    return row;
 }
 
 json_t *top_view_json(const struct top_look *look)

@@ -9,7 +9,9 @@
 #include "client/stats/client_stats.h"
 #include "command/admin/cluster_options.h"
 #include "replica/figures.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/settings/command_level.h"
+#include "replica/shard/shards.h"
 
 enum execute_result node_config_get(struct session *session, const struct slice *arguments,
                                     uint32_t arguments_count)
@@ -22,6 +24,30 @@ enum execute_result node_config_get(struct session *session, const struct slice 
     return EXECUTE_TAKEN;
 }
 
+static bool any_shard_needs_maxdata(const struct replica *replica)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        const struct shard_status *status =
+            i == shards_state(replica)->number ? NULL : shards_status(replica, i);
+        if (status != NULL && status->needs_maxdata) {
+            return true;
+        }
+    }
+    return cold_limit_is_needed(replica);
+}
+
+static bool strands_cold_values(const struct replica *replica,
+                                const struct cluster_options_change *change)
+{
+    for (uint32_t i = 2; i < change->arguments_count; i += 2) {
+        if (slice_is_word(change->arguments[i], OPTION_MAXDATA) &&
+            slice_is_word(change->arguments[i + 1], "0")) {
+            return any_shard_needs_maxdata(replica);
+        }
+    }
+    return false;
+}
+
 /* Has the log take the cluster's options among the pairs, on all nodes at one index; those of this
  * node follow when that is applied here. Whoever waits is asked again with the same pairs. */
 static enum execute_result begin_set(struct session *session, const struct slice *pairs,
@@ -32,6 +58,12 @@ static enum execute_result begin_set(struct session *session, const struct slice
     char refusal[COMMAND_LEVEL_REFUSAL_BYTES];
     /* Below LEVEL_CLUSTER_OPTIONS, the host would take these options for the node's own. */
     for (uint32_t i = 0; i < 2 * pairs_count; i += 2) {
+        if (slice_is_word(pairs[i], OPTION_MAXDATA) &&
+            command_level_refuses_option(session->executor->replica, pairs[i], SLICE_LITERAL("0"),
+                                         refusal)) {
+            reply_error(&session->reply, refusal);
+            return EXECUTE_TAKEN;
+        }
         if ((slice_is_word(pairs[i], OPTION_JSON) ||
              slice_is_word(pairs[i], OPTION_SAFE_EVICTION)) &&
             command_level_refuses_option(session->executor->replica, pairs[i], pairs[i + 1],
@@ -53,6 +85,12 @@ static enum execute_result begin_set(struct session *session, const struct slice
             reply_error(&session->reply, refusal);
             return EXECUTE_TAKEN;
         }
+    }
+    if (strands_cold_values(session->executor->replica, &change)) {
+        reply_error(&session->reply,
+                    "ERR maxdata cannot be 0 while the data does not fit into memory. Delete keys, "
+                    "or raise maxmemory first");
+        return EXECUTE_TAKEN;
     }
     return node_log_ask(session, change.arguments, change.arguments_count);
 }

@@ -124,7 +124,7 @@ static void inspect_key(const struct inspection *inspection, struct slice key, b
         reply_status(inspection->reply, (const char *)buf_slice(&text).bytes);
         buf_deinit(&text);
     } else if (may_copy(inspection, keyspace_item_data_bytes(item))) {
-        struct value value = keyspace_item_value(item);
+        struct value value = keyspace_item_value(keyspace, item);
         reply_digest(inspection->reply, value_digest(&value));
     }
 }

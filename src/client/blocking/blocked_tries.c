@@ -33,10 +33,8 @@ static struct blocked_supply *supply_of(struct blocked_key *key, enum value_type
 /* How many elements can be popped from an item, which may be NULL. */
 static uint64_t count_elements(const struct item *item, enum value_type *type)
 {
-    struct value value =
-        item == NULL ? (struct value){.type = VALUE_TYPE_STRING} : keyspace_item_value(item);
-    *type = value.type;
-    return *type == VALUE_TYPE_LIST || *type == VALUE_TYPE_ZSET ? container_count(value.container)
+    *type = item == NULL ? VALUE_TYPE_STRING : keyspace_item_type(item);
+    return *type == VALUE_TYPE_LIST || *type == VALUE_TYPE_ZSET ? keyspace_item_facts(item).count
                                                                 : 0;
 }
 

@@ -86,7 +86,8 @@ bool change_batch_decode(struct slice bytes, struct change_batch *out)
 
 /* ---- Answering ---- */
 
-static void put_change(const struct replica *replica, const struct change_filter *filter,
+/* False: its value is being loaded. */
+static bool put_change(const struct replica *replica, const struct change_filter *filter,
                        const struct change *change, struct buf *out)
 {
     char scratch[NUMBER_INT64_BYTES];
@@ -96,20 +97,22 @@ static void put_change(const struct replica *replica, const struct change_filter
     }
     if (change->cause == CHANGE_BY_SLOTS_ADDED || change->cause == CHANGE_BY_SLOTS_REMOVED ||
         !change_filter_passes(filter, change)) {
-        return;
+        return true;
     }
     change_event_describe(change, &event);
     if (filter->has_values && event.has_key) {
-        if (slot_set_has(&shards_state(replica)->owned, hash_slot(event.key))) {
-            change_event_add_value(replica, &event, scratch);
-        } else {
+        if (!slot_set_has(&shards_state(replica)->owned, hash_slot(event.key))) {
             event.type = SLICE_LITERAL("moved");
+        } else if (!change_event_add_value(replica, &event, scratch)) {
+            return false;
         }
     }
     put_event(out, &event);
+    return true;
 }
 
-static void gather(const struct replica *replica, const struct change_request *request,
+/* False: it has found nothing before a change whose value is being loaded. */
+static bool gather(const struct replica *replica, const struct change_request *request,
                    struct change_batch *batch, struct buf *events)
 {
     const struct change_log *log = replica_changes(replica);
@@ -118,9 +121,15 @@ static void gather(const struct replica *replica, const struct change_request *r
     for (uint32_t i = 0;
          read == CHANGE_READ && i < BATCH_LOOKS_MAX && buf_size(events) < BATCH_BYTES; i++) {
         struct change change;
+        const struct change_cursor before = cursor;
         read = change_log_read(log, &cursor, &change);
-        if (read == CHANGE_READ) {
-            put_change(replica, &request->filter, &change, events);
+        if (read == CHANGE_READ && !put_change(replica, &request->filter, &change, events)) {
+            change_event_want_values(replica, &request->filter, cursor);
+            if (i == 0) {
+                return false;
+            }
+            cursor = before;
+            break;
         }
     }
     if (read == CHANGE_READ) {
@@ -130,6 +139,7 @@ static void gather(const struct replica *replica, const struct change_request *r
         batch->status = BATCH_LOST;
         batch->end = log->bytes_max == 0 ? batch->end : change_log_begin(log);
     }
+    return true;
 }
 
 static bool has_no_news(const struct replica *replica, struct change_place place)
@@ -168,8 +178,8 @@ enum asked_outcome change_batch_answer(struct executor *executor, struct asked *
     struct buf events = {0};
     if (is_ahead) {
         batch.status = BATCH_FOREIGN;
-    } else {
-        gather(replica, &request, &batch, &events);
+    } else if (!gather(replica, &request, &batch, &events)) {
+        return ASKED_WAITS;
     }
     bytes_put_varint(out, batch.status);
     bytes_put_varint(out, batch.has_leader);

@@ -3,6 +3,7 @@
 
 #include "base/glob.h"
 #include "command/command.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/value.h"
 #include "replica/service.h"
@@ -45,21 +46,42 @@ void change_event_describe(const struct change *change, struct change_event *out
                                  .key = has_key ? change->key : slice_of(NULL, 0)};
 }
 
-void change_event_add_value(const struct replica *replica, struct change_event *event,
+bool change_event_add_value(const struct replica *replica, struct change_event *event,
                             char scratch[NUMBER_INT64_BYTES])
 {
     if (!event->has_key) {
-        return;
+        return true;
     }
-    const struct item *item = keyspace_peek(replica_keyspace(replica), event->database, event->key);
-    event->type = SLICE_LITERAL("none");
-    if (item != NULL) {
-        struct value value = keyspace_item_value(item);
-        event->type = slice_of_string(value_type_name(value.type));
-        if (value.type == VALUE_TYPE_STRING) {
-            struct slice text = value_text(&value, scratch);
-            event->has_value = text.size <= VALUE_BYTES_MAX;
-            event->value = event->has_value ? text : slice_of(NULL, 0);
+    struct keyspace *keyspace = replica_keyspace(replica);
+    const struct item *item = keyspace_peek(keyspace, event->database, event->key);
+    event->type =
+        slice_of_string(item == NULL ? "none" : value_type_name(keyspace_item_type(item)));
+    if (item == NULL || keyspace_item_type(item) != VALUE_TYPE_STRING ||
+        keyspace_item_facts(item).bytes > VALUE_BYTES_MAX) {
+        return true;
+    }
+    if (keyspace_want(keyspace, event->database, item, LOAD_IN_BACKGROUND) != WANTED_IS_THERE) {
+        return false;
+    }
+    const struct value value = keyspace_item_value(keyspace, item);
+    event->has_value = true;
+    event->value = value_text(&value, scratch);
+    return true;
+}
+
+void change_event_want_values(const struct replica *replica, const struct change_filter *filter,
+                              struct change_cursor cursor)
+{
+    enum { LOOKS_MAX = 64 };
+    char scratch[NUMBER_INT64_BYTES];
+    struct change change;
+    struct change_event event;
+    for (uint32_t i = 0; i < LOOKS_MAX &&
+                         change_log_read(replica_changes(replica), &cursor, &change) == CHANGE_READ;
+         i++) {
+        if (change_filter_passes(filter, &change)) {
+            change_event_describe(&change, &event);
+            (void)change_event_add_value(replica, &event, scratch);
         }
     }
 }

@@ -29,8 +29,13 @@ struct change_event {
 
 void change_event_describe(const struct change *change, struct change_event *out);
 
-/* Adds the key's present type and value, if the event has a key. The value may lie in scratch. */
-void change_event_add_value(const struct replica *replica, struct change_event *event,
+/* Adds the key's present type and value, if the event has a key. The value may lie in scratch.
+ * False: the value is being loaded, and the caller tries again in a later turn. */
+bool change_event_add_value(const struct replica *replica, struct change_event *event,
                             char scratch[NUMBER_INT64_BYTES]);
+
+/* Orders the cold values of the next few changes, so that they are read side by side. */
+void change_event_want_values(const struct replica *replica, const struct change_filter *filter,
+                              struct change_cursor cursor);
 
 #endif

@@ -7,6 +7,7 @@
 #include "client/executor_internal.h"
 #include "client/pubsub/change_merge.h"
 #include "command/acl/acl_user.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "replica/shard/shards.h"
 
 enum {
@@ -132,6 +133,7 @@ static enum progress step_in_log(struct change_feed *feed, const struct acl_user
     char scratch[NUMBER_INT64_BYTES];
     struct change change;
     struct change_event event;
+    const struct change_cursor before = feed->cursor;
     enum change_read read = change_log_read(log, &feed->cursor, &change);
     /* Without a log nothing would ever be lost, nor told. */
     if (read == CHANGE_LOST || log->bytes_max == 0) {
@@ -145,8 +147,10 @@ static enum progress step_in_log(struct change_feed *feed, const struct acl_user
     if (change_filter_passes(&feed->filter, &change)) {
         change_event_describe(&change, &event);
         if (may_read(user, &event)) {
-            if (feed->filter.has_values) {
-                change_event_add_value(replica, &event, scratch);
+            if (feed->filter.has_values && !change_event_add_value(replica, &event, scratch)) {
+                change_event_want_values(replica, &feed->filter, feed->cursor);
+                feed->cursor = before;
+                return FEED_WAITS;
             }
             tell_change(feed, &event);
         }
@@ -310,7 +314,9 @@ bool change_feeds_turn(struct executor *executor)
         feeds->seen = replica_changes(executor->replica)->count;
         move_all(&feeds->idle, &feeds->ready);
     }
-    if (executor_now_ms(executor) >= feeds->waiting_due_ms) {
+    const uint64_t arrivals = keyspace_arrivals(replica_keyspace(executor->replica));
+    if (executor_now_ms(executor) >= feeds->waiting_due_ms || arrivals != feeds->arrivals) {
+        feeds->arrivals = arrivals;
         feeds->waiting_due_ms = executor_now_ms(executor) + CHANGE_MERGE_LOOK_MS;
         move_all(&feeds->waiting, &feeds->ready);
     }

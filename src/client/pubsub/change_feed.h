@@ -45,6 +45,7 @@ struct change_feeds {
     uint64_t woken_ms;   /* when they were made ready last */
     uint64_t look_at_ms; /* for those that were silent for long */
     uint64_t waiting_due_ms;
+    uint64_t arrivals; /* keyspace_arrivals at the last look at the waiting feeds */
 };
 
 void change_feeds_init(struct change_feeds *feeds);

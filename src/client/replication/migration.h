@@ -31,7 +31,8 @@ struct migration {
     struct remote_call *call; /* NULL: there is none yet, or no more */
     struct migrated_key *keys;
     uint32_t keys_count;
-    uint64_t batch; /* of the last deletion; 0: there is none */
+    uint64_t orders; /* of cold values */
+    uint64_t batch;  /* of the last deletion; 0: there is none */
     bool has_changed;
     bool is_forwarded;
     struct buf watches; /* of forwarded keys, as in transaction.shard_watches */

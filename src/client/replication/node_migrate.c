@@ -28,9 +28,11 @@
 #include "client/request/refusal.h"
 #include "command/acl/acl_user.h"
 #include "command/migrate_options.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/watches.h"
 #include "replica/remote_call.h"
+#include "replica/resources/loads.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
 
@@ -425,6 +427,26 @@ static enum execute_result begin_call(struct session *session, const struct slic
     return end_call(session, arguments, options); /* it may have failed already */
 }
 
+/* If the values are dropped again as fast as they come, they are read in the event loop. */
+static bool awaits_values(struct session *session, const struct slice *arguments)
+{
+    struct migration *migration = session->wait.migration;
+    struct replica *replica = session->executor->replica;
+    struct keyspace *keyspace = replica_keyspace(replica);
+    const uint64_t orders = loads_of(replica)->orders;
+    bool waits = false;
+    for (uint32_t i = 0;
+         i < migration->keys_count && migration->orders <= 2 * (uint64_t)migration->keys_count;
+         i++) {
+        const struct item *item =
+            keyspace_peek(keyspace, session->database, arguments[migration->keys[i].argument]);
+        waits |=
+            keyspace_want(keyspace, session->database, item, LOAD_FOR_CLIENT) != WANTED_IS_THERE;
+    }
+    migration->orders += loads_of(replica)->orders - orders;
+    return waits;
+}
+
 static enum execute_result begin(struct session *session, const struct slice *arguments,
                                  const struct migrate_options *options)
 {
@@ -491,6 +513,9 @@ enum execute_result node_migrate(struct session *session, const struct slice *ar
         case REPLICA_ROUND_FAILED:
             return answer(session, refusal_find_reason(replica));
         case REPLICA_ROUND_DONE:
+            if (awaits_values(session, arguments)) {
+                return EXECUTE_STALLED;
+            }
             return begin_call(session, arguments, arguments_count, &options, timeout_ms);
         }
         break;

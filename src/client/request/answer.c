@@ -166,11 +166,13 @@ static enum progress run_read(struct session *session, const struct request *req
     return is_answered ? PROGRESS_ANSWERED : PROGRESS_BLOCKED;
 }
 
-static void fail_read(struct session *session, const struct request *request)
+static void fail_read(struct session *session, const struct request *request, bool is_cold)
 {
     char text[DISK_REFUSAL_BYTES];
     struct replica *replica = session->executor->replica;
-    const char *error = disk_full_holds_reads(replica, text) ? text : refusal_find_reason(replica);
+    const char *error = is_cold                                ? COLD_READS_ERROR
+                        : disk_full_holds_reads(replica, text) ? text
+                                                               : refusal_find_reason(replica);
     const struct waiter waiter = session_waiter_of(request);
     request_fail(session, &waiter, REQUEST_NOT_RUN, slice_of_string(error));
 }
@@ -189,7 +191,7 @@ static enum progress run(struct session *session, const struct request *request,
     return PROGRESS_ANSWERED;
 }
 
-enum fate { FATE_WAIT, FATE_RUN, FATE_FAIL };
+enum fate { FATE_WAIT, FATE_RUN, FATE_FAIL, FATE_FAIL_COLD };
 
 static enum fate judge_by_round(struct session *session, uint64_t round, enum drain_mode mode)
 {
@@ -285,6 +287,25 @@ static bool query_waits(struct session *session, enum drain_mode mode)
     return false;
 }
 
+static bool awaits_values(struct session *session, const struct request *request,
+                          enum drain_mode mode, enum fate *fate)
+{
+    const enum cold_verdict verdict = cold_reads_judge(session, request);
+    if (gives_up(mode)) {
+        *fate = verdict == COLD_READY ? *fate : FATE_FAIL;
+        return false;
+    }
+    *fate = verdict == COLD_OVERDUE ? FATE_FAIL_COLD : *fate;
+    if (verdict == COLD_WAITS) {
+        session_resume_next_turn(session);
+    } else if (verdict == COLD_PAUSES && !replica_can_pause(session->executor->replica)) {
+        session_resume_later(session);
+    } else {
+        return false;
+    }
+    return true;
+}
+
 /* Whether a request that could run is put off. If it cannot be, its fate may be another one. */
 static bool is_put_off(struct session *session, const struct request *request, enum drain_mode mode,
                        enum fate *fate)
@@ -311,7 +332,11 @@ static bool is_put_off(struct session *session, const struct request *request, e
         session->awaits_debugger = true;
         return true;
     }
-    return may_wait(mode) && long_reads_defer(session, request->command);
+    if (request_is_read(request) && mode != DRAIN_ALL &&
+        awaits_values(session, request, mode, fate)) {
+        return true;
+    }
+    return *fate == FATE_RUN && may_wait(mode) && long_reads_defer(session, request->command);
 }
 
 void executor_drain(struct session *session, enum drain_mode mode)
@@ -336,8 +361,8 @@ void executor_drain(struct session *session, enum drain_mode mode)
         }
         session->prefetched_count -= session->prefetched_count > 0;
         enum progress progress = PROGRESS_ANSWERED;
-        if (fate == FATE_FAIL) {
-            fail_read(session, &request);
+        if (fate != FATE_RUN) {
+            fail_read(session, &request, fate == FATE_FAIL_COLD);
         } else if (session->is_open && !session->reply.is_cut) {
             progress = run(session, &request, mode);
         } /* nobody listens to a closed session, or to one that is about to be */
@@ -372,6 +397,7 @@ static bool resume_queue(struct session *session)
     }
     uint64_t since_ms = session->transaction->queued_watches > 0 ? session->transaction->queued_ms
                                                                  : session->followers->since_ms;
+    since_ms = max_u64(since_ms, session->cold.since_ms);
     since_ms = max_u64(since_ms, max_u64(session->due.since_ms, session->queries.waited_ms));
     if (executor_now_ms(executor) <
         since_ms + replica_options(executor->replica)->request_timeout_ms) {

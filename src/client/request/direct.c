@@ -102,9 +102,10 @@ static bool admits_write(struct session *session, const struct admitted *write,
                                                .arguments = write->arguments,
                                                .arguments_count = write->arguments_count});
     }
-    if (session->queries.count > 0 || build_wait_holds(session, command) ||
-        transaction_holds_write(session, command) || followers_hold_write(session) ||
-        is_too_heavy(session, write)) {
+    /* Applying a write takes the reads before it along, and would have to pause for cold ones. */
+    if (session->queries.count > 0 || session->cold.count > 0 ||
+        build_wait_holds(session, command) || transaction_holds_write(session, command) ||
+        followers_hold_write(session) || is_too_heavy(session, write)) {
         return end(result, executor_stall(session));
     }
     return true;
@@ -174,6 +175,7 @@ static void queue_read(struct session *session, const struct admitted *read,
         request.kind = REQUEST_READ;
         request.round = readers_join(session);
     }
+    cold_reads_admit(session, &request, read->arguments);
     session_push(session, &request, read->arguments, slice_of(NULL, 0));
     if (request.kind == REQUEST_READ_LOCAL) {
         executor_drain(session, DRAIN_READY);

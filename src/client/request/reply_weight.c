@@ -8,10 +8,7 @@
 #include "client/executor_internal.h"
 #include "client/transaction.h"
 #include "command/command_keys.h"
-#include "kv/container.h"
 #include "kv/keyspace/keyspace_peek.h"
-#include "kv/types/container_types.h"
-#include "kv/value.h"
 
 static uint64_t weigh_key(const struct session *session, uint32_t database, struct slice key,
                           bool is_for_all)
@@ -21,11 +18,8 @@ static uint64_t weigh_key(const struct session *session, uint32_t database, stru
     if (item == NULL) {
         return 0;
     }
-    struct value value = keyspace_item_value(item);
-    if (value.type == VALUE_TYPE_STRING) {
-        return value.string.size;
-    }
-    return is_for_all ? container_data_bytes(value.container) : 0;
+    const struct item_facts facts = keyspace_item_facts(item);
+    return facts.type == VALUE_TYPE_STRING || is_for_all ? facts.bytes : 0;
 }
 
 /* Whether a read asks for all elements: it has no arguments after its keys, or the whole range. */
@@ -89,9 +83,8 @@ static uint64_t weigh_elements(const struct session *session, uint32_t database,
     if (item == NULL || (count_text != NULL && !number_parse_uint64(*count_text, &wanted))) {
         return 0;
     }
-    struct value value = keyspace_item_value(item);
-    uint64_t count = value.type == VALUE_TYPE_STRING ? 0 : container_count(value.container);
-    return count == 0 ? 0 : container_data_bytes(value.container) / count * min_u64(wanted, count);
+    const struct item_facts facts = keyspace_item_facts(item);
+    return facts.count == 0 ? 0 : facts.bytes / facts.count * min_u64(wanted, facts.count);
 }
 
 /* A pop with several keys takes from the first that has elements. */

@@ -15,6 +15,7 @@
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/apply/exec.h"
+#include "replica/resources/loads.h"
 #include "script/debugger.h"
 #include "script/script.h"
 #include "wire/entry_payload.h"
@@ -220,6 +221,7 @@ static void run(void *context, const struct dialogue *client)
     eval->is_forwarded = forward_is_on(session);
     /* As if by the next entry, for a snapshot may have begun behind the last one. */
     keyspace_set_applied_index(eval->keyspace, replica_applied_index(replica) + 1);
+    loads_detach(replica);
     script_engine_set_rest(eval->scripts, NULL, NULL); /* nobody else has to have a turn */
     script_engine_set_debugger(eval->scripts, debugger);
     struct slice fetched = buf_slice(&session->forwarding->own_reply);

@@ -18,6 +18,7 @@
 #include "client/pubsub/tracking.h"
 #include "client/replication/export.h"
 #include "client/stats/client_stats.h"
+#include "client/stats/cold_figures.h"
 #include "client/stats/info_allocator.h"
 #include "client/stats/info_keyspace.h"
 #include "client/stats/info_raft.h"
@@ -153,6 +154,7 @@ static void memory(struct info *info)
     human(text, sizeof(text), options->bytes_max);
     LINE("maxmemory:%llu\r\nmaxmemory_human:%s\r\n", (u64)options->bytes_max, text);
     memory_limit(info);
+    cold_figures_write_info(info->replica, info->out);
     struct script_counts scripts = script_store_count(replica_keyspace(info->replica));
     LINE("used_memory_lua:%llu\r\nused_memory_scripts:%llu\r\nnumber_of_cached_scripts:%llu\r\n",
          (u64)script_engine_memory(replica_scripts(info->replica)), (u64)scripts.bytes,
@@ -234,6 +236,7 @@ static void persistence(struct info *info)
     LINE("raft_db_fsync_usec:%llu\r\nraft_db_fsync_usec_max:%llu\r\n",
          (u64)facts->storage_fsync_us_total, (u64)facts->storage_fsync_us_max);
     LINE("raft_db_waiting_usec:%llu\r\n", (u64)facts->storage_waiting_us);
+    LINE("disk_size_bytes:%llu\r\n", (u64)facts->disk_total_bytes);
     LINE("disk_free_bytes:%llu\r\ndisk_is_low:%d\r\ndisk_has_reserve:%d\r\n",
          (u64)facts->disk_free_bytes, facts->disk_is_low, facts->disk_has_reserve);
 }

@@ -146,7 +146,7 @@ static void visit_key(const struct item *item, void *context)
         !acl_allows_key(step->user, command_by_id(COMMAND_MEMORY_USAGE), key)) {
         return;
     }
-    enum value_type type = keyspace_item_value(item).type;
+    enum value_type type = keyspace_item_type(item);
     struct memory_share share = {1, keyspace_key_memory(step->keyspace, tally->database, item)};
     add_share(&tally->types[type], share);
     add_to_group(tally, prefix_of(key, wanted.size), share);

@@ -1,6 +1,7 @@
 /* metrics_keys.c -- metrics of the keys, how they are used, and the memory that they take. */
 #include <stdio.h>
 
+#include "client/stats/cold_figures.h"
 #include "client/stats/metrics_internal.h"
 #include "command/search/search_node.h"
 #include "replica/resources/eviction.h"
@@ -60,6 +61,7 @@ void metrics_write_keys(struct metrics *metrics)
     const struct lifetime_totals *totals = &metrics->totals;
     struct metric_text *text = &metrics->text;
     write_memory(metrics);
+    cold_figures_write_metrics(metrics->replica, text);
     write_databases(metrics, "quorum_db_keys", "Keys in a database.", keyspace_keys_count);
     write_databases(metrics, "quorum_db_keys_expiring", "Keys that have a time to live.",
                     keyspace_expiring_count);

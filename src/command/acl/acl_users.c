@@ -131,7 +131,7 @@ static void load_one(const struct item *item, void *context)
         return;
     }
     struct acl_user *user = acl_user_create(slice_of(key.bytes + 1, key.size - 1));
-    struct slice kept = keyspace_item_value(item).string;
+    struct slice kept = keyspace_row_value(item).string;
     struct buf error = {0};
     user->since = bytes_read_u64(kept.bytes);
     user->dialect = loading->dialect;

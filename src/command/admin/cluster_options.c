@@ -30,11 +30,12 @@ struct option_row {
 #define ROW_limits(field, type, name)                                                              \
     {(name), offsetof(struct cluster_options, limits.field), RANGE_##type, NULL,                   \
      LEVEL_CLUSTER_OPTIONS},
-#define LEAST_LONG BUDGET_STEPS_MIN
-#define LEAST_BYTES BUDGET_BYTES_MIN
+#define BUDGET_steps_max BUDGET_STEPS_MIN, INT64_MAX, NULL, LEVEL_BUDGETS
+#define BUDGET_growth_bytes_max BUDGET_BYTES_MIN, INT64_MAX, NULL, LEVEL_BUDGETS
+#define BUDGET_retry_bytes_max BUDGET_growth_bytes_max
+#define BUDGET_data_bytes_max RANGE_BYTES, NULL, LEVEL_COLD_VALUES
 #define ROW_budgets(field, type, name)                                                             \
-    {(name),       offsetof(struct cluster_options, budgets.field), LEAST_##type, INT64_MAX, NULL, \
-     LEVEL_BUDGETS},
+    {(name), offsetof(struct cluster_options, budgets.field), BUDGET_##field},
 #define OPTION(owner, field, type, name, ...) ROW_##owner(field, type, name)
 
 static const char *const no_yes[] = {"no", "yes", NULL};
@@ -147,7 +148,7 @@ static bool read_option(struct keyspace *keyspace, const struct option_row *row,
 {
     const struct item *item = find_item(keyspace, row);
     if (item != NULL) {
-        struct value value = keyspace_item_value(item);
+        struct value value = keyspace_row_value(item);
         char scratch[NUMBER_INT64_BYTES];
         (void)take_value(row, value_text(&value, scratch), out);
     }

@@ -17,6 +17,7 @@
 #include "base/slice.h"
 #include "kv/keyspace/keyspace_limits.h"
 
+#define OPTION_MAXDATA "maxdata"
 #define OPTION_JSON "json-and-search"
 #define OPTION_SAFE_EVICTION "evict-at-safe-limit"
 

@@ -58,7 +58,7 @@ static struct answers read_answers(const struct item *item)
     if (item == NULL) {
         return (struct answers){0};
     }
-    struct bytes_reader reader = bytes_reader_of(keyspace_item_value(item).string);
+    struct bytes_reader reader = bytes_reader_of(keyspace_row_value(item).string);
     return get_answers(&reader);
 }
 
@@ -150,7 +150,7 @@ static struct drops read_drops(struct keyspace *keyspace)
     if (item == NULL) {
         return (struct drops){0, 0};
     }
-    struct bytes_reader reader = bytes_reader_of(keyspace_item_value(item).string);
+    struct bytes_reader reader = bytes_reader_of(keyspace_row_value(item).string);
     int64_t until_ms = (int64_t)bytes_get_u64(&reader);
     return (struct drops){until_ms, (int64_t)bytes_get_u64(&reader)};
 }
@@ -225,7 +225,7 @@ static void make_room(struct keyspace *keyspace, struct slice key, struct slice 
         drop_oldest(keyspace);
     }
     uint64_t old_bytes =
-        old == NULL ? 0 : keyspace_retry_bytes(key, keyspace_item_value(old).string);
+        old == NULL ? 0 : keyspace_retry_bytes(key, keyspace_row_value(old).string);
     uint64_t bytes = keyspace_retry_bytes(key, record);
     for (uint32_t i = 0; i < DROPS_MAX; i++) {
         if (!exceeds_budget(keyspace, bytes > old_bytes ? bytes - old_bytes : 0)) {

@@ -12,6 +12,7 @@
 #include "command/command_handlers.h"
 #include "command/element_texts.h"
 #include "command/meter.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"
 
@@ -465,8 +466,9 @@ uint64_t command_extent_points(const struct command_context *context)
     reading.reply = &nowhere;
     const struct item *item =
         keyspace_peek(context->keyspace, context->database, context->arguments[search.stores + 1]);
-    if (item != NULL && keyspace_item_value(item).type == VALUE_TYPE_ZSET) {
-        search.set = sorted_set_of_const(keyspace_item_container(item));
+    if (item != NULL && keyspace_item_type(item) == VALUE_TYPE_ZSET &&
+        !keyspace_item_is_cold(item)) {
+        search.set = sorted_set_of_const(keyspace_item_container(context->keyspace, item));
         if (read_options(&reading, &search)) {
             geo_shape_prepare(&search.shape);
             uint32_t ranges_count = geo_find_ranges(&search.shape, ranges);

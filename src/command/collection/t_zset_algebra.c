@@ -57,7 +57,7 @@ static bool read_keys(struct command_context *context, uint32_t numkeys,
         if (item == NULL) {
             continue;
         }
-        struct value value = keyspace_item_value(item);
+        struct value value = keyspace_item_value(context->keyspace, item);
         operand->is_set = value.type == VALUE_TYPE_SET;
         if (!operand->is_set && value.type != VALUE_TYPE_ZSET) {
             command_refuse_type(context);

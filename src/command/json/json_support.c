@@ -33,10 +33,10 @@ bool json_find_document(struct command_context *context, uint32_t argument,
                         const struct container **out)
 {
     const struct item *item = command_find(context, argument);
-    if (item != NULL && keyspace_item_value(item).type != VALUE_TYPE_JSON) {
+    if (item != NULL && keyspace_item_type(item) != VALUE_TYPE_JSON) {
         return json_refuse(context, "Existing key has wrong Redis type");
     }
-    *out = item == NULL ? NULL : keyspace_item_container(item);
+    *out = item == NULL ? NULL : keyspace_item_container(context->keyspace, item);
     return true;
 }
 

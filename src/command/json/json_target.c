@@ -43,9 +43,10 @@ static void follow_cursor(struct json_target *target)
     struct json_cursor *cursor = &target->cursor;
     if (cursor->document == NULL) {
         const struct command_context *context = target->context;
-        json_cursor_open(
-            cursor, keyspace_item_container(keyspace_peek_stored(
-                        context->keyspace, context->database, context->arguments[target->key])));
+        json_cursor_open(cursor, keyspace_item_container(
+                                     context->keyspace,
+                                     keyspace_peek_stored(context->keyspace, context->database,
+                                                          context->arguments[target->key])));
         cursor->steps += key_steps(target);
     }
     target->node = json_cursor_node(cursor);

@@ -234,8 +234,9 @@ static bool reply_key(struct json_read *read, const struct json_path *path, uint
     struct command_context *context = read->reply.context;
     command_prefetch(context, argument, 1);
     const struct item *item = command_find(context, argument);
-    const bool is_document = item != NULL && keyspace_item_value(item).type == VALUE_TYPE_JSON;
-    if (is_document && !json_read_search(read, path, keyspace_item_container(item))) {
+    const bool is_document = item != NULL && keyspace_item_type(item) == VALUE_TYPE_JSON;
+    if (is_document &&
+        !json_read_search(read, path, keyspace_item_container(context->keyspace, item))) {
         return false;
     }
     if (!is_document || (read->wants_first && read->count == 0)) {

@@ -49,8 +49,7 @@ void handle_touch(struct command_context *context)
 void handle_type(struct command_context *context)
 {
     const struct item *item = command_find_untouched(context, 1);
-    reply_status(context->reply,
-                 item == NULL ? "none" : value_type_name(keyspace_item_value(item).type));
+    reply_status(context->reply, item == NULL ? "none" : value_type_name(keyspace_item_type(item)));
 }
 
 /* RENAME and RENAMENX find their source; false after "no such key". */

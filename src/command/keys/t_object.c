@@ -4,6 +4,7 @@
 #include "command/keys/object.h"
 #include "command/rdb/dump.h"
 #include "command/value_types.h"
+#include "kv/keyspace/keyspace_cold.h"
 
 enum {
     MS_PER_SECOND = 1000,
@@ -30,10 +31,10 @@ void handle_object_encoding(struct command_context *context)
 {
     const struct item *item = find_object(context);
     if (item != NULL) {
-        const struct value value = keyspace_item_value(item);
-        const bool is_of_module = value_operations_of(value.type)->codec != NULL;
+        const struct item_facts facts = keyspace_item_facts(item);
+        const bool is_of_module = value_operations_of(facts.type)->codec != NULL;
         reply_bulk_string(context->reply,
-                          value_encoding_name(is_of_module ? VALUE_ENCODING_RAW : value.encoding));
+                          value_encoding_name(is_of_module ? VALUE_ENCODING_RAW : facts.encoding));
     }
 }
 
@@ -78,14 +79,14 @@ void handle_object_refcount(struct command_context *context)
     if (item == NULL) {
         return;
     }
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_item_value(context->keyspace, item);
     reply_integer(context->reply, references_of(&value));
 }
 
 void object_describe(const struct keyspace *keyspace, const struct item *item, int64_t now_ms,
                      struct buf *out)
 {
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_item_value(keyspace, item);
     const void *place = value.container != NULL ? (const void *)value.container : item;
     int64_t idle_s = 0;
     struct buf payload = {0};
@@ -125,6 +126,7 @@ void handle_memory_usage(struct command_context *context)
     if (item == NULL) {
         reply_null(context->reply);
     } else {
+        keyspace_load(context->keyspace, item);
         uint64_t bytes = keyspace_key_memory(context->keyspace, context->database, item);
         reply_integer(context->reply, (int64_t)bytes);
     }

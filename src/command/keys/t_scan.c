@@ -35,7 +35,7 @@ static void filter_key(const struct item *item, void *context)
     }
     if (options->has_type &&
         !slice_is_same_word(options->type_name,
-                            slice_of_string(value_type_name(keyspace_item_value(item).type)))) {
+                            slice_of_string(value_type_name(keyspace_item_type(item))))) {
         return;
     }
     reply_bulk(filter->reply, key);

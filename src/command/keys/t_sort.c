@@ -10,6 +10,7 @@
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
+#include "command/command_values.h"
 #include "command/element_texts.h"
 #include "command/listed.h"
 #include "command/meter.h"
@@ -165,10 +166,10 @@ static bool find_by_pattern(struct command_context *context, struct slice patter
                                   : keyspace_lookup_read(context->keyspace, context->database,
                                                          buf_slice(&key), context->estimate_ms);
     buf_deinit(&key);
-    if (item == NULL) {
+    if (item == NULL || !command_take_value(context, item)) {
         return false;
     }
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_item_value(context->keyspace, item);
     if (field.size > 0) {
         return value.type == VALUE_TYPE_HASH && hash_table_get(hash_table_of_const(value.container),
                                                                field, &out->text, &out->scratch);
@@ -418,12 +419,12 @@ static void sort(struct command_context *context, struct sort_options *options)
     const struct item *item = command_find(context, 1);
     const struct container *container = NULL;
     if (item != NULL) {
-        enum value_type type = keyspace_item_value(item).type;
+        enum value_type type = keyspace_item_type(item);
         if (type != VALUE_TYPE_LIST && type != VALUE_TYPE_SET && type != VALUE_TYPE_ZSET) {
             command_refuse_type(context);
             return;
         }
-        container = keyspace_item_container(item);
+        container = keyspace_item_container(context->keyspace, item);
     }
     if (options->is_unsorted && (options->store != 0 || context->is_in_script) &&
         container != NULL && container->type == VALUE_TYPE_SET) {

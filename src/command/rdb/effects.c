@@ -241,8 +241,8 @@ void effects_correct(struct effects *effects)
     const struct slice key = name_entry_name(entry);
     for (uint32_t database = 0; database < LIMIT_DATABASES; database++) {
         const struct item *item = keyspace_peek_stored(effects->keyspace, database, key);
-        if (item != NULL && keyspace_item_value(item).type == VALUE_TYPE_TOP_K) {
-            const struct value value = keyspace_item_value(item);
+        if (item != NULL && keyspace_item_type(item) == VALUE_TYPE_TOP_K) {
+            const struct value value = keyspace_item_value(effects->keyspace, item);
             set_container(effects, &(struct mutation){.database = database,
                                                       .key = key,
                                                       .value = &value,

@@ -61,7 +61,7 @@ static void put_alias_of_row(const struct item *item, void *context)
     const struct slice key = keyspace_item_key(item);
     struct catalog_row row;
     if (catalog_row_is_shared(key) &&
-        catalog_read_row(key, keyspace_item_value(item).string, &row) && row.is_alias &&
+        catalog_read_row(key, keyspace_row_value(item).string, &row) && row.is_alias &&
         slice_equals(row.content, creation->index)) {
         put_alias(creation->effects, row.name, creation->index);
     }

@@ -10,6 +10,7 @@
 #include "command/rdb/search_codec.h"
 #include "command/scripting/function_store.h"
 #include "command/search/catalog.h"
+#include "kv/keyspace/keyspace_change.h"
 #include "kv/types/hash_table.h"
 
 /* Bytes that stand where the type of a value does, and say what follows. */
@@ -44,14 +45,20 @@ void rdb_file_begin(struct rdb_file *file, enum rdb_file_version version, int64_
     put_note(file, "ctime", text);
 }
 
+struct counting {
+    const struct keyspace *keyspace;
+    struct rdb_count *count;
+};
+
 static void count_fields(const struct item *item, void *context)
 {
-    struct rdb_count *count = context;
-    struct value value = keyspace_item_value(item);
-    if (value.type != VALUE_TYPE_HASH) {
+    const struct counting *counting = context;
+    struct rdb_count *count = counting->count;
+    if (keyspace_item_type(item) != VALUE_TYPE_HASH) {
         return;
     }
-    const struct hash_table *hash = hash_table_of_const(value.container);
+    const struct hash_table *hash =
+        hash_table_of_const(keyspace_item_container(counting->keyspace, item));
     const struct field_expiry *expiry = hash_table_expiry(hash);
     int64_t first_ms = expiry == NULL ? FIELD_NEVER : field_expiry_next_ahead(expiry);
     count->elements += hash_table_living_count(hash);
@@ -66,7 +73,7 @@ static void count_fields(const struct item *item, void *context)
 void rdb_file_count_fields(struct keyspace *keyspace, struct rdb_count *count)
 {
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
-        keyspace_for_each(keyspace, i, count_fields, count);
+        keyspace_for_each(keyspace, i, count_fields, &(struct counting){keyspace, count});
     }
 }
 
@@ -109,7 +116,7 @@ static uint64_t put_timed(const struct writing *writing, const struct item *item
                           const struct rdb_count *total)
 {
     struct buf *out = &writing->file->out;
-    const struct container *container = keyspace_item_value(item).container;
+    const struct container *container = keyspace_item_value(writing->keyspace, item).container;
     uint64_t count = hash_table_living_count(hash_table_of_const(container));
     if (is_first && count > 0) {
         put_name(writing, item, RDB_HASH_TIMED);
@@ -123,9 +130,9 @@ static uint64_t put_timed(const struct writing *writing, const struct item *item
 static void put_key(const struct item *item, void *context)
 {
     const struct writing *writing = context;
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_item_value(writing->keyspace, item);
     struct rdb_count count = {0};
-    count_fields(item, &count);
+    count_fields(item, &(struct counting){writing->keyspace, &count});
     if (needs_times(writing->file, &count)) {
         (void)put_timed(writing, item, true, &count);
         return;
@@ -150,7 +157,7 @@ static void put_piece(const struct item *item, void *context)
         writing->written = put_timed(writing, item, writing->is_first, writing->total);
         return;
     }
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_item_value(writing->keyspace, item);
     struct buf plain = {0};
     dump_put_plain(&value, &plain);
     struct bytes_reader reader = bytes_reader_of(buf_slice(&plain));
@@ -178,7 +185,7 @@ static void put_library(const struct item *item, void *context)
 {
     struct rdb_file *file = context;
     struct function_library library;
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_row_value(item);
     if (function_store_read_row(keyspace_item_key(item), value.string, true, &library)) {
         bytes_put_u8(&file->out, RDB_MARK_FUNCTION);
         rdb_put_text(&file->out, library.code);

@@ -33,7 +33,7 @@ void handle_dump(struct command_context *context)
         return;
     }
     uint64_t bytes = keyspace_item_data_bytes(item);
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_item_value(context->keyspace, item);
     if (!may_convert(context, value.type, bytes)) {
         return;
     }

@@ -32,7 +32,7 @@ static bool find(struct keyspace *keyspace, char letter, struct slice name, stru
     if (item == NULL) {
         return false;
     }
-    *kept = keyspace_item_value(item).string;
+    *kept = keyspace_row_value(item).string;
     return true;
 }
 

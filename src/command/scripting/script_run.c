@@ -8,6 +8,7 @@
 #include "command/command_search.h"
 #include "command/command_support.h"
 #include "command/command_undo.h"
+#include "command/command_values.h"
 #include "command/command_wait.h"
 #include "command/debug_protocol.h"
 #include "command/meter.h"
@@ -469,6 +470,7 @@ static void run_script(struct running *running, struct script_call *script)
     }
     const size_t reply_start = buf_size(context->reply->out);
     const bool has_ended = script_run(context->scripts, script, &host, context->reply);
+    command_forget_values(&running->meter);
     if (running->stop != NULL) {
         buf_truncate(context->reply->out, reply_start);
         reply_error(context->reply, running->stop);

@@ -51,7 +51,7 @@ static bool find(struct keyspace *keyspace, struct slice key, struct slice *kept
     if (item == NULL) {
         return false;
     }
-    *kept = keyspace_item_value(item).string;
+    *kept = keyspace_row_value(item).string;
     return true;
 }
 
@@ -121,7 +121,7 @@ static struct slice key_at(const struct list_value *list, uint64_t index, struct
 static void age_one(struct keyspace *keyspace)
 {
     const struct item *item = keyspace_lookup_write(keyspace, KEYSPACE_LIBRARY, EVALUATED);
-    const struct container *container = keyspace_item_value(item).container;
+    const struct container *container = keyspace_row_value(item).container;
     if (container_count(container) <= RECENT_MAX) {
         return;
     }

@@ -73,7 +73,7 @@ static struct slice read_row(struct keyspace *keyspace, enum row_kind kind, stru
     if (item == NULL) {
         return slice_of(NULL, 0);
     }
-    const struct slice value = keyspace_item_value(item).string;
+    const struct slice value = keyspace_row_value(item).string;
     return slice_of(value.bytes + 1, value.size - 1);
 }
 
@@ -161,7 +161,7 @@ static bool find_index(struct keyspace *keyspace, struct slice name, struct cata
     if (item == NULL) {
         return false;
     }
-    struct bytes_reader row = bytes_reader_of(keyspace_item_value(item).string);
+    struct bytes_reader row = bytes_reader_of(keyspace_row_value(item).string);
     (void)bytes_get_u8(&row);
     const struct item *start =
         bytes_get_u64(&row) == 0 ? NULL : find_row(keyspace, ROW_START, name);
@@ -352,7 +352,7 @@ static void read_shard(struct keyspace *keyspace, struct shard_state *state)
     const struct item *item = keyspace_peek(keyspace, KEYSPACE_LIBRARY, SHARD_STATE_ROW);
     shard_state_init(state);
     if (item != NULL) {
-        const enum result result = shard_state_decode(keyspace_item_value(item).string, state);
+        const enum result result = shard_state_decode(keyspace_row_value(item).string, state);
         ASSERT(result == RESULT_OK);
     }
 }

@@ -106,22 +106,25 @@ static bool has_type_and_prefix(const struct schema *schema, const struct item *
                                 uint64_t *steps)
 {
     *steps += VALUE_STEPS + schema->prefixes.count;
-    return keyspace_item_value(item).type ==
-               (schema->is_json ? VALUE_TYPE_JSON : VALUE_TYPE_HASH) &&
+    return keyspace_item_type(item) == (schema->is_json ? VALUE_TYPE_JSON : VALUE_TYPE_HASH) &&
            schema_covers_key(schema, keyspace_item_key(item));
 }
 
-static bool passes_filter(struct document_reader *reader, const struct item *item, uint64_t *steps)
+static bool passes_filter(struct document_reader *reader, const struct keyspace *keyspace,
+                          const struct item *item, uint64_t *steps)
 {
-    const struct value value = keyspace_item_value(item);
-    return reader->filter == NULL ||
-           document_filter_accepts(reader->filter, keyspace_item_key(item), &value, steps);
+    if (reader->filter == NULL) {
+        return true;
+    }
+    const struct value value = keyspace_item_value(keyspace, item);
+    return document_filter_accepts(reader->filter, keyspace_item_key(item), &value, steps);
 }
 
-bool document_reader_covers(struct document_reader *reader, const struct item *item,
-                            uint64_t *steps)
+bool document_reader_covers(struct document_reader *reader, const struct keyspace *keyspace,
+                            const struct item *item, uint64_t *steps)
 {
-    return has_type_and_prefix(reader->schema, item, steps) && passes_filter(reader, item, steps);
+    return has_type_and_prefix(reader->schema, item, steps) &&
+           passes_filter(reader, keyspace, item, steps);
 }
 
 /* ---- Values ---- */
@@ -420,16 +423,17 @@ static void read_values(struct document_reader *reader, const struct value *valu
     buf_clear_and_shrink(&reader->scratch, KEPT_BYTES_MAX);
 }
 
-const struct document *document_reader_read(struct document_reader *reader, const struct item *item,
-                                            uint64_t *steps)
+const struct document *document_reader_read(struct document_reader *reader,
+                                            const struct keyspace *keyspace,
+                                            const struct item *item, uint64_t *steps)
 {
     const struct schema *schema = reader->schema;
     if (!has_type_and_prefix(schema, item, steps)) {
         return NULL;
     }
-    const struct value value = keyspace_item_value(item);
+    const struct value value = keyspace_item_value(keyspace, item);
     const int64_t expiry_ms = find_expiry(item, &value);
-    const bool is_excluded = !passes_filter(reader, item, steps);
+    const bool is_excluded = !passes_filter(reader, keyspace, item, steps);
     if (is_excluded && expiry_ms == keyspace_item_expiry(item)) {
         return NULL;
     }

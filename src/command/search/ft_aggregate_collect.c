@@ -225,6 +225,9 @@ static bool push_matches(const struct collector *collector, struct index_search 
     bool is_good = search_run_find(collector->run, search, &hits) &&
                    check_size(collector, is_capped && hits.total > hits.count);
     for (uint32_t i = 0; is_good && i < hits.count; i++) {
+        if (collector->early.count > 0) {
+            search_run_look_ahead(collector->run, &hits, i);
+        }
         describe_hit(collector->plan, &hits.items[i], collector->row);
         is_good = load_columns(collector, &collector->early, collector->row) &&
                   pipeline_push(pipeline, collector->row) &&

@@ -216,6 +216,7 @@ static bool find(struct collection *collection)
     }
     bool is_valid = search_run_find(collection->run, &all, hits);
     for (uint32_t i = 0; is_valid && i < hits->count; i++) {
+        search_run_look_ahead(collection->run, hits, i);
         is_valid = load_order(collection, &hits->items[i]);
     }
     return is_valid && hits_sort(hits, wanted->order, wanted->is_descending, wanted->limit,
@@ -297,14 +298,19 @@ static bool put_fields(struct collection *collection, const struct hit *hit, str
     return true;
 }
 
+static bool loads_documents(const struct collection *collection)
+{
+    const struct ft_search_options *options = &collection->options;
+    return (options->has_content || options->has_payloads) && collection->run->kind != PART_KEYS;
+}
+
 static bool make_body(struct collection *collection, const struct hit *hit)
 {
     const struct ft_search_options *options = &collection->options;
     struct buf *body = &collection->body;
     struct value document = {0};
     const uint64_t begin_us = profile_now_us(collection->run->profile);
-    const bool loads =
-        (options->has_content || options->has_payloads) && collection->run->kind != PART_KEYS;
+    const bool loads = loads_documents(collection);
     if (loads && !search_run_load(collection->run, hit->key, &document)) {
         return false;
     }
@@ -365,6 +371,9 @@ static bool put_part(struct collection *collection, uint32_t first, struct buf *
     bytes_put_varint(part, hits->count - first);
     bool is_valid = true;
     for (uint32_t i = first; is_valid && i < hits->count; i++) {
+        if (loads_documents(collection)) {
+            search_run_look_ahead(collection->run, hits, i);
+        }
         is_valid = put_row(collection, &hits->items[i], part);
     }
     return is_valid;

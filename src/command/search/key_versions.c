@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "kv/container.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_watcher.h"
 
@@ -53,8 +53,9 @@ void key_versions_release(struct instant *instant)
 
 static bool may_copy(const struct item *item, uint64_t room)
 {
-    return keyspace_item_memory(item) <= min_u64(room, COPY_BYTES_MAX) &&
-           container_count(keyspace_item_value(item).container) <= COPY_ELEMENTS_MAX;
+    return !keyspace_item_is_cold(item) &&
+           keyspace_item_memory(item) <= min_u64(room, COPY_BYTES_MAX) &&
+           keyspace_item_facts(item).count <= COPY_ELEMENTS_MAX;
 }
 
 void key_versions_keep(struct key_versions *versions, struct slice key, const struct item *item)

@@ -57,8 +57,7 @@ void live_index_touch(struct live_index *index)
 
 bool live_index_has_type(const struct live_index *index, const struct item *item)
 {
-    return keyspace_item_value(item).type ==
-           (index->schema->is_json ? VALUE_TYPE_JSON : VALUE_TYPE_HASH);
+    return keyspace_item_type(item) == (index->schema->is_json ? VALUE_TYPE_JSON : VALUE_TYPE_HASH);
 }
 
 /* Returns false if the key was marked already. */
@@ -155,8 +154,29 @@ static const struct document *read_document(struct live_index *index, const stru
 {
     const bool is_alive = item != NULL && !keyspace_is_due(index->site->keyspace, item);
     return is_alive && keyspace_item_modified_index(item) >= index->first_index
-               ? document_reader_read(index->reader, item, &index->task.work.steps)
+               ? document_reader_read(index->reader, index->site->keyspace, item,
+                                      &index->task.work.steps)
                : NULL;
+}
+
+/* Whether the item can be indexed now. If not, orders its value and those of the next marks. */
+static bool has_value(struct live_index *index, const struct item *item)
+{
+    enum { WANTED_MARKS = 64 };
+    struct keyspace *keyspace = index->site->keyspace;
+    const bool is_document = item != NULL && live_index_has_type(index, item);
+    if (search_site_want(index->site, is_document ? item : NULL, LOAD_FOR_CLIENT, &index->wait)) {
+        return true;
+    }
+    const struct queued_key *mark = index->marks.first;
+    for (uint32_t i = 0; mark != NULL && i < WANTED_MARKS; i++, mark = mark->later) {
+        const struct item *next = keyspace_peek_stored(keyspace, 0, queued_key_name(mark));
+        if (next != NULL && live_index_has_type(index, next) &&
+            keyspace_want(keyspace, 0, next, LOAD_IN_BACKGROUND) == WANTED_LATER) {
+            break;
+        }
+    }
+    return false;
 }
 
 /* The key has to stay valid during pauses. The item is only used before the first one. */
@@ -235,6 +255,8 @@ static void continue_sync(struct live_index *index)
     if (version == VERSION_LOST) {
         live_index_end_sync(index);
         begin_sync(index); /* which reads the first mark before it can change again */
+    } else if (!has_value(index, item)) {
+        return;
     } else if (sync->marks_left > 0) {
         sync->marks_left--;
         index_first_mark(index, item, version == VERSION_KEPT);
@@ -333,6 +355,7 @@ static bool change_once(struct live_index *index)
     if (index->is_retired) { /* during a pause */
         return false;
     }
+    index->wait.is_waiting = false;
     if (index->must_extend) {
         search_index_extend(index->latest, index->schema);
         index->must_extend = false;
@@ -348,11 +371,14 @@ static bool change_once(struct live_index *index)
         }
     } else if (index->marks.count > 0) {
         const struct slice key = queued_key_name(index->marks.first);
-        index_first_mark(index, keyspace_peek_stored(index->site->keyspace, 0, key), false);
+        const struct item *item = keyspace_peek_stored(index->site->keyspace, 0, key);
+        if (has_value(index, item)) {
+            index_first_mark(index, item, false);
+        }
     } else {
         return has_garbage;
     }
-    return true;
+    return !index->wait.is_waiting;
 }
 
 static void run_changes(void *context)
@@ -389,7 +415,7 @@ static bool has_changes(const struct live_index *index)
     if (index->latest == NULL || index->is_retired) {
         return index->latest != NULL;
     }
-    if (index->is_held) {
+    if (index->is_held || search_site_is_waiting(index->site, &index->wait)) {
         return false;
     }
     const struct key_walk *walk = index->build.walk;

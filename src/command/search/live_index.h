@@ -72,6 +72,7 @@ struct live_index {
     struct index_sync sync;
     struct index_build build;
     struct index_maintenance maintenance;
+    struct value_wait wait; /* for the next document */
 
     bool is_stale; /* it has missed changes, and has to be replaced */
     bool is_retired;

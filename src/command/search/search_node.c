@@ -262,10 +262,12 @@ static struct live_index *busy_index_of(struct list *link)
     return LIST_MEMBER(link, struct live_index, busy_link);
 }
 
-/* Nothing would put such an index back when its walk has memory again, or when it is released. */
+/* Nothing would put such an index back when its walk has memory again, when it is released, or
+ * when its value arrives. */
 static bool stays_busy(const struct live_index *index)
 {
-    return index->build.walk != NULL ? index->build.walk->first == index : index->is_held;
+    return (index->wait.is_waiting && !index->is_retired) ||
+           (index->build.walk != NULL ? index->build.walk->first == index : index->is_held);
 }
 
 /* The indexes take turns until the slice is over, or none of them can go on. */

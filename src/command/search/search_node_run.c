@@ -1,7 +1,9 @@
 /* search_node_run.c -- what a command calls while it collects its part: see search_run.h. */
+#include "base/fiber.h"
 #include "base/min_max.h"
 #include "command/meter.h"
 #include "command/search/search_node_internal.h"
+#include "kv/keyspace/keyspace_peek.h"
 
 enum {
     /* What a caller pays for a slice of indexing. This is enough for its meter to let it pause. */
@@ -34,6 +36,24 @@ static bool has_waited_for_build(const struct search_job *job, uint32_t slices)
             search_site_now_ms(job->task.site) >= job->begun_ms + SEARCH_BRIEF_WAIT_MS);
 }
 
+/* The caller pauses for the document, which the index's own fiber cannot do. */
+static void load_awaited(struct live_index *index)
+{
+    struct keyspace *keyspace = index->site->keyspace;
+    struct slice key = slice_of(NULL, 0);
+    keyspace_make_room(keyspace);
+    if (index->marks.count > 0 && (index->sync.phase == SYNC_NONE || index->sync.marks_left > 0)) {
+        key = queued_key_name(index->marks.first);
+    } else {
+        (void)search_index_next_expiry(index->latest, &key);
+    }
+    const struct item *item = keyspace_peek_stored(keyspace, 0, key);
+    if (item != NULL) {
+        keyspace_load(keyspace, item);
+    }
+    index->wait.is_waiting = false;
+}
+
 /* False: the job has an error. */
 static bool index_marks(struct search_job *job)
 {
@@ -56,6 +76,9 @@ static bool index_marks(struct search_job *job)
         live_index_work(index, now_us + SEARCH_SLICE_US);
         if (index->sync.phase == SYNC_REACHED) {
             live_index_end_sync(index);
+        }
+        if (index->wait.is_waiting) {
+            load_awaited(index);
         }
     }
     return true;
@@ -141,13 +164,45 @@ bool search_run_load(struct search_run *run, struct slice key, struct value *out
     if (!search_spend(run->work, LOAD_STEPS)) {
         return false;
     }
+    struct search_site *site = job->task.site;
     const struct item *item = NULL;
-    if (key_versions_find(&job->index->versions, &job->instant, key, &item) == VERSION_LOST ||
-        item == NULL) {
-        return interrupt(job, JOB_MUST_RESTART);
+    for (;;) {
+        if (key_versions_find(&job->index->versions, &job->instant, key, &item) == VERSION_LOST ||
+            item == NULL) {
+            return interrupt(job, JOB_MUST_RESTART);
+        }
+        if (job->caller != NULL) {
+            keyspace_make_room(site->keyspace);
+            break;
+        }
+        if (search_site_want(site, item, LOAD_FOR_CLIENT, &job->wait)) {
+            break;
+        }
+        fiber_pause(job->task.fiber);
+        job->wait.is_waiting = false;
+        if (run->work->is_stopped || !search_job_is_in_time(job, search_site_now_ms(site))) {
+            run->work->is_stopped = true;
+            return false;
+        }
     }
-    *out = keyspace_item_value(item);
+    *out = keyspace_item_value(site->keyspace, item);
     return true;
+}
+
+void search_run_look_ahead(struct search_run *run, const struct hits *hits, uint32_t position)
+{
+    enum { HITS_AHEAD = 32 };
+    struct keyspace *keyspace = run->job->task.site->keyspace;
+    if (!keyspace_has_stubs(keyspace)) {
+        return;
+    }
+    const uint32_t end = (uint32_t)min_u64(hits->count, (uint64_t)position + HITS_AHEAD);
+    const uint32_t wanted = run->job->wanted_hits;
+    for (uint32_t i = wanted > position && wanted <= end ? wanted : position; i < end; i++) {
+        (void)keyspace_want(keyspace, 0, keyspace_peek_stored(keyspace, 0, hits->items[i].key),
+                            LOAD_FOR_CLIENT);
+    }
+    run->job->wanted_hits = end;
 }
 
 bool search_run_list_tags(struct search_run *run, uint32_t field, struct buf *out)

@@ -157,7 +157,7 @@ static void run_all(struct search_node *node, enum job_state state)
     for (uint32_t left = node->jobs_count; left > 0; left--) {
         struct search_job *job = LIST_MEMBER(link, struct search_job, link);
         link = link->next;
-        if (job->state != state) {
+        if (job->state != state || search_site_is_waiting(&node->site, &job->wait)) {
             continue;
         }
         const uint64_t now_us = search_site_now_us(&node->site);
@@ -189,7 +189,8 @@ void search_jobs_run(struct search_node *node)
 bool search_jobs_have_work(const struct search_node *node)
 {
     search_jobs_for_each (job, node) {
-        if (job->state == JOB_READY || job->state == JOB_RUNNING) {
+        if (job->state == JOB_READY ||
+            (job->state == JOB_RUNNING && !search_site_is_waiting(&node->site, &job->wait))) {
             return true;
         }
     }

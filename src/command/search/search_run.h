@@ -58,6 +58,10 @@ bool search_run_has_changed(const struct search_run *run, struct slice key);
  * that may pause. False: an error, or the work was stopped. */
 MUST_CHECK bool search_run_load(struct search_run *run, struct slice key, struct value *out);
 
+/* Call it before the document of a hit is loaded, if those of the following hits will be too. Their
+ * cold values are then read side by side. */
+void search_run_look_ahead(struct search_run *run, const struct hits *hits, uint32_t position);
+
 /* In place of search_run_find: calls search_index_list_tags. False: the work was stopped. */
 MUST_CHECK bool search_run_list_tags(struct search_run *run, uint32_t field, struct buf *out);
 

@@ -4,11 +4,11 @@
 
 #include "base/list.h"
 #include "command/search/key_routes.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "search/search_work.h"
 
 struct fiber;
 struct key_walk;
-struct keyspace;
 
 struct search_host {
     void *context;
@@ -60,6 +60,19 @@ static inline uint64_t search_site_now_ms(const struct search_site *site)
 
 /* The bytes that all queries may take. Some work even when memory is used up. */
 uint64_t search_site_query_room(const struct search_site *site);
+
+/* Of work that needs a cold value (kv/keyspace/keyspace_cold.h). Zeroed memory does not wait. */
+struct value_wait {
+    bool is_waiting;
+    uint64_t arrivals;
+};
+
+/* Orders the value of an item of database 0, which may be NULL. True: it is in memory. */
+bool search_site_want(const struct search_site *site, const struct item *item, enum load_rank rank,
+                      struct value_wait *wait);
+
+/* Whether that work has no reason to try again yet. */
+bool search_site_is_waiting(const struct search_site *site, const struct value_wait *wait);
 
 /* A function that runs in slices. It has a fiber only while it is paused or running. */
 struct search_task {

@@ -116,7 +116,7 @@ static bool meets_condition(struct command_context *context, const struct schema
         reply_error(context->reply, error.text);
         return false;
     }
-    const struct value value = keyspace_item_value(item);
+    const struct value value = keyspace_item_value(context->keyspace, item);
     uint64_t steps = 0;
     const bool is_met = document_filter_accepts(filter, keyspace_item_key(item), &value, &steps);
     document_filter_destroy(filter);
@@ -160,7 +160,7 @@ static void add(struct command_context *context, const struct schema *schema,
     if (schema->is_json) {
         reply_error(context->reply,
                     "ERR FT.ADD writes a hash, but this index covers JSON documents: use JSON.SET");
-    } else if (item != NULL && keyspace_item_value(item).type != VALUE_TYPE_HASH) {
+    } else if (item != NULL && keyspace_item_type(item) != VALUE_TYPE_HASH) {
         command_refuse_type(context);
     } else if (item == NULL && addition->must_exist) {
         reply_error(context->reply, "Document does not exist");
@@ -212,12 +212,12 @@ static bool reply_document(struct command_context *context, const struct schema 
 {
     const struct item *item = command_find(context, argument);
     struct search_work work = {0};
-    if (item == NULL || keyspace_item_value(item).type != VALUE_TYPE_HASH ||
-        !document_reader_covers(reader, item, &work.steps)) {
+    if (item == NULL || keyspace_item_type(item) != VALUE_TYPE_HASH ||
+        !document_reader_covers(reader, context->keyspace, item, &work.steps)) {
         reply_null(context->reply);
         return command_spend(context, work.steps);
     }
-    const struct value hash = keyspace_item_value(item);
+    const struct value hash = keyspace_item_value(context->keyspace, item);
     const size_t begin = reply_deferred_begin(context->reply);
     uint64_t count = 0;
     struct element_walk walk;

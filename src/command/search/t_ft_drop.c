@@ -8,6 +8,7 @@
 #include "command/meter.h"
 #include "command/search/catalog.h"
 #include "command/search/document_reader.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_slots.h"
 
 /* Part of the replicated behaviour. */
@@ -58,6 +59,7 @@ static bool check_arguments(struct command_context *context)
 /* ---- Documents ---- */
 
 struct deletion {
+    struct keyspace *keyspace;
     struct document_reader *reader;
     struct buf keys; /* covered ones of the last part of the scan, as slices */
     uint64_t steps;
@@ -67,7 +69,7 @@ static void note_key(const struct item *item, void *context)
 {
     struct deletion *deletion = context;
     deletion->steps += KEY_STEPS;
-    if (document_reader_covers(deletion->reader, item, &deletion->steps)) {
+    if (document_reader_covers(deletion->reader, deletion->keyspace, item, &deletion->steps)) {
         bytes_put_slice(&deletion->keys, keyspace_item_key(item));
         deletion->steps += DELETION_STEPS;
     }
@@ -88,7 +90,7 @@ static bool spend_beyond_budget(const struct command_context *context, uint64_t 
 /* The keys go in the same order on all nodes, which the state hash and the events need. */
 static bool delete_covered(struct command_context *context, struct document_reader *reader)
 {
-    struct deletion deletion = {.reader = reader};
+    struct deletion deletion = {.keyspace = context->keyspace, .reader = reader};
     uint64_t cursor = 0;
     uint32_t cells = 0;
     struct pause_scope scope = meter_pause_scope(context->meter);
@@ -99,6 +101,7 @@ static bool delete_covered(struct command_context *context, struct document_read
             pause_now();
             (void)pause_enter(outer);
         }
+        keyspace_make_room(context->keyspace);
         buf_clear(&deletion.keys);
         deletion.steps = SCAN_STEPS;
         cursor = keyspace_scan_alike(context->keyspace, 0, cursor, note_key, &deletion);

@@ -43,8 +43,9 @@ int filter_letter(const struct command_context *context, uint32_t argument, size
 const struct container *filter_peek(struct command_context *context, enum value_type type)
 {
     const struct item *item = command_find(context, 1);
-    return item != NULL && keyspace_item_value(item).type == type ? keyspace_item_container(item)
-                                                                  : NULL;
+    return item != NULL && keyspace_item_type(item) == type
+               ? keyspace_item_container(context->keyspace, item)
+               : NULL;
 }
 
 bool filter_check_absent(struct command_context *context, enum value_type type)

@@ -9,9 +9,9 @@ static const struct stream *find_stream(struct keyspace *keyspace, uint32_t data
                                         struct slice key)
 {
     const struct item *item = keyspace_lookup_read(keyspace, database, key, KEYSPACE_UNTOUCHED);
-    return item == NULL || keyspace_item_value(item).type != VALUE_TYPE_STREAM
+    return item == NULL || keyspace_item_type(item) != VALUE_TYPE_STREAM
                ? NULL
-               : stream_of_const(keyspace_item_container(item));
+               : stream_of_const(keyspace_item_container(keyspace, item));
 }
 
 enum stream_outlook stream_wait_look(struct keyspace *keyspace, uint32_t database, struct slice key,

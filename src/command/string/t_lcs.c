@@ -180,8 +180,9 @@ void handle_lcs(struct command_context *context)
     struct command_string strings[2];
     for (uint32_t i = 0; i < 2; i++) {
         strings[i].item = command_find(context, i + 1);
-        strings[i].value = strings[i].item == NULL ? value_of_bytes(slice_of(NULL, 0))
-                                                   : keyspace_item_value(strings[i].item);
+        strings[i].value = strings[i].item == NULL
+                               ? value_of_bytes(slice_of(NULL, 0))
+                               : keyspace_item_value(context->keyspace, strings[i].item);
         if (strings[i].value.type != VALUE_TYPE_STRING) {
             reply_error(context->reply, "ERR The specified keys must contain string values");
             return;

@@ -188,7 +188,7 @@ void handle_mget(struct command_context *context)
         const struct item *item = command_find(context, i);
         struct value value = {.type = VALUE_TYPE_COUNT};
         if (item != NULL) {
-            value = keyspace_item_value(item);
+            value = keyspace_item_value(context->keyspace, item);
         }
         if (value.type != VALUE_TYPE_STRING) {
             reply_null(context->reply);

@@ -30,6 +30,15 @@ void record_queue_add(struct record_queue *queue, enum record_kind kind, uint32_
     record_queue_cancel(queue);
 }
 
+void record_queue_add_use(struct record_queue *queue, const struct keyspace *keyspace,
+                          uint32_t database, const struct item *item, int64_t now_ms)
+{
+    if (now_ms != 0 && database < LIMIT_DATABASES) {
+        record_put_use(&queue->body, keyspace, item, now_ms);
+        record_queue_add(queue, RECORD_USE, database, keyspace_item_key(item));
+    }
+}
+
 void record_queue_cancel(struct record_queue *queue)
 {
     buf_clear_and_shrink(&queue->body, KEPT_BYTES_MAX);

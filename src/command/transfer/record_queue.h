@@ -28,6 +28,10 @@ void record_queue_add(struct record_queue *queue, enum record_kind kind, uint32_
                       struct slice key);
 void record_queue_cancel(struct record_queue *queue);
 
+/* Adds the record of a key's last use as of now_ms, unless that is 0 or the key is internal. */
+void record_queue_add_use(struct record_queue *queue, const struct keyspace *keyspace,
+                          uint32_t database, const struct item *item, int64_t now_ms);
+
 /* Begins an operation of an ELEMENTS record, and returns the buffer for its arguments. */
 struct buf *record_queue_operation(struct record_queue *queue, enum value_type type,
                                    enum record_operation operation);

@@ -63,7 +63,8 @@ struct transfer_progress {
     /* A database was flushed or swapped, or somebody took the recorder. The transfer is useless,
      * and makes no more records. */
     bool is_spoiled;
-    bool needs_level; /* it is spoiled because the target's feature level lacks a key's type */
+    bool awaits_values; /* the next step should follow the end of a load (keyspace_cold.h) */
+    bool needs_level;   /* it is spoiled because the target's feature level lacks a key's type */
     uint64_t backlog_bytes; /* an estimate of the records for changes that are not sent yet */
     uint64_t held_bytes;    /* the memory that the sender holds for those changes */
     uint64_t keys;          /* sent by the walk so far */

@@ -177,8 +177,8 @@ static bool set_range(const struct transfer_target *target, const struct transfe
     struct slice bytes = get_rest(reader);
     const struct item *item =
         keyspace_lookup_write(target->keyspace, record->database, record->key);
-    struct value value =
-        item == NULL ? value_of_bytes(slice_of(NULL, 0)) : keyspace_item_value(item);
+    struct value value = item == NULL ? value_of_bytes(slice_of(NULL, 0))
+                                      : keyspace_item_value(target->keyspace, item);
     if (bytes.size == 0 || value.type != VALUE_TYPE_STRING || offset > value.string.size ||
         offset + bytes.size > LIMIT_BULK_BYTES) {
         return false;
@@ -287,7 +287,7 @@ static bool change_elements(const struct transfer_target *target,
     const struct item *item =
         keyspace_lookup_write(target->keyspace, record->database, record->key);
     if (item != NULL) {
-        struct value value = keyspace_item_value(item);
+        struct value value = keyspace_item_value(target->keyspace, item);
         if (value.type != type || value.encoding != operations->large_encoding) {
             return false;
         }

@@ -3,7 +3,7 @@
  * A key that the walk has not reached needs no attention. Any other key is in one of three states:
  *
  *     sent      the queue or the target has it as it is now
- *     dirty     it has changed, and a later step sends it again or deletes it
+ *     dirty     it has changed or is cold, and a later step sends it again or deletes it
  *     followed  it is large, and large_value.h sends its pieces and changes
  *
  * A due key is sent like any other. The source's removal follows, or the target expires it.
@@ -19,6 +19,7 @@
 #include "command/transfer/transfer.h"
 #include "command/value_types.h"
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/recorder.h"
@@ -31,6 +32,7 @@ enum {
     STEP_SCANS_MAX = 64,
     REPLY_BYTES_PER_WORK = 32,
     FIRST_RECORD_BYTES = 64,
+    COLD_KEYS_MAX = 64, /* the walk waits while this many keys wait for their values */
 };
 
 enum followed_state {
@@ -76,6 +78,7 @@ struct transfer_sender {
 
     struct container *dirty[KEYSPACE_DATABASES]; /* sets of keys */
     uint64_t dirty_count;
+    uint32_t cold_count;  /* the cold values that this step has met */
     uint64_t whole_count; /* the keys that were sent whole, and their bytes */
     uint64_t whole_bytes;
 
@@ -317,21 +320,11 @@ static void on_mutation(void *context, const struct mutation *mutation)
 
 /* ---- Steps ---- */
 
-static void send_use(struct transfer_sender *sender, uint32_t database, const struct item *item)
-{
-    const struct keyspace *keyspace = sender->keyspace;
-    if (sender->uses_ms == 0 || database >= LIMIT_DATABASES) {
-        return;
-    }
-    record_put_use(&sender->queue.body, keyspace, item, sender->uses_ms);
-    record_queue_add(&sender->queue, RECORD_USE, database, keyspace_item_key(item));
-}
-
 static void send_key(struct transfer_sender *sender, uint32_t database, const struct item *item)
 {
     struct record_queue *queue = &sender->queue;
     struct slice key = keyspace_item_key(item);
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_item_value(sender->keyspace, item);
     if (value_operations_of(value.type)->level > sender->target_level) {
         sender->is_spoiled = sender->needs_level = true;
         return;
@@ -355,7 +348,16 @@ static void send_key(struct transfer_sender *sender, uint32_t database, const st
     sender->whole_count++;
     sender->whole_bytes += key.size + buf_size(&queue->body);
     record_queue_add(queue, kind, database, key);
-    send_use(sender, database, item);
+    record_queue_add_use(queue, sender->keyspace, database, item, sender->uses_ms);
+}
+
+/* Orders the value if it is cold. The item may be NULL. */
+static bool has_value(struct transfer_sender *sender, uint32_t database, const struct item *item)
+{
+    const enum load_rank rank = sender->is_finishing ? LOAD_FOR_CLIENT : LOAD_IN_BACKGROUND;
+    const bool is_there = keyspace_want(sender->keyspace, database, item, rank) == WANTED_IS_THERE;
+    sender->cold_count += !is_there;
+    return is_there;
 }
 
 static bool is_half_full(const struct record_queue *queue)
@@ -370,12 +372,18 @@ static void send_dirty(struct transfer_sender *sender, bool leaves_half)
     uint32_t looks = 0;
     for (uint32_t database = 0; database < KEYSPACE_DATABASES; database++) {
         struct container *dirty = sender->dirty[database];
-        while (container_count(dirty) > 0 && looks++ < STEP_WORK_MAX &&
+        uint32_t passed = 0; /* at the end of the set: their values are being loaded */
+        while (container_count(dirty) > passed && passed < COLD_KEYS_MAX &&
+               looks++ < STEP_WORK_MAX &&
                !(leaves_half ? is_half_full(queue) : record_queue_is_full(queue))) {
             struct element element;
-            uint32_t last = (uint32_t)container_count(dirty) - 1;
+            uint32_t last = (uint32_t)container_count(dirty) - 1 - passed;
             struct slice key = elements_at(dirty, last, &element)->member;
             const struct item *item = keyspace_peek_stored(sender->keyspace, database, key);
+            if (!has_value(sender, database, item)) {
+                passed++;
+                continue;
+            }
             if (item != NULL) {
                 send_key(sender, database, item);
             } else if (database != KEYSPACE_RETRIES) {
@@ -404,7 +412,11 @@ static void send_pieces(struct transfer_sender *sender)
         if (followed == NULL) {
             return;
         }
-        struct value value = keyspace_item_value(item_of(sender, followed));
+        const struct item *item = item_of(sender, followed);
+        if (!has_value(sender, followed->value.database, item)) {
+            return;
+        }
+        struct value value = keyspace_item_value(sender->keyspace, item);
         DEBUG_ASSERT(value.type == followed->value.type);
         size_t size_before = buf_size(&queue->records);
         bool is_done = large_value_send(&followed->value, &value);
@@ -428,7 +440,8 @@ static void send_expiry_times(struct transfer_sender *sender)
             record_put_time(&queue->body, keyspace_item_expiry(item));
             record_queue_add(queue, RECORD_EXPIRY, followed->value.database, followed->value.key);
         }
-        send_use(sender, followed->value.database, item);
+        record_queue_add_use(queue, sender->keyspace, followed->value.database, item,
+                             sender->uses_ms);
         set_state(sender, followed, FOLLOWED_FINISHED);
     }
 }
@@ -437,13 +450,18 @@ static void visit_key(const struct item *item, void *context)
 {
     struct transfer_sender *sender = context;
     sender->keys += sender->database < LIMIT_DATABASES;
-    send_key(sender, sender->database, item);
+    if (has_value(sender, sender->database, item)) {
+        send_key(sender, sender->database, item);
+    } else {
+        mark_dirty(sender, sender->database, keyspace_item_key(item));
+    }
 }
 
 static void walk(struct transfer_sender *sender)
 {
-    for (uint32_t scans = 0; scans < STEP_SCANS_MAX && sender->database < KEYSPACE_DATABASES &&
-                             !record_queue_is_full(&sender->queue);
+    for (uint32_t scans = 0;
+         scans < STEP_SCANS_MAX && sender->database < KEYSPACE_DATABASES &&
+         !record_queue_is_full(&sender->queue) && sender->cold_count < COLD_KEYS_MAX;
          scans++) {
         struct slots_scan scan = {sender->database == KEYSPACE_RETRIES ? NULL : &sender->slots,
                                   SCAN_BUCKETS, visit_key, sender};
@@ -469,11 +487,12 @@ void transfer_sender_step(struct transfer_sender *sender, struct buf *out, size_
     }
     DEBUG_ASSERT(buf_size(&queue->body) == 0); /* no change is half recorded */
     queue->step_bytes = bytes_max;
+    sender->cold_count = 0;
     send_dirty(sender, true);
     send_pieces(sender);
     walk(sender);
     if (sender->copied_at == UINT64_MAX && sender->database == KEYSPACE_DATABASES &&
-        sender->first[FOLLOWED_COPYING] == NULL) {
+        sender->first[FOLLOWED_COPYING] == NULL && sender->cold_count == 0) {
         sender->copied_at = queue->taken + buf_size(&queue->records);
     }
     send_dirty(sender, false);
@@ -493,6 +512,7 @@ struct transfer_progress transfer_sender_progress(const struct transfer_sender *
         .is_copied = queue->taken >= sender->copied_at,
         .is_spoiled = is_spoiled(sender),
         .needs_level = sender->needs_level,
+        .awaits_values = sender->cold_count > 0 && queued == 0,
         .backlog_bytes = queued + sender->dirty_count * record_bytes + sender->unsent_bytes,
         .held_bytes = queue->records.capacity + sender->followed_count * sizeof(struct followed),
         .keys = sender->keys,

@@ -9,10 +9,13 @@
 
 _Static_assert(VALUE_TYPE_COUNT <= 16, "an item has four bits for its type");
 
+/* The fields of a stub's word, above its lowest bit. */
+enum { STUB_ENCODING_SHIFT = 1, STUB_COUNT_SHIFT = 5, STUB_BYTES_SHIFT = 32 };
+
 static size_t item_size(const struct item *item)
 {
-    return sizeof(*item) + item_word_offset(item) + (item->is_boxed ? sizeof(uint64_t) : 0) +
-           item->key_size + item->inline_size;
+    return sizeof(*item) + item_word_offset(item) + item->key_size +
+           (item->is_boxed ? sizeof(uint64_t) : item->inline_size);
 }
 
 static uint8_t *word_at(struct item *item)
@@ -163,9 +166,10 @@ struct item *item_remake(struct item *item, struct slice key, bool is_volatile)
     struct item *copy = item_alloc(&header);
     if (item->is_boxed) {
         memcpy(word_at(copy), word_at(item), sizeof(uint64_t));
+    } else {
+        copy_bytes(inline_at(copy), slice_of(inline_at(item), item->inline_size));
     }
     copy_bytes(key_at(copy), key);
-    copy_bytes(inline_at(copy), slice_of(inline_at(item), item->inline_size));
     return copy;
 }
 
@@ -183,13 +187,18 @@ void item_free_shell(struct item *item)
     cell_free(item, item_size(item));
 }
 
-void item_free(struct item *item)
+static void free_value(struct item *item)
 {
     struct item_box *box = item_box(item);
     if (box != NULL) {
         cell_free(box, item_box_bytes(box));
     }
     container_free(item_container(item));
+}
+
+void item_free(struct item *item)
+{
+    free_value(item);
     item_free_shell(item);
 }
 
@@ -249,33 +258,70 @@ uint8_t *item_bytes(struct item *item)
     return item->is_boxed ? item_box(item)->bytes : inline_at(item);
 }
 
-size_t item_memory(const struct item *item)
+size_t item_value_memory(const struct item *item)
 {
     const struct container *container = item_container(item);
     const struct item_box *box = item_box(item);
-    return cell_size(item_size(item)) + (container != NULL ? container_memory(container) : 0) +
-           (box != NULL ? cell_size(item_box_bytes(box)) : 0);
+    return container != NULL ? container_memory(container)
+           : box != NULL     ? cell_size(item_box_bytes(box))
+                             : 0;
 }
 
-/* The pointer that is the item's word. */
+size_t item_memory(const struct item *item)
+{
+    return cell_size(item_size(item)) + item_value_memory(item);
+}
+
+/* The pointer that is the item's word; NULL for a stub. */
 static void *pointer_of(const struct item *item)
 {
     void *pointer = NULL;
     memcpy(&pointer, item->body + item_word_offset(item), sizeof(pointer));
-    return pointer;
+    return item_is_stub(item) ? NULL : pointer;
+}
+
+struct item_facts item_facts(const struct item *item)
+{
+    struct item_facts facts = {.type = (enum value_type)item->type,
+                               .encoding = (enum value_encoding)item->encoding};
+    if (!item->is_boxed) {
+        facts.bytes = item->encoding == VALUE_ENCODING_INT ? 0 : item->inline_size;
+    } else if (item_is_stub(item)) {
+        uint64_t word;
+        memcpy(&word, item->body + item_word_offset(item), sizeof(word));
+        facts.encoding = (enum value_encoding)(word >> STUB_ENCODING_SHIFT & 0xf);
+        facts.count = (uint32_t)word >> STUB_COUNT_SHIFT;
+        facts.bytes = word >> STUB_BYTES_SHIFT;
+    } else if (item->type == VALUE_TYPE_STRING) {
+        facts.bytes = item_box(item)->size;
+    } else {
+        const struct container *container = item_container(item);
+        facts.encoding = container->encoding;
+        facts.count = container_count(container);
+        facts.bytes = container_data_bytes(container);
+    }
+    return facts;
+}
+
+void item_make_stub(struct item *item)
+{
+    const struct item_facts facts = item_facts(item);
+    ASSERT(facts.bytes <= UINT32_MAX && facts.count <= UINT32_MAX >> STUB_COUNT_SHIFT);
+    const uint64_t word = 1 | (uint64_t)facts.encoding << STUB_ENCODING_SHIFT |
+                          facts.count << STUB_COUNT_SHIFT | facts.bytes << STUB_BYTES_SHIFT;
+    free_value(item);
+    memcpy(word_at(item), &word, sizeof(word));
+}
+
+void item_set_box(struct item *item, struct item_box *box)
+{
+    set_word(item, box);
 }
 
 uint64_t item_data_bytes(const struct item *item)
 {
     enum { KEY_BYTES = 48 }; /* header and bucket; part of the replicated behaviour */
-    uint64_t bytes = KEY_BYTES + (uint64_t)item->key_size;
-    if (item->type != VALUE_TYPE_STRING) {
-        return bytes + container_data_bytes(item_container(item));
-    }
-    if (item->encoding == VALUE_ENCODING_INT) {
-        return bytes;
-    }
-    return bytes + (item->is_boxed ? item_box(item)->size : item->inline_size);
+    return KEY_BYTES + (uint64_t)item->key_size + item_facts(item).bytes;
 }
 
 struct container *item_container(const struct item *item)

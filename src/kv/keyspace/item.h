@@ -12,6 +12,9 @@
  * rounded up to what its cell (base/cell.h) takes anyway, so that a value can grow a little in
  * place. 16 bytes of key and 32 of value take 72 bytes.
  *
+ * A boxed item whose value was dropped is a stub (keyspace_cold.h). Its word has the lowest bit
+ * set, and holds the facts of the value. It has neither a box nor a container.
+ *
  * Items never move by themselves: whoever needs another layout makes another item and puts it in
  * the place of the old one (table chain and heap).
  */
@@ -20,8 +23,10 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/slice.h"
+#include "kv/keyspace/item_facts.h"
 #include "kv/value.h"
 
 #define ITEM_INLINE_BYTES_MAX 192
@@ -37,12 +42,17 @@ struct item {
     uint32_t key_size : 30;
     uint32_t is_volatile : 1;
     uint32_t is_boxed : 1;
-    uint32_t inline_size : 8;
-    uint32_t access : 24; /* of this node alone: access.h */
+    uint32_t inline_size : 8; /* a boxed item has its enum item_flag here instead */
+    uint32_t access : 24;     /* of this node alone: access.h */
     _Alignas(8) uint8_t body[];
 };
 
 _Static_assert(VALUE_ENCODING_HASHTABLE < 8, "an item has three bits for the encodings up to it");
+
+enum item_flag {
+    ITEM_IS_LOOSE = 1, /* its value is counted as one that can be dropped */
+    ITEM_IS_NEW = 2,   /* its value was loaded since the sweep last saw it */
+};
 
 struct container;
 
@@ -85,7 +95,7 @@ void item_free(struct item *item);
 /* Overwrites the value where it lies and returns true, if it fits there exactly. */
 bool item_overwrite(struct item *item, const struct value *value);
 
-/* The value as a view into the item. */
+/* The value as a view into the item, which is no stub. */
 struct value item_value(const struct item *item);
 
 /* The bytes of a string that is not an integer, to be written to. */
@@ -94,10 +104,21 @@ uint8_t *item_bytes(struct item *item);
 /* Bytes that the item and its box or container occupy, as the allocator counts. */
 size_t item_memory(const struct item *item);
 
+/* The part of that which is in the box or container. */
+size_t item_value_memory(const struct item *item);
+
+struct item_facts item_facts(const struct item *item);
+
+/* Frees the box or container, and keeps its facts. */
+void item_make_stub(struct item *item);
+
+/* Gives the stub of a string its box. */
+void item_set_box(struct item *item, struct item_box *box);
+
 /* The item's share of keyspace_data_bytes. */
 uint64_t item_data_bytes(const struct item *item);
 
-/* The container, or NULL if it is a string. */
+/* The container, or NULL if it is a string or a stub. */
 struct container *item_container(const struct item *item);
 
 /* Makes an item that has a container point at it in its new place. */
@@ -147,6 +168,26 @@ static inline void item_set_timed(struct item *item, bool is_timed)
 static inline size_t item_word_offset(const struct item *item)
 {
     return item->is_volatile ? sizeof(struct item_volatile) : 0;
+}
+
+static inline bool item_is_stub(const struct item *item)
+{
+    uint64_t word = 0;
+    if (item->is_boxed) {
+        memcpy(&word, item->body + item_word_offset(item), sizeof(word));
+    }
+    return (word & 1) != 0;
+}
+
+static inline bool item_has_flag(const struct item *item, enum item_flag flag)
+{
+    return item->is_boxed && (item->inline_size & flag) != 0;
+}
+
+/* For a boxed item. */
+static inline void item_set_flag(struct item *item, enum item_flag flag, bool is_set)
+{
+    item->inline_size = (is_set ? item->inline_size | flag : item->inline_size & ~flag) & 0xff;
 }
 
 static inline struct slice item_key(const struct item *item)

@@ -25,6 +25,7 @@ struct keyspace *keyspace_create(uint64_t hash_seed)
     keyspace_snapshot_init(keyspace, hash_seed);
     prng_init(&keyspace->access.prng, hash_seed);
     keyspace->level = LEVEL_FIRST;
+    keyspace->cold.bytes_max = UINT64_MAX;
     return keyspace;
 }
 
@@ -74,6 +75,10 @@ void keyspace_bury(struct keyspace *keyspace, struct keyspace *old)
                         &(struct keyspace_access){old->access.is_counting, old->access.log_factor,
                                                   old->access.decay_minutes});
     keyspace->uses = old->uses;
+    keyspace->cold.lookups += old->cold.lookups;
+    keyspace->cold.drops += old->cold.drops;
+    keyspace->cold.loads += old->cold.loads;
+    keyspace->cold.coolings += old->cold.coolings;
     keyspace_destroy_gradually(keyspace, old);
 }
 
@@ -149,6 +154,7 @@ uint64_t keyspace_applied_index(const struct keyspace *keyspace)
 void keyspace_set_applied_index(struct keyspace *keyspace, uint64_t index)
 {
     keyspace->window.applied_index = index;
+    cold_begin_entry(keyspace);
 }
 
 void keyspace_set_listener(struct keyspace *keyspace, keyspace_listener *listener, void *context)
@@ -483,6 +489,7 @@ const struct item *keyspace_lookup_read(struct keyspace *keyspace, uint32_t data
         return NULL;
     }
     keyspace->stats.hits++;
+    keyspace->cold.lookups++;
     keyspace_tell(keyspace, KEYSPACE_FOUND, &spot);
     if (access_ms != KEYSPACE_UNTOUCHED && touch(keyspace, *spot.link, access_ms) &&
         keyspace->uses != NULL) {
@@ -503,6 +510,7 @@ const struct item *keyspace_lookup_write(struct keyspace *keyspace, uint32_t dat
         expire(keyspace, &spot);
         return NULL;
     }
+    keyspace->cold.lookups += database < LIMIT_DATABASES;
     (void)touch(keyspace, *spot.link, keyspace->clock_ms);
     return *spot.link;
 }

@@ -16,6 +16,7 @@
 #include "base/limits.h"
 #include "base/result.h"
 #include "base/slice.h"
+#include "kv/keyspace/item_facts.h"
 
 /* Behind the databases that clients select: what belongs to none of them. No handler but those of
  * scripts gets there, no command about all databases means it. */
@@ -35,7 +36,6 @@ struct change_log;
 struct item;
 struct keyspace;
 struct prng;
-struct value;
 
 /* hash_seed keys the hash tables: the same on all nodes of a cluster (SCAN cursors then mean the
  * same, and RANDOMKEY picks the same, on all of them), secret to clients. It shows in no replicated
@@ -173,8 +173,16 @@ const struct item *keyspace_lookup_write(struct keyspace *keyspace, uint32_t dat
 
 /* What an item holds; the slices are borrowed as the item is. */
 struct slice keyspace_item_key(const struct item *item);
-struct value keyspace_item_value(const struct item *item);
+enum value_type keyspace_item_type(const struct item *item);
+struct item_facts keyspace_item_facts(const struct item *item);
+/* Loads the value first if it is not in memory, which may pause (keyspace_cold.h). */
+struct value keyspace_item_value(const struct keyspace *keyspace, const struct item *item);
+/* The value of a key that cannot be cold: one of KEYSPACE_LIBRARY or KEYSPACE_RETRIES, or of a
+ * keyspace without a loader. */
+struct value keyspace_row_value(const struct item *item);
 int64_t keyspace_item_expiry(const struct item *item); /* KEYSPACE_NEVER: none */
+/* The same, or the next time at which one of its fields expires, if that is earlier. */
+int64_t keyspace_item_next_expiry(const struct item *item);
 uint64_t keyspace_item_modified_index(const struct item *item);
 /* Bytes of memory that the key with its value takes, as the allocator counts, without its place in
  * the table. */

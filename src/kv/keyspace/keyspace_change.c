@@ -30,6 +30,9 @@ struct container *keyspace_change_begin(struct keyspace_change *change, struct k
 {
     struct spot spot = keyspace_spot(keyspace, database, key);
     struct item *item = NULL;
+    if (spot.link != NULL) {
+        cold_begin_change(keyspace, &spot);
+    }
     size_t images_before = buf_size(&keyspace->window.images);
     if (spot.link == NULL) {
         struct container *container = keyspace_create_container(keyspace, type);
@@ -43,6 +46,7 @@ struct container *keyspace_change_begin(struct keyspace_change *change, struct k
     ASSERT(item->type == type);
     bool is_logged = keyspace->section != NULL && journal_begin_change(keyspace, &spot, item);
     uint64_t bytes_before = item_memory(item);
+    cold_uncount(spot.database, item);
     struct container *container = open_container(keyspace, item);
     *change = (struct keyspace_change){.keyspace = keyspace,
                                        .database = database,
@@ -66,6 +70,8 @@ bool keyspace_change_end(struct keyspace_change *change)
     struct container *container = item_container(change->item);
     const struct full_container *full = container_as_full(container);
     bool is_removed = full->count == 0 || change->is_emptied;
+    const bool was_saved =
+        full->changes > 0 && change->item->modified_index < keyspace->snapshot.fresh_index;
     keyspace_resize_data(keyspace, &keyspace->databases[change->database],
                          change->data_bytes_before, container_data_bytes(container));
     keyspace->steps += full->changes * container_change_steps(container->type);
@@ -110,6 +116,8 @@ bool keyspace_change_end(struct keyspace_change *change)
     if (!is_removed) {
         large_containers_watch(&keyspace->large, keyspace->databases[change->database].slot,
                                container);
+        cold_count(keyspace, &keyspace->databases[change->database], change->item);
+        cold_note_unsaved(keyspace, change->item, was_saved ? bytes : grown);
         return true;
     }
     struct spot spot = keyspace_spot(keyspace, change->database, change->key);
@@ -138,7 +146,9 @@ void keyspace_set_container(struct keyspace *keyspace, uint32_t database, struct
     container = container_close(container);
     struct item *item = item_create_container(key, container, expiry_ms != KEYSPACE_NEVER);
     keyspace_put(keyspace, &spot, item, expiry_ms);
+    cold_uncount(spot.database, item);
     large_containers_watch(&keyspace->large, spot.database->slot, container);
+    cold_count(keyspace, spot.database, item);
 }
 
 void keyspace_copy(struct keyspace *keyspace, uint32_t from_database, struct slice from,
@@ -146,7 +156,7 @@ void keyspace_copy(struct keyspace *keyspace, uint32_t from_database, struct sli
 {
     struct spot source = keyspace_spot(keyspace, from_database, from);
     ASSERT(source.link != NULL);
-    struct value value = item_value(*source.link);
+    struct value value = keyspace_item_value(keyspace, *source.link);
     int64_t expiry_ms = keyspace_item_expiry(*source.link);
     if (value.type == VALUE_TYPE_STRING) {
         keyspace_set(keyspace, to_database, to, &value, expiry_ms);
@@ -177,8 +187,10 @@ enum result keyspace_decode_container(const struct keyspace *keyspace, enum valu
     return container_decode(type, keyspace->databases[0].dict.hash_seed, bytes, out);
 }
 
-const struct container *keyspace_item_container(const struct item *item)
+const struct container *keyspace_item_container(const struct keyspace *keyspace,
+                                                const struct item *item)
 {
+    keyspace_load(keyspace, item);
     const struct container *container = item_container(item);
     ASSERT(container != NULL);
     return container;

@@ -70,7 +70,8 @@ MUST_CHECK enum result keyspace_decode_container(const struct keyspace *keyspace
                                                  enum value_type type, struct slice bytes,
                                                  struct container **out);
 
-/* The container of an item whose type is not VALUE_TYPE_STRING; borrowed as the item is. */
-const struct container *keyspace_item_container(const struct item *item);
+/* The container of an item whose type is not VALUE_TYPE_STRING; see keyspace_item_value. */
+const struct container *keyspace_item_container(const struct keyspace *keyspace,
+                                                const struct item *item);
 
 #endif

@@ -30,7 +30,7 @@ static void set_timed(struct keyspace *keyspace, struct database *database, stru
 
 void keyspace_watch_fields(struct keyspace *keyspace, struct database *database, struct item *item)
 {
-    if (item->type != VALUE_TYPE_HASH) {
+    if (item->type != VALUE_TYPE_HASH || item_is_stub(item)) {
         return;
     }
     struct hash_table *hash = hash_of(item);
@@ -68,6 +68,14 @@ void keyspace_forget_fields(struct keyspace *keyspace, struct database *database
         garbage_add_container(&keyspace->garbage, database->timed);
         database->timed = NULL;
     }
+}
+
+int64_t keyspace_item_next_expiry(const struct item *item)
+{
+    const int64_t key_ms = keyspace_item_expiry(item);
+    const int64_t field_ms =
+        item_is_timed(item) ? field_expiry_next_ahead(hash_table_expiry(hash_of(item))) : key_ms;
+    return field_ms < key_ms ? field_ms : key_ms;
 }
 
 bool keyspace_fields_are_over(const struct item *item)

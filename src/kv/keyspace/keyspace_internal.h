@@ -15,6 +15,7 @@
 #include "kv/keyspace/expiry_heap.h"
 #include "kv/keyspace/garbage.h"
 #include "kv/keyspace/keyspace.h"
+#include "kv/keyspace/keyspace_cold_state.h"
 #include "kv/keyspace/keyspace_compact.h"
 #include "kv/keyspace/keyspace_journal.h"
 #include "kv/keyspace/keyspace_journal_hooks.h"
@@ -81,6 +82,9 @@ static inline void keyspace_count_lookup(struct slot_state *slots, uint32_t data
 /* The memory of the items that are in a database. */
 struct database_memory {
     uint64_t item_bytes;
+    uint64_t loose_bytes; /* these three as in struct cold_figures */
+    uint64_t cold_keys;
+    uint64_t cold_bytes;
     /* Long strings by the power of two that their length rounds up to. */
     uint32_t string_counts[32];
     uint32_t string_mask; /* has a bit for each count that is not 0 */
@@ -179,6 +183,7 @@ struct keyspace {
     struct journal *journal;         /* NULL before the first section */
     journal_observer *observer;      /* NULL: none */
     void *observer_context;
+    struct cold_state cold;
 };
 
 /* A place in a database, with what was found there. */
@@ -283,10 +288,8 @@ static inline void keyspace_resize_data(struct keyspace *keyspace, struct databa
 
 /* Counts the memory of an item that enters or leaves a database (keyspace_memory.c). A string that
  * grows in place leaves and enters again. */
-void keyspace_count_item(struct keyspace *keyspace, struct database *database,
-                         const struct item *item);
-void keyspace_uncount_item(struct keyspace *keyspace, struct database *database,
-                           const struct item *item);
+void keyspace_count_item(struct keyspace *keyspace, struct database *database, struct item *item);
+void keyspace_uncount_item(struct keyspace *keyspace, struct database *database, struct item *item);
 
 /* For keyspace_uses.h: a read has changed the LRU or LFU data of the item at the spot. */
 void keyspace_note_use(struct keyspace *keyspace, const struct spot *spot, int64_t access_ms);
@@ -319,7 +322,7 @@ void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct 
                      int64_t expiry_ms);
 
 /* Marks an item as changed by the entry being applied. */
-void keyspace_stamp(const struct keyspace *keyspace, struct item *item);
+void keyspace_stamp(struct keyspace *keyspace, struct item *item);
 
 /* Puts an item at the spot, in the place of what it holds, and stamps it; what it holds was
  * preserved. */

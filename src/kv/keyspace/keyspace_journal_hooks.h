@@ -8,6 +8,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/slice.h"
+
+struct database;
 struct item;
 struct keyspace;
 struct keyspace_change;
@@ -16,6 +19,10 @@ struct spot;
 
 /* The key at the spot is about to change, to come or to go. This precedes all calls below. */
 void journal_save_key(struct keyspace *keyspace, const struct spot *spot);
+
+/* Whether any open section has saved the key. */
+bool journal_has_key(const struct keyspace *keyspace, const struct database *database,
+                     struct slice key);
 
 /* Whether the item at the spot may be overwritten now. Otherwise it must be replaced. */
 bool journal_allows_overwrite(struct keyspace *keyspace, const struct spot *spot);

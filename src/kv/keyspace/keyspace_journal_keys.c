@@ -66,9 +66,20 @@ void journal_save_key(struct keyspace *keyspace, const struct spot *spot)
     saved->modified_index = item->modified_index;
     saved->access = item->access;
     if (item->type != VALUE_TYPE_STRING) {
-        saved->encoding = item_container(item)->encoding;
+        saved->encoding = item_facts(item).encoding;
         saved->unwatched_index = item_unwatched_index(item);
     }
+}
+
+bool journal_has_key(const struct keyspace *keyspace, const struct database *database,
+                     struct slice key)
+{
+    struct saved_name name = {key, dict_hash(&database->dict, key), database->slot,
+                              keyspace->section->depth};
+    while (name.depth > 0 && saved_keys_find(&keyspace->journal->keys, &name) == NULL) {
+        name.depth--;
+    }
+    return name.depth > 0;
 }
 
 /* The item has the value that was live at this key, or a copy of it. */
@@ -378,15 +389,19 @@ static void restore(struct keyspace *keyspace, struct saved_key *saved, const st
         item = item_remake(shell, spot->key, is_volatile);
         item_free_shell(shell);
     }
+    /* A stub was only removed or replaced, so its row is still right. */
+    const bool is_stub = item_is_stub(item);
     if (item->type == VALUE_TYPE_STRING) {
         undo_in_string(item, buf_slice(&saved->log));
-    } else {
+    } else if (!is_stub) {
         undo_in_container(keyspace, saved, item, spot->database->slot);
     }
     item->modified_index = saved->modified_index & ITEM_INDEX_MASK;
     item->access = saved->access & ACCESS_MASK;
     keyspace_attach(keyspace, spot, item, saved->expiry_ms);
-    keyspace_note_rewritten(keyspace, spot, item);
+    if (!is_stub) {
+        keyspace_note_rewritten(keyspace, spot, item);
+    }
 }
 
 void journal_restore_keys(struct keyspace *keyspace, struct journal_section *section)

@@ -18,9 +18,11 @@ static void count_long_string(struct database_memory *memory, const struct item 
     memory->string_mask |= (uint32_t)(memory->string_counts[power] != 0) << power;
 }
 
-void keyspace_count_item(struct keyspace *keyspace, struct database *database,
-                         const struct item *item)
+void keyspace_count_item(struct keyspace *keyspace, struct database *database, struct item *item)
 {
+    if (item->is_boxed) {
+        cold_count(keyspace, database, item);
+    }
     uint64_t bytes = item_memory(item);
     keyspace->item_bytes += bytes;
     keyspace->item_bytes_max = bytes > keyspace->item_bytes_max ? bytes : keyspace->item_bytes_max;
@@ -30,9 +32,11 @@ void keyspace_count_item(struct keyspace *keyspace, struct database *database,
     }
 }
 
-void keyspace_uncount_item(struct keyspace *keyspace, struct database *database,
-                           const struct item *item)
+void keyspace_uncount_item(struct keyspace *keyspace, struct database *database, struct item *item)
 {
+    if (item->is_boxed) {
+        cold_uncount(database, item);
+    }
     uint64_t bytes = item_memory(item);
     keyspace->item_bytes -= bytes;
     database->memory.item_bytes -= bytes;
@@ -78,6 +82,7 @@ uint64_t keyspace_key_memory(const struct keyspace *keyspace, uint32_t database,
     const struct database *home = &keyspace->databases[database];
     uint64_t bytes = item_memory(item) +
                      share_of(dict_lasting_memory(&home->dict), home->dict.count, sizeof(item));
+    bytes += item_is_stub(item) ? item_facts(item).bytes : 0;
     if (item->is_volatile) {
         bytes += share_of(expiry_heap_memory(&home->expiries), home->expiries.count,
                           sizeof(struct expiry_entry));

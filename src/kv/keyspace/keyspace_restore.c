@@ -141,6 +141,7 @@ enum result keyspace_restore_row(struct keyspace *keyspace, const struct state_r
     if (row->type == STATE_ROW_LARGE_HASH) {
         note_awaited(keyspace, spot.database, item);
     }
+    cold_note_restored(keyspace, spot.database, item);
     note_index(keyspace, row->modified_index);
     return RESULT_OK;
 }

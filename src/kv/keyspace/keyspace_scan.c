@@ -171,7 +171,11 @@ static void add_to_content_hash(struct item *item, void *context)
     if (!hash->has_hidden && keyspace_is_hidden(hash->keyspace, hash->database, item_key(item))) {
         return;
     }
-    struct value value = item_value(item);
+    struct item *copy =
+        item_is_stub(item)
+            ? cold_read_copy(hash->keyspace, &hash->keyspace->databases[hash->database], item)
+            : NULL;
+    struct value value = item_value(copy != NULL ? copy : item);
     struct buf elements = {0};
     if (value.container != NULL) {
         container_encode(value.container, &elements);
@@ -180,6 +184,9 @@ static void add_to_content_hash(struct item *item, void *context)
     hash->sum +=
         state_hash_of_key(hash->database, item_key(item), &value, keyspace_item_expiry(item));
     buf_deinit(&elements);
+    if (copy != NULL) {
+        item_free(copy);
+    }
 }
 
 static uint64_t hash_content(struct content_hash hash)

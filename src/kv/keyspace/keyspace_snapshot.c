@@ -226,6 +226,7 @@ void keyspace_note_rewritten(struct keyspace *keyspace, const struct spot *spot,
         return; /* the next snapshot is the first that wants it anyway */
     }
     ASSERT(keyspace->window.applied_index >= keyspace->snapshot.fresh_index);
+    cold_note_unsaved(keyspace, item, item_value_memory(item));
     struct removed_keys *notes = &spot->database->rewritten;
     struct item **link = dict_find(&notes->dict, spot->key, spot->hash);
     struct item *note = link != NULL ? *link : add_removed(keyspace, notes, spot->key, spot->hash);
@@ -369,6 +370,7 @@ void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *me
         }
     }
     encode_removals(keyspace);
+    cold_begin_snapshot(keyspace);
     large_containers_begin(&keyspace->large);
 }
 
@@ -535,6 +537,7 @@ void keyspace_snapshot_end(struct keyspace *keyspace, bool is_saved)
     window->is_running = false;
     keyspace->snapshot.is_merging = !is_saved;
     large_containers_end(&keyspace->large, is_saved);
+    cold_end_snapshot(keyspace, is_saved);
 }
 
 bool keyspace_snapshot_is_running(const struct keyspace *keyspace)

@@ -4,8 +4,12 @@
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
 
-void keyspace_stamp(const struct keyspace *keyspace, struct item *item)
+void keyspace_stamp(struct keyspace *keyspace, struct item *item)
 {
+    if (item->is_boxed &&
+        (item->modified_index == 0 || item->modified_index < keyspace->snapshot.fresh_index)) {
+        cold_note_unsaved(keyspace, item, item_value_memory(item));
+    }
     item->modified_index = keyspace->window.applied_index & ITEM_INDEX_MASK;
     /* A use is counted when the key is looked up, before this. */
     if (item->access == 0 || !keyspace->access.is_counting) {
@@ -139,6 +143,7 @@ static uint8_t *extend(struct keyspace *keyspace, struct spot *spot, uint64_t si
             return item_bytes(item);
         }
         keyspace_resize_data(keyspace, spot->database, box->size, size);
+        cold_note_unsaved(keyspace, item, size - box->size);
         keyspace_uncount_item(keyspace, spot->database, item);
         uint8_t *bytes = item_extend_box(item, size);
         keyspace_count_item(keyspace, spot->database, item);
@@ -177,6 +182,7 @@ uint64_t keyspace_append(struct keyspace *keyspace, uint32_t database, struct sl
 {
     struct spot spot = keyspace_spot(keyspace, database, key);
     ASSERT(spot.link != NULL);
+    cold_begin_change(keyspace, &spot);
     uint64_t old_size = string_size(*spot.link);
     uint64_t size = old_size + bytes.size;
     struct mutation mutation = {.kind = MUTATION_APPEND,
@@ -202,13 +208,16 @@ uint64_t keyspace_set_range(struct keyspace *keyspace, uint32_t database, struct
 {
     ASSERT(bytes.size > 0);
     ASSERT(offset <= LIMIT_BULK_BYTES);
+    struct spot spot = keyspace_spot(keyspace, database, key);
+    if (spot.link != NULL) {
+        cold_begin_change(keyspace, &spot);
+    }
     struct mutation mutation = {.kind = MUTATION_SET_RANGE,
                                 .database = database,
                                 .key = key,
                                 .bytes = bytes,
                                 .number = (int64_t)offset};
     keyspace_note(keyspace, &mutation);
-    struct spot spot = keyspace_spot(keyspace, database, key);
     if (spot.link == NULL) {
         struct value empty = {.type = VALUE_TYPE_STRING, .encoding = VALUE_ENCODING_RAW};
         store(keyspace, &spot, &empty, KEYSPACE_NEVER);
@@ -244,11 +253,12 @@ void keyspace_set_expiry(struct keyspace *keyspace, uint32_t database, struct sl
                          int64_t expiry_ms)
 {
     ASSERT(expiry_ms != KEYSPACE_KEEP_EXPIRY);
+    struct spot spot = keyspace_spot(keyspace, database, key);
+    ASSERT(spot.link != NULL);
+    cold_begin_change(keyspace, &spot);
     struct mutation mutation = {
         .kind = MUTATION_SET_EXPIRY, .database = database, .key = key, .expiry_ms = expiry_ms};
     keyspace_note(keyspace, &mutation);
-    struct spot spot = keyspace_spot(keyspace, database, key);
-    ASSERT(spot.link != NULL);
     keyspace_preserve(keyspace, &spot);
     struct item *item = *spot.link;
     bool is_volatile = expiry_ms != KEYSPACE_NEVER;
@@ -264,12 +274,13 @@ void keyspace_set_expiry(struct keyspace *keyspace, uint32_t database, struct sl
 void keyspace_move(struct keyspace *keyspace, uint32_t from_database, struct slice from,
                    uint32_t to_database, struct slice to)
 {
+    struct spot source = keyspace_spot(keyspace, from_database, from);
+    ASSERT(source.link != NULL);
+    cold_begin_change(keyspace, &source);
     struct mutation leaves = {.kind = MUTATION_MOVE_FROM, .database = from_database, .key = from};
     struct mutation arrives = {.kind = MUTATION_MOVE_TO, .database = to_database, .key = to};
     keyspace_note(keyspace, &leaves);
     keyspace_note(keyspace, &arrives);
-    struct spot source = keyspace_spot(keyspace, from_database, from);
-    ASSERT(source.link != NULL);
     keyspace_preserve(keyspace, &source);
     struct item *old = *source.link;
     keyspace_note_leaving(keyspace, &source, old);
@@ -301,6 +312,7 @@ void keyspace_swap_databases(struct keyspace *keyspace, uint32_t a, uint32_t b)
     keyspace_note(keyspace, &mutation);
     keyspace_note_flushing(keyspace, a);
     keyspace_note_flushing(keyspace, b);
+    keyspace->cold.coolings++;
     struct database swapped = keyspace->databases[a];
     keyspace->databases[a] = keyspace->databases[b];
     keyspace->databases[b] = swapped;

@@ -11,6 +11,7 @@
 #include "command/meter.h"
 #include "command/search/search_node.h"
 #include "command/stream/stream_wait.h"
+#include "replica/apply/entry_values.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/metering.h"
 #include "replica/apply/prefetch.h"
@@ -24,7 +25,9 @@
 #include "replica/quarantine/quarantine.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/eviction.h"
+#include "replica/resources/loads.h"
 #include "replica/settings/options.h"
 #include "replica/settings/settings.h"
 #include "replica/settings/shared_options.h"
@@ -362,6 +365,7 @@ static void apply_configuration(struct replica *replica, const struct raft_entry
         replica->keyspace = keyspace_create(replica->hash_seed);
         search_node_attach(replica->search, replica->keyspace);
         keyspace_bury(replica->keyspace, empty);
+        loads_attach(replica);
         options_follow_changes(replica);
     }
     membership_configuration_applied(replica, &before, entry->index);
@@ -379,7 +383,9 @@ void apply_entry(struct replica *replica, const struct raft_entry *borrowed)
     case RAFT_ENTRY_NOOP:
         break;
     case RAFT_ENTRY_COMMAND:
+        (void)keyspace_allow_waits(replica->keyspace, true);
         apply_payload(replica, entry);
+        (void)keyspace_allow_waits(replica->keyspace, false);
         break;
     case RAFT_ENTRY_CONFIGURATION:
         apply_configuration(replica, entry);
@@ -406,6 +412,16 @@ static bool has_applied_enough(const struct replica *replica, size_t bytes, uint
            search_node_is_behind(replica->search);
 }
 
+/* Whether the next entry waits for the disk. The end of that wait causes a turn. */
+static bool awaits_disk(struct replica *replica)
+{
+    if (!replica->cold->is_on && !keyspace_has_stubs(replica->keyspace)) {
+        return false;
+    }
+    entry_values_order(replica);
+    return entry_values_are_awaited(replica) || cold_limit_holds_apply(replica);
+}
+
 /* False: what comes next is of a later version.
  *
  * Nothing is read or saved in the middle of a script, so a row of entries that pause has to end
@@ -428,7 +444,8 @@ static bool apply_some(struct replica *replica)
             replica->is_outdated = true;
             return false;
         }
-        if (snapshot_pin_stops(replica, entry)) {
+        if (awaits_disk(replica) || (bytes > 0 && cold_limit_is_exceeded(replica)) ||
+            snapshot_pin_stops(replica, entry)) {
             break;
         }
         bytes += blob_slice(entry->payload).size + sizeof(*entry);
@@ -462,5 +479,5 @@ bool apply_committed(struct replica *replica)
     divergence_report(replica);
     origin_check(replica);
     return replica->applied_index < skips_last_to_apply(replica) &&
-           !replica->divergence->has_diverged;
+           !replica->divergence->has_diverged && !awaits_disk(replica);
 }

@@ -4,18 +4,14 @@
 #include "command/command.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_peek.h"
-#include "kv/value.h"
 #include "wire/entry_payload.h"
 
 static uint64_t weigh_string(struct keyspace *keyspace, uint32_t database, struct slice key)
 {
     const struct item *item = keyspace_peek(keyspace, database, key);
-    if (item == NULL) {
-        return 0;
-    }
-    struct value value = keyspace_item_value(item);
-    bool is_text = value.type == VALUE_TYPE_STRING && value.encoding != VALUE_ENCODING_INT;
-    return is_text ? value.string.size : 0;
+    return item != NULL && keyspace_item_type(item) == VALUE_TYPE_STRING
+               ? keyspace_item_facts(item).bytes
+               : 0;
 }
 
 static uint64_t weigh(struct keyspace *keyspace, const struct command *command,

@@ -7,6 +7,7 @@
 #include "kv/keyspace/keyspace_cost.h"
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/snapshot/snapshot.h"
@@ -50,6 +51,11 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
     uint64_t room = metering_room_below_maxmemory(replica);
     uint64_t safe_room = memory_guard_room_bytes(replica);
     room = room < safe_room ? room : safe_room;
+    if (cold_limit_maxdata(replica) != 0) {
+        const uint64_t limit = cold_limit_maxdata(replica);
+        room = min_u64(room, minus_u64(limit, keyspace_data_bytes(replica->keyspace)) +
+                                 OVERSHOOT_BYTES_MIN);
+    }
     if (memory_guard_is_overrun(replica)) {
         header->data_bytes_max = OVERRUN_DATA_BYTES_MAX;
     } else if (room != UINT64_MAX) {
@@ -79,6 +85,7 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
     }
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = replica->metering->string_bytes_max;
+    meter->values_bytes_max = metering_values_bytes_max(meter->string_bytes_max);
     meter->is_overrun = replica->metering->data_bytes_max == OVERRUN_DATA_BYTES_MAX;
     return meter;
 }
@@ -102,6 +109,7 @@ void replica_meter_read(struct replica *replica, struct meter *meter)
     static const struct meter_host host = {work_rest, find_read_room, work_pause};
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = find_string_bytes_max(replica);
+    meter->values_bytes_max = metering_values_bytes_max(meter->string_bytes_max);
 }
 
 void metering_note_steps(struct replica *replica, uint64_t steps)

@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/limits.h"
+
 struct entry_header;
 struct meter;
 struct replica;
@@ -44,5 +46,11 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter);
 
 /* Notes the work of applied commands, and asks for a snapshot when a restart would repeat much. */
 void metering_note_steps(struct replica *replica, uint64_t steps);
+
+/* meter.values_bytes_max under an entry's string_bytes_max. Part of the replicated behaviour. */
+static inline uint64_t metering_values_bytes_max(uint64_t string_bytes_max)
+{
+    return string_bytes_max == 0 ? LIMIT_BULK_BYTES : string_bytes_max;
+}
 
 #endif

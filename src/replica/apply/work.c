@@ -56,6 +56,14 @@ void work_pause(void *context)
     }
 }
 
+void work_await_rows(void *context)
+{
+    struct work *work = ((struct replica *)context)->work;
+    work->awaits_rows = true;
+    fiber_pause(work->fiber);
+    work->awaits_rows = false;
+}
+
 static bool rest(struct replica *replica, bool is_early)
 {
     struct work *work = replica->work;
@@ -127,7 +135,7 @@ bool work_do(struct replica *replica, bool (*job)(struct replica *replica))
     }
     go_on(replica, !was_paused);
     bool is_paused = fiber_is_paused(work->fiber);
-    return is_paused ? !work->waits : was_paused || work->has_more;
+    return is_paused ? !work->waits && !work->awaits_rows : was_paused || work->has_more;
 }
 
 void work_give_up(struct replica *replica)

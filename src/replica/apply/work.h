@@ -24,6 +24,7 @@ struct work {
     bool is_running;
     bool is_ending;     /* nobody needs what it does: no more pauses */
     bool waits;         /* a script does, for what comes behind it in the log: script_permit.h */
+    bool awaits_rows;   /* it waits for cold values: resources/loads.h */
     uint64_t waited_ms; /* so, in this job */
     bool kills_read;    /* the script that a client's read runs is to end */
     uint64_t pauses;    /* ever */
@@ -45,6 +46,8 @@ bool work_do(struct replica *replica, bool (*job)(struct replica *replica));
 bool work_rest(void *replica);
 /* Pauses if the slice is over. Unlike work_rest, it never decides anything about the command. */
 void work_pause(void *replica);
+/* Pauses until the next turn, without asking for one. */
+void work_await_rows(void *replica);
 /* As work_rest, for the script engine. */
 bool work_rest_in_script(void *replica);
 

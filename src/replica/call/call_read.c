@@ -7,10 +7,10 @@
 #include "base/mem.h"
 #include "command/command_modules.h"
 #include "command/command_search.h"
-#include "command/command_slots.h"
 #include "command/command_support.h"
 #include "kv/keyspace/keyspace_history.h"
 #include "kv/keyspace/keyspace_peek.h"
+#include "replica/apply/entry_values.h"
 #include "replica/apply/prefetch.h"
 #include "replica/apply/retries.h"
 #include "replica/apply/run.h"
@@ -39,6 +39,7 @@ struct waiting_read {
     struct due_wait due;
     struct query_call *query; /* with CALL_SEARCHES, once the round is done */
     bool has_run;             /* that query, at the last look at it */
+    uint64_t cold_orders;     /* loads that it has begun */
     size_t size;
     struct call call; /* borrows from the bytes that follow */
 };
@@ -103,6 +104,8 @@ bool call_read_add(struct replica *replica, const struct call_origin *origin,
     ASSERT(is_same);
     calls->reads_bytes += read->size;
     announce_effort(replica, read->call.commands);
+    read->cold_orders = 0;
+    (void)entry_values_await(replica, read->call.commands, &read->cold_orders);
     if (call->kind == CALL_READ) {
         read->round = replica_join_round(replica);
         list_push_back(&calls->reads, &read->link);
@@ -264,54 +267,11 @@ static void give_answer(struct replica *replica, const struct waiting_read *read
     buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
 }
 
-static bool names_changed_key(struct replica *replica, const struct command_arguments *arguments,
-                              uint64_t index)
-{
-    const struct command *command = command_lookup_words(arguments->slices, arguments->count);
-    struct command_slots walk;
-    if (command == NULL || !command_accepts_count(command, arguments->count)) {
-        return false;
-    }
-    command_slots_begin(&walk, command, arguments->slices, arguments->count);
-    for (struct slice key; command_slots_next(&walk, &key);) {
-        if (keyspace_may_differ_from(replica->keyspace, arguments->database, key, index)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Whether the keys of a read may differ from what they were at the index that its origin knew. */
-static bool is_stale(struct replica *replica, const struct call *call)
-{
-    const uint64_t index = call->token;
-    if (index >= replica->applied_index &&
-        keyspace_next_expiry(replica->keyspace) > keyspace_clock(replica->keyspace)) {
-        return index > replica->applied_index;
-    }
-    struct bytes_reader reader = bytes_reader_of(call->keys);
-    for (struct call_key key; call_key_next(&reader, &key);) {
-        if (keyspace_may_differ_from(replica->keyspace, key.database, key.name, index)) {
-            return true;
-        }
-    }
-    reader = bytes_reader_of(call->commands);
-    struct bytes_reader ahead = reader;
-    prefetch_commands(replica, &ahead);
-    while (bytes_left(&reader) > 0 &&
-           batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
-        if (names_changed_key(replica, &replica->arguments, index)) {
-            return true;
-        }
-    }
-    return index > replica->applied_index;
-}
-
 static bool admits_read(struct replica *replica, const struct call *call,
                         struct call_answer *answer)
 {
     if (call_gate_admits(replica, call, answer) && (call->flags & CALL_CHECKS_INDEX) != 0 &&
-        is_stale(replica, call)) {
+        call_is_stale(replica, call)) {
         answer->outcome = CALL_STALE;
     }
     return answer->outcome == CALL_DONE;
@@ -404,6 +364,7 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                                     .is_read = answer.is_read,
                                                     .since_ms = replica->now_ms,
                                                     .flags = read->call.flags};
+    const bool allowed_waits = keyspace_allow_waits(replica->keyspace, true);
     if (lock != NULL) {
         if (lock_is_shared(lock)) {
             call_time_report(replica, &read->call, &answer);
@@ -424,6 +385,7 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
         replica->calls->locks.is_reading = false;
         must_wait = due_reads_end(replica, &read->due);
     }
+    (void)keyspace_allow_waits(replica->keyspace, allowed_waits);
     replica->calls->running.name.number = 0;
     if (must_wait) {
         return false;
@@ -535,6 +497,9 @@ static bool serve_read(struct replica *replica, struct waiting_read *read)
     }
     if ((read->call.flags & CALL_SEARCHES) != 0) {
         return serve_query(replica, read);
+    }
+    if (entry_values_await(replica, read->call.commands, &read->cold_orders)) {
+        return replica->now_ms - read->since_ms > replica->options.request_timeout_ms;
     }
     enum due_state state;
     while ((state = due_reads_state(replica, &read->due)) == DUE_READY) {

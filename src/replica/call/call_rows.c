@@ -67,7 +67,7 @@ struct slice call_row_read(struct keyspace *keyspace, uint8_t letter, const stru
     uint8_t key[CALL_ROW_KEY_BYTES];
     const struct item *item =
         keyspace_peek(keyspace, KEYSPACE_LIBRARY, call_row_key(letter, name, key));
-    return item == NULL ? slice_of(NULL, 0) : keyspace_item_value(item).string;
+    return item == NULL ? slice_of(NULL, 0) : keyspace_row_value(item).string;
 }
 
 bool call_row_put(struct keyspace *keyspace, uint8_t letter, const struct call_name *name,
@@ -94,7 +94,7 @@ static void visit_item(const struct item *item, void *context)
     const struct row_walk *walk = context;
     struct call_name name;
     if (call_row_is(keyspace_item_key(item), walk->letter, &name)) {
-        walk->visit(walk->context, &name, keyspace_item_value(item).string);
+        walk->visit(walk->context, &name, keyspace_row_value(item).string);
     }
 }
 

@@ -5,7 +5,6 @@
 #include "command/command_slots.h"
 #include "command/command_support.h"
 #include "kv/keyspace/keyspace_peek.h"
-#include "kv/types/hash_table.h"
 #include "kv/value.h"
 #include "replica/apply/watches.h"
 #include "replica/call/calls_internal.h"
@@ -103,16 +102,7 @@ bool call_time_renew(struct replica *replica, const struct call_name *name, cons
 static int64_t expiry_of_key(struct keyspace *keyspace, uint32_t database, struct slice key)
 {
     const struct item *item = keyspace_peek(keyspace, database, key);
-    if (item == NULL) {
-        return KEYSPACE_NEVER;
-    }
-    const struct value value = keyspace_item_value(item);
-    const struct field_expiry *fields = NULL;
-    if (value.type == VALUE_TYPE_HASH) {
-        fields = hash_table_expiry(hash_table_of_const(value.container));
-    }
-    return earlier(keyspace_item_expiry(item),
-                   fields == NULL ? KEYSPACE_NEVER : field_expiry_next_ahead(fields));
+    return item == NULL ? KEYSPACE_NEVER : keyspace_item_next_expiry(item);
 }
 
 static int64_t expiry_of_command(struct keyspace *keyspace,

@@ -191,6 +191,9 @@ void call_read_report_queries(struct replica *replica, const struct call_origin 
                               struct buf *message);
 void call_read_destroy(struct calls *calls);
 
+/* Whether the keys of a read may differ from what they were at the index that its origin knew. */
+bool call_is_stale(struct replica *replica, const struct call *call);
+
 /* ---- call_step.c ---- */
 
 /* Appends the values that a call asks for. False: they are too large. */

@@ -383,7 +383,7 @@ bool calls_are_hiding_string(const struct replica *replica)
                 : keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY,
                                 call_row_name_hidden(&lock->record.name,
                                                      (uint32_t)lock->call.token - 1, name));
-        if (item != NULL && keyspace_item_value(item).type == VALUE_TYPE_STRING) {
+        if (item != NULL && keyspace_item_type(item) == VALUE_TYPE_STRING) {
             return true;
         }
     }

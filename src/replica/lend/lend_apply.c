@@ -139,7 +139,8 @@ static bool give(struct acting *acting, struct bytes_reader *head, struct slice 
     }
     const uint32_t database = (uint32_t)number;
     const struct item *item = keyspace_peek(acting->replica->keyspace, database, key);
-    const struct value value = item == NULL ? value_of_integer(0) : keyspace_item_value(item);
+    const struct value value =
+        item == NULL ? value_of_integer(0) : keyspace_item_value(acting->replica->keyspace, item);
     struct buf cursor = {0};
     bool is_last = true;
     buf_append_slice(&cursor, from);
@@ -311,13 +312,12 @@ static bool follow_staged(struct acting *acting, struct bytes_reader *head)
     uint8_t name[CALL_HIDDEN_KEY_BYTES];
     const struct slice row = locks_find_hidden(acting->replica, bytes_get_varint(head), name);
     const struct item *item = row.size == 0 ? NULL : keyspace_peek(keyspace, KEYSPACE_LIBRARY, row);
-    if (item == NULL || keyspace_item_value(item).type != VALUE_TYPE_STRING ||
-        acting->answers != NULL || acting->is_in_stage ||
-        keyspace_level(keyspace) < LEVEL_EXACT_LENDING) {
+    if (item == NULL || keyspace_item_type(item) != VALUE_TYPE_STRING || acting->answers != NULL ||
+        acting->is_in_stage || keyspace_level(keyspace) < LEVEL_EXACT_LENDING) {
         return false;
     }
     struct buf piece = {0};
-    buf_append_slice(&piece, keyspace_item_value(item).string);
+    buf_append_slice(&piece, keyspace_row_value(item).string);
     (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY, row);
     keyspace_reclaim(keyspace, buf_size(&piece));
     struct bytes_reader events = bytes_reader_of(buf_slice(&piece));

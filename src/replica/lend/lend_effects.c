@@ -202,7 +202,7 @@ static void check_type(struct lend_scratch *scratch, const struct lent_key *key,
     const uint32_t level = key->lender->is_exact       ? LEVEL_EXACT_LENDING
                            : scratch->setup.has_rounds ? LEVEL_UNDO
                                                        : LEVEL_SHARDS;
-    if (value_operations_of(keyspace_item_value(item).type)->level > level) {
+    if (value_operations_of(keyspace_item_type(item))->level > level) {
         lend_refuse(scratch, TYPE_NEEDS_UPGRADE);
     }
 }
@@ -215,7 +215,7 @@ static void put_change(struct lend_scratch *scratch, struct lent_key *key, struc
         put_record(key->changer, key, NULL, KEYSPACE_NEVER, out);
         return;
     }
-    const struct value value = keyspace_item_value(item);
+    const struct value value = keyspace_item_value(scratch->keyspace, item);
     check_type(scratch, key, item);
     put_record(key->changer, key, &value, find_expiry_ms(scratch, key, item), out);
     put_counter(scratch, key, out);

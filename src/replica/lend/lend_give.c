@@ -5,9 +5,9 @@
 #include "command/transfer/transfer.h"
 #include "command/value_types.h"
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_peek.h"
-#include "kv/types/hash_table.h"
 #include "kv/types/list.h"
 #include "replica/lend/lend_format.h"
 #include "replica/lend/lend_keys.h"
@@ -33,16 +33,8 @@ struct lending {
 
 static void note_times(struct lending *lending, const struct item *item)
 {
-    const struct value value = keyspace_item_value(item);
-    const struct field_expiry *fields =
-        value.type == VALUE_TYPE_HASH ? hash_table_expiry(hash_table_of_const(value.container))
-                                      : NULL;
-    const int64_t times_ms[] = {keyspace_item_expiry(item),
-                                fields == NULL ? KEYSPACE_NEVER : field_expiry_next_ahead(fields)};
-    for (size_t i = 0; i < 2; i++) {
-        lending->earliest_ms =
-            times_ms[i] < lending->earliest_ms ? times_ms[i] : lending->earliest_ms;
-    }
+    const int64_t time_ms = keyspace_item_next_expiry(item);
+    lending->earliest_ms = time_ms < lending->earliest_ms ? time_ms : lending->earliest_ms;
 }
 
 /* Copies elements of one end of a list to the same end of ends, and returns their number. */
@@ -65,19 +57,20 @@ static uint64_t copy_end(const struct container *list, bool is_tail, struct cont
 
 static void put_stub(struct lending *lending, const struct lent_key *key, const struct item *item)
 {
-    const struct value whole = keyspace_item_value(item);
-    const bool has_ends = whole.type == VALUE_TYPE_LIST && !key->is_stub;
+    const bool has_ends = keyspace_item_type(item) == VALUE_TYPE_LIST && !key->is_stub;
+    const struct container *whole =
+        has_ends ? keyspace_item_container(lending->source->keyspace, item) : NULL;
     const bool has_room = buf_size(&lending->records) < LEND_BYTES_MAX; /* a push needs none */
     struct value value = value_of_integer(0);
     struct container *ends = NULL;
     call_key_put(&lending->stubs, &(struct call_key){key->database, false, key->name});
     bytes_put_varint(&lending->stubs, keyspace_item_data_bytes(item));
-    bytes_put_varint(&lending->stubs, has_ends ? container_count(whole.container) : 0);
+    bytes_put_varint(&lending->stubs, has_ends ? container_count(whole) : 0);
     if (has_ends) {
         ends = keyspace_create_container(lending->source->keyspace, VALUE_TYPE_LIST);
         list_value_push(list_value_of(ends), false, SLICE_LITERAL(""));
-        bytes_put_varint(&lending->stubs, has_room ? copy_end(whole.container, false, ends) : 0);
-        bytes_put_varint(&lending->stubs, has_room ? copy_end(whole.container, true, ends) : 0);
+        bytes_put_varint(&lending->stubs, has_room ? copy_end(whole, false, ends) : 0);
+        bytes_put_varint(&lending->stubs, has_room ? copy_end(whole, true, ends) : 0);
         value = (struct value){.type = ends->type, .encoding = ends->encoding, .container = ends};
     }
     transfer_put_key(&lending->records, key->database, key->name, &value,
@@ -96,7 +89,7 @@ static bool put_value(struct lending *lending, const struct lent_key *key, const
         lending->data_bytes + bytes > DATA_BYTES_MAX || before > LEND_BYTES_MAX) {
         return false;
     }
-    const struct value value = keyspace_item_value(item);
+    const struct value value = keyspace_item_value(lending->source->keyspace, item);
     if (lending->source->rule == LEND_ALL_OR_NONE &&
         value_operations_of(value.type)->level > LEVEL_SHARDS) {
         return false; /* the origin, or a shard that would get the value, may not know its type */
@@ -111,9 +104,26 @@ static bool put_value(struct lending *lending, const struct lent_key *key, const
     return true;
 }
 
+/* Orders the cold values that may be lent, so that they are read side by side. */
+static void want_values(const struct lend_source *source, const struct lent_keys *table)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < table->count && bytes <= LEND_BYTES_MAX; i++) {
+        const struct lent_key *key = table->keys[i];
+        const struct item *item =
+            key->is_stub ? NULL : keyspace_peek(source->keyspace, key->database, key->name);
+        if (keyspace_want(source->keyspace, key->database, item, LOAD_FOR_LOG) == WANTED_COMES) {
+            bytes += keyspace_item_loadable_bytes(item);
+        }
+    }
+}
+
 static bool put_values(struct lending *lending, const struct lent_keys *table)
 {
     const struct lend_source *source = lending->source;
+    if (keyspace_has_stubs(source->keyspace)) {
+        want_values(source, table);
+    }
     for (uint32_t i = 0; i < table->count; i++) {
         const struct lent_key *key = table->keys[i];
         const struct item *item = keyspace_peek(source->keyspace, key->database, key->name);

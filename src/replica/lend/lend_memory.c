@@ -45,7 +45,7 @@ uint64_t lend_budget_bytes(const struct replica *replica)
     const struct memory_guard *guard = memory_guard_of(replica);
     const uint64_t free_bytes = guard->available_bytes == UINT64_MAX
                                     ? 0
-                                    : minus_u64(guard->available_bytes, guard->data_bytes);
+                                    : minus_u64(guard->available_bytes, guard->resident_bytes);
     return max_u64(max_u64(memory_guard_transient_bytes(replica), free_bytes / 2),
                    BUDGET_BYTES_LEAST);
 }

@@ -18,8 +18,8 @@ static void put_hidings(struct lend_scratch *scratch, struct lender *lender, str
     while (is_last && lender->hidings_done < lender->hidings.count &&
            buf_size(out) < LEND_BYTES_MAX / 2) {
         struct lent_key *key = lender->hidings.keys[lender->hidings_done];
-        const struct value value =
-            keyspace_item_value(keyspace_peek(scratch->keyspace, key->database, key->name));
+        const struct value value = keyspace_item_value(
+            scratch->keyspace, keyspace_peek(scratch->keyspace, key->database, key->name));
         buf_clear(&head);
         buf_clear(&records);
         bytes_put_varint(&head,

@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "replica/call/call_restore.h"
+#include "replica/resources/cold_limit.h"
 
 const struct saved_shard *replace_own_saved(const struct replace *replace)
 {
@@ -103,8 +104,12 @@ struct inventory {
 
 static enum result count_keys(void *context, struct keyspace *keyspace)
 {
-    struct replace_plan *plan = &((struct inventory *)context)->replace->plan;
-    plan->memory_bytes += keyspace_lasting_bytes(keyspace);
+    struct replace *replace = ((struct inventory *)context)->replace;
+    struct replace_plan *plan = &replace->plan;
+    const struct replacement_report *newest = replace_newest(replace);
+    plan->memory_bytes += newest != NULL && newest->maxdata_bytes != 0
+                              ? cold_limit_least_bytes(keyspace)
+                              : keyspace_lasting_bytes(keyspace);
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
         plan->keys += keyspace_keys_count(keyspace, i);
     }

@@ -11,12 +11,15 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "replica/apply/apply.h"
 #include "replica/apply/script_permit.h"
 #include "replica/apply/work.h"
 #include "replica/call/calls_internal.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/quarantine/skips.h"
+#include "replica/resources/cold_limit.h"
+#include "replica/resources/loads.h"
 #include "replica/snapshot/snapshot.h"
 #include "wire/entry_decision.h"
 #include "wire/shard/shard_mark.h"
@@ -31,6 +34,9 @@ enum {
     APPEND_ENTRIES_MAX = 256,
     HOUSEKEEPING_EVERY = 16, /* entries */
     SAVE_STEP_BYTES = 1024 * 1024,
+    /* The memory for hot values. It grows with the data, which limits the number of saves. */
+    VALUES_BYTES_MIN = 128 * 1024 * 1024,
+    VALUES_DIVISOR = 64,
 };
 
 /* The SKIP entries that an earlier attempt has found too late. */
@@ -63,12 +69,25 @@ static uint64_t read_clock(void *context)
     return (uint64_t)NOW_MS * 1000;
 }
 
+static void read_row(void *context, const struct row_name *name, struct buf *out)
+{
+    const struct replay_store *store = &((struct replay *)context)->store;
+    store->read_row(store->context, name, out);
+}
+
+void replay_allow_cold(struct replica_restore *restore)
+{
+    replica_restore_allow_cold(restore, VALUES_BYTES_MIN);
+}
+
 static enum result create(const struct replay_input *input, struct replica_restore *restore,
                           struct replay **out)
 {
     struct replay *replay = mem_alloc_zeroed(1, sizeof(*replay));
     replay->host =
         (struct replica_host){.context = replay, .monotonic_us = read_clock, .turn_us = read_clock};
+    replay->store = input->store;
+    replay->host.read_row = input->store.read_row == NULL ? NULL : read_row;
     const struct replica_start start = {.raft = {.id = SELF_ID,
                                                  .disk_id = 1,
                                                  .hard_state.term = restore->meta.term,
@@ -88,6 +107,7 @@ static enum result create(const struct replay_input *input, struct replica_resto
         return result;
     }
     replay->replica->has_started = false; /* it only catches up, and reacts to nothing */
+    loads_detach(replay->replica);
     *out = replay;
     return RESULT_OK;
 }
@@ -322,12 +342,14 @@ static bool apply_entries(struct replica *replica)
 {
     struct attempt *attempt = replay_job_context(replica);
     while (!replica->work->is_ending && replica->applied_index < attempt->apply_to &&
-           !replica->divergence->has_diverged) {
+           !replica->divergence->has_diverged && !cold_limit_wants_snapshot(replica)) {
         const struct raft_entry *entry = raft_entry_at(replica->raft, replica->applied_index + 1);
         attempt->waiting_bytes -= snapshot_entry_bytes(entry);
         apply_entry(replica, entry);
         while (replica->applied_index % HOUSEKEEPING_EVERY == 0 &&
                keyspace_do_housekeeping(replica->keyspace)) {
+        }
+        while (cold_limit_turn(replica)) {
         }
     }
     return false;
@@ -343,14 +365,34 @@ static void forget_applied(struct replica *replica)
     }
 }
 
+/* Applies up to apply_to, or until a long script waits for entries that are still unread. */
+static enum result apply_and_save(struct attempt *attempt)
+{
+    struct replay *replay = attempt->replay;
+    struct replica *replica = replay->replica;
+    enum result result = RESULT_OK;
+    while (result == RESULT_OK) {
+        replica->cold->values_bytes_cap =
+            max_u64(VALUES_BYTES_MIN, keyspace_data_bytes(replica->keyspace) / VALUES_DIVISOR);
+        replay_work(replay, apply_entries, attempt);
+        if (replica_is_paused(replica) && has_read_all(attempt)) {
+            script_permit_decide(replica, true);
+        } else if (!replica_is_paused(replica) && cold_limit_wants_snapshot(replica)) {
+            result = replay->store.save(replay->store.context, replay);
+        } else {
+            break;
+        }
+    }
+    return result;
+}
+
 static enum result apply_some(struct attempt *attempt)
 {
     struct replica *replica = attempt->replay->replica;
     attempt->apply_to = find_last_to_apply(attempt);
-    replay_work(attempt->replay, apply_entries, attempt);
-    while (replica_is_paused(replica) && has_read_all(attempt)) {
-        script_permit_decide(replica, true);
-        replay_work(attempt->replay, apply_entries, attempt);
+    const enum result result = apply_and_save(attempt);
+    if (result != RESULT_OK) {
+        return result;
     }
     if (replica->divergence->has_diverged) {
         logger_log(LOGGER_ERROR,

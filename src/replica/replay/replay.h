@@ -18,6 +18,18 @@
 
 struct replay;
 
+/* Takes encoded rows (base/state_row.h), which are borrowed for the call. */
+typedef enum result replay_on_rows(void *context, struct slice rows);
+
+/* Lets a replay drop values as a node does, if the cluster had maxdata. */
+struct replay_store {
+    void *context;
+    /* Calls replay_save, and keeps the rows for read_row. It reports its own failures. */
+    enum result (*save)(void *context, struct replay *replay);
+    /* As in struct replica_host. The row is in the snapshot, or was saved since. */
+    void (*read_row)(void *context, const struct row_name *name, struct buf *out);
+};
+
 struct replay_input {
     void *context;
     /* Loads the snapshot, and positions the log at the entry after it. It may be called again. The
@@ -30,7 +42,11 @@ struct replay_input {
     uint64_t last_index;
     uint64_t window_bytes;      /* 0: 64 MiB */
     uint64_t script_part_steps; /* as in the cluster's struct replica_options */
+    struct replay_store store;  /* zero: all values stay in memory */
 };
+
+/* For input.begin, if there is a store: makes stubs of most rows, if the cluster had maxdata. */
+void replay_allow_cold(struct replica_restore *restore);
 
 /* Returns a failure of begin or next, or:
  *   RESULT_CORRUPT   the log is malformed or too short, or its state hashes are of another state
@@ -42,9 +58,6 @@ void replay_destroy(struct replay *replay);
 
 /* Borrowed, for looking at the result. */
 struct keyspace *replay_keyspace(const struct replay *replay);
-
-/* Takes encoded rows (base/state_row.h), which are borrowed for the call. */
-typedef enum result replay_on_rows(void *context, struct slice rows);
 
 /* Hands out the rows that have changed since the snapshot or the last call, as an incremental
  * snapshot has them. *meta describes the state, and is borrowed until the next call. */

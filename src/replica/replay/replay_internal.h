@@ -7,6 +7,7 @@
 struct replay {
     struct replica *replica;
     struct replica_host host;
+    struct replay_store store;
     void *job_context;
 };
 

@@ -11,11 +11,14 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "command/command_events.h"
 #include "command/search/search_node.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/keyspace_watcher.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/memory_guard.h"
 
 enum {
@@ -82,7 +85,7 @@ enum peer_eviction eviction_in_effect(const struct replica *replica)
     const struct replica_memory_options *own = &replica->options.memory;
     bool refuses = (own->has_safe_eviction && !own->evicts_at_safe_limit) ||
                    replica->eviction->is_refused_by_first;
-    return own->bytes_max != 0 ||
+    return own->bytes_max != 0 || cold_limit_maxdata(replica) != 0 ||
                    cluster_options_evict_at_safe_limit(&replica->cluster_options, refuses)
                ? replica->self_info.eviction
                : PEER_EVICTS_NOTHING;
@@ -122,13 +125,36 @@ static bool is_full_for(const struct replica *replica, const struct peer_node_in
            !eviction_has_victims(replica->keyspace, info->eviction);
 }
 
+bool eviction_exceeds_maxdata(const struct replica *replica, uint64_t more_bytes)
+{
+    enum { LAG_DIVISOR = 16, LAG_BYTES_MIN = 4 * 1024 * 1024 };
+    const uint64_t maxdata = cold_limit_maxdata(replica);
+    const uint64_t bytes = keyspace_data_bytes(replica->keyspace) + more_bytes;
+    if (maxdata == 0 || bytes <= maxdata) {
+        return false;
+    }
+    return !eviction_has_victims(replica->keyspace, eviction_in_effect(replica)) ||
+           minus_u64(bytes, replica->eviction->data_limit.bytes) >
+               max_u64(maxdata / LAG_DIVISOR, LAG_BYTES_MIN);
+}
+
 /* Clients know the error by its beginning, which is Redis's. */
 static bool is_full(const struct replica *replica, const char *prefix,
                     char text[EVICTION_REFUSAL_BYTES])
 {
     static const char error[] = "OOM command not allowed when used memory > 'maxmemory'.";
+    if (eviction_exceeds_maxdata(replica, 0)) {
+        (void)snprintf(text, EVICTION_REFUSAL_BYTES,
+                       "%s%s The data has reached maxdata (%llu bytes): delete keys, or raise it",
+                       prefix, error, (unsigned long long)cold_limit_maxdata(replica));
+        return true;
+    }
     if (is_full_for(replica, &replica->self_info)) {
-        (void)snprintf(text, EVICTION_REFUSAL_BYTES, "%s%s", prefix, error);
+        (void)snprintf(text, EVICTION_REFUSAL_BYTES, "%s%s%s", prefix, error,
+                       cold_limit_maxdata(replica) == 0
+                           ? ""
+                           : " Keys, indexes and values that must stay in memory take three "
+                             "quarters of it: delete keys, or raise maxmemory");
         return true;
     }
     if (replica->eviction->guard.is_full) {
@@ -248,8 +274,10 @@ static uint64_t name_best(struct replica *replica, uint64_t wanted_bytes, uint32
         const struct victim *victim = &eviction->candidates[i];
         struct slice key = keyspace_item_key(victim->item);
         batch_put_command(&eviction->names, victim->database, &key, 1);
-        bytes += keyspace_item_memory(victim->item);
-        bytes += victim->database == 0 ? search_node_key_bytes(replica->search, victim->item) : 0;
+        const uint64_t index_bytes =
+            victim->database == 0 ? search_node_key_bytes(replica->search, victim->item) : 0;
+        bytes += eviction->is_for_data ? keyspace_item_data_bytes(victim->item)
+                                       : cold_limit_item_bytes(replica, victim->item, index_bytes);
         *names_count += 1;
     }
     return bytes;
@@ -305,11 +333,20 @@ uint32_t eviction_put_batch(struct replica *replica, struct buf *payload)
         replica->applied_index < eviction->settled_index) {
         return 0;
     }
-    uint64_t bytes = memory_guard_data_bytes(replica);
+    const uint64_t data_bytes = keyspace_data_bytes(replica->keyspace);
+    const bool is_for_data =
+        eviction_limit_due_bytes(&eviction->data_limit, data_bytes) > 0 &&
+        eviction_limit_due_bytes(&eviction->limit, memory_guard_data_bytes(replica)) == 0;
+    struct eviction_limit *limit = is_for_data ? &eviction->data_limit : &eviction->limit;
+    if (is_for_data != eviction->is_for_data) {
+        eviction->is_for_data = is_for_data;
+        eviction->expected_bytes = 0;
+    }
+    uint64_t bytes = is_for_data ? data_bytes : memory_guard_data_bytes(replica);
     uint64_t grown_bytes = bytes > eviction->expected_bytes ? bytes - eviction->expected_bytes : 0;
     grown_bytes = eviction->expected_bytes == 0 ? 0 : grown_bytes;
     eviction->expected_bytes = bytes;
-    uint64_t due_bytes = eviction_limit_due_bytes(&eviction->limit, bytes);
+    uint64_t due_bytes = eviction_limit_due_bytes(limit, bytes);
     if (due_bytes == 0) {
         return 0;
     }
@@ -317,7 +354,7 @@ uint32_t eviction_put_batch(struct replica *replica, struct buf *payload)
     /* Twice what came in since the last time: so it gets less, however fast that is. */
     uint64_t chosen_bytes = choose(replica, due_bytes, 2 * grown_bytes, &names_count);
     eviction->expected_bytes -= chosen_bytes;
-    eviction_limit_note_chosen(&eviction->limit, bytes, chosen_bytes);
+    eviction_limit_note_chosen(limit, bytes, chosen_bytes);
     if (names_count == 0) {
         return 0;
     }

@@ -37,7 +37,9 @@ struct eviction {
     uint32_t candidates_capacity;
     bool is_refused_by_first; /* shard 0's last status has refuses_safe_eviction */
     struct memory_guard guard;
-    struct eviction_limit limit;
+    struct eviction_limit limit;      /* for memory_guard_data_bytes */
+    struct eviction_limit data_limit; /* for keyspace_data_bytes, by maxdata */
+    bool is_for_data;                 /* the last choice was for data_limit */
 };
 
 enum { EVICTION_REFUSAL_BYTES = 512 };
@@ -46,7 +48,7 @@ enum { EVICTION_REFUSAL_BYTES = 512 };
 void eviction_options_changed(struct replica *replica);
 void eviction_deinit(struct eviction *eviction);
 
-/* What the policy evicts: nothing, unless maxmemory or evict-at-safe-limit is set. */
+/* What the policy evicts: nothing, unless maxmemory, maxdata or evict-at-safe-limit is set. */
 enum peer_eviction eviction_in_effect(const struct replica *replica);
 
 /* Whether a policy of this kind finds any key to evict. */
@@ -56,6 +58,9 @@ bool eviction_has_victims(const struct keyspace *keyspace, enum peer_eviction ev
  * so, and whose limit it is if it is not this node's. Memory is also used up when the data has
  * reached a member's safe limit (memory_guard.h), because eviction is off or cannot keep up. */
 bool eviction_is_full(const struct replica *replica, char text[EVICTION_REFUSAL_BYTES]);
+
+/* Whether the data would exceed maxdata after growing by so much, beyond what eviction allows. */
+bool eviction_exceeds_maxdata(const struct replica *replica, uint64_t more_bytes);
 
 /* Whether a write has to be refused for want of memory, and then why. flags: the command's, or, of
  * EXEC, those of all commands that it runs. */

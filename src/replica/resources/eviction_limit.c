@@ -5,7 +5,9 @@
 
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/eviction.h"
 #include "replica/snapshot/snapshot.h"
 
@@ -48,30 +50,47 @@ static void log_excess(struct replica *replica, uint64_t data_bytes, bool is_max
                is_maxmemory ? "raise maxmemory with CONFIG SET" : "give that member more memory");
 }
 
-void eviction_limit_review(struct replica *replica, uint64_t members_bytes)
+/* option_bytes is UINT64_MAX for an option of 0, and allows lowered_bytes of data. */
+static void follow(struct replica *replica, struct eviction_limit *limit, uint64_t option_bytes,
+                   uint64_t lowered_bytes, uint64_t data_bytes)
 {
-    struct eviction_limit *limit = &replica->eviction->limit;
-    const struct replica_memory_options *options = &replica->options.memory;
-    uint64_t option = options->bytes_max == 0 ? UINT64_MAX : options->bytes_max;
-    uint64_t maxmemory = option == UINT64_MAX ? option : minus_u64(option, options->startup_bytes);
-    bool evicts = eviction_in_effect(replica) != PEER_EVICTS_NOTHING;
     if (snapshot_receive_holds_apply(replica)) {
         limit->has_caught_up = false;
     }
     if (!limit->has_caught_up) {
         limit->bytes = UINT64_MAX;
         limit->has_caught_up = is_up_to_date(replica);
-    } else if (option < limit->maxmemory_bytes) {
-        limit->bytes = min_u64(limit->bytes, maxmemory);
+    } else if (option_bytes < limit->option_bytes) {
+        limit->bytes = min_u64(limit->bytes, lowered_bytes);
     }
-    limit->maxmemory_bytes = option;
-    limit->target_bytes = evicts ? min_u64(maxmemory, members_bytes) : maxmemory;
-    uint64_t data = replica->eviction->guard.data_bytes;
-    uint64_t kept = evicts && data > limit->target_bytes ? data + data / SLACK_DIVISOR : 0;
+    limit->option_bytes = option_bytes;
+    const bool evicts = eviction_in_effect(replica) != PEER_EVICTS_NOTHING;
+    const uint64_t kept =
+        evicts && data_bytes > limit->target_bytes ? data_bytes + data_bytes / SLACK_DIVISOR : 0;
     limit->bytes = max_u64(limit->target_bytes, min_u64(limit->bytes, kept));
-    if (limit->has_caught_up) {
-        log_excess(replica, data, limit->target_bytes == maxmemory);
+}
+
+void eviction_limit_review(struct replica *replica, uint64_t members_bytes)
+{
+    struct eviction *eviction = replica->eviction;
+    struct eviction_limit *limit = &eviction->limit;
+    const struct replica_memory_options *options = &replica->options.memory;
+    uint64_t option = options->bytes_max == 0 ? UINT64_MAX : options->bytes_max;
+    uint64_t maxmemory = option == UINT64_MAX ? option : minus_u64(option, options->startup_bytes);
+    bool evicts = eviction_in_effect(replica) != PEER_EVICTS_NOTHING;
+    const uint64_t maxdata =
+        cold_limit_maxdata(replica) == 0 ? UINT64_MAX : cold_limit_maxdata(replica);
+    if (maxdata == UINT64_MAX && eviction->data_limit.option_bytes != UINT64_MAX) {
+        limit->bytes = UINT64_MAX; /* cold values count from now on, although nobody wrote them */
     }
+    limit->target_bytes = evicts ? min_u64(maxmemory, members_bytes) : maxmemory;
+    follow(replica, limit, option, maxmemory, eviction->guard.data_bytes);
+    if (limit->has_caught_up) {
+        log_excess(replica, eviction->guard.data_bytes, limit->target_bytes == maxmemory);
+    }
+    eviction->data_limit.target_bytes = maxdata;
+    follow(replica, &eviction->data_limit, maxdata, maxdata,
+           keyspace_data_bytes(replica->keyspace));
 }
 
 uint64_t eviction_limit_due_bytes(const struct eviction_limit *limit, uint64_t data_bytes)

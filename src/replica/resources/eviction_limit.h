@@ -7,6 +7,8 @@
  * data has shrunk. Until they meet, no key is evicted without a write, and a write evicts twice its
  * size. Only lowering maxmemory itself evicts at once, as in Redis.
  *
+ * maxdata has a limit of the same kind, for keyspace_data_bytes.
+ *
  * Every node keeps its own limit, because it admits its own clients' writes and may become leader.
  */
 #ifndef QUORUM_REPLICA_RESOURCES_EVICTION_LIMIT_H
@@ -17,12 +19,12 @@
 
 struct replica;
 
-/* Sizes are those of keyspace_lasting_bytes; UINT64_MAX: no limit. All zero at first. */
+/* UINT64_MAX: no limit. All zero at first. */
 struct eviction_limit {
     uint64_t target_bytes;
-    uint64_t bytes;           /* in effect; at least target_bytes */
-    uint64_t maxmemory_bytes; /* the option at the last review; UINT64_MAX for 0 */
-    bool has_caught_up;       /* the data that this node started with or fetched is complete */
+    uint64_t bytes;        /* in effect; at least target_bytes */
+    uint64_t option_bytes; /* the option at the last review; UINT64_MAX for 0 */
+    bool has_caught_up;    /* the data that this node started with or fetched is complete */
     bool is_excess_logged;
     uint64_t next_log_ms;
 };

@@ -1,8 +1,10 @@
 /* log_debt.c -- see log_debt.h. */
 #include "replica/resources/log_debt.h"
 
+#include "base/min_max.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/patience.h"
@@ -14,6 +16,8 @@ enum {
     TIGHT_DIVISOR = 24,
     TIGHT_BUDGET_DIVISOR = 16,
     WAITING_DIVISOR = 4,
+    /* With maxdata, the budget is at most half of the memory limit, or this. */
+    COLD_BUDGET_MIN = 64 * 1024 * 1024,
     /* Of a long string: one that the snapshot writes, one that a merge reads, and the old value by
      * which a single write can exceed the budget. */
     STRING_COPIES = 3,
@@ -48,7 +52,7 @@ static void count_waiting(struct replica *replica)
 static uint64_t budget_bytes(const struct replica *replica)
 {
     uint64_t node_bytes = replica->options.snapshot.node_bytes;
-    uint64_t data_bytes = memory_guard_data_bytes(replica);
+    uint64_t data_bytes = memory_guard_of(replica)->resident_bytes;
     uint64_t available_bytes = replica->self_info.memory.available_bytes;
     if (available_bytes != 0 && available_bytes < data_bytes + node_bytes / TIGHT_DIVISOR) {
         return node_bytes / TIGHT_BUDGET_DIVISOR;
@@ -90,13 +94,17 @@ static bool is_working_off(const struct replica *replica)
 void log_debt_turn(struct replica *replica)
 {
     struct log_debt *debt = replica->debt;
+    debt->wants_snapshot = cold_limit_wants_snapshot(replica);
     if (replica->options.snapshot.node_bytes == 0) {
         return;
     }
     count_waiting(replica);
     uint64_t budget = budget_bytes(replica);
+    if (cold_limit_maxdata(replica) != 0 && replica->cold->is_on) {
+        budget = min_u64(budget, max_u64(replica->cold->memory_bytes_max / 2, COLD_BUDGET_MIN));
+    }
     uint64_t bytes = debt_bytes(replica);
-    debt->wants_snapshot = bytes > budget / 2;
+    debt->wants_snapshot |= bytes > budget / 2;
     debt->wants_throttle = bytes > budget / 4 * 3 && is_saving(replica);
     /* Followers can commit without the leader's disk, but the entries wait for it in memory. */
     bool is_disk_behind = debt->waiting_bytes > budget / WAITING_DIVISOR &&

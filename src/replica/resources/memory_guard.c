@@ -11,6 +11,7 @@
 #include "kv/keyspace/keyspace_compact.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/eviction.h"
 #include "replica/snapshot/snapshot.h"
 
@@ -291,6 +292,9 @@ void memory_guard_turn(struct replica *replica)
     }
     guard->index_bytes = search_node_lasting_bytes(replica->search);
     guard->data_bytes = memory_guard_data_bytes(replica);
+    guard->resident_bytes = replica->cold->is_on
+                                ? keyspace_lasting_bytes(replica->keyspace) + guard->index_bytes
+                                : guard->data_bytes;
     review_eviction(replica, guard);
     guard->is_full = guard->is_known && guard->data_bytes >= guard->full_bytes;
     uint64_t share = minus_u64(guard->full_bytes, guard->data_bytes) / PENDING_DIVISOR;
@@ -308,7 +312,7 @@ const struct memory_guard *memory_guard_of(const struct replica *replica)
 
 uint64_t memory_guard_data_bytes(const struct replica *replica)
 {
-    return keyspace_lasting_bytes(replica->keyspace) + memory_guard_of(replica)->index_bytes;
+    return cold_limit_held_bytes(replica, memory_guard_of(replica)->index_bytes);
 }
 
 uint64_t memory_guard_room_bytes(const struct replica *replica)
@@ -324,8 +328,8 @@ uint64_t memory_guard_transient_bytes(const struct replica *replica)
     if (!guard->is_known) {
         return UINT64_MAX;
     }
-    uint64_t unused = minus_u64(guard->capacity_bytes, guard->data_bytes);
-    uint64_t taken = minus_u64(guard->data_bytes, guard->borrowed_bytes / BORROWED_DIVISOR);
+    uint64_t unused = minus_u64(guard->capacity_bytes, guard->resident_bytes);
+    uint64_t taken = minus_u64(guard->resident_bytes, guard->borrowed_bytes / BORROWED_DIVISOR);
     return min_u64(max_u64(unused, guard->borrowed_bytes),
                    minus_u64(guard->available_bytes, taken));
 }
@@ -395,7 +399,7 @@ uint64_t memory_guard_buffer_bytes_max(const struct replica *replica)
 uint64_t memory_guard_clients_bytes_max(const struct replica *replica)
 {
     uint64_t capacity = capacity_of(replica, &replica->self_info.memory);
-    uint64_t unused = minus_u64(capacity, memory_guard_of(replica)->data_bytes);
+    uint64_t unused = minus_u64(capacity, memory_guard_of(replica)->resident_bytes);
     return capacity == 0 ? UINT64_MAX : max_u64(unused / 4 * 3, capacity / 8);
 }
 
@@ -425,7 +429,7 @@ uint64_t memory_guard_string_bytes_max(const struct replica *replica)
     if (keyspace_level(replica->keyspace) < LEVEL_MEMORY_ROOM) {
         return ordinary;
     }
-    uint64_t unused = minus_u64(guard->capacity_bytes, guard->data_bytes);
+    uint64_t unused = minus_u64(guard->capacity_bytes, guard->resident_bytes);
     uint64_t fitting = min_u64(ordinary + unused / (1 + STRING_COPIES),
                                guard->capacity_bytes / (1 + STRING_COPIES));
     /* An entry's header rounds up to a power of two, so a long limit must be one already. */

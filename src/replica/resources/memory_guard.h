@@ -35,7 +35,8 @@ struct memory_guard {
     uint64_t available_bytes; /* the lowest size that a member's free memory allows the data */
     uint64_t full_bytes;      /* where writes are refused: safe_bytes, or more under eviction */
     uint64_t longest_string_bytes;
-    uint64_t data_bytes;        /* what the data takes, with the indexes */
+    uint64_t data_bytes;        /* memory_guard_data_bytes */
+    uint64_t resident_bytes;    /* what the data takes, with the indexes */
     uint64_t index_bytes;       /* search_node_lasting_bytes */
     uint64_t capacity_member;   /* the member with the lowest capacity */
     uint64_t capacity_bytes;    /* what the data and a write in transit may take */
@@ -76,7 +77,8 @@ void memory_guard_turn(struct replica *replica);
 const struct memory_guard *memory_guard_of(const struct replica *replica);
 
 /* What is held against the limits: the keys as they are now, and the search indexes as of the last
- * review. Nodes differ in it, so no applied command may depend on it. Takes constant time. */
+ * review (but see cold_limit_held_bytes). Nodes differ in it, so no applied command may depend on
+ * it. Takes constant time. */
 uint64_t memory_guard_data_bytes(const struct replica *replica);
 
 /* Bytes by which the data, as memory_guard_data_bytes counts it, may still grow before the guard

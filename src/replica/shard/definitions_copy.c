@@ -80,13 +80,13 @@ static bool exceeds(const struct item *item, uint32_t level)
         return level < catalog_row_level(key);
     }
     return kind == DEFINITION_USER &&
-           acl_rules_exceed(definitions_rules_of(keyspace_item_value(item).string), level);
+           acl_rules_exceed(definitions_rules_of(keyspace_row_value(item).string), level);
 }
 
 static void put_row(const struct item *item, uint32_t level, struct buf *out)
 {
     const struct slice key = keyspace_item_key(item);
-    const struct value value = keyspace_item_value(item);
+    const struct value value = keyspace_row_value(item);
     char scratch[NUMBER_INT64_BYTES];
     struct slice text = value_text(&value, scratch);
     struct buf reduced = {0};
@@ -110,7 +110,7 @@ static void select_row(const struct item *item, void *context)
     struct slice key = keyspace_item_key(item);
     enum definition_kind kind = definitions_kind_of(key);
     if (kind == DEFINITION_SCRIPT) {
-        struct slice value = keyspace_item_value(item).string;
+        struct slice value = keyspace_row_value(item).string;
         if (!script_store_is_loaded(value) || value.size > DEFINITIONS_COMMAND_BYTES_MAX) {
             return;
         }

@@ -76,7 +76,7 @@ static void copy_row(const struct item *item, void *context)
     const struct copying *copying = context;
     const struct slice key = keyspace_item_key(item);
     if (definitions_kind_of(key) == copying->kind) {
-        struct value value = value_of_bytes(keyspace_item_value(item).string);
+        struct value value = value_of_bytes(keyspace_row_value(item).string);
         keyspace_set(copying->keyspace, KEYSPACE_LIBRARY, key, &value, KEYSPACE_NEVER);
     }
 }

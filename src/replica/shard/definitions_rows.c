@@ -37,13 +37,13 @@ bool definitions_is_code(const struct item *row)
 {
     enum definition_kind kind = definitions_kind_of(keyspace_item_key(row));
     return kind == DEFINITION_FUNCTION || kind == DEFINITION_INDEX ||
-           (kind == DEFINITION_SCRIPT && script_store_is_loaded(keyspace_item_value(row).string));
+           (kind == DEFINITION_SCRIPT && script_store_is_loaded(keyspace_row_value(row).string));
 }
 
 struct slice definitions_read(const struct replica *replica, struct slice key)
 {
     const struct item *item = keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY, key);
-    return item == NULL ? slice_of(NULL, 0) : keyspace_item_value(item).string;
+    return item == NULL ? slice_of(NULL, 0) : keyspace_row_value(item).string;
 }
 
 uint64_t definitions_read_number(const struct replica *replica, struct slice key)

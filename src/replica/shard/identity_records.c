@@ -301,8 +301,7 @@ void identity_load(struct replica *replica)
     const struct item *row =
         keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY, SHARD_GENERATIONS_ROW);
     memset(logged, 0, sizeof(*logged));
-    bool is_whole =
-        row == NULL || shard_generations_decode(keyspace_item_value(row).string, logged);
+    bool is_whole = row == NULL || shard_generations_decode(keyspace_row_value(row).string, logged);
     ASSERT(is_whole); /* snapshots have checksums, and a later format needs a later level */
     learn_logged(replica);
 }

@@ -215,7 +215,7 @@ static bool send_keys(struct replica *replica)
     if (!is_frozen && progress.is_copied) {
         consider_freezing(replica, &progress);
     }
-    return !progress.is_level;
+    return !progress.is_level && !progress.awaits_values;
 }
 
 /* ---- The move ---- */

@@ -7,6 +7,7 @@
 #include "base/min_max.h"
 #include "replica/call/call_restore.h"
 #include "replica/call/lock_report.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/log_debt.h"
 #include "replica/resources/memory_guard.h"
@@ -60,6 +61,7 @@ void shard_replace_put_report(struct replica *replica, uint32_t lost, uint64_t m
                                         .mark = replica->highest_mark,
                                         .keys = status.keys,
                                         .maxmemory_bytes = replica->self_info.memory_bytes_max,
+                                        .maxdata_bytes = cold_limit_maxdata(replica),
                                         .memory_limit_bytes =
                                             find_memory_limit(replica, maxmemory_bytes),
                                         .silent_ms = shards_silent_ms(replica, lost),

@@ -13,6 +13,7 @@
 #include "replica/members/leader_priority.h"
 #include "replica/members/replicas_up.h"
 #include "replica/members/roster.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
@@ -155,10 +156,12 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
         .has_conflict = catalog_has_conflict(replica),
         .memory_bytes = memory_guard_data_bytes(replica),
         .memory_limit_bytes = shard_status_memory_limit(replica),
+        .needs_maxdata = cold_limit_is_needed(replica),
         .operations = reported->operations,
         .has_access = true,
         .access = replica->access->members.rules,
         .is_access_complete = replica->access->members.is_complete};
+    cold_limit_project(replica, &out->memory_bytes, &out->memory_limit_bytes);
     if (is_sending || reported->move.number == state->move.number) {
         out->move_keys = is_sending ? shards->source.keys : reported->move_keys;
         out->move_keys_sent = is_sending ? shards->source.keys_sent : reported->move_keys_sent;

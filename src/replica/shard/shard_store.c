@@ -69,7 +69,7 @@ static void note_claims(struct shards *shards)
 struct slice shard_store_read(const struct replica *replica, struct slice key)
 {
     const struct item *item = keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY, key);
-    return item == NULL ? slice_of("", 0) : keyspace_item_value(item).string;
+    return item == NULL ? slice_of("", 0) : keyspace_row_value(item).string;
 }
 
 void shard_store_row(struct replica *replica, struct slice key, struct buf *bytes)
@@ -132,8 +132,8 @@ void shards_load(struct replica *replica)
     shard_catalog_destroy(shards->catalog);
     shards->catalog = NULL;
     if (state != NULL && catalog != NULL) {
-        enum result result = shard_state_decode(keyspace_item_value(state).string, &shards->state);
-        shards->catalog = shard_catalog_decode(keyspace_item_value(catalog).string);
+        enum result result = shard_state_decode(keyspace_row_value(state).string, &shards->state);
+        shards->catalog = shard_catalog_decode(keyspace_row_value(catalog).string);
         /* Snapshots have checksums, and a later format needs a later feature level. */
         ASSERT(result == RESULT_OK && shards->catalog != NULL);
         shards->losses++;

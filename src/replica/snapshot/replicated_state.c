@@ -48,6 +48,9 @@ void replicated_state_encode(const struct replicated_state *state, struct buf *o
     if (version >= FORMAT_VERSION) {
         bytes_put_u64(out, (uint64_t)state->written_ms);
     }
+    if (version >= FORMAT_VERSION && state->memory_bytes_max != 0) {
+        bytes_put_u64(out, state->memory_bytes_max);
+    }
     ASSERT(buf_size(out) - before <= REPLICA_STATE_BYTES_MAX);
 }
 
@@ -97,6 +100,10 @@ enum result replicated_state_decode(struct slice bytes, struct replicated_state 
     state.settings = decode_settings(&reader, version);
     state.script_time_us = version >= FORMAT_VERSION_SCRIPTS ? (int64_t)bytes_get_u64(&reader) : 0;
     state.written_ms = version >= FORMAT_VERSION ? (int64_t)bytes_get_u64(&reader) : 0;
+    if (version >= FORMAT_VERSION && bytes_left(&reader) > 0) {
+        state.memory_bytes_max = bytes_get_u64(&reader);
+        reader.bad |= state.memory_bytes_max == 0;
+    }
     if (reader.bad || bytes_left(&reader) > 0 || state.settings.level < LEVEL_FIRST) {
         return RESULT_CORRUPT;
     }

@@ -11,6 +11,7 @@
  *   u64     epoch_ms (log_clock.h), from version 2 on
  *   u64     script_time_us, from version 3 on
  *   u64     written_ms, from version 4 on
+ *   u64     memory_bytes_max, from version 4 on, unless it is 0
  */
 #ifndef QUORUM_REPLICA_SNAPSHOT_REPLICATED_STATE_H
 #define QUORUM_REPLICA_SNAPSHOT_REPLICATED_STATE_H
@@ -29,6 +30,9 @@ struct replicated_state {
      * from LEVEL_DATED_SNAPSHOTS on. Other entries do not count, so that a series of backups can
      * see that the data has not changed. */
     int64_t written_ms;
+    /* 0: all values fit into memory. Otherwise maxmemory, or UINT64_MAX without one. A restore
+     * needs it before it reaches the rows with the options. */
+    uint64_t memory_bytes_max;
 };
 
 /* Appends the bytes; never more than REPLICA_STATE_BYTES_MAX. */

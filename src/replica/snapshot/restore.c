@@ -13,6 +13,7 @@
 #include "replica/members/membership.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/loads.h"
 #include "replica/settings/settings.h"
 #include "replica/settings/shared_options.h"
 #include "replica/shard/shards_turn.h"
@@ -147,6 +148,7 @@ void restore_take(struct replica *replica, struct replica_restore *restore)
     replica->keyspace = restore->keyspace;
     restore->keyspace = NULL;
     keyspace_set_applied_index(replica->keyspace, meta->index);
+    loads_attach(replica);
     replica->hash_seed = restore->state.hash_seed;
     replica->script_clock.applied_us = restore->state.script_time_us;
     replica->written_ms = restore->state.written_ms;

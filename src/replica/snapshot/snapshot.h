@@ -356,6 +356,12 @@ void snapshot_receive_piece(struct replica *replica, uint64_t from,
 /* The link to a peer is new or gone: what was asked of it is asked again. */
 void snapshot_receive_link_changed(struct replica *replica, uint64_t peer);
 
+/* Between snapshot_receive.c and snapshot_install.c. A snapshot is of use if it would advance this
+ * node. */
+bool snapshot_receive_is_of_use(const struct replica *replica, uint64_t index);
+void snapshot_receive_give_up(struct replica *replica, const char *reason);
+void snapshot_install_turn(struct replica *replica);
+
 void snapshot_receive_turn(struct replica *replica);
 uint64_t snapshot_receive_deadline_ms(const struct replica *replica);
 

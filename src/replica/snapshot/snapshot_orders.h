@@ -122,6 +122,14 @@ void replica_note_receive_backlog(struct replica *replica, uint64_t bytes);
 void replica_on_log_read(struct replica *replica, const struct raft_entry *entries,
                          uint32_t entries_count);
 
+/* A host's order_row has ended. value is NULL if no file has the row, or if it is damaged.
+ * RESULT_CORRUPT: the node still needs that row, and has to stop. */
+MUST_CHECK enum result replica_on_row_read(struct replica *replica, uint64_t number,
+                                           const struct slice *value);
+
+/* How long the oldest row that is being read has taken so far. */
+uint64_t replica_row_waited_ms(const struct replica *replica);
+
 /* COPY_MAKE ended. snapshot is of what was copied; only read on RESULT_OK. */
 void replica_on_copy_made(struct replica *replica, enum result result,
                           const struct peer_snapshot *snapshot);

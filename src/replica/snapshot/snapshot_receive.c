@@ -27,15 +27,10 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
-#include "command/search/search_node.h"
-#include "replica/apply/work.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
-#include "replica/resources/memory_guard.h"
 #include "replica/snapshot/snapshot.h"
-#include "replica/step.h"
 #include "replica/time/round_trips.h"
-#include "replica/write/give_up.h"
 
 enum {
     ASK_AGAIN_MS = 1000,
@@ -43,7 +38,6 @@ enum {
     SOURCE_SILENT_MS = 2000,
     PATIENCE_MS_WITHOUT_ROOM = 60 * 1000,
     WANTED_MS = 1000,
-    TURN_ROWS_BYTES = 256 * 1024,
     /* Pieces that wait for a disk that is slower than the network: more are not asked for. */
     BACKLOG_BYTES_MAX = 8 * 1024 * 1024,
 };
@@ -79,7 +73,7 @@ void snapshot_receive_deinit(struct replica *replica)
     replica_restore_destroy(replica->receive->restore);
 }
 
-static void give_up(struct replica *replica, const char *reason)
+void snapshot_receive_give_up(struct replica *replica, const char *reason)
 {
     struct snapshot_receive *receive = replica->receive;
     logger_log(LOGGER_NOTICE, "stopped fetching the snapshot at index %" PRIu64 ": %s",
@@ -108,8 +102,7 @@ static uint64_t least_index(const struct replica *replica)
     return index > replica->receive->wanted_index ? index : replica->receive->wanted_index;
 }
 
-/* Whether a snapshot of that index would bring this node on. */
-static bool is_of_use(const struct replica *replica, uint64_t index)
+bool snapshot_receive_is_of_use(const struct replica *replica, uint64_t index)
 {
     if (index < least_index(replica) || skips_spoil_snapshot(replica, index)) {
         return false;
@@ -190,7 +183,7 @@ void snapshot_receive_start_from(struct replica *replica, const struct replica_t
     receive->is_broken_off = true;
     if (receive->written % PEER_SNAPSHOT_PIECE_BYTES != 0 &&
         receive->written != receive->snapshot.bytes) {
-        give_up(replica, "the part already received used a different chunk size");
+        snapshot_receive_give_up(replica, "the part already received used a different chunk size");
     }
 }
 
@@ -234,7 +227,7 @@ void snapshot_receive_offer(struct replica *replica, uint64_t from,
 {
     struct snapshot_receive *receive = replica->receive;
     if (replica->status.role == RAFT_LEADER || snapshot->index == 0 || snapshot->bytes == 0 ||
-        !is_of_use(replica, snapshot->index)) {
+        !snapshot_receive_is_of_use(replica, snapshot->index)) {
         return; /* raft finds by itself that this node can go on from the log */
     }
     switch (receive->phase) {
@@ -273,7 +266,7 @@ void snapshot_receive_piece(struct replica *replica, uint64_t from,
     }
     if (piece->bytes.size == 0) {
         if (from == receive->source) {
-            give_up(replica, "the sender no longer has it");
+            snapshot_receive_give_up(replica, "the sender no longer has it");
         }
         return;
     }
@@ -330,205 +323,6 @@ static void ask_pieces(struct replica *replica)
     }
 }
 
-/* ---- Checking and loading ---- */
-
-void replica_on_received_verified(struct replica *replica, enum result result,
-                                  const struct replica_state_meta *meta)
-{
-    struct snapshot_receive *receive = replica->receive;
-    ASSERT(replica->is_in_turn);
-    ASSERT(receive->phase == RECEIVE_VERIFYING);
-    if (result == RESULT_OK &&
-        (meta->index != receive->snapshot.index || meta->term != receive->snapshot.term)) {
-        result = RESULT_CORRUPT;
-    }
-    if (result == RESULT_OK) {
-        result = replica_restore_begin(meta, &receive->restore);
-    }
-    if (result != RESULT_OK) {
-        give_up(replica, result_text(result));
-        return;
-    }
-    receive->is_unsound = false;
-    receive->phase = RECEIVE_LOADING;
-    receive->awaits_room =
-        replica->is_data_dropped || (replica->applied_index > 0 &&
-                                     !memory_guard_fits_snapshot(replica, receive->snapshot.bytes));
-    if (!receive->awaits_room) {
-        orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
-    }
-}
-
-/* A script that waits for further entries never gets them if the others have dropped them. */
-static void give_up_waiting_script(struct replica *replica)
-{
-    if (replica->work->waits) {
-        replica->is_state_missing = true;
-        give_up_paused_work(replica);
-    }
-}
-
-static void drop_data(struct replica *replica)
-{
-    logger_log(LOGGER_NOTICE,
-               "there is no memory for two states: this node frees its data, and serves no clients "
-               "until it has loaded the snapshot at index %" PRIu64,
-               replica->receive->snapshot.index);
-    if (!replica->is_state_missing) {
-        replica->receive->dropped_index = replica->applied_index;
-    }
-    replica->is_state_missing = true;
-    replica->is_data_dropped = true;
-    snapshot_save_abandon(replica);
-    search_node_attach(replica->search, NULL);
-    keyspace_drop_data(replica->keyspace);
-    /* The change feed reads the present value of each key that it reports. */
-    change_log_restart(&replica->changes, replica->applied_index + 1);
-}
-
-/* All old data goes first: memory that is only partly freed may not suit the new values. */
-static void make_room(struct replica *replica)
-{
-    struct snapshot_receive *receive = replica->receive;
-    if (!is_of_use(replica, receive->snapshot.index)) {
-        receive->awaits_room = false;
-        give_up(replica, "this node has caught up from the Raft log instead");
-        return;
-    }
-    give_up_waiting_script(replica);
-    if (replica_is_paused(replica)) {
-        return;
-    }
-    if (!replica->is_data_dropped) {
-        drop_data(replica);
-    }
-    if (!keyspace_do_housekeeping(replica->keyspace) &&
-        search_node_freeing_bytes(replica->search) == 0) {
-        receive->awaits_room = false;
-        orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
-    }
-}
-
-/* Why the snapshot that was loaded is no good; NULL: it is. */
-static const char *find_objection(const struct replica *replica)
-{
-    const struct snapshot_receive *receive = replica->receive;
-    enum result result = receive->load_result;
-    if (result != RESULT_OK || receive->is_unsound) {
-        return result_text(result == RESULT_OK ? RESULT_CORRUPT : result);
-    }
-    if (!is_of_use(replica, receive->snapshot.index)) {
-        return "this node has caught up from the Raft log instead";
-    }
-    return NULL;
-}
-
-/* No other state takes the place of this one while a script is at work on it. A snapshot that is no
- * good makes way for the next at once. */
-static void install_if_possible(struct replica *replica)
-{
-    struct snapshot_receive *receive = replica->receive;
-    if (!receive->is_loaded) {
-        return;
-    }
-    const char *objection = find_objection(replica);
-    if (objection != NULL) {
-        receive->is_loaded = false;
-        give_up(replica, objection);
-        return;
-    }
-    give_up_waiting_script(replica);
-    if (!replica_is_paused(replica)) {
-        receive->is_loaded = false;
-        receive->phase = RECEIVE_INSTALLING;
-        orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_INSTALL);
-    }
-}
-
-bool replica_on_received_rows(struct replica *replica, struct slice rows, bool is_last,
-                              enum result result)
-{
-    struct snapshot_receive *receive = replica->receive;
-    ASSERT(replica->is_in_turn);
-    ASSERT(receive->phase == RECEIVE_LOADING);
-    if (result == RESULT_OK && !receive->is_unsound) {
-        receive->is_unsound = replica_restore_rows(receive->restore, rows) != RESULT_OK;
-    }
-    if (is_last && result == RESULT_OK && !receive->is_unsound) {
-        receive->is_unsound = replica_restore_end(receive->restore) != RESULT_OK;
-    }
-    if (is_last || result != RESULT_OK) {
-        receive->is_loaded = true;
-        receive->load_result = result;
-        install_if_possible(replica);
-        return false;
-    }
-    receive->turn_bytes += rows.size;
-    return receive->turn_bytes < TURN_ROWS_BYTES;
-}
-
-/* ---- The swap ---- */
-
-/* Of this node's own writes, those the snapshot covers were applied, where they had no replies.
- * This comes before the swap: a read that was confirmed already, and stood behind one of them, is
- * answered from the old state, for the new one also has the writes that its client sent behind it.
- *
- * A snapshot from behind a removal of this node does not tell any more which they were: it has no
- * row of this node, or one of later incarnations alone if the node was added again. None of them
- * may be sent again under another incarnation, as they would be once it is a member (M12). */
-static void give_up_own_batches(struct replica *replica, const struct sequences *sequences)
-{
-    bool is_known = false;
-    for (uint32_t i = 0; i < sequences->count; i++) {
-        const struct sequence_row *row = &sequences->rows[i];
-        bool is_own = row->origin == replica->self;
-        is_known = is_known || (is_own && row->incarnation <= replica->incarnation);
-        if (is_own && row->incarnation == replica->incarnation) {
-            give_up_covered(replica, row->sequence);
-        }
-    }
-    if (!is_known) {
-        give_up_sent(replica);
-    }
-}
-
-static void tell_raft(struct replica *replica, const struct peer_snapshot *snapshot)
-{
-    if (snapshot->index < replica->status.first_index) {
-        return; /* the log begins right behind it: there is nothing to change */
-    }
-    struct raft_event event = {.type = RAFT_EVENT_SNAPSHOT_INSTALLED};
-    event.snapshot =
-        (struct raft_snapshot){snapshot->index, snapshot->term, &replica->applied_configuration};
-    (void)replica_step(replica, &event);
-}
-
-void replica_on_received_installed(struct replica *replica, enum result result)
-{
-    struct snapshot_receive *receive = replica->receive;
-    ASSERT(replica->is_in_turn);
-    ASSERT(receive->phase == RECEIVE_INSTALLING);
-    if (result != RESULT_OK) {
-        snapshot_save_abandon(replica);
-        give_up(replica, result_text(result));
-        return;
-    }
-    struct replica_restore *restore = receive->restore;
-    receive->restore = NULL;
-    receive->phase = RECEIVE_NONE;
-    receive->installs++;
-    replica->is_state_missing = false;
-    give_up_own_batches(replica, &restore->state.sequences);
-    replica->is_data_dropped = false;
-    restore_take(replica, restore);
-    replica->audience.skip_entries(replica->audience.context);
-    skips_note_snapshot(replica->skips);
-    replica->configuration_changed = true;
-    logger_log(LOGGER_NOTICE, "installed the snapshot at index %" PRIu64 " from %s",
-               receive->snapshot.index, replica_node_name(replica, receive->source));
-    tell_raft(replica, &receive->snapshot);
-}
-
 /* ---- A turn ---- */
 
 static void say_state_is_missing(struct replica *replica)
@@ -566,17 +360,14 @@ void snapshot_receive_turn(struct replica *replica)
     if (replica->is_state_missing || snapshot_receive_is_wanted(replica)) {
         say_state_is_missing(replica);
     }
-    if (receive->awaits_room) {
-        make_room(replica);
-    }
-    install_if_possible(replica);
+    snapshot_install_turn(replica);
     if (receive->phase != RECEIVE_FETCHING) {
         return;
     }
-    if (!is_of_use(replica, receive->snapshot.index)) {
-        give_up(replica, "this node has caught up from the Raft log instead");
+    if (!snapshot_receive_is_of_use(replica, receive->snapshot.index)) {
+        snapshot_receive_give_up(replica, "this node has caught up from the Raft log instead");
     } else if (replica->now_ms >= receive->heard_ms + patience_ms(replica)) {
-        give_up(replica, "the sender stopped responding");
+        snapshot_receive_give_up(replica, "the sender stopped responding");
     } else {
         ask_pieces(replica);
     }

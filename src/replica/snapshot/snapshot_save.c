@@ -25,6 +25,7 @@
 #include "replica/call/calls.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/log_debt.h"
 #include "replica/settings/settings.h"
 #include "replica/snapshot/snapshot.h"
@@ -292,7 +293,8 @@ void snapshot_save_describe(struct replica *replica, const struct keyspace_meta 
                                      .sequences = replica->sequences,
                                      .settings = settings_in_force(replica),
                                      .script_time_us = replica->script_clock.applied_us,
-                                     .written_ms = replica->written_ms};
+                                     .written_ms = replica->written_ms,
+                                     .memory_bytes_max = cold_limit_restore_bytes(replica)};
     buf_clear(&save->replica_state);
     replicated_state_encode(&state, &save->replica_state);
     save->meta = (struct replica_state_meta){.index = replica->applied_index,

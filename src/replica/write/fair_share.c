@@ -2,6 +2,7 @@
 #include "replica/write/fair_share.h"
 
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "replica/apply/metering.h"
 #include "replica/apply/work.h"
 #include "replica/quarantine/quarantine.h"
@@ -67,7 +68,9 @@ static bool has_unpacked_much(const struct replica *replica)
 bool fair_share_is_used_up(const struct replica *replica, uint64_t steps)
 {
     /* Some 50 ms, against which one more round trip is cheap. */
-    return steps >= replica->options.script_part_steps / 2 || has_unpacked_much(replica);
+    return steps >= replica->options.script_part_steps / 2 || has_unpacked_much(replica) ||
+           keyspace_altered_bytes(replica->keyspace) >
+               metering_values_bytes_max(replica->metering->string_bytes_max) / 2;
 }
 
 bool fair_share_charge(struct replica *replica, const struct batch_header *header, uint64_t steps)

@@ -234,21 +234,13 @@ static uint64_t length_of(const uint8_t head[HEAD_BYTES])
     return page_bytes * (uint32_t)bytes_read_u64_big_endian(head + 24);
 }
 
-struct spans {
-    struct state_span *items;
-    uint32_t count;
-    uint32_t capacity;
-};
-
-static void add_span(struct spans *spans, const char *path, struct still_span span)
+static void add_span(struct state_spans *spans, const char *path, struct still_span span)
 {
     spans->items = mem_grow(spans->items, spans->count, &spans->capacity, sizeof(*spans->items));
     spans->items[spans->count++] = (struct state_span){path, span};
 }
 
-/* The files that lie in one, as far as one follows the other; if the first is none, that is found
- * out when it is read. */
-static enum result find_spans(const char *path, struct spans *spans)
+enum result state_bundle_find_spans(const char *path, struct state_spans *spans)
 {
     uint64_t offset = 0;
     uint64_t bytes;
@@ -274,10 +266,10 @@ static enum result find_spans(const char *path, struct spans *spans)
 enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
                                    struct state_merge **out)
 {
-    struct spans spans = {.count = 0};
+    struct state_spans spans = {.count = 0};
     enum result result = RESULT_OK;
     for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
-        result = find_spans(paths[i], &spans);
+        result = state_bundle_find_spans(paths[i], &spans);
     }
     result = result == RESULT_OK ? state_merge_open_spans(spans.items, spans.count,
                                                           STATE_MERGE_TOOL_DESCRIPTORS, out)
@@ -312,9 +304,9 @@ enum result state_bundle_write_rows(struct state_merge *merge, const char *path,
 
 enum result state_bundle_merge(const char *path, const char *whole_path, bool *is_merged)
 {
-    struct spans spans = {.count = 0};
+    struct state_spans spans = {.count = 0};
     struct state_merge *merge = NULL;
-    enum result result = find_spans(path, &spans);
+    enum result result = state_bundle_find_spans(path, &spans);
     if (result == RESULT_OK && spans.count > 1) {
         result =
             state_merge_open_spans(spans.items, spans.count, STATE_MERGE_NODE_DESCRIPTORS, &merge);

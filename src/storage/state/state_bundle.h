@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "storage/state/state_files.h"
+#include "storage/state/state_merge.h"
 
 /* ---- Sending ---- */
 
@@ -72,9 +72,18 @@ void state_bundle_close(struct state_bundle *bundle);
 MUST_CHECK enum result state_bundle_merge(const char *path, const char *whole_path,
                                           bool *is_merged);
 
+struct state_spans {
+    struct state_span *items; /* the caller frees them */
+    uint32_t count;
+    uint32_t capacity;
+};
+
+/* Appends the state files that lie in a received bundle, whose path is borrowed. If it begins with
+ * something else, reading that span reports it. */
+MUST_CHECK enum result state_bundle_find_spans(const char *path, struct state_spans *spans);
+
 /* For tools: reads received bundles, each built on the one before, as one state without writing it.
  * The paths are borrowed until state_merge_close. Failures are logged. */
-struct state_merge;
 MUST_CHECK enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
                                               struct state_merge **out);
 

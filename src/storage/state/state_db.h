@@ -28,9 +28,10 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "storage/file/file_ownership.h"
 #include "storage/sqlite/sqlite_file.h"
 #include "storage/sqlite/still_vfs.h"
-#include "storage/state/state_store.h"
+#include "storage/state/state_meta.h"
 
 /* Version 1 had no slots of large values (base/state_row.h), and is read as it is. */
 enum {
@@ -182,6 +183,13 @@ MUST_CHECK enum result state_cursor_begin_lazy(struct state_cursor *cursor, stru
 MUST_CHECK enum result state_cursor_load_value(struct state_cursor *cursor);
 /* Frees the memory of a long value. The row's key stays valid. */
 void state_cursor_drop_value(struct state_cursor *cursor);
+
+/* A cursor for single rows. state_cursor_find goes to the verified row of a key, or returns
+ * RESULT_NOT_FOUND, which is not logged. state_cursor_leave follows before the next call. */
+MUST_CHECK enum result state_cursor_begin_finding(struct state_cursor *cursor, struct state_db *db);
+MUST_CHECK enum result state_cursor_find(struct state_cursor *cursor, uint32_t slot,
+                                         struct slice key);
+void state_cursor_leave(struct state_cursor *cursor);
 
 /* Appends the verified value of the row that has the slot and key of wanted. RESULT_NOT_FOUND, not
  * logged: the file has no such row. */

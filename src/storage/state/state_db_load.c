@@ -217,18 +217,34 @@ enum result state_cursor_begin_lazy(struct state_cursor *cursor, struct state_db
     return begin(cursor, db, true);
 }
 
+enum result state_cursor_begin_finding(struct state_cursor *cursor, struct state_db *db)
+{
+    return prepare(cursor, db, SELECT_ROWS "WHERE slot = ?1 AND key = ?2");
+}
+
+enum result state_cursor_find(struct state_cursor *cursor, uint32_t slot, struct slice key)
+{
+    sqlite_file_bind_number(cursor->rows, 1, slot);
+    sqlite_file_bind_bytes(cursor->rows, 2, key);
+    const int code = sqlite3_step(cursor->rows);
+    return code == SQLITE_ROW    ? take_row(cursor)
+           : code == SQLITE_DONE ? RESULT_NOT_FOUND
+                                 : sqlite_file_failed(&cursor->db->file, "read a row of");
+}
+
+void state_cursor_leave(struct state_cursor *cursor)
+{
+    (void)sqlite3_reset(cursor->rows);
+    buf_deinit(&cursor->value);
+}
+
 enum result state_db_find_row(struct state_db *db, const struct state_row *wanted,
                               struct buf *value)
 {
     struct state_cursor cursor;
-    enum result result = prepare(&cursor, db, SELECT_ROWS "WHERE slot = ?1 AND key = ?2");
+    enum result result = state_cursor_begin_finding(&cursor, db);
     if (result == RESULT_OK) {
-        sqlite_file_bind_number(cursor.rows, 1, wanted->slot);
-        sqlite_file_bind_bytes(cursor.rows, 2, wanted->key);
-        int code = sqlite3_step(cursor.rows);
-        result = code == SQLITE_ROW    ? take_row(&cursor)
-                 : code == SQLITE_DONE ? RESULT_NOT_FOUND
-                                       : sqlite_file_failed(&db->file, "read a row of");
+        result = state_cursor_find(&cursor, wanted->slot, wanted->key);
     }
     if (result == RESULT_OK) {
         buf_append_slice(value, cursor.row.value);

@@ -18,6 +18,7 @@
 #include "storage/file/data_dir.h"
 #include "storage/file/file_copy.h"
 #include "storage/state/state_db.h"
+#include "storage/state/state_store.h"
 
 enum {
     PATH_BYTES = 4096,

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,13 +69,21 @@ enum result state_files_each(const char *directory, state_files_on_name *on_name
 
 /* ---- Parts ---- */
 
-static void push(struct state_files *files, const struct state_part *part)
+static uint64_t take_serial(void)
+{
+    static _Atomic uint64_t last;
+    return ++last;
+}
+
+static void push(struct state_files *files, const struct state_part *part, uint64_t index)
 {
     if (files->count == files->capacity) {
         files->capacity = files->capacity == 0 ? PARTS_MIN : files->capacity * 2;
         files->parts = mem_realloc(files->parts, files->capacity * sizeof(*files->parts));
     }
-    files->parts[files->count++] = *part;
+    files->parts[files->count] = *part;
+    files->parts[files->count].index = index;
+    files->parts[files->count++].serial = take_serial();
 }
 
 static void keep_meta(struct state_files *files, const struct state_meta *meta)
@@ -151,7 +160,7 @@ static void take(struct search *search, struct state_part *part, const struct st
     state_files_path(search->files, part, path);
     part->bytes = file_bytes(path);
     part->rows = db->totals.rows_count;
-    push(search->files, part);
+    push(search->files, part, db->meta.index);
     search->stamp = db->stamp;
     search->number = part->last;
     if (db->meta.index != 0 || search->files->count == 1) {
@@ -257,10 +266,24 @@ uint64_t state_files_bytes(const struct state_files *files, uint32_t from, uint3
     return bytes;
 }
 
+void state_files_begin_change(const struct state_files *files)
+{
+    if (files->lock != NULL) {
+        (void)pthread_rwlock_wrlock(files->lock);
+    }
+}
+
+void state_files_end_change(const struct state_files *files)
+{
+    if (files->lock != NULL) {
+        (void)pthread_rwlock_unlock(files->lock);
+    }
+}
+
 void state_files_add(struct state_files *files, const struct state_part *part,
                      const struct state_meta *meta)
 {
-    push(files, part);
+    push(files, part, meta->index);
     files->next_number = part->last + 1;
     if (meta->index != 0) {
         keep_meta(files, meta);
@@ -277,7 +300,10 @@ static enum result remove_part(const struct state_files *files, const struct sta
 void state_files_merged(struct state_files *files, uint32_t from, uint32_t to,
                         const struct state_part *part)
 {
+    const uint64_t index = files->parts[to].index;
     files->parts[from] = *part;
+    files->parts[from].index = index;
+    files->parts[from].serial = take_serial();
     memmove(&files->parts[from + 1], &files->parts[to + 1],
             (files->count - to - 1) * sizeof(*files->parts));
     files->count -= to - from;

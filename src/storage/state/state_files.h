@@ -14,6 +14,7 @@
 #define QUORUM_STORAGE_STATE_STATE_FILES_H
 
 #include <limits.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -25,7 +26,9 @@ struct state_part {
     uint64_t last;
     uint64_t bytes;
     uint64_t rows;
-    uint64_t hash; /* of the whole file, once it is_hashed */
+    uint64_t index;  /* of the snapshot that it leads to; 0: it is not the last file of one */
+    uint64_t serial; /* differs for all files that this process has had */
+    uint64_t hash;   /* of the whole file, once it is_hashed */
     bool is_hashed;
 };
 
@@ -40,6 +43,7 @@ struct state_files {
     uint64_t next_number;
     struct state_part *stale; /* files that are no part of it */
     uint32_t stale_count;
+    pthread_rwlock_t *lock; /* of state_reader.h; NULL: no other thread reads the parts */
 };
 
 /*
@@ -61,6 +65,10 @@ MUST_CHECK enum result state_files_open_part(const struct state_files *files,
 
 /* The bytes of all parts from a position on, up to before another; the base has position 0. */
 uint64_t state_files_bytes(const struct state_files *files, uint32_t from, uint32_t end);
+
+/* Surround the next two calls, and the rename that replaces the base. */
+void state_files_begin_change(const struct state_files *files);
+void state_files_end_change(const struct state_files *files);
 
 /* Changes that were put in place: the newest part, which leads to meta. */
 void state_files_add(struct state_files *files, const struct state_part *part,

@@ -10,6 +10,7 @@
 #include "storage/file/data_dir.h"
 #include "storage/file/file_copy.h"
 #include "storage/state/state_files.h"
+#include "storage/state/state_store.h"
 
 enum { PATH_BYTES = 4096, BESIDE_BYTES = PATH_BYTES + 16 };
 

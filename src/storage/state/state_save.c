@@ -177,7 +177,9 @@ enum result state_save_end(struct state_save *save, const struct state_meta *met
     for (uint32_t i = 0; i < save->written_count; i++) {
         bool is_last = i + 1 == save->written_count;
         put_in_place(save, i);
+        state_files_begin_change(save->files);
         state_files_add(save->files, &save->written[i], is_last ? meta : &half);
+        state_files_end_change(save->files);
     }
     save->written_count = 0;
     save->is_begun = false;

@@ -4,6 +4,7 @@
 #include "storage/state/state_store.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
@@ -41,12 +42,15 @@ static struct state_store *create(const struct state_store_options *options)
     store->options.node_name = store->node_name;
     bool is_small = options->memory_bytes != 0 && options->memory_bytes < LITTLE_MEMORY_BYTES;
     store->loaded = bounded_queue_create(is_small ? LOAD_BLOBS_FEW : LOAD_BLOBS_MAX);
+    store->process = getpid();
+    store->reader = state_reader_create(&store->files);
     return store;
 }
 
 static void destroy(struct state_store *store)
 {
     state_jobs_close(store);
+    state_reader_destroy(store->reader);
     bounded_queue_destroy(store->loaded);
     buf_deinit(&store->found_replica_state);
     mem_free(store->directory);
@@ -110,6 +114,14 @@ enum result state_store_load_next(struct state_store *store, struct blob **rows)
     *rows = loaded->rows;
     mem_free(loaded);
     return result;
+}
+
+void state_store_set_scrub(struct state_store *store, uint64_t period_s)
+{
+    if (store->scrub_period_s != period_s) {
+        store->scrub_period_s = period_s;
+        worker_rouse(store->worker);
+    }
 }
 
 void state_store_begin(struct state_store *store)
@@ -225,6 +237,7 @@ void state_store_close(struct state_store *store)
     store->is_closing = true;
     worker_unlock(store->worker);
     bounded_queue_interrupt(store->loaded);
+    state_rows_stop(store);
     worker_stop(store->worker);
     state_jobs_end(store);
     (void)jobs_destroy(store->spent, UINT32_MAX);

@@ -22,34 +22,9 @@
 #include "base/state_row.h"
 #include "raft/raft.h"
 #include "storage/file/file_ownership.h"
+#include "storage/state/state_meta.h"
 
-/* What a snapshot is of. */
-struct state_meta {
-    uint64_t index; /* applied; 0: there is no snapshot */
-    uint64_t term;
-    struct raft_configuration configuration;
-    int64_t clock_ms;
-    uint64_t state_hash;
-    uint32_t slots[LIMIT_DATABASES]; /* kv/keyspace/keyspace_snapshot.h */
-    uint32_t next_slot;
-    struct slice replica_state; /* opaque here; at most STATE_REPLICA_STATE_BYTES_MAX */
-    /* For state_store_commit, and not stored: */
-    uint32_t gone_percent; /* at least this much of the earlier files is gone */
-    uint64_t data_bytes;   /* about what the whole state takes; 0: unknown */
-};
-#define STATE_REPLICA_STATE_BYTES_MAX 4096
-
-struct disk_reserve;
 struct state_store;
-
-struct state_store_options {
-    const char *directory; /* locked by this process */
-    const char *node_name;
-    uint64_t node_id;
-    struct disk_reserve *reserve; /* given up when opening finds no room; NULL: none */
-    uint64_t slack_bytes_max; /* of deleted data, or of changes, before all is merged; 0: 16 MiB */
-    uint64_t memory_bytes;    /* of the process, of which a save takes a small part; 0: ample */
-};
 
 /*
  * Opens or creates state.db, checks version and identity, and starts the thread. meta is filled
@@ -113,6 +88,31 @@ void state_store_visit(struct state_store *store, bool merges, state_store_visit
  * a failure before the rename leaves the old file in use. */
 void state_store_install(struct state_store *store, const char *path);
 
+/* Reads the value of one row in another thread, beside other such reads and all other work. name is
+ * copied. The descriptor becomes readable when state_store_take_row has the result. */
+void state_store_order_row(struct state_store *store, uint64_t number, const struct row_name *name,
+                           bool is_urgent);
+
+struct state_store_row {
+    uint64_t number;
+    enum result result; /* as of state_store_read_row */
+    struct buf value;   /* the caller's */
+};
+
+/* Call it after state_store_completed until it returns false, or else call state_store_leave_rows,
+ * which makes the descriptor readable again. */
+bool state_store_take_row(struct state_store *store, struct state_store_row *out);
+void state_store_leave_rows(struct state_store *store);
+
+/* Appends the verified value of one row, in the caller's thread, or in a forked process.
+ * RESULT_NOT_FOUND, not logged: no
+ * file has that version of the row. Other failures are logged. */
+MUST_CHECK enum result state_store_read_row(struct state_store *store, const struct row_name *name,
+                                            struct buf *out);
+
+/* From now on, the thread verifies all files once in this time (state_scrub.h); 0: never. */
+void state_store_set_scrub(struct state_store *store, uint64_t period_s);
+
 /* A descriptor that becomes readable when something was completed (an eventfd). */
 int state_store_descriptor(const struct state_store *store);
 
@@ -132,12 +132,6 @@ struct state_store_outcome {
 /* Clears the descriptor, releases some of what was written, and says what was completed. The
  * descriptor becomes readable again while there is more to release. */
 void state_store_completed(struct state_store *store, struct state_store_outcome *outcome);
-
-/* Names that end so are temporary: what lies in the data directory under one is removed when the
- * store is opened; but for those that begin with STATE_FILE_SNAPSHOT, which snapshot_files.h looks
- * after. */
-#define STATE_FILE_TEMPORARY ".part"
-#define STATE_FILE_SNAPSHOT "snapshot."
 
 /* Checks a state file that no process has open, row by row: format, checksums, number of rows.
  * Fills meta (its slice points into replica_state, which has STATE_REPLICA_STATE_BYTES_MAX). Logs

@@ -7,7 +7,9 @@
 #include "storage/file/bounded_queue.h"
 #include "storage/file/worker.h"
 #include "storage/state/state_bundle.h"
+#include "storage/state/state_reader.h"
 #include "storage/state/state_save.h"
+#include "storage/state/state_scrub.h"
 #include "storage/state/state_store.h"
 
 enum state_job_kind {
@@ -44,6 +46,14 @@ struct state_loaded {
     enum result result;
 };
 
+enum { ROW_THREADS = 8, URGENT_THREADS = 2 };
+
+struct row_thread {
+    struct state_store *store;
+    struct worker *worker; /* NULL: not started */
+    uint32_t count;        /* of its orders that were not taken yet; loop thread only */
+};
+
 struct state_store {
     struct state_store_options options; /* its strings are the next two */
     char *directory;
@@ -57,12 +67,19 @@ struct state_store {
     bool passes_over;           /* what was begun was given up; what belongs to it is passed over */
     struct worker_job *readers; /* copies and visits, the oldest first */
     struct state_copy copy;     /* of the first of them */
+    struct state_scrub scrub;
+    _Atomic uint64_t scrub_period_s;
+    pid_t process;
     struct worker *worker;
     struct worker_job *spent; /* worked off, to be freed; loop thread only, as is the next */
     bool is_copying;
     bool is_closing; /* under the worker's mutex, as are the next two */
     uint64_t backlog;
     struct state_store_outcome outcome;
+    struct state_reader *reader;
+    struct row_thread row_threads[ROW_THREADS + URGENT_THREADS];
+    struct worker_job *read_rows;  /* the newest first; under the worker's mutex */
+    struct worker_job *taken_rows; /* the oldest first; loop thread only */
 };
 
 static inline struct state_job *state_job_of(struct worker_job *job)
@@ -85,6 +102,9 @@ void state_jobs_close(struct state_store *store);
 void state_jobs_end(struct state_store *store);
 
 void state_jobs_hand_back(struct state_store *store, struct state_job *job);
+
+/* Ends the threads of state_store_rows.c, and drops what they have read. */
+void state_rows_stop(struct state_store *store);
 
 /* ---- Copies and visits: state_store_readers.c ---- */
 

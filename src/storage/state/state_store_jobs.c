@@ -29,6 +29,7 @@ enum {
     /* Otherwise the thread rests this many times as long as a step has taken. */
     REST_FACTOR = 3,
     REST_MS_MAX = 100,
+    SCRUB_REST_MS_MAX = 1000, /* its period may change */
 };
 
 /* ---- Loading ---- */
@@ -230,6 +231,7 @@ enum result state_jobs_open(struct state_store *store)
     if (result == RESULT_OK) {
         result = state_files_open(&store->files, store->directory, &store->options);
     }
+    store->files.lock = state_reader_lock(store->reader);
     state_tidy_init(&store->tidy, &store->files, &store->options);
     state_save_init(&store->save, &store->files, &store->tidy, &store->options);
     return result;
@@ -238,6 +240,7 @@ enum result state_jobs_open(struct state_store *store)
 void state_jobs_close(struct state_store *store)
 {
     state_tidy_stop(&store->tidy);
+    state_scrub_stop(&store->scrub);
     state_save_deinit(&store->save);
     state_files_close(&store->files);
 }
@@ -249,6 +252,8 @@ static void install(struct state_store *store, const struct state_job *job)
     give_up(store);
     store->passes_over = false;
     state_readers_finish(store);
+    state_tidy_stop(&store->tidy);
+    (void)pthread_rwlock_wrlock(state_reader_lock(store->reader));
     state_jobs_close(store);
     enum result result = state_file_install(&store->options, job->path);
     bool is_moved = file_bytes(job->path) == 0;
@@ -256,6 +261,7 @@ static void install(struct state_store *store, const struct state_job *job)
         storage_fatal("open the installed", job->path, "see the previous message",
                       "restart the node, and it will continue with the existing file");
     }
+    (void)pthread_rwlock_unlock(state_reader_lock(store->reader));
     worker_lock(store->worker);
     store->outcome.is_install_done = true;
     store->outcome.install_result = result;
@@ -340,7 +346,13 @@ bool state_jobs_tidy(void *context)
         worker_rest(store->worker,
                     (unsigned)min_u64((now_us() - begun_us) * REST_FACTOR / 1000, REST_MS_MAX));
     }
-    return goes_on;
+    const uint64_t period_s = store->scrub_period_s;
+    if (goes_on || period_s == 0) {
+        return goes_on;
+    }
+    const uint64_t rest_ms = state_scrub_step(&store->scrub, &store->files, period_s, now_us());
+    worker_rest(store->worker, (unsigned)min_u64(rest_ms, SCRUB_REST_MS_MAX));
+    return true;
 }
 
 void state_jobs_end(struct state_store *store)

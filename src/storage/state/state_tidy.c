@@ -229,6 +229,24 @@ static enum result begin(struct state_tidy *tidy, uint32_t from, uint32_t to)
     return result == RESULT_OK ? RESULT_OK : give_up(tidy, result);
 }
 
+/* If only the flush fails, the base has been replaced, and the changes stay. Readers must then open
+ * it again. */
+static enum result put_in_place(struct state_tidy *tidy, const char *path, const char *place,
+                                struct state_part *merged)
+{
+    merged->bytes = file_bytes(path);
+    state_files_begin_change(tidy->files);
+    const enum result result = state_file_put_in_place(path, place);
+    if (result == RESULT_OK) {
+        note_obsolete(tidy);
+        state_files_merged(tidy->files, tidy->from, tidy->to, merged);
+    } else if (tidy->from == 0 && file_bytes(path) == 0) {
+        state_files_merged(tidy->files, 0, 0, merged);
+    }
+    state_files_end_change(tidy->files);
+    return result;
+}
+
 static enum result end(struct state_tidy *tidy)
 {
     char path[PATH_MAX];
@@ -245,7 +263,7 @@ static enum result end(struct state_tidy *tidy)
     tidy->merge = NULL;
     if (result == RESULT_OK) {
         tidy->releasing = open_to_release(place); /* else the next call would free it at once */
-        result = state_file_put_in_place(path, place);
+        result = put_in_place(tidy, path, place, &merged);
     }
     if (result != RESULT_OK) {
         if (tidy->releasing >= 0) { /* The rename may not be durable, so the content must stay. */
@@ -255,9 +273,6 @@ static enum result end(struct state_tidy *tidy)
         (void)state_file_remove(path);
         return give_up(tidy, result);
     }
-    merged.bytes = file_bytes(place);
-    note_obsolete(tidy);
-    state_files_merged(files, tidy->from, tidy->to, &merged);
     tidy->gone_bytes -= tidy->gone_before;
     return RESULT_OK;
 }

@@ -149,6 +149,9 @@ void shard_status_encode(const struct shard_status *status, struct buf *out)
         bytes_put_varint(out, status->obstacle);
         bytes_put_varint(out, status->move.outcome);
         bytes_put_varint(out, status->refuses_safe_eviction);
+        if (status->needs_maxdata) {
+            bytes_put_varint(out, 1);
+        }
     }
 }
 
@@ -194,6 +197,7 @@ bool shard_status_decode(struct slice bytes, struct shard_status *out)
         out->move.outcome =
             outcome < MOVE_OUTCOMES ? (enum move_outcome)outcome : out->move.outcome;
         out->refuses_safe_eviction = bytes_get_varint(&reader) != 0;
+        out->needs_maxdata = bytes_left(&reader) > 0 && bytes_get_varint(&reader) != 0;
     }
     if (reader.bad) {
         shard_roster_deinit(&out->roster);

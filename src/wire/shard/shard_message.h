@@ -124,7 +124,7 @@ struct shard_status {
     /* For people. */
     uint64_t keys;
     struct shard_keys database_keys;
-    uint64_t memory_bytes;       /* of keys and values */
+    uint64_t memory_bytes;       /* of keys and values, cold ones too (cold_limit_project) */
     uint64_t memory_limit_bytes; /* what they may take; 0: no limit is known */
     uint64_t operations;         /* lookups and changes of keys a second, on the leader */
     uint64_t move_keys;          /* in the slots that it is exporting */
@@ -146,6 +146,7 @@ struct shard_status {
     enum shard_obstacle obstacle;
     /* Sent with it: evict-at-safe-limit is no. A shard below that option's level has no copy. */
     bool refuses_safe_eviction;
+    bool needs_maxdata; /* sent only if it is true: its data does not fit into memory */
 };
 
 void shard_status_encode(const struct shard_status *status, struct buf *out);

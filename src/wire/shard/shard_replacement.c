@@ -114,9 +114,13 @@ void replacement_report_encode(const struct replacement_report *report, struct b
     for (uint32_t i = 0; report->catalog != NULL && i < LIMIT_SHARDS; i++) {
         bytes_put_varint(out, report->catalog->shards[i].drain);
     }
-    if (buf_size(&report->shared_locks) + buf_size(&report->receipts) > 0) {
+    if (buf_size(&report->shared_locks) + buf_size(&report->receipts) > 0 ||
+        report->maxdata_bytes != 0) {
         bytes_put_slice(out, buf_slice(&report->shared_locks));
         bytes_put_slice(out, buf_slice(&report->receipts));
+    }
+    if (report->maxdata_bytes != 0) {
+        bytes_put_varint(out, report->maxdata_bytes);
     }
 }
 
@@ -160,6 +164,7 @@ struct replacement_report *replacement_report_decode(struct slice bytes)
         buf_append_slice(&report->shared_locks, bytes_get_slice(&reader));
         buf_append_slice(&report->receipts, bytes_get_slice(&reader));
     }
+    report->maxdata_bytes = bytes_left(&reader) > 0 ? bytes_get_varint(&reader) : 0;
     if (!is_known || reader.bad) {
         replacement_report_destroy(report);
         return NULL;

@@ -83,6 +83,7 @@ struct replacement_report {
     /* From LEVEL_RECEIPTS on. */
     struct buf shared_locks; /* for each awaited one that is shared: its name, and u64 its lock */
     struct buf receipts;     /* replica/call/receipts.h */
+    uint64_t maxdata_bytes;  /* from LEVEL_COLD_VALUES on */
 };
 
 /* How many extensions the lock of that name needs for the share that is owed to it; else 0. */

@@ -152,7 +152,7 @@ static const struct container *trim(struct world *world, uint64_t count)
     struct container *list = begin(world, &change, VALUE_TYPE_LIST);
     list_value_remove(list_value_of(list), count, container_count(list) - count);
     (void)keyspace_change_end(&change);
-    return keyspace_item_container(keyspace_lookup_write(world->keyspace, 0, KEY));
+    return keyspace_item_container(world->keyspace, keyspace_lookup_write(world->keyspace, 0, KEY));
 }
 
 UNIT_TEST(container_parts, a_list_that_is_small_again_loses_them_when_no_snapshot_needs_them)

@@ -362,7 +362,7 @@ const char *lend_lab_run(const char *keys, const char *commands)
 /* A stream that has come in pieces marks its finished nodes in another way. */
 static void put_item(struct buf *out, const struct item *item)
 {
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_row_value(item);
     value =
         value.type == VALUE_TYPE_STREAM ? value_of_integer((int64_t)value_digest(&value)) : value;
     transfer_put_key(out, 0, keyspace_item_key(item), &value, keyspace_item_expiry(item));

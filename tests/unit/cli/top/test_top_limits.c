@@ -52,7 +52,7 @@ static bool has_rates(struct top_load before, struct top_load now, struct top_ra
 
 UNIT_TEST(top_limits, an_idle_node_has_rates_of_zero_and_a_missing_counter_has_none)
 {
-    const struct top_rates none = {-1, -1, -1};
+    const struct top_rates none = {-1, -1, -1, -1, -1};
     const struct top_load zero = {.time_us = 0};
     const struct top_load idle = {.time_us = 1000000, .flushes = 1};
     const struct top_load unknown = {.time_us = 2000000,
@@ -60,7 +60,7 @@ UNIT_TEST(top_limits, an_idle_node_has_rates_of_zero_and_a_missing_counter_has_n
                                      .writes = CTL_UNKNOWN,
                                      .flushes = 2,
                                      .flushes_us = CTL_UNKNOWN};
-    CU_ASSERT(has_rates(zero, idle, (struct top_rates){0, 0, 0}));
+    CU_ASSERT(has_rates(zero, idle, (struct top_rates){0, 0, 0, 0, 0}));
     CU_ASSERT(has_rates(idle, unknown, none));
     CU_ASSERT(has_rates(idle, idle, none));
 }
@@ -142,11 +142,11 @@ static const char *json_text(void)
 UNIT_TEST(top_limits, zero_is_a_number_and_unknown_is_a_dash_or_null)
 {
     look.loads[0] = (struct top_load){.clients = 0};
-    look.rates[0] = (struct top_rates){0, 0, 0};
+    look.rates[0] = (struct top_rates){0, 0, 0, 0, 0};
     EXPECT_TEXT(row(), "a leader 1 - 0 0 0 0 bytes 0.0 ms 0 bytes 0 bytes 0s ago");
     EXPECT_TEXT(json_text(), "...\"leader\":\"a\"...\"commands_per_second\":0.0,...");
     look.loads[0] = load_of("");
-    look.rates[0] = (struct top_rates){-1, -1, -1};
+    look.rates[0] = (struct top_rates){-1, -1, -1, -1, -1};
     EXPECT_TEXT(row(), "a leader 1 - - - - - - - - -");
     EXPECT_TEXT(json_text(), "...\"commands_per_second\":null,...");
 }

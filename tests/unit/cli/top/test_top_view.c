@@ -23,7 +23,7 @@ static struct top_look *look_at(int answering)
     for (int i = 0; i < 3 && i < answering; i++) {
         told[i] = infos[i];
         top_load_read(infos[i], " ", &look->loads[i]);
-        look->rates[i] = (struct top_rates){1234.4, 17, 1.25};
+        look->rates[i] = (struct top_rates){1234.4, 17, 1.25, 97.6, 0.3};
     }
     recorded_survey(told, 3, &look->survey);
     return look;
@@ -64,6 +64,19 @@ UNIT_TEST(top_view, has_a_line_for_each_node)
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "\none more node failure will stop the cluster; "));
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "\nc does not respond: Connection refused; "));
     mem_free(text);
+}
+
+UNIT_TEST(top_view, shows_cold_data_only_with_maxdata)
+{
+    char *plain = text_of(look_at(2), 0);
+    struct top_look *look = look_at(2);
+    look->loads[0].maxdata = 1;
+    look->loads[0].cold_bytes = 3 << 20;
+    char *tiered = text_of(look, 0);
+    CU_ASSERT_PTR_NULL(strstr(plain, "COLD"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(tiered, " 3.0 MiB  98 %  0.3 ms "));
+    mem_free(plain);
+    mem_free(tiered);
 }
 
 UNIT_TEST(top_view, fits_into_narrow_windows)

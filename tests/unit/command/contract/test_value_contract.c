@@ -156,7 +156,7 @@ static struct keyspace *build(struct keyspace *keyspace)
 static struct value value_of(struct keyspace *keyspace, const char *key)
 {
     const struct item *item = keyspace_peek_stored(keyspace, 0, slice_of_string(key));
-    return item == NULL ? value_of_integer(0) : keyspace_item_value(item);
+    return item == NULL ? value_of_integer(0) : keyspace_item_value(keyspace, item);
 }
 
 /* A hash of all replicated state of a value, including the order and the layout of its elements. */

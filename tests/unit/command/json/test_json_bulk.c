@@ -117,7 +117,7 @@ static bool run(struct lab *lab, struct slice line)
 static const struct container *document_of(const struct lab *lab)
 {
     const struct item *item = keyspace_peek_stored(lab->keyspace, 0, SLICE_LITERAL("d"));
-    return item == NULL ? NULL : keyspace_item_container(item);
+    return item == NULL ? NULL : keyspace_item_container(lab->keyspace, item);
 }
 
 static uint64_t digest_of(const struct lab *lab)

@@ -140,7 +140,7 @@ static void forget_seen(struct stream *stream)
 /* Of what a server of Redis 7.0 can be told, whatever became of the value before. */
 static uint64_t digest(const struct keyspace *keyspace, const struct item *item)
 {
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_item_value(keyspace, item);
     struct buf payload = {0};
     struct dump_value read = {0};
     dump_write_plain(&value, &payload);

@@ -56,7 +56,7 @@ static void copy_row(const struct item *item, void *context)
 {
     const struct copy *copy = context;
     const struct slice key = keyspace_item_key(item);
-    const struct slice value = keyspace_item_value(item).string;
+    const struct slice value = keyspace_row_value(item).string;
     CU_ASSERT_NOT_EQUAL(catalog_row_is_shared(key), catalog_row_is_local(key));
     if (catalog_row_is_shared(key)) {
         CU_ASSERT_TRUE(catalog_row_is_sound(key, value));

@@ -59,7 +59,7 @@ static const char *read_key(const char *definition)
     struct document_reader *reader = document_reader_create(schema, &error);
     uint64_t steps = 0;
     const struct document *document =
-        reader == NULL ? NULL : document_reader_read(reader, item(), &steps);
+        reader == NULL ? NULL : document_reader_read(reader, keyspace, item(), &steps);
     if (document == NULL) {
         buf_append_format(&out, "%s", reader == NULL ? error.text : "not covered");
     } else if (document->is_excluded || document->failure != NULL) {
@@ -75,7 +75,7 @@ static const char *read_key(const char *definition)
     if (document != NULL && document->expiry_ms != INT64_MAX) {
         buf_append_format(&out, " until %d", (int)document->expiry_ms);
     }
-    CU_ASSERT(reader == NULL || document_reader_covers(reader, item(), &steps) ==
+    CU_ASSERT(reader == NULL || document_reader_covers(reader, keyspace, item(), &steps) ==
                                     (document != NULL && !document->is_excluded));
     document_reader_destroy(reader);
     schema_destroy(schema);
@@ -84,7 +84,7 @@ static const char *read_key(const char *definition)
 
 static const char *load(const char *name, uint32_t dialect, enum load_form form)
 {
-    const struct value value = keyspace_item_value(item());
+    const struct value value = keyspace_item_value(keyspace, item());
     struct schema *schema = parse(value.type == VALUE_TYPE_JSON ? "ON JSON SCHEMA $.a AS alias TAG"
                                                                 : "SCHEMA a AS alias TAG");
     struct search_error error = {{0}};
@@ -166,7 +166,7 @@ UNIT_TEST(document_reader, follows_the_filter_and_the_expiry_of_fields)
     keyspace_set_clock(keyspace, 200);
     EXPECT_TEXT(read_key("SCHEMA b TAG"), "missing[] until 300");
     EXPECT_TEXT(load("alias", 1, LOAD_AS_REPLIED), "none");
-    const struct value value = keyspace_item_value(item());
+    const struct value value = keyspace_item_value(keyspace, item());
     CU_ASSERT_EQUAL(document_load_all(&value, 1, &out, &(struct search_work){0}), 1);
     EXPECT_TEXT(unit_text_take(&out), "\1c\1x");
     close_lab();

@@ -222,7 +222,7 @@ UNIT_TEST(sketch_codecs, a_missing_block_is_noticed)
     }
     for (const char *key = "abc"; *key != '\0'; key++) {
         const struct container *whole =
-            keyspace_item_container(keyspace_lookup_write(keyspace, 0, slice_of(key, 1)));
+            keyspace_item_container(keyspace, keyspace_lookup_write(keyspace, 0, slice_of(key, 1)));
         CU_ASSERT_EQUAL(blocks_end(whole), 3);
         for (uint32_t missing = 0; missing <= 3; missing++) {
             struct container *part = keyspace_create_container(keyspace, whole->type);

@@ -160,13 +160,13 @@ static void expect_shifted_times(uint64_t large_bytes)
     const struct item *item = keyspace_peek(lab.target, 0, SLICE_LITERAL("bar"));
     int64_t time_ms = 0;
     CU_ASSERT_EQUAL(keyspace_item_expiry(item), NOW_MS + 90);
-    CU_ASSERT(hash_table_get_time(hash_table_of_const(keyspace_item_container(item)),
+    CU_ASSERT(hash_table_get_time(hash_table_of_const(keyspace_row_value(item).container),
                                   SLICE_LITERAL("a"), &time_ms));
     CU_ASSERT_EQUAL(time_ms, NOW_MS + 50);
     item = keyspace_peek(lab.target, 0, SLICE_LITERAL("foo"));
     struct stream_pending pending;
     CU_ASSERT_FATAL(stream_pending_last(
-        stream_group_at(stream_of_const(keyspace_item_container(item)), 0), &pending));
+        stream_group_at(stream_of_const(keyspace_row_value(item).container), 0), &pending));
     CU_ASSERT(pending.delivered_ms == NOW_MS &&
               stream_consumer_seen_ms(pending.consumer) == NOW_MS);
     transfer_lab_close(&lab);

@@ -287,8 +287,8 @@ static void compare_key(const struct item *item, void *context)
     struct comparison *comparison = context;
     struct slice key = keyspace_item_key(item);
     const struct item *copy = keyspace_peek(comparison->lab->target, comparison->database, key);
-    struct value value = keyspace_item_value(item);
-    struct value copied = copy == NULL ? value : keyspace_item_value(copy);
+    struct value value = keyspace_row_value(item);
+    struct value copied = copy == NULL ? value : keyspace_row_value(copy);
     int64_t expiry_ms = keyspace_item_expiry(item);
     expiry_ms += expiry_ms == KEYSPACE_NEVER ? 0 : comparison->lab->shift_ms;
     if (copy == NULL || keyspace_item_expiry(copy) != expiry_ms ||

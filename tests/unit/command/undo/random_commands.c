@@ -321,8 +321,8 @@ static void put_id(struct expansion *expansion, bool is_next)
     const struct item *item = keyspace_peek(
         expansion->source->keyspace, expansion->source->database, slice_of_string(expansion->key));
     struct stream_entry entry = {.id = {1, 0}};
-    if (item != NULL && keyspace_item_value(item).type == VALUE_TYPE_STREAM) {
-        const struct stream *stream = stream_of_const(keyspace_item_value(item).container);
+    if (item != NULL && keyspace_item_type(item) == VALUE_TYPE_STREAM) {
+        const struct stream *stream = stream_of_const(keyspace_row_value(item).container);
         uint64_t last_ms = stream_head(stream)->last_id.ms;
         entry.id.ms = last_ms + 1;
         if (!is_next) {
@@ -357,7 +357,7 @@ static void put_symbol(struct expansion *expansion, char symbol)
         put_id(expansion, symbol == '+');
     } else if (symbol == '=') {
         const struct item *item = choose_key(expansion, 0);
-        struct value value = item == NULL ? value_of_integer(1) : keyspace_item_value(item);
+        struct value value = item == NULL ? value_of_integer(1) : keyspace_row_value(item);
         dump_write_plain(&value, word);
     } else if (symbol == ' ') {
         bytes_put_slice(expansion->out, buf_slice(word));

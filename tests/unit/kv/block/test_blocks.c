@@ -84,7 +84,8 @@ UNIT_TEST(blocks, undoing_a_small_change_copies_and_rewrites_no_other_block)
     keyspace_journal_begin(keyspace, &mark);
     const struct container *changed = put(keyspace, 500, SLICE_LITERAL("changed"));
     keyspace_journal_undo(keyspace, &mark);
-    CU_ASSERT_PTR_EQUAL(keyspace_item_container(keyspace_lookup_write(keyspace, 0, KEY)), changed);
+    CU_ASSERT_PTR_EQUAL(keyspace_item_container(keyspace, keyspace_lookup_write(keyspace, 0, KEY)),
+                        changed);
     CU_ASSERT_EQUAL(keyspace_content_hash(keyspace), content_hash);
     CU_ASSERT_EQUAL(save(keyspace, &store), 2);
     keyspace_destroy(keyspace);

@@ -57,7 +57,7 @@ static struct slice draw_bytes(struct prng *prng, uint8_t *out, size_t size)
 static const struct container *find(struct keyspace *keyspace)
 {
     const struct item *item = keyspace_lookup_read(keyspace, 0, KEY, KEYSPACE_UNTOUCHED);
-    return item == NULL ? NULL : keyspace_item_container(item);
+    return item == NULL ? NULL : keyspace_item_container(keyspace, item);
 }
 
 static bool has_parts(struct keyspace *keyspace)

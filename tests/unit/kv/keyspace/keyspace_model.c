@@ -254,7 +254,7 @@ static bool cell_equals(const struct model_cell *cell, const struct item *item)
         return (item == NULL) == !cell->exists;
     }
     char scratch[NUMBER_INT64_BYTES];
-    struct value value = keyspace_item_value(item);
+    struct value value = keyspace_row_value(item);
     return slice_equals(value_text(&value, scratch), slice_of(cell->bytes, cell->size)) &&
            value.encoding == cell->encoding && keyspace_item_expiry(item) == cell->expiry_ms;
 }

@@ -259,7 +259,8 @@ uint32_t large_count(struct keyspace *keyspace)
             char name[16];
             const struct item *item = keyspace_lookup_read(
                 keyspace, database, key_name(number, name), KEYSPACE_UNTOUCHED);
-            count += item != NULL && container_parts_of(keyspace_item_container(item)) != NULL;
+            count +=
+                item != NULL && container_parts_of(keyspace_item_container(keyspace, item)) != NULL;
         }
     }
     return count;

@@ -221,7 +221,7 @@ static void count_picks(struct keyspace *keyspace, uint32_t numbers_end, uint32_
     for (uint64_t i = 0; i < picks; i++) {
         const struct item *item = keyspace_random_item(keyspace, 0, &prng);
         CU_ASSERT_PTR_NOT_NULL_FATAL(item);
-        counts[keyspace_item_value(item).integer]++;
+        counts[keyspace_row_value(item).integer]++;
     }
     *least = UINT32_MAX;
     *most = 0;
@@ -259,7 +259,7 @@ static void note_found(const struct item *item, void *context)
 {
     struct found *found = context;
     if (found->count < 64) {
-        found->numbers[found->count++] = (uint32_t)keyspace_item_value(item).integer;
+        found->numbers[found->count++] = (uint32_t)keyspace_row_value(item).integer;
     }
 }
 

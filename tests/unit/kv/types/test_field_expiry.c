@@ -41,7 +41,8 @@ UNIT_TEST(field_expiry, few_go_at_once_and_none_is_there_meanwhile)
     CU_ASSERT_EQUAL(keyspace_next_expiry_ahead(keyspace), 16);
     for (uint32_t left = FIELDS; left > FIELDS / 2; left -= KEYS_MAX / KEYSPACE_FIELD_COST) {
         const struct item *item = keyspace_lookup_read(keyspace, 0, key, KEYSPACE_UNTOUCHED);
-        const struct hash_table *hash = hash_table_of_const(keyspace_item_container(item));
+        const struct hash_table *hash =
+            hash_table_of_const(keyspace_item_container(keyspace, item));
         CU_ASSERT_EQUAL(hash_table_count(hash), left);
         CU_ASSERT_EQUAL(hash_table_living_count(hash), FIELDS / 2);
         CU_ASSERT_EQUAL(keyspace_remove_due(keyspace, KEYS_MAX), KEYS_MAX / KEYSPACE_FIELD_COST);

@@ -51,7 +51,8 @@ static enum result run(struct made_log *log, uint64_t last_index)
     replay = NULL;
     begins = 0;
     return replay_run(
-        &(struct replay_input){log, begin, made_log_next, last_index, window_bytes, PART_STEPS},
+        &(struct replay_input){
+            log, begin, made_log_next, last_index, window_bytes, PART_STEPS, {0}},
         &replay);
 }
 
@@ -73,8 +74,8 @@ static bool has(const char *key, const char *expected)
     char scratch[NUMBER_INT64_BYTES];
     const struct item *item =
         keyspace_peek_stored(replay_keyspace(replay), 0, slice_of_string(key));
-    const struct value value =
-        item == NULL ? value_of_bytes(SLICE_LITERAL("-")) : keyspace_item_value(item);
+    const struct value value = item == NULL ? value_of_bytes(SLICE_LITERAL("-"))
+                                            : keyspace_item_value(replay_keyspace(replay), item);
     return slice_equals(value_text(&value, scratch), slice_of_string(expected));
 }
 
@@ -109,8 +110,8 @@ UNIT_TEST(replay, holds_only_a_window_of_a_log_without_marks)
     for (uint32_t i = 0; i < 2000; i++) {
         (void)made_log_command(made, "INCR a");
     }
-    const struct replay_input input = {made, begin, next_within_window, MADE_SNAPSHOT_INDEX + 1000,
-                                       4000, 0};
+    const struct replay_input input = {
+        made, begin, next_within_window, MADE_SNAPSHOT_INDEX + 1000, 4000, 0, {0}};
     made->count = 1000;
     CU_ASSERT_EQUAL_FATAL(replay_run(&input, &replay), RESULT_OK);
     CU_ASSERT(has("a", "1000"));

@@ -1,0 +1,51 @@
+/* cold_reads.h -- private: a read waits in its own queue for values that are not in memory.
+ *
+ * It orders them when it is admitted, so that the disk works during its round, and on the reads of
+ * a pipeline at once. Other clients and the log go on meanwhile. If its values are dropped again
+ * before all have come, it stops waiting, and pauses the node's work for them.
+ */
+#ifndef QUORUM_CLIENT_REQUEST_COLD_READS_H
+#define QUORUM_CLIENT_REQUEST_COLD_READS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct request;
+struct session;
+struct slice;
+
+/* Of a session. Zeroed memory does not wait. */
+struct cold_reads {
+    uint64_t coolings; /* keyspace_coolings when the queue was last empty */
+    uint64_t orders;   /* of the read at the head of the queue, since it got there */
+    uint64_t since_ms; /* of its wait; 0: it has not waited */
+    uint32_t count;    /* of the queued reads that were cold when they were admitted */
+};
+
+#define COLD_READS_ERROR                                                                           \
+    "CLUSTERDOWN this node's disk has not returned a value within request-timeout. The command "   \
+    "was not run: try another node"
+
+/* For a read that is about to be queued: orders its values, and sets request.is_cold. */
+void cold_reads_admit(struct session *session, struct request *request,
+                      const struct slice *arguments);
+
+enum cold_verdict {
+    COLD_READY,
+    COLD_WAITS,   /* ask again in the next turn */
+    COLD_PAUSES,  /* run it where the node can pause */
+    COLD_OVERDUE, /* it has waited for request-timeout */
+};
+
+/* For the read at the head of the queue. */
+enum cold_verdict cold_reads_judge(struct session *session, const struct request *request);
+
+/* That read leaves the queue. */
+static inline void cold_reads_pass_on(struct cold_reads *reads, bool was_cold)
+{
+    reads->count -= was_cold;
+    reads->orders = 0;
+    reads->since_ms = 0;
+}
+
+#endif

@@ -1,0 +1,239 @@
+/* command_values.c -- see command_values.h. */
+#include "command/command_values.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "command/command_keys.h"
+#include "command/meter.h"
+#include "kv/keyspace/keyspace_limits.h"
+#include "kv/keyspace/keyspace_peek.h"
+#include "kv/keyspace/keyspace_watcher.h"
+
+/* All of these are part of the replicated behaviour. */
+enum { FREE_KEYS = 1000, KEY_STEPS = 20 * 1000, FREE_PLACES = 2048, RECENT_PLACES = 256 };
+
+/* Hashes of the keys that are free from now on. 0 is an empty place. */
+struct used_keys {
+    uint32_t count;
+    uint64_t first[FREE_PLACES];
+    uint64_t recent[RECENT_PLACES];
+};
+
+/* ---- Which values ---- */
+
+/* SET needs the old value only for GET and for its comparisons. */
+static bool set_reads(const struct command_context *context)
+{
+    for (uint32_t i = 3; i < context->arguments_count; i++) {
+        const struct slice word = context->arguments[i];
+        if (slice_is_word(word, "get") || (word.size == 4 && (word.bytes[0] | ' ') == 'i')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool needs_values(const struct command_context *context)
+{
+    switch ((uint32_t)context->command->id) {
+    case COMMAND_SET:
+        return set_reads(context);
+    case COMMAND_EXISTS:
+    case COMMAND_TOUCH:
+    case COMMAND_TYPE:
+    case COMMAND_TTL:
+    case COMMAND_PTTL:
+    case COMMAND_EXPIRETIME:
+    case COMMAND_PEXPIRETIME:
+    case COMMAND_WATCH:
+    case COMMAND_OBJECT_ENCODING:
+    case COMMAND_OBJECT_FREQ:
+    case COMMAND_OBJECT_IDLETIME:
+        return false;
+    default:
+        return context->command->key_specs != NULL;
+    }
+}
+
+/* Whether a key specification is that of a key which is only overwritten or removed. */
+static bool discards_value(const char *flags)
+{
+    return flags[0] == 'O' || (flags[0] == 'R' && flags[1] == 'M');
+}
+
+static bool has_one_key(const struct command *command)
+{
+    return command->first_key > 0 && command->last_key == command->first_key &&
+           (command->flags & COMMAND_FLAG_MOVABLEKEYS) == 0;
+}
+
+/* A walk over the stored items whose values a command needs. */
+struct value_walk {
+    const struct command_context *context;
+    uint32_t lone_key; /* the argument, until it was visited */
+    bool has_keys;
+    struct command_keys keys;
+};
+
+static void walk_begin(struct value_walk *walk, const struct command_context *context)
+{
+    const struct command *command = context->command;
+    walk->context = context;
+    walk->lone_key = 0;
+    walk->has_keys = false;
+    if (!needs_values(context)) {
+        return;
+    }
+    if (!has_one_key(command)) {
+        walk->has_keys = true;
+        command_keys_begin_exact(&walk->keys, command, context->arguments,
+                                 context->arguments_count);
+    } else if (!discards_value(command->key_specs) &&
+               (uint32_t)command->first_key < context->arguments_count) {
+        walk->lone_key = (uint32_t)command->first_key;
+    }
+}
+
+static const struct item *find(const struct command_context *context, uint32_t argument)
+{
+    return keyspace_peek_stored(context->keyspace, context->database, context->arguments[argument]);
+}
+
+/* NULL: there are no more. */
+static const struct item *walk_next(struct value_walk *walk)
+{
+    const struct item *item = walk->lone_key == 0 ? NULL : find(walk->context, walk->lone_key);
+    walk->lone_key = 0;
+    struct command_key key;
+    while (item == NULL && walk->has_keys &&
+           (walk->has_keys = command_keys_next(&walk->keys, &key))) {
+        if (key.flags.size < 2 || !discards_value((const char *)key.flags.bytes)) {
+            item = find(walk->context, key.argument);
+        }
+    }
+    return item;
+}
+
+enum wanted command_want_values(const struct command_context *context, enum load_rank rank,
+                                uint64_t *bytes)
+{
+    enum wanted worst = WANTED_IS_THERE;
+    struct value_walk walk;
+    walk_begin(&walk, context);
+    for (const struct item *item; worst != WANTED_LATER && (item = walk_next(&walk)) != NULL;) {
+        const enum wanted wanted = keyspace_want(context->keyspace, context->database, item, rank);
+        *bytes += wanted == WANTED_COMES ? keyspace_item_loadable_bytes(item) : 0;
+        worst = wanted > worst ? wanted : worst;
+    }
+    return worst;
+}
+
+/* ---- The rules ---- */
+
+static bool is_limited(const struct command_context *context)
+{
+    return context->meter != NULL && context->meter->values_bytes_max != 0 &&
+           keyspace_budgets(context->keyspace)->data_bytes_max != 0;
+}
+
+static bool is_free(struct used_keys *used, uint64_t hash)
+{
+    uint64_t place = hash % FREE_PLACES;
+    while (used->first[place] != 0 && used->first[place] != hash) {
+        place = (place + 1) % FREE_PLACES;
+    }
+    if (used->first[place] == 0 && used->count < FREE_KEYS) {
+        used->first[place] = hash;
+        used->count++;
+    }
+    if (used->first[place] == hash || used->recent[hash % RECENT_PLACES] == hash) {
+        return true;
+    }
+    used->recent[hash % RECENT_PLACES] = hash;
+    return false;
+}
+
+/* The first uses are only counted, so that a short script allocates nothing. */
+static bool pay_for_key(const struct command_context *context, const struct item *item)
+{
+    struct meter *meter = context->meter;
+    if (meter->key_uses < meter->declared_keys + FREE_KEYS) {
+        meter->key_uses++;
+        return true;
+    }
+    if (meter->used_keys == NULL) {
+        meter->used_keys = mem_alloc_zeroed(1, sizeof(*meter->used_keys));
+    }
+    const uint64_t hash = hash_bytes(context->database, keyspace_item_key(item)) | 1ULL << 63;
+    return is_free(meter->used_keys, hash) || command_spend(context, KEY_STEPS);
+}
+
+void command_forget_values(struct meter *meter)
+{
+    mem_free(meter->used_keys);
+    meter->used_keys = NULL;
+}
+
+static bool fits(const struct command_context *context, uint64_t bytes)
+{
+    struct meter *meter = context->meter;
+    if (context->command->class == COMMAND_CLASS_WRITE) {
+        bytes += keyspace_altered_bytes(context->keyspace) - meter->altered_bytes_begin;
+    }
+    return bytes <= meter->values_bytes_max || meter_refuse(meter, METER_MANY_VALUES);
+}
+
+bool command_take_value(const struct command_context *context, const struct item *item)
+{
+    const uint64_t size = is_limited(context) ? keyspace_item_loadable_bytes(item) : 0;
+    return size == 0 ||
+           (fits(context, context->meter->held_bytes += size) && pay_for_key(context, item));
+}
+
+/* A lone value always fits, so that every value can be read and changed. */
+static bool follows_rules(const struct command_context *context)
+{
+    const bool is_lone = has_one_key(context->command);
+    if (is_lone && !context->is_in_script) {
+        return !needs_values(context) || discards_value(context->command->key_specs) ||
+               fits(context, 0);
+    }
+    struct value_walk walk;
+    uint64_t bytes = 0;
+    walk_begin(&walk, context);
+    for (const struct item *item; (item = walk_next(&walk)) != NULL;) {
+        const uint64_t size =
+            keyspace_is_due(context->keyspace, item) ? 0 : keyspace_item_loadable_bytes(item);
+        if (size > 0 &&
+            (!fits(context, bytes) || (context->is_in_script && !pay_for_key(context, item)))) {
+            return false;
+        }
+        bytes += size;
+    }
+    return true;
+}
+
+bool command_take_values(const struct command_context *context)
+{
+    const bool is_script = command_runs_script(context->command);
+    context->meter->held_bytes = 0;
+    if (!is_script && is_limited(context) && !follows_rules(context)) {
+        return false;
+    }
+    if (has_one_key(context->command) || !keyspace_has_stubs(context->keyspace)) {
+        return true;
+    }
+    struct value_walk walk;
+    walk_begin(&walk, context);
+    for (const struct item *item; (item = walk_next(&walk)) != NULL;) {
+        if (keyspace_want(context->keyspace, context->database, item, LOAD_FOR_LOG) !=
+            WANTED_LATER) {
+            continue;
+        }
+        if (is_script) { /* it holds one command's values at a time */
+            break;
+        }
+        keyspace_load(context->keyspace, item); /* meanwhile, the earlier ones arrive */
+    }
+    return true;
+}

@@ -1,0 +1,306 @@
+/* keyspace_cold.c -- loads the values of stubs, and counts them: see keyspace_cold.h. */
+#include "kv/keyspace/keyspace_cold.h"
+
+#include "base/assert.h"
+#include "base/min_max.h"
+#include "base/pause.h"
+#include "kv/keyspace/keyspace_internal.h"
+#include "kv/types/container_types.h"
+
+void keyspace_set_loader(struct keyspace *keyspace, const struct loader *loader)
+{
+    keyspace->cold.loader = loader;
+}
+
+void keyspace_drop_small_values(struct keyspace *keyspace)
+{
+    keyspace->cold.drops_small = true;
+}
+
+bool keyspace_allow_waits(struct keyspace *keyspace, bool is_allowed)
+{
+    const bool was_allowed = keyspace->cold.allows_waits;
+    keyspace->cold.allows_waits = is_allowed;
+    return was_allowed;
+}
+
+bool keyspace_item_is_cold(const struct item *item)
+{
+    return item_is_stub(item);
+}
+
+bool keyspace_has_stubs(const struct keyspace *keyspace)
+{
+    return keyspace->cold.has_stubs;
+}
+
+uint64_t keyspace_arrivals(const struct keyspace *keyspace)
+{
+    return keyspace->cold.arrivals;
+}
+
+uint64_t keyspace_coolings(const struct keyspace *keyspace)
+{
+    return keyspace->cold.coolings;
+}
+
+/* ---- Counts ---- */
+
+/* Whether the value of a boxed item is of a kind that can be dropped. */
+static bool is_loose(const struct keyspace *keyspace, const struct item *item)
+{
+    const struct container *container = item_container(item);
+    if (container == NULL) {
+        return item_box(item)->size <= COLD_VALUE_BYTES_MAX;
+    }
+    return container->type != VALUE_TYPE_STREAM && !item_is_timed(item) &&
+           container_parts_of(container) == NULL &&
+           (container_memory(container) >= COLD_VALUE_BYTES_MIN
+                ? keyspace_item_loadable_bytes(item) > 0
+                : keyspace->cold.drops_small);
+}
+
+void cold_count(struct keyspace *keyspace, struct database *database, struct item *item)
+{
+    struct database_memory *memory = &database->memory;
+    item_set_flag(item, ITEM_IS_LOOSE, false);
+    if (item_is_stub(item)) {
+        memory->cold_keys++;
+        memory->cold_bytes += item_facts(item).bytes;
+        keyspace->cold.has_stubs = true;
+        keyspace->cold.coolings++;
+    } else if (database < &keyspace->databases[LIMIT_DATABASES] && is_loose(keyspace, item)) {
+        item_set_flag(item, ITEM_IS_LOOSE, true);
+        memory->loose_bytes += item_value_memory(item);
+    }
+}
+
+void cold_uncount(struct database *database, struct item *item)
+{
+    struct database_memory *memory = &database->memory;
+    if (item_is_stub(item)) {
+        memory->cold_keys--;
+        memory->cold_bytes -= item_facts(item).bytes;
+    } else if (item_has_flag(item, ITEM_IS_LOOSE)) {
+        item_set_flag(item, ITEM_IS_LOOSE, false);
+        memory->loose_bytes -= item_value_memory(item);
+    }
+}
+
+void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint64_t bytes)
+{
+    if (item_has_flag(item, ITEM_IS_LOOSE)) {
+        keyspace->cold.unsaved_bytes += bytes;
+    }
+}
+
+void cold_begin_snapshot(struct keyspace *keyspace)
+{
+    keyspace->cold.saving_bytes = keyspace->cold.unsaved_bytes;
+    keyspace->cold.unsaved_bytes = 0;
+}
+
+void cold_end_snapshot(struct keyspace *keyspace, bool is_saved)
+{
+    keyspace->cold.unsaved_bytes += is_saved ? 0 : keyspace->cold.saving_bytes;
+    keyspace->cold.saving_bytes = 0;
+    keyspace->cold.idle_rounds = 0;
+}
+
+struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace)
+{
+    const struct cold_state *cold = &keyspace->cold;
+    struct cold_figures figures = {
+        .lookups = cold->lookups, .drops = cold->drops, .loads = cold->loads};
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        const struct database_memory *memory = &keyspace->databases[i].memory;
+        figures.loose_bytes += memory->loose_bytes;
+        figures.cold_keys += memory->cold_keys;
+        figures.cold_bytes += memory->cold_bytes;
+    }
+    figures.unsaved_bytes = min_u64(cold->unsaved_bytes + cold->saving_bytes, figures.loose_bytes);
+    return figures;
+}
+
+uint64_t keyspace_item_pinned_bytes(const struct item *item)
+{
+    return item_memory(item) - (item_has_flag(item, ITEM_IS_LOOSE) ? item_value_memory(item) : 0);
+}
+
+uint64_t keyspace_item_loadable_bytes(const struct item *item)
+{
+    const uint64_t bytes = item->is_boxed ? item_facts(item).bytes : 0;
+    return item->type != VALUE_TYPE_STREAM && bytes >= COLD_VALUE_BYTES_MIN &&
+                   bytes <= COLD_VALUE_BYTES_MAX
+               ? bytes
+               : 0;
+}
+
+uint64_t keyspace_altered_bytes(const struct keyspace *keyspace)
+{
+    return keyspace->cold.altered_bytes;
+}
+
+void cold_begin_entry(struct keyspace *keyspace)
+{
+    struct cold_state *cold = &keyspace->cold;
+    if (cold->altered_bytes > 0) {
+        cold->altered_bytes = 0;
+        memset(cold->altered, 0, sizeof(cold->altered));
+    }
+}
+
+/* A change that has no effect or is undone leaves the modification index, but the undo journal may
+ * hold the value. So it counts, and the table recognizes most repeats. */
+void cold_begin_change(struct keyspace *keyspace, const struct spot *spot)
+{
+    struct cold_state *cold = &keyspace->cold;
+    const struct item *item = *spot->link;
+    keyspace_load(keyspace, item);
+    if (keyspace->budgets.data_bytes_max == 0 || spot->number >= LIMIT_DATABASES ||
+        item->modified_index >= keyspace->window.applied_index) {
+        return;
+    }
+    const uint64_t bytes = keyspace_item_loadable_bytes(item);
+    const uint64_t hash = spot->hash + spot->number;
+    if (bytes > 0 && cold->altered[hash % ALTERED_HASHES] != hash) {
+        cold->altered[hash % ALTERED_HASHES] = hash;
+        cold->altered_bytes += bytes;
+    }
+}
+
+/* ---- Loading ---- */
+
+static struct row_name name_of(const struct database *database, const struct item *stub)
+{
+    return (struct row_name){.slot = database->slot,
+                             .type = stub->type == VALUE_TYPE_STRING
+                                         ? STATE_ROW_STRING
+                                         : container_types[stub->type].row,
+                             .modified_index = stub->modified_index,
+                             .key = item_key(stub)};
+}
+
+/* Gives a stub its value. False: the bytes are not those of that value. */
+static bool fill(const struct keyspace *keyspace, struct item *stub, struct slice bytes)
+{
+    const struct item_facts facts = item_facts(stub);
+    if (stub->type == VALUE_TYPE_STRING) {
+        if (bytes.size != facts.bytes) {
+            return false;
+        }
+        struct item_box *box = item_box_create(bytes.size);
+        memcpy(box->bytes, bytes.bytes, bytes.size);
+        item_set_box(stub, box);
+        return true;
+    }
+    struct container *container = NULL;
+    if (container_decode(facts.type, keyspace->databases[0].dict.hash_seed, bytes, &container) !=
+        RESULT_OK) {
+        return false;
+    }
+    if (container_count(container) != facts.count ||
+        container_data_bytes(container) != facts.bytes || container->encoding != facts.encoding) {
+        container_free(container);
+        return false;
+    }
+    item_set_container(stub, container_close(container));
+    return true;
+}
+
+static enum result install(struct keyspace *keyspace, struct database *database, struct item *stub,
+                           struct slice bytes)
+{
+    struct pause_scope *scope = pause_enter(NULL);
+    keyspace_uncount_item(keyspace, database, stub);
+    const bool is_filled = fill(keyspace, stub, bytes);
+    keyspace_count_item(keyspace, database, stub);
+    (void)pause_enter(scope);
+    item_set_flag(stub, ITEM_IS_NEW, true);
+    keyspace->cold.loaded_bytes += item_value_memory(stub);
+    keyspace->cold.loads++;
+    keyspace->cold.idle_rounds = 0;
+    return is_filled ? RESULT_OK : RESULT_CORRUPT;
+}
+
+enum result keyspace_install(struct keyspace *keyspace, const struct row_name *name,
+                             const struct slice *value)
+{
+    keyspace->cold.arrivals++;
+    const uint32_t number = keyspace_database_of_slot(keyspace, name->slot);
+    if (number >= LIMIT_DATABASES) {
+        return RESULT_OK;
+    }
+    const struct spot spot = keyspace_spot(keyspace, number, name->key);
+    struct item *item = spot.link == NULL ? NULL : *spot.link;
+    if (item == NULL || !item_is_stub(item) || item->modified_index != name->modified_index) {
+        return RESULT_OK;
+    }
+    return value == NULL ? RESULT_CORRUPT : install(keyspace, spot.database, item, *value);
+}
+
+enum wanted keyspace_want(struct keyspace *keyspace, uint32_t database, const struct item *item,
+                          enum load_rank rank)
+{
+    if (item == NULL || !item_is_stub(item)) {
+        return WANTED_IS_THERE;
+    }
+    const struct loader *loader = keyspace->cold.loader;
+    const struct row_name name = name_of(&keyspace->databases[database], item);
+    return loader->order(loader->context, &name, item_facts(item).bytes, rank) ? WANTED_COMES
+                                                                               : WANTED_LATER;
+}
+
+static uint32_t find_database(struct keyspace *keyspace, const struct item *item)
+{
+    for (uint32_t i = 0;; i++) {
+        ASSERT(i < LIMIT_DATABASES);
+        if (keyspace->databases[i].memory.cold_keys > 0) {
+            struct item **link = keyspace_spot(keyspace, i, item_key(item)).link;
+            if (link != NULL && *link == item) {
+                return i;
+            }
+        }
+    }
+}
+
+static __attribute__((noinline, cold)) void load(struct keyspace *keyspace, struct item *stub)
+{
+    const struct loader *loader = keyspace->cold.loader;
+    const uint32_t number = find_database(keyspace, stub);
+    while (item_is_stub(stub) && keyspace->cold.allows_waits && loader->can_wait(loader->context)) {
+        (void)keyspace_want(keyspace, number, stub, LOAD_FOR_LOG);
+        loader->wait(loader->context);
+    }
+    if (item_is_stub(stub)) {
+        struct database *database = &keyspace->databases[number];
+        const struct row_name name = name_of(database, stub);
+        struct buf value = {0};
+        loader->read(loader->context, &name, false, &value);
+        const enum result result = install(keyspace, database, stub, buf_slice(&value));
+        ASSERT(result == RESULT_OK); /* the row has matched its checksum */
+        buf_deinit(&value);
+    }
+}
+
+/* Loading changes nothing that a reader can see, so it is allowed through constant pointers. */
+void keyspace_load(const struct keyspace *keyspace, const struct item *item)
+{
+    if (item_is_stub(item)) {
+        load((struct keyspace *)(uintptr_t)keyspace, (struct item *)(uintptr_t)item);
+    }
+}
+
+struct item *cold_read_copy(const struct keyspace *keyspace, const struct database *database,
+                            const struct item *stub)
+{
+    const struct loader *loader = keyspace->cold.loader;
+    const struct row_name name = name_of(database, stub);
+    struct buf value = {0};
+    loader->read(loader->context, &name, true, &value);
+    struct item *copy = item_remake((struct item *)(uintptr_t)stub, name.key, false);
+    const bool is_filled = fill(keyspace, copy, buf_slice(&value));
+    ASSERT(is_filled);
+    buf_deinit(&value);
+    return copy;
+}

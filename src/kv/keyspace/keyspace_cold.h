@@ -1,0 +1,126 @@
+/* keyspace_cold.h -- drops saved values from memory, and loads them back from the state files.
+ *
+ * The key of a dropped value stays in its table as a stub, which has only the facts of the value
+ * (keyspace_item_facts). Nodes differ in what they have dropped, and no result depends on it.
+ *
+ * Invariant: the state files have a stub's row, with the same slot, key and modification index. So
+ * a value is dropped only if a saved snapshot has it, and neither the undo journal nor the next
+ * snapshot needs it.
+ *
+ * keyspace_item_value, keyspace_item_container and every change of a value load a stub themselves.
+ * They pause for that where keyspace_allow_waits permits it, and block the thread elsewhere. Code
+ * that must do neither calls keyspace_want first, and tries again in a later turn.
+ *
+ * Values are dropped only by keyspace_drop_some and keyspace_make_room. Both end every borrowing of
+ * a value, but not that of an item or its key.
+ */
+#ifndef QUORUM_KV_KEYSPACE_KEYSPACE_COLD_H
+#define QUORUM_KV_KEYSPACE_KEYSPACE_COLD_H
+
+#include "base/state_row.h"
+#include "kv/keyspace/keyspace.h"
+
+enum {
+    /* Only values in this range are dropped. Dropping a smaller one would free too little. */
+    COLD_VALUE_BYTES_MIN = 128,
+    COLD_VALUE_BYTES_MAX = 4 * 1024 * 1024,
+};
+
+/* Who needs a value. Later ranks may use fewer of the loads that can be under way. */
+enum load_rank { LOAD_FOR_LOG, LOAD_FOR_CLIENT, LOAD_IN_BACKGROUND, LOAD_RANKS };
+
+struct loader {
+    void *context; /* first argument of each */
+    /* Starts to read a row of about this size, unless that is under way. Its value comes through
+     * keyspace_install. False: too many loads are under way. */
+    bool (*order)(void *context, const struct row_name *name, uint64_t bytes, enum load_rank rank);
+    /* Whether the running code can pause, and the pause itself, which lasts at least one turn. */
+    bool (*can_wait)(void *context);
+    void (*wait)(void *context);
+    /* Whether other code has paused, and may have borrowed values. */
+    bool (*is_suspended)(void *context);
+    /* Appends the value of a row at once. The process ends if that fails. is_for_digest: the caller
+     * hashes all keys, which blocks in any case. */
+    void (*read)(void *context, const struct row_name *name, bool is_for_digest, struct buf *out);
+};
+
+/* The loader is borrowed. Without one, no value is dropped. */
+void keyspace_set_loader(struct keyspace *keyspace, const struct loader *loader);
+
+/* For tests: containers below COLD_VALUE_BYTES_MIN can be dropped too, from their next change on.
+ */
+void keyspace_drop_small_values(struct keyspace *keyspace);
+
+/* Says whether the code that runs from now on is prepared for pauses. Returns the former state. */
+bool keyspace_allow_waits(struct keyspace *keyspace, bool is_allowed);
+
+/* ---- Loading ---- */
+
+bool keyspace_item_is_cold(const struct item *item);
+
+/* Whether any key is a stub. Takes constant time, and may be true shortly after the last is gone.
+ */
+bool keyspace_has_stubs(const struct keyspace *keyspace);
+
+enum wanted { WANTED_IS_THERE, WANTED_COMES, WANTED_LATER /* no load was free for it */ };
+
+/* Orders the value of a stored item, which may be NULL, unless it is in memory. */
+enum wanted keyspace_want(struct keyspace *keyspace, uint32_t database, const struct item *item,
+                          enum load_rank rank);
+
+/* Loads the value of a stored item now, if it is cold. */
+void keyspace_load(const struct keyspace *keyspace, const struct item *item);
+
+/* Reports the end of a load. value is NULL if the row could not be read. RESULT_CORRUPT: the key is
+ * still a stub of that row, and the value is missing or does not fit it. */
+MUST_CHECK enum result keyspace_install(struct keyspace *keyspace, const struct row_name *name,
+                                        const struct slice *value);
+
+/* Counts the ends of loads. Whoever waits for a value need not look again until it has changed. */
+uint64_t keyspace_arrivals(const struct keyspace *keyspace);
+
+/* Changes whenever a key may have become cold. */
+uint64_t keyspace_coolings(const struct keyspace *keyspace);
+
+/* Orders the values of some more stubs in the background. False: it has to wait for a load. */
+bool keyspace_warm_some(struct keyspace *keyspace);
+
+/* ---- Dropping ---- */
+
+/* Sets the memory that droppable values may take; UINT64_MAX, as at first: none is dropped. now_ms
+ * is the time by which uses of keys are noted. Call it between entries. */
+void keyspace_limit_values(struct keyspace *keyspace, uint64_t bytes_max, int64_t now_ms);
+
+/* Drops a few of the least used values, if they exceed their limit. True: there is more to do. */
+bool keyspace_drop_some(struct keyspace *keyspace);
+
+/* For work that loads many values within one turn: makes up for those that it has loaded. */
+void keyspace_make_room(struct keyspace *keyspace);
+
+/* For a keyspace that is being restored: rows beyond this much memory become stubs. */
+void keyspace_restore_cold(struct keyspace *keyspace, uint64_t bytes_max);
+
+/* ---- Figures ---- */
+
+struct cold_figures {
+    uint64_t loose_bytes; /* the memory of values that can be dropped, now or once they are saved */
+    uint64_t unsaved_bytes; /* an upper bound on the part of that which no snapshot has yet */
+    uint64_t cold_keys;
+    uint64_t cold_bytes; /* the data bytes of their values */
+    uint64_t lookups;    /* by reads and writes, that have found a key */
+    uint64_t drops;
+    uint64_t loads;
+};
+struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace);
+
+/* The memory that an item takes however many values are dropped. */
+uint64_t keyspace_item_pinned_bytes(const struct item *item);
+
+/* The data bytes of an item's value, if any node may have dropped it; otherwise 0. */
+uint64_t keyspace_item_loadable_bytes(const struct item *item);
+
+/* The sum of that over the values that the current entry has changed. They stay in memory until a
+ * snapshot has them. It is equal on all nodes, and only counted while maxdata is set. */
+uint64_t keyspace_altered_bytes(const struct keyspace *keyspace);
+
+#endif

@@ -1,0 +1,60 @@
+/* keyspace_cold_state.h -- private: what the keyspace keeps for keyspace_cold.h, and the hooks that
+ * keep it right. keyspace_cold.c loads values, and keyspace_sweep.c drops them. */
+#ifndef QUORUM_KV_KEYSPACE_KEYSPACE_COLD_STATE_H
+#define QUORUM_KV_KEYSPACE_KEYSPACE_COLD_STATE_H
+
+#include "kv/keyspace/keyspace_cold.h"
+
+struct database;
+struct spot;
+
+enum { ALTERED_HASHES = 256 };
+
+struct cold_state {
+    const struct loader *loader;
+    bool allows_waits;
+    bool has_stubs;
+    bool drops_small;
+    uint64_t bytes_max;
+    int64_t now_ms;
+    uint64_t unsaved_bytes; /* changed since the last snapshot began */
+    uint64_t saving_bytes;  /* changed before that, while it runs */
+    uint64_t loaded_bytes;  /* since the last sweep */
+    uint64_t arrivals;
+    uint64_t coolings;
+    uint64_t lookups;
+    uint64_t drops;
+    uint64_t loads;
+    /* The sweep. */
+    uint32_t database;
+    uint64_t position;
+    uint32_t idle_rounds; /* in which it has dropped nothing */
+    /* keyspace_altered_bytes, and some of the keys that it has counted. */
+    uint64_t altered_bytes;
+    uint64_t altered[ALTERED_HASHES];
+};
+
+/* Adds a boxed item of a database to its counts of loose values or of stubs, and takes it out. A
+ * container is not counted during a change. */
+void cold_count(struct keyspace *keyspace, struct database *database, struct item *item);
+void cold_uncount(struct database *database, struct item *item);
+
+/* A value that the state files may lack has taken this much more memory. */
+void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint64_t bytes);
+
+/* The value at the spot is about to be changed or moved: loads it, and counts it as altered. */
+void cold_begin_change(struct keyspace *keyspace, const struct spot *spot);
+
+void cold_begin_entry(struct keyspace *keyspace);
+void cold_begin_snapshot(struct keyspace *keyspace);
+void cold_end_snapshot(struct keyspace *keyspace, bool is_saved);
+
+/* Makes an item that a restore has just added a stub, if memory is full. */
+void cold_note_restored(struct keyspace *keyspace, struct database *database, struct item *item);
+
+/* Returns a copy of a stub with its value, which the caller frees. It blocks, and keeps the stub.
+ */
+struct item *cold_read_copy(const struct keyspace *keyspace, const struct database *database,
+                            const struct item *stub);
+
+#endif

@@ -1,0 +1,200 @@
+/* keyspace_sweep.c -- chooses the values to drop: see keyspace_cold.h.
+ *
+ * The sweep walks the tables in circles. It collects a sample of droppable values, and drops the
+ * least used quarter. A value that was just loaded is passed over once, so that whoever ordered it
+ * finds it.
+ */
+#include "kv/keyspace/keyspace_cold.h"
+
+#include <stdlib.h>
+
+#include "base/min_max.h"
+#include "kv/keyspace/keyspace_internal.h"
+
+enum {
+    SAMPLE_VALUES = 64,
+    SAMPLE_DIVISOR = 4,
+    STEP_BUCKETS = 2048,
+    /* Saved values keep this part of the limit, even if unsaved ones need all of it. Otherwise the
+     * sweep would search the whole table for each of the last few. */
+    KEPT_DIVISOR = 8,
+    IDLE_ROUNDS_MAX = 3,
+    ROOM_BYTES = 256 * 1024, /* keyspace_make_room sweeps after this much was loaded */
+    FREQUENCY_MAX = 255,
+};
+
+struct candidate {
+    struct item *item;
+    uint64_t merit; /* the highest goes first */
+};
+
+void keyspace_limit_values(struct keyspace *keyspace, uint64_t bytes_max, int64_t now_ms)
+{
+    struct cold_state *cold = &keyspace->cold;
+    cold->bytes_max = bytes_max;
+    cold->now_ms = now_ms;
+    cold->has_stubs = cold->has_stubs && keyspace_cold_figures(keyspace).cold_keys > 0;
+}
+
+static void drop(struct keyspace *keyspace, struct database *database, struct item *item)
+{
+    keyspace_uncount_item(keyspace, database, item);
+    item_make_stub(item);
+    keyspace_count_item(keyspace, database, item);
+    keyspace->cold.drops++;
+}
+
+void keyspace_restore_cold(struct keyspace *keyspace, uint64_t bytes_max)
+{
+    keyspace->cold.bytes_max = bytes_max;
+}
+
+void cold_note_restored(struct keyspace *keyspace, struct database *database, struct item *item)
+{
+    struct cold_state *cold = &keyspace->cold;
+    if (!item_has_flag(item, ITEM_IS_LOOSE)) {
+        return;
+    }
+    if (cold->loaded_bytes >= cold->bytes_max) {
+        drop(keyspace, database, item);
+    } else {
+        cold->loaded_bytes += item_value_memory(item);
+    }
+}
+
+/* ---- The walk ---- */
+
+/* Returns the next bucket of the sweep's database, or NULL after it has moved to the next one. */
+static struct item **next_bucket(struct keyspace *keyspace, bool has_candidates)
+{
+    struct cold_state *cold = &keyspace->cold;
+    struct dict *dict = &keyspace->databases[cold->database].dict;
+    if (has_candidates && cold->position < dict_buckets_count(dict)) {
+        return dict_walk_bucket(dict, cold->position++);
+    }
+    cold->position = 0;
+    cold->database = (cold->database + 1) % LIMIT_DATABASES;
+    cold->idle_rounds += cold->database == 0;
+    return NULL;
+}
+
+static bool is_noted(struct removed_keys *notes, const struct item *item)
+{
+    const struct slice key = item_key(item);
+    return notes->dict.count > 0 &&
+           dict_find(&notes->dict, key, dict_hash(&notes->dict, key)) != NULL;
+}
+
+static bool is_saved(struct keyspace *keyspace, struct database *database, const struct item *item)
+{
+    return item->is_stored && item->modified_index < keyspace->window.from_index &&
+           !is_noted(&database->rewritten, item) && !is_noted(&database->rewritten_earlier, item) &&
+           (keyspace->section == NULL || !journal_has_key(keyspace, database, item_key(item)));
+}
+
+static uint64_t merit_of(const struct keyspace *keyspace, const struct item *item)
+{
+    const int64_t now_ms = keyspace->cold.now_ms;
+    return keyspace->access.is_counting
+               ? FREQUENCY_MAX - (uint64_t)access_frequency(&keyspace->access, item->access, now_ms)
+               : (uint64_t)access_idle_ms(&keyspace->access, item->access, now_ms);
+}
+
+static int compare_merits(const void *a, const void *b)
+{
+    const uint64_t merit_a = ((const struct candidate *)a)->merit;
+    const uint64_t merit_b = ((const struct candidate *)b)->merit;
+    return merit_a < merit_b ? 1 : merit_a > merit_b ? -1 : 0;
+}
+
+static void sweep_step(struct keyspace *keyspace)
+{
+    struct cold_state *cold = &keyspace->cold;
+    struct database *database = &keyspace->databases[cold->database];
+    struct candidate sample[SAMPLE_VALUES];
+    uint32_t count = 0;
+    struct item **link = NULL;
+    for (uint32_t i = 0; i < STEP_BUCKETS && count < SAMPLE_VALUES &&
+                         (link = next_bucket(keyspace, database->memory.loose_bytes > 0)) != NULL;
+         i++) {
+        for (struct item *item = *link; item != NULL && count < SAMPLE_VALUES; item = item->next) {
+            if (!item_has_flag(item, ITEM_IS_LOOSE)) {
+                continue;
+            }
+            if (item_has_flag(item, ITEM_IS_NEW)) {
+                item_set_flag(item, ITEM_IS_NEW, false);
+            } else if (is_saved(keyspace, database, item)) {
+                sample[count++] = (struct candidate){item, merit_of(keyspace, item)};
+            }
+        }
+    }
+    if (count == 0) {
+        return;
+    }
+    cold->idle_rounds = 0;
+    qsort(sample, count, sizeof(*sample), compare_merits);
+    const uint32_t dropped =
+        cold->bytes_max == 0 ? count : (count + SAMPLE_DIVISOR - 1) / SAMPLE_DIVISOR;
+    for (uint32_t i = 0; i < dropped; i++) {
+        drop(keyspace, database, sample[i].item);
+    }
+}
+
+static bool is_over_limit(const struct keyspace *keyspace)
+{
+    const struct cold_state *cold = &keyspace->cold;
+    if (cold->bytes_max == UINT64_MAX || cold->loader == NULL ||
+        cold->idle_rounds >= IDLE_ROUNDS_MAX) {
+        return false;
+    }
+    const struct cold_figures figures = keyspace_cold_figures(keyspace);
+    const uint64_t held = figures.unsaved_bytes + cold->bytes_max / KEPT_DIVISOR;
+    return figures.loose_bytes > (cold->bytes_max == 0 ? 0 : max_u64(cold->bytes_max, held));
+}
+
+bool keyspace_drop_some(struct keyspace *keyspace)
+{
+    keyspace->cold.loaded_bytes = 0;
+    if (!is_over_limit(keyspace)) {
+        return false;
+    }
+    sweep_step(keyspace);
+    return true;
+}
+
+void keyspace_make_room(struct keyspace *keyspace)
+{
+    const struct cold_state *cold = &keyspace->cold;
+    if (cold->loaded_bytes <= min_u64(cold->bytes_max, ROOM_BYTES) || cold->loader == NULL ||
+        cold->loader->is_suspended(cold->loader->context)) {
+        return;
+    }
+    /* Twice what was loaded, so that an excess shrinks, but in a bounded time. */
+    const uint64_t goal =
+        minus_u64(keyspace_cold_figures(keyspace).loose_bytes, 2 * cold->loaded_bytes);
+    for (uint32_t i = 0; i < 4 * LIMIT_DATABASES && keyspace_drop_some(keyspace) &&
+                         keyspace_cold_figures(keyspace).loose_bytes > goal;
+         i++) {
+    }
+}
+
+bool keyspace_warm_some(struct keyspace *keyspace)
+{
+    struct cold_state *cold = &keyspace->cold;
+    const uint32_t number = cold->database;
+    const bool has_stubs = keyspace->databases[number].memory.cold_keys > 0;
+    struct item **link = NULL;
+    bool has_ordered = false;
+    for (uint32_t i = 0; i < STEP_BUCKETS && (link = next_bucket(keyspace, has_stubs)) != NULL;
+         i++) {
+        for (const struct item *item = *link; item != NULL; item = item->next) {
+            const enum wanted wanted = keyspace_want(keyspace, number, item, LOAD_IN_BACKGROUND);
+            if (wanted == WANTED_LATER) {
+                cold->position--;
+                return false;
+            }
+            has_ordered |= wanted == WANTED_COMES;
+        }
+    }
+    return !has_ordered;
+}

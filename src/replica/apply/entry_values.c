@@ -1,0 +1,143 @@
+/* entry_values.c -- see entry_values.h. */
+#include "replica/apply/entry_values.h"
+
+#include "command/command_support.h"
+#include "command/command_values.h"
+#include "replica/apply/exec_entry.h"
+#include "replica/replica_internal.h"
+#include "replica/resources/eviction.h"
+#include "replica/resources/loads.h"
+#include "wire/shard/call_entry.h"
+
+/* One look at some commands. It ends when no load is free, or when enough was ordered. */
+struct look {
+    struct replica *replica;
+    enum load_rank rank;
+    bool skips_reads;    /* only another node has a client for their replies */
+    uint32_t skip_count; /* commands that an earlier look has dealt with */
+    uint32_t count;
+    uint64_t arguments;
+    uint64_t bytes;
+    enum wanted worst;
+};
+
+static bool is_over(const struct look *look)
+{
+    return look->worst == WANTED_LATER || look->bytes >= loads_bytes_max(look->replica);
+}
+
+static void want_command(struct look *look, const struct command_arguments *arguments)
+{
+    if (look->count < look->skip_count) {
+        look->count++;
+        return;
+    }
+    const struct command *command = command_lookup_words(arguments->slices, arguments->count);
+    if (command != NULL && arguments->database < LIMIT_DATABASES &&
+        command_accepts_count(command, arguments->count) &&
+        (command->class == COMMAND_CLASS_WRITE || !look->skips_reads)) {
+        const struct command_context context = {.keyspace = look->replica->keyspace,
+                                                .command = command,
+                                                .database = arguments->database,
+                                                .arguments = arguments->slices,
+                                                .arguments_count = arguments->count};
+        const enum wanted wanted = command_want_values(&context, look->rank, &look->bytes);
+        look->arguments += arguments->count;
+        look->worst = wanted > look->worst ? wanted : look->worst;
+    }
+    look->count += look->worst != WANTED_LATER;
+}
+
+/* A call may hold transactions, and nothing nests more deeply. */
+static void want_commands(struct look *look, struct slice commands, uint32_t depth)
+{
+    enum { DEPTH_MAX = 2 };
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    while (!is_over(look) && bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &arguments) == RESULT_OK) {
+        struct call_entry entry;
+        if (depth == 0 && call_entry_get(&arguments, &entry)) {
+            const bool skips_reads = look->skips_reads;
+            look->skips_reads = false;
+            want_commands(look, entry.call.commands, 1);
+            look->skips_reads = skips_reads;
+        } else if (depth < DEPTH_MAX && exec_is_entry(&arguments)) {
+            want_commands(look, arguments.slices[2], DEPTH_MAX);
+        } else {
+            want_command(look, &arguments);
+        }
+    }
+    command_arguments_deinit(&arguments);
+}
+
+bool entry_values_await(struct replica *replica, struct slice commands, uint64_t *orders)
+{
+    if (!keyspace_has_stubs(replica->keyspace)) {
+        return false;
+    }
+    struct look look = {.replica = replica, .rank = LOAD_FOR_CLIENT};
+    const uint64_t before = replica->loads->orders;
+    want_commands(&look, commands, 1);
+    *orders += replica->loads->orders - before;
+    return look.worst != WANTED_IS_THERE && *orders <= look.arguments;
+}
+
+static void want_entry(struct look *look, const struct raft_entry *entry)
+{
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    struct entry_header header;
+    struct batch_header batch;
+    struct slice commands;
+    if (entry->type != RAFT_ENTRY_COMMAND ||
+        entry_payload_get_header(&reader, &header) != RESULT_OK || header.kind != ENTRY_BATCHES) {
+        return;
+    }
+    for (uint32_t i = 0;
+         i < header.batches_count && batch_get_header(&reader, &batch, &commands) == RESULT_OK;
+         i++) {
+        look->skips_reads = batch.origin != look->replica->self;
+        if (!eviction_is_batch(&batch)) {
+            want_commands(look, commands, 0);
+        }
+    }
+}
+
+void entry_values_order(struct replica *replica)
+{
+    struct entry_values *values = replica->entry_values;
+    if (!keyspace_has_stubs(replica->keyspace) || !replica->has_started ||
+        replica->is_state_missing) {
+        return;
+    }
+    if (values->done_index < replica->applied_index ||
+        values->done_index > replica->status.last_index) {
+        *values = (struct entry_values){.done_index = replica->applied_index};
+    }
+    if (values->done_index == replica->applied_index && values->done_count == 0) {
+        values->ahead_bytes = 0;
+    }
+    /* More would be dropped again before its turn. */
+    while (values->done_index < replica->status.last_index &&
+           values->ahead_bytes < loads_bytes_max(replica)) {
+        struct look look = {.replica = replica,
+                            .rank = LOAD_FOR_LOG,
+                            .skip_count = values->done_count,
+                            .bytes = values->ahead_bytes};
+        replica->loads->entry_index = values->done_index + 1;
+        want_entry(&look, raft_entry_at(replica->raft, values->done_index + 1));
+        replica->loads->entry_index = 0;
+        values->ahead_bytes = look.bytes;
+        if (look.worst == WANTED_LATER && look.bytes < loads_bytes_max(replica)) {
+            values->done_count = look.count;
+            return;
+        }
+        values->done_index++;
+        values->done_count = 0;
+    }
+}
+
+bool entry_values_are_awaited(const struct replica *replica)
+{
+    return loads_hold_entry(replica->loads, replica->applied_index + 1);
+}

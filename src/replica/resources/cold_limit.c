@@ -1,0 +1,220 @@
+/* cold_limit.c -- see cold_limit.h. */
+#include "replica/resources/cold_limit.h"
+
+#include "base/min_max.h"
+#include "kv/keyspace/keyspace_cold.h"
+#include "kv/keyspace/keyspace_cost.h"
+#include "replica/replica_internal.h"
+#include "replica/resources/eviction.h"
+#include "replica/snapshot/snapshot.h"
+
+enum {
+    VALUES_DIVISOR = 4, /* values have at least this part of the memory */
+    SNAPSHOT_DIVISOR = 4,
+    /* The limit also has to hold the cached log, the rows of snapshots and clients' buffers. */
+    SPARE_DIVISOR = 16,
+    /* A start applies this much more, so that it shows what the node showed before. */
+    START_SLACK_BYTES = 64 * 1024 * 1024,
+    MIX_BYTES_MIN = 1024 * 1024, /* less data says little about the sizes of later values */
+    TURN_US = 1000,
+    TURN_STEPS_MAX = 256, /* a simulated clock may stand still */
+};
+
+uint64_t cold_limit_maxdata(const struct replica *replica)
+{
+    return keyspace_budgets(replica->keyspace)->data_bytes_max;
+}
+
+/* While snapshots fail, nothing makes unsaved values droppable. */
+static uint64_t pinned_key_bytes(const struct replica *replica)
+{
+    const struct cold_figures figures = keyspace_cold_figures(replica->keyspace);
+    return keyspace_lasting_bytes(replica->keyspace) - figures.loose_bytes +
+           (replica->save->has_failed ? figures.unsaved_bytes : 0);
+}
+
+uint64_t cold_limit_pinned_bytes(const struct replica *replica)
+{
+    return pinned_key_bytes(replica) + memory_guard_of(replica)->index_bytes;
+}
+
+static uint64_t with_values(uint64_t pinned_bytes)
+{
+    return pinned_bytes + pinned_bytes / (VALUES_DIVISOR - 1);
+}
+
+uint64_t cold_limit_least_bytes(const struct keyspace *keyspace)
+{
+    return with_values(keyspace_lasting_bytes(keyspace) -
+                       keyspace_cold_figures(keyspace).loose_bytes);
+}
+
+static uint64_t whole_bytes(const struct replica *replica)
+{
+    const struct keyspace *keyspace = replica->keyspace;
+    return keyspace_lasting_bytes(keyspace) +
+           (keyspace_has_stubs(keyspace) ? keyspace_cold_figures(keyspace).cold_bytes : 0);
+}
+
+uint64_t cold_limit_held_bytes(const struct replica *replica, uint64_t index_bytes)
+{
+    return cold_limit_maxdata(replica) != 0 ? with_values(pinned_key_bytes(replica) + index_bytes)
+                                            : whole_bytes(replica) + index_bytes;
+}
+
+uint64_t cold_limit_item_bytes(const struct replica *replica, const struct item *item,
+                               uint64_t index_bytes)
+{
+    if (cold_limit_maxdata(replica) != 0) {
+        return with_values(keyspace_item_pinned_bytes(item) + index_bytes);
+    }
+    return keyspace_item_memory(item) + index_bytes +
+           (keyspace_item_is_cold(item) ? keyspace_item_facts(item).bytes : 0);
+}
+
+void cold_limit_project(const struct replica *replica, uint64_t *bytes, uint64_t *limit)
+{
+    const uint64_t maxdata = cold_limit_maxdata(replica);
+    if (maxdata == 0) {
+        return;
+    }
+    const uint64_t whole = whole_bytes(replica) + memory_guard_of(replica)->index_bytes;
+    const uint64_t data = keyspace_data_bytes(replica->keyspace);
+    double room = (double)maxdata;
+    if (whole >= MIX_BYTES_MIN) {
+        room = room * (double)whole / (double)max_u64(data, 1);
+        const double memory = (double)*limit * (double)whole / (double)max_u64(*bytes, 1);
+        room = *limit != 0 && memory < room ? memory : room;
+    }
+    *bytes = whole;
+    *limit = room < (double)INT64_MAX ? (uint64_t)room : INT64_MAX;
+}
+
+static uint64_t find_memory_bytes_max(const struct replica *replica)
+{
+    const struct replica_memory_options *options = &replica->options.memory;
+    const struct memory_guard *guard = memory_guard_of(replica);
+    return min_u64(options->bytes_max == 0 ? UINT64_MAX
+                                           : minus_u64(options->bytes_max, options->startup_bytes),
+                   guard->is_known ? guard->safe_bytes : UINT64_MAX);
+}
+
+uint64_t cold_limit_pinned_bytes_max(const struct replica *replica)
+{
+    const uint64_t bytes = find_memory_bytes_max(replica);
+    return cold_limit_maxdata(replica) == 0 || bytes == UINT64_MAX ? 0
+                                                                   : bytes - bytes / VALUES_DIVISOR;
+}
+
+bool cold_limit_is_on(const struct replica *replica)
+{
+    return replica->cold->is_on;
+}
+
+static bool fits_all(const struct replica *replica)
+{
+    return whole_bytes(replica) + memory_guard_of(replica)->index_bytes <
+           find_memory_bytes_max(replica);
+}
+
+bool cold_limit_is_needed(const struct replica *replica)
+{
+    return cold_limit_maxdata(replica) != 0 && !fits_all(replica);
+}
+
+/* ---- Turns ---- */
+
+static void review(struct replica *replica)
+{
+    struct cold_limit *cold = replica->cold;
+    const struct replica_memory_options *options = &replica->options.memory;
+    const bool is_needed = cold_limit_maxdata(replica) != 0 ||
+                           (keyspace_has_stubs(replica->keyspace) && !fits_all(replica));
+    const uint64_t bytes_max = find_memory_bytes_max(replica);
+    cold->is_on = (is_needed || options->value_bytes_max != 0) && replica->host.read_row != NULL;
+    cold->memory_bytes_max = bytes_max;
+    cold->values_bytes_max = options->value_bytes_max - 1; /* UINT64_MAX without that option */
+    if (is_needed && bytes_max != UINT64_MAX) {
+        const uint64_t left =
+            minus_u64(bytes_max - bytes_max / SPARE_DIVISOR, cold_limit_pinned_bytes(replica));
+        cold->values_bytes_max =
+            min_u64(cold->values_bytes_max, max_u64(left, bytes_max / VALUES_DIVISOR / 2 + 1));
+    }
+    if (is_needed && cold->values_bytes_cap != 0) {
+        cold->values_bytes_max = min_u64(cold->values_bytes_max, cold->values_bytes_cap);
+    }
+    if (options->value_bytes_max != 0) {
+        keyspace_drop_small_values(replica->keyspace);
+    }
+    /* The files of a fetched snapshot are about to replace those that have the rows. */
+    const bool may_drop = cold->is_on && replica->receive->phase < RECEIVE_LOADING;
+    keyspace_limit_values(replica->keyspace, may_drop ? cold->values_bytes_max : UINT64_MAX,
+                          log_clock_estimate(&replica->clock, replica->now_ms));
+}
+
+bool cold_limit_turn(struct replica *replica)
+{
+    struct keyspace *keyspace = replica->keyspace;
+    if (!replica->cold->is_on && cold_limit_maxdata(replica) == 0 &&
+        !keyspace_has_stubs(keyspace) && replica->options.memory.value_bytes_max == 0) {
+        return false;
+    }
+    review(replica);
+    if (!replica->cold->is_on) {
+        return replica->has_started && keyspace_has_stubs(keyspace) && keyspace_warm_some(keyspace);
+    }
+    if (!keyspace_drop_some(keyspace)) {
+        return false;
+    }
+    const uint64_t end_us = replica_monotonic_us(replica) + TURN_US;
+    for (uint32_t i = 0; i < TURN_STEPS_MAX && replica_monotonic_us(replica) < end_us; i++) {
+        if (!keyspace_drop_some(keyspace)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static uint64_t unsaved_bytes(const struct replica *replica)
+{
+    return replica->cold->is_on ? keyspace_cold_figures(replica->keyspace).unsaved_bytes : 0;
+}
+
+bool cold_limit_wants_snapshot(const struct replica *replica)
+{
+    return unsaved_bytes(replica) > replica->cold->values_bytes_max / SNAPSHOT_DIVISOR;
+}
+
+bool cold_limit_is_exceeded(const struct replica *replica)
+{
+    return minus_u64(unsaved_bytes(replica), replica->has_started ? 0 : START_SLACK_BYTES) >
+           replica->cold->values_bytes_max;
+}
+
+/* It waits only for a snapshot that is under way, because others may need further entries. */
+bool cold_limit_holds_apply(const struct replica *replica)
+{
+    const struct snapshot_save *save = replica->save;
+    return cold_limit_is_exceeded(replica) &&
+           (!replica->has_started || (save->phase != SAVE_IDLE && !save->has_failed));
+}
+
+uint64_t cold_limit_restore_bytes(const struct replica *replica)
+{
+    const struct replica_memory_options *options = &replica->options.memory;
+    if (cold_limit_maxdata(replica) == 0 && !replica->cold->is_on) {
+        return 0;
+    }
+    const uint64_t bytes =
+        options->value_bytes_max != 0 ? options->value_bytes_max : options->bytes_max;
+    return bytes == 0 ? UINT64_MAX : bytes;
+}
+
+/* The keys come later than some values, and may need all the rest of the memory. */
+void replica_restore_allow_cold(struct replica_restore *restore, uint64_t safe_bytes)
+{
+    const uint64_t bytes_max = restore->state.memory_bytes_max;
+    if (bytes_max != 0) {
+        keyspace_restore_cold(restore->keyspace, min_u64(bytes_max, safe_bytes) / VALUES_DIVISOR);
+    }
+}

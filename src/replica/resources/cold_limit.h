@@ -1,0 +1,67 @@
+/* cold_limit.h -- private: divides a node's memory when the data may exceed it (maxdata).
+ *
+ * Keys, indexes and the values that cannot be dropped are pinned, and may take three quarters of
+ * the memory limit. The rest holds the most used values, and those that no snapshot has yet. When
+ * the latter take a quarter of it, a snapshot begins. When they take all of it, applying waits
+ * between entries until that snapshot is saved.
+ *
+ * After maxdata was set to 0, the cold values are loaded in the background if they fit.
+ */
+#ifndef QUORUM_REPLICA_RESOURCES_COLD_LIMIT_H
+#define QUORUM_REPLICA_RESOURCES_COLD_LIMIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct item;
+struct keyspace;
+struct replica;
+
+/* As of the last review. */
+struct cold_limit {
+    bool is_on;                /* values may be dropped */
+    uint64_t memory_bytes_max; /* for the data and its indexes; UINT64_MAX: no limit is known */
+    uint64_t values_bytes_max; /* what the pinned data leaves of that */
+    uint64_t values_bytes_cap; /* set by a replay, which has no member's limit; 0: none */
+};
+
+/* maxdata; 0: it is not set. */
+uint64_t cold_limit_maxdata(const struct replica *replica);
+
+/* What the keys count for against the limits of memory, and what one of them adds to that. With
+ * maxdata it is four thirds of the pinned memory, so that the limits apply at three quarters. */
+uint64_t cold_limit_held_bytes(const struct replica *replica, uint64_t index_bytes);
+uint64_t cold_limit_item_bytes(const struct replica *replica, const struct item *item,
+                               uint64_t index_bytes);
+
+/* The least memory limit that holds these keys with maxdata. */
+uint64_t cold_limit_least_bytes(const struct keyspace *keyspace);
+
+/* For planning moves. Takes what the keys count for, and the limit for that (0: none). With
+ * maxdata, it replaces them by the memory that the data would take if it were all hot, and by the
+ * size at which data of the same mix would reach a limit. */
+void cold_limit_project(const struct replica *replica, uint64_t *bytes, uint64_t *limit);
+
+uint64_t cold_limit_pinned_bytes(const struct replica *replica);
+/* 0: there is no such limit. */
+uint64_t cold_limit_pinned_bytes_max(const struct replica *replica);
+
+bool cold_limit_is_on(const struct replica *replica);
+
+/* Whether maxdata is set, and not all values would fit into memory. */
+bool cold_limit_is_needed(const struct replica *replica);
+
+/* Reviews the limit, and drops or loads values for about a millisecond. Not while a command is
+ * paused. True: there is more to do. */
+bool cold_limit_turn(struct replica *replica);
+
+bool cold_limit_wants_snapshot(const struct replica *replica);
+
+/* Whether unsaved values have used up their memory, and whether applying waits for that reason. */
+bool cold_limit_is_exceeded(const struct replica *replica);
+bool cold_limit_holds_apply(const struct replica *replica);
+
+/* For a snapshot that begins now: replicated_state.memory_bytes_max. */
+uint64_t cold_limit_restore_bytes(const struct replica *replica);
+
+#endif

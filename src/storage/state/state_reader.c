@@ -1,0 +1,165 @@
+/* state_reader.c -- see state_reader.h. */
+#include "storage/state/state_reader.h"
+
+#include "base/list.h"
+#include "base/mem.h"
+
+/* One for each file that the merging allows, and one more for each reading thread. */
+enum { IDLE_CONNECTIONS_MAX = 80 };
+
+struct connection {
+    struct list link;
+    uint64_t serial; /* of its file */
+    struct state_db db;
+    struct state_cursor cursor;
+};
+
+struct state_reader {
+    struct state_files *files;
+    pthread_rwlock_t lock;
+    pthread_mutex_t mutex; /* guards the next two */
+    struct list idle;      /* the least recently used first */
+    uint32_t idle_count;
+};
+
+struct state_reader *state_reader_create(struct state_files *files)
+{
+    struct state_reader *reader = mem_alloc_zeroed(1, sizeof(*reader));
+    pthread_rwlockattr_t attributes;
+    (void)pthread_rwlockattr_init(&attributes);
+    /* Otherwise overlapping reads could keep a snapshot waiting for ever. */
+    (void)pthread_rwlockattr_setkind_np(&attributes, PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);
+    (void)pthread_rwlock_init(&reader->lock, &attributes);
+    (void)pthread_rwlockattr_destroy(&attributes);
+    (void)pthread_mutex_init(&reader->mutex, NULL);
+    list_init(&reader->idle);
+    reader->files = files;
+    return reader;
+}
+
+static void disconnect(struct connection *connection)
+{
+    state_cursor_end(&connection->cursor);
+    state_db_close(&connection->db, false);
+    mem_free(connection);
+}
+
+void state_reader_destroy(struct state_reader *reader)
+{
+    if (reader == NULL) {
+        return;
+    }
+    for (struct list *link; (link = list_pop_front(&reader->idle)) != NULL;) {
+        disconnect(LIST_MEMBER(link, struct connection, link));
+    }
+    (void)pthread_rwlock_destroy(&reader->lock);
+    (void)pthread_mutex_destroy(&reader->mutex);
+    mem_free(reader);
+}
+
+pthread_rwlock_t *state_reader_lock(struct state_reader *reader)
+{
+    return &reader->lock;
+}
+
+static struct connection *take_idle(struct state_reader *reader, uint64_t serial)
+{
+    struct connection *found = NULL;
+    (void)pthread_mutex_lock(&reader->mutex);
+    for (struct list *link = reader->idle.previous; link != &reader->idle; link = link->previous) {
+        if (LIST_MEMBER(link, struct connection, link)->serial == serial) {
+            found = LIST_MEMBER(link, struct connection, link);
+            list_remove(link);
+            reader->idle_count--;
+            break;
+        }
+    }
+    (void)pthread_mutex_unlock(&reader->mutex);
+    return found;
+}
+
+static void give_back(struct state_reader *reader, struct connection *connection)
+{
+    (void)pthread_mutex_lock(&reader->mutex);
+    list_push_back(&reader->idle, &connection->link);
+    struct list *oldest =
+        reader->idle_count == IDLE_CONNECTIONS_MAX ? list_pop_front(&reader->idle) : NULL;
+    reader->idle_count += oldest == NULL;
+    (void)pthread_mutex_unlock(&reader->mutex);
+    if (oldest != NULL) {
+        disconnect(LIST_MEMBER(oldest, struct connection, link));
+    }
+}
+
+/* The kernel caches the upper pages of the tables, for all connections at once. */
+static enum result connect_to(const struct state_span *place, struct connection *connection)
+{
+    static const struct sqlite_file_pragma few_pages = {"cache_size", "4", "4"};
+    enum result result = state_db_open_per_read(&connection->db, place->path, place->span);
+    if (result == RESULT_OK) {
+        result = sqlite_file_set_pragma(&connection->db.file, &few_pages);
+    }
+    return result == RESULT_OK ? state_cursor_begin_finding(&connection->cursor, &connection->db)
+                               : result;
+}
+
+enum result state_reader_read_in(struct state_reader *reader, uint64_t serial,
+                                 const struct state_span *place, const struct row_name *name,
+                                 struct buf *out)
+{
+    enum result result = RESULT_OK;
+    struct connection *connection = take_idle(reader, serial);
+    if (connection == NULL) {
+        connection = mem_alloc_zeroed(1, sizeof(*connection));
+        connection->serial = serial;
+        result = connect_to(place, connection);
+    }
+    struct state_cursor *cursor = &connection->cursor;
+    if (result == RESULT_OK) {
+        result = state_cursor_find(cursor, name->slot, name->key);
+    }
+    /* After an undo, a later file may have the same version in another form. */
+    if (result == RESULT_OK &&
+        (cursor->row.modified_index != name->modified_index || cursor->row.type != name->type)) {
+        result = RESULT_NOT_FOUND;
+    }
+    if (result == RESULT_OK) {
+        buf_append_slice(out, cursor->row.value);
+    }
+    if (result == RESULT_OK || result == RESULT_NOT_FOUND) {
+        state_cursor_leave(cursor);
+        give_back(reader, connection);
+    } else {
+        disconnect(connection);
+    }
+    return result;
+}
+
+/* Of the files of one snapshot, only the last has an index. */
+static uint32_t find_first(const struct state_files *files, uint64_t modified_index)
+{
+    uint32_t first = 0;
+    for (uint32_t i = 0; i < files->count; i++) {
+        const uint64_t index = files->parts[i].index;
+        first = index != 0 && index < modified_index ? i + 1 : first;
+    }
+    return first;
+}
+
+enum result state_reader_read(struct state_reader *reader, const struct row_name *name,
+                              struct buf *out)
+{
+    const struct state_files *files = reader->files;
+    enum result result = RESULT_NOT_FOUND;
+    (void)pthread_rwlock_rdlock(&reader->lock);
+    for (uint32_t i = find_first(files, name->modified_index);
+         i < files->count && result == RESULT_NOT_FOUND; i++) {
+        const struct state_part *part = &files->parts[i];
+        char path[PATH_MAX];
+        state_files_path(files, part, path);
+        result = state_reader_read_in(reader, part->serial,
+                                      &(struct state_span){path, {0, part->bytes}}, name, out);
+    }
+    (void)pthread_rwlock_unlock(&reader->lock);
+    return result;
+}

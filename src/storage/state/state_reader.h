@@ -1,0 +1,33 @@
+/* state_reader.h -- reads single rows of the state files, for cold values (private to storage).
+ *
+ * No location is stored. A row lies in the first file whose snapshot is not older than the row, or
+ * in a later one. The reader tries those in order, and verifies the row's checksum.
+ *
+ * Any number of threads may read at once. They hold the files' lock for reading, so a merge removes
+ * a file only after the reads of it have ended. A connection keeps no descriptor open.
+ */
+#ifndef QUORUM_STORAGE_STATE_STATE_READER_H
+#define QUORUM_STORAGE_STATE_STATE_READER_H
+
+#include "storage/state/state_merge.h"
+
+struct state_reader;
+
+/* The files are borrowed. Whoever changes them has to hold their lock, which the reader owns. */
+struct state_reader *state_reader_create(struct state_files *files);
+/* Accepts NULL. */
+void state_reader_destroy(struct state_reader *reader);
+
+pthread_rwlock_t *state_reader_lock(struct state_reader *reader);
+
+/* Appends the row's value. RESULT_NOT_FOUND, not logged: no file has that version of the row. Other
+ * failures are logged. */
+MUST_CHECK enum result state_reader_read(struct state_reader *reader, const struct row_name *name,
+                                         struct buf *out);
+
+/* The same in one file, for tools, whose reader needs no files. The serial stands for that file. */
+MUST_CHECK enum result state_reader_read_in(struct state_reader *reader, uint64_t serial,
+                                            const struct state_span *place,
+                                            const struct row_name *name, struct buf *out);
+
+#endif

@@ -1,0 +1,45 @@
+"""cold_data.py -- clusters that hold six times as much data as their maxmemory."""
+
+import random
+
+from lib.cluster import Cluster, Error, Node, eventually
+
+KEYS = 12_000
+VALUE_BYTES = 4000
+MEMORY_BYTES = 8 << 20
+TIERED = [f"--maxmemory={MEMORY_BYTES}", "--maxdata=1gb"]
+
+
+def value_of(number: int) -> bytes:
+    return random.Random(number).randbytes(VALUE_BYTES)
+
+
+def figure(node: Node, name: str) -> int:
+    return int(node.info("memory")[name])
+
+
+def fill(cluster: Cluster, keys: int = KEYS) -> None:
+    with cluster.client() as client:
+        for first in range(0, keys, 200):
+            replies = client.pipeline(("SET", f"key:{i}", value_of(i)) for i in range(first, first + 200))
+            assert not [reply for reply in replies if isinstance(reply, Error)]
+
+
+def await_cold(nodes: list[Node]) -> None:
+    for node in nodes:
+        eventually(f"{node.data.name} is within maxmemory", lambda: figure(node, "cold_keys") > 0
+                   and figure(node, "used_memory") <= MEMORY_BYTES)
+
+
+def check(node: Node, keys: int = KEYS) -> None:
+    with node.client() as client:
+        for first in range(0, keys, 200):
+            numbers = range(first, first + 200)
+            assert client.pipeline(("GET", f"key:{i}") for i in numbers) == [value_of(i) for i in numbers]
+
+
+def filled(new_cluster, nodes: int = 1, *options: str) -> Cluster:
+    cluster = new_cluster(nodes, [*TIERED, *options])
+    fill(cluster)
+    await_cold(cluster.nodes)
+    return cluster
