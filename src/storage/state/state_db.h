@@ -31,7 +31,7 @@
 #include "storage/file/file_ownership.h"
 #include "storage/sqlite/sqlite_file.h"
 #include "storage/sqlite/still_vfs.h"
-#include "storage/state/state_meta.h"
+#include "storage/state/state_identity.h"
 
 /* Version 1 had no slots of large values (base/state_row.h), and is read as it is. */
 enum {

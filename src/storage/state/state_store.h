@@ -22,7 +22,7 @@
 #include "base/state_row.h"
 #include "raft/raft.h"
 #include "storage/file/file_ownership.h"
-#include "storage/state/state_meta.h"
+#include "storage/state/state_identity.h"
 
 struct state_store;
 

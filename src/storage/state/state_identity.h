@@ -1,6 +1,6 @@
-/* state_meta.h -- what describes a saved state, and whose it is. */
-#ifndef QUORUM_STORAGE_STATE_STATE_META_H
-#define QUORUM_STORAGE_STATE_STATE_META_H
+/* state_identity.h -- what describes a saved state, and whose it is. */
+#ifndef QUORUM_STORAGE_STATE_STATE_IDENTITY_H
+#define QUORUM_STORAGE_STATE_STATE_IDENTITY_H
 
 #include "base/limits.h"
 #include "base/result.h"
