@@ -10,6 +10,7 @@
 #include "sim/lab.h"
 
 bool lab_rows_are_drawn;
+bool lab_rows_are_quick;
 
 struct lab_row {
     uint64_t number;
@@ -40,8 +41,8 @@ void lab_rows_order(void *context, uint64_t number, const struct row_name *name,
     (void)is_urgent;
     rows->pending = mem_grow(rows->pending, rows->count, &rows->capacity, sizeof(*rows->pending));
     struct lab_row *row = &rows->pending[rows->count++];
-    const uint64_t delay_ms =
-        rows->delay_ms + prng_below(&rows->prng, node->state.delay_ms_max + 1);
+    const uint64_t delay_ms = (lab_rows_are_quick ? 0 : rows->delay_ms) +
+                              prng_below(&rows->prng, node->state.delay_ms_max + 1);
     *row = (struct lab_row){number, node->lab->now_ms + delay_ms, *name, blob_copy(name->key)};
     row->name.key = blob_slice(row->key);
 }

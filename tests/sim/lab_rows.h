@@ -15,6 +15,8 @@ struct lab_row;
 
 /* Whether every lab's nodes draw a limit for their values at each start. */
 extern bool lab_rows_are_drawn;
+/* Slow reads are a fault. This ignores delay_ms, for the times in which there is to be none. */
+extern bool lab_rows_are_quick;
 
 /* Zeroed memory reads nothing. */
 struct lab_rows {

@@ -136,6 +136,9 @@ static int try_clocks(const struct plan *plan)
 
 static const char *target_name(void)
 {
+    if (lab_rows_are_drawn) {
+        return has_shards ? "sim-shards COLD=1" : "sim COLD=1";
+    }
     return has_shards ? "sim-shards" : "sim";
 }
 
@@ -354,7 +357,6 @@ static void print_replay(const struct plan *plan)
         }
     }
     printf("replay: make %s SEED=%" PRIu64, target_name(), plan->base);
-    printf("%s", lab_rows_are_drawn ? " COLD=1" : "");
     if (plan->runs > 1) {
         printf(" SEEDS=%" PRIu64, plan->runs);
     }

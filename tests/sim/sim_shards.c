@@ -152,6 +152,7 @@ static void draw(uint64_t seed)
     run.world.labs.filter = observe_sender;
     prng_init(&sim->prng, seed);
     sim->is_faultless = below(FAULTLESS_ONE_IN) == 0;
+    lab_rows_are_quick = sim->is_faultless;
     sim->request_timeout_ms = sim->is_faultless ? 2000 : 500 + below(1500);
     sim->has_popular_node = seed % POPULAR_ONE_IN == 1;
     run.world.has_large_values = below(LARGE_ONE_IN) == 0;
@@ -448,6 +449,7 @@ static void check_recovery(void)
 static void await_rest(void)
 {
     uint64_t end_ms = sim->lab.now_ms + CALM_MS_MAX;
+    lab_rows_are_quick = true;
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         run.world.sites[i].sim.is_calm = true;
     }

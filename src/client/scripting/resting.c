@@ -105,6 +105,10 @@ void resting_pause(void *context, bool is_begin)
 {
     struct executor *executor = context;
     struct resting *resting = executor->resting;
+    /* Work outside of any command can wait for a cold value, for example to lend it. */
+    if (is_begin && (resting->busy_since_ms == 0 || resting->run != &resting->upkeep)) {
+        resting_note_changes(executor);
+    }
     if (is_begin && resting->begun_ms == 0) {
         resting->begun_ms = executor_now_ms(executor);
     }
