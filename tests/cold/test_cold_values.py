@@ -1,5 +1,6 @@
 """test_cold_values.py -- real nodes that hold more data than memory (maxdata)."""
 
+import contextlib
 import json
 import random
 import re
@@ -146,6 +147,24 @@ def test_a_command_whose_values_exceed_the_memory_is_refused_and_changes_nothing
         assert "OOM with maxdata" in client("EVAL", append, len(keys), *keys)
         assert "OOM with maxdata" in client("BITOP", "OR", keys[0], *keys)
         assert set(client.pipeline(("APPEND", key, "!") for key in keys)) == {(1 << 20) + 1}
+
+
+def test_a_small_node_keeps_its_memory_for_data_once_it_reads_cold_values(new_cluster):
+    cluster = new_cluster(1, TIERED)
+    for node in cluster.nodes:
+        node.wrapper = ["prlimit", f"--data={220 << 20}"]
+        node.restart()
+    node = cluster.running()
+    before = figure(node, "memory_safe_limit")
+    with cluster.client() as client:
+        for first in range(0, 10_000, 100):
+            client.pipeline(("HSET", f"doc:{i}", "n", i, "text", value_of(i)[:3000]) for i in range(first, first + 100))
+        client.ask("FT.CREATE", "docs", "PREFIX", 1, "doc:", "SCHEMA", "n", "NUMERIC")
+        eventually("the index is built", lambda: client.ask("FT.SEARCH", "docs", "*", "LIMIT", 0, 0) == [10_000])
+        assert figure(node, "memory_safe_limit") > before * 0.8
+        with contextlib.suppress(OSError, EOFError):  # the node may close a client whose reply is too large
+            client("FT.SEARCH", "docs", "*", "LIMIT", 0, 10_000)
+    assert node.ask("DBSIZE") == 10_000
 
 
 def test_slots_move_with_their_cold_values(new_cluster):

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/min_max.h"
 #include "cli/ctl_text.h"
 #include "cli/doctor/doctor_writes.h"
 #include "cli/doctor/doctor_zones.h"
@@ -138,17 +139,20 @@ static void judge_flushes(const struct ctl_survey *survey, struct ctl_findings *
 /* Old versions of rows, a merge and a copy for a backup or another node need the rest. */
 static void judge_maxdata(const struct ctl_node *node, struct ctl_findings *out)
 {
-    enum { DISK_FACTOR = 5 };
+    enum { DISK_FACTOR = 5, DISK_BASE_BYTES = 400 * 1024 * 1024 };
     const uint64_t maxdata = ctl_info_number(node->info, "maxdata", 0);
     const uint64_t disk = ctl_info_number(node->info, "disk_size_bytes", CTL_UNKNOWN);
-    if (disk / DISK_FACTOR < maxdata) {
+    const uint64_t room = minus_u64(disk, DISK_BASE_BYTES) / DISK_FACTOR;
+    if (room < maxdata) {
         char size[CTL_SIZE_BYTES];
         char fitting[CTL_SIZE_BYTES];
         ctl_text_size(size, disk);
-        ctl_text_size(fitting, disk / DISK_FACTOR);
-        ctl_findings_add(out, CTL_WARNING, "the disk of %s has %s, less than five times maxdata",
+        ctl_text_size(fitting, room);
+        ctl_findings_add(out, CTL_WARNING,
+                         "the disk of %s has %s, less than five times maxdata plus 400 MB",
                          node->member.id, size);
-        ctl_findings_remedy(out, "enlarge the file system, or lower maxdata to %s", fitting);
+        ctl_findings_remedy(out, "enlarge the file system%s%s",
+                            room == 0 ? "" : ", or lower maxdata to ", room == 0 ? "" : fitting);
     }
 }
 

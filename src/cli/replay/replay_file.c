@@ -167,7 +167,7 @@ enum result replay_file_load(struct replay_file *file, struct replica_restore **
     struct loading loading = {.source = file->source};
     struct state_merge *merge;
     forget_changes(file);
-    file->reader = state_reader_create(NULL);
+    file->reader = state_reader_create(NULL, 0);
     file->snapshot.count = 0;
     enum result result = replay_file_open(file->source, &merge);
     if (result == RESULT_OK) {

@@ -106,6 +106,18 @@ uint64_t cold_limit_pinned_bytes_max(const struct replica *replica)
                                                                    : bytes - bytes / VALUES_DIVISOR;
 }
 
+const char *cold_limit_explain_full(const struct replica *replica)
+{
+    if (cold_limit_maxdata(replica) == 0) {
+        return "";
+    }
+    return replica->save->has_failed
+               ? " Snapshots fail, so new values must stay in memory: free disk space, or see the "
+                 "node's log"
+               : " Keys, indexes and values that must stay in memory take three "
+                 "quarters of it: delete keys, or raise maxmemory";
+}
+
 bool cold_limit_is_on(const struct replica *replica)
 {
     return replica->cold->is_on;

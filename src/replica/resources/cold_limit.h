@@ -46,6 +46,9 @@ uint64_t cold_limit_pinned_bytes(const struct replica *replica);
 /* 0: there is no such limit. */
 uint64_t cold_limit_pinned_bytes_max(const struct replica *replica);
 
+/* What follows the error of a node at maxmemory: nothing, or a space and a sentence. */
+const char *cold_limit_explain_full(const struct replica *replica);
+
 bool cold_limit_is_on(const struct replica *replica);
 
 /* Whether maxdata is set, and not all values would fit into memory. */

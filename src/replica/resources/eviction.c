@@ -151,10 +151,7 @@ static bool is_full(const struct replica *replica, const char *prefix,
     }
     if (is_full_for(replica, &replica->self_info)) {
         (void)snprintf(text, EVICTION_REFUSAL_BYTES, "%s%s%s", prefix, error,
-                       cold_limit_maxdata(replica) == 0
-                           ? ""
-                           : " Keys, indexes and values that must stay in memory take three "
-                             "quarters of it: delete keys, or raise maxmemory");
+                       cold_limit_explain_full(replica));
         return true;
     }
     if (replica->eviction->guard.is_full) {

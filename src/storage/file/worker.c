@@ -128,7 +128,13 @@ static int start_thread(struct worker *worker)
     sigset_t before;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int code = pthread_create(&worker->thread, NULL, run, worker);
+    pthread_attr_t attributes;
+    (void)pthread_attr_init(&attributes);
+    if (worker->calls.stack_bytes != 0) {
+        (void)pthread_attr_setstacksize(&attributes, worker->calls.stack_bytes);
+    }
+    int code = pthread_create(&worker->thread, &attributes, run, worker);
+    (void)pthread_attr_destroy(&attributes);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return code;
 }

@@ -3,9 +3,13 @@
 
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 
-/* One for each file that the merging allows, and one more for each reading thread. */
-enum { IDLE_CONNECTIONS_MAX = 80 };
+enum {
+    /* One for each file that the merging allows, and one more for each reading thread. */
+    IDLE_CONNECTIONS_MAX = 80,
+    MEMORY_BYTES_PER_CONNECTION = 16 * 1024 * 1024, /* of which it takes about 400 KB */
+};
 
 struct connection {
     struct list link;
@@ -20,9 +24,10 @@ struct state_reader {
     pthread_mutex_t mutex; /* guards the next two */
     struct list idle;      /* the least recently used first */
     uint32_t idle_count;
+    uint64_t idle_max;
 };
 
-struct state_reader *state_reader_create(struct state_files *files)
+struct state_reader *state_reader_create(struct state_files *files, uint64_t memory_bytes)
 {
     struct state_reader *reader = mem_alloc_zeroed(1, sizeof(*reader));
     pthread_rwlockattr_t attributes;
@@ -34,6 +39,9 @@ struct state_reader *state_reader_create(struct state_files *files)
     (void)pthread_mutex_init(&reader->mutex, NULL);
     list_init(&reader->idle);
     reader->files = files;
+    reader->idle_max = memory_bytes == 0 ? IDLE_CONNECTIONS_MAX
+                                         : min_u64(IDLE_CONNECTIONS_MAX,
+                                                   memory_bytes / MEMORY_BYTES_PER_CONNECTION);
     return reader;
 }
 
@@ -83,7 +91,7 @@ static void give_back(struct state_reader *reader, struct connection *connection
     (void)pthread_mutex_lock(&reader->mutex);
     list_push_back(&reader->idle, &connection->link);
     struct list *oldest =
-        reader->idle_count == IDLE_CONNECTIONS_MAX ? list_pop_front(&reader->idle) : NULL;
+        reader->idle_count == reader->idle_max ? list_pop_front(&reader->idle) : NULL;
     reader->idle_count += oldest == NULL;
     (void)pthread_mutex_unlock(&reader->mutex);
     if (oldest != NULL) {

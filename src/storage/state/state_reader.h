@@ -13,8 +13,9 @@
 
 struct state_reader;
 
-/* The files are borrowed. Whoever changes them has to hold their lock, which the reader owns. */
-struct state_reader *state_reader_create(struct state_files *files);
+/* The files are borrowed. Whoever changes them has to hold their lock, which the reader owns.
+ * It keeps pages in a small part of memory_bytes, which is that of the process; 0: ample. */
+struct state_reader *state_reader_create(struct state_files *files, uint64_t memory_bytes);
 /* Accepts NULL. */
 void state_reader_destroy(struct state_reader *reader);
 

@@ -43,7 +43,7 @@ static struct state_store *create(const struct state_store_options *options)
     bool is_small = options->memory_bytes != 0 && options->memory_bytes < LITTLE_MEMORY_BYTES;
     store->loaded = bounded_queue_create(is_small ? LOAD_BLOBS_FEW : LOAD_BLOBS_MAX);
     store->process = getpid();
-    store->reader = state_reader_create(&store->files);
+    store->reader = state_reader_create(&store->files, options->memory_bytes);
     return store;
 }
 

@@ -10,7 +10,7 @@
 #include "storage/state/state_reader.h"
 #include "storage/state/state_store_internal.h"
 
-enum { TRIES_MAX = 20, RETRY_MS = 100 };
+enum { TRIES_MAX = 20, RETRY_MS = 100, STACK_BYTES = 256 * 1024 };
 
 struct row_job {
     struct worker_job job;
@@ -58,8 +58,10 @@ static struct row_thread *choose_thread(struct state_store *store, bool is_urgen
         best = store->row_threads[i].count < best->count ? &store->row_threads[i] : best;
     }
     if (best->worker == NULL) {
-        const struct worker_calls calls = {
-            .name = "state-read", .on_jobs = read_rows, .context = best};
+        const struct worker_calls calls = {.name = "state-read",
+                                           .stack_bytes = STACK_BYTES,
+                                           .on_jobs = read_rows,
+                                           .context = best};
         best->store = store;
         if (worker_start(&calls, store->directory, &best->worker) != RESULT_OK) {
             storage_fatal("read cold values in", store->directory, "see the previous message",
@@ -123,7 +125,7 @@ enum result state_store_read_row(struct state_store *store, const struct row_nam
     struct state_files files;
     enum result result = state_files_open(&files, store->directory, NULL);
     if (result == RESULT_OK) {
-        struct state_reader *reader = state_reader_create(&files);
+        struct state_reader *reader = state_reader_create(&files, 0);
         result = state_reader_read(reader, name, out);
         state_reader_destroy(reader);
     }
