@@ -152,7 +152,7 @@ def test_a_command_whose_values_exceed_the_memory_is_refused_and_changes_nothing
 def test_a_small_node_keeps_its_memory_for_data_once_it_reads_cold_values(new_cluster):
     cluster = new_cluster(1, TIERED)
     for node in cluster.nodes:
-        node.wrapper = ["prlimit", f"--data={220 << 20}"]
+        node.wrapper = ["prlimit", f"--data={160 << 20}"]
         node.restart()
     node = cluster.running()
     before = figure(node, "memory_safe_limit")

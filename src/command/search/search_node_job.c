@@ -83,9 +83,14 @@ void search_job_note_slots(struct search_job *job)
     } else {
         slots->served = *served;
     }
-    slots->has_hidden = hidden != NULL;
+    /* A frozen slot is neither served nor hidden. Its target may have it in a later part. */
+    const struct slot_set *undecided = keyspace_undecided_slots(job->node->site.keyspace);
+    slots->has_hidden = hidden != NULL || undecided != NULL;
     if (slots->has_hidden) {
-        slots->hidden = *hidden;
+        slots->hidden = hidden != NULL ? *hidden : *undecided;
+    }
+    if (undecided != NULL) {
+        slot_set_add(&slots->hidden, undecided);
     }
 }
 

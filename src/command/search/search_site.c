@@ -3,11 +3,13 @@
 
 #include "base/fiber.h"
 #include "base/min_max.h"
+#include "kv/keyspace/keyspace_limits.h"
 
 enum {
     /* JSON documents and queries nest at most 128 deep. Untouched pages take no memory. */
     STACK_BYTES = 1024 * 1024,
     QUERY_BYTES_MIN = 32 * 1024 * 1024,
+    COLD_QUERY_BYTES_MIN = 2 * COLD_VALUE_BYTES_MAX,
 };
 
 void search_site_deinit(struct search_site *site)
@@ -20,7 +22,11 @@ void search_site_deinit(struct search_site *site)
 
 uint64_t search_site_query_room(const struct search_site *site)
 {
-    return max_u64(site->host.find_query_room(site->host.context), QUERY_BYTES_MIN);
+    /* A small node has no large results, unless its data exceeds its memory. */
+    const bool has_maxdata =
+        site->keyspace != NULL && keyspace_budgets(site->keyspace)->data_bytes_max != 0;
+    return max_u64(site->host.find_query_room(site->host.context),
+                   has_maxdata ? COLD_QUERY_BYTES_MIN : QUERY_BYTES_MIN);
 }
 
 bool search_task_run(struct search_task *task, uint64_t end_us)

@@ -48,6 +48,11 @@ const struct slot_set *keyspace_hidden_slots(const struct keyspace *keyspace)
     return keyspace->slots.has_hidden ? &keyspace->slots.hidden : NULL;
 }
 
+const struct slot_set *keyspace_undecided_slots(const struct keyspace *keyspace)
+{
+    return keyspace->slots.has_held ? &keyspace->slots.held : NULL;
+}
+
 const struct slot_set *keyspace_served_slots(const struct keyspace *keyspace)
 {
     return keyspace->slots.has_unserved ? &keyspace->slots.served : NULL;

@@ -44,6 +44,8 @@ void keyspace_pause_for_watcher(const struct keyspace *keyspace);
 
 /* NULL: no slot is hidden. */
 const struct slot_set *keyspace_hidden_slots(const struct keyspace *keyspace);
+/* The slots of a move that is not decided (keyspace_hold_expiry); NULL: there are none. */
+const struct slot_set *keyspace_undecided_slots(const struct keyspace *keyspace);
 /* NULL: all slots are served. */
 const struct slot_set *keyspace_served_slots(const struct keyspace *keyspace);
 

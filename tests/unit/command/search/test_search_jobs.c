@@ -375,6 +375,29 @@ static const char *merge(struct slice first, struct slice second)
     return unit_text_take(&job_lab.out);
 }
 
+UNIT_TEST(search_jobs, the_documents_of_a_frozen_slot_are_not_counted_beside_those_of_its_target)
+{
+    struct slot_set frozen = {{0}};
+    struct slot_set others = {{0}};
+    struct buf source = {0};
+    struct buf target = {0};
+    slot_set_add_range(&frozen, (struct slot_range){0, HASH_SLOTS / 2});
+    slot_set_add_range(&others, (struct slot_range){HASH_SLOTS / 2 + 1, HASH_SLOTS - 1});
+    job_lab_open();
+    keyspace_count_slots(job_lab.keyspace);
+    keyspace_serve_slots(job_lab.keyspace, &others);
+    keyspace_hold_expiry(job_lab.keyspace, &frozen);
+    collect_part(&source);
+    keyspace_hold_expiry(job_lab.keyspace, NULL);
+    keyspace_serve_slots(job_lab.keyspace, &frozen);
+    keyspace_hide_slots(job_lab.keyspace, &others);
+    collect_part(&target);
+    EXPECT_TEXT(merge(buf_slice(&source), buf_slice(&target)), "*1\r\n:2000\r\n");
+    buf_deinit(&source);
+    buf_deinit(&target);
+    job_lab_close();
+}
+
 UNIT_TEST(search_jobs, only_parts_of_equal_definitions_are_merged)
 {
     job_lab_open();
