@@ -121,8 +121,10 @@ static enum result open_log(struct server *server, bool is_new, struct server_da
 
 static enum result load_rows(struct server *server, struct server_data *data)
 {
+    enum { PROGRESS_MS = 5000 };
     struct blob *rows = NULL;
     enum result result;
+    uint64_t reported_us = loop_monotonic_us();
     state_store_load_begin(server->state);
     while ((result = state_store_load_next(server->state, &rows)) == RESULT_OK && rows != NULL) {
         data->state_bytes += rows->size;
@@ -132,6 +134,12 @@ static enum result load_rows(struct server *server, struct server_data *data)
             return result;
         }
         server_starting_turn(server);
+        if (elapsed_ms(reported_us) >= PROGRESS_MS) {
+            reported_us = loop_monotonic_us();
+            logger_log(LOGGER_NOTICE, "state: loaded %llu MB of at most %llu MB",
+                       number(data->state_bytes >> 20),
+                       number(state_store_found_bytes(server->state) >> 20));
+        }
     }
     return result == RESULT_OK ? replica_restore_end(data->restore) : result;
 }

@@ -2,10 +2,14 @@
 
 import contextlib
 import json
+import os
 import random
 import re
+import shlex
 import shutil
 import sqlite3
+import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -278,6 +282,32 @@ def test_a_hung_read_delays_only_its_client_and_costs_the_leadership(new_cluster
         reply = waiting.read()
     assert reply == value_of(0) or isinstance(reply, Error)
     assert eventually("the node reads again", lambda: leader.ask("GET", f"{{{tag}}}cold")) == value_of(0)
+
+
+def test_a_full_disk_refuses_writes_and_loses_nothing(new_cluster):
+    if subprocess.run(["unshare", "-rm", "true"], check=False).returncode != 0:
+        pytest.skip("a small disk cannot be mounted; run as root, and give a container --privileged")
+    cluster = new_cluster(1, [*TIERED, "--disk-reserve=4mb", "--disk-free-min=4mb"])
+    node, tag = cluster.running(2), cluster.key_in(2)
+    node.stop()
+    data, saved = shlex.quote(str(node.data)), shlex.quote(str(node.data.rename(node.data.with_name("saved"))))
+    node.data.mkdir()
+    mount = f'mount -t tmpfs -o size=150m,mode=700 disk {data} && cp -a {saved}/. {data} && exec "$@"'
+    node.wrapper = ["unshare", "-rm", "sh", "-c", mount, "sh"]
+    node.restart()
+    disk = Path(f"/proc/{node.pid}/root{node.data}")
+    with (disk / "filler").open("wb") as filler:
+        os.posix_fallocate(filler.fileno(), 0, 70 << 20)
+    with cluster.client() as client:
+        replies = []
+        while not any(str(reply).startswith("DISKFULL") for reply in replies[-100:]):
+            replies += client.pipeline(("SET", f"{{{tag}}}{i}", value_of(i)) for i in range(len(replies), len(replies) + 100))
+        written = [i for i, reply in enumerate(replies) if reply == b"OK"]
+        assert figure(node, "cold_keys") > 0
+        assert client.pipeline(("GET", f"{{{tag}}}{i}") for i in written) == [value_of(i) for i in written]
+        (disk / "filler").unlink()
+        eventually("writes resume", lambda: client.ask("APPEND", f"{{{tag}}}0", "!"))
+        assert client.ask("GET", f"{{{tag}}}0") == value_of(0) + b"!"
 
 
 def test_an_import_counts_only_pinned_memory_and_respects_maxdata(new_cluster, tmp_path):

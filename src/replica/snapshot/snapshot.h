@@ -335,6 +335,8 @@ struct snapshot_receive {
     bool is_loaded; /* all rows are there: to be installed as soon as no script is at work */
     enum result load_result; /* then */
     uint64_t turn_bytes;     /* of rows taken in this turn */
+    uint64_t loaded_bytes;   /* of all rows so far */
+    uint64_t reported_ms;    /* when the progress was last logged */
     uint64_t installs;       /* since the start, as is the next */
     uint64_t resumptions;    /* of transfers that had broken off */
 };

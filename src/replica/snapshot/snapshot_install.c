@@ -43,6 +43,7 @@ void replica_on_received_verified(struct replica *replica, enum result result,
         return;
     }
     receive->is_unsound = false;
+    receive->loaded_bytes = 0;
     receive->phase = RECEIVE_LOADING;
     const struct peer_memory *memory = &replica->self_info.memory;
     replica_restore_allow_cold(receive->restore, memory->limit_bytes == 0
@@ -163,6 +164,7 @@ bool replica_on_received_rows(struct replica *replica, struct slice rows, bool i
         return false;
     }
     receive->turn_bytes += rows.size;
+    receive->loaded_bytes += rows.size;
     return receive->turn_bytes < TURN_ROWS_BYTES;
 }
 

@@ -38,6 +38,7 @@ enum {
     SOURCE_SILENT_MS = 2000,
     PATIENCE_MS_WITHOUT_ROOM = 60 * 1000,
     WANTED_MS = 1000,
+    PROGRESS_MS = 5000,
     /* Pieces that wait for a disk that is slower than the network: more are not asked for. */
     BACKLOG_BYTES_MAX = 8 * 1024 * 1024,
 };
@@ -354,9 +355,26 @@ static uint64_t patience_ms(const struct replica *replica)
     return replica->self_info.is_disk_low ? PATIENCE_MS_WITHOUT_ROOM : SNAPSHOT_PATIENCE_MS;
 }
 
+static void report_progress(struct replica *replica)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (receive->phase == RECEIVE_NONE || receive->source == RAFT_ID_NONE) {
+        receive->reported_ms = replica->now_ms;
+    } else if (replica->now_ms >= receive->reported_ms + PROGRESS_MS) {
+        const bool is_loading = receive->phase >= RECEIVE_LOADING;
+        receive->reported_ms = replica->now_ms;
+        logger_log(LOGGER_NOTICE, "snapshot transfer: %s %" PRIu64 " MB of %" PRIu64 " MB%s",
+                   is_loading ? "loaded" : "fetched",
+                   (is_loading ? receive->loaded_bytes : receive->written) >> 20,
+                   receive->snapshot.bytes >> 20,
+                   receive->phase == RECEIVE_VERIFYING ? "; verifying them" : "");
+    }
+}
+
 void snapshot_receive_turn(struct replica *replica)
 {
     struct snapshot_receive *receive = replica->receive;
+    report_progress(replica);
     if (replica->is_state_missing || snapshot_receive_is_wanted(replica)) {
         say_state_is_missing(replica);
     }

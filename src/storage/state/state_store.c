@@ -71,6 +71,7 @@ enum result state_store_open(const struct state_store_options *options, struct s
                                  .context = store};
     if (result == RESULT_OK) {
         store->outcome.index = store->files.meta.index;
+        store->found_bytes = state_files_bytes(&store->files, 0, store->files.count);
         result = worker_start(&calls, store->directory, &store->worker);
     }
     if (result != RESULT_OK) {
@@ -82,6 +83,11 @@ enum result state_store_open(const struct state_store_options *options, struct s
     meta->replica_state = buf_slice(&store->found_replica_state);
     *out = store;
     return RESULT_OK;
+}
+
+uint64_t state_store_found_bytes(const struct state_store *store)
+{
+    return store->found_bytes;
 }
 
 static void submit(struct state_store *store, struct state_job values)

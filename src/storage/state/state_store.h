@@ -36,6 +36,9 @@ struct state_store;
 MUST_CHECK enum result state_store_open(const struct state_store_options *options,
                                         struct state_meta *meta, struct state_store **store);
 
+/* The size of the files when the store was opened. They may include overwritten rows. */
+uint64_t state_store_found_bytes(const struct state_store *store);
+
 /* Reads meta again, as the newest snapshot left it, and waits for that: between snapshots, for
  * loading while the store is in use. Its slice is valid until the next call. */
 MUST_CHECK enum result state_store_read_meta(struct state_store *store, struct state_meta *meta);

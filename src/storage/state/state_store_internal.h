@@ -59,6 +59,7 @@ struct state_store {
     char *directory;
     char *node_name;
     struct buf found_replica_state; /* what the meta given at open borrows */
+    uint64_t found_bytes;
     struct bounded_queue *loaded;
     struct state_files files; /* the store thread's while it runs, as are the next six */
     struct state_tidy tidy;
