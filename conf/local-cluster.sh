@@ -20,6 +20,15 @@ if [[ -n $shards ]] && { [[ ! $shards =~ ^[1-9][0-9]?$ ]] || ((shards > shards_m
     exit 2
 fi
 
+# Shard 0 alone would serve only a part of the keys of an earlier run.
+stored=1
+while [[ -d data/node-$((3 * stored + 1)) ]]; do stored=$((stored + 1)); done
+if ((stored > ${shards:-1})); then
+    echo "./data holds $stored shards. Start them with 'make cluster SHARDS=$stored'," \
+        "or remove ./data to begin again with fewer." >&2
+    exit 2
+fi
+
 # Prints the options that place a node in its shard, one a line. Shard 0 is the default local cluster.
 shard_options() { # node number
     local first=$((($1 - 1) / 3 * 3 + 1)) peers='' n

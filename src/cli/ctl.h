@@ -43,6 +43,9 @@ redisContext *ctl_connect(const struct ctl_target *target, char *error, size_t e
  * is missing or wrong. */
 const char *ctl_remedy(const char *error);
 
+/* Appends the likely cause to the error of a first request, which has CTL_ERROR_BYTES. */
+void ctl_explain_first_failure(const struct ctl_target *target, char *error);
+
 /* Says on standard error that the node answers with an error or not at all, and what may help. */
 enum ctl_exit ctl_complain(const struct ctl_target *target, const char *error);
 

@@ -105,6 +105,23 @@ const char *ctl_remedy(const char *error)
                : "";
 }
 
+void ctl_explain_first_failure(const struct ctl_target *target, char *error)
+{
+    const char *remedy = NULL;
+    if (ctl_error_is(error, "Protocol error, got \"H\"")) {
+        remedy = "this is an HTTP port; give the node's Redis port";
+    } else if (ctl_error_is(error, "Server closed") || ctl_error_is(error, "Connection reset")) {
+        remedy =
+            target->tls != NULL
+                ? "if the node demands a client certificate, give --cert and --key"
+                : "give the node's Redis port, not its Raft port, and add --tls for a TLS port";
+    }
+    if (remedy != NULL) {
+        const size_t size = strlen(error);
+        (void)snprintf(error + size, CTL_ERROR_BYTES - size, "; %s", remedy);
+    }
+}
+
 enum ctl_exit ctl_complain(const struct ctl_target *target, const char *error)
 {
     const char *remedy = ctl_remedy(error);

@@ -353,6 +353,24 @@ static void read_members(const char *info, const struct ctl_target *asked, struc
     }
 }
 
+/* Nothing is known yet about what listens at this address. */
+static redisReply *ask_first(const struct ctl_target *target, char *error)
+{
+    redisReply *info = ask(target, error);
+    if (info != NULL && strstr(info->str, "redis_version:") != NULL &&
+        strstr(info->str, "raft_") == NULL) {
+        copy_text(
+            error, CTL_ERROR_BYTES,
+            "this is a Redis server, and not a Quorum node; quorumctl import copies its data");
+        freeReplyObject(info);
+        return NULL;
+    }
+    if (info == NULL) {
+        ctl_explain_first_failure(target, error);
+    }
+    return info;
+}
+
 int ctl_survey_take_quietly(const struct ctl_target *targets, int targets_count,
                             struct ctl_survey *out, char (*errors)[CTL_ERROR_BYTES])
 {
@@ -360,7 +378,7 @@ int ctl_survey_take_quietly(const struct ctl_target *targets, int targets_count,
     redisReply *info = NULL;
     int at = 0;
     for (; at < targets_count && info == NULL; at++) {
-        info = ask(&targets[at], errors[at]);
+        info = ask_first(&targets[at], errors[at]);
     }
     if (info == NULL) {
         return -1;

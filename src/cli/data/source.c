@@ -147,6 +147,17 @@ static enum ctl_exit find_in_series(struct source *source, const struct source_r
     return answer;
 }
 
+static bool is_rdb_file(const char *path)
+{
+    char head[8] = "";
+    FILE *file = fopen(path, "rbe");
+    const bool is_read = file != NULL && fread(head, 1, sizeof(head) - 1, file) > 0;
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+    return is_read && (strncmp(head, "REDIS", 5) == 0 || strncmp(head, "VALKEY", 6) == 0);
+}
+
 enum ctl_exit source_find(struct source *source, const struct source_request *request)
 {
     const char *location = request->place.location;
@@ -158,6 +169,13 @@ enum ctl_exit source_find(struct source *source, const struct source_request *re
     }
     if (!ctl_input_open(&source->input, location)) {
         return CTL_FAILED;
+    }
+    if (is_rdb_file(source->input.path)) {
+        (void)fprintf(stderr,
+                      "quorumctl: %s is an RDB file of Redis, and not a Quorum backup; load it "
+                      "into a running cluster with quorumctl import\n",
+                      source->name);
+        return CTL_NO;
     }
     if (request->log != NULL) {
         return need_scratch(source, request) ? find_with_log(source, request) : CTL_FAILED;

@@ -374,6 +374,26 @@ static void resolve_local_redis(struct config *config)
     }
 }
 
+/* Two members at one address never elect a leader. */
+static void warn_of_taken_address(const struct config *config, struct buf *warnings)
+{
+    const struct config_address own = parsed(config->members[config->self_index].raft_address);
+    for (uint32_t i = 0; config->self_is_implied && i < config->self_index; i++) {
+        const struct config_member *peer = &config->members[i];
+        const struct config_address address = parsed(peer->raft_address);
+        const bool is_same_host =
+            slice_equals(address.host, own.host) ||
+            (config_host_is_loopback(address.host) && config_host_is_loopback(own.host));
+        if (peer->name[0] != '\0' && is_same_host && address.port == own.port) {
+            buf_append_format(warnings,
+                              "warning: id is '%s', but peers lists this node's address %s as "
+                              "'%s'; set id to %s\n",
+                              config->id, peer->raft_address, peer->name, peer->name);
+            return;
+        }
+    }
+}
+
 static void warn_of_members(const struct config *config, struct buf *warnings)
 {
     const struct config_member *self = &config->members[config->self_index];
@@ -410,6 +430,7 @@ bool config_resolve_members(struct config *config, struct buf *warnings, struct 
         resolve_local_redis(config);
     }
     warn_of_members(config, warnings);
+    warn_of_taken_address(config, warnings);
     config_warn_of_hosts(config, warnings);
     config_warn_unguarded(config, warnings);
     return true;

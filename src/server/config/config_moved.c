@@ -155,4 +155,8 @@ void config_find_move(const struct config *config, const struct config_record *r
                                                                : record->addresses.raft_address);
     move_client_port(config, record, raft.host, &http, moved->http_address);
     move_client_port(config, record, raft.host, &redis, moved->redis_address);
+    /* A port that an option has put on record must leave it with that option. */
+    out->is_http_given |=
+        http.is_port_set && config->http != 0 && strcmp(moved->http_address, http.announced) == 0;
+    out->is_redis_given |= redis.is_port_set && strcmp(moved->redis_address, redis.announced) == 0;
 }

@@ -64,6 +64,20 @@ UNIT_TEST(config_moved, an_own_entry_or_an_announced_address_counts)
     CHECK(AMONG_OTHERS, cases);
 }
 
+UNIT_TEST(config_moved, a_port_that_an_option_has_recorded_counts_as_given)
+{
+    const struct config_record record = {.addresses = {.raft_address = "localhost:9001",
+                                                       .http_address = "localhost:8001",
+                                                       .redis_address = "localhost:6379"}};
+    struct start start;
+    struct config_move move;
+    load(&start, NULL, "--redis=7001 --http=8001", no_environment);
+    config_find_move(&start.config, &record, &move);
+    CU_ASSERT(move.is_redis_given);
+    CU_ASSERT_FALSE(move.is_http_given);
+    end(&start);
+}
+
 UNIT_TEST(config_moved, what_is_only_derived_replaces_nothing)
 {
     static const struct move_case cases[] = {

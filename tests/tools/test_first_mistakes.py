@@ -1,0 +1,52 @@
+"""test_first_mistakes.py -- a newcomer's mistakes get a message with their cause and remedy."""
+
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from lib.cluster import Client, Cluster, environment, free_port, quorumctl, redis_server
+
+pytestmark = pytest.mark.one_topology(0, "these mistakes come before any shards")
+
+
+def failure(build: Path, *words: object) -> str:
+    done = quorumctl(build, *words)
+    assert done.returncode == 1, done.stdout + done.stderr
+    return done.stderr
+
+
+def test_redis_and_its_files_are_recognized(build, tmp_path):
+    with redis_server("--dir", tmp_path) as port, Client(port) as redis:
+        redis.ask("SAVE")
+        assert "not a Quorum node" in failure(build, "status", "-p", port)
+    assert "quorumctl import" in failure(build, "verify", tmp_path / "dump.rdb")
+    assert "quorumctl import" in failure(build, "restore", tmp_path / "dump.rdb", tmp_path / "new", "--id", "a")
+
+
+def test_a_wrong_port_or_a_missing_certificate_is_named(build, tmp_path):
+    key, certificate, port = tmp_path / "key", tmp_path / "certificate", free_port()
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=a", "-addext",
+                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate], check=True, capture_output=True)
+    options = [f"--tls-port={port}", f"--tls-key-file={key}", f"--tls-cert-file={certificate}", f"--tls-ca-cert-file={certificate}"]
+    with Cluster(build, options=options) as cluster:
+        node = cluster.running()
+        assert "HTTP port" in failure(build, "status", "-p", node.http)
+        assert "Raft port" in failure(build, "status", "-p", node.raft)
+        assert "--tls" in failure(build, "status", "-p", port)
+        assert "certificate" in failure(build, "status", "-h", "127.0.0.1", "-p", port, "--tls", "--cacert", certificate)
+
+
+@pytest.mark.parametrize(("name", "is_wrong"), [("node-1", True), ("A", True), ("a", False)])
+def test_an_id_whose_address_has_another_name_in_peers_is_reported(build, name, is_wrong):
+    done = subprocess.run([build / "quorum", "--check-config", f"--id={name}", "--port=1", "--peers=a=127.0.0.1:1,b=127.0.0.1:2"],
+                          env=environment(), capture_output=True, text=True, check=True)
+    assert ("set id to a" in done.stdout + done.stderr) == is_wrong
+
+
+def test_the_local_cluster_does_not_start_a_part_of_its_shards(tmp_path):
+    for number in range(1, 10):
+        (tmp_path / f"data/node-{number}").mkdir(parents=True)
+    done = subprocess.run([Path(__file__).parents[2] / "conf/local-cluster.sh", "false"], cwd=tmp_path,
+                          env=environment(SHARDS=""), capture_output=True, text=True, check=False)
+    assert done.returncode == 2 and "SHARDS=3" in done.stderr
