@@ -197,6 +197,25 @@ class SlowDisk(Preloaded):
         super().provoke()
 
 
+class Tiered(Preloaded):
+    """The data takes nearly all of maxdata, and each cold read takes 150 ms."""
+
+    name = "tiered"
+    alerts = {"QuorumDataNearlyFull", "QuorumColdReadsSlow"}
+    library = "disk_faults_preload.so"
+    variable = "DISK_FAULTS"
+
+    def __init__(self, build: Path) -> None:
+        super().__init__(build, 1)
+        self.options += ["--maxdata=1mb", "--debug-value-memory=1"]
+
+    def provoke(self) -> None:
+        (self.directory / f"fault-of-0-{self.nodes[0].pid}").write_text("READS 150")
+        self.clients[0].text("SET", "key", "v" * 1000000, "NX")
+        self.clients[0].text("SET", "small", "v" * 1000, "NX")
+        self.clients[0].text("GET", "small")
+
+
 class WrongClock(Preloaded):
     """The clock of one machine of three is half a minute ahead."""
 

@@ -32,6 +32,7 @@ from clusters import (
     Restless,
     Sharded,
     SlowDisk,
+    Tiered,
     Watched,
     WrongClock,
 )
@@ -41,7 +42,7 @@ from prometheus import Prometheus
 
 HERE = Path(__file__).resolve().parent
 CONF = HERE.parents[1] / "conf"
-KINDS = (Healthy, Incomplete, HalfUpgraded, Cut, Restless, Distant, SlowDisk, WrongClock, FullDisk,
+KINDS = (Healthy, Incomplete, HalfUpgraded, Cut, Restless, Distant, SlowDisk, Tiered, WrongClock, FullDisk,
          Crowded, Sharded)
 # Only alerts_test.yml makes these fire. Slots are frozen for milliseconds, so no test can stop their target
 # just then. The others would each need another cluster or Prometheus.
