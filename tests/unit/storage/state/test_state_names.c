@@ -6,6 +6,7 @@
 #include "lib/unit.h"
 #include "storage/state/state_bundle.h"
 #include "storage/state/state_merge.h"
+#include "storage/state/state_store.h"
 #include "unit/storage/fault_sweep.h"
 #include "unit/storage/small_data.h"
 

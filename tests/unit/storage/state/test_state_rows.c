@@ -5,6 +5,7 @@
 #include "base/prng.h"
 #include "lib/unit.h"
 #include "storage/state/state_merge.h"
+#include "storage/state/state_store.h"
 #include "unit/storage/small_data.h"
 
 static struct fixture fixture;
