@@ -1,9 +1,10 @@
 /* transfer_sender.c -- the source's side of transfer.h.
  *
- * A key that the walk has not reached needs no attention. Any other key is in one of three states:
+ * A key that the walk has not reached needs no attention. Any other key is in one of four states:
  *
  *     sent      the queue or the target has it as it is now
- *     dirty     it has changed or is cold, and a later step sends it again or deletes it
+ *     cold      the walk has ordered its value, and a later step sends it
+ *     dirty     it has changed, and a later step sends it again or deletes it
  *     followed  it is large, and large_value.h sends its pieces and changes
  *
  * A due key is sent like any other. The source's removal follows, or the target expires it.
@@ -12,17 +13,16 @@
  * below LEVEL_HELD_EXPIRY could drop it shortly before the source extends its life, and all pieces
  * would be lost.
  */
+#include "command/transfer/transfer_sender_internal.h"
+
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/mem.h"
-#include "command/transfer/large_value.h"
-#include "command/transfer/transfer.h"
 #include "command/value_types.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
-#include "kv/keyspace/recorder.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/set.h"
 
@@ -35,79 +35,9 @@ enum {
     COLD_KEYS_MAX = 64, /* the walk waits while this many keys wait for their values */
 };
 
-enum followed_state {
-    FOLLOWED_COPYING, /* it has pieces to send */
-    FOLLOWED_COPIED,
-    FOLLOWED_FINISHED, /* its expiry time was sent too */
-    FOLLOWED_STATES,
-};
-
-struct followed {
-    struct followed *next; /* among those in the same state */
-    struct followed *previous;
-    enum followed_state state;
-    uint64_t unsent_bytes; /* an estimate */
-    struct large_value value;
-    uint8_t key[];
-};
-
-/* What an undo has to take back (kv/keyspace/keyspace_journal.h). */
-struct saved_position {
-    struct followed *followed; /* NULL: it is no longer followed */
-    uint64_t position;
-};
-
-struct section {
-    size_t queued_bytes;
-    uint64_t queued_work;
-    uint32_t positions_count;
-};
-
-struct transfer_sender {
-    struct keyspace *keyspace;
-    struct slot_set slots;
-    struct recorder recorder;
-    struct record_queue queue;
-    uint64_t large_bytes;
-    uint32_t target_level;
-    int64_t uses_ms; /* see transfer_sender_carry_uses; 0: uses are not sent */
-
-    uint32_t database; /* of the walk; KEYSPACE_DATABASES at its end */
-    uint64_t cursor;
-    uint64_t keys;
-
-    struct container *dirty[KEYSPACE_DATABASES]; /* sets of keys */
-    uint64_t dirty_count;
-    uint32_t cold_count;  /* the cold values that this step has met */
-    uint64_t whole_count; /* the keys that were sent whole, and their bytes */
-    uint64_t whole_bytes;
-
-    struct container *followed[KEYSPACE_DATABASES]; /* hashes from keys to addresses */
-    struct followed *first[FOLLOWED_STATES];
-    struct followed *last[FOLLOWED_STATES];
-    uint64_t followed_count;
-    uint64_t unsent_bytes;
-
-    /* From the first element of a change until its mutation. */
-    bool is_changing;
-    struct followed *changing; /* NULL: the key is not followed */
-
-    struct section *sections;
-    uint32_t sections_count;
-    uint32_t sections_capacity;
-    struct saved_position *positions;
-    uint32_t positions_count;
-    uint32_t positions_capacity;
-
-    uint64_t copied_at; /* the value of queue.taken at which all was sent once; UINT64_MAX before */
-    bool is_finishing;
-    bool is_spoiled;
-    bool needs_level;
-};
-
 /* ---- Dirty and followed keys ---- */
 
-static void mark_dirty(struct transfer_sender *sender, uint32_t database, struct slice key)
+void sender_mark_dirty(struct transfer_sender *sender, uint32_t database, struct slice key)
 {
     sender->dirty_count += set_add(set_of(sender->dirty[database]), key, &container_limits_default);
 }
@@ -131,7 +61,7 @@ static void leave_state(struct transfer_sender *sender, const struct followed *f
         followed->previous;
 }
 
-static void set_state(struct transfer_sender *sender, struct followed *followed,
+void sender_set_state(struct transfer_sender *sender, struct followed *followed,
                       enum followed_state state)
 {
     if (followed->state != state) {
@@ -140,7 +70,7 @@ static void set_state(struct transfer_sender *sender, struct followed *followed,
     }
 }
 
-static void set_unsent(struct transfer_sender *sender, struct followed *followed, uint64_t bytes)
+void sender_set_unsent(struct transfer_sender *sender, struct followed *followed, uint64_t bytes)
 {
     sender->unsent_bytes += bytes - followed->unsent_bytes;
     followed->unsent_bytes = bytes;
@@ -160,14 +90,14 @@ static void follow(struct transfer_sender *sender, uint32_t database, struct sli
     followed->value.database = database;
     followed->value.key = slice_of(followed->key, key.size);
     large_value_begin(&followed->value, value);
-    set_unsent(sender, followed, bytes_of(value));
+    sender_set_unsent(sender, followed, bytes_of(value));
     enter_state(sender, followed, FOLLOWED_COPYING);
     (void)hash_table_set(hash_table_of(sender->followed[database]), key,
                          slice_of(&followed, sizeof(struct followed *)), &container_limits_default);
     sender->followed_count++;
 }
 
-static struct followed *find_followed(const struct transfer_sender *sender, uint32_t database,
+struct followed *sender_find_followed(const struct transfer_sender *sender, uint32_t database,
                                       struct slice key)
 {
     struct followed *followed = NULL;
@@ -186,136 +116,20 @@ static void free_followed(struct followed *followed)
     mem_free(followed);
 }
 
-/* Makes a followed key a dirty one. */
-static void start_again(struct transfer_sender *sender, struct followed *followed)
+void sender_start_again(struct transfer_sender *sender, struct followed *followed)
 {
     const struct large_value *value = &followed->value;
     record_queue_cancel(&sender->queue);
-    mark_dirty(sender, value->database, value->key);
+    sender_mark_dirty(sender, value->database, value->key);
     (void)hash_table_remove(hash_table_of(sender->followed[value->database]), value->key, false);
     sender->followed_count--;
     for (uint32_t i = 0; i < sender->positions_count; i++) {
         struct saved_position *saved = &sender->positions[i];
         saved->followed = saved->followed == followed ? NULL : saved->followed;
     }
-    set_unsent(sender, followed, 0);
+    sender_set_unsent(sender, followed, 0);
     leave_state(sender, followed);
     free_followed(followed);
-}
-
-/* ---- Changes ---- */
-
-/* A busy large key may have many changes undone, and must not begin again for each of them. */
-static void on_section(void *context, enum journal_event event)
-{
-    struct transfer_sender *sender = context;
-    struct record_queue *queue = &sender->queue;
-    if (event == JOURNAL_BEGUN) {
-        sender->sections = mem_grow(sender->sections, sender->sections_count,
-                                    &sender->sections_capacity, sizeof(*sender->sections));
-        sender->sections[sender->sections_count++] =
-            (struct section){buf_size(&queue->records), queue->work, sender->positions_count};
-        return;
-    }
-    const struct section *section = &sender->sections[--sender->sections_count];
-    if (event == JOURNAL_UNDONE) {
-        buf_truncate(&queue->records, section->queued_bytes);
-        queue->work = section->queued_work;
-        while (sender->positions_count > section->positions_count) {
-            const struct saved_position *saved = &sender->positions[--sender->positions_count];
-            if (saved->followed != NULL) {
-                saved->followed->value.position = saved->position;
-            }
-        }
-    }
-    sender->positions_count = sender->sections_count == 0 ? 0 : sender->positions_count;
-}
-
-static void save_position(struct transfer_sender *sender, struct followed *followed)
-{
-    if (followed != NULL && sender->sections_count > 0) {
-        sender->positions = mem_grow(sender->positions, sender->positions_count,
-                                     &sender->positions_capacity, sizeof(*sender->positions));
-        sender->positions[sender->positions_count++] =
-            (struct saved_position){followed, followed->value.position};
-    }
-}
-
-static void on_element(void *context, const struct element_change *change)
-{
-    struct transfer_sender *sender = context;
-    if (change->kind == CONTAINER_COMMAND) {
-        return;
-    }
-    if (!sender->is_changing) {
-        sender->is_changing = true;
-        sender->changing =
-            sender->is_spoiled ? NULL : find_followed(sender, change->database, change->key);
-        save_position(sender, sender->changing);
-    }
-    struct followed *followed = sender->changing;
-    if (followed == NULL) {
-        return;
-    }
-    /* A finished key may have expired on the target. Only a removal is still right then. */
-    bool is_too_late = followed->state == FOLLOWED_FINISHED && change->kind != CONTAINER_REMOVE;
-    if (is_too_late || !large_value_on_element(&followed->value, change)) {
-        start_again(sender, followed);
-        sender->changing = NULL;
-    }
-}
-
-static void follow_mutation(struct transfer_sender *sender, struct followed *followed,
-                            const struct mutation *mutation)
-{
-    enum mutation_kind kind = mutation->kind;
-    bool is_open = followed->state != FOLLOWED_FINISHED;
-    bool is_partial = kind == MUTATION_ELEMENTS
-                          ? mutation->value != NULL
-                          : is_open && (kind == MUTATION_APPEND || kind == MUTATION_SET_RANGE);
-    if (is_partial) {
-        if (large_value_on_mutation(&followed->value, mutation)) {
-            set_unsent(sender, followed, followed->unsent_bytes + mutation->bytes.size);
-            if (is_open) {
-                set_state(sender, followed, FOLLOWED_COPYING);
-            } else {
-                start_again(sender, followed);
-            }
-        }
-    } else if (kind != MUTATION_SET_EXPIRY || !is_open) {
-        start_again(sender, followed);
-    }
-}
-
-static bool is_reached(const struct transfer_sender *sender, uint32_t database, struct slice key)
-{
-    return database < sender->database ||
-           (database == sender->database &&
-            keyspace_scan_is_past(sender->keyspace, sender->cursor, key));
-}
-
-static void on_mutation(void *context, const struct mutation *mutation)
-{
-    struct transfer_sender *sender = context;
-    uint32_t database = mutation->database;
-    sender->is_changing = false;
-    sender->is_spoiled |=
-        mutation->kind == MUTATION_FLUSH || mutation->kind == MUTATION_SWAP_DATABASES;
-    if (sender->is_spoiled) {
-        return;
-    }
-    bool is_wanted = database < LIMIT_DATABASES
-                         ? slot_set_has(&sender->slots, hash_slot(mutation->key))
-                         : database == KEYSPACE_RETRIES && mutation->kind == MUTATION_SET;
-    if (!is_wanted || !is_reached(sender, database, mutation->key)) {
-        return;
-    }
-    struct followed *followed = find_followed(sender, database, mutation->key);
-    if (followed == NULL) {
-        mark_dirty(sender, database, mutation->key);
-    } else if (!mutation->is_undo) {
-        follow_mutation(sender, followed, mutation);
-    }
 }
 
 /* ---- Steps ---- */
@@ -356,7 +170,7 @@ static bool has_value(struct transfer_sender *sender, uint32_t database, const s
 {
     const enum load_rank rank = sender->is_finishing ? LOAD_FOR_CLIENT : LOAD_IN_BACKGROUND;
     const bool is_there = keyspace_want(sender->keyspace, database, item, rank) == WANTED_IS_THERE;
-    sender->cold_count += !is_there;
+    sender->awaits_values |= !is_there;
     return is_there;
 }
 
@@ -422,8 +236,8 @@ static void send_pieces(struct transfer_sender *sender)
         bool is_done = large_value_send(&followed->value, &value);
         uint64_t sent = buf_size(&queue->records) - size_before;
         bool has_rest = !is_done && followed->unsent_bytes > sent;
-        set_unsent(sender, followed, has_rest ? followed->unsent_bytes - sent : 0);
-        set_state(sender, followed, is_done ? FOLLOWED_COPIED : FOLLOWED_COPYING);
+        sender_set_unsent(sender, followed, has_rest ? followed->unsent_bytes - sent : 0);
+        sender_set_state(sender, followed, is_done ? FOLLOWED_COPIED : FOLLOWED_COPYING);
     }
 }
 
@@ -442,7 +256,7 @@ static void send_expiry_times(struct transfer_sender *sender)
         }
         record_queue_add_use(queue, sender->keyspace, followed->value.database, item,
                              sender->uses_ms);
-        set_state(sender, followed, FOLLOWED_FINISHED);
+        sender_set_state(sender, followed, FOLLOWED_FINISHED);
     }
 }
 
@@ -453,7 +267,29 @@ static void visit_key(const struct item *item, void *context)
     if (has_value(sender, sender->database, item)) {
         send_key(sender, sender->database, item);
     } else {
-        mark_dirty(sender, sender->database, keyspace_item_key(item));
+        bytes_put_varint(&sender->cold, sender->database);
+        bytes_put_slice(&sender->cold, keyspace_item_key(item));
+        sender->cold_count++;
+    }
+}
+
+/* A key that has changed meanwhile is gone, dirty or followed, or was sent and is sent again. */
+static void send_cold(struct transfer_sender *sender)
+{
+    while (sender->cold_count > 0 && !record_queue_is_full(&sender->queue)) {
+        struct bytes_reader reader = bytes_reader_of(buf_slice(&sender->cold));
+        const uint32_t database = (uint32_t)bytes_get_varint(&reader);
+        const struct slice key = bytes_get_slice(&reader);
+        const struct item *item = keyspace_peek_stored(sender->keyspace, database, key);
+        if (item != NULL && sender_find_followed(sender, database, key) == NULL &&
+            !set_has(set_of(sender->dirty[database]), key)) {
+            if (!has_value(sender, database, item)) {
+                return;
+            }
+            send_key(sender, database, item);
+        }
+        buf_consume(&sender->cold, buf_size(&sender->cold) - bytes_left(&reader));
+        sender->cold_count--;
     }
 }
 
@@ -487,9 +323,10 @@ void transfer_sender_step(struct transfer_sender *sender, struct buf *out, size_
     }
     DEBUG_ASSERT(buf_size(&queue->body) == 0); /* no change is half recorded */
     queue->step_bytes = bytes_max;
-    sender->cold_count = 0;
+    sender->awaits_values = false;
     send_dirty(sender, true);
     send_pieces(sender);
+    send_cold(sender);
     walk(sender);
     if (sender->copied_at == UINT64_MAX && sender->database == KEYSPACE_DATABASES &&
         sender->first[FOLLOWED_COPYING] == NULL && sender->cold_count == 0) {
@@ -512,7 +349,7 @@ struct transfer_progress transfer_sender_progress(const struct transfer_sender *
         .is_copied = queue->taken >= sender->copied_at,
         .is_spoiled = is_spoiled(sender),
         .needs_level = sender->needs_level,
-        .awaits_values = sender->cold_count > 0 && queued == 0,
+        .awaits_values = sender->awaits_values && queued == 0,
         .backlog_bytes = queued + sender->dirty_count * record_bytes + sender->unsent_bytes,
         .held_bytes = queue->records.capacity + sender->followed_count * sizeof(struct followed),
         .keys = sender->keys,
@@ -538,7 +375,7 @@ struct transfer_sender *transfer_sender_create(struct keyspace *keyspace,
     struct transfer_sender *sender = mem_alloc_zeroed(1, sizeof(*sender));
     sender->keyspace = keyspace;
     sender->slots = *slots;
-    sender->recorder = (struct recorder){sender, on_element, on_mutation, on_section};
+    sender->recorder = sender_make_recorder(sender);
     sender->queue.step_bytes = LARGE_BYTES;
     sender->large_bytes = LARGE_BYTES;
     sender->target_level = LEVEL_LATEST;
@@ -591,6 +428,7 @@ void transfer_sender_destroy(struct transfer_sender *sender)
         container_free(sender->followed[i]);
     }
     record_queue_deinit(&sender->queue);
+    buf_deinit(&sender->cold);
     mem_free(sender->sections);
     mem_free(sender->positions);
     mem_free(sender);
