@@ -71,6 +71,7 @@ void numbering_note_shards(struct numbering *numbering, uint64_t last, bool may_
 
 void numbering_note_applied(struct numbering *numbering, uint64_t new_number)
 {
+    numbering->has_applied = true;
     /* The earlier connection sent its writes in order, and did not get as far as this one. */
     if (new_number > numbering->known_last) {
         numbering->is_resuming = false;
@@ -104,8 +105,13 @@ static enum number_history find_history(const struct session *session)
     if (forward_is_on(session)) { /* the earlier writes may all have gone to other shards */
         return NUMBER_BEGINS;
     }
-    return numbering->known_last > 0 || numbering->sent_count > 0 ? NUMBER_CONTINUES
-                                                                  : NUMBER_BEGINS;
+    /* The first writes of a pipeline may have been refused. If they ran instead, and their record
+     * was dropped at once, a store of this level knows that by itself. */
+    const bool has_earlier =
+        keyspace_level(replica_keyspace(session->executor->replica)) < LEVEL_DROPPED_REPLIES
+            ? numbering->sent_count > 0
+            : numbering->has_applied;
+    return numbering->known_last > 0 || has_earlier ? NUMBER_CONTINUES : NUMBER_BEGINS;
 }
 
 struct slice numbering_given(struct session *session)

@@ -24,6 +24,7 @@ struct numbering {
     struct buf given;    /* what numbering_given returned last */
     uint64_t known_last; /* the highest number that was done when CLIENT SESSION ran; 0: none */
     uint64_t sent_count; /* writes since then that may have reached the log */
+    bool has_applied;    /* one of those is known to have been applied */
     bool is_resuming;    /* the next write may have been sent on an earlier connection */
     bool has_failed;     /* CLIENT SESSION failed in a pipeline: writes are refused */
 };

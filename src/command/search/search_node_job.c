@@ -83,8 +83,10 @@ void search_job_note_slots(struct search_job *job)
     } else {
         slots->served = *served;
     }
-    /* A frozen slot is neither served nor hidden. Its target may have it in a later part. */
-    const struct slot_set *undecided = keyspace_undecided_slots(job->node->site.keyspace);
+    /* A frozen slot is neither served nor hidden, and its target may have it in a later part. That
+     * cannot happen in a transaction, because the move waits for its locks. */
+    const struct slot_set *undecided =
+        job->caller != NULL ? NULL : keyspace_undecided_slots(job->node->site.keyspace);
     slots->has_hidden = hidden != NULL || undecided != NULL;
     if (slots->has_hidden) {
         slots->hidden = hidden != NULL ? *hidden : *undecided;
