@@ -263,7 +263,7 @@ uint32_t session_prefetch(const struct session *session, const struct keyspace *
 void session_pop(struct session *session, const struct request *request)
 {
     note_answered(session);
-    cold_reads_pass_on(&session->cold, request->is_cold);
+    cold_reads_pass_on(&session->cold, request->is_cold, executor_now_ms(session->executor));
     due_reads_pass_on(session->executor->replica, &session->due);
     buf_consume(&session->requests, sizeof(*request) + request->bytes);
     if (buf_size(&session->requests) == 0 && session->requests.capacity > SESSION_KEEP_BYTES) {

@@ -346,6 +346,9 @@ void executor_drain(struct session *session, enum drain_mode mode)
     if (mode == DRAIN_READY && replica_is_paused(replica) && !replica_is_cut_off(replica)) {
         return; /* until the script that is at rest has ended */
     }
+    if (session->has_held_replies) {
+        session->cold.free_ms = executor_now_ms(session->executor);
+    }
     session->has_held_replies = false;
     while (!blocked_is_parked(session) && session_peek(session, &request)) {
         enum fate fate = judge(session, &request, mode);

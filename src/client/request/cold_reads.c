@@ -1,6 +1,7 @@
 /* cold_reads.c -- see cold_reads.h. */
 #include "client/request/cold_reads.h"
 
+#include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "command/command_values.h"
 #include "replica/resources/loads.h"
@@ -49,7 +50,8 @@ enum cold_verdict cold_reads_judge(struct session *session, const struct request
     }
     const uint64_t now_ms = executor_now_ms(session->executor);
     reads->orders += loads_of(replica)->orders - orders;
-    reads->since_ms = reads->since_ms == 0 ? now_ms : reads->since_ms;
+    reads->since_ms =
+        reads->since_ms == 0 ? max_u64(request->taken_ms, reads->free_ms) : reads->since_ms;
     return now_ms < reads->since_ms + replica_options(replica)->request_timeout_ms ? COLD_WAITS
                                                                                    : COLD_OVERDUE;
 }

@@ -18,7 +18,8 @@ struct slice;
 struct cold_reads {
     uint64_t coolings; /* keyspace_coolings when the queue was last empty */
     uint64_t orders;   /* of the read at the head of the queue, since it got there */
-    uint64_t since_ms; /* of its wait; 0: it has not waited */
+    uint64_t since_ms; /* from when its timeout counts; 0: it has not waited for a value */
+    uint64_t free_ms;  /* until then, the queue waited for the client or for earlier cold reads */
     uint32_t count;    /* of the queued reads that were cold when they were admitted */
 };
 
@@ -41,8 +42,9 @@ enum cold_verdict {
 enum cold_verdict cold_reads_judge(struct session *session, const struct request *request);
 
 /* That read leaves the queue. */
-static inline void cold_reads_pass_on(struct cold_reads *reads, bool was_cold)
+static inline void cold_reads_pass_on(struct cold_reads *reads, bool was_cold, uint64_t now_ms)
 {
+    reads->free_ms = reads->since_ms != 0 ? now_ms : reads->free_ms;
     reads->count -= was_cold;
     reads->orders = 0;
     reads->since_ms = 0;
