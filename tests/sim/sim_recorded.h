@@ -48,6 +48,7 @@ struct sim_recorded {
     bool is_hampered;               /* one before the last was refused */
     uint64_t taken_ms;              /* the last that was taken */
     uint64_t paused_ms;             /* of its node, in all, when it was */
+    uint64_t running_ms;            /* since then, a command of its own client waited for a value */
 };
 
 /* What a recorder's connection watches. */

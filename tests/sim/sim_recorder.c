@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/min_max.h"
 #include "sim/sim_route.h"
 #include "wire/reply_reader.h"
 
@@ -245,6 +246,7 @@ static void check_wait(struct sim_recorder *recorder, const struct sim_recorded 
     const struct lab_node *node = recorder->client.node;
     uint64_t waited_ms = lab_of(recorder)->now_ms - request->taken_ms;
     waited_ms = lab_by_clock_of(node, waited_ms - (node->paused_ms - request->paused_ms));
+    waited_ms = minus_u64(waited_ms, lab_by_clock_of(node, request->running_ms));
     if (waited_ms > sim_route_patience_ms(recorder->record->sim, &recorder->client) +
                         sim_route_excused_ms(&recorder->client, request->taken_ms) +
                         ANSWER_SLACK_MS) {
@@ -262,6 +264,7 @@ static void on_taken(struct lab_client *client)
             request->taken++;
             request->taken_ms = lab_of(recorder)->now_ms;
             request->paused_ms = client->node->paused_ms;
+            request->running_ms = 0;
             return;
         }
     }
@@ -380,11 +383,15 @@ void sim_recorder_act(struct sim_recorder *recorder)
 
 void sim_recorder_check_waits(struct sim_recorder *recorder)
 {
+    const uint64_t elapsed_ms = lab_of(recorder)->now_ms - recorder->checked_ms;
+    recorder->checked_ms = lab_of(recorder)->now_ms;
     if (recorder->client.session == NULL || recorder->client.node->is_paused) {
         return;
     }
     for (uint32_t i = 0; i < recorder->requests_count; i++) {
         if (is_taken(&recorder->requests[i])) {
+            recorder->requests[i].running_ms +=
+                sim_route_is_running(&recorder->client) ? elapsed_ms : 0;
             check_wait(recorder, &recorder->requests[i]);
         }
     }

@@ -26,6 +26,7 @@ struct sim_recorder {
     struct lab_node *moved_to; /* sim_route.h */
     uint32_t tag;              /* of its keys */
     uint64_t next_ms;
+    uint64_t checked_ms;
     struct sim_recorded requests[SIM_RECORDED_MAX];
     uint32_t requests_count;
     struct sim_recorded again; /* to be sent again; no words: nothing is */
