@@ -287,24 +287,25 @@ def test_a_hung_read_delays_only_its_client_and_costs_the_leadership(new_cluster
 def test_a_full_disk_refuses_writes_and_loses_nothing(new_cluster):
     if subprocess.run(["unshare", "-rm", "true"], check=False).returncode != 0:
         pytest.skip("a small disk cannot be mounted; run as root, and give a container --privileged")
-    cluster = new_cluster(1, [*TIERED, "--disk-reserve=4mb", "--disk-free-min=4mb"])
+    cluster = new_cluster(1, [*TIERED, "--disk-reserve=4mb"])
     node, tag = cluster.running(2), cluster.key_in(2)
     node.stop()
     data, saved = shlex.quote(str(node.data)), shlex.quote(str(node.data.rename(node.data.with_name("saved"))))
     node.data.mkdir()
-    mount = f'mount -t tmpfs -o size=150m,mode=700 disk {data} && cp -a {saved}/. {data} && exec "$@"'
+    mount = f'mount -t tmpfs -o size=300m,mode=700 disk {data} && cp -a {saved}/. {data} && exec "$@"'
     node.wrapper = ["unshare", "-rm", "sh", "-c", mount, "sh"]
     node.restart()
     disk = Path(f"/proc/{node.pid}/root{node.data}")
-    with (disk / "filler").open("wb") as filler:
-        os.posix_fallocate(filler.fileno(), 0, 70 << 20)
+    keys = [f"{{{tag}}}{i}" for i in range(4000)]
+    values = [value_of(i) for i in range(len(keys))]
     with cluster.client() as client:
-        replies = []
-        while not any(str(reply).startswith("DISKFULL") for reply in replies[-100:]):
-            replies += client.pipeline(("SET", f"{{{tag}}}{i}", value_of(i)) for i in range(len(replies), len(replies) + 100))
-        written = [i for i, reply in enumerate(replies) if reply == b"OK"]
-        assert figure(node, "cold_keys") > 0
-        assert client.pipeline(("GET", f"{{{tag}}}{i}") for i in written) == [value_of(i) for i in written]
+        assert {client("SET", *pair) for pair in zip(keys, values)} == {b"OK"}
+        await_cold([node])
+        with (disk / "filler").open("wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - (32 << 20))
+        wait_until("writes are refused", lambda: client.text("SET", tag, "x").startswith("DISKFULL"))
+        assert client.text("APPEND", keys[0], "lost").startswith("DISKFULL")
+        assert client.pipeline(("GET", key) for key in keys) == values
         (disk / "filler").unlink()
         eventually("writes resume", lambda: client.ask("APPEND", f"{{{tag}}}0", "!"))
         assert client.ask("GET", f"{{{tag}}}0") == value_of(0) + b"!"
