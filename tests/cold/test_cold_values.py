@@ -326,6 +326,20 @@ def test_an_import_counts_only_pinned_memory_and_respects_maxdata(new_cluster, t
     check(cluster.running())
 
 
+def test_an_import_does_not_count_replaced_cold_values_as_freed_memory(new_cluster, tmp_path):
+    """The file replaces every cold value with a small one, and adds more small keys than fit."""
+    cluster = filled(new_cluster)
+    limit = MEMORY_BYTES * 3 // 4 * len(cluster.shards)
+    with cluster.client() as client:
+        client.pipeline(("SET", f"own:{i}", "x" * 150) for i in range(limit // 2 // 200))
+    with redis_server("--dir", tmp_path) as port, Client(port) as redis:
+        redis.pipeline(("SET", f"key:{i}", "small") for i in range(KEYS))
+        redis.pipeline(("SET", f"new:{i}", "x" * 150) for i in range(limit * 3 // 5 // 200))
+        redis.ask("SAVE")
+    refused = cluster.control("import", tmp_path / "dump.rdb")
+    assert "the data will not fit" in refused.stderr, refused.stdout + refused.stderr
+
+
 @pytest.mark.one_topology(3, "it replaces a shard")
 def test_a_lost_shard_is_replaced_from_a_backup_that_exceeds_memory(new_cluster, tmp_path):
     cluster = filled(new_cluster)

@@ -90,11 +90,9 @@ bool lab_rows_complete(struct lab_node *node)
             continue;
         }
         rows->pending[i] = rows->pending[--rows->count];
-        rows->reads++;
         struct slice value;
         /* A node whose crash is planned anyway may end this way instead. */
-        const bool is_damaged =
-            rows->is_damaged || (node->state.crash_at != 0 && prng_below(&rows->prng, 2) == 0);
+        const bool is_damaged = node->state.crash_at != 0 && prng_below(&rows->prng, 2) == 0;
         const bool is_read = find(node, &row.name, &value) && !is_damaged;
         const enum result result =
             replica_on_row_read(node->replica, row.number, is_read ? &value : NULL);

@@ -29,8 +29,6 @@ struct lab_rows {
     /* Set by the test at any time. */
     uint64_t value_bytes_max; /* debug-value-memory of the next start */
     uint64_t delay_ms;        /* added to the delay of the node's other state operations */
-    bool is_damaged;          /* all reads fail */
-    uint64_t reads;           /* that have ended */
 };
 
 /* Returns debug-value-memory for a start of the node. */

@@ -99,6 +99,19 @@ static uint64_t find_age_ms(const struct replica *replica, const struct call_tab
     return max_u64(seen_ms, held_ms < 0 ? 0 : (uint64_t)held_ms);
 }
 
+/* A lock ends by the timeouts of its origin, which may have the slowest clock of all nodes. */
+static uint64_t find_age_ms_max_at(const struct sim_world *world, const struct lab_node *leader)
+{
+    uint64_t slowest = leader->clock_per_mille;
+    for (uint32_t i = 0; i < world->labs.count; i++) {
+        const struct lab *lab = world->labs.labs[i];
+        for (uint32_t n = 0; n < lab->nodes_count; n++) {
+            slowest = min_u64(slowest, lab->nodes[n].clock_per_mille);
+        }
+    }
+    return find_age_ms_max(world) * leader->clock_per_mille / slowest;
+}
+
 static void check_ages(struct sim_world *world, struct lab_node *leader,
                        const struct call_table *table, const char *name)
 {
@@ -107,7 +120,7 @@ static void check_ages(struct sim_world *world, struct lab_node *leader,
     for (const struct call_record *record = NULL;
          (record = call_table_next(table, record)) != NULL;) {
         const uint64_t age_ms = minus_u64(leader->replica->now_ms, record->seen_ms);
-        if (min_u64(age_ms, known_for_ms) > find_age_ms_max(world) &&
+        if (min_u64(age_ms, known_for_ms) > find_age_ms_max_at(world, leader) &&
             (world->sickness.is_cut ||
              find_age_ms(leader->replica, table, record) < known_for_ms)) {
             lab_fail(leader->lab, "a healthy shard keeps a %s for %" PRIu64 " ms during a %s", name,

@@ -10,6 +10,7 @@
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_until.h"
 #include "cli/data/source_series.h"
+#include "cli/import/import_rdb.h"
 #include "storage/offline/backup_file.h"
 
 /* ---- The request ---- */
@@ -149,13 +150,13 @@ static enum ctl_exit find_in_series(struct source *source, const struct source_r
 
 static bool is_rdb_file(const char *path)
 {
-    char head[8] = "";
+    char head[16];
     FILE *file = fopen(path, "rbe");
-    const bool is_read = file != NULL && fread(head, 1, sizeof(head) - 1, file) > 0;
+    const size_t size = file == NULL ? 0 : fread(head, 1, sizeof(head), file);
     if (file != NULL) {
         (void)fclose(file);
     }
-    return is_read && (strncmp(head, "REDIS", 5) == 0 || strncmp(head, "VALKEY", 6) == 0);
+    return import_rdb_is(slice_of(head, size));
 }
 
 enum ctl_exit source_find(struct source *source, const struct source_request *request)

@@ -30,8 +30,9 @@ struct estimate {
     uint64_t kept;   /* bytes of the cluster's own keys that are not known to be replaced */
     uint64_t kept_whole;
     struct import_pipeline query;
-    uint64_t database; /* that the query has selected */
-    bool has_failed;   /* the cluster did not answer a query */
+    uint64_t pinned[QUERY_COMMANDS + 1]; /* by command: the most that its key is taken to free */
+    uint64_t database;                   /* that the query has selected */
+    bool has_failed;                     /* the cluster did not answer a query */
 };
 
 /* Returns false to stop. */
@@ -110,7 +111,7 @@ static void send_query(struct estimate *estimate)
     for (uint32_t i = 0; i < query->count && !estimate->has_failed; i++) {
         if (query->replies[i]->type == REDIS_REPLY_INTEGER) {
             uint64_t bytes = (uint64_t)query->replies[i]->integer;
-            estimate->kept = minus_u64(estimate->kept, bytes);
+            estimate->kept = minus_u64(estimate->kept, min_u64(bytes, estimate->pinned[i]));
             estimate->kept_whole = minus_u64(estimate->kept_whole, bytes);
         }
     }
@@ -127,7 +128,11 @@ static bool subtract_replaced(struct estimate *estimate, const struct import_rdb
         estimate->database = item->database;
         import_pipeline_select(query, item->database);
     }
-    (void)import_pipeline_begin(query, "MEMORY", 2);
+    /* MEMORY USAGE counts a cold value too. The old value is taken to be as pinned as the new. */
+    uint64_t droppable;
+    const uint64_t bytes = import_footprint(item, &droppable);
+    estimate->pinned[import_pipeline_begin(query, "MEMORY", 2)] =
+        estimate->shard->limits.maxdata != 0 ? bytes - droppable : UINT64_MAX;
     import_pipeline_add_text(query, "USAGE");
     import_pipeline_add(query, item->key);
     if (query->count >= QUERY_COMMANDS || buf_size(&query->request) >= QUERY_BYTES) {
