@@ -140,6 +140,7 @@ $(BUILD)/src/net/http/http_console.o: $(wildcard src/console/*)
 $(BUILD)/src/net/http/http_console.o: CFLAGS += -fno-lto
 $(BUILD)/src/net/http/http_openapi.o: src/net/http/openapi.json
 $(BUILD)/src/net/http/http_openapi.o: CFLAGS += -fno-lto
+$(BUILD)/src/cli/init/init_folders.o: src/cli/init/install.sh conf/prometheus/alerts.yml
 
 # The programs, built on all cores unless -j says otherwise, and the clients of the README's examples.
 first-run:

@@ -11,6 +11,7 @@ COPY deps deps
 RUN deps/install.sh build
 COPY Makefile ./
 COPY src src
+COPY conf/prometheus/alerts.yml conf/prometheus/
 # Variables for make, such as FLAGS_release=-O0.
 ARG MAKEFLAGS
 RUN make -j"$(nproc)"

@@ -178,6 +178,8 @@ enum {
     LEVEL_CHEAP_PICKS = 6,
     /* The option maxdata, and the budgets of command/command_values.h that come with it. */
     LEVEL_COLD_VALUES = 6,
+    /* The errors of JSON paths that reach a limit give that limit. */
+    LEVEL_NAMED_LIMITS = 6,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 6,

@@ -90,6 +90,12 @@ OPTION(server, redis, PORT, "redis", NULL, node, "PORT",
 OPTION(server, bind, WORDS, "bind", "127.0.0.1 -::1", node, "ADDRESS...",
        "addresses on which the client ports listen; a leading '-' makes an address optional",
        .check = config_check_bind, .flags = CONFIG_MUTABLE)
+OPTION(server, unixsocket, STRING, "unixsocket", "", node, "PATH",
+       "Unix socket for Redis clients on this machine; \"\": disabled",
+       .check = config_check_socket_path, .flags = CONFIG_FIXED)
+OPTION(server, unixsocketperm, STRING, "unixsocketperm", "0", node, "MODE",
+       "permissions of the Unix socket in octal, such as 770; 0: as the umask allows",
+       .check = config_check_socket_mode, .flags = CONFIG_FIXED)
 OPTION(server, raft_bind, WORDS, "raft-bind", NULL, node, "ADDRESS...",
        "addresses on which the Raft port listens (default: the same as bind)",
        .check = config_check_bind)

@@ -23,6 +23,9 @@ enum ctl_exit {
 /* Room for the cause of a failure, with its NUL. */
 enum { CTL_ERROR_BYTES = 256 };
 
+/* The port of a target whose host is the path of a Unix socket. */
+enum { CTL_PORT_OF_SOCKET = 0 };
+
 /* A node as the command line names it. Strings are borrowed from it. */
 struct ctl_target {
     char host[LIMIT_ADDRESS_BYTES];

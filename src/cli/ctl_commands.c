@@ -2,7 +2,8 @@
 #include "cli/ctl_commands.h"
 
 const struct ctl_command *const ctl_commands[] = {
-    /* Of a running cluster. */
+    &ctl_command_init,
+    &ctl_command_rotate,
     &ctl_command_status,
     &ctl_command_top,
     &ctl_command_doctor,
@@ -13,21 +14,30 @@ const struct ctl_command *const ctl_commands[] = {
     &ctl_command_demote,
     &ctl_command_transfer,
     &ctl_command_remove,
-    &ctl_command_skip,
-    &ctl_command_rotate,
     &ctl_command_shards,
     &ctl_command_rebalance,
     &ctl_command_shard,
     &ctl_command_backup,
-    &ctl_command_import,
-    &ctl_command_export,
-    /* Of files. */
-    &ctl_command_restore,
-    &ctl_command_recover,
     &ctl_command_verify,
     &ctl_command_times,
+    &ctl_command_restore,
     &ctl_command_log,
+    &ctl_command_recover,
+    &ctl_command_skip,
+    &ctl_command_import,
+    &ctl_command_export,
     NULL,
+};
+
+const struct ctl_command_group ctl_command_groups[] = {
+    {&ctl_command_init, "Set up"},
+    {&ctl_command_status, "Inspect"},
+    {&ctl_command_members, "Change members"},
+    {&ctl_command_shards, "Change shards"},
+    {&ctl_command_backup, "Back up and restore"},
+    {&ctl_command_log, "Repair"},
+    {&ctl_command_import, "Migrate from and to Redis"},
+    {NULL, NULL},
 };
 
 const char ctl_exits[] =

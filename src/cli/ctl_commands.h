@@ -7,6 +7,12 @@
 /* All of them, in the order of --help; NULL ends the list. */
 extern const struct ctl_command *const ctl_commands[];
 
+/* The headings of --help, each with the command that follows it. A NULL command ends the list. */
+extern const struct ctl_command_group {
+    const struct ctl_command *first;
+    const char *title;
+} ctl_command_groups[];
+
 /* What the exit status says, whatever the command. */
 extern const char ctl_exits[];
 
@@ -32,6 +38,7 @@ extern const struct ctl_command ctl_command_import;
 extern const struct ctl_command ctl_command_export;
 
 /* Of files. */
+extern const struct ctl_command ctl_command_init;
 extern const struct ctl_command ctl_command_restore;
 extern const struct ctl_command ctl_command_recover;
 extern const struct ctl_command ctl_command_verify;

@@ -51,14 +51,17 @@ static redisContext *secure(redisContext *plain, const struct ctl_target *target
 redisContext *ctl_connect(const struct ctl_target *target, char *error, size_t error_bytes)
 {
     struct timeval timeout = {TIMEOUT_SECONDS, 0};
-    redisContext *context = redisConnectWithTimeout(target->host, target->port, timeout);
+    const bool is_socket = target->port == CTL_PORT_OF_SOCKET;
+    redisContext *context = is_socket
+                                ? redisConnectUnixWithTimeout(target->host, timeout)
+                                : redisConnectWithTimeout(target->host, target->port, timeout);
     if (context == NULL || context->err != 0) {
         (void)snprintf(error, error_bytes, "%s",
                        context == NULL ? "out of memory" : context->errstr);
         redisFree(context);
         return NULL;
     }
-    if (target->tls != NULL) {
+    if (target->tls != NULL && !is_socket) { /* then TLS is only for the other nodes */
         context = secure(context, target, error, error_bytes);
         if (context == NULL) {
             return NULL;
@@ -101,7 +104,9 @@ const char *ctl_remedy(const char *error)
 {
     return is_failed_login(error)
                ? "the password is taken from -a, or from REDISCLI_AUTH or "
-                 "QUORUM_REQUIREPASS of the environment, and the user from --user or QUORUM_USER"
+                 "QUORUM_REQUIREPASS of the environment, and the user from --user or QUORUM_USER. "
+                 "Without them, it is taken from a profile that lists this address, or with sudo "
+                 "from the node's configuration"
                : "";
 }
 
@@ -111,10 +116,10 @@ void ctl_explain_first_failure(const struct ctl_target *target, char *error)
     if (ctl_error_is(error, "Protocol error, got \"H\"")) {
         remedy = "this is an HTTP port; give the node's Redis port";
     } else if (ctl_error_is(error, "Server closed") || ctl_error_is(error, "Connection reset")) {
-        remedy =
-            target->tls != NULL
-                ? "if the node demands a client certificate, give --cert and --key"
-                : "give the node's Redis port, not its Raft port, and add --tls for a TLS port";
+        remedy = target->tls != NULL
+                     ? "if the node demands a client certificate, give --cert and --key"
+                     : "give the node's Redis port, not its Raft port, and add --tls for a TLS "
+                       "port, or use a profile (--profile, or sudo on the node's machine)";
     }
     if (remedy != NULL) {
         const size_t size = strlen(error);

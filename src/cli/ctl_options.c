@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/number.h"
 #include "base/slot_set.h"
@@ -22,6 +23,8 @@ static const struct row {
     [CTL_OPTION_HELP] = {"--help", 0, NOTHING, 0},
     [CTL_OPTION_HOST] = {"--host", 'h', HOST, 0},
     [CTL_OPTION_PORT] = {"--port", 'p', PORT, 0},
+    [CTL_OPTION_SOCKET] = {"--socket", 's', TEXT, offsetof(struct ctl_options, socket)},
+    [CTL_OPTION_PROFILE] = {"--profile", 0, TEXT, offsetof(struct ctl_options, profile)},
     [CTL_OPTION_PASSWORD] = {"--password", 'a', TEXT,
                              offsetof(struct ctl_options, target.password)},
     [CTL_OPTION_USER] = {"--user", 0, TEXT, offsetof(struct ctl_options, target.user)},
@@ -31,6 +34,7 @@ static const struct row {
     [CTL_OPTION_FORCE] = {"--force", 'f', NOTHING, 0},
     [CTL_OPTION_LEARNER] = {"--learner", 0, NOTHING, 0},
     [CTL_OPTION_FULL] = {"--full", 0, NOTHING, 0},
+    [CTL_OPTION_BRIEF] = {"--brief", 0, NOTHING, 0},
     [CTL_OPTION_DRY_RUN] = {"--dry-run", 0, NOTHING, 0},
     [CTL_OPTION_WAIT_FOR_SHARDS] = {"--wait-for-shards", 0, COUNT,
                                     offsetof(struct ctl_options, awaited_shards)},
@@ -72,6 +76,10 @@ static const struct row {
                                  offsetof(struct ctl_options, json_version)},
     [CTL_OPTION_DATA] = {"--data", 0, TEXT, offsetof(struct ctl_options, data)},
     [CTL_OPTION_CONF] = {"--conf", 0, TEXT, offsetof(struct ctl_options, conf)},
+    [CTL_OPTION_SHARDS] = {"--shards", 0, COUNT, offsetof(struct ctl_options, shards)},
+    [CTL_OPTION_ZONES] = {"--zones", 0, LIST, offsetof(struct ctl_options, zones)},
+    [CTL_OPTION_MEMORY] = {"--memory", 0, TEXT, offsetof(struct ctl_options, memory)},
+    [CTL_OPTION_ARCHIVE] = {"--archive", 0, TEXT, offsetof(struct ctl_options, archive)},
     [CTL_OPTION_TLS] = {"--tls", 0, NOTHING, 0},
     [CTL_OPTION_CACERT] = {"--cacert", 0, TEXT, offsetof(struct ctl_options, tls.ca_file)},
     [CTL_OPTION_CACERTDIR] = {"--cacertdir", 0, TEXT, offsetof(struct ctl_options, tls.ca_dir)},
@@ -347,10 +355,17 @@ static void take_node_certificate(struct ctl_options *out)
 static bool settle_port(struct reading *reading)
 {
     struct ctl_options *out = reading->out;
+    if (out->socket != NULL) { /* it wins over -h and -p, as in redis-cli */
+        out->target.port = CTL_PORT_OF_SOCKET;
+        out->is_port_named = true;
+        return set_host(&out->target, out->socket) ||
+               fail(reading, "too long a path:", out->socket);
+    }
+    const char *port = variable("QUORUM_REDIS");
+    out->is_port_named = port != NULL || ctl_options_has(out, CTL_OPTION_PORT);
     if (!takes(reading->command, CTL_OPTION_PORT) || ctl_options_has(out, CTL_OPTION_PORT)) {
         return true;
     }
-    const char *port = variable("QUORUM_REDIS");
     const char *tls_port = variable("QUORUM_TLS_PORT");
     bool is_tls_only = port != NULL && strcmp(port, "0") == 0;
     /* For a service named quorum-tls, Kubernetes sets QUORUM_TLS_PORT to a URL. */
@@ -363,6 +378,7 @@ static bool settle_port(struct reading *reading)
         take_node_certificate(out);
     }
     out->target.tls = &out->tls;
+    out->is_port_named = true;
     return set_port(&out->target, tls_port) ||
            fail(reading, "the environment variable QUORUM_TLS_PORT is not a valid port:", tls_port);
 }
@@ -381,6 +397,13 @@ bool ctl_options_parse(const struct ctl_command *command, int argc, const char *
            settle_port(&reading);
 }
 
+bool ctl_options_want_brief(const struct ctl_options *options)
+{
+    return !ctl_options_has(options, CTL_OPTION_JSON) &&
+           !ctl_options_has(options, CTL_OPTION_FULL) &&
+           (ctl_options_has(options, CTL_OPTION_BRIEF) || isatty(STDOUT_FILENO) == 1);
+}
+
 const char *ctl_option_name(enum ctl_option option, bool *takes_value)
 {
     *takes_value = rows[option].kind != NOTHING;
@@ -388,11 +411,18 @@ const char *ctl_option_name(enum ctl_option option, bool *takes_value)
 }
 
 const char ctl_node_help[] =
+    "  --profile FILE   addresses, TLS files and credentials, as quorumctl init\n"
+    "                   writes them. The default is the first that exists of\n"
+    "                   $QUORUMCTL_PROFILE, ~/.config/quorum/profile and\n"
+    "                   /etc/quorum-deployment/profile, or else a node's configuration\n"
+    "                   in /etc/quorum. Each applies only to the addresses in it, and\n"
+    "                   the options and variables below override it\n"
     "  -h HOST          host of the node to connect to; default: localhost\n"
     "  -p PORT          Redis port of the node; default: $QUORUM_REDIS, or 6379. With\n"
     "                   --tls, or if $QUORUM_REDIS is 0, the default is\n"
     "                   $QUORUM_TLS_PORT. In the second case, without --tls, the\n"
     "                   node's own certificate files ($QUORUM_TLS_...) are used\n"
+    "  -s PATH          Unix socket of the node, instead of -h and -p\n"
     "  -a PASSWORD      password; default: $REDISCLI_AUTH, or $QUORUM_REQUIREPASS.\n"
     "                   Unlike -a, these variables are hidden from other users of\n"
     "                   this machine\n"

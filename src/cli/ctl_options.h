@@ -12,6 +12,8 @@ enum ctl_option {
     CTL_OPTION_HELP,
     CTL_OPTION_HOST,
     CTL_OPTION_PORT,
+    CTL_OPTION_SOCKET,
+    CTL_OPTION_PROFILE,
     CTL_OPTION_PASSWORD,
     CTL_OPTION_USER,
     CTL_OPTION_READY,
@@ -20,6 +22,7 @@ enum ctl_option {
     CTL_OPTION_FORCE,
     CTL_OPTION_LEARNER,
     CTL_OPTION_FULL,
+    CTL_OPTION_BRIEF,
     CTL_OPTION_DRY_RUN,
     CTL_OPTION_WAIT_FOR_SHARDS,
     CTL_OPTION_EXCLUDE,
@@ -56,6 +59,10 @@ enum ctl_option {
     CTL_OPTION_JSON_VERSION,
     CTL_OPTION_DATA,
     CTL_OPTION_CONF,
+    CTL_OPTION_SHARDS,
+    CTL_OPTION_ZONES,
+    CTL_OPTION_MEMORY,
+    CTL_OPTION_ARCHIVE,
     CTL_OPTION_TLS,
     CTL_OPTION_CACERT,
     CTL_OPTION_CACERTDIR,
@@ -70,7 +77,8 @@ enum ctl_option {
 /* What every command takes that asks a node. */
 #define CTL_OPTIONS_NODE                                                                           \
     (CTL_BIT(CTL_OPTION_HOST) | CTL_BIT(CTL_OPTION_PORT) | CTL_BIT(CTL_OPTION_PASSWORD) |          \
-     CTL_BIT(CTL_OPTION_USER) | CTL_OPTIONS_TLS)
+     CTL_BIT(CTL_OPTION_USER) | CTL_BIT(CTL_OPTION_SOCKET) | CTL_BIT(CTL_OPTION_PROFILE) |         \
+     CTL_OPTIONS_TLS)
 #define CTL_OPTIONS_TLS                                                                            \
     (CTL_BIT(CTL_OPTION_TLS) | CTL_BIT(CTL_OPTION_CACERT) | CTL_BIT(CTL_OPTION_CACERTDIR) |        \
      CTL_BIT(CTL_OPTION_CERT) | CTL_BIT(CTL_OPTION_KEY) | CTL_BIT(CTL_OPTION_SNI) |                \
@@ -82,7 +90,14 @@ enum { CTL_ARGUMENTS_MAX = LIMIT_MEMBERS, CTL_LIST_BYTES = 256 };
 struct ctl_options {
     uint64_t given; /* CTL_BIT of each option that was */
     struct ctl_target target;
-    struct ctl_tls tls; /* of target, if it has any */
+    bool is_port_named; /* by a flag or a variable */
+    struct ctl_tls tls; /* of the flags or variables */
+    const char *socket;
+    const char *profile;
+    uint64_t shards;
+    char zones[CTL_LIST_BYTES]; /* joined by commas, as omit is */
+    const char *memory;
+    const char *archive;
     const char *id;
     const char *raft;
     const char *http;
@@ -120,6 +135,10 @@ static inline bool ctl_options_has(const struct ctl_options *options, enum ctl_o
 {
     return (options->given & CTL_BIT(option)) != 0;
 }
+
+/* Whether to print for a person: with --brief, or on a terminal without --full. Pipes get the full
+ * text, because scripts read it. */
+bool ctl_options_want_brief(const struct ctl_options *options);
 
 /* A command of quorumctl. */
 struct ctl_command {

@@ -48,7 +48,7 @@ static size_t width_of(const struct ctl_table *table)
 {
     size_t width = 0;
     for (int i = 0; i < table->columns_count; i++) {
-        width += table->is_left_out[i] ? 0 : table->widths[i] + (i == 0 ? 0 : GAP_BYTES);
+        width += table->is_left_out[i] ? 0 : table->widths[i] + (width == 0 ? 0 : GAP_BYTES);
     }
     return width;
 }
@@ -71,8 +71,15 @@ static void write_cell(const struct ctl_table *table, int column, const char *te
         return;
     }
     int width = (int)table->widths[column];
-    bool is_last = column + 1 == table->columns_count;
-    const char *gap = column == 0 ? "" : "  ";
+    bool is_last = true;
+    for (int i = column + 1; i < table->columns_count; i++) {
+        is_last &= table->is_left_out[i];
+    }
+    bool is_first = true;
+    for (int i = 0; i < column; i++) {
+        is_first &= table->is_left_out[i];
+    }
+    const char *gap = is_first ? "" : "  ";
     if (table->columns[column].is_number) {
         buf_append_format(out, "%s%*s", gap, width, text);
     } else {

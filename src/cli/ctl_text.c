@@ -114,3 +114,20 @@ const char *ctl_text_http(const char *http, const char *https, char out[CTL_HTTP
     (void)snprintf(out, CTL_HTTP_TEXT_BYTES, "https://%s", https);
     return https[0] == '\0' ? "-" : out;
 }
+
+void ctl_text_wrap(struct buf *out, size_t column, struct slice words)
+{
+    for (size_t at = column; words.size > 0;) {
+        const struct slice word = slice_take_word(&words);
+        if (at > column && at + 1 + word.size > CTL_TERMINAL_COLUMNS) {
+            buf_append_format(out, "\n%*s", (int)column, "");
+            at = column;
+        } else if (at > column) {
+            buf_append_byte(out, ' ');
+            at++;
+        }
+        buf_append_slice(out, word);
+        at += word.size;
+    }
+    buf_append_byte(out, '\n');
+}

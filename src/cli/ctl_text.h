@@ -35,6 +35,11 @@ const char *ctl_text_slots(char out[CTL_SLOTS_BYTES], const struct slot_set *slo
 /* Appends text as one word of a shell's command line: as it is, or in single quotes. */
 void ctl_text_shell(struct buf *out, const char *text);
 
+/* Appends words and a line end. Lines are broken to fit a terminal, and further ones are indented
+ * by column, at which the caller's line stands. */
+enum { CTL_TERMINAL_COLUMNS = 80 };
+void ctl_text_wrap(struct buf *out, size_t column, struct slice words);
+
 /* Writes what is in out to standard output, and empties it. */
 void ctl_text_flush(struct buf *out);
 

@@ -247,7 +247,7 @@ static const char *check_name(const struct tls_stream *stream, const char *host,
         (tls->server_name != NULL && tls_stream_is_of_host(stream, tls->server_name))) {
         return NULL;
     }
-    if (has_authority(tls)) {
+    if (has_authority(tls) && !tls->needs_name) {
         warn_of_mismatch(host);
         return NULL;
     }

@@ -5,6 +5,7 @@
 #include "base/logger.h"
 #include "base/version.h"
 #include "cli/ctl_commands.h"
+#include "cli/ctl_profile.h"
 #include "cli/ctl_text.h"
 
 static const struct ctl_command *find(const char *name)
@@ -20,8 +21,12 @@ static void write_usage(struct buf *out)
 {
     buf_append_format(out, "Usage: quorumctl COMMAND ...\n"
                            "       quorumctl COMMAND --help\n"
-                           "       quorumctl --help | --version\n\n");
+                           "       quorumctl --help | --version\n");
+    const struct ctl_command_group *group = ctl_command_groups;
     for (int i = 0; ctl_commands[i] != NULL; i++) {
+        if (ctl_commands[i] == group->first) {
+            buf_append_format(out, "\n%s:\n", (group++)->title);
+        }
         buf_append_format(out, "  %-9s %s\n", ctl_commands[i]->name, ctl_commands[i]->summary);
     }
     buf_append_format(out, "\nExit status: %s\n", ctl_exits);
@@ -65,6 +70,10 @@ static enum ctl_exit run(const struct ctl_command *command, int argc, char **arg
     if (ctl_options_has(&options, CTL_OPTION_HELP)) {
         return print_help(command);
     }
+    if ((command->options & CTL_BIT(CTL_OPTION_PROFILE)) != 0 &&
+        !ctl_profile_apply(&options, command != &ctl_command_ping)) {
+        return CTL_USAGE;
+    }
     logger_set_sink(print_line, NULL);
     logger_set_level(LOGGER_WARNING);
     return command->run(&options);
@@ -80,10 +89,16 @@ int main(int argc, char **argv)
         (void)printf("quorumctl " QUORUM_VERSION " sha=%s\n", version_commit());
         return CTL_OK;
     }
-    if (strcmp(name, "--help") == 0 || (strcmp(name, "help") == 0 && argc == 2)) {
+    if (strcmp(name, "--help") == 0 || (strcmp(name, "-h") == 0 && argc == 2) ||
+        (strcmp(name, "help") == 0 && argc == 2)) {
         return (int)print_usage(stdout, CTL_OK);
     }
     bool is_about = strcmp(name, "help") == 0; /* "help COMMAND" */
+    if (name[0] == '-') {
+        (void)fprintf(stderr, "quorumctl: the command comes before its options, as in 'quorumctl "
+                              "status -h HOST'; see quorumctl --help\n");
+        return CTL_USAGE;
+    }
     const struct ctl_command *command = find(is_about ? argv[2] : name);
     if (command == NULL) {
         (void)fprintf(stderr, "quorumctl: there is no command '%s'; see quorumctl --help\n",

@@ -83,7 +83,8 @@ bool session_is_evicted(const struct session *session)
 
 bool session_is_local(const struct session *session)
 {
-    return strncmp(session->address, "127.", 4) == 0 || strncmp(session->address, "[::1]", 5) == 0;
+    return session->is_unix || strncmp(session->address, "127.", 4) == 0 ||
+           strncmp(session->address, "[::1]", 5) == 0;
 }
 
 uint32_t session_wrong_passwords(const struct session *session)

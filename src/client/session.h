@@ -35,6 +35,7 @@ struct session_options {
     bool is_local_reader;      /* starts with READONLY in force */
     bool has_tls;
     bool has_certificate;
+    bool is_unix;          /* it has come through a Unix socket, and both addresses are "path:0" */
     bool stays_on_shard;   /* the session starts with CLIENT ROUTING SHARD set */
     bool is_on_plain_port; /* cluster-enabled does not apply to it */
     struct slice retry_id; /* its write has number 1 under this id (HTTP); empty: none */

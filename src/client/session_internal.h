@@ -121,6 +121,7 @@ struct session {
     uint64_t slot_timeout_ms; /* when its last WAIT_SLOT has timed out */
     bool is_local_reader;     /* READONLY */
     bool has_tls;
+    bool is_unix;
     bool has_certificate;
     bool is_on_plain_port;
     bool awaits_debugger;     /* its EVAL is the next to be answered: session_debug */

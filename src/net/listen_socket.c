@@ -8,11 +8,18 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/logger.h"
 
 enum { PORT_TEXT_BYTES = 8 };
+
+static int depth_of(uint32_t backlog)
+{
+    return backlog == 0 || backlog > SOMAXCONN ? SOMAXCONN : (int)backlog;
+}
 
 /* Opens, binds and listens on one address; on failure closes again and leaves errno as it was. */
 static int open_socket(const struct addrinfo *address, const struct listen_socket_options *options,
@@ -24,8 +31,6 @@ static int open_socket(const struct addrinfo *address, const struct listen_socke
         return -1;
     }
     int on = 1;
-    bool is_deepest = options->backlog == 0 || options->backlog > SOMAXCONN;
-    int depth = is_deepest ? SOMAXCONN : (int)options->backlog;
     *doing = "set up the socket for";
     bool failed = setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0;
     if (!failed && address->ai_family == AF_INET6) {
@@ -40,7 +45,7 @@ static int open_socket(const struct addrinfo *address, const struct listen_socke
     }
     if (!failed) {
         *doing = "listen on";
-        failed = listen(descriptor, depth) < 0;
+        failed = listen(descriptor, depth_of(options->backlog)) < 0;
     }
     if (failed) {
         int error = errno;
@@ -123,5 +128,49 @@ enum result listen_socket_open(const char *address, const struct listen_socket_o
         return is_harmless ? RESULT_NOT_FOUND : RESULT_IO;
     }
     *out = (struct listen_socket){descriptor, bound_port(descriptor)};
+    return RESULT_OK;
+}
+
+/* Returns NULL if the path is free now, or else why it is not. */
+static const char *clear_path(const struct sockaddr_un *address)
+{
+    struct stat status;
+    if (lstat(address->sun_path, &status) != 0) {
+        return NULL;
+    }
+    if (!S_ISSOCK(status.st_mode)) {
+        return "it is not a socket; remove it, or set unixsocket to another path";
+    }
+    const int probe = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const bool is_stale = connect(probe, (const struct sockaddr *)address, sizeof(*address)) != 0 &&
+                          errno == ECONNREFUSED;
+    (void)close(probe);
+    return is_stale && unlink(address->sun_path) == 0
+               ? NULL
+               : "another process or user has it; give each node a unixsocket of its own";
+}
+
+enum result listen_socket_open_unix(const char *path, uint32_t mode, uint32_t backlog,
+                                    struct listen_socket *out)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
+    const char *obstacle = clear_path(&address);
+    if (obstacle != NULL) {
+        logger_log(LOGGER_ERROR, "Cannot listen on the Unix socket %s: %s.", path, obstacle);
+        return RESULT_IO;
+    }
+    /* Nobody can connect before listen, so the mode holds for the first client too. */
+    const int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (descriptor < 0 || bind(descriptor, (struct sockaddr *)&address, sizeof(address)) != 0 ||
+        (mode != 0 && chmod(path, mode) != 0) || listen(descriptor, depth_of(backlog)) != 0) {
+        logger_log(LOGGER_ERROR,
+                   "Cannot listen on the Unix socket %s: %s. Its directory must exist, and this "
+                   "user must be able to write to it.",
+                   path, strerror(errno));
+        (void)close(descriptor);
+        return RESULT_IO;
+    }
+    *out = (struct listen_socket){descriptor, 0};
     return RESULT_OK;
 }

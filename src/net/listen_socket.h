@@ -1,4 +1,4 @@
-/* listen_socket.h -- opens one listening TCP socket; what listener.h accepts on. */
+/* listen_socket.h -- opens one listening TCP or Unix socket; what listener.h accepts on. */
 #ifndef QUORUM_NET_LISTEN_SOCKET_H
 #define QUORUM_NET_LISTEN_SOCKET_H
 
@@ -33,6 +33,11 @@ struct listen_socket_options {
 MUST_CHECK enum result listen_socket_open(const char *address,
                                           const struct listen_socket_options *options,
                                           struct listen_socket *out);
+
+/* Listens at a path, which gets this mode unless it is 0. Replaces a socket on which nobody
+ * listens. RESULT_IO is logged with its remedy. */
+MUST_CHECK enum result listen_socket_open_unix(const char *path, uint32_t mode, uint32_t backlog,
+                                               struct listen_socket *out);
 
 /* Whether other sockets of this user may listen at the same address and port. */
 void listen_socket_share(int descriptor, bool is_shared);

@@ -16,6 +16,7 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -43,6 +44,7 @@ struct listener {
     int descriptor;
     int reserve_descriptor; /* -1 when it could not be opened again yet */
     uint16_t port;
+    char *path; /* of a Unix socket, or NULL */
 };
 
 /* ---- Accepting ---- */
@@ -232,6 +234,18 @@ enum result listener_open(struct loop *loop, const struct listener_options *opti
     return RESULT_OK;
 }
 
+enum result listener_open_unix(struct loop *loop, const struct listener_options *options,
+                               const char *path, uint32_t mode, struct listener **out)
+{
+    struct listen_socket socket;
+    const enum result result = listen_socket_open_unix(path, mode, options->backlog, &socket);
+    if (result == RESULT_OK) {
+        *out = create(loop, options, socket);
+        (*out)->path = mem_copy_string(path);
+    }
+    return result;
+}
+
 uint16_t listener_port(const struct listener *listener)
 {
     return listener->port;
@@ -241,6 +255,10 @@ static void close_one(struct listener *listener)
 {
     if (listener->is_closed_flag != NULL) {
         *listener->is_closed_flag = true;
+    }
+    if (listener->path != NULL) {
+        (void)unlink(listener->path);
+        mem_free(listener->path);
     }
     event_free(listener->read_event);
     event_free(listener->sleep_event);
@@ -279,6 +297,12 @@ void listener_format_address(const struct sockaddr *address, char *text)
     char host[INET6_ADDRSTRLEN] = "?";
     unsigned port = 0;
     bool is_bracketed = false;
+    if (address->sa_family == AF_UNIX) {
+        (void)snprintf(text, LISTENER_ADDRESS_TEXT_BYTES, "%.*s:0",
+                       (int)(LISTENER_ADDRESS_TEXT_BYTES - sizeof(":0")),
+                       ((const struct sockaddr_un *)(const void *)address)->sun_path);
+        return;
+    }
     if (address->sa_family == AF_INET) {
         const struct sockaddr_in *v4 = (const struct sockaddr_in *)(const void *)address;
         (void)inet_ntop(AF_INET, &v4->sin_addr, host, sizeof(host));
@@ -305,5 +329,5 @@ bool listener_is_loopback(const struct sockaddr *address)
         return is_mapped(address) ? v6->sin6_addr.s6_addr[12] == IN_LOOPBACKNET
                                   : IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
     }
-    return false;
+    return address->sa_family == AF_UNIX;
 }

@@ -1,4 +1,4 @@
-/* listener.h -- listening TCP sockets on the event loop, and addresses as text.
+/* listener.h -- listening sockets on the event loop, and addresses as text.
  *
  * What is common to every listener of a node: non-blocking, close-on-exec, SO_REUSEADDR, IPv6
  * sockets take IPv6 only. A failed accept never stops the listener. When the process runs out of
@@ -50,6 +50,11 @@ struct listener_options {
 MUST_CHECK enum result listener_open(struct loop *loop, const struct listener_options *options,
                                      struct listener **out);
 
+/* Listens on a Unix socket instead of the addresses and port, as listen_socket_open_unix does.
+ * Closing the listener removes the path. */
+MUST_CHECK enum result listener_open_unix(struct loop *loop, const struct listener_options *options,
+                                          const char *path, uint32_t mode, struct listener **out);
+
 /* The port in use. */
 uint16_t listener_port(const struct listener *listener);
 
@@ -59,11 +64,13 @@ void listener_retire(struct listener *listener);
 /* Closes the sockets: further connections are refused. NULL is allowed. */
 void listener_close(struct listener *listener);
 
-/* Writes "host:port" ("[host]:port" for IPv6, "?:0" for what is neither) with NUL. text has room
- * for LISTENER_ADDRESS_TEXT_BYTES. An IPv4 address mapped into IPv6 is written as IPv4. */
+/* Writes "host:port" ("[host]:port" for IPv6, "path:0" for a Unix socket, else "?:0") with NUL.
+ * text has room for LISTENER_ADDRESS_TEXT_BYTES. An IPv4 address mapped into IPv6 is written as
+ * IPv4. */
 void listener_format_address(const struct sockaddr *address, char *text);
 
-/* Whether the address is of this machine's loopback: 127.0.0.0/8, ::1, or the former in IPv6. */
+/* Whether the address is of this machine alone: a Unix socket, 127.0.0.0/8, ::1, or the former in
+ * IPv6. */
 bool listener_is_loopback(const struct sockaddr *address);
 
 #endif

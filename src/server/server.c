@@ -259,7 +259,13 @@ static void greet_members(const struct server *server, const struct server_data 
 
 static void greet(const struct server *server, const struct server_data *data)
 {
+    struct replica_status status;
+    replica_get_status(server->loop.replica, &status);
     greet_members(server, data);
+    if (replica_get_options(server->loop.replica).is_unconfigured && status.raft.term == 0 &&
+        replica_configuration(server->loop.replica)->members_count > 1) {
+        logger_log(LOGGER_WARNING, REPLICA_UNCONFIGURED_HINT);
+    }
     logger_log(LOGGER_NOTICE,
                "ready in %llu ms: redis on port %u, http on port %u, raft on port %u",
                (unsigned long long)(loop_monotonic_us() / 1000 - server->started_ms),

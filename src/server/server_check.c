@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/logger.h"
 #include "server/server.h"
@@ -99,6 +100,9 @@ bool server_check(const struct config *config, struct buf *text)
     is_good &= check_tls(config);
     is_good &= check_output("audit-log", config->audit_log, config->data);
     is_good &= check_output("pidfile", config->pidfile, config->data);
+    if (access(config->unixsocket, F_OK) != 0) { /* an existing one may be the running node's */
+        is_good &= check_output("unixsocket", config->unixsocket, config->data);
+    }
     is_good &= check_users(config);
     is_good &= check_binds(config, &findings);
     logger_set_sink(NULL, NULL);

@@ -138,7 +138,8 @@ static const struct entrance *open_moving(struct server *server, const struct co
 
 static bool has_redis_port(const struct config *config)
 {
-    return config->redis != 0 || config->tls_port != 0 || config->plain_port != 0;
+    return config->redis != 0 || config->tls_port != 0 || config->plain_port != 0 ||
+           config->unixsocket[0] != '\0';
 }
 
 static void move_all(struct server *server, const struct config *next,
@@ -180,6 +181,14 @@ bool server_listen_begin(struct server *server)
         }
         move_entrance(server, entrance, config, listener);
     }
+    if (config->unixsocket[0] == '\0') {
+        return true;
+    }
+    if (resp_server_listen_unix(server->resp, config->unixsocket, config_socket_mode(config)) !=
+        RESULT_OK) {
+        return false;
+    }
+    logger_log(LOGGER_NOTICE, "listening for redis on the Unix socket %s", config->unixsocket);
     return true;
 }
 

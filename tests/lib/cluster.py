@@ -74,7 +74,7 @@ def release_ports() -> None:
 def environment(**more: str) -> dict[str, str]:
     """Returns this process's environment without what would configure a node or quorumctl."""
     kept = {name: value for name, value in os.environ.items()
-            if not name.startswith("QUORUM_") and name != "REDISCLI_AUTH"}
+            if not name.startswith("QUORUM") and name != "REDISCLI_AUTH"}
     return {**kept, "LC_ALL": "C", **more}
 
 

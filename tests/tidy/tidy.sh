@@ -54,7 +54,7 @@ order() {
     storage) echo 'file sqlite log state transfer offline' ;;
     net) echo '. resp|http|peer' ;;
     server) echo 'config .' ;;
-    cli) echo '. cluster shard store replay archive data replace import doctor top' ;;
+    cli) echo '. cluster shard store replay archive data replace import doctor top init' ;;
     esac
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "cli/ctl_text.h"
 
 /* Names and reasons that nodes tell are limited; what is longer is cut. */
 enum { TEXT_BYTES = 1024 };
@@ -63,6 +64,35 @@ void ctl_findings_write(const struct ctl_findings *findings, struct buf *out)
         ctl_finding_write(&findings->items[i], out);
         buf_append_byte(out, '\n');
     }
+}
+
+void ctl_findings_write_brief(const struct ctl_findings *findings, enum ctl_grade least,
+                              struct buf *out)
+{
+    enum { COLUMN = 9 };
+    for (int grade = CTL_PROBLEM; grade >= (int)least; grade--) {
+        for (int i = 0; i < findings->count; i++) {
+            const struct ctl_finding *item = &findings->items[i];
+            if ((int)item->grade != grade) {
+                continue;
+            }
+            buf_append_format(out, "%-*s", COLUMN, ctl_grade_names[grade]);
+            ctl_text_wrap(out, COLUMN, slice_of_string(item->text));
+            if (item->remedy[0] != '\0') {
+                buf_append_format(out, "%*s", COLUMN + 3, "-> ");
+                ctl_text_wrap(out, COLUMN + 3, slice_of_string(item->remedy));
+            }
+        }
+    }
+}
+
+int ctl_findings_count(const struct ctl_findings *findings, enum ctl_grade grade)
+{
+    int count = 0;
+    for (int i = 0; i < findings->count; i++) {
+        count += findings->items[i].grade == grade;
+    }
+    return count;
 }
 
 json_t *ctl_findings_json(const struct ctl_findings *findings)

@@ -45,6 +45,12 @@ void ctl_finding_write(const struct ctl_finding *finding, struct buf *out);
 /* Appends such a line for each finding. */
 void ctl_findings_write(const struct ctl_findings *findings, struct buf *out);
 
+/* Appends the findings of at least this grade for a terminal, the worst first. */
+void ctl_findings_write_brief(const struct ctl_findings *findings, enum ctl_grade least,
+                              struct buf *out);
+
+int ctl_findings_count(const struct ctl_findings *findings, enum ctl_grade grade);
+
 /* The findings for programs, an object each; the caller owns it. */
 json_t *ctl_findings_json(const struct ctl_findings *findings);
 

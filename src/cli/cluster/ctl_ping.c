@@ -78,7 +78,7 @@ static enum ctl_exit run(const struct ctl_options *options)
 
 const struct ctl_command ctl_command_ping = {
     .name = "ping",
-    .summary = "check that a node responds or, with --ready, serves reads and writes",
+    .summary = "check that a node responds or, with --ready, serves requests",
     .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--ready]",
     .help = "Exits with status 0 if the node replies PONG. Otherwise it prints the reason.\n"
             "See docs/monitoring.md.\n\n"

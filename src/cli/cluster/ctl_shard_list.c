@@ -224,7 +224,7 @@ static enum ctl_exit run(const struct ctl_options *options)
 
 const struct ctl_command ctl_command_shards = {
     .name = "shards",
-    .summary = "list the shards with their slots, keys, memory and load, and running moves",
+    .summary = "list the shards with their slots, keys, memory, load and moves",
     .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--json]",
     .help = "Lists the shards as one node knows them. Figures of other shards may be a few\n"
             "seconds old. A cluster that is not sharded is shard 0. See docs/sharding.md.\n\n"

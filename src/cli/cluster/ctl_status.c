@@ -8,9 +8,11 @@
 #include "cli/cluster/ctl_quarantine.h"
 #include "cli/cluster/ctl_shard_list.h"
 #include "cli/cluster/ctl_shard_verdict.h"
+#include "cli/cluster/ctl_status_brief.h"
 #include "cli/cluster/ctl_survey.h"
 #include "cli/cluster/ctl_verdict.h"
 #include "cli/ctl_commands.h"
+#include "cli/ctl_profile.h"
 #include "cli/ctl_table.h"
 #include "cli/ctl_text.h"
 
@@ -183,11 +185,6 @@ static void print_table(const struct ctl_survey *survey)
     buf_deinit(&out);
 }
 
-static bool can_serve(const struct ctl_survey *survey)
-{
-    return ctl_survey_is_well(survey) && !ctl_quarantine_stops_service(survey);
-}
-
 static json_t *json_number(uint64_t number)
 {
     return number == CTL_UNKNOWN ? json_null() : json_integer((json_int_t)number);
@@ -238,11 +235,11 @@ static json_t *json_survey(const struct ctl_survey *survey)
     const char *leader = survey->leader < 0 ? NULL : survey->nodes[survey->leader].member.id;
     const char *waits_for;
     uint64_t level = ctl_survey_level(survey, &waits_for);
-    return json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s, s:o}", "well", can_serve(survey),
-                     "cluster_id", survey->cluster_id, "leader", leader, "voters", survey->voters,
-                     "voters_following", survey->followers_of_it, "nodes", nodes, "level",
-                     json_number(level), "level_waits_for", waits_for, "archive_lag_ms",
-                     json_number(ctl_verdict_archive_lag_ms(survey)));
+    return json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s, s:o}", "well",
+                     ctl_verdict_can_serve(survey), "cluster_id", survey->cluster_id, "leader",
+                     leader, "voters", survey->voters, "voters_following", survey->followers_of_it,
+                     "nodes", nodes, "level", json_number(level), "level_waits_for", waits_for,
+                     "archive_lag_ms", json_number(ctl_verdict_archive_lag_ms(survey)));
 }
 
 /* Prints a shard's table, or appends its object to list if that is not NULL. own: the survey of the
@@ -276,7 +273,7 @@ static bool report_shard(const struct ctl_shards *shards, struct ctl_shard *shar
     }
     json_decref(blocked);
     ctl_findings_clear(&locks);
-    bool is_well = is_answered && can_serve(survey);
+    bool is_well = is_answered && ctl_verdict_can_serve(survey);
     shard->sight = is_well ? CTL_SIGHT_LEADER : CTL_SIGHT_DOWN;
     ctl_survey_release(taken);
     mem_free(taken);
@@ -336,7 +333,7 @@ static bool report(const struct ctl_target *asked, const struct ctl_survey *surv
     char error[CTL_ERROR_BYTES];
     struct ctl_shards shards;
     json_t *all = as_json ? json_survey(survey) : NULL;
-    bool is_well = can_serve(survey);
+    bool is_well = ctl_verdict_can_serve(survey);
     if (ctl_shards_read(asked, &shards, error) && ctl_shards_are_several(&shards)) {
         json_t *list = as_json ? json_array() : NULL;
         for (uint32_t i = 0; i < shards.count; i++) {
@@ -365,15 +362,16 @@ static enum ctl_exit run(const struct ctl_options *options)
     struct ctl_target targets[CTL_ARGUMENTS_MAX] = {options->target};
     int count = options->arguments_count;
     for (int i = 0; i < count; i++) {
-        targets[i] = options->target;
-        if (!ctl_target_set_address(&targets[i], options->arguments[i])) {
+        if (!ctl_profile_target_at(options, options->arguments[i], &targets[i])) {
             return ctl_usage("status", "each argument must be host:port");
         }
     }
     struct ctl_survey *survey = mem_alloc(sizeof(*survey));
     int answered = ctl_survey_take(targets, count == 0 ? 1 : count, survey);
-    bool is_well = answered >= 0 &&
-                   report(&targets[answered], survey, ctl_options_has(options, CTL_OPTION_JSON));
+    bool is_well = answered >= 0 && (ctl_options_want_brief(options)
+                                         ? ctl_status_brief(&targets[answered], survey)
+                                         : report(&targets[answered], survey,
+                                                  ctl_options_has(options, CTL_OPTION_JSON)));
     ctl_survey_release(survey);
     mem_free(survey);
     return is_well ? CTL_OK : CTL_NO;
@@ -381,12 +379,15 @@ static enum ctl_exit run(const struct ctl_options *options)
 
 const struct ctl_command ctl_command_status = {
     .name = "status",
-    .summary = "show the role, term, indexes, lag, version and addresses of every node",
-    .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--json] [HOST:PORT]...",
+    .summary = "show whether the cluster is healthy, and the state of every node",
+    .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--full | --brief | --json]\n       [HOST:PORT]...",
     .help = "Gets the member list from one node, then queries every member. If HOST:PORT\n"
             "arguments are given, the first one that responds supplies the list. A member\n"
             "that is unreachable at its Redis address is also tried at the host of its Raft\n"
             "address.\n\n"
+            "On a terminal, status prints a verdict (healthy, degraded or unavailable), the\n"
+            "problems with their remedies, and one table of 80 columns. In a pipe, or with\n"
+            "--full, it prints a wider table and what follows here.\n\n"
             "  ROLE      leader, follower or candidate; learner or joining (cannot vote);\n"
             "            none (not a member); voter (not responding, so its current role is\n"
             "            unknown)\n"
@@ -414,12 +415,15 @@ const struct ctl_command ctl_command_status = {
             "table (JSON: blocked), with the shard that they wait for. A user who may not run\n"
             "QUORUM SHARDS gets one table, and a line for each other shard that is offline\n"
             "(JSON: offline_shards).\n\n"
-            "  --json  print the status as JSON\n",
+            "  --full   print the wide table\n"
+            "  --brief  print as on a terminal\n"
+            "  --json   print the status as JSON\n",
     .exits = "0 there is a leader, and a majority of the voters responds and\n"
              "follows it; 1 there is no such leader, every responding voter is quarantined or\n"
              "has no usable data, a shard is offline, or no node responds;\n"
              "2 invalid command line.",
-    .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_JSON),
+    .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_JSON) | CTL_BIT(CTL_OPTION_FULL) |
+               CTL_BIT(CTL_OPTION_BRIEF),
     .arguments_max = CTL_ARGUMENTS_MAX,
     .run = run,
 };

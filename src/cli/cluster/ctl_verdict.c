@@ -270,6 +270,11 @@ static void judge_node(const struct ctl_node *node, struct ctl_findings *out)
     }
 }
 
+bool ctl_verdict_can_serve(const struct ctl_survey *survey)
+{
+    return ctl_survey_is_well(survey) && !ctl_quarantine_stops_service(survey);
+}
+
 uint64_t ctl_verdict_archive_lag_ms(const struct ctl_survey *survey)
 {
     uint64_t least_ms = CTL_UNKNOWN;

@@ -9,6 +9,9 @@
  * for each thing that is wrong with a node. */
 void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out);
 
+/* Whether the shard has a leader, a majority, and a voter that applies entries. */
+bool ctl_verdict_can_serve(const struct ctl_survey *survey);
+
 /* The lag of the shard's slowest archive, as the node with the newest report sees it. CTL_UNKNOWN:
  * there is no archive. */
 uint64_t ctl_verdict_archive_lag_ms(const struct ctl_survey *survey);

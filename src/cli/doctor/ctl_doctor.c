@@ -29,6 +29,20 @@ static void print(const struct ctl_findings *findings)
     buf_deinit(&out);
 }
 
+static void print_brief(const struct ctl_findings *findings)
+{
+    struct buf out = {0};
+    ctl_findings_write_brief(findings, CTL_HINT, &out);
+    buf_append_format(&out, "%s", buf_size(&out) > 0 ? "\n" : "");
+    for (enum ctl_grade grade = CTL_PROBLEM; grade > CTL_WELL; grade--) {
+        const int count = ctl_findings_count(findings, grade);
+        buf_append_format(&out, "%d %s%s, ", count, ctl_grade_names[grade], count == 1 ? "" : "s");
+    }
+    buf_append_format(&out, "%d ok (--full lists all)\n", ctl_findings_count(findings, CTL_WELL));
+    ctl_text_flush(&out);
+    buf_deinit(&out);
+}
+
 static void print_json(const struct ctl_findings *findings)
 {
     json_t *all = json_pack("{s:b, s:o}", "well", ctl_findings_worst(findings) < CTL_WARNING,
@@ -96,7 +110,11 @@ static enum ctl_exit run(const struct ctl_options *options)
         ctl_findings_remedy(&findings,
                             "for regular backups, run quorumctl backup --to DIR --every 1h");
     }
-    ctl_options_has(options, CTL_OPTION_JSON) ? print_json(&findings) : print(&findings);
+    if (ctl_options_has(options, CTL_OPTION_JSON)) {
+        print_json(&findings);
+    } else {
+        (ctl_options_want_brief(options) ? print_brief : print)(&findings);
+    }
     bool is_well = ctl_findings_worst(&findings) < CTL_WARNING;
     ctl_findings_clear(&findings);
     ctl_survey_release(survey);
@@ -109,10 +127,11 @@ static enum ctl_exit run(const struct ctl_options *options)
 
 const struct ctl_command ctl_command_doctor = {
     .name = "doctor",
-    .summary = "check the cluster and this machine for problems, and suggest remedies",
-    .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--data DIR] [--conf FILE] [--json]",
-    .help = "Prints one line for each check, graded ok, hint, warning or problem, and a\n"
-            "remedy where one is needed.\n\n"
+    .summary = "find problems in the cluster and on this machine, with remedies",
+    .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--data DIR] [--conf FILE]\n       [--full | "
+             "--brief | --json]",
+    .help = "Grades each check as ok, hint, warning or problem, and gives a remedy where one\n"
+            "is needed. On a terminal, it only counts the checks that are ok.\n\n"
             "The cluster checks cover which nodes respond, how many failures the cluster\n"
             "tolerates, versions and the feature level, connections between the nodes,\n"
             "whether this machine can reach every announced address, disks, clocks,\n"
@@ -128,11 +147,13 @@ const struct ctl_command ctl_command_doctor = {
             "  --data DIR   also measure the flush latency of DIR's disk, using a small\n"
             "               temporary file\n"
             "  --conf FILE  also check the configuration file FILE with quorum --check-config\n"
+            "  --full       print one line for each check, which is the default in a pipe\n"
+            "  --brief      print as on a terminal\n"
             "  --json       print the results as JSON\n",
     .exits = "0 no warning or problem was found; 1 there is a warning or a\n"
              "problem; 2 invalid command line; 4 DIR is not writable, or FILE cannot be\n"
              "checked.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_DATA) | CTL_BIT(CTL_OPTION_CONF) |
-               CTL_BIT(CTL_OPTION_JSON),
+               CTL_BIT(CTL_OPTION_JSON) | CTL_BIT(CTL_OPTION_FULL) | CTL_BIT(CTL_OPTION_BRIEF),
     .run = run,
 };

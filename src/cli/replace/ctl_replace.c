@@ -8,6 +8,7 @@
 #include "cli/ctl_clock.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_interrupt.h"
+#include "cli/ctl_profile.h"
 #include "cli/ctl_text.h"
 #include "cli/replace/replace_link.h"
 #include "cli/replace/replace_text.h"
@@ -216,7 +217,7 @@ static const char *read_line(const struct ctl_options *options, struct ctl_targe
         *shard >= LIMIT_SHARDS) {
         return "replace needs the number of the lost shard, as quorumctl shards lists it";
     }
-    if (options->with == NULL || !ctl_target_set_address(new_node, options->with)) {
+    if (options->with == NULL || !ctl_profile_target_at(options, options->with, new_node)) {
         return "replace needs --with HOST:PORT, the Redis address of one of the new nodes";
     }
     if ((options->backup != NULL) == ctl_options_has(options, CTL_OPTION_EMPTY)) {
@@ -259,7 +260,7 @@ static const char *read_until(const struct ctl_options *options, uint64_t shard,
 
 enum ctl_exit ctl_shard_replace(const struct ctl_options *options)
 {
-    struct ctl_target new_node = options->target;
+    struct ctl_target new_node;
     uint64_t shard = 0;
     struct ctl_moment until = {.is_time = false};
     struct archive_group group = {.number = SHARD_NONE};

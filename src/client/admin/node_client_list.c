@@ -31,6 +31,7 @@ static void describe_flags(const struct session *session, char out[FLAGS_BYTES])
         {session->tracking->is_on, 't'},
         {session->tracking->is_redirect_broken, 'R'},
         {session->tracking->is_broadcast, 'B'},
+        {session->is_unix, 'U'},
         {session->is_local_reader, 'r'},
         {session->is_no_evict, 'e'},
         {session->is_no_touch, 'T'}, /* of Redis 7.2 */

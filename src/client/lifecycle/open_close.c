@@ -84,6 +84,7 @@ struct session *session_open(struct executor *executor, const struct session_opt
         numbering_begin(session->numbering, options->retry_id, 1);
     }
     session->descriptor = options->descriptor;
+    session->is_unix = options->is_unix;
     session->reply.out = &session->output;
     session->output_hold_bytes = SIZE_MAX;
     session->reply.protocol = options->kind == SESSION_HTTP ? REPLY_RESP3 : REPLY_RESP2;

@@ -15,7 +15,9 @@ const char *refusal_find_reason(struct replica *replica)
         return disk_stall_find_refusal(replica, STALL_WRITES);
     }
     if (status.raft.leader == RAFT_ID_NONE) {
-        return ERROR_NO_LEADER;
+        return replica_options(replica)->is_unconfigured && status.raft.term == 0 ? ERROR_NO_LEADER
+                   ". " REPLICA_UNCONFIGURED_HINT
+                                                                                  : ERROR_NO_LEADER;
     }
     if (replica_is_paused(replica) && !replica_is_cut_off(replica)) {
         return "CLUSTERDOWN A long script or command kept this node busy for longer than "

@@ -9,6 +9,7 @@
 #include "client/pubsub/fanout.h"
 #include "client/replication/export.h"
 #include "command/command_secret.h"
+#include <string.h>
 
 enum {
     /* Of the arguments of one command, in all. Redis has no such limit; here no turn of the loop
@@ -60,7 +61,8 @@ static void send_line(struct session *monitor, struct slice line)
     }
 }
 
-static void show(struct executor *executor, const char *address,
+/* session: NULL for a call in a script. */
+static void show(struct executor *executor, const struct session *session,
                  const struct command_context *shown)
 {
     if (list_is_empty(&executor->monitors)) {
@@ -69,8 +71,14 @@ static void show(struct executor *executor, const char *address,
     const struct replica_host *host = replica_host(executor->replica);
     int64_t now_us = host->wall_us(host->context);
     struct buf line = {0};
-    buf_append_format(&line, "+%lld.%06d [%u %s]", (long long)(now_us / 1000000),
-                      (int)(now_us % 1000000), (unsigned)shown->database, address);
+    buf_append_format(&line, "+%lld.%06d [%u ", (long long)(now_us / 1000000),
+                      (int)(now_us % 1000000), (unsigned)shown->database);
+    if (session != NULL && session->is_unix) {
+        buf_append_format(&line, "unix:%.*s]", (int)(strlen(session->address) - strlen(":0")),
+                          session->address);
+    } else {
+        buf_append_format(&line, "%s]", session == NULL ? "lua" : session->address);
+    }
     append_arguments(&line, shown->command, shown->arguments, shown->arguments_count);
     buf_append_slice(&line, SLICE_LITERAL("\r\n"));
     fanout_charge(executor->fanout, FANOUT_MONITORS, LINE_STEPS + buf_size(&line));
@@ -92,18 +100,18 @@ void monitor_show(const struct session *session, const struct command *command, 
                                               .database = database,
                                               .arguments = arguments,
                                               .arguments_count = arguments_count};
-        show(session->executor, session->address, &shown);
+        show(session->executor, session, &shown);
     }
 }
 
 void monitor_show_script(const struct session *session, const struct command_context *script)
 {
-    show(session->executor, session->address, script);
+    show(session->executor, session, script);
 }
 
 void monitor_show_call(struct executor *executor, const struct command_context *call)
 {
-    show(executor, "lua", call);
+    show(executor, NULL, call);
 }
 
 bool monitor_refuses(const struct session *session, const struct command *command)

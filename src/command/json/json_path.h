@@ -13,6 +13,9 @@
 #include "command/command.h"
 #include "kv/json/json_node.h"
 
+/* Begins the end of an error that gives a limit. That end is left out below LEVEL_NAMED_LIMITS. */
+#define JSON_LIMIT_IS " (the limit is "
+
 struct regex;
 struct regex_outcome;
 

@@ -139,8 +139,10 @@ static struct regex *compile_pattern(struct evaluation *evaluation,
         regex_free(kept->regex);
         kept->regex = json_path_compile_pattern(pattern, condition->matcher, &outcome);
         if (outcome.is_unsupported) {
-            (void)fail(evaluation, "ERR a regular expression in the document is too large, or has "
-                                   "\\p, nested classes or set operations: simplify it");
+            (void)fail(evaluation,
+                       "ERR a regular expression in the document is too large, or has "
+                       "\\p, nested classes or set operations: simplify it" JSON_LIMIT_IS
+                       "16384 instructions)");
         } else if (pay(evaluation, outcome.steps)) {
             kept->is_set = true;
             kept->matcher = condition->matcher;

@@ -29,7 +29,7 @@ static uint32_t add(struct parser *parser, struct path_node node)
     struct json_path *path = parser->path;
     path->steps += NODE_STEPS;
     if (path->count == NODES_MAX || path->steps > STEPS_MAX) {
-        return fail(parser, "the path has too many parts: split it");
+        return fail(parser, "the path has too many parts: split it" JSON_LIMIT_IS "65536)");
     }
     if (path->count == JSON_PATH_INLINE_NODES) {
         path->nodes =

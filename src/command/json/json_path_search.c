@@ -150,7 +150,8 @@ bool json_path_follow(const struct walk *walk, uint32_t segment, const struct js
         return walk->visit(walk->argument, trail);
     }
     if (evaluation->recursion == RECURSION_MAX) {
-        return fail(evaluation, "ERR the path nests too deeply: use fewer filters");
+        return fail(evaluation,
+                    "ERR the path nests too deeply: use fewer filters" JSON_LIMIT_IS "512 levels)");
     }
     evaluation->recursion++;
     const struct path_node *first = &evaluation->nodes[segment];

@@ -9,6 +9,7 @@
 #include "command/command_support.h"
 #include "command/meter.h"
 #include "kv/json/json_parse.h"
+#include <string.h>
 
 /* Of an argument, in an error. */
 enum { SHOWN_BYTES_MAX = 128 };
@@ -23,9 +24,17 @@ const char *json_type_name(enum json_kind kind)
     return NAMES[kind];
 }
 
+/* A script can store an error, so its text is the same on all nodes of a level. */
+static int error_size(const struct command_context *context, const char *error)
+{
+    const char *limit = strstr(error, JSON_LIMIT_IS);
+    const bool is_cut = limit != NULL && keyspace_level(context->keyspace) < LEVEL_NAMED_LIMITS;
+    return (int)(is_cut ? (size_t)(limit - error) : strlen(error));
+}
+
 bool json_refuse(const struct command_context *context, const char *error)
 {
-    reply_error(context->reply, error);
+    reply_error_format(context->reply, "%.*s", error_size(context, error), error);
     return false;
 }
 
@@ -50,9 +59,10 @@ static void refuse_syntax(const struct command_context *context, const struct js
     const char *at = (const char *)path->text.bytes + path->position;
     const int before = shown_size(path->position);
     const int after = shown_size(path->text.size - path->position);
-    reply_error_format(context->reply, "Error occurred on position %zu, \"%.*s %s%.*s\", %s%s%s.",
+    reply_error_format(context->reply, "Error occurred on position %zu, \"%.*s %s%.*s\", %.*s%s%s.",
                        path->position, before, at - before, after == 0 ? "<<<<----" : "---->>>> ",
-                       after, at, path->problem, path->detail == NULL ? "" : ", because ",
+                       after, at, error_size(context, path->problem), path->problem,
+                       path->detail == NULL ? "" : ", because ",
                        path->detail == NULL ? "" : path->detail);
 }
 

@@ -57,7 +57,8 @@ MUST_CHECK bool json_run_search(const struct json_search *search, struct json_no
 
 /* Of one path in one document. */
 enum { JSON_MATCHES_MAX = 16 * 1024 * 1024 };
-#define JSON_ERROR_MATCHES "ERR the path has too many matches: use a narrower path"
+#define JSON_ERROR_MATCHES                                                                         \
+    "ERR the path has too many matches: use a narrower path" JSON_LIMIT_IS "16777216)"
 
 /* A run of packed values. Zeroed memory is empty; free it with buf_deinit. */
 struct json_values {

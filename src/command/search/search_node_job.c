@@ -11,7 +11,7 @@
 #include "kv/keyspace/keyspace_limits.h"
 
 enum {
-    JOBS_MAX = 16 * 1024,
+    JOBS_MAX = 16 * 1024, /* ERROR_TOO_MANY_JOBS names it */
     /* A query may take this much, whatever the others hold. */
     JOB_BYTES_MIN = 256 * 1024,
     /* After a query of fewer steps than this, the paused ones get short slices for a while. */

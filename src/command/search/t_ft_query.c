@@ -15,7 +15,8 @@
 
 enum envelope { ENVELOPE_PLAIN = 1, ENVELOPE_WITH_BRIEF };
 
-#define ERROR_TOO_MANY_JOBS "TRYAGAIN too many queries are running or waiting on this node"
+#define ERROR_TOO_MANY_JOBS                                                                        \
+    "TRYAGAIN too many queries are running or waiting on this node: the limit is 16384"
 
 static const struct search_form *form_of(const struct command_context *context)
 {

@@ -76,6 +76,14 @@ static void refuse(struct http_connection *connection, const struct http_front_s
     if (step->status == 413) {
         http_reply_too_large(connection->request, step->text, "http-max-body",
                              connection->server->options.body_bytes_max);
+    } else if (step->status == 414 || step->status == 431) {
+        const struct http_front_limits *limits = connection->front.limits;
+        char detail[160];
+        (void)snprintf(detail, sizeof(detail),
+                       "a request may have %u headers, %u bytes in one line and %u in all lines: "
+                       "send large data in the body",
+                       limits->headers_max, limits->line_bytes_max, limits->head_bytes_max);
+        http_reply_detail(connection->request, step->status, step->text, detail);
     } else {
         http_reply_error(connection->request, step->status, step->text);
     }

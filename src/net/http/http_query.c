@@ -17,10 +17,12 @@ static bool decode_part(struct http_query *query, struct slice text, struct slic
     return true;
 }
 
+_Static_assert(HTTP_QUERY_PARAMETERS_MAX == 16, "an error names the limit");
+
 static const char *parse_parameter(struct http_query *query, struct slice part)
 {
     if (query->parameters_count == HTTP_QUERY_PARAMETERS_MAX) {
-        return "too many query parameters";
+        return "too many query parameters: the limit is 16";
     }
     struct http_parameter *parameter = &query->parameters[query->parameters_count++];
     const uint8_t *equals = memchr(part.bytes, '=', part.size);

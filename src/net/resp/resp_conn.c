@@ -133,6 +133,7 @@ void resp_conn_open(struct resp_common *common, int descriptor, const struct tls
         .local_address = origin->local_address,
         .descriptor = descriptor,
         .has_tls = tls != NULL,
+        .is_unix = origin->is_unix,
         .is_on_plain_port = common->options.is_on_plain_port,
     };
     conn->session = session_open(resp_conn_executor(conn), &options);

@@ -38,6 +38,7 @@ void resp_audit_protected(struct executor *executor, const char *address);
 struct resp_origin {
     const char *address;
     const char *local_address;
+    bool is_unix;
     /* Protected mode applies to the client, but the node still waits for its first users. */
     bool is_unchecked;
 };

@@ -211,8 +211,11 @@ static bool survives_limits(struct resp_conn *conn)
     }
     if (max > 0 && buf_size(&conn->socket.input) > max) {
         conn->common->stats.query_limit_closes++;
-        return resp_conn_close_with(conn,
-                                    "closed, its command is larger than client-query-buffer-limit");
+        char text[128];
+        (void)snprintf(text, sizeof(text),
+                       "closed, its command is larger than client-query-buffer-limit (%llu bytes)",
+                       (unsigned long long)max);
+        return resp_conn_close_with(conn, text);
     }
     if (!session_input_fits(conn->session)) {
         return resp_conn_close_with(conn, "closed, its command does not fit in this node's memory");

@@ -4,6 +4,7 @@
  */
 #include "net/resp/resp_server.h"
 
+#include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,6 +21,7 @@ struct resp_server {
     struct resp_common common;
     struct listener *listeners[DOORS_COUNT]; /* NULL: no further clients that way */
     uint16_t ports[DOORS_COUNT];
+    struct listener *unix_listener;
 };
 
 void resp_warn(struct resp_common *common, const char *what, const char *address)
@@ -71,10 +73,18 @@ static void let_in(struct resp_server *server, enum door door, int descriptor,
     struct resp_common *common = &server->common;
     struct executor *executor = executor_of(common->loop->replica);
     char address_text[LISTENER_ADDRESS_TEXT_BYTES];
-    listener_format_address(address, address_text);
+    const bool is_unix = address->sa_family == AF_UNIX;
+    if (is_unix) { /* the client's end has no name */
+        format_local_address(descriptor, address_text);
+    } else {
+        listener_format_address(address, address_text);
+    }
     common->stats.connections_received++;
     if (executor_clients_count(executor) >= common->options.clients_max) {
-        resp_warn(common, "refused, maxclients is reached", address_text);
+        char text[64];
+        (void)snprintf(text, sizeof(text), "refused, maxclients is reached (%u)",
+                       common->options.clients_max);
+        resp_warn(common, text, address_text);
         refuse(server, door, descriptor, slice_of_string(text_too_many));
         return;
     }
@@ -96,6 +106,7 @@ static void let_in(struct resp_server *server, enum door door, int descriptor,
     bool has_tls = door == DOOR_TLS || common->options.is_tls_alone;
     const struct resp_origin origin = {.address = address_text,
                                        .local_address = local_text,
+                                       .is_unix = is_unix,
                                        .is_unchecked =
                                            needs_password && executor_awaits_users(executor)};
     resp_conn_open(common, descriptor, has_tls ? common->tls : NULL, &origin);
@@ -130,6 +141,13 @@ enum result resp_server_listen(struct resp_server *server, enum door door,
                                                .is_running = options->is_running,
                                                .former = server->listeners[door]};
     return listener_open(server->common.loop, &listening, out);
+}
+
+enum result resp_server_listen_unix(struct resp_server *server, const char *path, uint32_t mode)
+{
+    const struct listener_options listening = {
+        .backlog = server->common.options.backlog, .on_accept = on_accept_plain, .context = server};
+    return listener_open_unix(server->common.loop, &listening, path, mode, &server->unix_listener);
 }
 
 void resp_server_move(struct resp_server *server, enum door door, struct listener *listener)
@@ -206,6 +224,8 @@ static void close_doors(struct resp_server *server)
         listener_close(server->listeners[door]);
         server->listeners[door] = NULL;
     }
+    listener_close(server->unix_listener);
+    server->unix_listener = NULL;
 }
 
 void resp_server_drain(struct resp_server *server)

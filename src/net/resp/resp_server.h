@@ -63,6 +63,10 @@ MUST_CHECK enum result resp_server_listen(struct resp_server *server, enum door 
                                           const struct resp_server_options *options,
                                           struct listener **out);
 
+/* Also listens on a Unix socket, until the server drains or closes. A failure is logged. */
+MUST_CHECK enum result resp_server_listen_unix(struct resp_server *server, const char *path,
+                                               uint32_t mode);
+
 /* Listens there alone from now on; NULL: the door is closed. Clients stay connected. */
 void resp_server_move(struct resp_server *server, enum door door, struct listener *listener);
 

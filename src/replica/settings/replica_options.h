@@ -57,6 +57,7 @@ struct replica_options {
     uint32_t bulk_bytes_max;            /* proto-max-bulk-len; 0: LIMIT_BULK_BYTES */
     uint32_t redis_version;             /* redis-version (base/redis_version.h); 0: the default */
     bool refuses_stale_reads;           /* replica-serve-stale-data no */
+    bool is_unconfigured;               /* neither id, peers nor join is set */
     uint64_t clients_bytes_max;         /* maxmemory-clients; 0: no limit */
     uint64_t
         script_part_steps; /* script_permit.h; for tests, the same on all nodes; 0: 20 million */
@@ -68,6 +69,12 @@ struct replica_options {
     /* The other nodes are told: followers refuse what the leader could not take. */
     struct replica_memory_options memory;
 };
+
+/* Explains why a node with is_unconfigured has never had a leader. */
+#define REPLICA_UNCONFIGURED_HINT                                                                  \
+    "Without the option peers, this node is one of a local cluster of three, and waits for "       \
+    "node-2 "                                                                                      \
+    "and node-3. To run a single node, start it with --peers \"\" and an empty data directory"
 
 /* Puts all options in force. */
 void replica_set_options(struct replica *replica, const struct replica_options *options);

@@ -175,6 +175,9 @@ struct peer_node_info;
 /* Sets the fields of out that say where clients reach this node. */
 void config_announce_client_addresses(const struct config *config, struct peer_node_info *out);
 
+/* The value of unixsocketperm. */
+uint32_t config_socket_mode(const struct config *config);
+
 /* This node's zone and leader priority. */
 struct placement config_placement(const struct config *config);
 

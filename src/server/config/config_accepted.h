@@ -55,7 +55,6 @@
     X(STRING, ignore_warnings, "ignore-warnings", "", SET | CONFIG_SEVERAL) \
     X(STRING, syslog_ident, "syslog-ident", "redis", FILE) \
     X(STRING, syslog_facility, "syslog-facility", "local0", FILE) \
-    X(LONG, unixsocketperm, "unixsocketperm", "0", FILE, RANGE(0, 777)) \
     X(LONG, socket_mark_id, "socket-mark-id", "0", FILE, RANGE(0, UINT32_MAX)) \
     X(STRING, bind_source_addr, "bind-source-addr", "", SET) \
     /* Files of Redis: snapshots and the append-only file. */ \

@@ -69,7 +69,8 @@ static void read_include(const struct file *file, struct slice line, struct slic
 {
     if (file->depth == INCLUDE_DEPTH_MAX) {
         fail(file, line,
-             SLICE_LITERAL("include is nested too deeply; check for a file that includes itself"));
+             SLICE_LITERAL("include is nested too deeply, over 8 levels; check for a file that "
+                           "includes itself"));
         return;
     }
     char name[PATH_MAX];
@@ -92,7 +93,8 @@ static void read_include(const struct file *file, struct slice line, struct slic
 static bool is_for_redis(const struct config_directive *directive, struct slice value)
 {
     unsigned fixed = CONFIG_IDLE | CONFIG_FIXED;
-    return (directive->flags & fixed) == fixed ||
+    /* Earlier versions had no Unix socket, and files that they accepted must keep their meaning. */
+    return (directive->flags & fixed) == fixed || strcmp(directive->name, "unixsocketperm") == 0 ||
            (directive->type == CONFIG_TYPE_FACT && !slice_is_word(value, directive->default_text));
 }
 

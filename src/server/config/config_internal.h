@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/config_text.h"
 #include "base/result.h"
 #include "base/slice.h"
 #include "server/config/config.h"
@@ -146,7 +147,6 @@ bool config_parse_users(struct slice text, const char *source, struct acl_users 
 
 /* Adds a line of a configuration file, whose words may have been quoted. False: a name or a pattern
  * contains a blank. */
-struct config_words;
 bool config_add_user_words(struct config *config, const struct config_words *words);
 
 /* ---- Addresses (config_address.c) ---- */
@@ -184,6 +184,11 @@ bool config_check_not_empty(struct slice value, struct buf *reason);
 /* A version of Redis, such as 7.2.4. */
 bool config_check_redis_version(struct slice value, struct buf *reason);
 
+/* config_ports.c: the path of a Unix socket, or ""; and up to three digits. Those must be octal
+ * only if there is a socket, because versions without sockets accepted any number up to 777. */
+bool config_check_socket_path(struct slice value, struct buf *reason);
+bool config_check_socket_mode(struct slice value, struct buf *reason);
+
 /* Redis's save points: pairs of seconds, from 1, and changes, from 0. */
 bool config_check_save(struct slice value, struct buf *reason);
 
@@ -209,35 +214,6 @@ bool config_host_is_loopback(struct slice host);
 
 /* Whether host is the address that stands for every interface. */
 bool config_host_is_any(struct slice host);
-
-/* ---- Text (config_text.c) ---- */
-
-enum { CONFIG_WORDS_MAX = 64 };
-
-/* The words of a line, unquoted; slices borrow from bytes. */
-struct config_words {
-    struct buf bytes;
-    struct slice items[CONFIG_WORDS_MAX];
-    uint32_t count;
-};
-
-/* Splits at blanks; "..." knows escapes (\n \r \t \a \b \\ \" \xHH), '...' only \'. False with a
- * reason for unbalanced quotes or too many words. Free with buf_deinit(&words->bytes). */
-bool config_words_split(struct slice line, struct config_words *words, struct buf *reason);
-
-/* Whether it holds printable characters alone, and neither quotes nor backslashes. */
-bool config_word_is_bare(struct slice word);
-
-/* Appends a word so that config_words_split reads it back, quoted when need be. */
-void config_words_quote(struct slice word, struct buf *out);
-
-/* Looks at how the text of a file begins: takes a byte-order mark of UTF-8 off, and returns the
- * name of an encoding that we do not read, or NULL. */
-const char *config_text_begin(struct slice *text);
-
-/* Takes the next line off text, which is not empty, and returns it without its end: a line feed, a
- * carriage return or both, as Unix, old Macs and Windows write it. end (or NULL) receives that. */
-struct slice config_text_line(struct slice *text, struct slice *end);
 
 /* ---- Layers (config_file.c, config_layers.c) ---- */
 
@@ -310,7 +286,8 @@ bool config_may_listen_at(const struct config_list *bind, const char *host);
 /* Returns host, or an address in bind if only the Raft port listens at host. */
 const char *config_client_host(const struct config *config, const char *host);
 
-/* config_ports.c: whether no two ports are the same. False with a reason. */
+/* config_ports.c: whether no two ports are the same, and the socket has a valid mode. False
+ * with a reason. */
 bool config_has_ports_apart(const struct config *config, struct buf *reason);
 
 /* config.c: whether no two of them write to one file. False with a reason. */

@@ -18,11 +18,11 @@ static const char usage[] =
     "docs/reference/options.md.\n"
     "\n"
     "Examples:\n"
-    "       quorum --id node-1                        start one of three nodes on this machine\n"
     "       quorum --peers \"\"                         start a single-node cluster\n"
+    "       quorum --id node-1                        start one of three nodes on this machine\n"
     "       quorum --id node-4 --join localhost:9001  add a node to a running cluster\n"
-    "       quorum /etc/quorum/quorum.conf --id a --peers a=10.0.0.1:9001,b=10.0.0.2:9001,"
-    "c=10.0.0.3:9001\n";
+    "       quorumctl init DIR HOST HOST HOST         configure a secure cluster on three "
+    "machines\n";
 
 enum { HELP_SUMMARY_COLUMN = 36, HELP_COLUMNS = 100 };
 
@@ -63,6 +63,21 @@ static void append_option(const struct config_directive *directive, struct buf *
     buf_append_format(text, "\n");
 }
 
+/* The help lists these first, and not again in their sections. */
+static const char *const common_options[] = {
+    "id",   "data", "peers",       "join",           "bind",      "redis",
+    "http", "port", "requirepass", "cluster-secret", "maxmemory", "logfile"};
+enum { COMMON_OPTIONS = sizeof(common_options) / sizeof(common_options[0]) };
+
+static bool is_common(const struct config_directive *directive)
+{
+    bool is_listed = false;
+    for (int i = 0; i < COMMON_OPTIONS; i++) {
+        is_listed |= strcmp(directive->name, common_options[i]) == 0;
+    }
+    return is_listed;
+}
+
 static void append_help(struct buf *text)
 {
     const char *section = "";
@@ -70,9 +85,13 @@ static void append_help(struct buf *text)
                       "Quorum " QUORUM_VERSION
                       ", a linearizable key-value store for Redis and HTTP clients\n\n%s",
                       usage);
+    buf_append_format(text, "\nCommon options:\n");
+    for (int i = 0; i < COMMON_OPTIONS; i++) {
+        append_option(config_table_find(slice_of_string(common_options[i])), text);
+    }
     for (uint32_t i = 0; i < config_table_count; i++) {
         const struct config_directive *directive = &config_table[i];
-        if (directive->summary == NULL) {
+        if (directive->summary == NULL || is_common(directive)) {
             continue;
         }
         if (directive->section != section) {

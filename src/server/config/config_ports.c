@@ -1,12 +1,50 @@
 /* config_ports.c -- the ports that a node listens on, and those that it announces. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/un.h>
 
 #include "base/address.h"
+#include "base/number.h"
 #include "server/config/config_internal.h"
 #include "wire/peer_message.h"
 
+#define MODE_REMEDY "unixsocketperm must be an octal mode from 0 to 777, such as 770"
+
+bool config_check_socket_path(struct slice value, struct buf *reason)
+{
+    const size_t bytes_max = sizeof((struct sockaddr_un){0}.sun_path) - 1;
+    if (value.size > bytes_max) {
+        buf_append_format(reason, "the path of a Unix socket may have %zu bytes at most",
+                          bytes_max);
+    }
+    return value.size <= bytes_max;
+}
+
+bool config_check_socket_mode(struct slice value, struct buf *reason)
+{
+    uint64_t digits;
+    while (value.size > 1 && value.bytes[0] == '0') {
+        value = slice_of(value.bytes + 1, value.size - 1);
+    }
+    const bool is_mode = number_parse_uint64(value, &digits) && digits <= 777;
+    if (!is_mode) {
+        buf_append_format(reason, MODE_REMEDY);
+    }
+    return is_mode;
+}
+
+uint32_t config_socket_mode(const struct config *config)
+{
+    return (uint32_t)strtoul(config->unixsocketperm, NULL, 8);
+}
+
 bool config_has_ports_apart(const struct config *config, struct buf *reason)
 {
+    if (config->unixsocket[0] != '\0' && strpbrk(config->unixsocketperm, "89") != NULL) {
+        buf_append_format(reason, MODE_REMEDY);
+        return false;
+    }
     const struct {
         const char *name;
         uint16_t port;

@@ -26,7 +26,7 @@ static uint64_t clients_bytes_max(const struct config *config)
 struct access_rules config_access_rules(const struct config *config)
 {
     /* Without the Redis port, plain-port speaks TLS if there is a tls-port. */
-    bool has_open_port = config->redis != 0 || config->http != 0 ||
+    bool has_open_port = config->redis != 0 || config->http != 0 || config->unixsocket[0] != '\0' ||
                          (config->plain_port != 0 && config->tls_port == 0);
     bool has_tls_port = config->tls_port != 0 || config->https != 0;
     bool is_demanded = config->tls_auth_clients == TLS_DEMAND_CERTIFICATE;
@@ -45,6 +45,8 @@ struct replica_options config_replica_options(const struct config *config)
     bool is_version =
         version_parse_redis(slice_of_string(config->redis_version), &options.redis_version);
     ASSERT(is_version); /* config_check_redis_version has accepted it */
+    options.is_unconfigured =
+        !config_is_set(config, "id") && !config_is_set(config, "peers") && config->join[0] == '\0';
     options.refuses_stale_reads = !config->serves_stale_data;
     options.memory.has_safe_eviction = config_sets_safe_eviction(config);
     options.clients_bytes_max = clients_bytes_max(config);

@@ -75,8 +75,6 @@ const struct config_directive config_table[] = {
          CONFIG_FIXED, WORDS("yes")),
     FACT("replicaof", "", "Raft elects the leader; use peers or join to add a node", CONFIG_FIXED,
          .alias = "slaveof"),
-    FACT("unixsocket", "", "all clients connect over TCP; see the options redis and bind",
-         CONFIG_FIXED),
     FACT("syslog-enabled", "no", "log lines go to logfile, or to standard output", CONFIG_FIXED),
     FACT("enable-protected-configs", "no", "CONFIG SET never changes protected options",
          CONFIG_FIXED, WORDS("yes", "local")),

@@ -248,7 +248,9 @@ static bool parse_list(const struct config_directive *directive, struct slice te
     while (next_item(&text, &item)) {
         if (list.count == CONFIG_WORDS_MAX) {
             config_list_clear(&list);
-            return refuse(reason, "argument has too many items");
+            buf_append_format(reason, "argument has too many items; the limit is %d",
+                              CONFIG_WORDS_MAX);
+            return false;
         }
         if (memchr(item.bytes, '\0', item.size) != NULL || !check_item(directive, item, reason)) {
             config_list_clear(&list);

@@ -202,7 +202,7 @@ UNIT_TEST(config_file, says_what_of_redis_there_is_not_and_what_to_do)
     expect_refusal("replicaof 10.0.0.1 6379\n", "", "join to add a node");
     expect_refusal("slaveof 10.0.0.1 6379\n", "", "join to add a node");
     expect_refusal("port 0\nredis 6379\n", "", "the Raft port must be 1 to 65535");
-    expect_refusal("unixsocket /run/redis.sock\n", "", "clients connect over TCP");
+    expect_refusal("syslog-enabled yes\n", "", "log lines go to logfile");
     expect_refusal("databases 32\n", "", "it is always '16'");
 }
 

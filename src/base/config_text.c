@@ -1,7 +1,8 @@
-/* config_text.c -- lines and words of a configuration file, quoted as in redis.conf. */
-#include <ctype.h>
+/* config_text.c -- see config_text.h. */
+#include "base/config_text.h"
 
-#include "server/config/config_internal.h"
+#include <ctype.h>
+#include <string.h>
 
 const char *config_text_begin(struct slice *text)
 {
@@ -132,7 +133,8 @@ bool config_words_split(struct slice line, struct config_words *words, struct bu
             break;
         }
         if (words->count == CONFIG_WORDS_MAX) {
-            buf_append_format(reason, "Too many words in configuration line");
+            buf_append_format(reason, "Too many words in configuration line; the limit is %d",
+                              CONFIG_WORDS_MAX);
             return false;
         }
         offset = read_word(line, offset, &words->bytes);

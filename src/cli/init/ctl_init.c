@@ -1,0 +1,439 @@
+/* ctl_init.c -- quorumctl init: changes a deployment's plan, and prints the steps that remain. */
+#include <dirent.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/slot_set.h"
+#include "cli/ctl_commands.h"
+#include "cli/ctl_text.h"
+#include "cli/init/init_files.h"
+#include "cli/init/init_folders.h"
+
+#define PLAN "plan"
+
+enum action { CREATE, ADD_MACHINE, REMOVE_MACHINE, ADD_SHARD, RENEW, REWRITE };
+
+struct job {
+    const struct ctl_options *options;
+    const char *directory;
+    enum action action;
+    bool is_new;
+    struct slice hosts[INIT_MACHINES_MAX];
+    uint32_t hosts_count;
+    struct init_plan plan;
+    struct init_machine removed;
+    struct init_secrets secrets;
+    char error[CTL_ERROR_BYTES];
+};
+
+/* ---- The command line ---- */
+
+/* Returns the text before the first comma, and removes it. */
+static struct slice take_item(struct slice *list)
+{
+    const uint8_t *comma = list->size == 0 ? NULL : memchr(list->bytes, ',', list->size);
+    const size_t size = comma == NULL ? list->size : (size_t)(comma - list->bytes);
+    const struct slice item = slice_of(list->bytes, size);
+    *list = comma == NULL ? SLICE_LITERAL("") : slice_of(comma + 1, list->size - size - 1);
+    return item;
+}
+
+static void read_arguments(struct job *job)
+{
+    static const char *const words[] = {[ADD_MACHINE] = "add-machine",
+                                        [REMOVE_MACHINE] = "remove-machine",
+                                        [ADD_SHARD] = "add-shard",
+                                        [RENEW] = "renew"};
+    const struct ctl_options *options = job->options;
+    job->action = options->arguments_count == 0 ? REWRITE : CREATE;
+    for (enum action i = ADD_MACHINE; i <= RENEW && options->arguments_count > 0; i++) {
+        job->action = strcmp(options->arguments[0], words[i]) == 0 ? i : job->action;
+    }
+    for (int i = job->action != CREATE; i < options->arguments_count; i++) {
+        for (struct slice list = slice_of_string(options->arguments[i]);
+             list.size > 0 && job->hosts_count < INIT_MACHINES_MAX;) {
+            job->hosts[job->hosts_count++] = take_item(&list);
+        }
+    }
+}
+
+static const char *blame(struct job *job, struct slice host, const char *problem)
+{
+    enum { SHOWN_BYTES = 64 };
+    (void)snprintf(job->error, sizeof(job->error), "'%.*s': %s",
+                   (int)(host.size < SHOWN_BYTES ? host.size : SHOWN_BYTES),
+                   (const char *)host.bytes, problem);
+    return job->error;
+}
+
+/* ---- Changing the plan: each function returns NULL, or what is wrong ---- */
+
+static uint64_t first_shards(uint64_t count)
+{
+    return count >= LIMIT_SHARDS ? UINT64_MAX : (UINT64_C(1) << count) - 1;
+}
+
+/* Gives each host a node of these shards. */
+static const char *place(struct job *job, uint64_t shards)
+{
+    struct slice zones = slice_of_string(job->options->zones);
+    const bool has_zones = zones.size > 0;
+    for (uint32_t i = 0; i < job->hosts_count; i++) {
+        const struct slice zone = take_item(&zones);
+        struct init_machine *machine;
+        if (has_zones && (zone.size == 0 || (i + 1 == job->hosts_count && zones.size > 0))) {
+            return "--zones needs one zone for each host, in the same order";
+        }
+        const char *problem = init_plan_add(&job->plan, job->hosts[i], zone, &machine);
+        if (problem != NULL || (machine->shards & shards) == shards) {
+            return blame(job, job->hosts[i],
+                         problem != NULL ? problem
+                                         : "it is listed twice, or has these shards already");
+        }
+        machine->shards |= shards;
+    }
+    return job->hosts_count > 0 ? NULL : "name one or more hosts";
+}
+
+static const char *add_shards(struct job *job)
+{
+    struct init_plan *plan = &job->plan;
+    const uint64_t count = job->options->shards == 0 ? 1 : job->options->shards;
+    if (count > LIMIT_SHARDS - plan->shards_count) {
+        return "a cluster may have 64 shards at most";
+    }
+    const uint64_t shards = first_shards(count) << plan->shards_count;
+    if (job->hosts_count == 0 && !job->is_new) {
+        for (; job->hosts_count < init_plan_count_members(plan, 0); job->hosts_count++) {
+            job->hosts[job->hosts_count] =
+                slice_of_string(init_plan_member(plan, 0, job->hosts_count)->host);
+        }
+    }
+    plan->shards_count += (uint32_t)count;
+    return place(job, shards);
+}
+
+/* The same command may be run again, as after a failure. */
+static const char *compare(struct job *job)
+{
+    struct init_plan *plan = &job->plan;
+    bool is_same = job->hosts_count == plan->machines_count &&
+                   (job->options->shards == 0 || job->options->shards == plan->shards_count);
+    for (uint32_t i = 0; i < job->hosts_count; i++) {
+        is_same &= init_plan_find(plan, job->hosts[i]) == &plan->machines[i];
+    }
+    if (!is_same) {
+        return "the directory has a deployment with other hosts or shards. Change it with "
+               "add-machine, remove-machine or add-shard, or write a new one with --to DIR";
+    }
+    uint64_t shards[INIT_MACHINES_MAX];
+    for (uint32_t i = 0; i < job->hosts_count; i++) {
+        shards[i] = plan->machines[i].shards;
+        plan->machines[i].shards = 0;
+    }
+    const char *problem = place(job, 1); /* for the zones */
+    for (uint32_t i = 0; i < job->hosts_count; i++) {
+        plan->machines[i].shards = shards[i];
+    }
+    return problem;
+}
+
+static const char *add_machines(struct job *job)
+{
+    const struct init_plan *plan = &job->plan;
+    const uint64_t all = first_shards(plan->shards_count);
+    struct slot_set numbers = {{0}};
+    struct slot_range beyond;
+    if (job->options->new_shard != NULL) {
+        return slot_set_parse(slice_of_string(job->options->new_shard), &numbers) &&
+                       !slot_set_next_range(&numbers, plan->shards_count, &beyond)
+                   ? place(job, numbers.words[0])
+                   : "--shard takes the numbers of existing shards, such as 0,2";
+    }
+    for (uint32_t i = 0; i < plan->machines_count; i++) {
+        if (plan->machines[i].shards != all) {
+            return "the shards run on different machines, so name those to join with --shard LIST";
+        }
+    }
+    return place(job, all);
+}
+
+static const char *remove_machine(struct job *job)
+{
+    if (job->hosts_count != 1) {
+        return "remove-machine takes one host";
+    }
+    struct init_machine *machine = init_plan_find(&job->plan, job->hosts[0]);
+    if (machine == NULL) {
+        return blame(job, job->hosts[0],
+                     "the deployment has no such machine; its file 'plan' lists them");
+    }
+    job->removed = *machine;
+    init_plan_remove(&job->plan, machine);
+    return NULL;
+}
+
+static const char *act(struct job *job)
+{
+    const struct ctl_options *options = job->options;
+    const bool makes_shards = job->action == CREATE || job->action == ADD_SHARD;
+    if ((options->shards != 0 && !makes_shards) ||
+        (options->new_shard != NULL && job->action != ADD_MACHINE) ||
+        (options->zones[0] != '\0' && !makes_shards && job->action != ADD_MACHINE)) {
+        return "--shards COUNT goes with new shards, --shard LIST with add-machine, and --zones "
+               "with either";
+    }
+    switch (job->action) {
+    case CREATE:
+        return job->is_new ? add_shards(job) : compare(job);
+    case ADD_MACHINE:
+        return add_machines(job);
+    case REMOVE_MACHINE:
+        return remove_machine(job);
+    case ADD_SHARD:
+        return add_shards(job);
+    case RENEW:
+    case REWRITE:
+        break;
+    }
+    return job->hosts_count == 0 ? NULL : "renew takes no hosts: it renews all certificates";
+}
+
+static const char *change(struct job *job)
+{
+    const struct ctl_options *options = job->options;
+    if (job->is_new && job->action != CREATE) {
+        return "there is no deployment in the directory. Name the hosts of a new one, as in "
+               "'quorumctl init 10.0.0.1 10.0.0.2 10.0.0.3', or give its directory with --to DIR";
+    }
+    const char *problem = job->is_new ? NULL : init_plan_check(&job->plan);
+    if (problem == NULL && options->memory != NULL) {
+        problem = init_plan_set_memory(&job->plan, slice_of_string(options->memory));
+    }
+    if (problem == NULL && options->archive != NULL) {
+        problem = init_plan_set_archive(&job->plan, slice_of_string(options->archive));
+    }
+    problem = problem != NULL ? problem : act(job);
+    return problem != NULL ? problem : init_plan_check(&job->plan);
+}
+
+/* ---- What remains to be done ---- */
+
+static void put_path(const struct job *job, const char *name, struct buf *out)
+{
+    char path[PATH_MAX];
+    ctl_text_shell(out, init_files_path(job->directory, name, path));
+}
+
+static void put_install(const struct job *job, struct buf *out)
+{
+    const struct init_plan *plan = &job->plan;
+    bool has_ipv6 = false;
+    buf_append_format(
+        out,
+        "\nInstall the package quorum-server on each new machine. Then run:\n\n    for host in");
+    for (uint32_t i = 0; i < plan->machines_count; i++) {
+        buf_append_format(out, " %s", plan->machines[i].host);
+        has_ipv6 |= strchr(plan->machines[i].host, ':') != NULL;
+    }
+    buf_append_format(out, "; do\n        scp -r ");
+    put_path(job, "machines/", out);
+    buf_append_format(
+        out,
+        "$host %s:\n        ssh -t $host \"sudo ./$host/install.sh && rm -r ./$host\"\n    done\n",
+        has_ipv6 ? "\"[$host]\"" : "$host");
+}
+
+static void put_removal(const struct job *job, struct buf *out)
+{
+    buf_append_format(out,
+                      "\nRemove the machine's nodes from the cluster, and then stop them:\n\n");
+    for (uint32_t shard = 0; shard < job->plan.shards_count; shard++) {
+        if (init_machine_has(&job->removed, shard)) {
+            buf_append_format(out, "    quorumctl remove %s -h %s -p %u\n", job->removed.id,
+                              init_plan_member(&job->plan, shard, 0)->host,
+                              INIT_REDIS_PORT + shard);
+        }
+    }
+}
+
+static void put_notes(const struct job *job, struct buf *out)
+{
+    const struct init_plan *plan = &job->plan;
+    const struct slice aws = buf_slice(&job->secrets.aws);
+    for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
+        const uint32_t count = init_plan_count_members(plan, shard);
+        if (count < 3) {
+            buf_append_format(
+                out, "Note: a shard on %u machine%s tolerates no failure. Three tolerate one.\n",
+                count, count == 1 ? "" : "s");
+            break;
+        }
+    }
+    if (plan->archive[0] == '\0') {
+        buf_append_format(out,
+                          "Note: the cluster has no backups. Add them with --archive LOCATION.\n");
+    } else if (plan->archive[0] != '/') {
+        const bool has_keys =
+            aws.size > 0 && memmem(aws.bytes, aws.size, "AWS_ACCESS_KEY_ID=", 18) != NULL;
+        buf_append_format(
+            out,
+            has_keys
+                ? "The archivers use the AWS keys in secrets/aws.env.\n"
+                : "Note: the archivers have no AWS keys, so their machines need a role. To use\n"
+                  "keys, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in secrets/aws.env, and\n"
+                  "run quorumctl init again.\n");
+    }
+}
+
+static void print_steps(const struct job *job)
+{
+    const struct init_plan *plan = &job->plan;
+    struct buf out = {0};
+    buf_append_format(&out, "Wrote %s: %u machine%s, %u shard%s.\n", job->directory,
+                      plan->machines_count, plan->machines_count == 1 ? "" : "s",
+                      plan->shards_count, plan->shards_count == 1 ? "" : "s");
+    if (job->is_new) {
+        buf_append_format(
+            &out, "Keep a copy in a safe place. It has all secrets, and the key of the archive.\n");
+    }
+    put_notes(job, &out);
+    if (job->action == REMOVE_MACHINE) {
+        put_removal(job, &out);
+    }
+    put_install(job, &out);
+    buf_append_format(&out, "    export QUORUMCTL_PROFILE=%s",
+                      job->directory[0] == '/' ? "" : "\"$PWD\"/");
+    put_path(job, "profile", &out);
+    if (plan->shards_count > 1 && (job->action == CREATE || job->action == ADD_SHARD)) {
+        buf_append_format(&out, "\n    quorumctl rebalance --wait-for-shards %u",
+                          plan->shards_count);
+    }
+    buf_append_format(&out, "\n    quorumctl doctor\n");
+    if (job->is_new) {
+        buf_append_format(
+            &out,
+            "\nApplications connect with TLS to port %d of any machine. They trust ca.crt,\n"
+            "and log in as the user app with secrets/app-password. See docs/production.md.\n",
+            INIT_REDIS_PORT);
+    }
+    ctl_text_flush(&out);
+    buf_deinit(&out);
+}
+
+/* ---- The command ---- */
+
+/* An interrupted first run has left its secrets, which are used again. */
+static bool is_free(const char *directory)
+{
+    DIR *stream = opendir(directory);
+    int count = 0;
+    while (stream != NULL && readdir(stream) != NULL) {
+        count++;
+    }
+    if (stream != NULL) {
+        (void)closedir(stream);
+    }
+    return count <= 2 || init_files_exist(directory, "secrets/cluster-secret");
+}
+
+static bool read_plan(struct job *job)
+{
+    char path[PATH_MAX];
+    struct buf text = {0};
+    job->is_new = !init_files_exist(job->directory, PLAN);
+    if (job->is_new && job->action == CREATE && !is_free(job->directory)) {
+        (void)fprintf(
+            stderr,
+            "quorumctl: %s is not empty, and has no deployment; name a new directory with --to\n",
+            job->directory);
+        return false;
+    }
+    const bool is_read =
+        job->is_new || (init_files_read(job->directory, PLAN, &text) &&
+                        init_plan_parse(buf_slice(&text),
+                                        init_files_path(job->directory, PLAN, path), &job->plan));
+    buf_deinit(&text);
+    return is_read;
+}
+
+/* The plan is last, so that a command that has failed can be run again. */
+static bool write_all(struct job *job)
+{
+    const struct init_plan *plan = &job->plan;
+    struct buf text = {0};
+    bool is_done = init_secrets_load(job->directory, plan, job->is_new, &job->secrets);
+    for (uint32_t i = 0; i < plan->machines_count && is_done; i++) {
+        is_done = init_secrets_certify(job->directory, &job->secrets, &plan->machines[i],
+                                       job->action == RENEW);
+    }
+    init_plan_write(plan, &text);
+    is_done = is_done && init_folders_write(job->directory, plan, &job->secrets) &&
+              init_files_write(job->directory, PLAN, buf_slice(&text));
+    buf_deinit(&text);
+    return is_done;
+}
+
+static enum ctl_exit run(const struct ctl_options *options)
+{
+    struct job *job = mem_alloc_zeroed(1, sizeof(*job));
+    enum ctl_exit answer = CTL_FAILED;
+    job->options = options;
+    job->directory = options->directory != NULL ? options->directory : "deployment";
+    read_arguments(job);
+    if (read_plan(job)) {
+        const char *problem = change(job);
+        if (problem != NULL) {
+            answer = ctl_usage("init", problem);
+        } else if (write_all(job)) {
+            print_steps(job);
+            answer = CTL_OK;
+        }
+    }
+    init_secrets_deinit(&job->secrets);
+    mem_free(job);
+    return answer;
+}
+
+const struct ctl_command ctl_command_init = {
+    .name = "init",
+    .summary = "write the configuration, certificates and secrets of a deployment",
+    .usage = "HOST... [--shards COUNT] [--zones LIST] [--memory SIZE]\n"
+             "                      [--archive LOCATION] [--to DIR]\n"
+             "       quorumctl init add-machine HOST... [--shard LIST] [--zones LIST]\n"
+             "       quorumctl init add-shard [HOST...] [--shards COUNT] [--zones LIST]\n"
+             "       quorumctl init remove-machine HOST\n"
+             "       quorumctl init [renew]",
+    .help = "Writes a folder for each machine, with its configuration, certificate and\n"
+            "secrets, and the script install.sh that installs them. It also writes a profile\n"
+            "for quorumctl and a configuration for Prometheus, and prints the commands that\n"
+            "remain. It contacts no machine, and never replaces a key or a password.\n"
+            "See docs/production.md.\n\n"
+            "Each HOST is a name or an IP address at which clients and the other machines\n"
+            "reach it. It runs one node of each shard. Shard N listens on the ports 6379+N\n"
+            "(Redis with TLS), 8443+N (HTTPS), 8001+N (health checks) and 9001+N (Raft).\n\n"
+            "  --shards COUNT      the number of shards; default: 1\n"
+            "  --zones LIST        the zone of each host, in the same order, such as a,b,c\n"
+            "  --memory SIZE       what the nodes of one machine may use together, such as\n"
+            "                      16gb; default: nine tenths of the machine's memory\n"
+            "  --archive LOCATION  s3://BUCKET/PREFIX or a directory, to which the first two\n"
+            "                      machines write an encrypted continuous archive. For S3,\n"
+            "                      the AWS_ variables of this command are saved in\n"
+            "                      secrets/aws.env, unless that file exists\n"
+            "  --to DIR            the deployment's directory; default: deployment\n\n"
+            "Later runs change the deployment in DIR, and also take --memory and --archive.\n"
+            "Afterwards, install the folders again.\n\n"
+            "  add-machine     adds a node on each host to all shards, or to those of --shard\n"
+            "  add-shard       adds shards on these hosts, or on those of shard 0\n"
+            "  remove-machine  drops a machine, and prints how to remove its nodes\n"
+            "  renew           renews the machines' certificates, which last two years\n\n"
+            "Without arguments, init writes the folders again from the file DIR/plan and\n"
+            "the secrets, which you may edit.\n",
+    .exits = "0 success; 2 invalid command line; 4 a file cannot be read or\nwritten.",
+    .options = CTL_BIT(CTL_OPTION_SHARDS) | CTL_BIT(CTL_OPTION_ZONES) | CTL_BIT(CTL_OPTION_MEMORY) |
+               CTL_BIT(CTL_OPTION_ARCHIVE) | CTL_BIT(CTL_OPTION_TO_DIRECTORY) |
+               CTL_BIT(CTL_OPTION_NEW_SHARD),
+    .arguments_max = CTL_ARGUMENTS_MAX,
+    .run = run,
+};

@@ -1,0 +1,76 @@
+/* init_files.c -- see init_files.h. */
+#include "cli/init/init_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/ctl_settings.h"
+#include "storage/file/data_dir.h"
+
+const char *init_files_path(const char *directory, const char *name, char out[PATH_MAX])
+{
+    (void)snprintf(out, PATH_MAX, "%s/%s", directory, name);
+    return out;
+}
+
+bool init_files_exist(const char *directory, const char *name)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    /* What cannot be examined may be a secret, and must not be replaced. */
+    return lstat(init_files_path(directory, name, path), &status) == 0 || errno != ENOENT;
+}
+
+bool init_files_read(const char *directory, const char *name, struct buf *out)
+{
+    char path[PATH_MAX];
+    const bool is_read = ctl_settings_load(init_files_path(directory, name, path), out);
+    if (!is_read) {
+        (void)fprintf(stderr, "quorumctl: cannot read %s: %s%s\n", path, strerror(errno),
+                      errno == ENOENT ? "; the machines depend on it, so restore it from your copy "
+                                        "of the directory"
+                                      : "");
+    }
+    return is_read;
+}
+
+static bool make_folders(char *path)
+{
+    bool is_made = true;
+    for (char *slash = path; is_made && (slash = strchr(slash + 1, '/')) != NULL;) {
+        *slash = '\0';
+        is_made =
+            mkdir(path, S_IRWXU) == 0 ? data_dir_sync_parent(path) == RESULT_OK : errno == EEXIST;
+        *slash = '/';
+    }
+    return is_made;
+}
+
+bool init_files_write(const char *directory, const char *name, struct slice content)
+{
+    char path[PATH_MAX];
+    char draft[PATH_MAX + sizeof(".new")];
+    const char *dot = strrchr(name, '.');
+    const mode_t mode = dot != NULL && strcmp(dot, ".sh") == 0 ? S_IRWXU : S_IRUSR | S_IWUSR;
+    (void)snprintf(draft, sizeof(draft), "%s.new", init_files_path(directory, name, path));
+    (void)unlink(draft);
+    const int file =
+        make_folders(path) ? open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode) : -1;
+    if (file >= 0) {
+        errno = ENOSPC; /* if the write is short */
+    }
+    const bool is_written =
+        file >= 0 && write(file, content.bytes, content.size) == (ssize_t)content.size &&
+        fsync(file) == 0 && rename(draft, path) == 0 && data_dir_sync_parent(path) == RESULT_OK;
+    if (!is_written) {
+        (void)fprintf(stderr, "quorumctl: cannot write %s: %s\n", path, strerror(errno));
+    }
+    if (file >= 0) {
+        (void)close(file);
+    }
+    return is_written;
+}

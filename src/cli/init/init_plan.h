@@ -1,0 +1,76 @@
+/* init_plan.h -- the machines and shards of a deployment, from which all its files follow.
+ *
+ * The file "plan" keeps it, in the syntax of quorum.conf:
+ *
+ *     memory BYTES             of each machine
+ *     archive LOCATION
+ *     machine HOST [ZONE]
+ *     shard HOST...            the first such line is shard 0
+ *
+ * Functions that return a text return NULL, or what is wrong with its remedy.
+ */
+#ifndef QUORUM_CLI_INIT_INIT_PLAN_H
+#define QUORUM_CLI_INIT_INIT_PLAN_H
+
+#include "base/buf.h"
+#include "base/limits.h"
+#include "base/placement.h"
+#include "base/result.h"
+
+/* Shard N uses these ports plus N. */
+enum {
+    INIT_REDIS_PORT = 6379,
+    INIT_HEALTH_PORT = 8001,
+    INIT_HTTPS_PORT = 8443,
+    INIT_RAFT_PORT = 9001
+};
+
+enum { INIT_MACHINES_MAX = 256, INIT_HOST_BYTES = 254, INIT_ARCHIVE_BYTES = 1024 };
+
+struct init_machine {
+    char host[INIT_HOST_BYTES];
+    char id[LIMIT_NODE_NAME_BYTES]; /* of its node in each shard */
+    char zone[PLACEMENT_ZONE_BYTES];
+    uint64_t shards; /* a bit for each that has a node here */
+};
+
+/* Zeroed, it is empty. */
+struct init_plan {
+    struct init_machine machines[INIT_MACHINES_MAX];
+    uint32_t machines_count;
+    uint32_t shards_count;
+    uint64_t memory_bytes;            /* 0: all of it */
+    char archive[INIT_ARCHIVE_BYTES]; /* "": none */
+};
+
+static inline bool init_machine_has(const struct init_machine *machine, uint32_t shard)
+{
+    return (machine->shards >> shard & 1) != 0;
+}
+
+/* Appends HOST:PORT. */
+void init_machine_put_address(const struct init_machine *machine, uint32_t port, struct buf *out);
+
+/* NULL: there is none. */
+struct init_machine *init_plan_find(struct init_plan *plan, struct slice host);
+
+/* Finds or adds a machine. An empty zone leaves the machine's zone as it is. */
+const char *init_plan_add(struct init_plan *plan, struct slice host, struct slice zone,
+                          struct init_machine **out);
+void init_plan_remove(struct init_plan *plan, struct init_machine *machine);
+
+const char *init_plan_set_memory(struct init_plan *plan, struct slice size);
+const char *init_plan_set_archive(struct init_plan *plan, struct slice location);
+
+uint32_t init_plan_count_members(const struct init_plan *plan, uint32_t shard);
+const struct init_machine *init_plan_member(const struct init_plan *plan, uint32_t shard,
+                                            uint32_t position);
+
+/* Checks the plan as a whole. */
+const char *init_plan_check(const struct init_plan *plan);
+
+/* False: a line is wrong, and the cause is printed. */
+MUST_CHECK bool init_plan_parse(struct slice text, const char *path, struct init_plan *out);
+void init_plan_write(const struct init_plan *plan, struct buf *out);
+
+#endif

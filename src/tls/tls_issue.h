@@ -1,0 +1,28 @@
+/* tls_issue.h -- makes the keys and certificates of a private CA. All texts are PEM. */
+#ifndef QUORUM_TLS_TLS_ISSUE_H
+#define QUORUM_TLS_TLS_ISSUE_H
+
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/result.h"
+
+/* Appends a new private key on the curve P-256. */
+MUST_CHECK bool tls_issue_key(struct buf *out);
+
+struct tls_request {
+    const char *name; /* the common name, of up to 64 characters */
+    /* A name or an IP address. The certificate is valid for it and for localhost, as a server and
+     * as a client. NULL: it is the CA's own certificate. */
+    const char *host;
+    uint32_t days;
+    struct slice key;
+    struct slice ca_certificate; /* only with host, like ca_key */
+    struct slice ca_key;
+};
+
+/* Appends the certificate. It is valid from yesterday on, in case another machine's clock is
+ * behind. False: a text is damaged, or the CA's key does not belong to its certificate. */
+MUST_CHECK bool tls_issue_certificate(const struct tls_request *request, struct buf *out);
+
+#endif
