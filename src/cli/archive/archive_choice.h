@@ -1,4 +1,10 @@
-/* archive_choice.h -- what --cluster and --until select in an archive. */
+/* archive_choice.h -- what --cluster and --until select in an archive.
+ *
+ * A time is refused if it is in a gap, before the first point, or over five seconds after the last
+ * one. SHARD:INDEX selects the newest point that has nothing after that entry. For a shard that was
+ * replaced or recovered since, the ID of its Raft group takes the place of SHARD. 0:INDEX never
+ * selects a point that reuses an earlier part of shard 0 (archiver_absence.h).
+ */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_CHOICE_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_CHOICE_H
 

@@ -10,6 +10,9 @@
  *   so it counts as contained only in a segment that begins with the same entry.
  * - A result lies in the folder of its parts, and sorts after all but the last, so a listing has
  *   either it or them. A reader that misses a listed part finds it with archive_cursor_replace.
+ *
+ * If the store refuses a deletion, the archiver stops merging until its next start. A versioned
+ * bucket keeps the small objects as noncurrent versions, which at most doubles the size of the log.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_MERGE_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_MERGE_H

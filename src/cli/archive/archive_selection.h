@@ -4,6 +4,9 @@
  * each other one. A shard without a summary is downloaded too. So is one with loaded scripts that
  * shard 0 may lack, and shard 0 if the new shard is shard 0 or the first downloaded shard has other
  * definitions.
+ *
+ * A log has no summary of a point below feature level 6, around a change of leader, or while the
+ * shard's unfinished transactions exceed 256 KB.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_SELECTION_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_SELECTION_H

@@ -9,6 +9,10 @@
  * Either way, the mark of shard 0 is not of the point's time. But shard 0 has no keys, and the
  * transactions that it has decided took their locks before the marks of the other shards. So those
  * marks date the point, unless shard 0 has changed its definitions after them.
+ *
+ * A shard counts as absent once it has given no log for three seconds or one upload interval. A
+ * transaction that an absent shard 0 was deciding is in a point completely if any shard has run its
+ * part, and otherwise not at all.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVER_ABSENCE_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVER_ABSENCE_H

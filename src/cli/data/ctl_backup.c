@@ -178,7 +178,7 @@ const struct ctl_command ctl_command_backup = {
             "  --forget      after the last archiver has stopped for good: the nodes keep\n"
             "                no more log for archives, and report no lag\n\n"
             "quorumctl restore creates a cluster from a backup or an archive, and quorumctl\n"
-            "verify checks either. See docs/backup.md and docs/reference/archives.md.\n",
+            "verify checks either. See docs/backup.md.\n",
     .exits = "0 success; 1 the node refused, is unreachable, or sent damaged\n"
              "data; 2 invalid command line; 3 another backup to DIR is running; 4 FILE exists,\n"
              "or a file or the archive cannot be written.",

@@ -1,4 +1,11 @@
-/* ctl_series.h -- backups of a running cluster in a directory, one after the other. */
+/* ctl_series.h -- backups of a running cluster in a directory, one after the other.
+ *
+ * The newest backup is a full one, as is about every 25th. The others are reverse deltas, unless
+ * the cluster has shards. If the data has not changed, only the newest file's modification time is
+ * updated. A reader that has opened a file keeps a complete copy while the file is replaced. --keep
+ * neither counts nor deletes unreadable files, other clusters' backups, or the files that those
+ * need.
+ */
 #ifndef QUORUM_CLI_DATA_CTL_SERIES_H
 #define QUORUM_CLI_DATA_CTL_SERIES_H
 

@@ -2,6 +2,10 @@
  *
  * From feature level 6 on, the catalog records it. For older nodes, and for shards that were
  * emptied before an upgrade, it follows from the recent moves as far as it can.
+ *
+ * By that inference, an emptied shard was drained, unless it only ever held less than a quarter of
+ * an even share. A recorded drain counts from its start, even if it is interrupted, until the shard
+ * gets slots again.
  */
 #ifndef QUORUM_CLI_SHARD_SHARD_DRAINS_H
 #define QUORUM_CLI_SHARD_SHARD_DRAINS_H

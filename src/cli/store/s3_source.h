@@ -1,5 +1,5 @@
 /* s3_source.h -- chooses where the credentials come from, without contacting anything (private to
- * the store). docs/reference/archives.md lists the sources in their order.
+ * the store). docs/backup.md lists the sources in their order.
  */
 #ifndef QUORUM_CLI_STORE_S3_SOURCE_H
 #define QUORUM_CLI_STORE_S3_SOURCE_H

@@ -3,6 +3,9 @@
  * For a plain client of several shards, the command becomes a question (shard/questions.h) with the
  * bytes of batch_put_command. The answer is a RESP2 reply. In it, nil stands for a key that the
  * shard does not serve, or for a node that does not lead.
+ *
+ * With several shards, DIGEST covers the keys, functions and loaded scripts. With one shard, it
+ * also covers changed users, the scripts of EVAL and the stored replies of numbered writes.
  */
 #include <stdio.h>
 

@@ -1,6 +1,11 @@
 /* met_locks.h -- private: the locks of transactions across shards that a command would meet if it
  * ran in this node's shard now. For EXEC, these are the locks on the keys that its transaction uses
  * or watches.
+ *
+ * For 5 to 10 seconds after any lock in a slot, a cluster client's commands in that slot queue for
+ * their keys. A command that meets an unannounced lock runs again when the lock ends, with a new
+ * request-timeout. It gets TRYAGAIN instead if later commands of its pipeline or other parts of its
+ * transaction have run. So may the first blocking command or numbered write in a quiet slot.
  */
 #ifndef QUORUM_CLIENT_SHARD_MET_LOCKS_H
 #define QUORUM_CLIENT_SHARD_MET_LOCKS_H
