@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""reference.py -- the references of INFO fields and metrics describe what a node reports.
+"""reference.py -- the references of INFO fields, metrics and HTTP routes are up to date.
 
     tests/docs/reference.py BUILD            fails if a page is stale
     tests/docs/reference.py BUILD --write    writes the pages ('make reference')
 
 The metrics come from a running leader, with their help lines. The INFO fields come from the table
-in src/client/stats, which is compared with running nodes. Ends in "N passed, N failed".
+in src/client/stats, which is compared with running nodes. The routes come from openapi.json
+(http_reference.py). Ends in "N passed, N failed".
 """
 
 import re
@@ -16,6 +17,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from http_reference import http_page  # noqa: E402
 from lib.cluster import Cluster  # noqa: E402
 from pages import ROOT  # noqa: E402
 
@@ -135,7 +137,8 @@ def main():
     assert info.count("# Raft\r\n") == 2, info
     checks = [list(faults) for faults in (
         undescribed_fields(sections, info), obsolete_fields(sections), unseen_metrics(scraped),
-        stale("info.md", info_page(sections)), stale("metrics.md", metrics_page(scraped)))]
+        stale("info.md", info_page(sections)), stale("metrics.md", metrics_page(scraped)),
+        stale("http.md", http_page()))]
     print("\n".join(fault for faults in checks for fault in faults))
     failed = sum(map(bool, checks))
     print(f"{len(checks) - failed} passed, {failed} failed")
