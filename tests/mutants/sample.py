@@ -15,6 +15,10 @@ A mutant is noticed when a test fails with it, passes without it, and fails with
 counts only if the run without the mutant was several times faster than the limit.
 
 Prints a row for each mutant and then the rate. Exits with 1 if a sample's rate is below --percent.
+
+The rate is a lower bound: some mutants change no behaviour, and process tests run only for their
+areas. A first run of 60 mutants takes about 50 CPU minutes. MUTANTS_MAKE="make CC='ccache gcc'"
+builds with another make command.
 """
 
 import argparse

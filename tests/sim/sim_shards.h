@@ -15,6 +15,24 @@
  *     sim_shards_points.c  what must hold in each point of an archive (sim_archive.h)
  *     sim_shards_summary.c the counts of a search, and their floors
  *     sim_crowd.c          all clients
+ *
+ * A run fails unless:
+ *
+ *   - the transactions on lists are strictly serializable, and pipelines take effect in order;
+ *   - the accounts always sum to zero, and EXEC never runs after a watched key has changed;
+ *   - no read sees a part of an MSET or DEL, and a script sees all its keys at one instant;
+ *   - the other commands are linearizable, and at most one shard serves a slot at any moment;
+ *   - no fencing token falls, no expired key returns, and no write or pop takes effect twice;
+ *   - during a lasting cut or hang, the locks and decision records of healthy shards end in time,
+ *     except those from before a hang could be reported;
+ *   - after the faults, every move ends, no hidden key is left, and all catalogs agree;
+ *   - no lock or decision record is left 5 seconds after all shards have leaders and all clients
+ *     have answers, and each writer then commits twice while all contend for one key;
+ *   - without faults, no client gets CLUSTERDOWN or UNKNOWN, and no plain client gets TRYAGAIN,
+ *     except while the second shard joins or a shard is removed.
+ *
+ * A search of 150 seeds or more also fails if one of its counts is too low. linear/serial.h is the
+ * checker of transactions, which 'linear --serial FILE' also runs on files.
  */
 #ifndef QUORUM_TESTS_SIM_SIM_SHARDS_H
 #define QUORUM_TESTS_SIM_SIM_SHARDS_H
