@@ -11,6 +11,11 @@
  *
  * All prices are part of the replicated behaviour. A step should take 1 to 10 ns, which
  * `make bench-steps` measures.
+ *
+ * A transaction has two more budgets: one for its reads, and one for scripts that run only on the
+ * client's node. A read whose work is no larger than its reply is limited by the reply's size. Work
+ * for a node's own listeners differs between nodes, and is not counted. A node saves a snapshot
+ * after every 500 million steps, so that a restart repeats little work.
  */
 #ifndef QUORUM_COMMAND_METER_H
 #define QUORUM_COMMAND_METER_H

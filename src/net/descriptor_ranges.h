@@ -8,6 +8,10 @@
  * therefore stay available, whatever the kinds and the limits of the connections are.
  *
  * Threads: the loop's only. The ranges belong to the process, as its descriptors do.
+ *
+ * Files and listening sockets have the first 112 descriptors, and other nodes the next 48. Up to
+ * four health checks borrow from the latter. With a limit below 192 the reserve is smaller, and the
+ * node logs a warning.
  */
 #ifndef QUORUM_NET_DESCRIPTOR_RANGES_H
 #define QUORUM_NET_DESCRIPTOR_RANGES_H

@@ -7,6 +7,30 @@
  * budget_charge counts at every feature level. budget_meter counts only from LEVEL_BUDGETS on, so
  * every new charge uses it. Metered steps are collected and settled about a thousand at a time, and
  * each settlement lets the node do other work.
+ *
+ * A step usually takes 1 to 7 ns. The approximate prices are:
+ *
+ *   an instruction                           1
+ *   reading or writing a table               1 to 3, and 1 for each collision or two empty slots
+ *     with over 2 MB, or 16 MB, of memory    up to 8, or 20, more for a place not read recently
+ *   a new key                                10, and a few for each element in a rehash
+ *   table.insert or table.remove             1 for each element that moves
+ *   a function call                          3, and 1 for every two arguments or results
+ *   a new table, function or short string    5 to 30, including its collection
+ *   copying or concatenating strings         1 for every 16 to 64 bytes
+ *   comparing, or finding a rare byte        1 for every 128 to 192 bytes
+ *   searches, formatting, sha1hex, cjson     1 for every 1 to 8 bytes, and a few for each value
+ *   a fraction as text, a number in cjson    30 to 100
+ *   ^, math.exp and related functions        10 to 25; a square costs 1
+ *   an error                                 50, and 1 for each instruction of its function
+ *   collectgarbage()                         2 to 10 for each object
+ *   loadstring                               10 for each byte, more for long chains of conditions
+ *   a new coroutine                          200
+ *   redis.log                                1,000, or 10 below LOG_NOTICE
+ *   redis.call                               100, the command's work, and converting its reply
+ *
+ * One operation on a huge value is not interrupted: copying a string of 100 MB, or rehashing a
+ * table of a million keys, takes some tenths of a second.
  */
 #ifndef QUORUM_SCRIPT_BUDGET_H
 #define QUORUM_SCRIPT_BUDGET_H

@@ -3,6 +3,9 @@
  * Deleted data leaves three things behind: the names of removed keys, which wait for the next
  * snapshot; sparse slabs, which compaction empties; and free pages in the heap, which a trim
  * returns. These functions only decide, from figures and times that the caller supplies.
+ *
+ * Large buffers go back to the system at once for a minute after large deletions, and always on a
+ * node with less than 2 GB. A pipeline whose replies take megabytes then starts more slowly.
  */
 #ifndef QUORUM_SERVER_RELEASE_SCHEDULE_H
 #define QUORUM_SERVER_RELEASE_SCHEDULE_H

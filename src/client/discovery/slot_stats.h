@@ -2,6 +2,11 @@
  *
  * Every reply has key-count, as in Redis 8 and Valkey with cluster-slot-stats-enabled no. It has
  * memory-bytes or operations only if it is ordered by that metric.
+ *
+ * The nodes of a shard always count the keys in each slot. Any other node begins with its first
+ * SLOT-STATS, which waits while the existing keys are counted. From then until it restarts, the
+ * node computes the slot of each key that is created or deleted, and of one in 16 keys that are
+ * used.
  */
 #ifndef QUORUM_CLIENT_DISCOVERY_SLOT_STATS_H
 #define QUORUM_CLIENT_DISCOVERY_SLOT_STATS_H

@@ -9,6 +9,9 @@
  *     forward_events.c               what this node needs, gives and hears
  *     forward_tracking.c             CLIENT TRACKING
  *     blocking/blocked_tries.c       BLPOP and the other commands that block
+ *
+ * A command that begins to listen waits up to a second for the other shards to start sending. If a
+ * shard starts later, the subscriber is closed.
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_EVENTS_H
 #define QUORUM_CLIENT_FORWARD_FORWARD_EVENTS_H

@@ -9,6 +9,10 @@
  *
  * A run ends as soon as its own shards have answered. It is then in forwarder.ended_runs, and
  * borrows from its joint.
+ *
+ * An origin has only two undecided joints until they are full. Runs that need a slow shard are
+ * merged apart from the others. A write to one shard that meets a shared lock takes one too.
+ * Numbered writes always take exclusive locks.
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_JOINT_H
 #define QUORUM_CLIENT_FORWARD_FORWARD_JOINT_H

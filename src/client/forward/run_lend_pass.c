@@ -1,4 +1,10 @@
-/* run_lend_pass.c -- a pass over the commands of a lent run and of its members (run_lend.h). */
+/* run_lend_pass.c -- a pass over the commands of a lent run and of its members (run_lend.h).
+ *
+ * Every pass has the same random numbers. It has the same time too, unless a further shard was
+ * locked. If a lent key has expired before a round locks further keys, the script begins again with
+ * all known keys. A script's lock on whole shards delays the end of a move, and makes the move fail
+ * only if the script flushes or swaps.
+ */
 #include "client/forward/run_lend.h"
 
 #include "client/forward/run_search.h"

@@ -7,6 +7,22 @@
  * audit log learn of every command in its turn.
  *
  * transaction.h explains WATCH, and blocking/followers.h the writes after a blocking command.
+ *
+ * A command also waits if its effect depends on the outcome of an earlier one:
+ *
+ *   - Everything waits for CLIENT SESSION, and for a transaction that contains a waiting command,
+ *     CLIENT INFO or LIST, a change of users, or a setting such as READONLY.
+ *   - After a transaction that selects a database, reads and writes wait unless SELECT comes first.
+ *   - After ACL SETUSER or DELUSER, everything but reads and writes waits.
+ *   - After CLIENT SETNAME or SETINFO, a command that the user may not run waits.
+ *   - After CLIENT INFO or LIST, MULTI and settings such as SELECT wait.
+ *   - A write between WATCH and MULTI waits for that WATCH.
+ *   - CONFIG GET of a cluster-wide option waits, unless it arrives together with an earlier write
+ *     that cannot block.
+ *   - A command that would be refused waits for earlier writes that may remove the cause, and for
+ *     earlier blocking commands.
+ *   - Everything waits for a blocking command whose keys have no data, unless an earlier write is
+ *     unanswered.
  */
 #ifndef QUORUM_CLIENT_REQUEST_PIPELINE_H
 #define QUORUM_CLIENT_REQUEST_PIPELINE_H

@@ -11,6 +11,11 @@
  * A shard sees only some writes of a session, so a missing record does not show that one was
  * dropped. From LEVEL_DROPPED_REPLIES on, the state therefore records until when any may be
  * missing.
+ *
+ * A write with keys in several shards is checked at the shard of its first key, and a write without
+ * keys at shard 0. A session whose commands have only read, or were refused, has no record. If
+ * CLIENT SESSION fails after further commands have arrived, the connection's writes get FORGOTTEN
+ * until CLIENT SESSION or RESET succeeds, so that they do not run without their numbers.
  */
 #ifndef QUORUM_COMMAND_ADMIN_RETRY_STORE_H
 #define QUORUM_COMMAND_ADMIN_RETRY_STORE_H

@@ -3,6 +3,15 @@
  *
  * They are keys of a database of their own (KEYSPACE_LIBRARY). A script that was loaded stays until
  * SCRIPT FLUSH; of those that only came with EVAL, the recently used ones are kept.
+ *
+ * Such a script stays if it is used at least once for every 250 other scripts. EVALSHA_RO and
+ * EVAL_RO count as uses on any node, which sends QUORUM RENEW-SCRIPTS when the script is close to
+ * eviction.
+ *
+ * With shards, SCRIPT LOAD waits up to a second for the other shards, and succeeds without them.
+ * They get the script through shard 0. While that is down, EVALSHA finds a new script on the nodes
+ * of the shard that got it. For a cluster client, FUNCTION LOAD succeeds if the same library is
+ * loaded already, so that it may go to every master.
  */
 #ifndef QUORUM_COMMAND_SCRIPTING_SCRIPT_STORE_H
 #define QUORUM_COMMAND_SCRIPTING_SCRIPT_STORE_H

@@ -14,6 +14,18 @@
  *
  * A function that changes a pack returns where it is afterwards. The head's encoding and text_bytes
  * are valid only while the pack is at rest (container.h).
+ *
+ * A hash stays packed up to hash-max-listpack-entries fields and a set of integers up to
+ * set-max-intset-entries members, but at most 768. A sorted set stays packed up to
+ * zset-max-listpack-entries members, but at most 192. Other sets, and values with an element above
+ * their max-listpack-value option, stay packed up to 128 elements. A member with its value may have
+ * 240 bytes, and a pack 64 KB. An unpacked element takes about 20 bytes more, or 40 in a sorted
+ * set.
+ *
+ * A node that is near a memory limit, or loads a snapshot, puts the unpacking off up to 1,021
+ * elements (253 in a sorted set). A value that has lost half of the elements that it had when it
+ * was unpacked is packed again. If it still has a long element then, the next attempt is at a
+ * quarter.
  */
 #ifndef QUORUM_KV_PACK_PACK_H
 #define QUORUM_KV_PACK_PACK_H

@@ -4,6 +4,16 @@
  * applied command fits. The leader converts the free memory into a limit for keyspace_data_bytes,
  * and writes that into each entry. The limit is absolute, so it also holds for entries that were
  * proposed before earlier ones were applied.
+ *
+ * A write that was admitted below maxmemory may exceed it by a quarter or by 64 MB, whichever is
+ * more, but may not exceed the safe limit. That also holds for a script that starts when memory is
+ * full, if it has allow-oom or has already written. Beyond these limits, such a script may still
+ * add its own arguments and 16 KB, until the data is an eighth above the safe limit.
+ *
+ * Unpacking a container can multiply its memory by twenty. The values that one script or
+ * transaction unpacks may take a quarter of the room below the limits. After that, its writes to
+ * hashes, sets and sorted sets fail with OOM. Budgets count added elements at their unpacked size
+ * on all nodes.
  */
 #ifndef QUORUM_REPLICA_APPLY_METERING_H
 #define QUORUM_REPLICA_APPLY_METERING_H

@@ -19,6 +19,18 @@
  *     receipts.h        what the participants keep of that order, in case the home is lost
  *     call_restore.h    the locks and records of a lost shard, on the nodes that replace it
  *     call_recovery.c   a leader ends the transactions whose origin is gone
+ *
+ * While a call runs for long, the replies to the origin's heartbeats report that, and each extends
+ * the call's deadline. The heartbeats also keep a leader from ending the origin's locks, so a
+ * follower sends them to its own leader too. The calls that end transactions never wait for flow
+ * control.
+ *
+ * A pipeline stops after 256 KB of replies or one share of steps, and the origin sends the rest
+ * again. All nodes stop at the same command, because they count only deterministic replies; any
+ * other reply ends the run. A pipeline that writes to several shards cannot stop, so each shard
+ * estimates its cost before the decision, and the origin halves a run that is refused. A command
+ * that cannot be estimated may only be the last of such a run. A shard also defers calls while its
+ * answers wait to be sent, or are likely to fill its budget.
  */
 #ifndef QUORUM_REPLICA_CALL_CALLS_H
 #define QUORUM_REPLICA_CALL_CALLS_H

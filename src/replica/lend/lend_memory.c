@@ -2,6 +2,11 @@
  *
  * A committed transaction cannot be refused any more, so the pass pays in advance for every copy
  * that its effects will need, here and on the shards.
+ *
+ * The commands of one origin share a budget: its unused capacity or half of its free memory,
+ * whichever is more, and at least 32 MB. It covers their keys, values and replies, and two copies
+ * of their changes and messages, or six for changes that a shard has to try first. A command that
+ * needs at most 2 MB never fails because others hold the budget.
  */
 #include "base/min_max.h"
 #include "kv/container.h"

@@ -7,6 +7,10 @@
  * this node has applied the entry that the leader appends for every expiry (propose.c).
  *
  * This node's estimate of the clock decides only whether a read waits, never what it returns.
+ *
+ * If that entry is not committed within request-timeout, the read fails with CLUSTERDOWN. A local
+ * read waits only while its node knows a leader, and at most until one second after the TTL. It
+ * then returns the key, because the node cannot know whether it was renewed.
  */
 #ifndef QUORUM_REPLICA_READ_DUE_READS_H
 #define QUORUM_REPLICA_READ_DUE_READS_H

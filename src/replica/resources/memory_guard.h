@@ -9,6 +9,24 @@
  * A member that is down still counts, because it has to hold the data when it returns. A removed
  * member does not count, nor does a member that has reported no limit since this node started.
  * A learner counts like a voter, because it has to apply the same writes.
+ *
+ * A node's limit is the tightest of the RAM, its cgroup and that cgroup's parents (version 1 or 2,
+ * including memory.high), ulimit -d and ulimit -v. The last two also count thread stacks and
+ * reserved addresses, so they allow less. The node rereads the limit five times a second.
+ *
+ * Beyond an eighth above the safe limit, these also fail with OOM if they add data: SCRIPT LOAD, an
+ * EVAL or ACL SETUSER of over 16 KB, a redis.call, SMOVE, XREADGROUP without NOACK, and admitted
+ * writes to hashes, sets and sorted sets. /readyz stays ok at the limit, because reads and DEL must
+ * still reach the node.
+ *
+ * However full a cache is, one write may take 8 MB, or a sixteenth of the capacity if that is less.
+ * A string above a sixteenth of the capacity lowers the safe limit of a high maxmemory by three
+ * times its excess, for as long as it exists. Flushed and deleted keys stop counting at once. The
+ * snapshot interval is capped at 1/16 of the limit, and log-memory-bytes at 1/32.
+ *
+ * Not covered: the table of keys doubles when it is full, which adds 8 bytes a key. An HTTP reply
+ * is limited before it is escaped as JSON, which can make it six times as long. A new member must
+ * have enough memory for the existing data.
  */
 #ifndef QUORUM_REPLICA_RESOURCES_MEMORY_GUARD_H
 #define QUORUM_REPLICA_RESOURCES_MEMORY_GUARD_H

@@ -6,6 +6,10 @@
  *
  * Snapshots lack this data. A node that has loaded one and caught up asks the other members, and
  * each of them walks its keys and sends their records to that node.
+ *
+ * A record takes 10 bytes. Under LRU a key is reported once a second, and under LFU when its
+ * counter changes. Idle times that a node gets from the others are rounded up by at most an eighth.
+ * A key keeps its record when its slot moves.
  */
 #ifndef QUORUM_REPLICA_RESOURCES_RECENCY_H
 #define QUORUM_REPLICA_RESOURCES_RECENCY_H

@@ -27,6 +27,10 @@
  * - Stored replies of numbered writes without keys. Such a point may lack them.
  *
  * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log.
+ *
+ * No point forms while a shard with slots is down, or while a shard is joining. For a full set, one
+ * node of each shard saves the state before the same mark, so the snapshots hold nothing that the
+ * set's first point lacks.
  */
 #ifndef QUORUM_REPLICA_SHARD_SHARD_MARKS_H
 #define QUORUM_REPLICA_SHARD_SHARD_MARKS_H

@@ -4,6 +4,8 @@
  * is left is a backlog, which no command sees. While there is one, the leader appends empty entries
  * that share a commit with the writes: enough to remove twice what the applied writes can have
  * created, and more if commits are slow. Only the number of entries depends on the leader.
+ *
+ * That fixed number is 1,000 keys or 250 fields. As in Redis, DBSIZE counts the backlog.
  */
 #ifndef QUORUM_REPLICA_TIME_EXPIRY_PACE_H
 #define QUORUM_REPLICA_TIME_EXPIRY_PACE_H

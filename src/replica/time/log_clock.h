@@ -14,6 +14,10 @@
  * (settings.h), and times of day that clients give or are told are reckoned from there. (After
  * LogCabin's ClusterClock; starting from the former leader's clock instead of the own wall clock is
  * ours.)
+ *
+ * TIME in a script is this clock. Its microseconds count the scripts within a millisecond, and
+ * carry over into the next one. If the wall clocks are set back by up to a minute, it advances by
+ * one microsecond a script until they have caught up.
  */
 #ifndef QUORUM_REPLICA_TIME_LOG_CLOCK_H
 #define QUORUM_REPLICA_TIME_LOG_CLOCK_H
