@@ -43,7 +43,7 @@ VOLUME /data
 WORKDIR /data
 EXPOSE 6379 8001 9001
 STOPSIGNAL SIGTERM
-# quorumctl reads port, TLS files, QUORUM_USER and password from the environment. See docs/tls.md.
+# quorumctl reads port, TLS files, QUORUM_USER and password from the environment. See docs/security.md.
 HEALTHCHECK --interval=5s --timeout=5s --start-period=300s --retries=6 \
     CMD ["quorumctl", "ping", "--ready"]
 ENTRYPOINT ["docker-entrypoint.sh"]

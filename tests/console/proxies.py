@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""proxies.py -- a node behind nginx: with a plain proxy_pass, and as docs/proxies.md configures it.
+"""proxies.py -- a node behind nginx: with a plain proxy_pass, and as docs/security.md configures it.
 
     tests/console/proxies.py BUILD NGINX     the directory with quorum; where to unpack nginx if needed
 
@@ -24,7 +24,7 @@ from browser import Browser, run_steps  # noqa: E402
 from lib.cluster import PATIENCE_SECONDS, Cluster, free_port, wait_until  # noqa: E402
 from lib.own_network import enter_own_network  # noqa: E402
 
-MANUAL = HERE.parents[1] / "docs" / "proxies.md"
+MANUAL = HERE.parents[1] / "docs" / "security.md"
 LOGIN = {"Authorization": "Bearer secret"}
 CONFIGURATION = """
 daemon off; user root; master_process off; pid {work}/pid; events {{}}

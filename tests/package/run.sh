@@ -170,7 +170,7 @@ check 'it has its data' wait_until 60 prints world inside redis-cli GET hello
 
 echo '== one shard per core'
 check 'the other nodes are turned off' inside systemctl disable --now quorum quorum@b quorum@c
-# As in docs/install.md, but each shard has only this machine's node.
+# By hand, and each shard has only this machine's node.
 check 'the shards are configured' shell 'cd /etc/quorum && echo "cluster-enabled yes" >common.conf &&
     for n in 0 1 2; do
         printf "%s\n" "include common.conf" "id a$n" "peers a$n=127.0.0.1:$((9001 + n))" \

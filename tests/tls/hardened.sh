@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # hardened.sh -- everything in the manual, on a cluster with the hardened configuration of
-# docs/tls.md: TLS only, client certificates, and no default user.
+# docs/security.md: TLS only, client certificates, and no default user.
 #
 #     tests/tls/hardened.sh build/release        the directory with quorum and quorumctl
 set -uo pipefail
@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/nodes.sh
 # shellcheck source=tests/tls/certificates.sh
 . tests/tls/certificates.sh
-manual=$PWD/docs/tls.md
+manual=$PWD/docs/security.md
 cd "$directory" || exit 1
 
 make_authority ca && make_certificate node ca 90 && make_certificate me ca 90 ||
