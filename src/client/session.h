@@ -40,6 +40,8 @@ struct session_options {
     bool is_on_plain_port; /* cluster-enabled does not apply to it */
     struct slice retry_id; /* its write has number 1 under this id (HTTP); empty: none */
     uint64_t least_index;  /* reads show this entry of the log at least; 0: any */
+    /* A bit for each shard that SCAN omits. Only for a session that runs no other command. */
+    uint64_t skipped_shards;
 };
 
 /* Opens a session; closed with session_close. */

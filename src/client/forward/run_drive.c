@@ -104,6 +104,13 @@ static bool cover_all_slots(const struct run *run)
         }
         slot_set_add(&all, &slots);
     }
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        if ((run->session->skipped_shards >> shard & 1) != 0) { /* its slots need no answer */
+            struct slot_set slots;
+            shards_slots_of(run->replica, shard, &slots);
+            slot_set_add(&all, &slots);
+        }
+    }
     return slot_set_count(&all) == HASH_SLOTS;
 }
 

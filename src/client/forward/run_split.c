@@ -27,10 +27,21 @@ static uint64_t find_number(const struct command *command,
     return has_number ? number : 0;
 }
 
+/* A run needs a share, so no shard is skipped if the session skips them all. */
+static uint64_t find_asked_shards(const struct run *run)
+{
+    const struct shard_catalog *catalog = shards_catalog(run->replica);
+    uint64_t all = 0;
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        all |= (uint64_t)catalog->shards[shard].exists << shard;
+    }
+    const uint64_t wanted = all & ~run->session->skipped_shards;
+    return wanted != 0 ? wanted : all;
+}
+
 static void split_for_all(struct run *run, const struct command *command,
                           const struct command_arguments *arguments)
 {
-    const struct shard_catalog *catalog = shards_catalog(run->replica);
     const struct piece whole = {arguments, arguments->slices, arguments->count};
     uint32_t slot = run_split_find_slot(command, arguments);
     run_add_step(run, command->merge)->number = find_number(command, arguments);
@@ -40,8 +51,9 @@ static void split_for_all(struct run *run, const struct command *command,
         run_add_piece(run, share, &whole);
         return;
     }
+    const uint64_t asked = find_asked_shards(run);
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
-        if (!catalog->shards[shard].exists) {
+        if ((asked >> shard & 1) == 0) {
             continue;
         }
         struct share *share = run_share(run, shard);

@@ -105,6 +105,7 @@ struct session *session_open(struct executor *executor, const struct session_opt
     if (options->user.size > 0) {
         login_as(session, options->user);
     }
+    session->skipped_shards = options->skipped_shards;
     if (options->stays_on_shard) {
         session->routing = FORWARD_NEVER;
     }

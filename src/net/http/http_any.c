@@ -7,6 +7,7 @@
  */
 #include <stdio.h>
 
+#include "base/number.h"
 #include "net/http/http_internal.h"
 
 /* ---- The reply ---- */
@@ -173,6 +174,32 @@ static const char *find_refusal(enum command_id id)
     return NULL;
 }
 
+/* Reads ?skipShards=1,2. Returns the error, or NULL. */
+static const char *read_skipped_shards(struct http_request *request, const struct command *command)
+{
+    struct slice list = {0};
+    (void)http_query_find(&request->query, "skipShards", &list);
+    if (list.size == 0) {
+        return NULL;
+    }
+    if (command == NULL || command->id != COMMAND_SCAN) {
+        return "skipShards applies only to SCAN";
+    }
+    for (size_t from = 0, to = 0; to <= list.size; to++) {
+        if (to < list.size && list.bytes[to] != ',') {
+            continue;
+        }
+        uint64_t shard = 0;
+        if (!number_parse_uint64(slice_of(list.bytes + from, to - from), &shard) ||
+            shard >= LIMIT_SHARDS) {
+            return "skipShards must list shard numbers, as in skipShards=1,2";
+        }
+        request->skipped_shards |= UINT64_C(1) << shard;
+        from = to + 1;
+    }
+    return NULL;
+}
+
 static uint32_t count_words(const struct http_request *request)
 {
     return (uint32_t)(buf_size(&request->words) / sizeof(struct slice));
@@ -191,6 +218,7 @@ static void execute(struct http_request *request)
     }
     const struct command *command = command_lookup_words(words, count);
     const char *refusal = command == NULL ? NULL : find_refusal(command->id);
+    refusal = refusal != NULL ? refusal : read_skipped_shards(request, command);
     if (refusal != NULL) {
         http_reply_error(request, 400, refusal);
         return;

@@ -150,6 +150,7 @@ void http_command_execute(struct http_request *request)
         .is_local_reader = request->is_local,
         .has_certificate = connection_has_certificate(&request->connection->socket),
         .stays_on_shard = request->stays_on_shard,
+        .skipped_shards = request->skipped_shards,
         .retry_id = request->retry_key,
         .least_index = request->least_index,
     };

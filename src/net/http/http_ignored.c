@@ -21,7 +21,7 @@ static const struct inputs {
     {http_data_get, "", "key encoding index", "local ttl redirect", ""},
     {http_data_put, "key value encoding ttl", "", "redirect", ""},
     {http_data_delete, "", "key", "redirect", ""},
-    {http_any_command, "", "db encoding index", "local redirect", ""},
+    {http_any_command, "", "db encoding index skipShards", "local redirect", ""},
     {http_changes, "", "after from match db", "values redirect", ""},
     {http_backup, "", "", "redirect", ""},
     {http_memory, "", "db prefix samples encoding", "", ""},

@@ -189,6 +189,7 @@ struct http_request {
     int64_t ttl_ms;
     bool is_local;           /* the client asked for this node's own state */
     bool stays_on_shard;     /* its commands are not forwarded */
+    uint64_t skipped_shards; /* a bit for each shard that its SCAN omits */
     struct slice retry_key;  /* of its write: Idempotency-Key; empty: it has none */
     uint64_t least_index;    /* and it is to show this entry of the log at least; 0: any */
     uint64_t answered_index; /* that the answer shows; 0: none */
