@@ -51,8 +51,14 @@ export function reveal(text) {
 
 /** JSON with its invisible characters written as JSON escapes, so that it means the same. */
 export function revealJson(json) {
-  return json.replace(INVISIBLE, (character) => character.replace(/[^]/g, (unit) =>
-    '\\u' + unit.charCodeAt(0).toString(16).padStart(4, '0')));
+  const escape = (character) => character.replace(/[^]/g, (unit) =>
+    '\\u' + unit.charCodeAt(0).toString(16).padStart(4, '0'));
+  return json.replace(INVISIBLE, escape).replace(/\x7f/g, escape);
+}
+
+/** Percent-encodes bytes for a URL. The global unescape function reverses this. */
+export function toUrl(bytes) {
+  return bytes.replace(/[^\w:.-]/g, (byte) => hex(byte).replace('\\x', '%'));
 }
 
 /** Bytes with \n, \x00, \u{202e} and the like for all that are not visible characters. */

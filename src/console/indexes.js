@@ -1,12 +1,14 @@
 // indexes.js -- the search indexes with the progress of their builds, and a form to query them.
 
-import {show, showName, size, toBytes} from './bytes.js';
+import {show, showName, size, toBytes, toText} from './bytes.js';
 import {call} from './node.js';
-import {button, complaint, el, table} from './parts.js';
+import {button, complaint, el, keyLink, table} from './parts.js';
 import {listeners} from './pulse.js';
 
 const PAGE = 10;
 const INDEXES_SHOWN = 100;
+const COLUMNS_SHOWN = 50;
+const CELL_BYTES = 120;
 const EXAMPLE = 'FT.CREATE books PREFIX 1 book: SCHEMA title TEXT year NUMERIC';
 
 const count = (number) => Number(number).toLocaleString('en');
@@ -41,16 +43,64 @@ function describe(name, info) {
     count(info.get('num_docs')), failures(info), size(Math.round(info.get('total_index_memory_sz_mb') * 2 ** 20)), state(info)];
 }
 
+function isJsonObject(json = '') {
+  try {
+    return json.startsWith('{"') && Boolean(JSON.parse(toText(json)));
+  } catch {
+    return false;
+  }
+}
+
+/** The members of a JSON object as [name, value] in bytes. Values other than strings keep their
+ * text, because JSON.parse would round numbers and reorder members. */
+function membersOf(json) {
+  const unquote = (text) => text[0] === '"' ? toBytes(JSON.parse(toText(text))) : text;
+  const parts = [];
+  let depth = 0, from = 1;
+  for (const {0: token, index} of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]/g)) {
+    if (depth === 1 && ',:}'.includes(token)) {
+      parts.push(json.slice(from, index));
+      from = index + 1;
+    }
+    depth += '{['.includes(token) ? 1 : '}]'.includes(token) ? -1 : 0;
+  }
+  return parts.flatMap((part, i) => i % 2 === 0 ? [] : [[unquote(parts[i - 1]), unquote(part)]]);
+}
+
+/** A result's values by name. An index over JSON returns the whole document as the field "$". */
+function fieldsOf(result) {
+  const fields = new Map(result.get('extra_attributes'));
+  return fields.size === 1 && isJsonObject(fields.get('$')) ? new Map(membersOf(fields.get('$'))) : fields;
+}
+
+function cell(value) {
+  if (value === undefined || value === null) {
+    return el('span', {class: 'about'}, '–');
+  }
+  return value.includes('\0') || toText(value) === null ? el('span', {class: 'about'}, `binary, ${size(value.length)}`)
+    : el('span', {class: value.length > 30 && 'long'}, show(value, CELL_BYTES));
+}
+
 function results(reply, offset, turn) {
   const total = reply.get('total_results');
-  const rows = reply.get('results').map((row) => [bytes(showName(row.get('id'), 120)), Number(row.get('score')).toPrecision(3),
-    [...row.get('extra_attributes')].map(([name, value]) => el('div', {}, el('strong', {}, `${showName(name, 60)}: `), bytes(show(value))))]);
+  const found = reply.get('results');
+  const fields = found.map(fieldsOf);
+  const names = [...new Set(fields.flatMap((values) => [...values.keys()]))];
+  const columns = names.slice(0, COLUMNS_SHOWN);
+  const rows = found.map((result, i) => [keyLink(result.get('id')), Number(result.get('score')).toPrecision(3),
+    ...columns.map((name) => cell(fields[i].get(name)))]);
   return el('div', {},
-    el('p', {role: 'status'}, total === 1 ? '1 document matches.' : `${count(total)} documents match.`),
-    rows.length > 0 && table(total > PAGE ? `${count(offset + 1)} to ${count(offset + rows.length)}` : '', ['Key', 'Score', 'Fields'], rows),
+    el('p', {role: 'status'}, total === 1 ? '1 document matches.' : `${count(total)} documents match.`,
+      total > PAGE && ` Showing ${count(offset + 1)} to ${count(offset + rows.length)}.`,
+      names.length > COLUMNS_SHOWN && ` The table has the first ${COLUMNS_SHOWN} of ${count(names.length)} fields.`),
+    rows.length > 0 && el('div', {class: 'results', tabindex: '0', role: 'group', 'aria-label': 'Results'},
+      table('', ['Key', 'Score', ...columns.map((name) => showName(name, 40))], rows)),
     total > PAGE && el('p', {class: 'bar'}, button('Previous', () => turn(offset - PAGE), {disabled: offset === 0}),
       button('Next', () => turn(offset + PAGE), {disabled: offset + PAGE >= total})));
 }
+
+/** The last query, as {name, text, offset}. It runs again when the user returns from a key. */
+let last = null;
 
 /** The form, and a function that gives it the names of the indexes. */
 function queryForm() {
@@ -59,27 +109,32 @@ function queryForm() {
   const outcome = el('div', {});
   let names = [];
   let requests = 0;
-  const run = async (words, offset) => {
+  const run = async (asked) => {
     const request = ++requests;
-    const content = await call([...words, 'LIMIT', offset, PAGE]).then(
-      (reply) => results(reply, offset, (next) => run(words, next)), (refusal) => complaint(refusal.message));
+    const {name, text, offset} = last = asked;
+    const content = await call(['FT.SEARCH', name, toBytes(text.trim() || '*'), 'WITHSCORES', 'DIALECT', 2, 'LIMIT', offset, PAGE])
+      .then((reply) => results(reply, offset, (next) => run({name, text, offset: next})), (refusal) => complaint(refusal.message));
     if (request === requests) { // a later request replaces this one
       outcome.replaceChildren(content);
     }
   };
   const submit = (event) => {
     event.preventDefault();
-    run(['FT.SEARCH', names[index.selectedIndex], toBytes(query.value.trim() || '*'), 'WITHSCORES', 'DIALECT', 2], 0);
+    run({name: names[index.selectedIndex], text: query.value, offset: 0});
   };
   const form = el('div', {hidden: true}, el('h2', {}, 'Run a query'),
     el('form', {class: 'bar', onsubmit: submit}, el('label', {}, 'Index', index), el('label', {class: 'wide'}, 'Query', query),
       el('button', {type: 'submit', class: 'first'}, 'Search')), outcome);
   const offer = (current) => {
     if (JSON.stringify(current) !== JSON.stringify(names)) {
-      const chosen = names[index.selectedIndex];
+      const chosen = names[index.selectedIndex] ?? last?.name;
       names = current;
       index.replaceChildren(...names.map((name) => el('option', {selected: name === chosen}, showName(name, 60))));
       form.hidden = names.length === 0;
+      if (requests === 0 && names.includes(last?.name)) {
+        query.value = last.text;
+        run(last);
+      }
     }
   };
   return [form, offer];

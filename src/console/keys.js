@@ -1,9 +1,9 @@
 // keys.js -- keys by prefix or pattern, a bounded number at a time, and the one that is looked at.
 
-import {readName, readPattern, showName} from './bytes.js';
+import {readName, readPattern, showName, toBytes} from './bytes.js';
 import {call} from './node.js';
-import {button, complaint, crumbs, databaseOptions, edit, el, say, showType, TYPE_NAMES} from './parts.js';
-import {where} from './pulse.js';
+import {button, complaint, crumbs, databaseOptions, edit, el, keyAddress, say, showType, TYPE_NAMES} from './parts.js';
+import {downShards, listeners, where} from './pulse.js';
 import {ADD, duration, openKey} from './values.js';
 
 const FOUND_MOST = 200; // at a time
@@ -31,7 +31,7 @@ async function searchOn(search) {
   const wanted = search.found.size + FOUND_MOST;
   for (let i = 0; i < CALLS_MOST && search.cursor !== null && search.found.size < wanted; i++) {
     const [cursor, keys] = await call(['SCAN', search.cursor, 'MATCH', search.pattern, 'COUNT', LOOK_AT,
-      ...(search.type === '' ? [] : ['TYPE', search.type])], where(search.db));
+      ...(search.type === '' ? [] : ['TYPE', search.type])], {...where(search.db), skipShards: search.skipShards});
     keys.forEach((key) => search.found.add(key));
     search.cursor = cursor === '0' ? null : cursor;
   }
@@ -79,13 +79,17 @@ function list(search, look, open) {
     if (items.size < FOUND_MOST) {
       items.set(key, about);
     }
-    return el('li', {}, button(showName(key, 120) || '(empty name)', () => open(key)), about);
+    return el('li', {}, button(showName(key, 120) || '(empty name)', () => open(key),
+      {'data-key': keyAddress(key, search.db)}), about);
   });
   if (items.size > 0) {
     describe(items, search.db);
   }
   const more = search.cursor === null ? '' : ' so far';
+  const down = search.skipShards;
   return [
+    down.length > 0 && complaint(down.length === 1 ? `Shard ${down[0]} is down, so its keys are not listed.`
+      : `Shards ${down.join(', ')} are down, so their keys are not listed.`),
     el('p', {role: 'status'}, search.found.size === 0 && search.cursor === null ? 'No matching keys.'
       : `${search.found.size} ${search.found.size === 1 ? 'key' : 'keys'}${more}`),
     el('ul', {class: 'keys'}, groups.map(([group, count]) => el('li', {},
@@ -116,42 +120,78 @@ export function keys(view) {
   const db = el('select', {}, databaseOptions());
   const type = el('select', {}, el('option', {value: ''}, 'All'),
     Object.entries(TYPE_NAMES).map(([value, name]) => el('option', {value}, name)));
-  const frame = el('div', {class: 'split'}, found, value);
+  const frame = el('div', {class: 'split'}, found, value,
+    el('p', {class: 'about unchosen'}, 'Choose a key to see its value.'));
   let search = null;
+  let chosen = null; // the address of the open key
 
-  const open = async (key) => {
-    frame.classList.add('open');
-    await openKey(value, key, Number(db.value), () => {
-      frame.classList.remove('open');
-      begin(search);
-    });
-    value.focus();
+  /** Marks the chosen key in the list, and returns its button. */
+  const mark = () => {
+    const buttons = [...found.querySelectorAll('[data-key]')];
+    buttons.forEach((item) => item.setAttribute('aria-current', String(item.dataset.key === chosen)));
+    return buttons.find((item) => item.dataset.key === chosen);
   };
-  const goOn = async (own) => {
-    try {
-      await searchOn(own);
-    } catch (refusal) {
-      found.replaceChildren(complaint(refusal.message));
-      return;
+  const choose = (key) => {
+    chosen = key === null ? null : keyAddress(key, db.value);
+    history.replaceState(null, '', chosen ?? '#keys');
+    frame.classList.toggle('open', key !== null);
+    mark();
+  };
+  const open = async (key) => {
+    choose(key);
+    const own = chosen;
+    await openKey(value, key, Number(db.value), (isDeleted) => {
+      if (isDeleted) {
+        search.found.delete(key);
+      }
+      draw();
+      const item = mark();
+      choose(null);
+      item?.focus(); // this scrolls back to the key
+    });
+    if (own === chosen && value.isConnected) {
+      value.focus({preventScroll: true});
+      // First as much of the value as fits, then its beginning in any case.
+      [value, ...[...value.children].slice(0, 2)].forEach((part) => part.scrollIntoView({block: 'nearest'}));
     }
-    if (own === search) { // else somebody has asked for something else meanwhile
-      found.replaceChildren(crumbs(own.prefix ?? '', look), ...list(own, look, open),
-        ...(own.cursor === null ? [] : [button('Find more', () => goOn(own))]));
+  };
+  const draw = () => {
+    found.replaceChildren(search.refusal ? complaint(search.refusal.message) : el('div', {},
+      crumbs(search.prefix ?? '', look), list(search, look, open),
+      search.cursor !== null && button('Find more', () => findMore(search))));
+    mark();
+  };
+  const findMore = async (own) => {
+    own.refusal = await searchOn(own).catch((refusal) => refusal);
+    if (own === search) { // otherwise a later search has replaced this one
+      draw();
+    }
+  };
+  const restart = (wanted) => {
+    search = {...wanted, db: Number(db.value), type: type.value, skipShards: downShards(), cursor: '0',
+      found: new Set(), refusal: null};
+    findMore(search);
+  };
+  const followShards = () => {
+    if (downShards().join() !== search.skipShards.join()) {
+      restart(search);
     }
   };
   const describeKind = () => {
     text.placeholder = kind.value === 'pattern' ? 'user:*:name, h?llo, [ab]*' : '';
   };
   const begin = (wanted) => {
-    search = {...wanted, db: Number(db.value), type: type.value, cursor: '0', found: new Set()};
     kind.value = wanted.prefix === null ? 'pattern' : 'prefix';
     text.value = wanted.text;
     describeKind();
-    return goOn(search);
+    restart(wanted);
   };
   const look = (prefix) => begin(byPrefix(prefix));
   kind.addEventListener('change', describeKind);
-  db.addEventListener('change', () => look(''));
+  db.addEventListener('change', () => {
+    choose(null);
+    look('');
+  });
   type.addEventListener('change', () => begin(search));
   view.append(el('h1', {}, 'Keys'),
     el('form', {class: 'bar', role: 'search', onsubmit: (event) => {
@@ -160,7 +200,17 @@ export function keys(view) {
     }},
     el('label', {}, 'Search by', kind), el('label', {}, 'Search for', text),
     el('label', {}, 'Key type', type), el('label', {}, 'Database', db),
-    el('button', {type: 'submit'}, 'Search'), button('New key', () => addKey(Number(db.value), open), {class: 'first'})),
+    el('button', {type: 'submit'}, 'Search'), button('New key', () => addKey(Number(db.value), (key) => {
+      restart(search);
+      open(key);
+    }), {class: 'first'})),
     frame);
+  const [, linkedDb, linkedKey] = location.hash.match(/^#keys\/(\d|1[0-5])\/(.*)/) ?? [];
+  db.value = linkedDb ?? '0';
   look('');
+  if (linkedKey !== undefined) {
+    open(unescape(toBytes(linkedKey)));
+  }
+  listeners.add(followShards);
+  return () => listeners.delete(followShards);
 }

@@ -26,7 +26,8 @@ const SCOPES = {
 };
 
 function viewName() {
-  return location.hash.slice(1) in VIEWS ? location.hash.slice(1) : 'cluster';
+  const [name] = location.hash.slice(1).split('/');
+  return Object.hasOwn(VIEWS, name) ? name : 'cluster';
 }
 
 function showScope() {
@@ -49,13 +50,17 @@ function go() {
   leave = VIEWS[name](view);
   document.title = `Quorum: ${view.querySelector('h1').textContent}`;
   document.querySelectorAll('nav a').forEach((link) =>
-    link.toggleAttribute('aria-current', link.hash === `#${name}`));
+    link.setAttribute('aria-current', String(link.hash === `#${name}`)));
 }
 
 addEventListener('hashchange', () => {
   go();
-  view.focus();
+  scrollTo(0, 0);
+  view.focus({preventScroll: true});
 });
+// The menu wraps in narrow windows, and style.css needs its height to keep content below it.
+new ResizeObserver(([{target}]) => document.documentElement.style.setProperty('--menu', `${target.offsetHeight}px`))
+  .observe(document.querySelector('header'));
 document.getElementById('skip').addEventListener('click', () => view.focus());
 
 /* ---- How the cluster is ---- */

@@ -1,14 +1,13 @@
 // memory.js -- where this node's memory goes: by type, by key prefix, and the largest keys.
 
-import {showName, size} from './bytes.js';
+import {showName, size, toUrl} from './bytes.js';
 import {get} from './node.js';
-import {button, complaint, crumbs, databaseOptions, el, showType, table} from './parts.js';
+import {button, complaint, crumbs, databaseOptions, el, keyLink, showType, table} from './parts.js';
 
 const SAMPLES = [10000, 100000, 1000000];
 const ANSWER_MS = 60000;
 
 const count = (number) => number.toLocaleString('en');
-const name = (text) => el('span', {class: 'bytes'}, text);
 
 function share(bytes, total) {
   const percent = 100 * bytes / total;
@@ -46,7 +45,9 @@ function byPrefix({prefixes, keys, bytes}, chosen, open) {
 
 function largest(report) {
   return table(report.complete ? '' : 'Among the sampled keys.', ['Key', 'Database', 'Type', 'Memory'],
-    report.largest.map((row) => [name(showName(atob(row.key), 120) || '(empty name)'),
+    report.largest.map((row) => [
+      row.keyLength ? el('span', {class: 'bytes'}, showName(atob(row.key), 120)) // the node has cut the name
+        : keyLink(atob(row.key), row.database),
       String(row.database), showType(row.type), size(row.bytes)]));
 }
 
@@ -67,8 +68,7 @@ export function memory(view) {
     el('h2', {}, 'Largest keys'), largest(report)]];
   const look = async (prefix) => {
     const request = ++requests;
-    const encoded = prefix.replace(/[^]/g, (byte) => '%' + byte.charCodeAt(0).toString(16).padStart(2, '0'));
-    const query = `encoding=base64&samples=${samples.value}&prefix=${encoded}${db.value && `&db=${db.value}`}`;
+    const query = `encoding=base64&samples=${samples.value}&prefix=${toUrl(prefix)}${db.value && `&db=${db.value}`}`;
     const show = (content) => request === requests && // a later request replaces this one
       result.replaceChildren(el('div', {}, prefix !== '' && crumbs(prefix, look), content));
     chosen = prefix;

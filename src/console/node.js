@@ -124,9 +124,10 @@ function decode(value) {
 }
 
 /** Has the node carry out a command. Words and strings of the reply are bytes (bytes.js), a map is a
- * Map. Throws a Refusal. */
-export async function call(words, {db = 0, local = false, milliseconds} = {}) {
-  const query = `encoding=base64${db === 0 ? '' : `&db=${db}`}${local ? '&local=true' : ''}`;
+ * Map. skipShards lists the shards that a SCAN omits. Throws a Refusal. */
+export async function call(words, {db = 0, local = false, skipShards = [], milliseconds} = {}) {
+  const query = `encoding=base64${db === 0 ? '' : `&db=${db}`}${local ? '&local=true' : ''}` +
+    (skipShards.length === 0 ? '' : `&skipShards=${skipShards.join()}`);
   const body = JSON.stringify(words.map((word) => btoa(String(word))));
   return decode((await ask(`cmd?${query}`, {method: 'POST', body}, milliseconds)).reply);
 }

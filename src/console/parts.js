@@ -1,6 +1,6 @@
 // parts.js -- what all views are made of. Text of users only ever becomes text.
 
-import {escapeBytes, isPlain, reveal, showName, toBytes, toText, unescapeBytes} from './bytes.js';
+import {escapeBytes, isPlain, reveal, showName, toBytes, toText, toUrl, unescapeBytes} from './bytes.js';
 
 const DATABASES = 16;
 
@@ -48,6 +48,15 @@ export function crumbs(prefix, look) {
   const parts = prefix.split(/(?<=:)/).filter((part) => part.endsWith(':'));
   return el('p', {class: 'crumbs'}, button('All keys', () => look('')), parts.map((part, i) =>
     button(showName(part), () => look(parts.slice(0, i + 1).join('')))));
+}
+
+/** The address of a key in the Keys view. */
+export function keyAddress(key, db = 0) {
+  return `#keys/${db}/${toUrl(key)}`;
+}
+
+export function keyLink(key, db) {
+  return el('a', {class: 'bytes', href: keyAddress(key, db)}, showName(key, 120) || '(empty name)');
 }
 
 export function databaseOptions() {
@@ -120,8 +129,8 @@ export function confirmFirst(title, text, verb, act) {
   return openDialog(title, el('p', {}, text), verb, act, {class: 'danger'});
 }
 
-/** A dialog with fields {name, label, value (bytes), isArea, isFixed, options}; act is given what is
- * in them, as bytes by name. */
+/** A dialog with fields {name, label, value (bytes), isArea, isJson, isFixed, options}; act is given
+ * their contents, as bytes by name. JSON has its own escapes, so the dialog offers none for it. */
 export function edit(title, fields, verb, act) {
   const inputs = fields.map((field) => makeInput(field));
   const mustEscape = fields.some((field) => !field.options &&
@@ -133,6 +142,9 @@ export function edit(title, fields, verb, act) {
   let isEscaped = mustEscape;
   fields.forEach((field, i) => {
     inputs[i].value = field.options ? field.value ?? field.options[0] : write(field.value ?? '');
+    if (field.isJson) {
+      inputs[i].setSelectionRange(0, 0); // otherwise the focus scrolls to the end
+    }
   });
   escapes.addEventListener('change', () => {
     const held = inputs.map(read);
@@ -143,18 +155,18 @@ export function edit(title, fields, verb, act) {
   });
   const content = [
     fields.map((field, i) => el('label', {}, field.label, inputs[i])),
-    fields.some((field) => !field.options && !field.isNumber) &&
+    fields.some((field) => !field.options && !field.isNumber && !field.isJson) &&
       el('label', {class: 'check'}, escapes, 'Interpret backslash escapes: \\n, \\x00, \\\\'),
   ];
   return openDialog(title, content, verb, () => act(Object.fromEntries(
     fields.map((field, i) => [field.name, read(inputs[i])]))));
 }
 
-function makeInput({name, isArea, isFixed, isNumber, options}) {
+function makeInput({name, isArea, isJson, isFixed, isNumber, options}) {
   if (options) {
     return el('select', {name}, options.map((option) => el('option', {}, option)));
   }
-  return isArea ? el('textarea', {name, rows: 8, spellcheck: 'false'})
+  return isArea ? el('textarea', {name, rows: 8, class: isJson && 'document', spellcheck: 'false', autocapitalize: 'off'})
     : el('input', {name, readonly: isFixed, spellcheck: 'false', autocomplete: 'off',
       autocapitalize: 'off', inputmode: isNumber ? 'decimal' : null});
 }

@@ -22,6 +22,12 @@ export function where(db) {
   return {db, local: Boolean(latest.info) && !hasLeader(latest.members, latest.info)};
 }
 
+/** The numbers of the shards that are unreachable, and of this node's shard if it has no leader. */
+export function downShards() {
+  const {shard_number: own, shard_unreachable: others = ''} = latest.info ?? {};
+  return [...others.split(','), where(0).local && own].filter(Boolean).sort((a, b) => a - b);
+}
+
 /** The URL of a member's console, with this page's scheme; null if the member has none. */
 export function consoleOf(member) {
   // If no node has HTTPS, a proxy added it, and the announced HTTP addresses lead to that proxy.

@@ -9,6 +9,7 @@ import {where} from './pulse.js';
 
 const PAGE = 100;
 const SHOWN_BYTES = 256 * 1024;
+const GONE = 'This key no longer exists.';
 
 /** How a key of each type is begun; name is a field, a member or a score. */
 export const ADD = {
@@ -29,8 +30,8 @@ for i = 3, last do asked[#asked + 1] = ARGV[i] end
 if redis.call(unpack(asked)) ~= ARGV[last + 1] then return 0 end
 for i = last + 2, #ARGV do change[#change + 1] = ARGV[i] end
 table.insert(change, 2, KEYS[1])
-redis.call(unpack(change))
-return 1`;
+local reply = redis.pcall(unpack(change))
+return type(reply) == 'table' and reply.err and reply or 1`;
 /** An element of a list has no name to delete it by: it gets one that nobody has. */
 const DROP = `if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end
 redis.call('LSET', KEYS[1], ARGV[1], ARGV[3])
@@ -198,6 +199,42 @@ async function showString(place, {key, db, again}) {
     : `Showing the first ${size(bytes.length)} of ${size(length)}. The value is too large to edit here.`));
 }
 
+/* ---- Documents ---- */
+
+// The node formats the text, because JavaScript would round numbers and reorder members.
+const FORMATTED = ['INDENT', '  ', 'NEWLINE', '\n', 'SPACE', ' ', '.'];
+
+/** Loads the whole document for the editor, because the tree has only parts of it. */
+async function editDocument({key, db, again}) {
+  const bytes = await call(['JSON.DEBUG', 'MEMORY', key], where(db));
+  if (bytes > SHOWN_BYTES) {
+    throw new Error(`This document has ${size(bytes)}, and the editor takes up to ${size(SHOWN_BYTES)}. ` +
+      'Change its parts with JSON.SET in the Commands view.');
+  }
+  const before = await call(['JSON.GET', key, ...FORMATTED], where(db));
+  if (before === null) {
+    throw new Error(GONE);
+  }
+  await edit(`Edit ${showName(key, 60)}`, [
+    {name: 'value', label: 'JSON', value: toBytes(revealJson(toText(before))), isArea: true, isJson: true},
+  ], 'Save', async ({value}) => {
+    await changeIfSame(key, ['JSON.GET', ...FORMATTED], before, ['JSON.SET', '$', value], db);
+    say('Saved.');
+  });
+  again();
+}
+
+function showEditableDocument(place, about) {
+  const problem = el('div', {});
+  const start = button('Edit', async () => {
+    start.disabled = true; // a double click must not open two editors
+    await editDocument(about).catch((refusal) => problem.replaceChildren(complaint(refusal.message)));
+    start.disabled = false;
+  });
+  place.append(el('p', {class: 'bar'}, start), problem);
+  return showDocument(place, about);
+}
+
 /* ---- Sketches ---- */
 
 const SKETCHES = {'MBbloom--': 'BF', 'MBbloomCF': 'CF', 'CMSk-TYPE': 'CMS', 'TopK-TYPE': 'TOPK', 'TDIS-TYPE': 'TDIGEST'};
@@ -215,7 +252,7 @@ async function showSuggestions(place, {key, db}) {
 
 /* ---- The key ---- */
 
-const SHOW = {'string': showString, 'ReJSON-RL': showDocument, 'trietype0': showSuggestions};
+const SHOW = {'string': showString, 'ReJSON-RL': showEditableDocument, 'trietype0': showSuggestions};
 
 function changeLife({key, db, again}, left) {
   edit('Time to live', [{
@@ -234,22 +271,27 @@ function remove({key, db}, close) {
   confirmFirst(`Delete ${showName(key, 60)}?`, 'The key and its value will be deleted. This cannot be undone.', 'Delete', async () => {
     await call(['UNLINK', key], {db});
     say('Deleted.');
-  }).then((isDone) => isDone && close());
+  }).then((isDone) => isDone && close(true));
 }
 
 let opened = 0;
 
-/** Shows a key in place; close is called when it is left or gone. */
-export async function openKey(place, key, db, close) {
+/** Shows a key in place. close is called when the user leaves the key, with true if it was deleted. */
+export async function openKey(place, key, db, close, isReload = false) {
   const own = ++opened;
   const body = el('div', {});
+  const draw = (content) => place.replaceChildren(button('Back to keys', () => close(false), {class: 'back'}),
+    el('h2', {class: 'bytes'}, showName(key, 200) || '(empty name)'), content);
+  if (!isReload) {
+    draw(el('p', {class: 'about'}, 'Loading …'));
+  }
   try {
     const type = await call(['TYPE', key], where(db));
     if (type === 'none') {
-      throw new Error('This key no longer exists.');
+      throw new Error(GONE);
     }
     const left = await call(['PTTL', key], where(db));
-    const about = {key, type, db, again: () => openKey(place, key, db, close)};
+    const about = {key, type, db, again: () => openKey(place, key, db, close, true)};
     const life = left < 0 ? 'no expiry' : `${duration(left)} left`;
     body.append(el('p', {class: 'bar'}, el('span', {}, `${showType(type)}, ${life}`),
       button('Time to live', () => changeLife(about, left)),
@@ -258,8 +300,7 @@ export async function openKey(place, key, db, close) {
   } catch (refusal) {
     body.append(complaint(refusal.message), ...linkToOwner(refusal));
   }
-  if (own !== opened) {
-    return; // another one was asked for meanwhile
+  if (own === opened) { // otherwise another key has been chosen meanwhile
+    draw(body);
   }
-  place.replaceChildren(button('Back to keys', close, {class: 'back'}), el('h2', {class: 'bytes'}, showName(key, 200)), body);
 }

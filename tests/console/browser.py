@@ -178,6 +178,14 @@ class Browser:
             time.sleep(0.05)
         return time.monotonic() - begin
 
+    def shows(self, selector: str, text: str) -> None:
+        """Waits until an element that begins with the text is in the window, and its start is not covered."""
+        self.comes_true(f"""[...document.querySelectorAll({json.dumps(selector)})].some((element) => {{
+          const {{x, y}} = element.getBoundingClientRect();
+          return element.textContent.startsWith({json.dumps(text)}) &&
+            element.contains(document.elementFromPoint(x + 8, y + 8));
+        }})""")
+
     def comes_true(self, condition: str) -> None:
         """Waits until it does: a page is laid out anew a while after it was told to."""
         end = time.monotonic() + PATIENCE_SECONDS

@@ -147,8 +147,75 @@ class Person:
         assert 0 < browser.evaluate(largest) < 10_000
         browser.click('"long": string, 293 KB')
         browser.reads("xxx …")
+        browser.click("Edit")
+        browser.reads("the editor takes up to 256 KB")
+        assert browser.evaluate("document.querySelector('dialog')") is None
         self.keep("document")
         self.node.ask("DEL", "order")
+
+    def sees_a_key_from_far_down_the_list(self) -> None:
+        browser = self.browser
+        names = [f"item{i}" for i in range(100, 200)]
+        self.node.ask("MSET", *(word for name in names for word in (name, f"value of {name}" + "\nmore" * 99)))
+        menu = "JSON.stringify([...document.querySelectorAll('nav a')].map((a) => a.getBoundingClientRect()))"
+        for screen in ((1280, 700), PHONE):
+            browser.look(*screen)
+            browser.click("Backup")
+            browser.reads("Download a backup")
+            browser.comes_true(f"innerWidth === {screen[0]}")
+            place = browser.evaluate(menu)
+            browser.click("Keys")
+            for name in ("item160", "item199"):
+                browser.click(name)
+                browser.shows(".value pre", f"value of {name}")
+                browser.shows(".value h2", name)
+                if screen == PHONE:
+                    browser.click("Back to keys")
+                browser.shows(".keys button", name)
+                assert browser.evaluate("scrollY") > 0
+                assert browser.evaluate(menu) == place
+        browser.look()
+        self.node.ask("DEL", *names)
+
+    def edits_a_document(self) -> None:
+        browser, ask = self.browser, self.node.text
+        stored = '{"2":18446744073709551615,"1":[3.0,-0.0,0.1,1e300],"</textarea><b>":"\u202e\x7f\\n","state":"new"}'
+        ask("JSON.SET", "draft", "$", stored)
+        ask("PEXPIREAT", "draft", 4_000_000_000_000)
+        browser.open(f"http://localhost:{self.cluster.nodes[1].http}/#keys/0/draft")
+        browser.reads('"state": "new"')
+        browser.click("Edit")
+        browser.reads("Edit draft")
+        text = browser.evaluate("document.querySelector('textarea').value")
+        browser.write("JSON", text.replace('"new"', "paid"))
+        browser.click("Save")
+        browser.reads("expected value at line 10 column 12")
+        browser.reads('"state": paid')
+        self.keep("editor")
+        browser.write("JSON", text.replace("new", "paid"))
+        browser.finish("Save")
+        browser.reads('"state": "paid"')
+        assert ask("JSON.GET", "draft") == stored.replace("new", "paid")
+        assert ask("PEXPIRETIME", "draft") == "4000000000000"
+
+        browser.click("Edit")
+        browser.write("JSON", '"mine"')
+        ask("JSON.SET", "draft", "$.state", '"theirs"')
+        browser.click("Save")
+        browser.reads("Another client has changed this value")
+        browser.finish("Cancel")
+        browser.reads('"state": "theirs"')
+
+        browser.click("Edit")
+        browser.write("JSON", '"mine"')
+        ask("ACL", "SETUSER", "default", "-json.set")
+        browser.click("Save")
+        browser.reads("can't run this command")
+        ask("ACL", "SETUSER", "default", "+@all")
+        assert ask("JSON.GET", "draft") == stored.replace("new", "theirs")
+        browser.finish("Cancel")
+        ask("DEL", "draft")
+        browser.click("Keys")
 
     def sees_what_sketches_hold(self) -> None:
         browser = self.browser
@@ -185,13 +252,41 @@ class Person:
         browser.reads("12 documents match.")
         browser.click("Next")
         browser.reads("11 to 12")
-        browser.reads("title: Tales of <b>Zoë</b>, part 11")
+        browser.reads("Key\tScore\ttitle\tyear")
+        browser.reads("Tales of <b>Zoë</b>, part 11")
         self.keep("indexes")
         browser.write("Query", "@year:[1900")
         browser.click("Search")
         browser.reads("Syntax error at offset")
         self.node.ask("FT.DROPINDEX", "books", "DD")
         browser.reads("There are no indexes.")
+        browser.click("Keys")
+
+    def follows_search_results_to_their_keys(self) -> None:
+        browser, ask = self.browser, self.node.ask
+        vector = "VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"
+        ask("HSET", b"h:\xff/%41 #", "text", "word " * 999, "v", bytes(8))
+        ask("JSON.SET", "j:1", "$", '{"2":9007199254740993,"1":"<b>\\",:}","in":{"a":[3.0]},"v":[0.5,1.0]}')
+        ask(*f"FT.CREATE hashes PREFIX 1 h: SCHEMA text TEXT v {vector}".split())
+        ask(*f"FT.CREATE json ON JSON PREFIX 1 j: SCHEMA $.v AS v {vector}".split())
+        rows = "[...document.querySelectorAll('.results tr')].map((row) => [...row.cells].slice(2).map((cell) => cell.textContent))"
+        for index, key, kind, expected in (
+                ("hashes", r"h:\xff/%41 #", "hash", [["text", "v"], ["word " * 24 + " …", "binary, 8 bytes"]]),
+                ("json", "j:1", "JSON", [["2", "1", "in", "v"], ["9007199254740993", '<b>",:}', '{"a":[3.0]}', "[0.5,1.0]"]])):
+            browser.click("Indexes")
+            browser.comes_true("document.body.innerText.split('Ready').length === 3")
+            browser.choose("Index", index)
+            browser.click("Search")
+            browser.reads(key)
+            assert browser.evaluate(rows) == expected, browser.evaluate(rows)
+            self.keep(f"results-{index}")
+            browser.click(key)
+            browser.reads(f"{kind}, no expiry")
+            browser.shows(".value h2", key)
+        browser.evaluate("history.back()")
+        browser.reads("1 document matches.")
+        for index in ("hashes", "json"):
+            ask("FT.DROPINDEX", index, "DD")
         browser.click("Keys")
 
     def tells_similar_names_apart(self) -> None:
@@ -396,8 +491,11 @@ STEPS: list[Callable[[Person], None]] = [
     Person.overwrites_no_change_of_others,
     Person.goes_through_keys_of_all_types,
     Person.explores_a_document,
+    Person.sees_a_key_from_far_down_the_list,
+    Person.edits_a_document,
     Person.sees_what_sketches_hold,
     Person.queries_an_index,
+    Person.follows_search_results_to_their_keys,
     Person.tells_similar_names_apart,
     Person.sees_invisible_characters_in_values,
     Person.searches_by_pattern,

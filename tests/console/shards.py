@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""shards.py -- the console of a cluster of two shards, in headless Chromium.
+"""shards.py -- the console of a cluster that grows to three shards, in headless Chromium.
 
     tests/console/shards.py BUILD PICTURES      the directory with quorum; one for screenshots
 
 Ends in "N passed, N failed".
 """
 
+import json
 import subprocess
 import sys
 from pathlib import Path
@@ -13,7 +14,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from browser import Browser, run_steps  # noqa: E402
-from lib.cluster import Cluster  # noqa: E402
+from lib.cluster import Cluster, slot_of  # noqa: E402
 from lib.own_network import enter_own_network  # noqa: E402
 
 
@@ -90,6 +91,31 @@ class Visit:
         first.ask("CONFIG", "SET", "maxmemory", 0)
         self.browser.comes_true("!document.body.innerText.includes('of its memory limit')")
 
+    def keys_of_healthy_shards_are_listed(self) -> None:
+        self.cluster.add_shard()
+        self.cluster.move(slot_of("third"), 2)
+        self.cluster.running(2).ask("SET", "third", "on the third shard")
+        self.browser.click("Keys")
+        self.browser.reads("\n4 keys\n")
+        self.cluster.running(1).kill()
+        self.browser.reads("Shard 1 is down, so its keys are not listed.")
+        self.browser.reads("\n2 keys\n")
+        self.browser.click("bar")
+        self.browser.shows(".value pre", "here")
+        self.browser.click("third")
+        self.browser.shows(".value pre", "on the third shard")
+        self.keep("keys-without-a-shard")
+        self.cluster.shards[1][0].restart()
+        self.browser.reads("\n4 keys\n")
+        assert "not listed" not in self.browser.text(), self.browser.text()
+
+    def only_a_scan_can_skip_shards(self) -> None:
+        for shards, words, reply in (("1", ["FLUSHALL"], "only to SCAN"), ("1,", ["SCAN", "0"], "shard numbers"),
+                                     ("64", ["SCAN", "0"], "shard numbers"), ("0,1,2", ["SCAN", "0"], '"third"')):
+            text = self.browser.evaluate(f"""fetch('cmd?skipShards={shards}', {{method: 'POST',
+                headers: {{'Content-Type': 'application/json'}}, body: '{json.dumps(words)}'}}).then((r) => r.text())""")
+            assert reply in text, text
+
     def a_lost_shard_and_its_move_are_shown(self) -> None:
         self.cluster.running(1).kill()
         self.browser.click("Shards")
@@ -110,6 +136,8 @@ STEPS = [
     Visit.a_foreign_key_is_forwarded,
     Visit.the_backup_command_replaces_the_download,
     Visit.another_shard_that_is_nearly_full_is_flagged,
+    Visit.keys_of_healthy_shards_are_listed,
+    Visit.only_a_scan_can_skip_shards,
     Visit.a_lost_shard_and_its_move_are_shown,
     Visit.the_page_has_no_faults,
 ]
