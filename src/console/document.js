@@ -3,7 +3,7 @@
 
 import {cutTo, revealJson, size, toText} from './bytes.js';
 import {call} from './node.js';
-import {complaint, el} from './parts.js';
+import {complaint, el, loading} from './parts.js';
 import {where} from './pulse.js';
 
 const PAGE = 100;
@@ -65,7 +65,7 @@ function branch(label, load) {
       return;
     }
     isLoaded = true;
-    body.replaceChildren(el('span', {class: 'about'}, 'Loading …'));
+    body.replaceChildren(loading());
     try {
       body.replaceChildren(await load());
     } catch (refusal) {

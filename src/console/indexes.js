@@ -2,7 +2,7 @@
 
 import {show, showName, size, toBytes, toText} from './bytes.js';
 import {call} from './node.js';
-import {button, complaint, el, keyLink, table} from './parts.js';
+import {button, complaint, el, keyLink, loading, table} from './parts.js';
 import {listeners} from './pulse.js';
 
 const PAGE = 10;
@@ -153,7 +153,7 @@ async function overview(names) {
 }
 
 export function indexes(view) {
-  const list = el('div', {});
+  const list = el('div', {}, loading());
   const [form, offer] = queryForm();
   let isAsking = false;
   const refresh = async () => {

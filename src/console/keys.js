@@ -2,7 +2,7 @@
 
 import {readName, readPattern, showName, toBytes} from './bytes.js';
 import {call} from './node.js';
-import {button, complaint, crumbs, databaseOptions, edit, el, keyAddress, say, showType, TYPE_NAMES} from './parts.js';
+import {button, complaint, crumbs, databaseOptions, edit, el, keyAddress, loading, say, showType, TYPE_NAMES} from './parts.js';
 import {downShards, listeners, where} from './pulse.js';
 import {ADD, duration, openKey} from './values.js';
 
@@ -114,7 +114,8 @@ function addKey(db, open) {
 }
 
 export function keys(view) {
-  const found = el('div', {class: 'found'}), value = el('section', {class: 'value', tabindex: '-1', 'aria-label': 'Value'});
+  const found = el('div', {class: 'found'}, loading());
+  const value = el('section', {class: 'value', tabindex: '-1', 'aria-label': 'Value'});
   const kind = el('select', {}, el('option', {value: 'prefix'}, 'Prefix'), el('option', {value: 'pattern'}, 'Pattern'));
   const text = el('input', {type: 'search', spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off'});
   const db = el('select', {}, databaseOptions());
@@ -172,8 +173,9 @@ export function keys(view) {
       found: new Set(), refusal: null};
     findMore(search);
   };
+  /** Searches again when a shard has failed or returned, or if the cluster was unavailable. */
   const followShards = () => {
-    if (downShards().join() !== search.skipShards.join()) {
+    if (downShards().join() !== search.skipShards.join() || search.refusal?.status === 503) {
       restart(search);
     }
   };

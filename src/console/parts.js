@@ -75,6 +75,10 @@ export function say(text) {
   }, 6000);
 }
 
+export function loading() {
+  return el('p', {class: 'about'}, 'Loading …');
+}
+
 export function complaint(text) {
   return el('p', {class: 'complaint', role: 'alert'}, text);
 }

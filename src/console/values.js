@@ -4,7 +4,7 @@
 import {dump, isText, revealJson, show, showName, size, toBytes, toText} from './bytes.js';
 import {showDocument} from './document.js';
 import {call} from './node.js';
-import {button, complaint, confirmFirst, edit, el, linkToOwner, say, showType, table} from './parts.js';
+import {button, complaint, confirmFirst, edit, el, linkToOwner, loading, say, showType, table} from './parts.js';
 import {where} from './pulse.js';
 
 const PAGE = 100;
@@ -283,7 +283,7 @@ export async function openKey(place, key, db, close, isReload = false) {
   const draw = (content) => place.replaceChildren(button('Back to keys', () => close(false), {class: 'back'}),
     el('h2', {class: 'bytes'}, showName(key, 200) || '(empty name)'), content);
   if (!isReload) {
-    draw(el('p', {class: 'about'}, 'Loading …'));
+    draw(loading());
   }
   try {
     const type = await call(['TYPE', key], where(db));
@@ -294,8 +294,8 @@ export async function openKey(place, key, db, close, isReload = false) {
     const about = {key, type, db, again: () => openKey(place, key, db, close, true)};
     const life = left < 0 ? 'no expiry' : `${duration(left)} left`;
     body.append(el('p', {class: 'bar'}, el('span', {}, `${showType(type)}, ${life}`),
-      button('Time to live', () => changeLife(about, left)),
-      button('Delete key', () => remove(about, close), {class: 'danger'})));
+      el('span', {class: 'buttons'}, button('Time to live', () => changeLife(about, left)),
+        button('Delete key', () => remove(about, close), {class: 'danger'}))));
     await (SHOW[type] ?? (type in SKETCHES ? showSketch : showContainer))(body, about);
   } catch (refusal) {
     body.append(complaint(refusal.message), ...linkToOwner(refusal));

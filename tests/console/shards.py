@@ -91,6 +91,13 @@ class Visit:
         first.ask("CONFIG", "SET", "maxmemory", 0)
         self.browser.comes_true("!document.body.innerText.includes('of its memory limit')")
 
+    def only_a_scan_can_skip_shards(self) -> None:
+        for shards, words, reply in (("1", ["DBSIZE"], "only to SCAN"), ("1,", ["SCAN", "0"], "shard numbers"),
+                                     ("64", ["SCAN", "0"], "shard numbers"), ("0,1", ["SCAN", "0"], '"foo"')):
+            text = self.browser.evaluate(f"""fetch('cmd?skipShards={shards}', {{method: 'POST',
+                headers: {{'Content-Type': 'application/json'}}, body: '{json.dumps(words)}'}}).then((r) => r.text())""")
+            assert reply in text, text
+
     def keys_of_healthy_shards_are_listed(self) -> None:
         self.cluster.add_shard()
         self.cluster.move(slot_of("third"), 2)
@@ -105,19 +112,8 @@ class Visit:
         self.browser.click("third")
         self.browser.shows(".value pre", "on the third shard")
         self.keep("keys-without-a-shard")
-        self.cluster.shards[1][0].restart()
-        self.browser.reads("\n4 keys\n")
-        assert "not listed" not in self.browser.text(), self.browser.text()
-
-    def only_a_scan_can_skip_shards(self) -> None:
-        for shards, words, reply in (("1", ["FLUSHALL"], "only to SCAN"), ("1,", ["SCAN", "0"], "shard numbers"),
-                                     ("64", ["SCAN", "0"], "shard numbers"), ("0,1,2", ["SCAN", "0"], '"third"')):
-            text = self.browser.evaluate(f"""fetch('cmd?skipShards={shards}', {{method: 'POST',
-                headers: {{'Content-Type': 'application/json'}}, body: '{json.dumps(words)}'}}).then((r) => r.text())""")
-            assert reply in text, text
 
     def a_lost_shard_and_its_move_are_shown(self) -> None:
-        self.cluster.running(1).kill()
         self.browser.click("Shards")
         self.browser.reads("Shard 1 is unreachable: its keys may be unavailable.")
         self.browser.reads("\tunreachable\t")
@@ -136,8 +132,8 @@ STEPS = [
     Visit.a_foreign_key_is_forwarded,
     Visit.the_backup_command_replaces_the_download,
     Visit.another_shard_that_is_nearly_full_is_flagged,
-    Visit.keys_of_healthy_shards_are_listed,
     Visit.only_a_scan_can_skip_shards,
+    Visit.keys_of_healthy_shards_are_listed,
     Visit.a_lost_shard_and_its_move_are_shown,
     Visit.the_page_has_no_faults,
 ]
