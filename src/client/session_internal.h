@@ -133,7 +133,7 @@ struct session {
     enum session_debug_mode debug_mode;
     enum forward_mode routing;
     uint64_t skipped_shards; /* see session_options */
-    struct reply reply; /* protocol, and output below */
+    struct reply reply;      /* protocol, and output below */
     struct buf output;
     size_t output_hold_bytes; /* from so many on, replies of reads wait */
     bool has_held_replies;    /* some do */
