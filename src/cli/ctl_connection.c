@@ -110,17 +110,27 @@ const char *ctl_remedy(const char *error)
                : "";
 }
 
+/* NULL: the error is not one of a wrong address. */
+static const char *find_address_remedy(const struct ctl_target *target, const char *error)
+{
+    if (ctl_error_is(error, "Protocol error, got \"H\"")) {
+        return "this is an HTTP port; give the node's Redis port";
+    }
+    if (ctl_error_is(error, "TLS connection failed: timed out")) {
+        return "if this is a plain port, give the node's tls-port, or leave out --tls";
+    }
+    if (!ctl_error_is(error, "Server closed") && !ctl_error_is(error, "Connection reset")) {
+        return NULL;
+    }
+    return target->tls != NULL
+               ? "if the node demands a client certificate, give --cert and --key"
+               : "give the node's Redis port, not its Raft port, and add --tls for a TLS port, or "
+                 "use a profile (--profile, or sudo on the node's machine)";
+}
+
 void ctl_explain_first_failure(const struct ctl_target *target, char *error)
 {
-    const char *remedy = NULL;
-    if (ctl_error_is(error, "Protocol error, got \"H\"")) {
-        remedy = "this is an HTTP port; give the node's Redis port";
-    } else if (ctl_error_is(error, "Server closed") || ctl_error_is(error, "Connection reset")) {
-        remedy = target->tls != NULL
-                     ? "if the node demands a client certificate, give --cert and --key"
-                     : "give the node's Redis port, not its Raft port, and add --tls for a TLS "
-                       "port, or use a profile (--profile, or sudo on the node's machine)";
-    }
+    const char *remedy = find_address_remedy(target, error);
     if (remedy != NULL) {
         const size_t size = strlen(error);
         (void)snprintf(error + size, CTL_ERROR_BYTES - size, "; %s", remedy);
@@ -130,8 +140,14 @@ void ctl_explain_first_failure(const struct ctl_target *target, char *error)
 enum ctl_exit ctl_complain(const struct ctl_target *target, const char *error)
 {
     const char *remedy = ctl_remedy(error);
-    (void)fprintf(stderr, "quorumctl: %s:%d: %s%s%s\n", target->host, target->port, error,
-                  remedy[0] == '\0' ? "" : "; ", remedy);
+    if (ctl_error_is(error, "Connection refused") || ctl_error_is(error, "No such file")) {
+        remedy = "start the node, or name another one with -h and -p, -s or --profile";
+    }
+    (void)fprintf(stderr, "quorumctl: %s", target->host);
+    if (target->port != CTL_PORT_OF_SOCKET) {
+        (void)fprintf(stderr, ":%d", target->port);
+    }
+    (void)fprintf(stderr, ": %s%s%s\n", error, remedy[0] == '\0' ? "" : "; ", remedy);
     return CTL_NO;
 }
 

@@ -198,7 +198,7 @@ static bool set_value(const struct row *row, const char *text, struct ctl_option
     case SHARDS:
         return add_shards(place, text);
     case HOST:
-        return set_host(&out->target, text);
+        return !is_address(text) && set_host(&out->target, text);
     case PORT:
         return set_port(&out->target, text);
     }
@@ -230,6 +230,25 @@ static const struct row *find_row(const struct ctl_command *command, const char 
     return found;
 }
 
+static bool refuse_value(struct reading *reading, const struct row *row, const char *value)
+{
+    static const char *const forms[] = {[TEXT] = "a text that is not empty",
+                                        [LIST] = "a list of up to 255 bytes",
+                                        [NUMBER] = "an integer",
+                                        [COUNT] = "an integer above 0",
+                                        [DURATION] = "a time such as 30s, 5m, 1h or 1d",
+                                        [SHARDS] = "numbers of shards, such as 1,3",
+                                        [ADDRESS] = "HOST:PORT",
+                                        [HOST] = "a host without a port; give the port with -p",
+                                        [PORT] = "a number from 1 to 65535"};
+    if (row->kind == LIST && value[0] != '\0') {
+        return fail(reading, "too many values for", row->name);
+    }
+    (void)snprintf(reading->error, CTL_ERROR_BYTES, "invalid option value '%.64s': %s takes %s",
+                   value, row->name, forms[row->kind]);
+    return false;
+}
+
 static bool read_option(struct reading *reading)
 {
     const char *argument = reading->argv[reading->at];
@@ -251,9 +270,7 @@ static bool read_option(struct reading *reading)
         return fail(reading, "a value is missing after", argument);
     }
     value = value == NULL ? reading->argv[++reading->at] : value;
-    return set_value(row, value, reading->out) ||
-           (row->kind == LIST && value[0] != '\0' ? fail(reading, "too many values for", row->name)
-                                                  : fail(reading, "invalid option value", value));
+    return set_value(row, value, reading->out) || refuse_value(reading, row, value);
 }
 
 static bool read_argument(struct reading *reading)

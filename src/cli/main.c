@@ -65,7 +65,11 @@ static enum ctl_exit run(const struct ctl_command *command, int argc, char **arg
     static struct ctl_options options;
     char error[CTL_ERROR_BYTES];
     if (!ctl_options_parse(command, argc, (const char *const *)argv, &options, error)) {
-        return ctl_usage(command->name, error);
+        (void)ctl_usage(command->name, error);
+        if (options.arguments_count < command->arguments_min) {
+            (void)fprintf(stderr, "Usage: quorumctl %s %s\n", command->name, command->usage);
+        }
+        return CTL_USAGE;
     }
     if (ctl_options_has(&options, CTL_OPTION_HELP)) {
         return print_help(command);

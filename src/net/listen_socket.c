@@ -77,6 +77,15 @@ static struct addrinfo *resolve(const char *address, const struct listen_socket_
     return *code == 0 ? found : NULL;
 }
 
+static const char *remedy_of(int error)
+{
+    return error == EADDRINUSE ? " Stop the process that has it (ss -ltnp shows which), or choose "
+                                 "other ports with the options port, redis and http."
+           : error == EADDRNOTAVAIL ? " Set bind to an address of this machine, or to * for all."
+           : error == EACCES        ? " Choose a port above 1023."
+                                    : "";
+}
+
 static uint16_t bound_port(int descriptor)
 {
     union {
@@ -123,8 +132,9 @@ enum result listen_socket_open(const char *address, const struct listen_socket_o
         bool is_missing =
             error == EADDRNOTAVAIL || error == EAFNOSUPPORT || error == EPROTONOSUPPORT;
         bool is_harmless = is_missing && is_optional;
-        logger_log(is_harmless ? LOGGER_VERBOSE : LOGGER_ERROR, "Cannot %s %s port %u: %s.", doing,
-                   address, (unsigned)options->port, strerror(error));
+        logger_log(is_harmless ? LOGGER_VERBOSE : LOGGER_ERROR, "Cannot %s %s port %u: %s.%s",
+                   doing, address, (unsigned)options->port, strerror(error),
+                   is_harmless ? "" : remedy_of(error));
         return is_harmless ? RESULT_NOT_FOUND : RESULT_IO;
     }
     *out = (struct listen_socket){descriptor, bound_port(descriptor)};

@@ -1,6 +1,7 @@
 """report.py -- what was measured: a table of medians and ratios, the same as CSV, and a chart."""
 import csv
 import html
+import math
 import statistics
 from typing import Mapping, NamedTuple
 
@@ -170,8 +171,8 @@ def write_svg(path, rows):
 SERIES_COLOURS = ("#1f6fb2", "#e08a1e", "#7a8ca5")
 
 
-def write_bars(path: str, title: str, groups: Mapping[str, Mapping[str, float]]) -> None:
-    """A bar for each series of each group, on a linear scale from 0."""
+def write_bars(path: str, title: str, groups: Mapping[str, Mapping[str, float]], floor: float = 0) -> None:
+    """A bar for each series of each group. The scale is linear from 0, or logarithmic from a floor."""
     left, width, bar, gap = 250, 420, 15, 12
     series = list(next(iter(groups.values())))
     largest = max(value for group in groups.values() for value in group.values())
@@ -184,7 +185,7 @@ def write_bars(path: str, title: str, groups: Mapping[str, Mapping[str, float]])
         parts.append(f'<text x="{left - 8}" y="{y + len(series) * bar // 2 + 4}" text-anchor="end">'
                      f'{html.escape(label)}</text>')
         for name, colour in zip(series, SERIES_COLOURS):
-            length = group[name] / largest * width
+            length = width * (math.log(max(group[name] / floor, 1), largest / floor) if floor else group[name] / largest)
             parts.append(f'<rect x="{left}" y="{y}" width="{length:.1f}" height="{bar - 2}" fill="{colour}"/>'
                          f'<text x="{left + length + 5:.1f}" y="{y + 11}" font-size="11">{group[name]:.1f}</text>')
             y += bar

@@ -132,8 +132,8 @@ def run(build: str, directory: str, chart: str, round_count: int = 3, seconds: i
             rows[-1].values[column] = [result[figure] for result in runs[server]]
     medians = {server: {name: statistics.median(result[name] for result in results) for name in results[0]}
                for server, results in runs.items()}
-    write_bars(chart, "Latency at 20,000 SETs a second, in milliseconds",
-               {server: {name: found[name] for name in ("p50", "p99")} for server, found in medians.items()})
+    write_bars(chart, "Latency at 20,000 SETs a second, in milliseconds (logarithmic scale)",
+               {server: {name: found[name] for name in ("p50", "p99")} for server, found in medians.items()}, 0.1)
     cells = [[server, *(f"{found[name]:.1f}" for name in PERCENTILES),
               f"{found['rate']:,.0f}" if "rate" in found else ""] for server, found in medians.items()]
     return Results(rows, "\n".join(layout([["Steady load, ms", *PERCENTILES, "Most SETs a second"], *cells])))

@@ -202,10 +202,11 @@ def _long() -> Iterator[Program]:
     for name, command in {
         "redis-suite/1-shard": f"{make} test-redis-suite",
         "redis-suite/3-shards": f"{make} test-redis-suite SHARDS=3",
-        "redis-suite/cold": f"{make} test-redis-suite COLD=1",
-        "redis-suite/cold-3-shards": f"{make} test-redis-suite COLD=1 SHARDS=3",
-        "redis/cold": f"{make} side-by-side COLD=1",
-        "redis/cold-3-shards": f"{make} side-by-side COLD=1 SHARDS=3",
+        # A snapshot after each write would take hours on a disk.
+        "redis-suite/cold": f"TMPDIR=/dev/shm {make} test-redis-suite COLD=1 TARGETS=one",
+        "redis-suite/cold-3-shards": f"TMPDIR=/dev/shm {make} test-redis-suite COLD=1 SHARDS=3",
+        "redis/cold": f"TMPDIR=/dev/shm {make} side-by-side COLD=1",
+        "redis/cold-3-shards": f"TMPDIR=/dev/shm {make} side-by-side COLD=1 SHARDS=3",
         "redis-suite/cluster": f"{make} test-redis-cluster",
         **{f"upgrade/{version}": f"RELEASES={commit} tests/upgrade/run.sh $BUILD"
            for version, commit in OLDER_RELEASES.items()},

@@ -1,5 +1,6 @@
 """test_first_mistakes.py -- a newcomer's mistakes get a message with their cause and remedy."""
 
+import os
 import subprocess
 from pathlib import Path
 
@@ -50,3 +51,28 @@ def test_the_local_cluster_does_not_start_a_part_of_its_shards(tmp_path):
     done = subprocess.run([Path(__file__).parents[2] / "conf/local-cluster.sh", "false"], cwd=tmp_path,
                           env=environment(SHARDS=""), capture_output=True, text=True, check=False)
     assert done.returncode == 2 and "SHARDS=3" in done.stderr
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="it needs a network namespace for the default ports")
+def test_a_node_without_options_says_that_it_waits_for_two_peers(build, tmp_path):
+    script = f"""ip link set lo up; QUORUM_REQUEST_TIMEOUT=100 {build}/quorum >log 2>&1 &
+        until redis-cli PING; do sleep 0.1; done; redis-cli SET a 1"""
+    done = subprocess.run(["unshare", "--net", "--pid", "--fork", "--kill-child", "sh", "-c", script], cwd=tmp_path,
+                          env=environment(), capture_output=True, text=True, timeout=60, check=True)
+    assert "CLUSTERDOWN No Raft leader" in done.stdout
+    for text in (done.stdout, (tmp_path / "log").read_text()):
+        assert "waits for node-2 and node-3" in text and '--peers ""' in text
+
+
+@pytest.mark.parametrize(("line", "remedy"), [
+    ("quorumctl status -p 1", "start the node"), ("quorumctl -p 1 status", "the command comes before"),
+    ("quorumctl status -h localhost:1", "give the port with -p"), ("quorumctl status -p localhost", "--port takes a number"),
+    ("quorumctl status -s /no/socket", "/no/socket: No such file or directory; start the node"),
+    ("quorumctl add node-4", "Usage: quorumctl add"), ("quorumctl shard add", "init add-shard"),
+    ("quorumctl import localhost:1 -p 1", "redis://HOST:PORT"), ("quorum status", "quorumctl"), ("quorum -p 1", "--redis"),
+    ("quorum --config a.conf", "first argument"), ("quorum --password a", "--requirepass"), ("quorum --shards 3", "quorumctl init"),
+    ("quorum --maxmemory 1.5gb", "1500mb"), ("quorum --check-config --peers= --bind 192.0.2.1", "an address of this machine")])
+def test_a_wrong_command_line_gets_a_remedy(build, tmp_path, line, remedy):
+    program, *words = line.split()
+    done = subprocess.run([build / program, *words], cwd=tmp_path, env=environment(), capture_output=True, text=True, check=False)
+    assert done.returncode != 0 and remedy in done.stdout + done.stderr

@@ -49,6 +49,7 @@ static enum ctl_exit ping(const struct ctl_target *target, redisContext *context
     char error[CTL_ERROR_BYTES];
     redisReply *reply = ctl_call(context, ANSWER_SECONDS, 1, arguments, error);
     if (reply == NULL) {
+        ctl_explain_first_failure(target, error);
         return ctl_complain(target, error);
     }
     bool is_pong = reply->type == REDIS_REPLY_STATUS && strcmp(reply->str, "PONG") == 0;

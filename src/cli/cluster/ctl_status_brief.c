@@ -128,7 +128,9 @@ static void write_verdict(const struct summary *summary, uint32_t shards, struct
     if (shards > 1) {
         buf_append_format(out, " in %u shards", shards);
     }
-    if (summary->can_serve) {
+    if (summary->can_serve && summary->spare == 0) {
+        buf_append_format(out, "; %s tolerates no failure", shards > 1 ? "a shard" : "the cluster");
+    } else if (summary->can_serve) {
         buf_append_format(out, "; %s tolerates %d failure%s", shards > 1 ? "each" : "the cluster",
                           summary->spare, summary->spare == 1 ? "" : "s");
     }

@@ -48,7 +48,10 @@ static enum ctl_exit map(struct import_file *file, const char *path)
         }
     }
     if (why != NULL) {
-        (void)fprintf(stderr, "quorumctl: cannot read %s: %s\n", file->name, why);
+        (void)fprintf(stderr, "quorumctl: cannot read %s: %s%s\n", file->name, why,
+                      descriptor < 0 && strchr(file->name, ':') != NULL
+                          ? "; for a running server, write redis://HOST:PORT"
+                          : "");
     }
     if (descriptor >= 0) {
         (void)close(descriptor);

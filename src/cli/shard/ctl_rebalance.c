@@ -437,7 +437,8 @@ static const char *read_action(const struct ctl_options *options, struct job *jo
                    : "remove takes only the options of the connection";
     }
     if (strcmp(action, "move") != 0 || count != 3) {
-        return "the arguments must be drain N, move SLOTS N, remove N, replace N, or admit";
+        return "the arguments must be drain N, move SLOTS N, remove N, replace N, or admit. To add "
+               "a shard, use quorumctl init add-shard, or start its nodes with shard-of";
     }
     job->goal = GOAL_MOVE;
     if (!slot_set_parse(slice_of_string(options->arguments[1]), &job->slots)) {

@@ -189,6 +189,9 @@ static void resolve_node(struct config *config, struct buf *warnings)
 {
     int place = local_place(config);
     int offset = place < 0 ? 0 : place;
+    for (char *mode = config->unixsocketperm; mode[0] == '0' && mode[1] != '\0';) {
+        memmove(mode, mode + 1, strlen(mode)); /* Redis shows 0770 as 770 */
+    }
     resolve_port_of_clients(config, (uint16_t)(LOCAL_REDIS + offset), warnings);
     if (config->port == 0) {
         config->port = (uint16_t)(LOCAL_PORT + offset);

@@ -210,7 +210,11 @@ static void read_path(struct file *file)
     bool is_stdin = strcmp(file->path, "-") == 0;
     FILE *stream = is_stdin ? stdin : fopen(file->path, "re");
     if (stream == NULL) {
-        fail_to_read(file, strerror(errno));
+        const bool is_word =
+            file->depth == 0 && errno == ENOENT && strpbrk(file->path, "./") == NULL;
+        fail_to_read(file, is_word ? "No such file or directory. quorum has no subcommands: it "
+                                     "starts a node, and quorumctl administers one"
+                                   : strerror(errno));
         return;
     }
     struct buf content = {0};

@@ -41,6 +41,26 @@ static const char *advice_about(struct slice name)
     return NULL;
 }
 
+/* For names that other programs have. NULL: it is none of them. */
+static const char *find_substitute(struct slice name)
+{
+    static const char *const rows[][2] = {
+        {"config", "give the configuration file as the first argument"},
+        {"conf", "give the configuration file as the first argument"},
+        {"c", "give the configuration file as the first argument"},
+        {"p", "the port for Redis clients is --redis"},
+        {"host", "the addresses to listen on are --bind"},
+        {"password", "the password is --requirepass"},
+        {"shards",
+         "each shard has its own nodes; see 'quorumctl init --help' or docs/sharding.md"}};
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        if (slice_is_word(name, rows[i][0])) {
+            return rows[i][1];
+        }
+    }
+    return NULL;
+}
+
 void config_append_unknown(struct slice name, struct buf *reason)
 {
     const char *advice = advice_about(name);
@@ -50,6 +70,8 @@ void config_append_unknown(struct slice name, struct buf *reason)
     buf_append_format(reason, "'");
     if (advice != NULL) {
         buf_append_format(reason, ": %s; remove it", advice);
+    } else if (find_substitute(name) != NULL) {
+        buf_append_format(reason, "; %s", find_substitute(name));
     } else if (nearest != NULL) {
         buf_append_format(reason, "; did you mean '%s'?", nearest);
     } else {
@@ -83,8 +105,12 @@ static bool is_served_as_well(const struct config_directive *directive, struct s
 bool config_take_value(struct config *config, const struct config_directive *directive,
                        struct slice value, struct config_findings *findings, struct buf *reason)
 {
-    return is_served_as_well(directive, value, &findings->warnings) ||
-           config_value_parse(directive, value, config, reason);
+    const bool is_taken = is_served_as_well(directive, value, &findings->warnings) ||
+                          config_value_parse(directive, value, config, reason);
+    if (!is_taken && directive->type == CONFIG_TYPE_BYTES) { /* CONFIG SET has only Redis's words */
+        buf_append_format(reason, "; write an integer with a unit, such as 1500mb");
+    }
+    return is_taken;
 }
 
 /* source is where, e.g. "the command line"; shown is what was written there. */

@@ -1,0 +1,72 @@
+"""machines.py -- Debian machines with systemd and ssh, as containers on a network that reaches nothing else."""
+
+import os
+import subprocess
+from pathlib import Path
+
+ROOT = Path(__file__).parents[2]
+IMAGE = "quorum-test-machine"
+OPERATOR = "10.0.0.100"
+# The machines have no package mirror, so the image has what the page installs, and the package's libraries.
+RECIPE = """
+FROM {base}
+RUN apt-get update && apt-get install -y --no-install-recommends systemd dbus openssh-server openssh-client sudo \\
+    adduser ca-certificates curl redis-tools socat prometheus {libraries} && systemctl disable prometheus && \\
+    rm -f /etc/apt/sources.list /etc/apt/sources.list.d/* && useradd -m -s /bin/bash ops && \\
+    echo 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops
+USER ops
+RUN ssh-keygen -q -N '' -t ed25519 -f ~/.ssh/id_ed25519 && cp ~/.ssh/id_ed25519.pub ~/.ssh/authorized_keys && \\
+    printf 'StrictHostKeyChecking no\\nLogLevel error\\n' >~/.ssh/config
+USER root
+CMD ["/lib/systemd/systemd"]
+"""
+
+
+def docker(*words: object, text: str = "") -> str:
+    done = subprocess.run(["docker", *map(str, words)], input=text, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, f"docker {words} {text}\n{done.stdout}{done.stderr}"
+    return done.stdout
+
+
+def build_image(package: Path) -> None:
+    base = subprocess.check_output(["bash", "-c", ". tests/lib/debian_image.sh && debian_base_image >&2 && echo $base_image"],
+                                   cwd=ROOT, text=True).strip()
+    needs = subprocess.check_output(["dpkg-deb", "--field", package, "Depends"], text=True)
+    libraries = " ".join(need.split()[0] for need in needs.split(","))
+    docker("build", "-q", "-t", IMAGE, "-", text=RECIPE.format(base=base, libraries=libraries))
+
+
+class Machines:
+    def __init__(self) -> None:
+        self.network = f"quorum-production-{os.getpid()}"
+        self.running: set[str] = set()
+
+    def __enter__(self) -> "Machines":
+        # Without an address on the bridge, the subnet may also be one that this machine uses.
+        docker("network", "create", "--internal", "--subnet=10.0.0.0/24", "--gateway=10.0.0.254",
+               "--opt=com.docker.network.bridge.inhibit_ipv4=true", self.network)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for host in list(self.running):
+            self.destroy(host)
+        docker("network", "rm", self.network)
+
+    def name(self, host: str) -> str:
+        return f"{self.network}-{host}"
+
+    def create(self, host: str) -> None:
+        self.running.add(host)
+        docker("run", "--pull=never", "-d", "--name", self.name(host), "--network", self.network, "--ip", host,
+               "--dns=127.0.0.1", "--cgroupns=private", "--cap-add=SYS_ADMIN", "--security-opt=seccomp=unconfined",
+               "--tmpfs=/run", "--tmpfs=/run/lock", "-e", "container=docker", IMAGE)
+        self.run(host, "until systemctl -q is-active ssh systemd-user-sessions && [ ! -e /run/nologin ]; do sleep 0.1; done 2>/dev/null")
+
+    def destroy(self, host: str) -> None:
+        self.running.remove(host)
+        docker("rm", "-f", self.name(host))
+
+    def run(self, host: str, script: str) -> str:
+        """Runs a script as the user ops. Each command must succeed. Variables last until the next script."""
+        wrapped = 'set -e; [ ! -e .variables ] || . ./.variables; set -a; eval "$0"; set +a; export -p >.variables'
+        return docker("exec", "-u", "ops", "-w", "/home/ops", self.name(host), "timeout", "300", "bash", "-c", wrapped, script)

@@ -1,0 +1,131 @@
+"""test_init.py -- the files of quorumctl init, and a cluster that runs on them. tests/production installs them."""
+
+import json
+import random
+import subprocess
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from lib.cluster import DIES_WITH_PARENT, environment, quorumctl, wait_until
+
+HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
+only_files = pytest.mark.one_topology(0, "it starts no node")
+
+
+def init(build: Path, place: Path, *words: object, **variables: str) -> str:
+    done = quorumctl(build, "init", "--to", place, *words, **variables)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def contents(place: Path, *patterns: str) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for pattern in patterns for path in place.glob(pattern) if path.is_file()}
+
+
+def test_a_cluster_runs_on_the_files_without_a_complaint(build, tmp_path, shards):
+    """Each machine is a loopback address, so its nodes bind only that."""
+    network = ".".join(str(random.SystemRandom().randrange(1, 250)) for _ in range(2))
+    hosts = [f"127.{network}.{i}" for i in (1, 2, 3)]
+    init(build, tmp_path, *hosts, "--shards", shards, "--zones", "a,b,c")
+    profile = {"QUORUMCTL_PROFILE": str(tmp_path / "profile")}
+    with ExitStack() as stack:
+        nodes = []
+        for host in hosts:
+            for shard in range(shards):
+                folder = tmp_path / "machines" / host
+                text = (folder / f"{shard}.conf").read_text().replace("/etc/quorum-deployment", str(folder))
+                (folder / f"{shard}.conf").write_text(text)
+                nodes.append(stack.enter_context(subprocess.Popen(
+                    [*DIES_WITH_PARENT, build / "quorum", folder / f"{shard}.conf", "--bind", host, "--disk-reserve=0",
+                     "--data", folder / f"data-{shard}"], env=environment())))
+                stack.callback(nodes[-1].kill)
+        wait_until("the shards have slots", lambda: quorumctl(build, "rebalance", "--wait-for-shards", shards, **profile).returncode == 0)
+
+        def complaints() -> list[str]:
+            """Those about speed and this machine's kernel depend on where the test runs."""
+            findings = json.loads(quorumctl(build, "doctor", "--json", **profile).stdout)["findings"]
+            return [finding["text"] for finding in findings if finding["grade"] in ("warning", "problem")
+                    and not any(word in finding["text"] for word in ("flush", "kernel", "files", "a write", "writes"))]
+        wait_until("doctor is content", lambda: not complaints())
+
+        def redis(user: str, *words: str, secure: bool = True) -> str:
+            password = (tmp_path / f"secrets/{user}-password").read_text().strip()
+            return subprocess.run(["redis-cli", "-h", hosts[2], *["--tls", "--cacert", tmp_path / "ca.crt"] * secure, "--user", user, *words],
+                                  env=environment(REDISCLI_AUTH=password), capture_output=True, text=True, check=False).stdout
+        assert redis("app", "MSET", "a", "1", "b", "2") == "OK\n"
+        assert "OK" not in redis("app", "SET", "a", "1", secure=False)
+        for user, command in (("app", "FLUSHALL"), ("app", "CONFIG GET requirepass"), ("app", "QUORUM REMOVE x"),
+                              ("monitor", "GET a"), ("archiver", "SET a 2")):
+            assert "NOPERM" in redis(user, *command.split())
+        archiver = {"QUORUM_USER": "archiver", "REDISCLI_AUTH": (tmp_path / "secrets/archiver-password").read_text().strip()}
+        assert quorumctl(build, "backup", tmp_path / "backup", **profile, **archiver).returncode == 0
+        for node in nodes[:shards]:
+            node.kill()
+        wait_until("the profile leads to another machine",
+                   lambda: quorumctl(build, "status", "--brief", **profile).stdout.startswith("degraded"))
+
+
+@only_files
+def test_later_runs_replace_no_secret(build, tmp_path):
+    first = [*HOSTS, "--archive", "s3://b/q"]
+    init(build, tmp_path, *first, AWS_ACCESS_KEY_ID="first", AWS_SECRET_ACCESS_KEY='a$b"c')
+    kept = contents(tmp_path, "secrets/*", "ca.crt", "machines/*/node.key")
+    certificates = contents(tmp_path, "machines/*/node.crt")
+    for words in (first, [], ["add-machine", "db4.example"], ["add-shard", "fd00::1", "[fd00::2]"], ["--memory", "4GB"]):
+        init(build, tmp_path, *words, AWS_ACCESS_KEY_ID="second")
+        assert certificates.items() <= contents(tmp_path, "machines/*/node.crt").items()
+    init(build, tmp_path, "renew")
+    assert kept.items() <= contents(tmp_path, "**/*").items()
+    for path in tmp_path.glob("machines/*/node.crt"):
+        assert path.read_bytes() != certificates.get(path)
+        check = "-verify_hostname" if path.parent.name.startswith("db") else "-verify_ip"
+        subprocess.run(["openssl", "verify", "-x509_strict", "-CAfile", tmp_path / "ca.crt", check, path.parent.name, path], check=True)
+    for path in tmp_path.glob("machines/*/*.conf"):
+        subprocess.run([build / "quorum", "--print-config", path], check=True, stdout=subprocess.DEVNULL, env=environment())
+    assert subprocess.check_output(["sh", "-c", ". ./archive.env; echo $AWS_SECRET_ACCESS_KEY"], text=True,
+                                   cwd=tmp_path / "machines" / HOSTS[0]) == 'a$b"c\n'
+    assert [path for path in tmp_path.rglob("*") if path.stat().st_mode & 0o77] == []
+
+
+@only_files
+@pytest.mark.parametrize("name", ["secrets/admin-password", "secrets/ca.key", "ca.crt"])
+def test_a_lost_secret_is_not_made_again(build, tmp_path, name):
+    init(build, tmp_path, *HOSTS)
+    (tmp_path / name).unlink()
+    before = contents(tmp_path, "**/*")
+    done = quorumctl(build, "init", "--to", tmp_path, "add-machine", "10.0.0.4")
+    assert done.returncode == 4 and name in done.stderr
+    assert contents(tmp_path, "**/*") == before
+
+
+@only_files
+def test_files_may_be_saved_by_an_editor(build, tmp_path):
+    init(build, tmp_path, *HOSTS)
+    before = contents(tmp_path, "machines/*/*.conf")
+    for path in (tmp_path / "plan", tmp_path / "secrets/cluster-secret", tmp_path / "secrets/ca.key"):
+        path.write_bytes(b"\xef\xbb\xbf" + path.read_bytes().replace(b"\n", b"\r\n"))
+    init(build, tmp_path, "renew")
+    assert contents(tmp_path, "machines/*/*.conf") == before
+
+
+@only_files
+@pytest.mark.parametrize(("line", "remedy"), [
+    ("", "Name the hosts"), ("renew", "--to DIR"), ("a:6379 b c", "without a user, an ID or a port"), ("root@a b c", "without a user"),
+    ("a b A", "listed twice"), ("a b ../c", "only a host name"), ("10.0.0.256", "neither a host name"), ("localhost b c", "make cluster"),
+    ("a b c --zones x,y", "one zone for each"), ("a b --zones x,y,z", "one zone for each"), ("a b c --memory 16", "with a unit"),
+    ("a b c --memory 1.5gb", "1500mb"), ("a b c --archive backups", "absolute path"), ("a b c --shards 65", "64 shards")])
+def test_a_mistake_writes_nothing(build, tmp_path, line, remedy):
+    done = quorumctl(build, "init", "--to", tmp_path / "new", *line.split())
+    assert done.returncode == 2 and remedy in done.stderr
+    assert not (tmp_path / "new").exists()
+
+
+@only_files
+def test_other_content_of_the_directory_is_left_alone(build, tmp_path):
+    init(build, tmp_path / "first", *HOSTS)
+    before = contents(tmp_path, "**/*")
+    assert "add-machine" in quorumctl(build, "init", "--to", tmp_path / "first", "a", "b", "c").stderr
+    assert "not empty" in quorumctl(build, "init", "--to", tmp_path, *HOSTS).stderr
+    assert contents(tmp_path, "**/*") == before
