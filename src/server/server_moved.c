@@ -165,7 +165,8 @@ static void tell_strangers(struct server *server)
     size_t used = 0;
     for (uint32_t i = 0; i < config->members_count && members->members_count > 0; i++) {
         const char *name = config->members[i].name;
-        if (name[0] != '\0' && i != config->self_index &&
+        if (config_reload_still_lists(server->reload, name) && name[0] != '\0' &&
+            i != config->self_index &&
             raft_configuration_find(members, node_id_of_name(name)) == NULL) {
             used += (size_t)snprintf(names + used, sizeof(names) - used, "%s%s",
                                      used == 0 ? "" : ", ", name);

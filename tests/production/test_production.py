@@ -73,7 +73,7 @@ class Operator:
         self.await_health()
 
     def eventually(self, script: str) -> str:
-        return wait_until(script, lambda: self.run(script) or "done", AssertionError, 180)
+        return wait_until(script, lambda: self.run(script) or "done", AssertionError, 90)
 
     def await_health(self) -> None:
         self.eventually("quorumctl doctor")

@@ -1,12 +1,13 @@
 """test_first_mistakes.py -- a newcomer's mistakes get a message with their cause and remedy."""
 
 import os
+import signal
 import subprocess
 from pathlib import Path
 
 import pytest
 
-from lib.cluster import Client, Cluster, environment, free_port, quorumctl, redis_server
+from lib.cluster import Client, Cluster, environment, eventually, free_port, quorumctl, redis_server
 
 pytestmark = pytest.mark.one_topology(0, "these mistakes come before any shards")
 
@@ -76,3 +77,17 @@ def test_a_wrong_command_line_gets_a_remedy(build, tmp_path, line, remedy):
     program, *words = line.split()
     done = subprocess.run([build / program, *words], cwd=tmp_path, env=environment(), capture_output=True, text=True, check=False)
     assert done.returncode != 0 and remedy in done.stdout + done.stderr
+
+
+def test_a_reload_ends_the_warning_about_a_removed_peer(build, tmp_path):
+    cluster = Cluster(build, nodes=3)
+    node = cluster.nodes[0]
+    peers = node.options.pop().partition("=")[2]
+    (tmp_path / "conf").write_text(f"peers {peers}\n")
+    node.options.append(str(tmp_path / "conf"))
+    with cluster:
+        eventually("node-3 is removed", lambda: cluster.control("remove", "node-3").returncode == 0)
+        eventually("the node warns", lambda: "node-1: peers lists node-3" in cluster.control("status").stdout)
+        (tmp_path / "conf").write_text(f"peers {peers.rpartition(',')[0]}\n")
+        node.signal(signal.SIGHUP)
+        eventually("the warning ends", lambda: "node-1: peers lists" not in cluster.control("status").stdout)

@@ -14,7 +14,15 @@ struct config_reload {
     char *const *environment;
     /* What the sources said last; of what only a restart changes, at the start. */
     struct config read;
+    struct config_member listed[LIMIT_MEMBERS]; /* by peers, when it was last read */
+    uint32_t listed_count;
 };
+
+static void note_listed(struct config_reload *reload, const struct config *config)
+{
+    memcpy(reload->listed, config->members, sizeof(reload->listed));
+    reload->listed_count = config->members_count;
+}
 
 struct config_reload *config_reload_create(int argc, char *const *argv, char *const *environment,
                                            const struct config *config)
@@ -22,6 +30,7 @@ struct config_reload *config_reload_create(int argc, char *const *argv, char *co
     struct config_reload *reload = mem_alloc(sizeof(*reload));
     *reload = (struct config_reload){.argc = argc, .argv = argv, .environment = environment};
     config_copy(config, &reload->read);
+    note_listed(reload, config);
     return reload;
 }
 
@@ -239,6 +248,7 @@ bool config_reload_run(struct config_reload *reload, struct config *config, bool
     take_values(reload, config, &fresh, &next);
     if (is_possible(&next, check, context)) {
         is_changed = tell_changes(reload, config, &fresh, &next, has_cluster);
+        note_listed(reload, &fresh);
         config_string_set(&next.users, slice_of_string(fresh.users)); /* only to compare them */
         config_deinit(config);
         *config = next;
@@ -247,6 +257,15 @@ bool config_reload_run(struct config_reload *reload, struct config *config, bool
     }
     config_deinit(&fresh);
     return is_changed;
+}
+
+bool config_reload_still_lists(const struct config_reload *reload, const char *name)
+{
+    bool is_listed = reload == NULL;
+    for (uint32_t i = 0; !is_listed && i < reload->listed_count; i++) {
+        is_listed = strcmp(reload->listed[i].name, name) == 0;
+    }
+    return is_listed;
 }
 
 const char *config_reload_secret_override(const struct config_reload *reload,

@@ -30,6 +30,10 @@ typedef bool config_reload_check(const struct config *next, struct buf *reason, 
 bool config_reload_run(struct config_reload *reload, struct config *config, bool has_cluster,
                        config_reload_check *check, void *context);
 
+/* False if a reload has found that the operator has removed this node from peers. reload may be
+ * NULL. */
+bool config_reload_still_lists(const struct config_reload *reload, const char *name);
+
 /* "command line" or "environment" if that source gives another cluster-secret than config has, so
  * that a restart would undo the change even after CONFIG REWRITE. Otherwise "". */
 const char *config_reload_secret_override(const struct config_reload *reload,
