@@ -194,3 +194,10 @@ void rdb_put_text(struct buf *out, struct slice text)
     rdb_put_length(out, text.size);
     pause_append(out, text);
 }
+
+bool rdb_is_file(struct slice bytes)
+{
+    enum { HEADER_BYTES = 9 };
+    return bytes.size >= HEADER_BYTES &&
+           (memcmp(bytes.bytes, "REDIS", 5) == 0 || memcmp(bytes.bytes, "VALKEY", 6) == 0);
+}

@@ -93,6 +93,9 @@ struct slice rdb_get_text(struct bytes_reader *reader, struct buf *scratch, uint
  * and never more than its compressed bytes can stand for. */
 uint64_t rdb_skip_text(struct bytes_reader *reader);
 
+/* Whether bytes begin as an RDB file of Redis or Valkey does. */
+bool rdb_is_file(struct slice bytes);
+
 void rdb_put_length(struct buf *out, uint64_t length);
 void rdb_put_text(struct buf *out, struct slice text);
 

@@ -3,7 +3,6 @@
 
 const struct ctl_command *const ctl_commands[] = {
     &ctl_command_init,
-    &ctl_command_rotate,
     &ctl_command_status,
     &ctl_command_top,
     &ctl_command_doctor,
@@ -14,29 +13,29 @@ const struct ctl_command *const ctl_commands[] = {
     &ctl_command_demote,
     &ctl_command_transfer,
     &ctl_command_remove,
+    &ctl_command_skip,
+    &ctl_command_rotate,
     &ctl_command_shards,
     &ctl_command_rebalance,
     &ctl_command_shard,
     &ctl_command_backup,
-    &ctl_command_verify,
-    &ctl_command_times,
-    &ctl_command_restore,
-    &ctl_command_log,
-    &ctl_command_recover,
-    &ctl_command_skip,
     &ctl_command_import,
     &ctl_command_export,
+    &ctl_command_restore,
+    &ctl_command_recover,
+    &ctl_command_verify,
+    &ctl_command_times,
+    &ctl_command_log,
     NULL,
 };
 
 const struct ctl_command_group ctl_command_groups[] = {
     {&ctl_command_init, "Set up"},
     {&ctl_command_status, "Inspect"},
-    {&ctl_command_members, "Change members"},
-    {&ctl_command_shards, "Change shards"},
-    {&ctl_command_backup, "Back up and restore"},
-    {&ctl_command_log, "Repair"},
-    {&ctl_command_import, "Migrate from and to Redis"},
+    {&ctl_command_members, "Manage nodes"},
+    {&ctl_command_shards, "Manage shards"},
+    {&ctl_command_backup, "Back up and migrate"},
+    {&ctl_command_restore, "Restore and examine saved data"},
     {NULL, NULL},
 };
 

@@ -4,13 +4,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/rdb.h"
 #include "cli/archive/archive_fetch.h"
 #include "cli/ctl_moment.h"
 #include "cli/ctl_scratch.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_until.h"
 #include "cli/data/source_series.h"
-#include "cli/import/import_rdb.h"
 #include "storage/offline/backup_file.h"
 
 /* ---- The request ---- */
@@ -156,7 +156,7 @@ static bool is_rdb_file(const char *path)
     if (file != NULL) {
         (void)fclose(file);
     }
-    return import_rdb_is(slice_of(head, size));
+    return rdb_is_file(slice_of(head, size));
 }
 
 enum ctl_exit source_find(struct source *source, const struct source_request *request)

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/rdb.h"
 #include "cli/data/ctl_input.h"
 #include "cli/import/import_rdb.h"
 
@@ -133,7 +134,7 @@ static enum ctl_exit check_commands(struct import_file *file, size_t begin)
     if (scan.is_broken && scan.whole == 0 && begin > 0 && rest.bytes[0] != '*') {
         return import_file_complain(
             file->name,
-            import_rdb_is(rest)
+            rdb_is_file(rest)
                 ? "at byte %zu: a second RDB file begins; pass each file as a separate argument"
                 : "at byte %zu: the RDB file ends, and what follows is not a command; if you do "
                   "not need the rest, make a truncated copy with head -c",
@@ -156,7 +157,7 @@ static enum ctl_exit check(struct import_file *file)
 {
     char error[CTL_ERROR_BYTES];
     size_t size = 0;
-    if (import_rdb_is(file->bytes)) {
+    if (rdb_is_file(file->bytes)) {
         size = import_rdb_check(file->bytes, NULL, error);
         if (size == 0) {
             bool is_unknown = strstr(error, IMPORT_RDB_UNKNOWN) != NULL;

@@ -59,11 +59,6 @@ static bool is_valkey(struct slice bytes)
     return bytes.size >= HEADER_BYTES && memcmp(bytes.bytes, "VALKEY", 6) == 0;
 }
 
-bool import_rdb_is(struct slice bytes)
-{
-    return is_valkey(bytes) || (bytes.size >= HEADER_BYTES && memcmp(bytes.bytes, "REDIS", 5) == 0);
-}
-
 static uint32_t read_version(struct slice file)
 {
     uint32_t version = 0;
@@ -77,7 +72,7 @@ static uint32_t read_version(struct slice file)
 bool import_rdb_begin(struct import_rdb *rdb, struct slice file)
 {
     *rdb = (struct import_rdb){.bytes = bytes_reader_of(file), .begin = file.bytes};
-    if (!import_rdb_is(file)) {
+    if (!rdb_is_file(file)) {
         (void)snprintf(rdb->error, sizeof(rdb->error),
                        "it is not a Redis database file: it does not begin with REDIS or VALKEY");
         return false;

@@ -68,9 +68,6 @@ struct import_rdb {
     char error[CTL_ERROR_BYTES];
 };
 
-/* Whether bytes begin as such a file does. */
-bool import_rdb_is(struct slice bytes);
-
 /* Begins to read; false, with the cause in rdb->error, when it has no valid header. What
  * follows the file's end may be something else. */
 bool import_rdb_begin(struct import_rdb *rdb, struct slice file);

@@ -110,7 +110,7 @@ UNIT_TEST(import_formats, damage_is_reported_at_once_whatever_a_count_claims)
         CU_ASSERT_EQUAL(import_rdb_check(import_lab_bytes(row->file), NULL, error), 0);
         EXPECT_TEXT(error, row->error);
     }
-    CU_ASSERT(!import_rdb_is(slice_of("REDIS0004", 8)) && !import_rdb_is(slice_of("VALKEY080", 8)));
+    CU_ASSERT(!rdb_is_file(slice_of("REDIS0004", 8)) && !rdb_is_file(slice_of("VALKEY080", 8)));
 }
 
 #define NODE(listpack) "\1\x10" ID("\5", "~") listpack
