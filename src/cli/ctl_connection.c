@@ -116,6 +116,9 @@ static const char *find_address_remedy(const struct ctl_target *target, const ch
     if (ctl_error_is(error, "Protocol error, got \"H\"")) {
         return "this is an HTTP port; give the node's Redis port";
     }
+    if (ctl_error_is(error, "ERR This port accepts only TLS")) {
+        return "add --tls, or use a profile (--profile, or sudo on the node's machine)";
+    }
     if (ctl_error_is(error, "TLS connection failed: timed out")) {
         return "if this is a plain port, give the node's tls-port, or leave out --tls";
     }

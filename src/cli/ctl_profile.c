@@ -353,7 +353,10 @@ static void apply_node(struct ctl_options *options)
     /* Whatever answers at the default address comes before a node at another one. */
     (void)try_nodes(options, is_host_named ? given.host : NULL,
                     options->is_port_named ? given.port : ANY_PORT);
-    if (chosen.count > 0 && responds(&given)) {
+    struct ctl_target anonymous = given;
+    anonymous.password = NULL;
+    anonymous.tls = NULL;
+    if (chosen.count > 0 && responds(&anonymous)) {
         options->target = given;
         clear(&chosen);
     }
@@ -365,7 +368,12 @@ bool ctl_profile_apply(struct ctl_options *options, bool may_fail_over)
 {
     char room[PATH_MAX];
     const char *path = find_profile(options, room);
+    char absolute[PATH_MAX]; /* as a node's configuration has it */
     given = options->target;
+    if (options->socket != NULL && realpath(options->socket, absolute) != NULL &&
+        strlen(absolute) < sizeof(given.host) && options->socket[0] != '/') {
+        memcpy(given.host, absolute, strlen(absolute) + 1);
+    }
     is_applied = true;
     if (path != NULL && !read_profile(path, &chosen)) {
         return false;

@@ -54,6 +54,8 @@ enum peer_capability {
     PEER_CAPABILITY_SECRET = 4,
     /* The caller opens a shard link; in an answer: the acceptor knows such links. */
     PEER_CAPABILITY_SHARD = 8,
+    /* The caller's own log does not list it as a member, as after its removal. */
+    PEER_CAPABILITY_UNLISTED = 16,
     /* The second byte is the highest level (base/level.h) that the sender agrees to, less the
      * first. The third is how many more it supports, which max-feature-level holds back. */
     PEER_CAPABILITY_LEVEL_SHIFT = 8,

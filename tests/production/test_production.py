@@ -130,7 +130,9 @@ def test_the_page(build, package, shards):
 
         serial = f"openssl s_client -connect {HOSTS[0]}:6379 </dev/null 2>/dev/null | openssl x509 -noout -serial"
         before = operator.run(serial)
+        operator.run(f"cp -r deployment/machines/{HOSTS[0]} old")
         operator.change("Renew")
+        assert "older than the installed" in operator.run(f"scp -r old {HOSTS[0]}: && ! ssh {HOSTS[0]} sudo old/install.sh 2>&1")
         assert operator.run(serial) != before
         machines.create("10.0.0.4")
         operator.run("scp build/deb/*.deb 10.0.0.4: && ssh 10.0.0.4 sudo apt install -y './*.deb'")

@@ -91,3 +91,24 @@ def test_a_reload_ends_the_warning_about_a_removed_peer(build, tmp_path):
         (tmp_path / "conf").write_text(f"peers {peers.rpartition(',')[0]}\n")
         node.signal(signal.SIGHUP)
         eventually("the warning ends", lambda: "node-1: peers lists" not in cluster.control("status").stdout)
+
+
+def test_a_removed_node_that_still_runs_does_not_capture_the_empty_nodes_of_a_restore(build, tmp_path):
+    with Cluster(build, nodes=3, options=["--bootstrap-needs-all=yes"]) as cluster:
+        removed, first, second = cluster.nodes
+        eventually("node-1 is removed", lambda: cluster.control("remove", "node-1", "-p", first.port).returncode == 0)
+        removed.wait_for_log("this node was removed")
+        assert cluster.control("backup", tmp_path / "backup", "-p", first.port).returncode == 0
+        for node in (first, second):
+            node.kill()
+            node.data = tmp_path / node.name
+            node.options = [f"--peers=node-2=127.0.0.1:{first.raft},node-3=127.0.0.1:{second.raft}"]
+        assert cluster.control("restore", tmp_path / "backup", first.data, "--id", first.name, "--raft", f"127.0.0.1:{first.raft}").returncode == 0
+        removed.stop()
+        second.start()
+        second.wait_for_log("bootstrap-needs-all)")  # by now it would listen to an unlisted caller
+        removed.log_file.unlink()
+        removed.start()
+        removed.wait_for_log("node node-3")
+        first.start()
+        eventually("the empty node joins", lambda: second.name in cluster.control("members", "-p", first.port).stdout)

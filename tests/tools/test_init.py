@@ -114,7 +114,8 @@ def test_files_may_be_saved_by_an_editor(build, tmp_path):
 @pytest.mark.parametrize(("line", "remedy"), [
     ("", "Name the hosts"), ("renew", "--to DIR"), ("a:6379 b c", "without a user, an ID or a port"), ("root@a b c", "without a user"),
     ("a b A", "listed twice"), ("a b ../c", "only a host name"), ("10.0.0.256", "neither a host name"), ("localhost b c", "make cluster"),
-    ("a b c --zones x,y", "one zone for each"), ("a b --zones x,y,z", "one zone for each"), ("a b c --memory 16", "with a unit"),
+    ("a b c --zones x,y", "one zone for each"), ("a b --zones x,y,z", "one zone for each"), ("a b c --memory 16", "with a unit"), ("ad-machine d", "add-machine"),
+    ("fd00::1 fd00:0::1", "listed twice"), ("a b c --archive /home/me/a", "/srv"),
     ("a b c --memory 1.5gb", "1500mb"), ("a b c --archive backups", "absolute path"), ("a b c --shards 65", "64 shards")])
 def test_a_mistake_writes_nothing(build, tmp_path, line, remedy):
     done = quorumctl(build, "init", "--to", tmp_path / "new", *line.split())

@@ -380,7 +380,8 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_status = {
     .name = "status",
     .summary = "show whether the cluster is healthy, and the state of every node",
-    .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--full | --brief | --json]\n       [HOST:PORT]...",
+    .usage = "[-h HOST] [-p PORT] [-a PASSWORD]\n"
+             "       [--full | --brief | --json] [HOST:PORT]...",
     .help = "Gets the member list from one node, then queries every member. If HOST:PORT\n"
             "arguments are given, the first one that responds supplies the list. A member\n"
             "that is unreachable at its Redis address is also tried at the host of its Raft\n"

@@ -258,7 +258,7 @@ static bool ask_member(struct ctl_survey *survey, struct ctl_node *node,
     struct ctl_target peer = target;
     node->error[0] = '\0';
     if (!ctl_target_set_address(&target, node->member.redis)) {
-        copy_text(node->error, sizeof(node->error), "its Redis address is not known");
+        copy_text(node->error, sizeof(node->error), CTL_SURVEY_NO_ADDRESS);
         return false;
     }
     if (ask_by_doors(&target, survey, node)) {

@@ -20,6 +20,9 @@
 /* What is not known of a node. */
 #define CTL_UNKNOWN UINT64_MAX
 
+/* The error of a node that has never run, or has no Redis port. */
+#define CTL_SURVEY_NO_ADDRESS "its Redis address is not known"
+
 enum { CTL_DIFFERENCES_MAX = 4, CTL_DIFFERENCE_BYTES = 512 };
 
 struct ctl_node {

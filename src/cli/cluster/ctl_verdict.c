@@ -143,6 +143,9 @@ static void judge_silent(const struct ctl_node *node, bool can_remove, struct ct
                      is_heard ? " from here, but other nodes can reach it" : "", node->error);
     if (ctl_remedy(node->error)[0] != '\0') {
         ctl_findings_remedy(out, "give all nodes the same password (requirepass)");
+    } else if (ctl_error_is(node->error, CTL_SURVEY_NO_ADDRESS)) {
+        ctl_findings_remedy(out,
+                            "quorumctl can examine only a node that runs and has a Redis port");
     } else if (is_heard) {
         ctl_findings_remedy(out, "check its bind option, and whether a firewall blocks %s",
                             node->member.redis);

@@ -91,13 +91,14 @@ static void judge_links(const struct ctl_survey *survey, struct ctl_findings *ou
         bool is_unheard = node->is_reachable && strcmp(node->member.reachable, "0") == 0;
         if (links < wanted || is_unheard) {
             is_well = false;
-            ctl_findings_add(out, CTL_PROBLEM,
-                             "%s has %llu of %llu connections to the other responding nodes%s",
-                             node->member.id, (unsigned long long)links, (unsigned long long)wanted,
-                             is_unheard ? ", and the leader cannot reach it" : "");
+            ctl_findings_add(
+                out, CTL_PROBLEM, "%s has %llu of %llu connections to the other responding nodes%s",
+                node->member.id, (unsigned long long)min_u64(links, wanted),
+                (unsigned long long)wanted, is_unheard ? ", and the leader cannot reach it" : "");
             ctl_findings_remedy(out,
                                 "every node must reach the Raft address of every other node; check "
-                                "whether a firewall blocks %s",
+                                "whether a firewall blocks %s, and whether the nodes' logs show a "
+                                "refusal, as for another cluster-secret",
                                 node->member.raft);
         }
     }

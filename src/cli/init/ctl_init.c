@@ -19,6 +19,7 @@ struct job {
     const char *directory;
     enum action action;
     bool is_new;
+    bool has_moved_archive;
     struct slice hosts[INIT_MACHINES_MAX];
     uint32_t hosts_count;
     struct init_plan plan;
@@ -74,7 +75,7 @@ static uint64_t first_shards(uint64_t count)
     return count >= LIMIT_SHARDS ? UINT64_MAX : (UINT64_C(1) << count) - 1;
 }
 
-/* Gives each host a node of these shards. */
+/* Gives each host its zone, and a node of these shards. */
 static const char *place(struct job *job, uint64_t shards)
 {
     struct slice zones = slice_of_string(job->options->zones);
@@ -86,7 +87,7 @@ static const char *place(struct job *job, uint64_t shards)
             return "--zones needs one zone for each host, in the same order";
         }
         const char *problem = init_plan_add(&job->plan, job->hosts[i], zone, &machine);
-        if (problem != NULL || (machine->shards & shards) == shards) {
+        if (problem != NULL || (shards != 0 && (machine->shards & shards) == shards)) {
             return blame(job, job->hosts[i],
                          problem != NULL ? problem
                                          : "it is listed twice, or has these shards already");
@@ -127,16 +128,7 @@ static const char *compare(struct job *job)
         return "the directory has a deployment with other hosts or shards. Change it with "
                "add-machine, remove-machine or add-shard, or write a new one with --to DIR";
     }
-    uint64_t shards[INIT_MACHINES_MAX];
-    for (uint32_t i = 0; i < job->hosts_count; i++) {
-        shards[i] = plan->machines[i].shards;
-        plan->machines[i].shards = 0;
-    }
-    const char *problem = place(job, 1); /* for the zones */
-    for (uint32_t i = 0; i < job->hosts_count; i++) {
-        plan->machines[i].shards = shards[i];
-    }
-    return problem;
+    return place(job, 0);
 }
 
 static const char *add_machines(struct job *job)
@@ -200,6 +192,18 @@ static const char *act(struct job *job)
     return job->hosts_count == 0 ? NULL : "renew takes no hosts: it renews all certificates";
 }
 
+/* Such words would be valid host names. */
+static bool is_mistyped_action(const char *word)
+{
+    static const char *const words[] = {"help", "status", "add", "remove"};
+    const char *dash = strchr(word, '-');
+    bool is_action = dash != NULL && (strcmp(dash, "-machine") == 0 || strcmp(dash, "-shard") == 0);
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        is_action |= strcmp(word, words[i]) == 0;
+    }
+    return is_action;
+}
+
 static const char *change(struct job *job)
 {
     const struct ctl_options *options = job->options;
@@ -207,11 +211,17 @@ static const char *change(struct job *job)
         return "there is no deployment in the directory. Name the hosts of a new one, as in "
                "'quorumctl init 10.0.0.1 10.0.0.2 10.0.0.3', or give its directory with --to DIR";
     }
+    if (job->action == CREATE && is_mistyped_action(options->arguments[0])) {
+        return blame(job, slice_of_string(options->arguments[0]),
+                     "the actions are add-machine, remove-machine, add-shard and renew");
+    }
     const char *problem = job->is_new ? NULL : init_plan_check(&job->plan);
     if (problem == NULL && options->memory != NULL) {
         problem = init_plan_set_memory(&job->plan, slice_of_string(options->memory));
     }
     if (problem == NULL && options->archive != NULL) {
+        job->has_moved_archive =
+            job->plan.archive[0] != '\0' && strcmp(job->plan.archive, options->archive) != 0;
         problem = init_plan_set_archive(&job->plan, slice_of_string(options->archive));
     }
     problem = problem != NULL ? problem : act(job);
@@ -256,6 +266,16 @@ static void put_removal(const struct job *job, struct buf *out)
                               INIT_REDIS_PORT + shard);
         }
     }
+    buf_append_format(out, "    ssh -t %s \"sudo systemctl disable --now quorum-archive",
+                      job->removed.host);
+    for (uint32_t shard = 0; shard < job->plan.shards_count; shard++) {
+        if (init_machine_has(&job->removed, shard)) {
+            buf_append_format(out, " quorum@%u", shard);
+        }
+    }
+    buf_append_format(out, "\"\n    rm -r ");
+    put_path(job, "machines/", out);
+    buf_append_format(out, "%s\n", job->removed.host);
 }
 
 static void put_notes(const struct job *job, struct buf *out)
@@ -310,11 +330,12 @@ static void print_steps(const struct job *job)
         buf_append_format(&out, "\n    quorumctl rebalance --wait-for-shards %u",
                           plan->shards_count);
     }
-    buf_append_format(&out, "\n    quorumctl doctor\n");
+    buf_append_format(&out, "%s\n    quorumctl doctor\n",
+                      job->has_moved_archive ? "\n    quorumctl backup --forget" : "");
     if (job->is_new) {
         buf_append_format(
             &out,
-            "\nApplications connect with TLS to port %d of any machine. They trust ca.crt,\n"
+            "\nApplications connect with TLS to port %d of these machines. They trust ca.crt,\n"
             "and log in as the user app with secrets/app-password. See docs/production.md.\n",
             INIT_REDIS_PORT);
     }
@@ -368,6 +389,7 @@ static bool write_all(struct job *job)
         is_done = init_secrets_certify(job->directory, &job->secrets, &plan->machines[i],
                                        job->action == RENEW);
     }
+    job->plan.revision++;
     init_plan_write(plan, &text);
     is_done = is_done && init_folders_write(job->directory, plan, &job->secrets) &&
               init_files_write(job->directory, PLAN, buf_slice(&text));
@@ -428,8 +450,8 @@ const struct ctl_command ctl_command_init = {
             "  add-shard       adds shards on these hosts, or on those of shard 0\n"
             "  remove-machine  drops a machine, and prints how to remove its nodes\n"
             "  renew           renews the machines' certificates, which last two years\n\n"
-            "Without arguments, init writes the folders again from the file DIR/plan and\n"
-            "the secrets, which you may edit.\n",
+            "Without arguments, init writes the folders again from DIR/plan and DIR/secrets.\n"
+            "docs/production.md shows how to change a password.\n",
     .exits = "0 success; 2 invalid command line; 4 a file cannot be read or\nwritten.",
     .options = CTL_BIT(CTL_OPTION_SHARDS) | CTL_BIT(CTL_OPTION_ZONES) | CTL_BIT(CTL_OPTION_MEMORY) |
                CTL_BIT(CTL_OPTION_ARCHIVE) | CTL_BIT(CTL_OPTION_TO_DIRECTORY) |

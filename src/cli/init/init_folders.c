@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "cli/ctl_profile.h"
 #include "cli/init/init_files.h"
 
@@ -58,6 +59,7 @@ static void put_membership(struct job *job, const struct init_machine *machine, 
     const struct init_plan *plan = job->plan;
     const uint32_t count = init_plan_count_members(plan, shard);
     struct buf *out = &job->text;
+    ASSERT(count > 0);
     buf_append_format(out, "id %s\ndata /var/lib/quorum/%u\npeers ", machine->id, shard);
     for (uint32_t i = 0; i < count; i++) {
         const struct init_machine *member = init_plan_member(plan, shard, i);
@@ -151,8 +153,9 @@ static void write_variables(struct job *job, const struct init_machine *machine)
     const struct init_plan *plan = job->plan;
     struct buf *out = &job->text;
     buf_append_format(
-        out, GENERATED "HOST=%s\nID=%s\nSHARDS_COUNT=%u\nMEMORY=%llu\nARCHIVES=%s\n", machine->host,
-        machine->id, plan->shards_count, (unsigned long long)plan->memory_bytes,
+        out, GENERATED "REVISION=%llu\nHOST=%s\nID=%s\nSHARDS_COUNT=%u\nMEMORY=%llu\nARCHIVES=%s\n",
+        (unsigned long long)plan->revision, machine->host, machine->id, plan->shards_count,
+        (unsigned long long)plan->memory_bytes,
         machine - plan->machines < ARCHIVERS && plan->archive[0] != '\0' ? "yes" : "no");
     for (int is_first = 0; is_first < 2; is_first++) {
         buf_append_format(out, "%s=\"", is_first ? "RESTORED_SHARDS" : "SHARDS");

@@ -20,7 +20,7 @@ void init_machine_put_address(const struct init_machine *machine, uint32_t port,
                       port);
 }
 
-/* Host names ignore case, and an IPv6 address may have brackets. */
+/* Host names ignore case, and an IPv6 address may have brackets and several spellings. */
 static bool normalize(struct slice text, char out[INIT_HOST_BYTES])
 {
     if (text.size > 2 && text.bytes[0] == '[' && text.bytes[text.size - 1] == ']') {
@@ -31,7 +31,12 @@ static bool normalize(struct slice text, char out[INIT_HOST_BYTES])
         out[size] = (char)tolower(text.bytes[size]);
     }
     out[size] = '\0';
-    return strlen(out) == text.size;
+    const bool is_whole = strlen(out) == text.size;
+    struct in6_addr address;
+    if (inet_pton(AF_INET6, out, &address) == 1) {
+        (void)inet_ntop(AF_INET6, &address, out, INIT_HOST_BYTES);
+    }
+    return is_whole;
 }
 
 struct init_machine *init_plan_find(struct init_plan *plan, struct slice host)
@@ -107,7 +112,8 @@ const char *init_plan_set_memory(struct init_plan *plan, struct slice size)
     static const struct number_unit units[] = {
         {"", 1},           {"m", MB},          {"mb", MB},      {"mib", MB}, {"g", 1024 * MB},
         {"gb", 1024 * MB}, {"gib", 1024 * MB}, {"tb", MB * MB}, {NULL, 0}};
-    return number_parse_with_unit(size, units, &plan->memory_bytes)
+    return number_parse_with_unit(size, units, &plan->memory_bytes) &&
+                   (plan->memory_bytes == 0 || plan->memory_bytes >= MB)
                ? NULL
                : "write the memory as an integer with a unit, such as 16gb or 1500mb";
 }
@@ -122,6 +128,14 @@ const char *init_plan_set_archive(struct init_plan *plan, struct slice location)
     if (!is_s3 && (text[0] != '/' || text[strspn(text, "/")] == '\0')) {
         return "the archive is s3://BUCKET/PREFIX, or the absolute path of a directory on the "
                "machines";
+    }
+    static const char *const hidden[] = {"/home/", "/root/", "/tmp/", "/var/tmp/",
+                                         "/var/lib/quorum/"};
+    for (size_t i = 0; i < sizeof(hidden) / sizeof(hidden[0]); i++) {
+        if (strncmp(text, hidden[i], strlen(hidden[i])) == 0) {
+            return "the archiver's service cannot use home, temporary or data directories; choose "
+                   "one such as /srv/quorum";
+        }
     }
     return strlen(text) == location.size && config_word_is_bare(location) &&
                    strpbrk(text, "%$`") == NULL
@@ -166,10 +180,12 @@ static const char *check_machine(const struct init_plan *plan, const struct init
                "'make cluster' for a cluster on one machine";
     }
     if (plan->memory_bytes != 0 && plan->memory_bytes < nodes * NODE_MB_MIN * MB) {
-        return "--memory must leave 128mb or more for each node of a machine; give it with a unit, "
-               "such as 16gb";
+        return "the memory must leave 128mb or more for each node of a machine; raise it with "
+               "--memory";
     }
-    return nodes > 0 ? NULL : "a machine has no shard; add it to a shard's line, or remove it";
+    return nodes > 0 ? NULL
+                     : "the file 'plan' has a machine that no line 'shard' lists; add it to one, "
+                       "or remove it";
 }
 
 const char *init_plan_check(const struct init_plan *plan)
@@ -215,6 +231,11 @@ static const char *take_line(const struct config_words *words, void *context)
         return init_plan_add(context, items[1], words->count == 3 ? items[2] : SLICE_LITERAL(""),
                              &machine);
     }
+    if (slice_is_word(items[0], "revision") && words->count == 2) {
+        return number_parse_uint64(items[1], &((struct init_plan *)context)->revision)
+                   ? NULL
+                   : "the revision is an integer";
+    }
     if (slice_is_word(items[0], "memory") && words->count == 2) {
         return init_plan_set_memory(context, items[1]);
     }
@@ -232,6 +253,7 @@ void init_plan_write(const struct init_plan *plan, struct buf *out)
 {
     buf_append_format(out,
                       "# The machines and shards of this deployment; see quorumctl init --help.\n");
+    buf_append_format(out, "revision %llu\n", (unsigned long long)plan->revision);
     if (plan->memory_bytes != 0) {
         buf_append_format(out, "memory %llumb\n", (unsigned long long)(plan->memory_bytes / MB));
     }

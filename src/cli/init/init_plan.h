@@ -2,6 +2,7 @@
  *
  * The file "plan" keeps it, in the syntax of quorum.conf:
  *
+ *     revision NUMBER          counts the runs of init, so that install.sh notices an old folder
  *     memory BYTES             of each machine
  *     archive LOCATION
  *     machine HOST [ZONE]
@@ -39,6 +40,7 @@ struct init_plan {
     struct init_machine machines[INIT_MACHINES_MAX];
     uint32_t machines_count;
     uint32_t shards_count;
+    uint64_t revision;
     uint64_t memory_bytes;            /* 0: all of it */
     char archive[INIT_ARCHIVE_BYTES]; /* "": none */
 };

@@ -7,7 +7,7 @@
 # The files go to /etc/quorum-deployment. The service quorum@N runs the node of shard N, with your
 # own options in /etc/quorum/N.conf and its data in /var/lib/quorum/N.
 #
-# machine.env sets HOST, ID, SHARDS (those on this machine), SHARDS_COUNT (of the cluster), MEMORY
+# machine.env sets REVISION, HOST, ID, SHARDS (those on this machine), SHARDS_COUNT (of the cluster), MEMORY
 # (bytes for all nodes; 0: by the machine's), ARCHIVES (whether the archiver runs here) and
 # RESTORED_SHARDS (those that begin on this machine after a restore).
 # shellcheck disable=SC1091,SC2153 # the variables of machine.env and archive.env
@@ -37,6 +37,10 @@ check_machine() {
     fi
     if [ -e $target/ca.crt ] && ! cmp -s "$source/ca.crt" $target/ca.crt; then
         fail "this machine belongs to another deployment. To give that up, stop its services, and move away $target and its data in /var/lib/quorum"
+    fi
+    installed=$(sed -n 's/^REVISION=//p' $target/machine.env 2>/dev/null || true)
+    if [ "$REVISION" -lt "${installed:-0}" ]; then
+        fail "this folder is older than the installed one, and could bring back old passwords. Use the newest; if that is lost, delete $target/machine.env first"
     fi
     for shard in $SHARDS; do
         if [ -e "$settings/$shard.conf" ] && ! grep -qF "include $target/$shard.conf" "$settings/$shard.conf"; then
@@ -91,7 +95,10 @@ limit_memory() {
 prepare_archiver() {
     . $target/archive.env
     case $ARCHIVE in
-    /*) [ -d "$ARCHIVE" ] || install -d -m 700 -o quorum -g quorum "$ARCHIVE" ;;
+    /*)
+        [ -d "$ARCHIVE" ] || install -d -m 700 -o quorum -g quorum "$ARCHIVE"
+        runuser -u quorum -- test -w "$ARCHIVE" || fail "the user quorum cannot write the archive; run: chown quorum: $ARCHIVE"
+        ;;
     esac
     {
         echo "EnvironmentFile=$target/archive.env"
@@ -106,7 +113,7 @@ restore() { # options...
     [ -e $target/archive.env ] || fail 'this deployment has no archive; see docs/recovery.md for backup files'
     for shard in $SHARDS; do
         if systemctl --quiet is-active "quorum@$shard" || [ -n "$(ls -A "/var/lib/quorum/$shard" 2>/dev/null)" ]; then
-            fail "/var/lib/quorum/$shard is in use or has data. On all machines, first run: systemctl stop quorum-archive 'quorum@*'; mv /var/lib/quorum /var/lib/quorum.old"
+            fail "/var/lib/quorum/$shard is in use or has data. On all machines, first run: systemctl stop quorum-archive 'quorum@*'; mv -T /var/lib/quorum /var/lib/quorum.$(date +%s)"
         fi
     done
     case $HOST in *:*) host="[$HOST]" ;; *) host=$HOST ;; esac
@@ -119,7 +126,7 @@ restore() { # options...
         output=$(set -a && . $target/archive.env && cd / && runuser -u quorum -- "$quorumctl" restore "$ARCHIVE" "$draft" \
             --id "$ID" --raft "$host:$((9001 + shard))" --redis "$host:$((6379 + shard))" \
             --encryption-key $target/archive.key ${place:+"$place"} "$@") || fail 'nothing was restored'
-        echo "$output" | sed '/^$/,$d'
+        echo "$output" | sed '/^$/,$d; s/ of the new cluster .*/./'
     done
     for shard in $RESTORED_SHARDS; do
         mv -T "/var/lib/quorum/$shard.restoring" "/var/lib/quorum/$shard"

@@ -46,6 +46,7 @@ void peer_hello_make(const struct peer_net *net, uint64_t to, uint8_t *at)
 {
     uint32_t capabilities = net->is_joining ? PEER_CAPABILITY_JOINING : 0;
     capabilities |= net->secrets.count > 0 ? PEER_CAPABILITY_SECRET : 0;
+    capabilities |= net->has_log && !net->is_listed ? PEER_CAPABILITY_UNLISTED : 0;
     make(net, to, capabilities, at);
 }
 

@@ -40,6 +40,21 @@ bool peer_join_is_behind(const struct peer_net *net)
     return !net->is_listed || is_lost;
 }
 
+/* A removed node may outlive its cluster, and call the empty nodes of a restored one. */
+static bool may_name_blank_node(const struct peer_net *net, const struct peer_hello *caller)
+{
+    for (struct list *at = net->links.next; at != &net->links; at = at->next) {
+        struct peer_hello answer = {.from = RAFT_ID_NONE};
+        if (peer_hello_decode(LIST_MEMBER(at, struct peer_link, in_net)->answer, &answer) ==
+                RESULT_OK &&
+            peer_cluster_is_named(answer.cluster_id) &&
+            !peer_cluster_equals(answer.cluster_id, caller->cluster_id)) {
+            return false;
+        }
+    }
+    return (caller->capabilities & PEER_CAPABILITY_UNLISTED) == 0;
+}
+
 bool peer_join_is_visitor(const struct peer_net *net, const struct peer_hello *caller)
 {
     const uint8_t *own = peer_cluster_own(net);
@@ -47,7 +62,8 @@ bool peer_join_is_visitor(const struct peer_net *net, const struct peer_hello *c
      * who is still a member: then it is found as one that joins is. */
     bool is_blank =
         !peer_cluster_is_named(own) && !net->has_log && (net->is_joining || net->is_listed);
-    bool is_ours = is_blank || peer_cluster_equals(own, caller->cluster_id);
+    bool is_ours = (is_blank && may_name_blank_node(net, caller)) ||
+                   peer_cluster_equals(own, caller->cluster_id);
     return caller->to == net->self_id && is_ours && peer_cluster_is_named(caller->cluster_id) &&
            !peer_net_is_peer(net, caller->from) && peer_join_is_behind(net);
 }

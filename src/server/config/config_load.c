@@ -7,24 +7,23 @@
 
 static const char usage[] =
     "Usage: quorum [FILE] [--OPTION VALUE | --OPTION=VALUE]...\n"
-    "       quorum -                     read the configuration file from standard input\n"
-    "       quorum --print-config ...    print the effective options as a configuration file\n"
-    "       quorum --check-config ...    check the options and the files they name, then exit\n"
+    "       quorum -                   read the configuration from standard input\n"
+    "       quorum --print-config ...  print the effective options as a file\n"
+    "       quorum --check-config ...  check the options and the files they name\n"
     "       quorum --help | --version\n"
     "\n"
-    "Set an option on the command line, in the environment as QUORUM_OPTION (upper case, with\n"
-    "'_' for '-'), or in the file as 'OPTION VALUE'. The command line overrides the environment,\n"
-    "and the environment overrides the file. For details, see 'man quorum.conf' or\n"
-    "docs/reference/options.md.\n"
+    "Set an option on the command line, in the environment as QUORUM_OPTION (upper\n"
+    "case, with '_' for '-'), or in the file as 'OPTION VALUE'. The command line\n"
+    "overrides the environment, and the environment overrides the file. For details,\n"
+    "see 'man quorum.conf' or docs/reference/options.md.\n"
     "\n"
     "Examples:\n"
-    "       quorum --peers \"\"                         start a single-node cluster\n"
-    "       quorum --id node-1                        start one of three nodes on this machine\n"
-    "       quorum --id node-4 --join localhost:9001  add a node to a running cluster\n"
-    "       quorumctl init DIR HOST HOST HOST         configure a secure cluster on three "
-    "machines\n";
+    "       quorum --peers \"\"                         a single-node cluster\n"
+    "       quorum --id node-1                        one of three local nodes\n"
+    "       quorum --id node-4 --join localhost:9001  a node for a running cluster\n"
+    "       quorumctl init HOST HOST HOST             files for three machines\n";
 
-enum { HELP_SUMMARY_COLUMN = 36, HELP_COLUMNS = 100 };
+enum { HELP_SUMMARY_COLUMN = 30, HELP_COLUMNS = 80 };
 
 /* Appends words to a summary, on a new line if they do not fit. Returns the new column. */
 static size_t append_unbroken(struct slice words, size_t column, struct buf *text)
@@ -44,7 +43,7 @@ static void append_option(const struct config_directive *directive, struct buf *
 {
     char left[64];
     (void)snprintf(left, sizeof(left), "--%s %s", directive->name, directive->argument);
-    if (strlen(left) > 32) {
+    if (strlen(left) > HELP_SUMMARY_COLUMN - 4) {
         buf_append_format(text, "  %s\n%*s", left, HELP_SUMMARY_COLUMN, "");
     } else {
         buf_append_format(text, "  %-*s", HELP_SUMMARY_COLUMN - 2, left);

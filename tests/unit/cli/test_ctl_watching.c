@@ -90,7 +90,7 @@ UNIT_TEST(ctl_status, fails_without_a_majority_or_without_a_state)
               "leader a, followed by 1 of 3 voters: no majority\n");
     set_info(A, "raft_leader_id:\r\n");
     (void)ASK(A, "status", CTL_NO, "...\nno leader: ...is the leader\nlevel 3\n");
-    (void)ASK_IN_VAIN(B, "status", "...Connection refused\n");
+    (void)ASK_IN_VAIN(B, "status", "...Connection refused; start the node...\n");
     close_nodes();
     open_nodes("ab");
     set_info(A, LEADS "raft_has_state:no\r\n");
@@ -115,11 +115,13 @@ UNIT_TEST(ctl_status, does_not_count_another_node_at_the_address_of_a_member)
 UNIT_TEST(ctl_status, asks_the_first_address_that_answers)
 {
     char words[128];
-    char error[64];
+    char error[CTL_ERROR_BYTES];
     open_nodes("ab");
     (void)snprintf(words, sizeof(words), "status 127.0.0.1:%d 127.0.0.1:%d 127.0.0.1:%d",
                    nodes[C].port, nodes[B].port, nodes[C].port);
-    (void)snprintf(error, sizeof(error), "quorumctl: 127.0.0.1:%d: Connection refused\n",
+    (void)snprintf(error, sizeof(error),
+                   "quorumctl: 127.0.0.1:%d: Connection refused; start the node, or name another "
+                   "one with -h and -p, -s or --profile\n",
                    nodes[C].port);
     (void)command_line_check(
         &(struct command_line){words, CTL_OK, "... 2 of 3 voters\n...", error});
@@ -237,6 +239,6 @@ UNIT_TEST(ctl_top, prints_as_many_tables_as_asked_for)
     EXPECT_NO_TEXT(out, "...\n{...");
     EXPECT_NO_TEXT(ASK(A, "top -n 2 --every 1s", CTL_OK, "...\nNODE ...\n\n...\nNODE ..."),
                    "...\nNODE ...\nNODE ...\nNODE ...");
-    (void)ASK_IN_VAIN(C, "top -n 1", "...Connection refused\n");
+    (void)ASK_IN_VAIN(C, "top -n 1", "...Connection refused; start the node...\n");
     close_nodes();
 }

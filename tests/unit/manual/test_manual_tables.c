@@ -58,7 +58,7 @@ UNIT_TEST(manual_tables, completion_offers_flags_values_and_options)
     EXPECT_TEXT(text, "...--tls-cert-file) values='a file' ;;\n...");
     EXPECT_TEXT(text, "...--protected-mode) values='yes no' ;;\n...");
     EXPECT_TEXT(text, "...--slowlog-max-len) values='' ;;\n...");
-    EXPECT_TEXT(written_by(manual_complete_commands), "status\n...\nverify\n...");
+    EXPECT_TEXT(written_by(manual_complete_commands), "init\nstatus\n...\nverify\n...");
     text = written_by(manual_complete_options);
     EXPECT_TEXT(text, "...    verify) options='--help --full --encryption-key= --cluster= "
                       "--until= --log=' ;;\n...");

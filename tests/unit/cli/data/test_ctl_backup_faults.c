@@ -189,7 +189,7 @@ UNIT_TEST(ctl_backup_faults, needs_a_node_but_no_standard_input)
     canned_close(&node);
     process_restore();
     canned_open(&node, false);
-    (void)back_up("other", CTL_NO, "...Connection refused\n");
+    (void)back_up("other", CTL_NO, "...Connection refused; start the node...\n");
     EXPECT_TEXT(files("other*"), "");
     end();
 }

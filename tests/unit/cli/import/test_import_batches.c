@@ -176,7 +176,8 @@ UNIT_TEST(import_batches, a_cluster_that_is_down_or_foreign_is_reported_and_not_
     CU_ASSERT_EQUAL(import_target_open(&down), CTL_NO);
     CU_ASSERT_EQUAL(import_target_empty(target), CTL_NO);
     import_target_close(&down);
-    EXPECT_TEXT(unit_capture_end().errors, "...Connection refused\n...not a Quorum node...-p\n");
+    EXPECT_TEXT(unit_capture_end().errors,
+                "...Connection refused; start the node...\n...not a Quorum node...-p\n");
     EXPECT_TEXT(import_lab_log(CLUSTER), "...INFO memory raft;");
     static const struct import_eviction before = {{{true, 0, "a"}}};
     CU_ASSERT_FALSE(import_eviction_count(&down, &before, &evicted));
@@ -295,7 +296,7 @@ UNIT_TEST(import_batches, a_check_of_a_cluster_that_stays_down_fails)
     unit_capture_begin();
     CU_ASSERT_EQUAL(import_check(target, NULL, 0), CTL_NO);
     EXPECT_TEXT(unit_capture_end().errors,
-                "...Connection refused\nThe input could not be checked...");
+                "...Connection refused; start the node...\nThe input could not be checked...");
     import_lab_end();
 }
 

@@ -249,9 +249,11 @@ UNIT_TEST(json_path, bounds_its_recursion)
         struct json_path path;
         struct buf text = {0};
         CU_ASSERT(compile_repeated(&path, &text, (const char *[]){"$", "[?@]", ""}, count));
-        CU_ASSERT_STRING_EQUAL(search(&path, "[1]"),
-                               count == 500 ? "/0 "
-                                            : "ERR the path nests too deeply: use fewer filters");
+        CU_ASSERT_STRING_EQUAL(
+            search(&path, "[1]"),
+            count == 500
+                ? "/0 "
+                : "ERR the path nests too deeply: use fewer filters (the limit is 512 levels)");
         json_path_deinit(&path);
         buf_deinit(&text);
     }
