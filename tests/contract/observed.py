@@ -31,6 +31,7 @@ class Observed(Cluster):
                 text = re.sub(rf"\b{port}\b", name, text)
         text = re.sub(r"\b\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+Z", "TIME", text)
         text = re.sub(r"\b\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-\d+", "TIME-INDEX", text)
+        text = re.sub(r"(?<=\d )[A-Z][a-z]{2}(?= \d{4} )", "MONTH", text)
         text = re.sub(r"\bsha=\S+", "sha=COMMIT", text)
         text = re.sub(r"\b([0-9a-f]{32}|[0-9a-f]{16})\b", "HEX", text)
         text = re.sub(r"\b\d+\.\d+\.\d+(\+[\w.-]+)?", "VERSION", text)
