@@ -143,7 +143,7 @@ def test_a_command_whose_values_exceed_the_memory_is_refused_and_changes_nothing
     for node in cluster.nodes:
         node.wrapper = ["prlimit", f"--data={256 << 20}"]
         node.restart()
-    keys = [f"{{{cluster.key_in(2)}}}{i}" for i in range(60)]
+    keys = [f"{{{cluster.key_in(2)}}}{i}" for i in range(200)]  # enough for a merge of many state files
     with cluster.client() as client:
         for key in keys:
             client.ask("SET", key, b"v" * (1 << 20))

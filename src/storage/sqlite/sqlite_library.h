@@ -2,8 +2,8 @@
 #ifndef QUORUM_STORAGE_SQLITE_SQLITE_LIBRARY_H
 #define QUORUM_STORAGE_SQLITE_SQLITE_LIBRARY_H
 
-/* Has SQLite count no memory, for which all threads take one lock at each allocation. Without
- * effect once a file was opened. */
+/* Has SQLite count no memory, for which all threads take one lock at each allocation, and reserve
+ * no pages in advance. Without effect once a file was opened. */
 void sqlite_library_configure(void);
 
 #endif

@@ -162,11 +162,11 @@ struct state_cursor {
     struct state_db *db;
     struct state_row row; /* borrowed until the next call */
     bool is_at_row;       /* false: at the end */
-    bool is_lazy;         /* see state_cursor_begin_lazy */
     bool is_value_pending;
     struct state_db_totals totals;
     uint64_t parts_count;
-    struct buf value; /* put together from parts */
+    struct buf value;         /* put together from parts */
+    struct buf *shared_value; /* see state_cursor_begin_lazy */
     sqlite3_stmt *rows;
     sqlite3_stmt *parts;
 };
@@ -178,8 +178,10 @@ MUST_CHECK enum result state_cursor_next(struct state_cursor *cursor);
 void state_cursor_end(struct state_cursor *cursor);
 
 /* For many cursors side by side: a row whose value lies in parts has no value, and is not verified,
- * until state_cursor_load_value. A row that is left without that call is verified then. */
-MUST_CHECK enum result state_cursor_begin_lazy(struct state_cursor *cursor, struct state_db *db);
+ * until state_cursor_load_value. A row that is left without that call is verified then. The
+ * cursors assemble such values in one buffer, so a value ends with the next call on any of them. */
+MUST_CHECK enum result state_cursor_begin_lazy(struct state_cursor *cursor, struct state_db *db,
+                                               struct buf *shared_value);
 MUST_CHECK enum result state_cursor_load_value(struct state_cursor *cursor);
 /* Frees the memory of a long value. The row's key stays valid. */
 void state_cursor_drop_value(struct state_cursor *cursor);

@@ -35,6 +35,11 @@ static enum result bad_row(struct state_cursor *cursor, const char *what)
                                key_text(cursor->row.key, text), (unsigned)cursor->row.slot, what);
 }
 
+static struct buf *value_of(struct state_cursor *cursor)
+{
+    return cursor->shared_value != NULL ? cursor->shared_value : &cursor->value;
+}
+
 /* Allocates a long value at once, because growing it would copy it several times. */
 static enum result reserve_parts(struct state_cursor *cursor, size_t part_bytes)
 {
@@ -46,7 +51,7 @@ static enum result reserve_parts(struct state_cursor *cursor, size_t part_bytes)
         sqlite_file_bind_bytes(count, 2, cursor->row.key);
         if (sqlite3_step(count) == SQLITE_ROW) { /* else reading the parts reports the failure */
             uint64_t bytes = (uint64_t)sqlite3_column_int64(count, 0) * part_bytes;
-            (void)buf_reserve(&cursor->value, minus_u64(bytes, buf_size(&cursor->value)));
+            (void)buf_reserve(value_of(cursor), minus_u64(bytes, buf_size(value_of(cursor))));
         }
     }
     (void)sqlite3_finalize(count);
@@ -58,7 +63,7 @@ static enum result load_parts(struct state_cursor *cursor)
     sqlite3_stmt *parts = cursor->parts;
     sqlite_file_bind_number(parts, 1, cursor->row.slot);
     sqlite_file_bind_bytes(parts, 2, cursor->row.key);
-    buf_clear(&cursor->value);
+    buf_clear(value_of(cursor));
     enum result result = RESULT_OK;
     sqlite3_int64 expected = 0;
     int code = sqlite3_step(parts);
@@ -67,8 +72,8 @@ static enum result load_parts(struct state_cursor *cursor)
         if (sqlite3_column_int64(parts, 0) != expected) {
             result = bad_row(cursor, "lacks a part of its value");
         } else {
-            size_t before = buf_size(&cursor->value);
-            buf_append_slice(&cursor->value, part);
+            size_t before = buf_size(value_of(cursor));
+            buf_append_slice(value_of(cursor), part);
             if (before < KEPT_VALUE_BYTES && before + part.size >= KEPT_VALUE_BYTES) {
                 result = reserve_parts(cursor, part.size);
             }
@@ -80,7 +85,7 @@ static enum result load_parts(struct state_cursor *cursor)
     }
     (void)sqlite3_reset(parts);
     cursor->parts_count += (uint64_t)expected;
-    cursor->row.value = buf_slice(&cursor->value);
+    cursor->row.value = buf_slice(value_of(cursor));
     return result;
 }
 
@@ -117,7 +122,7 @@ enum result state_cursor_load_value(struct state_cursor *cursor)
 
 void state_cursor_drop_value(struct state_cursor *cursor)
 {
-    buf_clear_and_shrink(&cursor->value, KEPT_VALUE_BYTES);
+    buf_clear_and_shrink(value_of(cursor), KEPT_VALUE_BYTES);
     cursor->row.value = slice_of(NULL, 0);
 }
 
@@ -136,7 +141,7 @@ static enum result take_row(struct state_cursor *cursor)
     }
     if (sqlite3_column_type(from, 6) == SQLITE_NULL) {
         cursor->is_value_pending = true;
-        return cursor->is_lazy ? RESULT_OK : state_cursor_load_value(cursor);
+        return cursor->shared_value != NULL ? RESULT_OK : state_cursor_load_value(cursor);
     }
     row->value = sqlite_file_column_bytes(from, 6);
     return verify_row(cursor);
@@ -200,21 +205,17 @@ static enum result prepare(struct state_cursor *cursor, struct state_db *db, con
     return result;
 }
 
-static enum result begin(struct state_cursor *cursor, struct state_db *db, bool is_lazy)
+enum result state_cursor_begin_lazy(struct state_cursor *cursor, struct state_db *db,
+                                    struct buf *shared_value)
 {
     enum result result = prepare(cursor, db, SELECT_ROWS "ORDER BY slot, key");
-    cursor->is_lazy = is_lazy;
+    cursor->shared_value = shared_value;
     return result == RESULT_OK ? state_cursor_next(cursor) : result;
 }
 
 enum result state_cursor_begin(struct state_cursor *cursor, struct state_db *db)
 {
-    return begin(cursor, db, false);
-}
-
-enum result state_cursor_begin_lazy(struct state_cursor *cursor, struct state_db *db)
-{
-    return begin(cursor, db, true);
+    return state_cursor_begin_lazy(cursor, db, NULL);
 }
 
 enum result state_cursor_begin_finding(struct state_cursor *cursor, struct state_db *db)

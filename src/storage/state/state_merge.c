@@ -23,6 +23,7 @@ struct state_merge {
     uint32_t taken;     /* whose row was handed out last */
     uint32_t gone_slot; /* 0: none; no row of it in a source before gone_by counts */
     uint32_t gone_by;
+    struct buf value;
     struct source sources[];
 };
 
@@ -164,7 +165,8 @@ static struct state_merge *create(uint32_t count)
 static enum result begin(struct state_merge *merge, enum result result, struct state_merge **out)
 {
     for (uint32_t i = 0; i < merge->count && result == RESULT_OK; i++) {
-        result = state_cursor_begin_lazy(&merge->sources[i].cursor, &merge->sources[i].db);
+        result = state_cursor_begin_lazy(&merge->sources[i].cursor, &merge->sources[i].db,
+                                         &merge->value);
     }
     if (result != RESULT_OK) {
         state_merge_close(merge);
@@ -245,6 +247,7 @@ void state_merge_close(struct state_merge *merge)
         state_cursor_end(&merge->sources[i].cursor);
         state_db_close(&merge->sources[i].db, false);
     }
+    buf_deinit(&merge->value);
     mem_free(merge->heap);
     mem_free(merge);
 }
