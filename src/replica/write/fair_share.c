@@ -17,6 +17,8 @@
 enum { SEQUENCE_JUMP = 1024, UNPACKED_ROOM_DIVISOR = 8 * LIMIT_BATCHES_IN_FLIGHT };
 _Static_assert(SEQUENCE_JUMP > LIMIT_BATCHES_IN_FLIGHT, "no batch in flight stays valid");
 
+enum { SAVED_BYTES_PER_MS = 8 * 1024 }; /* on a slow disk */
+
 /* The origin's first sequence in an entry that is beyond all batches in flight with this one; 0:
  * the entry has none. */
 static uint64_t find_later_sequence(const struct raft_entry *entry,
@@ -104,7 +106,9 @@ void fair_share_requeue(struct replica *replica, uint32_t done_count, const void
     uint64_t sequence = batch->sequence + SEQUENCE_JUMP;
     batches_drop_done(&replica->batches, batch, done_count);
     take_back(replica, sequence);
-    uint64_t own_ms = fair_share_own_ms(replica->share->steps);
+    /* With maxdata, the rest waits until the changed values are saved. */
+    uint64_t own_ms = fair_share_own_ms(replica->share->steps) +
+                      keyspace_altered_bytes(replica->keyspace) / SAVED_BYTES_PER_MS;
     batches_postpone(&replica->batches, client, own_ms);
     replica->share->extended_ms += own_ms;
     replica->share->requeued_index = replica->applied_index + 1;
