@@ -114,6 +114,8 @@ def test_data_survives_a_dead_leader_a_wiped_node_a_rebalance_and_a_restore(buil
             peaks.append(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss * 1024)
             restored.start()
             await_serving(restored)
+            assert figure(restored, "maxmemory") == 2 * memory_bytes  # that of both shards
+            restored.ask("CONFIG", "SET", "maxmemory", memory_bytes)  # for which resident_bytes is the bound
             assert figure(restored, "cold_keys") > keys / 2
             check(restored, keys, least, most)
             peaks.append(peak_bytes(restored))
