@@ -138,12 +138,14 @@ def test_a_script_pays_for_undeclared_keys_and_is_undone_at_its_budget(new_clust
     check(cluster.running())
 
 
-def test_a_command_whose_values_exceed_the_memory_is_refused_and_changes_nothing(new_cluster):
+# With 500 values, a merge reads dozens of state files, and the pipeline outlasts request-timeout.
+@pytest.mark.parametrize("count", [60, pytest.param(500, marks=[pytest.mark.long, pytest.mark.timeout(900)])])
+def test_a_command_whose_values_exceed_the_memory_is_refused_and_changes_nothing(new_cluster, count):
     cluster = new_cluster(1, ["--maxdata=1gb"])
     for node in cluster.nodes:
         node.wrapper = ["prlimit", f"--data={256 << 20}"]
         node.restart()
-    keys = [f"{{{cluster.key_in(2)}}}{i}" for i in range(200)]  # enough for a merge of many state files
+    keys = [f"{{{cluster.key_in(2)}}}{i}" for i in range(count)]
     with cluster.client() as client:
         for key in keys:
             client.ask("SET", key, b"v" * (1 << 20))
