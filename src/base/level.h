@@ -176,7 +176,8 @@ enum {
     LEVEL_SEARCH_ROUNDS = 6,
     /* A few random members of a large container are priced by their number. */
     LEVEL_CHEAP_PICKS = 6,
-    /* The option maxdata, and the budgets of command/command_values.h that come with it. */
+    /* The option maxdata, and what comes with it: the budgets of command/command_values.h, and
+     * packed state files. */
     LEVEL_COLD_VALUES = 6,
     /* The errors of JSON paths that reach a limit give that limit. */
     LEVEL_NAMED_LIMITS = 6,

@@ -16,6 +16,7 @@
         memcpy((to)->slots, (from)->slots, sizeof((to)->slots));                                   \
         (to)->next_slot = (from)->next_slot;                                                       \
         (to)->replica_state = (from)->replica_state;                                               \
+        (to)->layout = (from)->layout;                                                             \
         (to)->gone_percent = 0;                                                                    \
     } while (0)
 

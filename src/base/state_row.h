@@ -84,6 +84,12 @@ struct state_row {
     struct slice value; /* borrowed */
 };
 
+/* How a state file stores values (storage/state/state_db.h). */
+enum state_layout {
+    STATE_LAYOUT_ROWS,   /* in their rows, in large pages: for files that are read whole */
+    STATE_LAYOUT_PACKED, /* end to end, in small pages: for single reads; from LEVEL_COLD_VALUES */
+};
+
 /* Identifies one version of a key's row. */
 struct row_name {
     uint32_t slot;

@@ -468,7 +468,7 @@ enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place plac
     resharding->meta = parts->dbs[resharding->base].meta;
     resharding->meta.index = max_u64(resharding->meta.index, parts->point.index);
     resharding->next_parts_slot = STATE_ROW_PARTS_SLOT_MIN;
-    enum result result = state_db_create(&resharding->out, path, &owner,
+    enum result result = state_db_create(&resharding->out, path, &owner, resharding->meta.layout,
                                          file_bytes(parts->file.path) /
                                              (parts->point.skipped != 0 ? 1 : place.count));
     result = result == RESULT_OK ? write_rows(resharding, place) : result;

@@ -203,7 +203,7 @@ static enum result write_changes(struct replay_file *file, const struct state_me
     name_changes(file, file->files_count++, name);
     row_batch_add(&batch, buf_slice(&file->rows));
     row_batch_sort(&batch);
-    enum result result = state_db_create(&db, name, &owner, buf_size(&file->rows));
+    enum result result = state_db_create(&db, name, &owner, meta->layout, buf_size(&file->rows));
     for (size_t i = 0; i < batch.count && result == RESULT_OK; i++) {
         const struct state_row row = row_batch_at(&batch, i);
         result = state_db_add_row(&db, &row);

@@ -183,7 +183,7 @@ enum result shard_replay_write_summary(const struct shard_summary *summary, cons
     struct state_db db;
     struct buf settings = {0};
     struct bytes_reader reader = bytes_reader_of(summary->rows);
-    enum result result = state_db_create(&db, path, &owner, summary->rows.size);
+    enum result result = state_db_create(&db, path, &owner, STATE_LAYOUT_ROWS, summary->rows.size);
     while (result == RESULT_OK && !reader.bad && bytes_left(&reader) > 0) {
         struct state_row row = {
             .slot = STATE_ROW_LIBRARY_SLOT, .type = STATE_ROW_STRING, .expiry_ms = STATE_ROW_NEVER};

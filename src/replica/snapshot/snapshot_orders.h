@@ -38,6 +38,7 @@
 #include "base/limits.h"
 #include "base/result.h"
 #include "base/slice.h"
+#include "base/state_row.h"
 #include "raft/raft.h"
 #include "wire/peer_message.h"
 
@@ -53,6 +54,7 @@ struct replica_state_meta {
     uint32_t slots[LIMIT_DATABASES];
     uint32_t next_slot;
     struct slice replica_state; /* opaque outside of the replica; at most 4,096 bytes; borrowed */
+    enum state_layout layout;
     uint32_t gone_percent; /* of the earlier files' data, if that is known to be most of it; or 0 */
     uint64_t data_bytes;   /* keyspace_data_bytes */
 };

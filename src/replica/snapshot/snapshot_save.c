@@ -19,6 +19,7 @@
 #include <inttypes.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
 #include "kv/keyspace/keyspace_cost.h"
@@ -304,6 +305,9 @@ void snapshot_save_describe(struct replica *replica, const struct keyspace_meta 
                                              .state_hash = keyspace->state_hash,
                                              .next_slot = keyspace->next_slot,
                                              .replica_state = buf_slice(&save->replica_state)};
+    if (state.memory_bytes_max != 0 && state.settings.level >= LEVEL_COLD_VALUES) {
+        save->meta.layout = STATE_LAYOUT_PACKED;
+    }
     memcpy(save->meta.slots, keyspace->slots, sizeof(save->meta.slots));
 }
 

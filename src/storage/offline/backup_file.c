@@ -417,7 +417,8 @@ static enum result take_copied(const struct state_row *row, const struct state_m
 static enum result copy_chain(const struct chain *chain, const char *to)
 {
     struct state_db out;
-    enum result result = state_db_create(&out, to, &owner, file_bytes(chain->files[0].path));
+    enum result result =
+        state_db_create(&out, to, &owner, STATE_LAYOUT_ROWS, file_bytes(chain->files[0].path));
     if (result == RESULT_OK) {
         result = read_chain(chain, take_copied, &out);
     }
@@ -511,7 +512,7 @@ static enum result write_difference(const char *old_path, const char *new_path, 
         result = state_db_open_still(&difference.new_db, new_path);
     }
     if (result == RESULT_OK) {
-        result = state_db_create(&difference.out, part, &owner, 0);
+        result = state_db_create(&difference.out, part, &owner, STATE_LAYOUT_ROWS, 0);
     }
     if (result == RESULT_OK) {
         result = state_db_put_difference(&difference.out, &owner);

@@ -285,7 +285,8 @@ enum result state_bundle_write_rows(struct state_merge *merge, const char *path,
     struct state_db db;
     const struct state_row *row = NULL;
     uint64_t unreported = 0;
-    enum result result = state_db_create(&db, path, &nobody, bytes_expected);
+    enum result result =
+        state_db_create(&db, path, &nobody, state_merge_meta(merge)->layout, bytes_expected);
     while (result == RESULT_OK && (result = state_merge_next(merge, &row)) == RESULT_OK &&
            row != NULL) {
         result = state_db_add_row(&db, row);

@@ -22,19 +22,28 @@ enum { PATH_BYTES = 4096, TABLES_COUNT = 4, WAL_BYTES_KEPT = 0 };
 
 #define REMEDY_FOREIGN "copy this file again from its source"
 
-/* A file whose tables read otherwise is none of ours, or was tampered with. */
-static const char *const tables_sql[TABLES_COUNT] = {
-    "CREATE TABLE identity (id INTEGER PRIMARY KEY, format_version INTEGER NOT NULL,"
-    " node_name BLOB NOT NULL, node_id INTEGER NOT NULL, checksum INTEGER NOT NULL) STRICT",
-    "CREATE TABLE meta (id INTEGER PRIMARY KEY, idx INTEGER NOT NULL, term INTEGER NOT NULL,"
-    " clock_ms INTEGER NOT NULL, state_hash INTEGER NOT NULL, rows_count INTEGER NOT NULL,"
-    " rows_sum INTEGER NOT NULL, next_slot INTEGER NOT NULL, slots BLOB NOT NULL,"
-    " configuration BLOB NOT NULL, replica_state BLOB NOT NULL, checksum INTEGER NOT NULL) STRICT",
-    "CREATE TABLE parts (slot INTEGER NOT NULL, key BLOB NOT NULL, part INTEGER NOT NULL,"
-    " value BLOB NOT NULL, PRIMARY KEY (slot, key, part)) STRICT, WITHOUT ROWID",
-    "CREATE TABLE rows (slot INTEGER NOT NULL, key BLOB NOT NULL, type INTEGER NOT NULL,"
-    " expiry INTEGER NOT NULL, modified INTEGER NOT NULL, checksum INTEGER NOT NULL, value BLOB,"
-    " PRIMARY KEY (slot, key)) STRICT, WITHOUT ROWID",
+#define IDENTITY_SQL                                                                               \
+    "CREATE TABLE identity (id INTEGER PRIMARY KEY, format_version INTEGER NOT NULL,"              \
+    " node_name BLOB NOT NULL, node_id INTEGER NOT NULL, checksum INTEGER NOT NULL) STRICT"
+#define META_SQL                                                                                   \
+    "CREATE TABLE meta (id INTEGER PRIMARY KEY, idx INTEGER NOT NULL, term INTEGER NOT NULL,"      \
+    " clock_ms INTEGER NOT NULL, state_hash INTEGER NOT NULL, rows_count INTEGER NOT NULL,"        \
+    " rows_sum INTEGER NOT NULL, next_slot INTEGER NOT NULL, slots BLOB NOT NULL,"                 \
+    " configuration BLOB NOT NULL, replica_state BLOB NOT NULL, checksum INTEGER NOT NULL) STRICT"
+#define ROWS_SQL(more_columns)                                                                     \
+    "CREATE TABLE rows (slot INTEGER NOT NULL, key BLOB NOT NULL, type INTEGER NOT NULL,"          \
+    " expiry INTEGER NOT NULL, modified INTEGER NOT NULL, checksum INTEGER NOT NULL,"              \
+    " value BLOB," more_columns " PRIMARY KEY (slot, key)) STRICT, WITHOUT ROWID"
+#define PARTS_SQL                                                                                  \
+    "CREATE TABLE parts (slot INTEGER NOT NULL, key BLOB NOT NULL, part INTEGER NOT NULL,"         \
+    " value BLOB NOT NULL, PRIMARY KEY (slot, key, part)) STRICT, WITHOUT ROWID"
+#define CHUNKS_SQL "CREATE TABLE chunks (id INTEGER PRIMARY KEY, bytes BLOB NOT NULL) STRICT"
+
+/* In the order of their names. A file with other tables is none of ours, or was tampered with. */
+static const char *const tables_sql[][TABLES_COUNT] = {
+    [STATE_LAYOUT_ROWS] = {IDENTITY_SQL, META_SQL, PARTS_SQL, ROWS_SQL("")},
+    [STATE_LAYOUT_PACKED] = {CHUNKS_SQL, IDENTITY_SQL, META_SQL,
+                             ROWS_SQL(" start INTEGER, size INTEGER,")},
 };
 
 static enum result check_tables(struct state_db *db)
@@ -49,7 +58,8 @@ static enum result check_tables(struct state_db *db)
     bool are_ours = true;
     for (; code == SQLITE_ROW && are_ours; code = sqlite3_step(statement)) {
         const char *text = (const char *)sqlite3_column_text(statement, 0);
-        are_ours = count < TABLES_COUNT && text != NULL && strcmp(text, tables_sql[count]) == 0;
+        are_ours = count < TABLES_COUNT && text != NULL &&
+                   strcmp(text, tables_sql[db->layout][count]) == 0;
         count++;
     }
     enum result result = RESULT_OK;
@@ -77,7 +87,8 @@ static uint64_t identity_checksum(const struct identity *identity)
     return hash_bytes(sum, slice_of_string(identity->node_name));
 }
 
-/* Before the tables are compared: those of another version may differ. */
+/* Before the tables are compared: those of another version may differ. version_max does not apply
+ * to packed files, which are accepted everywhere. */
 static enum result check_version(struct state_db *db, int version_max)
 {
     static const char sql[] = "SELECT format_version FROM identity";
@@ -86,7 +97,9 @@ static enum result check_version(struct state_db *db, int version_max)
     int code = sqlite_file_ask(&db->file, sql, &statement);
     if (code == SQLITE_ROW) {
         sqlite3_int64 version = sqlite3_column_int64(statement, 0);
-        if (version < STATE_DB_FORMAT_VERSION_MIN || version > version_max) {
+        if (version == STATE_DB_FORMAT_VERSION_PACKED) {
+            db->layout = STATE_LAYOUT_PACKED;
+        } else if (version < STATE_DB_FORMAT_VERSION_MIN || version > version_max) {
             logger_log(LOGGER_ERROR,
                        "%s has format version %lld, this program writes %d; start the version of "
                        "the program that wrote it",
@@ -162,7 +175,9 @@ static enum result put_identity(struct state_db *db, const struct state_store_op
 
 enum result state_db_put_identity(struct state_db *db, const struct state_store_options *options)
 {
-    return put_identity(db, options, STATE_DB_FORMAT_VERSION);
+    return put_identity(db, options,
+                        db->layout == STATE_LAYOUT_PACKED ? STATE_DB_FORMAT_VERSION_PACKED
+                                                          : STATE_DB_FORMAT_VERSION);
 }
 
 enum result state_db_put_difference(struct state_db *db, const struct state_store_options *options)
@@ -174,7 +189,7 @@ enum result state_db_make_tables(struct state_db *db, const struct state_store_o
 {
     enum result result = RESULT_OK;
     for (int i = 0; i < TABLES_COUNT && result == RESULT_OK; i++) {
-        result = sqlite_file_run(&db->file, tables_sql[i], "create the tables of");
+        result = sqlite_file_run(&db->file, tables_sql[db->layout][i], "create the tables of");
     }
     return result == RESULT_OK ? state_db_put_identity(db, options) : result;
 }
@@ -200,7 +215,7 @@ static enum result make_empty(const struct state_store_options *options)
     path_of(options, NEW_NAME, path);
     path_of(options, "state.db", place);
     struct state_db db;
-    enum result result = state_db_create(&db, path, options, 0);
+    enum result result = state_db_create(&db, path, options, STATE_LAYOUT_ROWS, 0);
     if (result == RESULT_OK) {
         result = state_db_finish(&db, &(struct state_meta){0}, NULL);
     } else {
@@ -352,6 +367,7 @@ void state_db_close(struct state_db *db, bool is_clean)
     (void)sqlite3_finalize(db->put);
     (void)sqlite3_finalize(db->put_part);
     sqlite_file_close(&db->file, is_clean);
+    buf_deinit(&db->chunk);
     buf_deinit(&db->replica_state);
     *db = (struct state_db){.file = {0}};
 }

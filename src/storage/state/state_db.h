@@ -16,6 +16,12 @@
  *                        it lies in parts. What is gone has a row in changes alone
  *   parts                slot, key, part (from 0), value: large values, cut
  *
+ * A packed file (format 4) lets a node read one cold value with few bytes. It has small pages, and
+ * no table parts. All values but the shortest lie end to end, so the table of rows stays small:
+ *
+ *   rows                 also start and size, if the value is NULL: its place among those bytes
+ *   chunks               id (from 0), bytes: STATE_DB_CHUNK_BYTES of them, and fewer in the last
+ *
  * A row's checksum is XXH3 over slot, type, expiry, modified and the key's size, which seeds XXH3
  * over the key, which seeds XXH3 over the whole value. rows_count and rows_sum (the checksums'
  * sum) are of the file's own rows: so a row that is missing, left over or old, each whole in
@@ -40,10 +46,14 @@ enum {
     /* Of a difference between backups alone (backup_file.h): a program that knows no more than
      * version 2 would take the few rows in it for a whole backup. */
     STATE_DB_FORMAT_VERSION_DIFFERENCE = 3,
+    STATE_DB_FORMAT_VERSION_PACKED = 4,
     /* SQLite puts what exceeds a quarter of a page, about, into pages of its own, which are never
      * shared. So pages are as large as it allows, and what is longer is cut to fit. */
     STATE_DB_PAGE_BYTES = 65536,
-    STATE_DB_PART_BYTES = 16 * 1024 - 160
+    STATE_DB_PART_BYTES = 16 * 1024 - 160,
+    STATE_DB_PACKED_PAGE_BYTES = 8192,
+    /* A table with row IDs keeps a record of up to 35 bytes less than a page in that page. */
+    STATE_DB_CHUNK_BYTES = STATE_DB_PACKED_PAGE_BYTES - 40
 };
 
 /* What the rows add up to. */
@@ -54,8 +64,11 @@ struct state_db_totals {
 
 struct state_db {
     struct sqlite_file file;
-    sqlite3_stmt *put; /* while the file is written, as is the next */
-    sqlite3_stmt *put_part;
+    enum state_layout layout;
+    sqlite3_stmt *put;      /* while the file is written, as are the next three */
+    sqlite3_stmt *put_part; /* or chunk */
+    struct buf chunk;       /* the last one, which is not full */
+    uint64_t packed_bytes;
     struct state_meta meta;
     struct buf replica_state; /* what meta.replica_state borrows */
     struct state_db_totals totals;
@@ -145,7 +158,7 @@ bool state_meta_has_slot(const struct state_meta *meta, uint32_t slot);
  */
 MUST_CHECK enum result state_db_create(struct state_db *db, const char *path,
                                        const struct state_store_options *owner,
-                                       uint64_t bytes_expected);
+                                       enum state_layout layout, uint64_t bytes_expected);
 MUST_CHECK enum result state_db_add_row(struct state_db *db, const struct state_row *row);
 
 /* built_on: NULL for a base. The file is closed then, also after a failure. */
@@ -164,11 +177,12 @@ struct state_cursor {
     bool is_at_row;       /* false: at the end */
     bool is_value_pending;
     struct state_db_totals totals;
-    uint64_t parts_count;
+    uint64_t parts_count;     /* in a packed file: bytes of chunks */
+    uint64_t next_chunk;      /* the one after that at which parts stands; 0: it stands at none */
     struct buf value;         /* put together from parts */
     struct buf *shared_value; /* see state_cursor_begin_lazy */
     sqlite3_stmt *rows;
-    sqlite3_stmt *parts;
+    sqlite3_stmt *parts; /* or chunks */
 };
 
 /* Goes to the first row, and to the next one; at the end the rows must add up to db->totals. After
@@ -207,6 +221,16 @@ MUST_CHECK enum result state_db_load(struct state_db *db, state_db_on_row *on_ro
 /* Reads and verifies only the library's rows whose keys begin with that letter. */
 MUST_CHECK enum result state_db_load_library(struct state_db *db, uint8_t letter,
                                              state_db_on_row *on_row, void *context);
+
+/* ---- state_chunks.c ---- */
+
+/* Adds a value, which starts at db->packed_bytes. state_chunks_flush writes the last chunk. */
+MUST_CHECK enum result state_chunks_append(struct state_db *db, struct slice value);
+MUST_CHECK enum result state_chunks_flush(struct state_db *db);
+
+/* Appends the bytes at a place, unverified. RESULT_NOT_FOUND, not logged: some are missing. */
+MUST_CHECK enum result state_chunks_read(struct state_cursor *cursor, uint64_t start, uint64_t size,
+                                         struct buf *out);
 
 /* ---- state_file.c ---- */
 

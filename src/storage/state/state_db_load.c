@@ -89,6 +89,25 @@ static enum result load_parts(struct state_cursor *cursor)
     return result;
 }
 
+static enum result load_chunks(struct state_cursor *cursor)
+{
+    const sqlite3_int64 start = sqlite3_column_int64(cursor->rows, 7);
+    const sqlite3_int64 size = sqlite3_column_int64(cursor->rows, 8);
+    buf_clear(value_of(cursor));
+    const enum result result =
+        start < 0 || size < 0
+            ? RESULT_NOT_FOUND
+            : state_chunks_read(cursor, (uint64_t)start, (uint64_t)size, value_of(cursor));
+    cursor->parts_count += (uint64_t)size;
+    cursor->row.value = buf_slice(value_of(cursor));
+    return result == RESULT_NOT_FOUND ? bad_row(cursor, "lacks a part of its value") : result;
+}
+
+static bool is_packed(const struct state_cursor *cursor)
+{
+    return cursor->db->layout == STATE_LAYOUT_PACKED;
+}
+
 static bool is_type(const struct state_cursor *cursor, sqlite3_int64 type)
 {
     bool is_removal = type == STATE_ROW_REMOVED || type == STATE_ROW_SLOT_REMOVED;
@@ -116,7 +135,7 @@ enum result state_cursor_load_value(struct state_cursor *cursor)
         return RESULT_OK;
     }
     cursor->is_value_pending = false;
-    enum result result = load_parts(cursor);
+    enum result result = is_packed(cursor) ? load_chunks(cursor) : load_parts(cursor);
     return result == RESULT_OK ? verify_row(cursor) : result;
 }
 
@@ -147,6 +166,11 @@ static enum result take_row(struct state_cursor *cursor)
     return verify_row(cursor);
 }
 
+/* Only the last chunk is read: the rows have shown that those before it are full. */
+#define CHUNK_BYTES_SQL                                                                            \
+    "SELECT ifnull((SELECT id * 8152 + length(bytes) FROM chunks ORDER BY id DESC LIMIT 1), 0)"
+_Static_assert(STATE_DB_CHUNK_BYTES == 8152, "CHUNK_BYTES_SQL has that number");
+
 static enum result check_totals(struct state_cursor *cursor)
 {
     struct sqlite_file *file = &cursor->db->file;
@@ -162,11 +186,12 @@ static enum result check_totals(struct state_cursor *cursor)
             file,
             "each row is intact, but the rows do not match this snapshot (one of them is stale)");
     }
-    enum result result = sqlite_file_read_number(file, "SELECT count(*) FROM parts", &parts_count);
+    const char *sql = is_packed(cursor) ? CHUNK_BYTES_SQL : "SELECT count(*) FROM parts";
+    enum result result = sqlite_file_read_number(file, sql, &parts_count);
     if (result == RESULT_OK && parts_count != cursor->parts_count) {
-        result = sqlite_file_corrupt(file, "it has %llu parts of values and must have %llu",
-                                     (unsigned long long)parts_count,
-                                     (unsigned long long)cursor->parts_count);
+        result = sqlite_file_corrupt(
+            file, "it has %llu %s of values and must have %llu", (unsigned long long)parts_count,
+            is_packed(cursor) ? "bytes" : "parts", (unsigned long long)cursor->parts_count);
     }
     return result;
 }
@@ -187,16 +212,18 @@ enum result state_cursor_next(struct state_cursor *cursor)
         return sqlite_file_failed(&cursor->db->file, "read the rows of");
     }
     /* Before another statement runs, so that nothing is left half-way through the table. */
-    (void)sqlite3_reset(cursor->rows);
+    state_cursor_leave(cursor);
     return check_totals(cursor);
 }
 
-#define SELECT_ROWS "SELECT slot, key, type, expiry, modified, checksum, value FROM rows "
+#define SELECT_ROWS "SELECT * FROM rows "
 
 static enum result prepare(struct state_cursor *cursor, struct state_db *db, const char *rows_sql)
 {
     const char *const sql[] = {
-        rows_sql, "SELECT part, value FROM parts WHERE slot = ?1 AND key = ?2 ORDER BY part"};
+        rows_sql, db->layout == STATE_LAYOUT_PACKED
+                      ? "SELECT id, bytes FROM chunks WHERE id >= ?1 ORDER BY id"
+                      : "SELECT part, value FROM parts WHERE slot = ?1 AND key = ?2 ORDER BY part"};
     sqlite3_stmt *statements[2] = {NULL, NULL};
     *cursor = (struct state_cursor){.db = db};
     enum result result = sqlite_file_prepare(&db->file, sql, 2, statements);
@@ -236,6 +263,8 @@ enum result state_cursor_find(struct state_cursor *cursor, uint32_t slot, struct
 void state_cursor_leave(struct state_cursor *cursor)
 {
     (void)sqlite3_reset(cursor->rows);
+    (void)sqlite3_reset(cursor->parts);
+    cursor->next_chunk = 0;
     buf_deinit(&cursor->value);
 }
 

@@ -25,6 +25,9 @@ enum {
     MEDIUM_VALUE_BYTES = 4 * STATE_DB_PAGE_BYTES
 };
 
+/* The longest value that a packed file keeps in its row. A string of that size is never cold. */
+enum { UNPACKED_VALUE_BYTES = 192 };
+
 uint64_t state_db_row_checksum(const struct state_row *row)
 {
     uint8_t head[32];
@@ -49,7 +52,9 @@ static enum result configure(struct state_db *db, uint64_t bytes_expected)
     };
     char bytes[16];
     (void)snprintf(bytes, sizeof(bytes), "%d",
-                   bytes_expected < SMALL_BYTES ? SMALL_PAGE_BYTES : STATE_DB_PAGE_BYTES);
+                   db->layout == STATE_LAYOUT_PACKED ? STATE_DB_PACKED_PAGE_BYTES
+                   : bytes_expected < SMALL_BYTES    ? SMALL_PAGE_BYTES
+                                                     : STATE_DB_PAGE_BYTES);
     struct sqlite_file_pragma pages = {"page_size", bytes, bytes};
     enum result result = sqlite_file_set_pragma(&db->file, &pages);
     for (size_t i = 0; i < sizeof(once) / sizeof(once[0]) && result == RESULT_OK; i++) {
@@ -60,21 +65,23 @@ static enum result configure(struct state_db *db, uint64_t bytes_expected)
 
 static enum result prepare(struct state_db *db)
 {
-    static const char *const sql[] = {
-        "INSERT INTO rows (slot, key, type, expiry, modified, checksum, value)"
-        " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
-        "INSERT INTO parts (slot, key, part, value) VALUES (?1, ?2, ?3, ?4)"};
+    static const char *const sql[][2] = {
+        [STATE_LAYOUT_ROWS] = {"INSERT INTO rows VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
+                               "INSERT INTO parts VALUES (?1, ?2, ?3, ?4)"},
+        [STATE_LAYOUT_PACKED] = {"INSERT INTO rows VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
+                                 "INSERT INTO chunks VALUES (?1, ?2)"}};
     sqlite3_stmt *statements[2] = {NULL, NULL};
-    enum result result = sqlite_file_prepare(&db->file, sql, 2, statements);
+    enum result result = sqlite_file_prepare(&db->file, sql[db->layout], 2, statements);
     db->put = statements[0];
     db->put_part = statements[1];
     return result;
 }
 
 enum result state_db_create(struct state_db *db, const char *path,
-                            const struct state_store_options *owner, uint64_t bytes_expected)
+                            const struct state_store_options *owner, enum state_layout layout,
+                            uint64_t bytes_expected)
 {
-    *db = (struct state_db){.file = {0}};
+    *db = (struct state_db){.layout = layout};
     sqlite_file_init(&db->file, path, "write it again");
     db->file.vfs = gentle_vfs_name_alone();
     db->file.access = SQLITE_FILE_CREATE;
@@ -129,23 +136,30 @@ static enum result add_parts(struct state_db *db, const struct state_row *row)
 enum result state_db_add_row(struct state_db *db, const struct state_row *row)
 {
     uint64_t checksum = state_db_row_checksum(row);
-    bool is_cut = row->value.size > part_bytes_for(db, row->key.size);
+    bool is_packed = db->layout == STATE_LAYOUT_PACKED;
+    bool is_cut =
+        row->value.size > (is_packed ? UNPACKED_VALUE_BYTES : part_bytes_for(db, row->key.size));
+    int code = sqlite3_clear_bindings(db->put); /* a column that is not bound is NULL */
+    ASSERT(code == SQLITE_OK);
     sqlite_file_bind_number(db->put, 1, row->slot);
     sqlite_file_bind_bytes(db->put, 2, row->key);
     sqlite_file_bind_number(db->put, 3, (uint64_t)row->type);
     sqlite_file_bind_number(db->put, 4, (uint64_t)row->expiry_ms);
     sqlite_file_bind_number(db->put, 5, row->modified_index);
     sqlite_file_bind_number(db->put, 6, checksum);
-    if (is_cut) {
-        int code = sqlite3_bind_null(db->put, 7);
-        ASSERT(code == SQLITE_OK);
-    } else {
+    if (!is_cut) {
         sqlite_file_bind_bytes(db->put, 7, row->value);
+    } else if (is_packed) {
+        sqlite_file_bind_number(db->put, 8, db->packed_bytes);
+        sqlite_file_bind_number(db->put, 9, row->value.size);
     }
     db->totals.rows_count++;
     db->totals.rows_sum += checksum;
     enum result result = sqlite_file_step(&db->file, db->put, "write a row to");
-    return result == RESULT_OK && is_cut ? add_parts(db, row) : result;
+    if (result != RESULT_OK || !is_cut) {
+        return result;
+    }
+    return is_packed ? state_chunks_append(db, row->value) : add_parts(db, row);
 }
 
 /* ---- End ---- */
@@ -153,7 +167,10 @@ enum result state_db_add_row(struct state_db *db, const struct state_row *row)
 enum result state_db_finish(struct state_db *db, const struct state_meta *meta,
                             const uint64_t *built_on)
 {
-    enum result result = state_db_put_meta(db, meta);
+    enum result result = state_chunks_flush(db);
+    if (result == RESULT_OK) {
+        result = state_db_put_meta(db, meta);
+    }
     if (result == RESULT_OK && built_on != NULL) {
         result = state_db_put_built_on(db, *built_on);
     }

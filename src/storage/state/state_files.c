@@ -160,6 +160,7 @@ static void take(struct search *search, struct state_part *part, const struct st
     state_files_path(search->files, part, path);
     part->bytes = file_bytes(path);
     part->rows = db->totals.rows_count;
+    part->layout = db->layout;
     push(search->files, part, db->meta.index);
     search->stamp = db->stamp;
     search->number = part->last;

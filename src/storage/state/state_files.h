@@ -30,6 +30,7 @@ struct state_part {
     uint64_t serial; /* differs for all files that this process has had */
     uint64_t hash;   /* of the whole file, once it is_hashed */
     bool is_hashed;
+    enum state_layout layout;
 };
 
 struct state_files {

@@ -17,6 +17,7 @@ struct state_meta {
     uint32_t slots[LIMIT_DATABASES]; /* kv/keyspace/keyspace_snapshot.h */
     uint32_t next_slot;
     struct slice replica_state; /* opaque here; at most STATE_REPLICA_STATE_BYTES_MAX */
+    enum state_layout layout;   /* of the file that has this meta; no part of its checksum */
     /* For state_store_commit, and not stored: */
     uint32_t gone_percent; /* at least this much of the earlier files is gone */
     uint64_t data_bytes;   /* about what the whole state takes; 0: unknown */

@@ -187,6 +187,7 @@ static void keep_state_row(struct state_db *db, const struct state_meta *meta)
     buf_append_slice(&db->replica_state, meta->replica_state);
     db->meta = *meta;
     db->meta.replica_state = buf_slice(&db->replica_state);
+    db->meta.layout = db->layout;
     db->stamp = state_meta_stamp(&db->meta);
 }
 

@@ -99,10 +99,10 @@ static void give_back(struct state_reader *reader, struct connection *connection
     }
 }
 
-/* The kernel caches the upper pages of the tables, for all connections at once. */
+/* A connection caches 256 KB. The kernel caches the upper pages of large tables for all of them. */
 static enum result connect_to(const struct state_span *place, struct connection *connection)
 {
-    static const struct sqlite_file_pragma few_pages = {"cache_size", "4", "4"};
+    static const struct sqlite_file_pragma few_pages = {"cache_size", "-256", "-256"};
     enum result result = state_db_open_per_read(&connection->db, place->path, place->span);
     if (result == RESULT_OK) {
         result = sqlite_file_set_pragma(&connection->db.file, &few_pages);

@@ -100,11 +100,12 @@ static enum result write_file(struct state_save *save, const struct state_meta *
     char path[PATH_MAX];
     struct state_db db;
     uint64_t number = save->files->next_number + save->written_count;
-    struct state_part part = {.first = number, .last = number, .rows = save->rows.count};
+    struct state_part part = {
+        .first = number, .last = number, .rows = save->rows.count, .layout = meta->layout};
     path_of(save, &part, true, path);
     save->written = mem_realloc(save->written, (save->written_count + 1) * sizeof(*save->written));
     save->written[save->written_count++] = part; /* From here on it is removed if need be. */
-    enum result result = state_db_create(&db, path, save->options, save->rows_bytes);
+    enum result result = state_db_create(&db, path, save->options, meta->layout, save->rows_bytes);
     if (result != RESULT_OK) {
         state_db_close(&db, false);
         return result;
@@ -125,7 +126,9 @@ static enum result write_file(struct state_save *save, const struct state_meta *
 /* It leads to no state, and to nothing that another file could be built on. */
 enum result state_save_write(struct state_save *save)
 {
-    struct state_meta half = {.state_hash = save->stamp, .next_slot = save->written_count};
+    struct state_meta half = {.state_hash = save->stamp,
+                              .next_slot = save->written_count,
+                              .layout = save->files->meta.layout};
     return write_file(save, &half);
 }
 

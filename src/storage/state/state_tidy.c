@@ -70,11 +70,15 @@ static enum result sum_slots(struct state_db *db, const uint32_t *slots, uint32_
                              uint64_t *bytes)
 {
     static const char *const sql[] = {
-        "SELECT (SELECT ifnull(sum(length(key) + ifnull(length(value), 0) + ?2), 0)"
-        " FROM rows WHERE slot = ?1) +"
-        " (SELECT ifnull(sum(length(value)), 0) FROM parts WHERE slot = ?1)"};
+        [STATE_LAYOUT_ROWS] =
+            "SELECT (SELECT ifnull(sum(length(key) + ifnull(length(value), 0) + ?2), 0)"
+            " FROM rows WHERE slot = ?1) +"
+            " (SELECT ifnull(sum(length(value)), 0) FROM parts WHERE slot = ?1)",
+        [STATE_LAYOUT_PACKED] =
+            "SELECT ifnull(sum(length(key) + ifnull(size, length(value)) + ?2), 0)"
+            " FROM rows WHERE slot = ?1"};
     sqlite3_stmt *statement = NULL;
-    enum result result = sqlite_file_prepare(&db->file, sql, 1, &statement);
+    enum result result = sqlite_file_prepare(&db->file, &sql[db->layout], 1, &statement);
     for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
         sqlite_file_bind_number(statement, 1, slots[i]);
         sqlite_file_bind_number(statement, 2, ROW_OVERHEAD_BYTES);
@@ -224,7 +228,9 @@ static enum result begin(struct state_tidy *tidy, uint32_t from, uint32_t to)
     tidy->gone_before = from == 0 && to + 1 == tidy->files->count ? tidy->gone_bytes : 0;
     enum result result = state_merge_open(tidy->files, from, to, &tidy->merge);
     if (result == RESULT_OK) {
-        result = state_db_create(&tidy->out, path, tidy->options, expected_bytes(tidy, from, to));
+        result =
+            state_db_create(&tidy->out, path, tidy->options, state_merge_meta(tidy->merge)->layout,
+                            expected_bytes(tidy, from, to));
     }
     return result == RESULT_OK ? RESULT_OK : give_up(tidy, result);
 }
@@ -254,7 +260,8 @@ static enum result end(struct state_tidy *tidy)
     struct state_files *files = tidy->files;
     struct state_part merged = {.first = files->parts[tidy->from].first,
                                 .last = tidy->from == 0 ? 0 : files->parts[tidy->to].last,
-                                .rows = tidy->out.totals.rows_count};
+                                .rows = tidy->out.totals.rows_count,
+                                .layout = tidy->out.layout};
     path_of_output(tidy, path);
     state_files_path(files, &merged, place);
     enum result result = state_db_finish(&tidy->out, state_merge_meta(tidy->merge),
@@ -326,6 +333,18 @@ static uint32_t first_of_newest(const struct state_files *files)
     return from;
 }
 
+/* Whether many cold values lie in files that were written without maxdata, or by a restore. */
+static bool should_pack(const struct state_tidy *tidy)
+{
+    const struct state_files *files = tidy->files;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < files->count; i++) {
+        bytes += files->parts[i].layout == STATE_LAYOUT_PACKED ? 0 : files->parts[i].bytes;
+    }
+    return files->meta.layout == STATE_LAYOUT_PACKED && bytes > slack_bytes_max(tidy) &&
+           has_room(tidy, 0, files->count - 1);
+}
+
 /* Whether there is something to merge. */
 static bool choose(const struct state_tidy *tidy, uint32_t *from, uint32_t *to)
 {
@@ -335,7 +354,7 @@ static bool choose(const struct state_tidy *tidy, uint32_t *from, uint32_t *to)
                     changes_bytes > slack_bytes_max(tidy) && all_bytes(tidy) > 2 * tidy->live_bytes;
     *from = 0;
     *to = files->count - 1;
-    if (are_many || is_urgent(tidy)) {
+    if (are_many || is_urgent(tidy) || should_pack(tidy)) {
         return true;
     }
     uint64_t changes_max = min_u64(CHANGES_MAX + changes_bytes / LARGE_BYTES, LARGE_CHANGES_MAX);

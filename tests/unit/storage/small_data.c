@@ -98,7 +98,8 @@ enum result small_state_write(const struct fixture *fixture, const char *name, u
 {
     struct state_db db;
     struct state_store_options owner = small_owner(fixture);
-    enum result result = state_db_create(&db, small_path(fixture, name), &owner, 0);
+    enum result result =
+        state_db_create(&db, small_path(fixture, name), &owner, STATE_LAYOUT_ROWS, 0);
     for (; *rows != '\0' && result == RESULT_OK; rows += 2) {
         struct state_row row = row_of(rows);
         result = state_db_add_row(&db, &row);

@@ -50,9 +50,10 @@ static void write_snapshot(const struct made_log *log)
     struct state_meta meta;
     struct state_row row;
     STATE_META_CONVERT(&meta, &log->meta);
-    CU_ASSERT_EQUAL_FATAL(
-        state_db_create(&db, paths[SNAPSHOT], &(struct state_store_options){.node_name = "n"}, 0),
-        RESULT_OK);
+    CU_ASSERT_EQUAL_FATAL(state_db_create(&db, paths[SNAPSHOT],
+                                          &(struct state_store_options){.node_name = "n"},
+                                          STATE_LAYOUT_ROWS, 0),
+                          RESULT_OK);
     for (struct bytes_reader rows = bytes_reader_of(buf_slice(&log->rows));
          bytes_left(&rows) > 0 && state_row_decode(&rows, &row) == RESULT_OK;) {
         CU_ASSERT_EQUAL(state_db_add_row(&db, &row), RESULT_OK);

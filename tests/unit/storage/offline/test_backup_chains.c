@@ -100,7 +100,7 @@ static void write_with_row(unsigned number, struct state_row row)
     struct state_store_options owner = small_owner(&fixture);
     struct state_meta meta = small_meta(&fixture, number);
     struct state_row large = {.slot = 2, .type = STATE_ROW_STRING, .value = {bulk, sizeof(bulk)}};
-    CU_ASSERT(state_db_create(&db, path_of(number), &owner, 0) == RESULT_OK &&
+    CU_ASSERT(state_db_create(&db, path_of(number), &owner, STATE_LAYOUT_ROWS, 0) == RESULT_OK &&
               state_db_add_row(&db, &row) == RESULT_OK &&
               state_db_add_row(&db, &large) == RESULT_OK &&
               state_db_finish(&db, &meta, NULL) == RESULT_OK);

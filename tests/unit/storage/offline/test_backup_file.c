@@ -254,7 +254,8 @@ UNIT_TEST(backup_file, rows_that_do_not_add_up_to_the_state_are_refused)
     path_of(&fixture, name_of(1), path);
     path_of(&fixture, "empty", part);
     CU_ASSERT_EQUAL_FATAL(state_db_open_file(&db, path), RESULT_OK);
-    CU_ASSERT_EQUAL_FATAL(state_db_create(&empty, part, &fixture.options, 0), RESULT_OK);
+    CU_ASSERT_EQUAL_FATAL(state_db_create(&empty, part, &fixture.options, STATE_LAYOUT_ROWS, 0),
+                          RESULT_OK);
     empty.whole = db.whole;
     CU_ASSERT_EQUAL(state_db_finish(&empty, &db.meta, &db.built_on), RESULT_OK);
     state_db_close(&db, false);

@@ -13,7 +13,8 @@ UNIT_TEST(state_large_rows, a_key_and_a_value_need_not_fit_into_one_row)
     state_fixture_init(&fixture);
     struct state_db db;
     const char *path = fixture_path(&fixture.base, "state.db");
-    CU_ASSERT_EQUAL_FATAL(state_db_create(&db, path, &fixture.options, 1 << 20), RESULT_OK);
+    CU_ASSERT_EQUAL_FATAL(state_db_create(&db, path, &fixture.options, STATE_LAYOUT_ROWS, 1 << 20),
+                          RESULT_OK);
     (void)sqlite3_limit(db.file.connection, SQLITE_LIMIT_LENGTH, ROW_BYTES_MAX);
     uint8_t *bytes = mem_alloc_zeroed(LARGE_BYTES, 1);
     memset(bytes, 'x', LARGE_BYTES);

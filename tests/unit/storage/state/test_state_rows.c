@@ -34,7 +34,8 @@ static const struct {
     {"INSERT INTO parts VALUES (9, x'00', 0, x'00')", RESULT_CORRUPT, "6 parts of values"},
     {"UPDATE identity SET format_version = 0", RESULT_VERSION, "has format version 0"},
     {"UPDATE identity SET format_version = 1", RESULT_CORRUPT, "checksum of table identity"},
-    {"UPDATE identity SET format_version = 4", RESULT_VERSION, "has format version 4"},
+    {"UPDATE identity SET format_version = 4", RESULT_CORRUPT, "its tables are not those"},
+    {"UPDATE identity SET format_version = 5", RESULT_VERSION, "has format version 5"},
     {"UPDATE identity SET node_name = x''", RESULT_CORRUPT, "checksum of table identity"},
     {"DELETE FROM identity", RESULT_CORRUPT, "it has no format version"},
     {"DROP TABLE rows", RESULT_CORRUPT, "its tables are not those"},
@@ -66,7 +67,8 @@ static void write_rows(const char *name, uint64_t index, const struct state_row 
     struct state_meta meta = small_meta(&fixture, index - 1);
     uint64_t stamp = state_meta_stamp(&meta);
     meta.index = index;
-    CU_ASSERT_EQUAL_FATAL(state_db_create(&db, small_path(&fixture, name), &owner, 0), RESULT_OK);
+    CU_ASSERT_EQUAL_FATAL(
+        state_db_create(&db, small_path(&fixture, name), &owner, STATE_LAYOUT_ROWS, 0), RESULT_OK);
     for (size_t i = 0; i < count; i++) {
         CU_ASSERT_EQUAL(state_db_add_row(&db, &rows[i]), RESULT_OK);
     }

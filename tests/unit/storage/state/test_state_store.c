@@ -407,12 +407,13 @@ UNIT_TEST(state_store, its_files_are_flushed_and_not_trusted)
     struct state_db written;
     struct state_db read;
     const char *path = fixture_path(&fixture.base, "file");
-    CU_ASSERT_EQUAL_FATAL(state_db_create(&written, path, &fixture.options, 1 << 20), RESULT_OK);
+    CU_ASSERT_EQUAL_FATAL(
+        state_db_create(&written, path, &fixture.options, STATE_LAYOUT_ROWS, 1 << 20), RESULT_OK);
     CU_ASSERT_EQUAL_FATAL(state_db_finish(&written, &fixture.meta, NULL), RESULT_OK);
     CU_ASSERT_EQUAL_FATAL(state_db_open_still(&read, path), RESULT_OK);
-    CU_ASSERT_EQUAL_FATAL(
-        state_db_create(&written, fixture_path(&fixture.base, "other"), &fixture.options, 1 << 20),
-        RESULT_OK);
+    CU_ASSERT_EQUAL_FATAL(state_db_create(&written, fixture_path(&fixture.base, "other"),
+                                          &fixture.options, STATE_LAYOUT_ROWS, 1 << 20),
+                          RESULT_OK);
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         uint64_t value = UINT64_MAX;
         CU_ASSERT_EQUAL(sqlite_file_read_number(&written.file, numbers[i].sql, &value), RESULT_OK);
@@ -437,9 +438,9 @@ UNIT_TEST(state_store, rows_and_index_of_a_snapshot_are_one_transaction)
     struct state_fixture fixture;
     state_fixture_init(&fixture);
     struct state_db db;
-    CU_ASSERT_EQUAL_FATAL(
-        state_db_create(&db, fixture_path(&fixture.base, "file"), &fixture.options, 1 << 20),
-        RESULT_OK);
+    CU_ASSERT_EQUAL_FATAL(state_db_create(&db, fixture_path(&fixture.base, "file"),
+                                          &fixture.options, STATE_LAYOUT_ROWS, 1 << 20),
+                          RESULT_OK);
     int commits = 0;
     (void)sqlite3_commit_hook(db.file.connection, count_commit, &commits);
     struct state_row row = {.slot = 1,
