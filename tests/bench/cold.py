@@ -60,8 +60,7 @@ class Site:
     def __init__(self, build: str, cluster: servers.Cluster) -> None:
         self.own = loads.OwnBench(f"{build}/bench", str(cluster.directory))
         self.faults = f"{cluster.directory}/faults-"
-        for node in cluster.nodes:
-            node.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so", "DISK_FAULTS": self.faults}
+        self.preload = f"{build}/disk_faults_preload.so"
         self.nodes = servers.Shard(cluster.start(cluster.nodes))
         self.benchmark = loads.RedisBenchmark(SECONDS)
         self.peak_bytes = 0
@@ -90,6 +89,15 @@ class Site:
         self.nodes.processes[node].start()
         self.nodes.wait_served(node)
         return time.monotonic() - began
+
+    def allow_faults(self, is_allowed: bool) -> None:
+        """Restarts the nodes. The library that delays reads adds three system calls to each."""
+        self.note_peak()
+        for number, process in enumerate(self.nodes.processes):
+            process.kill()
+            process.node.environment = {"LD_PRELOAD": self.preload, "DISK_FAULTS": self.faults} if is_allowed else {}
+            process.start()
+            self.nodes.wait_served(number)
 
     def warm(self, keys: int) -> None:
         self.benchmark.run_once(self.port(), ("get", CLIENTS, 16, VALUE_BYTES, keys), 8 * keys)
@@ -164,9 +172,11 @@ def compare_reads(tiered: Site, directory: str, keys: int, count: int) -> tuple[
     with uncached(tiered.nodes.data):
         cold()
         rows = [compare("GET, 10 % cold, to all hot", "/s", (0.5, 0.8), count, mixed, lambda: tiered.hot_rate("get")),
-                compare("cold GET, to db_bench readrandom", "/s", (0.5, 1.0), count, cold, other),
-                compare(f"p99 of hot GETs, cold reads {DELAY_MS} ms late", "ms", (1.2, None), count,
-                        lambda: tiered.hot_p99_ms(keys, DELAY_MS), lambda: tiered.hot_p99_ms(keys, 0))]
+                compare("cold GET, to db_bench readrandom", "/s", (0.5, 1.0), count, cold, other)]
+        tiered.allow_faults(True)
+        rows.append(compare(f"p99 of hot GETs, cold reads {DELAY_MS} ms late", "ms", (1.2, None), count,
+                            lambda: tiered.hot_p99_ms(keys, DELAY_MS), lambda: tiered.hot_p99_ms(keys, 0)))
+    tiered.allow_faults(False)
     return rows, sum(parts) / len(parts)
 
 

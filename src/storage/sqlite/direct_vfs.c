@@ -2,6 +2,7 @@
 #include "storage/sqlite/direct_vfs.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <string.h>
@@ -17,6 +18,8 @@ enum { SECTOR_BYTES = 4096 };
 struct direct_file {
     sqlite3_file base;
     struct direct_source source;
+    int opened; /* the descriptor of source.path; -1: none */
+    bool stays_open;
     int last_errno;
 };
 
@@ -30,18 +33,32 @@ static struct direct_file *direct_of(sqlite3_file *file)
     return (struct direct_file *)(void *)file;
 }
 
-/* False: errno has the cause. */
-static bool read_source(const struct direct_source *source, void *out, int size, uint64_t offset)
+static void close_opened(struct direct_file *direct)
 {
-    bool is_borrowed = source->descriptor >= 0;
-    int descriptor = is_borrowed ? source->descriptor : file_ownership_open(source->path);
+    if (direct->opened >= 0) {
+        (void)close(direct->opened);
+        direct->opened = -1;
+    }
+}
+
+/* False: errno has the cause. */
+static bool read_source(struct direct_file *direct, void *out, int size, uint64_t offset)
+{
+    const struct direct_source *source = &direct->source;
+    if (source->descriptor < 0 && direct->opened < 0) {
+        direct->opened = file_ownership_open(source->path);
+        if (direct->opened >= 0 && direct->stays_open) {
+            (void)posix_fadvise(direct->opened, 0, 0, POSIX_FADV_RANDOM);
+        }
+    }
+    int descriptor = source->descriptor >= 0 ? source->descriptor : direct->opened;
     if (descriptor < 0) {
         return false;
     }
     bool is_read = file_read_at(descriptor, source->span.offset + offset, out, (uint64_t)size);
     int cause = errno;
-    if (!is_borrowed) {
-        (void)close(descriptor);
+    if (!direct->stays_open) {
+        close_opened(direct);
     }
     errno = cause;
     return is_read;
@@ -51,7 +68,7 @@ static int direct_read(sqlite3_file *file, void *out, int size, sqlite3_int64 of
 {
     struct direct_file *direct = direct_of(file);
     memset(out, 0, (size_t)size); /* SQLite requires zeros after a short read. */
-    if (read_source(&direct->source, out, size, (uint64_t)offset)) {
+    if (read_source(direct, out, size, (uint64_t)offset)) {
         return SQLITE_OK;
     }
     if (errno == ENODATA) {
@@ -137,7 +154,8 @@ static int direct_open(sqlite3_vfs *vfs, sqlite3_filename name, sqlite3_file *fi
     (void)name;
     bool is_database = (flags & SQLITE_OPEN_MAIN_DB) != 0;
     *direct_of(file) = (struct direct_file){.base.pMethods = is_database ? &direct_methods : NULL,
-                                            .source = source_to_open};
+                                            .source = source_to_open,
+                                            .opened = -1};
     if (out_flags != NULL) {
         *out_flags = SQLITE_OPEN_READONLY;
     }
@@ -159,4 +177,23 @@ enum result direct_vfs_connect(struct sqlite_file *file, struct direct_source so
     file->access = SQLITE_FILE_READ;
     source_to_open = source;
     return sqlite_file_connect(file);
+}
+
+static struct direct_file *direct_of_connection(struct sqlite_file *file)
+{
+    sqlite3_file *found = NULL;
+    (void)sqlite3_file_control(file->connection, NULL, SQLITE_FCNTL_FILE_POINTER, (void *)&found);
+    return direct_of(found);
+}
+
+void direct_vfs_begin_reads(struct sqlite_file *file)
+{
+    direct_of_connection(file)->stays_open = true;
+}
+
+void direct_vfs_end_reads(struct sqlite_file *file)
+{
+    struct direct_file *direct = direct_of_connection(file);
+    direct->stays_open = false;
+    close_opened(direct);
 }

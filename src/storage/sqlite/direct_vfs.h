@@ -20,4 +20,9 @@ struct direct_source {
 /* As sqlite_file_connect, read-only and through this VFS. Any thread. */
 MUST_CHECK enum result direct_vfs_connect(struct sqlite_file *file, struct direct_source source);
 
+/* Between these calls, a connection with a path opens it only once, and the kernel reads no
+ * more than it asks for. */
+void direct_vfs_begin_reads(struct sqlite_file *file);
+void direct_vfs_end_reads(struct sqlite_file *file);
+
 #endif

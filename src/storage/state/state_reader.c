@@ -4,6 +4,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "storage/sqlite/direct_vfs.h"
 
 enum {
     /* One for each file that the merging allows, and one more for each reading thread. */
@@ -124,7 +125,9 @@ enum result state_reader_read_in(struct state_reader *reader, uint64_t serial,
     }
     struct state_cursor *cursor = &connection->cursor;
     if (result == RESULT_OK) {
+        direct_vfs_begin_reads(&connection->db.file);
         result = state_cursor_find(cursor, name->slot, name->key);
+        direct_vfs_end_reads(&connection->db.file);
     }
     /* After an undo, a later file may have the same version in another form. */
     if (result == RESULT_OK &&
