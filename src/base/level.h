@@ -176,6 +176,8 @@ enum {
     LEVEL_SEARCH_ROUNDS = 6,
     /* A few random members of a large container are priced by their number. */
     LEVEL_CHEAP_PICKS = 6,
+    /* A shard's status counts a node as serving even if it has no Redis port. */
+    LEVEL_SERVING_WITHOUT_PORT = 6,
     /* The option maxdata, and what comes with it: the budgets of command/command_values.h, and
      * packed state files. */
     LEVEL_COLD_VALUES = 6,

@@ -214,14 +214,18 @@ static const struct profile_address *find_responding(struct profile *profile)
     return &profile->addresses[0];
 }
 
+static bool is_host_named(const struct ctl_options *options)
+{
+    return ctl_options_has(options, CTL_OPTION_HOST) || options->socket != NULL;
+}
+
 /* -p alone means this machine, as it does without a profile, unless --profile is given too. */
 static const struct profile_address *choose(const struct ctl_options *options, bool may_fail_over)
 {
-    const bool is_host_named = ctl_options_has(options, CTL_OPTION_HOST) || options->socket != NULL;
-    if (!is_host_named && !options->is_port_named) {
+    if (!is_host_named(options) && !options->is_port_named) {
         return may_fail_over ? find_responding(&chosen) : &chosen.addresses[0];
     }
-    return find(&chosen, is_host_named || options->profile == NULL ? given.host : NULL,
+    return find(&chosen, is_host_named(options) || options->profile == NULL ? given.host : NULL,
                 options->is_port_named ? given.port : ANY_PORT);
 }
 
@@ -346,12 +350,12 @@ static bool try_nodes(struct ctl_options *options, const char *host, int port)
 
 static void apply_node(struct ctl_options *options)
 {
-    const bool is_host_named = ctl_options_has(options, CTL_OPTION_HOST) || options->socket != NULL;
-    if (try_nodes(options, given.host, given.port) || (is_host_named && options->is_port_named)) {
+    if (try_nodes(options, given.host, given.port) ||
+        (is_host_named(options) && options->is_port_named)) {
         return;
     }
     /* Whatever answers at the default address comes before a node at another one. */
-    (void)try_nodes(options, is_host_named ? given.host : NULL,
+    (void)try_nodes(options, is_host_named(options) ? given.host : NULL,
                     options->is_port_named ? given.port : ANY_PORT);
     struct ctl_target anonymous = given;
     anonymous.password = NULL;

@@ -127,3 +127,15 @@ bool tls_issue_certificate(const struct tls_request *request, struct buf *out)
     EVP_PKEY_free(signer);
     return take_text(text, is_written, out);
 }
+
+bool tls_issue_matches(struct slice certificate, struct slice key, const char *host)
+{
+    X509 *read = read_certificate(certificate);
+    EVP_PKEY *private_key = read_key(key);
+    const bool matches =
+        read != NULL && private_key != NULL && X509_check_private_key(read, private_key) == 1 &&
+        (X509_check_ip_asc(read, host, 0) == 1 || X509_check_host(read, host, 0, 0, NULL) == 1);
+    X509_free(read);
+    EVP_PKEY_free(private_key);
+    return matches;
+}

@@ -25,4 +25,7 @@ struct tls_request {
  * behind. False: a text is damaged, or the CA's key does not belong to its certificate. */
 MUST_CHECK bool tls_issue_certificate(const struct tls_request *request, struct buf *out);
 
+/* Whether a certificate is that of the key, and names the host. */
+bool tls_issue_matches(struct slice certificate, struct slice key, const char *host);
+
 #endif

@@ -96,7 +96,8 @@ def test_shards_are_restored_from_one_point_while_the_archive_grows(new_cluster,
     assert {key.split(b"-")[0] for key in expected} & {b"yes", b"no"} == {b"yes"}
     with Cluster(build, 0) as copy:
         [first], [second] = copy.prepare(), copy.prepare()
-        same_point = archive.restore_into(first, "--shard", "0/2").splitlines()[-1].split()
+        output = archive.restore_into(first, "--shard", "0/2")
+        same_point = output.splitlines()[-1].split()
         archive.catch_up(cluster)
         archive.restore_into(second, "--shard", "1/2", *same_point)
         first.start()
@@ -104,6 +105,8 @@ def test_shards_are_restored_from_one_point_while_the_archive_grows(new_cluster,
         assert data_of(second) == expected and json_option(second.client()) == "no"
         second.ask("CONFIG", "SET", "json-and-search", "yes")
         assert second.ask("FT.SEARCH", "alias", "*") == [0]
+        archive.follow(copy).wait_for_set()
+        archive.verify("--cluster", re.findall(r"will have the ID (\w+)", output)[0])
 
 
 def test_damage_is_named_and_never_skipped(new_cluster, archive):

@@ -391,7 +391,8 @@ def test_an_archive_that_lags_is_reported(new_cluster, build, tmp_path):
     node.restart()
     assert "archive" not in cluster.control("status").stdout
     register(cluster, 2)
-    assert "you have backups" not in quorumctl(build, "doctor", "-p", node.port).stdout
+    findings = quorumctl(build, "doctor", "-p", node.port).stdout
+    assert "you have backups" not in findings and "less than a minute behind" in findings
     write(node, 1)
     wait_until("the lag grows", lambda: metric(node, "quorum_archive_lag_seconds") > 0)
     assert metric(node, "quorum_archives") == 1

@@ -1,5 +1,6 @@
 """test_unix_socket.py -- unixsocket and unixsocketperm, beside redis-server where it has the same behavior."""
 
+import json
 import re
 import socket
 import subprocess
@@ -7,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from lib.cluster import Cluster, environment, quorumctl, redis_server
+from lib.cluster import Cluster, environment, eventually, quorumctl, redis_server
 
 no_shards = pytest.mark.one_topology(0, "it concerns the start of one node")
 
@@ -73,3 +74,20 @@ def test_only_a_stale_socket_is_replaced(build, tmp_path_factory):
 def test_configurations(build, text, status, shown):
     done = subprocess.run([build / "quorum", "-", "--print-config"], input=text, capture_output=True, text=True, env=environment(), check=False)
     assert done.returncode == status and shown in done.stdout + done.stderr
+
+
+def test_a_node_without_a_redis_port_is_healthy_but_not_advertised(build, new_cluster, tmp_path_factory):
+    cluster = new_cluster(3, ["--cluster-enabled=yes"])
+    asked, follower = cluster.shards[0][0], cluster.shards[-1][2]
+    port, path = follower.port, tmp_path_factory.mktemp("s") / "s"
+    follower.stop()
+    follower.start(f"--unixsocket={path}", "--redis=0")
+
+    def health() -> list[str]:
+        return [shard["health"] for shard in json.loads(quorumctl(build, "shards", "--json", "-p", asked.port).stdout)["shards"]]
+    eventually("the node serves", lambda: path.exists() and cli(path, "PING") == "PONG\n")
+    eventually("its address is gone", lambda: str(port) not in quorumctl(build, "shards", "--json", "-p", asked.port).stdout)
+    eventually("all shards are healthy", lambda: set(health()) == {"ok"})
+    assert all(node[1] not in (0, port) for slots in asked.ask("CLUSTER", "SLOTS") for node in slots[2:])
+    follower.kill()
+    eventually("its shard is degraded", lambda: health()[-1] == "degraded")

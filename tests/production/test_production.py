@@ -72,6 +72,15 @@ class Operator:
         self.run("\n".join(line for line in printed.splitlines() if line.startswith("    ") and "doctor" not in line))
         self.await_health()
 
+    def replace_shard(self, lost: int, survivor: int) -> None:
+        page = (ROOT / "docs/recovery.md").read_text()
+        for host in HOSTS if lost == 0 else []:
+            line = re.findall(r"`(shard-of .*?)` to", page)[0]
+            self.machines.run(host, f"echo {line} | sudo tee -a /etc/quorum/0.conf")
+        [script] = re.findall(r"production.py -->\n```sh\n(.*?)```", page, re.S)
+        self.run(script.replace("lost=1 survivor=0", f"lost={lost} survivor={survivor}").replace("shard replace", "shard replace --yes"))
+        self.await_health()
+
     def eventually(self, script: str) -> str:
         return wait_until(script, lambda: self.run(script) or "done", AssertionError, 90)
 
@@ -120,6 +129,10 @@ def test_the_page(build, package, shards):
         machines.create(HOSTS[0])
         operator.follow("2. Install", hosts=HOSTS[0])
         operator.expect_data(HOSTS[0])
+
+        for lost in (1, 0) if shards > 1 else ():
+            operator.replace_shard(lost, 1 - lost)
+            operator.expect_data()
 
         operator.follow("When all machines", 0)
         operator.follow("When all machines", 1)

@@ -2,6 +2,7 @@
 
 import json
 import random
+import ssl
 import subprocess
 from contextlib import ExitStack
 from pathlib import Path
@@ -130,3 +131,21 @@ def test_other_content_of_the_directory_is_left_alone(build, tmp_path):
     assert "add-machine" in quorumctl(build, "init", "--to", tmp_path / "first", "a", "b", "c").stderr
     assert "not empty" in quorumctl(build, "init", "--to", tmp_path, *HOSTS).stderr
     assert contents(tmp_path, "**/*") == before
+
+
+@only_files
+@pytest.mark.parametrize("copied", [["node.crt"], ["node.key"], ["node.crt", "node.key"]])
+def test_a_certificate_of_another_machine_is_replaced(build, tmp_path, copied):
+    init(build, tmp_path, *HOSTS)
+    source, target = (tmp_path / "machines" / host for host in HOSTS[:2])
+    for name in copied:
+        (target / name).write_bytes((source / name).read_bytes())
+    init(build, tmp_path)
+    subprocess.run(["openssl", "verify", "-CAfile", tmp_path / "ca.crt", "-verify_ip", HOSTS[1], target / "node.crt"], check=True)
+    ssl.create_default_context().load_cert_chain(target / "node.crt", target / "node.key")
+
+
+@only_files
+@pytest.mark.parametrize(("zones", "is_noted"), [("a,b,c", False), ("a,b,b", True), ("b,b,b", True)])
+def test_a_zone_with_half_of_a_shard_is_noted(build, tmp_path, zones, is_noted):
+    assert ("loss of zone b stops shard 0" in init(build, tmp_path, *HOSTS, "--zones", zones)) == is_noted

@@ -52,3 +52,11 @@ def test_the_help_texts_begin_with_what_most_people_need(build):
     text = subprocess.check_output([build / "quorum", "--help"], text=True)
     options = re.findall(r"(?m)^  --(\S+)", text)
     assert options[:4] == ["id", "data", "peers", "join"] and len(options) == len(set(options))
+
+
+@pytest.mark.one_topology(0, "it starts no node")
+def test_the_help_of_each_command_fits_the_terminal(build):
+    commands = re.findall(r"(?m)^  ([a-z-]+)  ", on_terminal(build, "--help")[1])
+    assert len(commands) > 20
+    for command in commands:
+        assert on_terminal(build, command, "--help")[1].startswith(f"Usage: quorumctl {command}")

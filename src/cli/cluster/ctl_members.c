@@ -301,8 +301,8 @@ const struct ctl_command ctl_command_members = {
 const struct ctl_command ctl_command_add = {
     .name = "add",
     .summary = "add a node to the cluster",
-    .usage = "NAME RAFT-ADDRESS [--http ADDRESS] [--redis ADDRESS] [--learner] [--force]\n"
-             "       [-h HOST] [-p PORT] [-a PASSWORD]",
+    .usage = "NAME RAFT-ADDRESS [--http ADDRESS] [--redis ADDRESS]\n"
+             "       [--learner] [--force] [-h HOST] [-p PORT] [-a PASSWORD]",
     .help =
         "Adds the node NAME (its --id), which the other nodes reach at RAFT-ADDRESS\n"
         "(host:port). The node joins as a learner and automatically becomes a voter when\n"

@@ -238,8 +238,8 @@ const struct ctl_command ctl_command_shards = {
             "  HEALTH  ok; degraded (a node does not serve); offline (no leader has reported\n"
             "          for several seconds); conflict (its slots differ from the catalog)\n\n"
             "  --json  print the shards, and the running and recent moves, as JSON\n",
-    .exits = "0 every shard is online; 1 a shard is offline or in conflict, or the\n"
-             "node does not list the shards; 2 invalid command line.",
+    .exits = "0 every shard is online; 1 a shard is offline or in conflict, or\n"
+             "the node does not list the shards; 2 invalid command line.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_JSON),
     .run = run,
 };

@@ -6,7 +6,7 @@
 #include "base/min_max.h"
 #include "cli/cluster/ctl_quarantine.h"
 
-enum { REASON_BYTES = 512, ARCHIVE_LAG_MS_MAX = 60 * 1000 };
+enum { REASON_BYTES = 512 };
 
 /* The name of a learner that responds, or NULL. */
 static const char *find_learner(const struct ctl_survey *survey)
@@ -293,7 +293,7 @@ uint64_t ctl_verdict_archive_lag_ms(const struct ctl_survey *survey)
 void ctl_verdict_archives(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     uint64_t lag_ms = ctl_verdict_archive_lag_ms(survey);
-    if (lag_ms == CTL_UNKNOWN || lag_ms < ARCHIVE_LAG_MS_MAX) {
+    if (lag_ms == CTL_UNKNOWN || lag_ms < CTL_ARCHIVE_LAG_MS_MAX) {
         return;
     }
     uint64_t count = 0;

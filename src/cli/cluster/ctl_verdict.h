@@ -16,7 +16,9 @@ bool ctl_verdict_can_serve(const struct ctl_survey *survey);
  * there is no archive. */
 uint64_t ctl_verdict_archive_lag_ms(const struct ctl_survey *survey);
 
-/* The part of ctl_verdict that warns of an archive that lags. */
+enum { CTL_ARCHIVE_LAG_MS_MAX = 60 * 1000 };
+
+/* The part of ctl_verdict that warns of an archive that lags more. */
 void ctl_verdict_archives(const struct ctl_survey *survey, struct ctl_findings *out);
 
 #endif

@@ -206,7 +206,8 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_export = {
     .name = "export",
     .summary = "write the data of all shards to one RDB file for Redis",
-    .usage = "FILE|- [--rdb-version 10|12] [--omit LIST] [--force] [--from SOURCE]\n"
+    .usage = "FILE|- [--rdb-version 10|12] [--omit LIST] [--force]\n"
+             "       [--from SOURCE]\n"
              "       " SOURCE_USAGE "\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Writes the keys, expiry times and functions of all shards, as of one instant, to\n"

@@ -136,8 +136,9 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_log = {
     .name = "log",
     .summary = "print the Raft log of a stopped node or of an archive",
-    .usage = "DIR [--from INDEX] [--to INDEX] [-n COUNT] [--full] [--key KEY]\n"
-             "       [--since TIME] [--until TIME] [--cluster ID] [--encryption-key FILE]",
+    .usage = "DIR [--from INDEX] [--to INDEX] [-n COUNT] [--full]\n"
+             "       [--key KEY] [--since TIME] [--until TIME] [--cluster ID]\n"
+             "       [--encryption-key FILE]",
     .help = "Prints the Raft log in the data directory DIR. Each entry is shown with its\n"
             "index, term, type and time. A batch shows the node that received its commands,\n"
             "and the commands quoted as in redis-cli. A configuration shows its members.\n"

@@ -157,6 +157,9 @@ static void put_other_shards(const struct offline_restore *restore, struct resha
     if (place.shard == SHARD_FIRST) {
         buf_append_format(out, "Start the other shards with --shard-of %s.\n",
                           restore->member.raft_address);
+        buf_append_format(out, "Later backups and archives will have the ID ");
+        ctl_text_hex(out, slice_of(restore->cluster_id, RAFT_CLUSTER_ID_BYTES));
+        buf_append_format(out, ".\n");
     } else {
         buf_append_format(out,
                           "Replace SHARD-0-ADDRESS with the Raft address of a node of shard 0.\n");

@@ -227,15 +227,15 @@ const struct ctl_command ctl_command_verify = {
             "           raft.db, that its entries can be decoded, every row of state.db and\n"
             "           their combined checksum, and that the two files belong together\n"
             "  backup   checks every row and their combined checksum, and that no shard is\n"
-            "           missing. After backup --exclude, all shards have one state hash, which\n"
-            "           identifies the file\n"
+            "           missing. After backup --exclude, all shards have one state hash,\n"
+            "           which identifies the file\n"
             "  series   checks every backup, and prints its time and its cluster\n"
             "  archive  reads every object, checks hashes and chains, and prints the\n"
             "           restorable times and the gaps of each cluster. A gap that the\n"
             "           archiver has recorded is not damage\n\n"
             "  --full   also replay both ends of each range of an archive\n\n"
-            "With --until, it checks only the data that quorumctl restore would use. Pipes and\n"
-            "replays need space in $TMPDIR or /tmp.\n\n" SOURCE_HELP,
+            "With --until, it checks only the data that quorumctl restore would use. Pipes\n"
+            "and replays need space in $TMPDIR or /tmp.\n\n" SOURCE_HELP,
     .exits = "0 no damage found; 1 damaged (the message names the row or object),\n"
              "or the archive has no point; 2 invalid command line; 3 a node is running on DIR;\n"
              "4 the data cannot be read, or has an unsupported format version.",

@@ -55,6 +55,9 @@ static void print_json(const struct ctl_findings *findings)
 static void examine_cluster(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     ctl_verdict(survey, out);
+    if (ctl_verdict_archive_lag_ms(survey) < CTL_ARCHIVE_LAG_MS_MAX) {
+        ctl_findings_add(out, CTL_WELL, "the continuous archive is less than a minute behind");
+    }
     doctor_judge_cluster(survey, out);
     doctor_judge_scripts(survey, out);
     doctor_judge_upgrade(survey, out);
@@ -128,8 +131,8 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_doctor = {
     .name = "doctor",
     .summary = "find problems in the cluster and on this machine, with remedies",
-    .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--data DIR] [--conf FILE]\n       [--full | "
-             "--brief | --json]",
+    .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--data DIR]\n"
+             "       [--conf FILE] [--full | --brief | --json]",
     .help = "Grades each check as ok, hint, warning or problem, and gives a remedy where one\n"
             "is needed. On a terminal, it only counts the checks that are ok.\n\n"
             "The cluster checks cover which nodes respond, how many failures the cluster\n"

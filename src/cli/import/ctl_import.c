@@ -168,7 +168,8 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_import = {
     .name = "import",
     .summary = "import data from Redis, Valkey or KeyDB into a running cluster",
-    .usage = "FILE...|DIR|-|redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]\n"
+    .usage = "FILE... | DIR | -\n"
+             "       | redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]\n"
              "       [--cut-over] [--verify all] [--force] [--ignore-memory] [--single-node]\n"
              "       [--json-version VERSION] [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "From files: FILE is a dump.rdb, an append-only file, a manifest or a pipe. DIR\n"

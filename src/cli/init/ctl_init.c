@@ -278,6 +278,23 @@ static void put_removal(const struct job *job, struct buf *out)
     buf_append_format(out, "%s\n", job->removed.host);
 }
 
+/* Returns a zone whose loss would leave the shard without a majority, or NULL. */
+static const char *find_crowded_zone(const struct init_plan *plan, uint32_t shard)
+{
+    const uint32_t count = init_plan_count_members(plan, shard);
+    for (uint32_t i = 0; i < count && count > 1; i++) {
+        const char *zone = init_plan_member(plan, shard, i)->zone;
+        uint32_t same = 0;
+        for (uint32_t other = 0; other < count; other++) {
+            same += strcmp(init_plan_member(plan, shard, other)->zone, zone) == 0;
+        }
+        if (zone[0] != '\0' && 2 * same >= count) {
+            return zone;
+        }
+    }
+    return NULL;
+}
+
 static void put_notes(const struct job *job, struct buf *out)
 {
     const struct init_plan *plan = &job->plan;
@@ -288,6 +305,15 @@ static void put_notes(const struct job *job, struct buf *out)
             buf_append_format(
                 out, "Note: a shard on %u machine%s tolerates no failure. Three tolerate one.\n",
                 count, count == 1 ? "" : "s");
+            break;
+        }
+    }
+    for (uint32_t shard = 0; shard < plan->shards_count; shard++) {
+        const char *zone = find_crowded_zone(plan, shard);
+        if (zone != NULL) {
+            buf_append_format(
+                out, "Note: the loss of zone %s stops shard %u. Use three or more zones evenly.\n",
+                zone, shard);
             break;
         }
     }

@@ -153,6 +153,22 @@ bool init_secrets_load(const char *directory, const struct init_plan *plan, bool
            (strncmp(plan->archive, "s3:", 3) != 0 || load_aws(directory, &out->aws));
 }
 
+/* The files may have been copied from another machine's folder. */
+static bool is_certified(const char *directory, const char *name, const char *key_name,
+                         const char *host)
+{
+    struct buf certificate = {0};
+    struct buf key = {0};
+    const bool matches = init_files_exist(directory, key_name) &&
+                         init_files_exist(directory, name) &&
+                         init_files_read(directory, key_name, &key) &&
+                         init_files_read(directory, name, &certificate) &&
+                         tls_issue_matches(buf_slice(&certificate), buf_slice(&key), host);
+    buf_deinit(&certificate);
+    buf_deinit(&key);
+    return matches;
+}
+
 bool init_secrets_certify(const char *directory, const struct init_secrets *secrets,
                           const struct init_machine *machine, bool renews)
 {
@@ -160,7 +176,7 @@ bool init_secrets_certify(const char *directory, const struct init_secrets *secr
     char name[PATH_MAX];
     (void)snprintf(key_name, sizeof(key_name), "machines/%s/node.key", machine->host);
     (void)snprintf(name, sizeof(name), "machines/%s/node.crt", machine->host);
-    if (!renews && init_files_exist(directory, key_name) && init_files_exist(directory, name)) {
+    if (!renews && is_certified(directory, name, key_name, machine->host)) {
         return true;
     }
     struct buf key = {0};

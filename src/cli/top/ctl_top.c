@@ -365,7 +365,7 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_top = {
     .name = "top",
     .summary = "monitor all nodes live: load, disk, lag and problems",
-    .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--every TIME] [-n COUNT] [--json]",
+    .usage = "[-h HOST] [-p PORT] [-a PASSWORD] [--every TIME] [-n COUNT]\n       [--json]",
     .help = "Shows one line for each node, followed by any problems and their remedies. Press\n"
             "q or Ctrl-C to quit. With -n, or if standard output is not a terminal, the\n"
             "tables are printed one after another.\n\n"

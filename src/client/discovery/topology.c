@@ -106,7 +106,8 @@ static void look_at_other(const struct replica *replica, uint32_t number, bool h
     for (out->count = 0; out->count < roster->count; out->count++) {
         const struct shard_node *from = &roster->nodes[out->count];
         struct topology_node *node = &out->nodes[out->count];
-        bool serves = out->has_leader && status != NULL && (status->serving >> out->count & 1) != 0;
+        bool serves = out->has_leader && status != NULL &&
+                      (status->serving >> out->count & 1) != 0 && from->redis_address[0] != '\0';
         *node = (struct topology_node){.member = from->id,
                                        .raft_port = port_of(from->raft_address),
                                        .zone = from->zone,

@@ -1,6 +1,8 @@
 /* monitor.c -- MONITOR: see monitor.h. */
 #include "client/stats/monitor.h"
 
+#include <string.h>
+
 #include "base/quote.h"
 #include "client/auth/login.h"
 #include "client/client_memory.h"
@@ -9,7 +11,6 @@
 #include "client/pubsub/fanout.h"
 #include "client/replication/export.h"
 #include "command/command_secret.h"
-#include <string.h>
 
 enum {
     /* Of the arguments of one command, in all. Redis has no such limit; here no turn of the loop

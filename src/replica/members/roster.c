@@ -53,7 +53,8 @@ static void look_at_progress(const struct replica *replica, struct roster *roste
         for (uint32_t j = 0; j < roster->count; j++) {
             struct roster_node *node = &roster->nodes[j];
             if (node->member->id == progress[i].id) {
-                node->serves = node->serves && roster_is_online(replica, &progress[i]);
+                node->is_in_service &= roster_is_online(replica, &progress[i]);
+                node->serves &= node->is_in_service;
                 node->silent_ms = replica_now_ms(replica) - progress[i].last_contact_ms;
                 node->match_index = progress[i].match_index;
             }
@@ -81,9 +82,9 @@ void roster_look(const struct replica *replica, bool has_tls, struct roster *out
             (void)address_split(told->sentinel_address, &node->sentinel);
         }
         bool is_leader = id == status->leader;
-        node->serves = node->redis.port != 0 && told != NULL &&
-                       (is_leader || !told->is_out_of_service) &&
-                       (is_leader || node->is_self || replica_is_heard(replica, id));
+        node->is_in_service = told != NULL && (is_leader || !told->is_out_of_service) &&
+                              (is_leader || node->is_self || replica_is_heard(replica, id));
+        node->serves = node->is_in_service && node->redis.port != 0;
         if (is_leader && status->is_leader_settled && node->serves) {
             out->leader = node;
         }

@@ -26,7 +26,8 @@ struct roster_node {
     struct address redis;     /* port 0: not known, or it takes no such clients */
     struct address sentinel;  /* likewise */
     bool is_self;
-    bool serves;
+    bool is_in_service;   /* perhaps only over HTTP or a Unix socket */
+    bool serves;          /* at its Redis address */
     uint64_t silent_ms;   /* since it was heard last; UINT64_MAX: never */
     uint64_t match_index; /* as the leader knows it; 0: not known */
 };

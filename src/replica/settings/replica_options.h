@@ -73,8 +73,8 @@ struct replica_options {
 /* Explains why a node with is_unconfigured has never had a leader. */
 #define REPLICA_UNCONFIGURED_HINT                                                                  \
     "Without the option peers, this node is one of a local cluster of three, and waits for "       \
-    "node-2 "                                                                                      \
-    "and node-3. To run a single node, start it with --peers \"\" and an empty data directory"
+    "node-2 and node-3. To run a single node, start it with --peers \"\" and an empty data "       \
+    "directory"
 
 /* Puts all options in force. */
 void replica_set_options(struct replica *replica, const struct replica_options *options);

@@ -114,12 +114,14 @@ static void describe_nodes(const struct replica *replica, struct shard_status *o
 {
     struct roster roster;
     roster_look(replica, false, &roster);
+    const bool counts_all = keyspace_level(replica->keyspace) >= LEVEL_SERVING_WITHOUT_PORT;
     out->leader = replica->status.leader;
     out->roster.count = roster.count;
     out->roster.nodes = mem_alloc_zeroed(roster.count + 1, sizeof(*out->roster.nodes));
     for (uint32_t i = 0; i < roster.count; i++) {
         describe_node(replica, roster.nodes[i].member, &out->roster.nodes[i]);
-        out->serving |= (uint32_t)roster.nodes[i].serves << i;
+        const struct roster_node *node = &roster.nodes[i];
+        out->serving |= (uint32_t)(counts_all ? node->is_in_service : node->serves) << i;
     }
 }
 
