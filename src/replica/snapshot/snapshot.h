@@ -108,13 +108,14 @@ struct snapshot_save {
     uint64_t retry_wait_ms;
     uint64_t retry_at_ms;
 
-    uint64_t log_bytes;     /* of all entries applied since the start */
-    struct trail trailing;  /* stays in the log for followers that are a little behind */
-    struct trail held;      /* at most this stays for one that is further behind, or is fetching */
-    uint64_t compact_to;    /* the log is being compacted up to here */
-    struct trail recent;    /* stays in memory with its payloads */
-    uint64_t dropped_index; /* up to here they were dropped */
-    uint64_t read_back;     /* entries whose payloads were read for followers, since the start */
+    uint64_t log_bytes;      /* of all entries applied since the start */
+    struct trail trailing;   /* stays in the log for followers that are a little behind */
+    struct trail held;       /* at most this stays for one that is further behind, or is fetching */
+    uint64_t transfer_bytes; /* of the copy that was sent, until all members have caught up */
+    uint64_t compact_to;     /* the log is being compacted up to here */
+    struct trail recent;     /* stays in memory with its payloads */
+    uint64_t dropped_index;  /* up to here they were dropped */
+    uint64_t read_back;      /* entries whose payloads were read for followers, since the start */
 };
 
 /* What an entry adds to the size of the log. */

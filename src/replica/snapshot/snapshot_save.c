@@ -46,8 +46,8 @@ enum {
     COMPACT_BYTES = 16 * 1024 * 1024,
     RETRY_MS = 1000,
     RETRY_MS_MAX = 60 * 1000,
-    /* What the log holds at most for the sake of others: so many times options.log_bytes, or as
-     * much as the snapshot that is being fetched: one of any size can be, while others write. */
+    /* What the log holds at most for the sake of others: so many times options.log_bytes, or
+     * save.transfer_bytes, so that a snapshot of any size can be fetched while clients write. */
     HELD_FACTOR = 4,
 };
 
@@ -76,8 +76,8 @@ static uint64_t trailing_bytes_max(const struct replica *replica)
 /* Never less than the trailing part, whatever the options. */
 static uint64_t held_bytes_max(const struct replica *replica)
 {
-    uint64_t bytes = max_u64(replica->options.snapshot.log_bytes * HELD_FACTOR,
-                             snapshot_send_bytes_under_way(replica));
+    uint64_t bytes =
+        max_u64(replica->options.snapshot.log_bytes * HELD_FACTOR, replica->save->transfer_bytes);
     return max_u64(bytes, trailing_bytes_max(replica));
 }
 
@@ -128,6 +128,7 @@ static void count_entry(struct replica *replica, const struct raft_entry *entry)
 {
     struct snapshot_save *save = replica->save;
     save->log_bytes += snapshot_entry_bytes(entry);
+    save->transfer_bytes = max_u64(save->transfer_bytes, snapshot_send_bytes_under_way(replica));
     trail_add(replica, &save->trailing, entry, trailing_bytes_max(replica));
     trail_add(replica, &save->held, entry, held_bytes_max(replica));
     trail_add(replica, &save->recent, entry, replica->options.snapshot.memory_bytes);
@@ -174,9 +175,9 @@ static void free_space_of_shrunk(struct replica *replica)
 }
 
 /* Up to where the log is of no use any more, now that the state up to save.index is durable. */
-static uint64_t compaction_index(const struct replica *replica)
+static uint64_t compaction_index(struct replica *replica)
 {
-    const struct snapshot_save *save = replica->save;
+    struct snapshot_save *save = replica->save;
     uint64_t index = save->trailing.index;
     struct raft_progress progress[LIMIT_MEMBERS];
     uint32_t count = raft_get_progress(replica->raft, progress, LIMIT_MEMBERS);
@@ -188,6 +189,9 @@ static uint64_t compaction_index(const struct replica *replica)
     }
     uint64_t needed_from = snapshot_send_log_needed_from(replica);
     index = needed_from < index ? needed_from : index;
+    if (index == save->trailing.index) { /* no member is far behind */
+        save->transfer_bytes = 0;
+    }
     index = save->held.index > index ? save->held.index : index;
     return index < save->index ? index : save->index;
 }

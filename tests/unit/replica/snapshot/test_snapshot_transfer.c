@@ -383,6 +383,35 @@ UNIT_TEST(replica_snapshot_transfer, the_log_behind_the_copy_stays_while_it_is_f
     snapshot_lab_close_with(&lab, &client);
 }
 
+UNIT_TEST(replica_snapshot_transfer, the_log_stays_until_the_receiver_has_caught_up)
+{
+    struct lab_node *leader = snapshot_lab_open_with(&lab, &client, 3, 92);
+    SET_OPTION(leader->replica, snapshot.log_bytes, 8192);
+    leader->state.padding_bytes = 3000000;
+    struct lab_node *follower = snapshot_lab_leave_behind(&lab, &client);
+    follower->state.delay_ms_max = 1000;
+    lab_network_heal(&lab.network);
+    lab_run_for(&lab, 50);
+    snapshot_lab_write(&client, 200, 700);
+    CU_ASSERT_EQUAL(follower->state.installs, 0);
+    for (int i = 0; i < 60000 && follower->state.installs == 0; i++) {
+        lab_run_for(&lab, 1);
+    }
+    while (snapshot_send_bytes_under_way(leader->replica) != 0) {
+        lab_run_for(&lab, 1);
+    }
+    for (int round = 0; round < 2; round++) {
+        const uint64_t index = snapshot_lab_status(leader).raft.last_index;
+        follower->disk.stalls_until_ms = lab.now_ms + 20000;
+        snapshot_lab_write(&client, 200, 700);
+        CU_ASSERT_EQUAL(snapshot_lab_status(leader).raft.first_index <= index + 1, round == 0);
+        lab_run_for(&lab, 20000);
+        CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 60000));
+        snapshot_lab_write(&client, 1, 100); /* after this, the usual limit applies again */
+    }
+    snapshot_lab_close_with(&lab, &client);
+}
+
 /* Its clients' writes that the others applied have no replies; its reads need not fail. */
 UNIT_TEST(replica_snapshot_transfer, own_clients_are_told_the_truth)
 {
