@@ -157,6 +157,16 @@ static void lower_backlog(struct state_store *store, const struct state_job *job
     worker_unlock(store->worker);
 }
 
+/* Saves that follow each other without a pause must not put off merging for ever. They pay after
+ * each file, because one long pause would look like a hung disk. */
+static void catch_up(struct state_store *store, uint64_t owed_bytes)
+{
+    for (uint64_t bytes = 0; bytes < owed_bytes && state_tidy_is_behind(&store->tidy) &&
+                             (state_readers_step(store) || state_tidy_step(&store->tidy));
+         bytes += STATE_TIDY_STEP_BYTES) {
+    }
+}
+
 /* The job stays here until its rows are written. */
 static void put(struct state_store *store, struct state_job *job)
 {
@@ -178,36 +188,28 @@ static void put(struct state_store *store, struct state_job *job)
         worker_wake(store->worker); /* The backlog fell. */
         return;
     }
+    const uint64_t rows_bytes = store->save.rows_bytes;
     enum result result = state_save_write(&store->save);
     if (holds_back) {
         lower_backlog(store, job);
     }
     if (is_done(store, result)) {
         let_go(store);
-    }
-}
-
-/* Before a save is reported: a small state then has its disk space back, and saves that follow each
- * other without a pause cannot put off merging for ever. */
-static void catch_up(struct state_store *store, uint64_t saved_bytes)
-{
-    uint64_t owed_bytes = OWED_BYTES_MIN + OWED_FACTOR * saved_bytes;
-    for (uint64_t bytes = 0; bytes < owed_bytes && state_tidy_is_behind(&store->tidy) &&
-                             (state_readers_step(store) || state_tidy_step(&store->tidy));
-         bytes += STATE_TIDY_STEP_BYTES) {
+        catch_up(store, OWED_FACTOR * rows_bytes);
     }
 }
 
 static void commit(struct state_store *store, const struct state_job *job)
 {
-    uint32_t first_new = store->files.count;
+    const uint64_t rows_bytes = store->save.rows_bytes;
     if (store->passes_over || !is_done(store, state_save_end(&store->save, job->meta))) {
         return;
     }
     let_go(store);
     /* Their memory has served; a large save's is not kept for the small ones behind it. */
     row_batch_deinit(&store->save.rows);
-    catch_up(store, state_files_bytes(&store->files, first_new, store->files.count));
+    /* A small state has its disk space back before its save is reported. */
+    catch_up(store, OWED_BYTES_MIN + OWED_FACTOR * rows_bytes);
     worker_lock(store->worker);
     store->outcome.index = job->meta->index;
     worker_unlock(store->worker);
