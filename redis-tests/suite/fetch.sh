@@ -11,6 +11,8 @@ set -euo pipefail
 directory=${1:?the directory is missing}
 mkdir -p "$directory"
 directory=$(cd "$directory" && pwd)
+exec 9>"$directory/lock" # several runs of the suite may start at once
+flock 9
 [ -x "$directory/redis/runtest" ] && exit 0
 
 work=$directory/fetch
