@@ -140,7 +140,7 @@ static _Noreturn void stop_for_row(const struct server *server, enum result resu
                   result == RESULT_NOT_FOUND ? "no state file has its row"
                   : result == RESULT_OK      ? "its row does not fit its key"
                                              : "see the previous message",
-                  "restart the node, and it will fetch damaged state from the other nodes");
+                  "restart the node, and it will fetch the state from the other nodes");
 }
 
 void server_state_order_row(void *context, uint64_t number, const struct row_name *name,

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from cold_data import KEYS, MEMORY_BYTES, TIERED, VALUE_BYTES, await_cold, check, figure, fill, filled, value_of
-from lib.cluster import Error, Node, eventually, redis_server, wait_until
+from lib.cluster import Error, Node, eventually, quorumctl, redis_server, wait_until
 from lib.resp import Client
 
 
@@ -63,6 +63,31 @@ def test_writes_to_cold_values_are_kept_by_every_node(new_cluster):
         node.restart()
         assert node.ask("MGET", "key:5", "new:150", "key:9000") == [value_of(5) + b"!", value_of(150), value_of(9000)]
         assert node.ask("TTL", "key:9000") > 9000
+
+
+def format_of(path: Path) -> int:
+    with contextlib.closing(sqlite3.connect(f"file:{path}?immutable=1", uri=True)) as db:
+        return db.execute("SELECT format_version FROM identity").fetchone()[0]
+
+
+@pytest.mark.one_topology(1, "only unsharded backups become differences")
+def test_files_are_packed_once_there_is_maxdata_and_stay_so_in_a_restore(new_cluster, build, tmp_path):
+    cluster = new_cluster(1)
+    fill(cluster)
+    node = cluster.running()
+    node.ask("SAVE")
+    assert {format_of(path) for path in node.data.glob("state.db*")} == {2}
+    node.ask("CONFIG", "SET", "maxdata", "1gb", "maxmemory", MEMORY_BYTES)
+    node.ask("SAVE")
+    eventually("the files are merged", lambda: format_of(node.data / "state.db") == 4)
+    for value in range(2):
+        node.ask("SET", "other", value)
+        assert cluster.control("backup", "--to", tmp_path / "series").returncode == 0
+    backups = sorted((tmp_path / "series").glob("*.db"))
+    assert list(map(format_of, backups)) == [3, 4]
+    assert quorumctl(build, "restore", backups[0], tmp_path / "restored", "--id", "new").returncode == 0
+    assert format_of(tmp_path / "restored/state.db") == 4
+    check(node)
 
 
 def test_maxdata_is_turned_on_and_off_in_a_running_cluster(new_cluster):
@@ -229,17 +254,18 @@ def test_the_script_debugger_reads_cold_values(new_cluster):
 
 
 def damage_a_row(node: Node) -> int:
-    """Flips a bit of one saved value, and returns the number of its key."""
+    """Flips bits of one saved value, and returns the number of its key."""
     for path in node.data.glob("state.db*"):
         with sqlite3.connect(f"file:{path}?immutable=1", uri=True) as db:
             keys = db.execute("SELECT key FROM rows WHERE slot < 16 ORDER BY modified LIMIT 1").fetchall()
         if keys:
             number = int(keys[0][0].removeprefix(b"key:"))
-            start = value_of(number)[:64]
+            content = path.read_bytes()
             with path.open("r+b") as file:
-                for found in re.finditer(re.escape(start), file.read()):  # a page may have stale copies
-                    file.seek(found.start())
-                    file.write(bytes([start[0] ^ 1]))
+                for piece in (value_of(number)[:64], value_of(number)[-64:]):  # one of them may span two pages
+                    for found in re.finditer(re.escape(piece), content):  # a page may have stale copies
+                        file.seek(found.start())
+                        file.write(bytes([piece[0] ^ 1]))
             return number
     raise AssertionError("the node has saved no key")
 
@@ -351,7 +377,7 @@ def test_a_lost_shard_is_replaced_from_a_backup_that_exceeds_memory(new_cluster,
     new.start()
     eventually("the new node leads", lambda: new.info("raft")["raft_leader_id"])
     done = cluster.control("shard", "replace", 1, "--yes", "--with", f"127.0.0.1:{new.port}", "--from", tmp_path / "backup")
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert done.returncode == 0 and "without its cold values" in done.stdout, done.stdout + done.stderr
     await_cold([new])
     check(cluster.running())
 

@@ -45,7 +45,8 @@ static void put_data(const struct replace *replace, const struct replace_source 
     } else if (replace->saved_count > 0) {
         buf_append_format(out, "  The data has %llu keys, and takes about ", (u64)plan->keys);
         ctl_text_bytes(out, plan->memory_bytes);
-        buf_append_format(out, " of memory.\n");
+        buf_append_format(out, " of memory%s.\n",
+                          plan->has_maxdata ? ", without its cold values" : "");
     }
 }
 

@@ -61,6 +61,7 @@ struct replace_plan {
     struct slot_set empty_slots; /* those of them that no saved shard has */
     uint64_t keys;
     uint64_t memory_bytes;
+    bool has_maxdata;         /* then memory_bytes is the least that the data needs */
     struct catalog_move move; /* that the lost shard takes part in; number 0: there is none */
     bool completes_move;
     struct replace_transactions transactions;

@@ -107,9 +107,9 @@ static enum result count_keys(void *context, struct keyspace *keyspace)
     struct replace *replace = ((struct inventory *)context)->replace;
     struct replace_plan *plan = &replace->plan;
     const struct replacement_report *newest = replace_newest(replace);
-    plan->memory_bytes += newest != NULL && newest->maxdata_bytes != 0
-                              ? cold_limit_least_bytes(keyspace)
-                              : keyspace_lasting_bytes(keyspace);
+    plan->has_maxdata = newest != NULL && newest->maxdata_bytes != 0;
+    plan->memory_bytes +=
+        plan->has_maxdata ? cold_limit_least_bytes(keyspace) : keyspace_lasting_bytes(keyspace);
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
         plan->keys += keyspace_keys_count(keyspace, i);
     }

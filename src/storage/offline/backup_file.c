@@ -34,6 +34,7 @@ struct head {
     uint64_t stamp; /* of its data */
     uint64_t built_on;
     bool holds_changes;
+    enum state_layout layout;
     bool is_set;                  /* of several shards */
     struct state_db_totals whole; /* of the state's rows, whatever the file holds */
     uint32_t groups_count;
@@ -86,6 +87,7 @@ static enum result read_held_head(struct held_file file, struct head *out)
     if (result == RESULT_OK) {
         out->holds_changes = db.holds_changes;
         out->built_on = db.built_on;
+        out->layout = db.layout;
         out->whole = db.holds_changes ? db.whole : db.totals;
         out->stamp = stamp_of(&db.meta, &out->whole);
         out->groups_count = 0;
@@ -214,6 +216,7 @@ struct chain {
     struct held_file *files; /* the whole backup first */
     char **paths;            /* what the files borrow, in any order */
     uint32_t count;
+    enum state_layout layout;     /* of the whole backup */
     struct state_db_totals whole; /* what the rows of the last one's state add up to */
 };
 
@@ -321,6 +324,7 @@ static enum result find_chain(const char *path, struct chain *chain)
     for (int i = 0; i < LISTINGS_MAX && result == RESULT_OK && head.holds_changes; i++) {
         result = extend(path, chain, &head, &newest);
     }
+    chain->layout = head.layout;
     if (!head.holds_changes || result == RESULT_IO) {
         return result;
     }
@@ -418,7 +422,7 @@ static enum result copy_chain(const struct chain *chain, const char *to)
 {
     struct state_db out;
     enum result result =
-        state_db_create(&out, to, &owner, STATE_LAYOUT_ROWS, file_bytes(chain->files[0].path));
+        state_db_create(&out, to, &owner, chain->layout, file_bytes(chain->files[0].path));
     if (result == RESULT_OK) {
         result = read_chain(chain, take_copied, &out);
     }

@@ -79,9 +79,8 @@ struct state_db {
 };
 
 #define STATE_DB_REMEDY_CORRUPT                                                                    \
-    "this copy of the data cannot be trusted, so this node will not start from it; to restore it " \
-    "from its peers, move the data directory away (keep it), remove the node from the cluster "    \
-    "and add it again with an empty directory"
+    "this copy of the data cannot be trusted. A node can restore it from its peers when it "       \
+    "starts, and the only node of a cluster needs a backup (docs/recovery.md)"
 
 /* ---- state_db.c ---- */
 
