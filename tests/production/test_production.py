@@ -80,6 +80,7 @@ class Operator:
         [script] = re.findall(r"production.py -->\n```sh\n(.*?)```", page, re.S)
         self.run(script.replace("lost=1 survivor=0", f"lost={lost} survivor={survivor}").replace("shard replace", "shard replace --yes"))
         self.await_health()
+        self.expect_data()
 
     def eventually(self, script: str) -> str:
         return wait_until(script, lambda: self.run(script) or "done", AssertionError, 90)
@@ -130,9 +131,8 @@ def test_the_page(build, package, shards):
         operator.follow("2. Install", hosts=HOSTS[0])
         operator.expect_data(HOSTS[0])
 
-        for lost in (1, 0) if shards > 1 else ():
-            operator.replace_shard(lost, 1 - lost)
-            operator.expect_data()
+        if shards > 1:
+            operator.replace_shard(1, 0)
 
         operator.follow("When all machines", 0)
         operator.follow("When all machines", 1)
@@ -140,6 +140,8 @@ def test_the_page(build, package, shards):
         operator.expect_data()
         assert operator.unused == []
         operator.eventually(f"[ $(quorumctl status --brief | grep -cE 'leader|follower') = {3 * shards} ]")
+        if shards > 1:
+            operator.replace_shard(0, 1)
 
         serial = f"openssl s_client -connect {HOSTS[0]}:6379 </dev/null 2>/dev/null | openssl x509 -noout -serial"
         before = operator.run(serial)
