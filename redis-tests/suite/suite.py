@@ -87,9 +87,11 @@ MENDED = (
             if {$::cur_test ne ""} {error "assertion:its server does not start"}
             return
 """))
-UNIT_SECONDS = 900
+# With COLD, every write saves a snapshot.
+PATIENCE = 6 if os.environ.get("COLD") else 1
+UNIT_SECONDS = 900 * PATIENCE
 # Without a test's end. Some send 40,000 writes, each answered when it is on disk.
-PROGRESS_SECONDS = 300
+PROGRESS_SECONDS = 300 * PATIENCE
 
 ANSI = re.compile(r"\x1b\[[0-9;]*m")
 LINE = re.compile(r"^\[(ok|err|exception|ignore)\]: (.*)$")

@@ -187,6 +187,7 @@ static void make_snapshot(uint64_t index, uint64_t term)
     }
     struct state_meta meta;
     model_meta(&snapshot, &meta);
+    meta.layout = index % 3 == 0 ? STATE_LAYOUT_PACKED : STATE_LAYOUT_ROWS;
     living.is_begun = false;
     model_note_candidate(living.model, &snapshot);
     state_store_commit(living.state, &meta);
