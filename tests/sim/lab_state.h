@@ -38,6 +38,7 @@ struct lab_state {
     struct buf copy;
     struct buf held_copy;
     uint64_t copy_bytes_at_save; /* its size when the log was last cut */
+    uint64_t largest_copy_bytes;
     struct peer_snapshot copy_snapshot;
     struct buf received;
     struct peer_snapshot received_snapshot; /* index 0: a crash leaves nothing of it */

@@ -7,7 +7,7 @@
  */
 #include <stdio.h>
 
-#include "base/slot_set.h"
+#include "base/number.h"
 #include "net/http/http_internal.h"
 
 /* ---- The reply ---- */
@@ -185,12 +185,18 @@ static const char *read_skipped_shards(struct http_request *request, const struc
     if (command == NULL || command->id != COMMAND_SCAN) {
         return "skipShards applies only to SCAN";
     }
-    struct slot_set numbers = {{0}};
-    struct slot_range beyond;
-    if (!slot_set_parse(list, &numbers) || slot_set_next_range(&numbers, LIMIT_SHARDS, &beyond)) {
-        return "skipShards must list shard numbers, as in skipShards=1,2";
+    for (size_t from = 0, to = 0; to <= list.size; to++) {
+        if (to < list.size && list.bytes[to] != ',') {
+            continue;
+        }
+        uint64_t shard = 0;
+        if (!number_parse_uint64(slice_of(list.bytes + from, to - from), &shard) ||
+            shard >= LIMIT_SHARDS) {
+            return "skipShards must list shard numbers, as in skipShards=1,2";
+        }
+        request->skipped_shards |= UINT64_C(1) << shard;
+        from = to + 1;
     }
-    request->skipped_shards = numbers.words[0];
     return NULL;
 }
 

@@ -77,7 +77,8 @@ static uint64_t trailing_bytes_max(const struct replica *replica)
 static uint64_t held_bytes_max(const struct replica *replica)
 {
     uint64_t bytes =
-        max_u64(replica->options.snapshot.log_bytes * HELD_FACTOR, replica->save->transfer_bytes);
+        max_u64(replica->options.snapshot.log_bytes * HELD_FACTOR,
+                max_u64(snapshot_send_bytes_under_way(replica), replica->save->transfer_bytes));
     return max_u64(bytes, trailing_bytes_max(replica));
 }
 
@@ -124,11 +125,34 @@ static struct schedule_point point_at(const struct replica *replica, uint64_t in
     return (struct schedule_point){index, replica->save->log_bytes, replica->now_ms};
 }
 
+static bool has_lagging_member(const struct replica *replica)
+{
+    struct raft_progress progress[LIMIT_MEMBERS];
+    const uint32_t count = raft_get_progress(replica->raft, progress, LIMIT_MEMBERS);
+    bool lags = false;
+    for (uint32_t i = 0; i < count; i++) {
+        lags |=
+            progress[i].recently_active && progress[i].match_index < replica->save->trailing.index;
+    }
+    return lags;
+}
+
+static void review_transfer(struct replica *replica)
+{
+    struct snapshot_save *save = replica->save;
+    const uint64_t bytes = snapshot_send_bytes_under_way(replica);
+    if (bytes != 0 && replica->send->phase == COPY_READY) {
+        save->transfer_bytes = bytes;
+    } else if (save->transfer_bytes != 0 && !has_lagging_member(replica)) {
+        save->transfer_bytes = 0;
+    }
+}
+
 static void count_entry(struct replica *replica, const struct raft_entry *entry)
 {
     struct snapshot_save *save = replica->save;
     save->log_bytes += snapshot_entry_bytes(entry);
-    save->transfer_bytes = max_u64(save->transfer_bytes, snapshot_send_bytes_under_way(replica));
+    review_transfer(replica);
     trail_add(replica, &save->trailing, entry, trailing_bytes_max(replica));
     trail_add(replica, &save->held, entry, held_bytes_max(replica));
     trail_add(replica, &save->recent, entry, replica->options.snapshot.memory_bytes);
@@ -175,9 +199,9 @@ static void free_space_of_shrunk(struct replica *replica)
 }
 
 /* Up to where the log is of no use any more, now that the state up to save.index is durable. */
-static uint64_t compaction_index(struct replica *replica)
+static uint64_t compaction_index(const struct replica *replica)
 {
-    struct snapshot_save *save = replica->save;
+    const struct snapshot_save *save = replica->save;
     uint64_t index = save->trailing.index;
     struct raft_progress progress[LIMIT_MEMBERS];
     uint32_t count = raft_get_progress(replica->raft, progress, LIMIT_MEMBERS);
@@ -189,9 +213,6 @@ static uint64_t compaction_index(struct replica *replica)
     }
     uint64_t needed_from = snapshot_send_log_needed_from(replica);
     index = needed_from < index ? needed_from : index;
-    if (index == save->trailing.index) { /* no member is far behind */
-        save->transfer_bytes = 0;
-    }
     index = save->held.index > index ? save->held.index : index;
     return index < save->index ? index : save->index;
 }
