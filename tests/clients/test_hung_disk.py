@@ -30,6 +30,7 @@ def hang(node, files: str = ""):
 def test_a_single_voter_with_a_hung_disk_refuses_only_writes(build, shards):
     with prepare(build, shards, 1) as cluster:
         sick, key = cluster.leader(), cluster.key_in(0)
+        eventually("the cluster's first entries are stored", lambda: sick.ask("DEL", key) == 0)
         fault = hang(sick)
         assert "UNKNOWN" in sick.text("INCR", key)
         for node in cluster.nodes:
