@@ -46,8 +46,8 @@ enum {
     COMPACT_BYTES = 16 * 1024 * 1024,
     RETRY_MS = 1000,
     RETRY_MS_MAX = 60 * 1000,
-    /* What the log holds at most for the sake of others: so many times options.log_bytes, or
-     * save.transfer_bytes, so that a snapshot of any size can be fetched while clients write. */
+    /* For lagging members, the log keeps up to this multiple of options.log_bytes, or the size of
+     * the snapshot that was sent. A snapshot of any size can thus be fetched during writes. */
     HELD_FACTOR = 4,
 };
 
