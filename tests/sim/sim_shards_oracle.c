@@ -226,6 +226,9 @@ static const char *find_unrest_of_node(const struct lab_node *node, const struct
     if (state->standing != SHARD_MEMBER) {
         return "a shard of the catalog is no member";
     }
+    if (!shard_identity_is_confirmed(node->replica)) {
+        return "a node still waits for what the other shards know of its own";
+    }
     if (shards_catalog(node->replica)->version != catalog->version) {
         return "a shard has an old catalog";
     }
