@@ -160,9 +160,8 @@ extern const char *const raft_db_sql[RAFT_DB_STATEMENTS_COUNT];
 
 /* What a person is told to do about data that cannot be trusted. */
 #define RAFT_DB_REMEDY_CORRUPT                                                                     \
-    "this copy of the Raft log cannot be trusted, so this node will not start from it; to "        \
-    "restore it from its peers, move the data directory away (keep it), remove the node from the " \
-    "cluster and add it again with an empty directory"
+    "this copy of the Raft log cannot be trusted. A node can restore it from its peers when it "   \
+    "starts, and the only node of a cluster needs a backup (docs/recovery.md)"
 
 /*
  * Opens or creates the log's files: checks what lies around them, their WALs, version and identity,
