@@ -152,7 +152,7 @@ struct server {
     int64_t started_wall_ms;
     uint64_t startup_bytes;           /* on the heap before any data was read */
     struct memory_measurement memory; /* the latest; all 0: no limit was found */
-    uint64_t trim_at_ms;              /* the heap is not trimmed before then */
+    uint64_t trimmed_ms;              /* when the heap was last trimmed for lack of memory */
     uint8_t *heap_begin;              /* where the main heap ended when the node started */
     uint64_t stop_begun_ms;           /* 0: running */
     uint64_t state_saved_index;       /* of the newest snapshot that the replica knows of */

@@ -21,6 +21,8 @@ enum {
     SMALL_NODE_BYTES = 1024 * MB,
     AMPLE_NODE_BYTES = 2000 * MB,
     TRIM_INTERVAL_MS = 10000,
+    /* A small node with less than an eighth free cannot wait for long. */
+    URGENT_TRIM_INTERVAL_MS = 1000,
 };
 
 /* Returns whether the limit has changed. */
@@ -121,8 +123,10 @@ static void trim_if_short(struct server *server)
         return;
     }
     queue_memory_trim_all();
-    if (server->loop.now_ms >= server->trim_at_ms) {
-        server->trim_at_ms = server->loop.now_ms + TRIM_INTERVAL_MS;
+    const bool is_urgent = is_tight && memory->free_bytes < memory->usable_bytes / 8;
+    if (server->loop.now_ms >=
+        server->trimmed_ms + (is_urgent ? URGENT_TRIM_INTERVAL_MS : TRIM_INTERVAL_MS)) {
+        server->trimmed_ms = server->loop.now_ms;
         server_memory_trim_heap(server);
     }
 }

@@ -100,10 +100,12 @@ static enum result check_version(struct state_db *db, int version_max)
         if (version == STATE_DB_FORMAT_VERSION_PACKED) {
             db->layout = STATE_LAYOUT_PACKED;
         } else if (version < STATE_DB_FORMAT_VERSION_MIN || version > version_max) {
-            logger_log(LOGGER_ERROR,
-                       "%s has format version %lld, this program writes %d; start the version of "
-                       "the program that wrote it",
-                       db->file.path, (long long)version, STATE_DB_FORMAT_VERSION);
+            logger_log(
+                LOGGER_ERROR,
+                "%s has format version %lld, this program writes %d and %d; start the version of "
+                "the program that wrote it",
+                db->file.path, (long long)version, STATE_DB_FORMAT_VERSION,
+                STATE_DB_FORMAT_VERSION_PACKED);
             result = RESULT_VERSION;
         }
     } else if (code == SQLITE_DONE || (code & 0xff) == SQLITE_ERROR) {
@@ -360,6 +362,19 @@ enum result state_db_open_as_is(struct state_db *db, const char *path)
     sqlite_file_init(&db->file, path, STATE_DB_REMEDY_CORRUPT);
     enum result result = sqlite_file_open(&db->file);
     return result == RESULT_OK ? read_connected(db, STATE_DB_FORMAT_VERSION) : result;
+}
+
+enum result state_db_shrink_cache(struct state_db *db)
+{
+    static const struct sqlite_file_pragma pages_in_use = {"cache_size", "1", "1"};
+    if (db->layout == STATE_LAYOUT_PACKED) {
+        return RESULT_OK; /* its pages are small */
+    }
+    uint64_t has_parts = 0;
+    const enum result result =
+        sqlite_file_read_number(&db->file, "SELECT EXISTS (SELECT 1 FROM parts)", &has_parts);
+    return result == RESULT_OK && has_parts == 0 ? sqlite_file_set_pragma(&db->file, &pages_in_use)
+                                                 : result;
 }
 
 void state_db_close(struct state_db *db, bool is_clean)

@@ -115,6 +115,10 @@ MUST_CHECK enum result state_db_open_as_is(struct state_db *db, const char *path
 MUST_CHECK enum result state_db_check_identity(struct state_db *db,
                                                const struct state_store_options *options);
 
+/* For a file that is read from end to end beside many others: keeps only the pages in use, unless
+ * values lie in parts, whose pages are looked up again and again. */
+MUST_CHECK enum result state_db_shrink_cache(struct state_db *db);
+
 /* is_clean as in sqlite_file_close. */
 void state_db_close(struct state_db *db, bool is_clean);
 

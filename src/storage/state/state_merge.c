@@ -165,8 +165,11 @@ static struct state_merge *create(uint32_t count)
 static enum result begin(struct state_merge *merge, enum result result, struct state_merge **out)
 {
     for (uint32_t i = 0; i < merge->count && result == RESULT_OK; i++) {
-        result = state_cursor_begin_lazy(&merge->sources[i].cursor, &merge->sources[i].db,
-                                         &merge->value);
+        struct source *source = &merge->sources[i];
+        result = state_db_shrink_cache(&source->db);
+        if (result == RESULT_OK) {
+            result = state_cursor_begin_lazy(&source->cursor, &source->db, &merge->value);
+        }
     }
     if (result != RESULT_OK) {
         state_merge_close(merge);

@@ -20,7 +20,7 @@ enum {
     LARGE_BYTES = 32 * 1024 * 1024, /* of changes, allow one more file */
     PRESSED_DIVISOR = 4,     /* of a merge's input: what may be saved while it takes its time */
     ROW_OVERHEAD_BYTES = 40, /* that SQLite's table needs beside key and value, about */
-    /* Reading a file takes about a fiftieth of this. */
+    /* Reading a file takes a thirtieth of this, or a fifteenth with long values. */
     MEMORY_BYTES_PER_FILE = 8 * 1024 * 1024,
 };
 

@@ -163,7 +163,7 @@ UNIT_TEST(state_damage, another_version_is_refused)
     fixture_sql_on(&fixture.base, "state.db",
                    "UPDATE identity SET format_version = 3; ALTER TABLE rows ADD COLUMN x ANY");
     CU_ASSERT_EQUAL(state_fixture_open(&fixture), RESULT_VERSION);
-    CU_ASSERT(fixture_message_has("has format version 3, this program writes 2"));
+    CU_ASSERT(fixture_message_has("has format version 3, this program writes 2 and 4"));
     state_fixture_deinit(&fixture);
 }
 

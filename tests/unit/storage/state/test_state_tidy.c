@@ -202,3 +202,51 @@ UNIT_TEST(state_tidy, changes_that_are_merged_keep_what_is_gone)
     state_files_close(&files);
     state_fixture_deinit(&fixture);
 }
+
+enum { MERGED_FILES = 8 };
+
+static sqlite3 *connections[MERGED_FILES];
+static uint32_t connections_count;
+
+static int note_connection(sqlite3 *connection, char **error, const sqlite3_api_routines *routines)
+{
+    (void)error;
+    (void)routines;
+    connections[connections_count++ % MERGED_FILES] = connection;
+    return SQLITE_OK;
+}
+
+/* The limit on the number of files, which protects a small node, assumes this. */
+UNIT_TEST(state_tidy, a_merge_of_short_values_takes_few_pages_of_each_file)
+{
+    enum { ROWS = 1200, PAGES_MAX = 5 };
+    struct state_fixture fixture;
+    state_fixture_init(&fixture);
+    CU_ASSERT_EQUAL_FATAL(state_fixture_open(&fixture), RESULT_OK);
+    for (uint32_t slot = 1; slot <= MERGED_FILES; slot++) {
+        add_kilobytes(&fixture, slot, ROWS);
+        state_fixture_commit(&fixture, slot);
+    }
+    state_fixture_close(&fixture);
+    struct state_files files;
+    struct state_merge *merge = NULL;
+    const struct state_row *row = NULL;
+    CU_ASSERT_EQUAL_FATAL(state_files_open(&files, fixture.base.directory, NULL), RESULT_OK);
+    (void)sqlite3_auto_extension((void (*)(void))note_connection);
+    CU_ASSERT_EQUAL_FATAL(state_merge_open(&files, 1, MERGED_FILES, &merge), RESULT_OK);
+    sqlite3_reset_auto_extension();
+    CU_ASSERT_EQUAL_FATAL(connections_count, MERGED_FILES);
+    for (uint32_t i = 0; i < MERGED_FILES * ROWS; i++) {
+        CU_ASSERT_EQUAL_FATAL(state_merge_next(merge, &row), RESULT_OK);
+        CU_ASSERT_PTR_NOT_NULL_FATAL(row);
+    }
+    for (uint32_t i = 0; i < MERGED_FILES; i++) {
+        int bytes = 0;
+        int unused = 0;
+        (void)sqlite3_db_status(connections[i], SQLITE_DBSTATUS_CACHE_USED, &bytes, &unused, 0);
+        CU_ASSERT(bytes > 0 && bytes <= PAGES_MAX * STATE_DB_PAGE_BYTES);
+    }
+    state_merge_close(merge);
+    state_files_close(&files);
+    state_fixture_deinit(&fixture);
+}
