@@ -349,6 +349,9 @@ static void reply_cluster_help(struct session *session)
 static const char *find_refusal(const struct view *view, enum command_id id)
 {
     const struct replica *replica = view->session->executor->replica;
+    if (id == COMMAND_CLUSTER_INFO || id == COMMAND_CLUSTER_KEYSLOT || id == COMMAND_CLUSTER_HELP) {
+        return NULL;
+    }
     bool maps_slots = id == COMMAND_CLUSTER_SLOTS || id == COMMAND_CLUSTER_SHARDS;
     bool lists_nodes = maps_slots || id == COMMAND_CLUSTER_NODES ||
                        id == COMMAND_CLUSTER_REPLICAS || id == COMMAND_CLUSTER_SLAVES;

@@ -77,6 +77,23 @@ UNIT_TEST(true_topology, a_node_that_is_cut_off_claims_no_slots)
     }
 }
 
+/* Health checks and Redis's tools poll CLUSTER INFO while a whole cluster restarts. */
+UNIT_TEST(true_topology, a_node_that_has_seen_no_leader_reports_its_state)
+{
+    for (uint32_t wipes = 0; wipes < 2; wipes++) {
+        node_states_open_following();
+        enable_cluster();
+        lab_isolate(HOME);
+        restart_home(wipes);
+        lab_run_for(&four.lab, 1000);
+        EXPECT_REPLY(0, "CLUSTER INFO", "...cluster_state:fail...");
+        EXPECT(0, "CLUSTER KEYSLOT {user}a", ":5474\r\n");
+        EXPECT_REPLY(0, "CLUSTER HELP", "...KEYSLOT...");
+        EXPECT(0, "CLUSTER NODES", NO_LEADER);
+        four_close();
+    }
+}
+
 /* Asks in every millisecond until HOME has the key. Returns how often it was loading. */
 static uint32_t read_until_loaded(const char *words)
 {
