@@ -54,6 +54,8 @@ struct sim_sickness {
     uint64_t known_ms; /* by when all nodes can know of the fault */
     uint64_t until_ms;
     uint64_t commits; /* SIM_COMMITS at the last look */
+    uint32_t members; /* a bit for each site that was a shard at the beginning */
+    bool has_new_shard;
 };
 
 struct sim_world {

@@ -3,7 +3,9 @@
  *
  * Clients use few keys, so the number of locks says little. It stays bounded if locks and decision
  * records end in time. Under a cut all must. Under a hang, those of the healthy shards must, unless
- * they began before the stall could be known.
+ * they began before the stall could be known. A shard that joins during the hang cannot know it,
+ * because the hung shard has not heard of the new one. It gives up its locks after a timeout, but
+ * if it is removed and stopped before that, only their hung home can end them.
  */
 #include "sim/sim_shards_internal.h"
 
@@ -80,6 +82,7 @@ bool sim_sickness_begin(struct sim_world *world)
         sim->lab.now_ms + (sickness->is_cut ? 0 : sim->request_timeout_ms + REPORT_MS);
     sickness->until_ms = sickness->known_ms + find_age_ms_max(world) + WATCHED_MS;
     sickness->commits = world->counts[SIM_COMMITS];
+    sickness->members = members;
     (sickness->is_cut ? cut_pair : hang_majority)(world, members);
     return true;
 }
@@ -112,6 +115,26 @@ static uint64_t find_age_ms_max_at(const struct sim_world *world, const struct l
     return find_age_ms_max(world) * leader->clock_per_mille / slowest;
 }
 
+static bool is_running(const struct sim_world *world, const struct call_origin *origin)
+{
+    bool is_found = false;
+    for (uint32_t i = 0; i < world->labs.count * LAB_NODES_MAX; i++) {
+        const struct replica *replica =
+            world->labs.labs[i / LAB_NODES_MAX]->nodes[i % LAB_NODES_MAX].replica;
+        is_found |= replica != NULL && shards_catalog(replica) != NULL &&
+                    calls_origin(replica).node == origin->node;
+    }
+    return is_found;
+}
+
+static bool needs_hung_home(const struct sim_world *world, const struct replica *replica,
+                            const struct call_table *table, const struct call_record *record)
+{
+    return table == &replica->calls->locks.table && world->sickness.has_new_shard &&
+           calls_is_shard_stalled(replica, ((const struct lock *)record)->call.shard) &&
+           !is_running(world, &record->name.origin);
+}
+
 static void check_ages(struct sim_world *world, struct lab_node *leader,
                        const struct call_table *table, const char *name)
 {
@@ -122,7 +145,8 @@ static void check_ages(struct sim_world *world, struct lab_node *leader,
         const uint64_t age_ms = minus_u64(leader->replica->now_ms, record->seen_ms);
         if (min_u64(age_ms, known_for_ms) > find_age_ms_max_at(world, leader) &&
             (world->sickness.is_cut ||
-             find_age_ms(leader->replica, table, record) < known_for_ms)) {
+             (find_age_ms(leader->replica, table, record) < known_for_ms &&
+              !needs_hung_home(world, leader->replica, table, record)))) {
             lab_fail(leader->lab, "a healthy shard keeps a %s for %" PRIu64 " ms during a %s", name,
                      age_ms, world->sickness.is_cut ? "cut" : "hang");
             sim_world_print(world);
@@ -165,6 +189,7 @@ bool sim_sickness_goes_on(struct sim_world *world)
     const uint32_t members = find_members(world);
     world->counts[SIM_SICK_COMMITS] += world->counts[SIM_COMMITS] - sickness->commits;
     sickness->commits = world->counts[SIM_COMMITS];
+    sickness->has_new_shard |= (members & ~sickness->members) != 0;
     /* The operator may have removed one of these shards, or the last one that reaches both. */
     if (sim->lab.now_ms >= sickness->until_ms || (sickness->sites & ~members) != 0 ||
         !has_relay(world, members)) {
