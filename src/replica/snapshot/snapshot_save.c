@@ -74,11 +74,10 @@ static uint64_t trailing_bytes_max(const struct replica *replica)
 }
 
 /* Never less than the trailing part, whatever the options. */
-static uint64_t held_bytes_max(const struct replica *replica)
+static uint64_t held_bytes_max(const struct replica *replica, uint64_t bytes_under_way)
 {
-    uint64_t bytes =
-        max_u64(replica->options.snapshot.log_bytes * HELD_FACTOR,
-                max_u64(snapshot_send_bytes_under_way(replica), replica->save->transfer_bytes));
+    uint64_t bytes = max_u64(replica->options.snapshot.log_bytes * HELD_FACTOR,
+                             max_u64(bytes_under_way, replica->save->transfer_bytes));
     return max_u64(bytes, trailing_bytes_max(replica));
 }
 
@@ -137,12 +136,11 @@ static bool has_lagging_member(const struct replica *replica)
     return lags;
 }
 
-static void review_transfer(struct replica *replica)
+static void review_transfer(struct replica *replica, uint64_t bytes_under_way)
 {
     struct snapshot_save *save = replica->save;
-    const uint64_t bytes = snapshot_send_bytes_under_way(replica);
-    if (bytes != 0 && replica->send->phase == COPY_READY) {
-        save->transfer_bytes = bytes;
+    if (bytes_under_way != 0 && replica->send->phase == COPY_READY) {
+        save->transfer_bytes = bytes_under_way;
     } else if (save->transfer_bytes != 0 && !has_lagging_member(replica)) {
         save->transfer_bytes = 0;
     }
@@ -152,9 +150,10 @@ static void count_entry(struct replica *replica, const struct raft_entry *entry)
 {
     struct snapshot_save *save = replica->save;
     save->log_bytes += snapshot_entry_bytes(entry);
-    review_transfer(replica);
+    const uint64_t bytes_under_way = snapshot_send_bytes_under_way(replica);
+    review_transfer(replica, bytes_under_way);
     trail_add(replica, &save->trailing, entry, trailing_bytes_max(replica));
-    trail_add(replica, &save->held, entry, held_bytes_max(replica));
+    trail_add(replica, &save->held, entry, held_bytes_max(replica, bytes_under_way));
     trail_add(replica, &save->recent, entry, replica->options.snapshot.memory_bytes);
     drop_payloads(replica);
 }

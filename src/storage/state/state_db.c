@@ -287,7 +287,7 @@ static enum result read_connected(struct state_db *db, int version_max)
         {"mmap_size", "0", "0"},
         {"cell_size_check", "ON", "1"},
         {"trusted_schema", "OFF", "0"},
-        /* Rows are read once, in order, and a merge has very many files open. */
+        /* Rows are read once, in order. Only the pages that lead to parts are read again. */
         {"cache_size", "8", "8"}};
     enum result result = RESULT_OK;
     for (size_t i = 0; i < sizeof(untrusting) / sizeof(untrusting[0]); i++) {
