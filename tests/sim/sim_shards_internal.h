@@ -55,7 +55,8 @@ struct sim_sickness {
     uint64_t until_ms;
     uint64_t commits; /* SIM_COMMITS at the last look */
     uint32_t members; /* a bit for each site that was a shard at the beginning */
-    bool has_new_shard;
+    uint64_t newcomers[SIM_SITES_MAX * LAB_NODES_MAX]; /* the origins of shards that joined later */
+    uint32_t newcomers_count;
 };
 
 struct sim_world {

@@ -83,6 +83,7 @@ bool sim_sickness_begin(struct sim_world *world)
     sickness->until_ms = sickness->known_ms + find_age_ms_max(world) + WATCHED_MS;
     sickness->commits = world->counts[SIM_COMMITS];
     sickness->members = members;
+    sickness->newcomers_count = 0;
     (sickness->is_cut ? cut_pair : hang_majority)(world, members);
     return true;
 }
@@ -127,10 +128,34 @@ static bool is_running(const struct sim_world *world, const struct call_origin *
     return is_found;
 }
 
+static bool is_newcomer(const struct sim_sickness *sickness, uint64_t node)
+{
+    bool is_found = false;
+    for (uint32_t i = 0; i < sickness->newcomers_count; i++) {
+        is_found |= sickness->newcomers[i] == node;
+    }
+    return is_found;
+}
+
+static void note_newcomers(struct sim_world *world, uint32_t sites)
+{
+    struct sim_sickness *sickness = &world->sickness;
+    for (uint32_t i = 0; i < world->labs.count * LAB_NODES_MAX; i++) {
+        const struct replica *replica =
+            world->labs.labs[i / LAB_NODES_MAX]->nodes[i % LAB_NODES_MAX].replica;
+        if ((sites >> i / LAB_NODES_MAX & 1) != 0 && replica != NULL &&
+            shards_catalog(replica) != NULL && !is_newcomer(sickness, calls_origin(replica).node) &&
+            sickness->newcomers_count < SIM_SITES_MAX * LAB_NODES_MAX) {
+            sickness->newcomers[sickness->newcomers_count++] = calls_origin(replica).node;
+        }
+    }
+}
+
 static bool needs_hung_home(const struct sim_world *world, const struct replica *replica,
                             const struct call_table *table, const struct call_record *record)
 {
-    return table == &replica->calls->locks.table && world->sickness.has_new_shard &&
+    return table == &replica->calls->locks.table &&
+           is_newcomer(&world->sickness, record->name.origin.node) &&
            calls_is_shard_stalled(replica, ((const struct lock *)record)->call.shard) &&
            !is_running(world, &record->name.origin);
 }
@@ -189,7 +214,7 @@ bool sim_sickness_goes_on(struct sim_world *world)
     const uint32_t members = find_members(world);
     world->counts[SIM_SICK_COMMITS] += world->counts[SIM_COMMITS] - sickness->commits;
     sickness->commits = world->counts[SIM_COMMITS];
-    sickness->has_new_shard |= (members & ~sickness->members) != 0;
+    note_newcomers(world, members & ~sickness->members);
     /* The operator may have removed one of these shards, or the last one that reaches both. */
     if (sim->lab.now_ms >= sickness->until_ms || (sickness->sites & ~members) != 0 ||
         !has_relay(world, members)) {
