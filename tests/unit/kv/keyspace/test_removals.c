@@ -73,3 +73,21 @@ UNIT_TEST(kv_removals, nothing_is_recorded_before_its_level)
     }
     keyspace_destroy(keyspace);
 }
+
+UNIT_TEST(kv_removals, a_removed_key_differs_from_every_state_before_its_removal)
+{
+    struct keyspace *keyspace = keyspace_create(1);
+    const struct slice key = SLICE_LITERAL("key");
+    const struct value value = value_of_integer(1);
+    keyspace_set_settings(keyspace, LEVEL_WATCH_ABSENT, 0);
+    keyspace_record_removals(keyspace);
+    keyspace_set_applied_index(keyspace, 10);
+    keyspace_set(keyspace, 0, key, &value, KEYSPACE_NEVER);
+    CU_ASSERT_TRUE(keyspace_may_differ_from(keyspace, 0, key, 9));
+    CU_ASSERT_FALSE(keyspace_may_differ_from(keyspace, 0, key, 10));
+    keyspace_set_applied_index(keyspace, 20);
+    CU_ASSERT_TRUE(keyspace_delete(keyspace, 0, key));
+    CU_ASSERT_TRUE(keyspace_may_differ_from(keyspace, 0, key, 19));
+    CU_ASSERT_FALSE(keyspace_may_differ_from(keyspace, 0, key, 20));
+    keyspace_destroy(keyspace);
+}

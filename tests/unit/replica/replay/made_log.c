@@ -107,15 +107,15 @@ static uint64_t add_entry(struct made_log *log, struct buf *payload)
 
 static struct entry_header header_of(struct made_log *log, enum entry_kind kind)
 {
-    return (struct entry_header){.kind = kind,
-                                 .batches_count = kind == ENTRY_BATCHES,
-                                 .stamp_ms = ++log->clock_ms,
-                                 .lead_ms = log->lead_ms};
+    return (struct entry_header){
+        .kind = kind, .stamp_ms = ++log->clock_ms, .lead_ms = log->lead_ms};
 }
 
-static void put_header(struct made_log *log, enum entry_kind kind, struct buf *out)
+static void put_header(struct made_log *log, enum entry_kind kind, uint32_t batches_count,
+                       struct buf *out)
 {
-    const struct entry_header header = header_of(log, kind);
+    struct entry_header header = header_of(log, kind);
+    header.batches_count = batches_count;
     entry_payload_set_header(buf_reserve(out, ENTRY_PAYLOAD_HEADER_BYTES), &header);
     buf_commit(out, ENTRY_PAYLOAD_HEADER_BYTES);
 }
@@ -123,11 +123,25 @@ static void put_header(struct made_log *log, enum entry_kind kind, struct buf *o
 static uint64_t add_batch(struct made_log *log, struct buf *command)
 {
     struct buf payload = {0};
-    put_header(log, ENTRY_BATCHES, &payload);
+    put_header(log, ENTRY_BATCHES, 1, &payload);
     batch_put_header(&payload, &(struct batch_header){MEMBER, 1, ++log->batches_count, 1,
                                                       (uint32_t)buf_size(command)});
     buf_append_slice(&payload, buf_slice(command));
     buf_deinit(command);
+    return add_entry(log, &payload);
+}
+
+uint64_t made_log_join(struct made_log *log)
+{
+    struct buf payload = {0};
+    put_header(log, ENTRY_BATCHES, 2, &payload);
+    log->count -= 2;
+    for (uint32_t i = log->count; i < log->count + 2; i++) {
+        const struct slice entry = blob_slice(log->entries[i].payload);
+        buf_append(&payload, entry.bytes + ENTRY_PAYLOAD_HEADER_BYTES,
+                   entry.size - ENTRY_PAYLOAD_HEADER_BYTES);
+        blob_release(log->entries[i].payload);
+    }
     return add_entry(log, &payload);
 }
 
@@ -159,7 +173,7 @@ uint64_t made_log_mark(struct made_log *log, uint64_t applied_index)
     struct buf payload = {0};
     const struct shard_mark mark = {.number = made_log_last(log), .applied_index = applied_index};
     const struct shard_step step = shard_mark_encode(&mark, &bytes);
-    put_header(log, ENTRY_SHARD, &payload);
+    put_header(log, ENTRY_SHARD, 0, &payload);
     shard_step_encode(&step, &payload);
     buf_deinit(&bytes);
     return add_entry(log, &payload);

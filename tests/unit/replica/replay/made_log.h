@@ -39,6 +39,8 @@ static inline uint64_t made_log_last(const struct made_log *log)
 }
 
 uint64_t made_log_command(struct made_log *log, const char *words);
+/* Makes one entry of the last two, which must each have one command or call. */
+uint64_t made_log_join(struct made_log *log);
 uint64_t made_log_mark(struct made_log *log, uint64_t applied_index);
 /* Skips the command of that entry. */
 uint64_t made_log_skip(struct made_log *log, uint64_t index);

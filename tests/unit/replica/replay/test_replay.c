@@ -272,14 +272,16 @@ UNIT_TEST(replay_settle, runs_committed_shares_and_drops_the_other_locks)
 UNIT_TEST(replay_settle, runs_shared_locks_in_the_order_of_their_commits)
 {
     open_logs(2);
-    const uint64_t locks[] = {made_log_lock(&logs[1], "a", "APPEND a x"),
-                              made_log_lock(&logs[1], "a", "APPEND a y"),
-                              made_log_lock(&logs[1], "a", "APPEND a z")};
-    commit(locks[1], NULL);
+    const uint64_t locks[] = {
+        made_log_lock(&logs[1], "a", "APPEND a w"), made_log_lock(&logs[1], "a", "APPEND a x"),
+        made_log_lock(&logs[1], "a", "APPEND a y"), made_log_lock(&logs[1], "a", "APPEND a z")};
     commit(locks[2], NULL);
+    commit(locks[3], NULL);
+    commit(locks[1], NULL);
+    (void)made_log_join(&logs[0]); /* the commits of one entry have the same token */
     commit(locks[0], NULL);
     CU_ASSERT_EQUAL(settle(), RESULT_OK);
-    CU_ASSERT(has("a", "yzx"));
+    CU_ASSERT(has("a", "yzxw"));
     close_logs();
 }
 
