@@ -175,6 +175,25 @@ UNIT_TEST(index_views, keep_their_answers_through_changes_sweeps_and_new_fields)
     schema_destroy(schemas[1]);
 }
 
+UNIT_TEST(index_views, one_keeps_its_answers_after_a_newer_one_has_closed)
+{
+    struct schema *schema = parse(FIRST_FIELDS);
+    fill(schema);
+    struct reader reader = {search_index_open_view(contents), schema, {0}};
+    answer(contents, schema, false, &reader.answers);
+    set(contents, 0, KEYS + 1);
+    const struct search_index *newer = search_index_open_view(contents);
+    set(contents, 0, 1); /* a view gets its version at the next change */
+    search_index_close_view(contents, newer);
+    for (uint32_t i = 0; i < KEYS; i++) {
+        set(contents, i, KEYS + 2 + i);
+    }
+    settle();
+    end_reading(&reader);
+    search_index_destroy(contents, &work);
+    schema_destroy(schema);
+}
+
 UNIT_TEST(index_views, a_long_one_does_not_keep_what_only_short_ones_have_needed)
 {
     struct schema *schema = parse(FIRST_FIELDS);
