@@ -80,6 +80,7 @@ COMMANDS = {
     "PYTEST tests/store/test_encryption.py": STORE,
     "PYTEST tests/store/test_store.py": STORE,
     "PYTEST tests/store/test_s3.py": STORE,
+    "PYTEST tests/store/test_s3_roles.py": STORE,
     "PYTEST tests/archive/test_restore.py": f"{ARCHIVE} {STORE} cli/replay/",
     "PYTEST tests/archive/test_archiver.py": f"{ARCHIVE} {STORE}",
     "PYTEST tests/archive/test_repair.py": f"{ARCHIVE} cli/replace/",
@@ -105,6 +106,7 @@ COMMANDS = {
     "PYTEST tests/users/test_permissions.py": "*/*user* */*acl*",
     "PYTEST tests/users/test_operation.py": "*/*user* */*acl* */*password* */*login* "
                                             "server/server_founding* cli/ctl_conn*",
+    "PYTEST tests/routine/test_rotate.py": "cli/ctl_rotate*",
     "PYTEST tests/tools/test_quorumctl.py": "cli/*",
     "PYTEST tests/tools/test_manual.py": "manual/*",
     "tests/tls/check_config.sh BUILD": "server/*check* server/config* server/main.c tls/*",

@@ -76,6 +76,15 @@ def test_an_interrupted_rotation_is_finished_and_survives_a_restart(guarded):
     assert_serves(guarded)
 
 
+def test_links_that_need_no_secret_are_reported_as_unchecked(guarded):
+    assert (done := rotate(guarded)).returncode == 0 and "not checked" not in done.stdout
+    for node in guarded.nodes:
+        node.ask("CONFIG", "SET", "cluster-auth", "no")
+    assert (done := rotate(guarded, OTHER)).returncode == 0, done.stderr
+    assert f"the links were not checked, because some nodes ({len(guarded.nodes)}) have" in done.stdout
+    assert secrets(guarded) == {OTHER}
+
+
 @pytest.mark.one_topology(1, "only quorumctl is concerned")
 def test_ctrl_c_asks_for_another_run(guarded):
     (file := guarded.directory / "secret").write_text(NEW)

@@ -125,6 +125,26 @@ UNIT_TEST(forwarded_events, lost_messages_are_sent_again_in_order)
     shard_lab_close();
 }
 
+/* A shard sends at most 16 MB that the listener's node has not confirmed. */
+UNIT_TEST(forwarded_events, a_stream_continues_beyond_the_unconfirmed_bytes)
+{
+    enum { MESSAGES = 48, MESSAGE_BYTES = 512 * 1024 };
+    listeners_open(1);
+    listeners_ask(0, "SSUBSCRIBE a", "*3|$10|ssubscribe|$1|a|:1|");
+    const uint32_t before = listeners[0].replies_count;
+    struct buf words = {0};
+    buf_append_format(&words, "SPUBLISH a %0*u", MESSAGE_BYTES, 1);
+    buf_append_byte(&words, 0);
+    for (uint32_t i = 0; i < MESSAGES; i++) {
+        shard_lab_expect(1, (const char *)buf_slice(&words).bytes, ":");
+        (void)lab_client_hear(&listeners[0], 100);
+    }
+    (void)lab_client_hear(&listeners[0], 5000);
+    CU_ASSERT_EQUAL(listeners[0].replies_count - before, MESSAGES);
+    buf_deinit(&words);
+    shard_lab_close();
+}
+
 UNIT_TEST(forwarded_events, a_gap_closes_subscribers_empties_caches_and_wakes_clients)
 {
     listeners_open(1);
