@@ -184,8 +184,16 @@ enum {
     /* The errors of JSON paths that reach a limit give that limit. */
     LEVEL_NAMED_LIMITS = 6,
 
+    /* The option maxdata counts values at about their size in memory. */
+    LEVEL_DATA_SIZES = 7,
+    /* With maxdata, a transaction runs whole, or is refused before it begins. */
+    LEVEL_WHOLE_TRANSACTIONS = 7,
+
+    /* A share's memory and disk limits are decided when its lock is granted. */
+    LEVEL_LIMITS_AT_LOCK = 7,
+
     /* The highest one that this program knows. */
-    LEVEL_LATEST = 6,
+    LEVEL_LATEST = 7,
 };
 
 /* What a node says that meets a higher one. */

@@ -3,7 +3,7 @@
 #define QUORUM_BASE_VERSION_H
 
 /* Raised by hand with each release; the commit tells apart what is built in between. */
-#define QUORUM_VERSION "0.5.0"
+#define QUORUM_VERSION "0.6.0"
 
 /* The commit that the program was built from, "166bee1", with "-dirty" behind it if the sources had
  * been changed; "unknown" if nothing told it (version.sh). */

@@ -4,7 +4,8 @@
 #
 #     tests/lib/released.sh [COMMIT [optimized]]
 #
-# COMMIT is 8cfcecd (0.1.0, the default), 85071259 (0.2.0), 01113e35 (0.3.0) or b946359b (0.4.0).
+# COMMIT is 8cfcecd (0.1.0, the default), 85071259 (0.2.0), 01113e35 (0.3.0), b946359b (0.4.0) or
+# 680aa60e (0.5.0).
 #
 # The release comes from this repository's history, and is built once. Exits with 3 where that
 # history is missing (an archive of the sources, a shallow clone).

@@ -21,7 +21,7 @@ from pathlib import Path
 
 RELEASED = "01113e35"
 # A commit whose lint stage has passed in CI. Advance it only to another such commit.
-PASSED = "0d06c53e"
+PASSED = "680aa60e"
 KEPT = Path("build/lint")
 FLAGS = ["-std=c11", "-D_GNU_SOURCE", "-DQUORUM_COMMIT=\"\"", "-Isrc", "-Itests"]
 # The static analyzer looks into small functions only: 15 times as fast, and it finds nearly the same.
