@@ -15,6 +15,7 @@
 #include "replica/call/calls_internal.h"
 
 enum { RECOVERY_MS = 3000, REPORT_MS = 1000, WATCHED_MS = 1500 };
+enum { ALL_SITES = (1 << SIM_SITES_MAX) - 1 };
 
 static uint64_t find_age_ms_max(const struct sim_world *world)
 {
@@ -116,14 +117,27 @@ static uint64_t find_age_ms_max_at(const struct sim_world *world, const struct l
     return find_age_ms_max(world) * leader->clock_per_mille / slowest;
 }
 
+/* Iterates over the running replicas of these sites that have a catalog. at begins as 0. */
+static const struct replica *next_replica(const struct sim_world *world, uint32_t sites,
+                                          uint32_t *at)
+{
+    while (*at < world->labs.count * LAB_NODES_MAX) {
+        const uint32_t site = *at / LAB_NODES_MAX;
+        const struct replica *replica = world->labs.labs[site]->nodes[*at % LAB_NODES_MAX].replica;
+        ++*at;
+        if ((sites >> site & 1) != 0 && replica != NULL && shards_catalog(replica) != NULL) {
+            return replica;
+        }
+    }
+    return NULL;
+}
+
 static bool is_running(const struct sim_world *world, const struct call_origin *origin)
 {
     bool is_found = false;
-    for (uint32_t i = 0; i < world->labs.count * LAB_NODES_MAX; i++) {
-        const struct replica *replica =
-            world->labs.labs[i / LAB_NODES_MAX]->nodes[i % LAB_NODES_MAX].replica;
-        is_found |= replica != NULL && shards_catalog(replica) != NULL &&
-                    calls_origin(replica).node == origin->node;
+    const struct replica *replica;
+    for (uint32_t at = 0; (replica = next_replica(world, ALL_SITES, &at)) != NULL;) {
+        is_found |= calls_origin(replica).node == origin->node;
     }
     return is_found;
 }
@@ -140,11 +154,9 @@ static bool is_newcomer(const struct sim_sickness *sickness, uint64_t node)
 static void note_newcomers(struct sim_world *world, uint32_t sites)
 {
     struct sim_sickness *sickness = &world->sickness;
-    for (uint32_t i = 0; i < world->labs.count * LAB_NODES_MAX; i++) {
-        const struct replica *replica =
-            world->labs.labs[i / LAB_NODES_MAX]->nodes[i % LAB_NODES_MAX].replica;
-        if ((sites >> i / LAB_NODES_MAX & 1) != 0 && replica != NULL &&
-            shards_catalog(replica) != NULL && !is_newcomer(sickness, calls_origin(replica).node) &&
+    const struct replica *replica;
+    for (uint32_t at = 0; (replica = next_replica(world, sites, &at)) != NULL;) {
+        if (!is_newcomer(sickness, calls_origin(replica).node) &&
             sickness->newcomers_count < SIM_SITES_MAX * LAB_NODES_MAX) {
             sickness->newcomers[sickness->newcomers_count++] = calls_origin(replica).node;
         }
@@ -214,7 +226,9 @@ bool sim_sickness_goes_on(struct sim_world *world)
     const uint32_t members = find_members(world);
     world->counts[SIM_SICK_COMMITS] += world->counts[SIM_COMMITS] - sickness->commits;
     sickness->commits = world->counts[SIM_COMMITS];
-    note_newcomers(world, members & ~sickness->members);
+    if (!sickness->is_cut) {
+        note_newcomers(world, members & ~sickness->members);
+    }
     /* The operator may have removed one of these shards, or the last one that reaches both. */
     if (sim->lab.now_ms >= sickness->until_ms || (sickness->sites & ~members) != 0 ||
         !has_relay(world, members)) {
@@ -238,10 +252,9 @@ bool sim_sickness_goes_on(struct sim_world *world)
 bool sim_sickness_is_remembered(const struct sim_world *world)
 {
     bool is_remembered = false;
-    for (uint32_t i = 0; i < world->labs.count * LAB_NODES_MAX; i++) {
-        const struct replica *replica =
-            world->labs.labs[i / LAB_NODES_MAX]->nodes[i % LAB_NODES_MAX].replica;
-        is_remembered |= replica != NULL && shards_state(replica)->standing == SHARD_MEMBER &&
+    const struct replica *replica;
+    for (uint32_t at = 0; (replica = next_replica(world, ALL_SITES, &at)) != NULL;) {
+        is_remembered |= shards_state(replica)->standing == SHARD_MEMBER &&
                          replica->shards->reports.stalled != 0;
     }
     return is_remembered;
