@@ -3,8 +3,7 @@
  * The accounts sum to zero, each painted row has one value, the counters are equal, and the large
  * value has exactly one name. Each list begins with that of the point before. The appends of one
  * transaction enter the points together, and no later than the first point that began after their
- * reply. The exception is a script that a restore ran to settle a point, and that the cluster
- * refused later, because its disk was nearly full by then. Its client gets an error.
+ * reply.
  */
 #include "sim/sim_crowd.h"
 
@@ -23,7 +22,6 @@ enum { NAME_BYTES = 32, CARGO_DATABASE = 6, COUNTERS = 3 };
 struct arrival {
     uint64_t point;       /* 0: none */
     uint64_t missed_time; /* when the point before that one began, as in struct sim_answer */
-    bool may_be_settled;  /* that point has run shares of shared locks */
 };
 
 struct checking {
@@ -119,20 +117,6 @@ static bool has_one_cargo(const struct checking *checking)
     return is_right;
 }
 
-/* Takes back the known values from an offset on. check_transaction fails for an answered one. */
-static bool withdraw(struct checking *checking, struct buf *known, size_t from)
-{
-    for (size_t at = from; at < buf_size(known); at += sizeof(uint64_t)) {
-        struct arrival *arrival = &checking->arrivals[bytes_read_u64(buf_slice(known).bytes + at)];
-        if (!arrival->may_be_settled) {
-            return false;
-        }
-        *arrival = (struct arrival){.point = 0};
-    }
-    buf_truncate(known, from);
-    return true;
-}
-
 static bool follow_list(struct checking *checking, uint32_t number)
 {
     const struct item *item = find_numbered(checking, "list", number, number);
@@ -140,22 +124,20 @@ static bool follow_list(struct checking *checking, uint32_t number)
     struct list_walk walk;
     size_t at = 0;
     if (item == NULL) {
-        return withdraw(checking, known, 0);
+        return buf_size(known) == 0;
     }
     list_walk_begin(&walk, list_value_of_const(keyspace_row_value(item).container), 0, false);
     for (struct slice text; list_walk_next(&walk, &text); at += sizeof(uint64_t)) {
         const uint64_t value = (uint64_t)number_of(text);
-        if (at < buf_size(known) && bytes_read_u64(buf_slice(known).bytes + at) == value) {
-            continue;
-        }
-        if (value > checking->crowd->lists.values || !withdraw(checking, known, at)) {
+        if (at == buf_size(known) && value <= checking->crowd->lists.values) {
+            bytes_put_u64(known, value);
+            checking->arrivals[value] =
+                (struct arrival){checking->point->number, checking->previous_time};
+        } else if (at == buf_size(known) || bytes_read_u64(buf_slice(known).bytes + at) != value) {
             return false;
         }
-        bytes_put_u64(known, value);
-        checking->arrivals[value] = (struct arrival){
-            checking->point->number, checking->previous_time, checking->point->shared_count > 0};
     }
-    return withdraw(checking, known, at);
+    return at == buf_size(known);
 }
 
 static void count(uint64_t *counts, const struct sim_point *point)

@@ -43,6 +43,21 @@ static uint64_t find_string_bytes_max(const struct replica *replica)
     return bytes < LIMIT_BULK_BYTES ? UINT64_C(1) << (64 - __builtin_clzll(bytes - 1)) : 0;
 }
 
+uint64_t metering_data_bytes_max(const struct replica *replica, uint64_t room, bool is_overrun)
+{
+    if (is_overrun) {
+        return OVERRUN_DATA_BYTES_MAX;
+    }
+    return room == UINT64_MAX
+               ? 0
+               : keyspace_data_bytes(replica->keyspace) + room + OVERRUN_DATA_BYTES_MAX + 1;
+}
+
+bool metering_is_overrun(const struct replica *replica)
+{
+    return replica->metering->data_bytes_max == OVERRUN_DATA_BYTES_MAX;
+}
+
 void metering_set_limits(const struct replica *replica, struct entry_header *header)
 {
     if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
@@ -56,12 +71,8 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
         room = min_u64(room, minus_u64(limit, keyspace_data_bytes(replica->keyspace)) +
                                  OVERSHOOT_BYTES_MIN);
     }
-    if (memory_guard_is_overrun(replica)) {
-        header->data_bytes_max = OVERRUN_DATA_BYTES_MAX;
-    } else if (room != UINT64_MAX) {
-        header->data_bytes_max =
-            keyspace_data_bytes(replica->keyspace) + room + OVERRUN_DATA_BYTES_MAX + 1;
-    }
+    header->data_bytes_max =
+        metering_data_bytes_max(replica, room, memory_guard_is_overrun(replica));
     header->string_bytes_max = find_string_bytes_max(replica);
 }
 
@@ -86,7 +97,7 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = replica->metering->string_bytes_max;
     meter->values_bytes_max = metering_values_bytes_max(meter->string_bytes_max);
-    meter->is_overrun = replica->metering->data_bytes_max == OVERRUN_DATA_BYTES_MAX;
+    meter->is_overrun = metering_is_overrun(replica);
     return meter;
 }
 

@@ -29,7 +29,7 @@ struct replica;
 
 /* All zero at first. */
 struct metering {
-    /* The limits in the header of the entry that is being applied. */
+    /* The limits in the header of the entry that is being applied, or in a lock (lock_limits.h). */
     uint64_t data_bytes_max;
     uint64_t string_bytes_max;
     uint64_t rerun_steps;   /* of the present command's scripts that only this node ran */
@@ -42,6 +42,11 @@ struct metering {
 
 /* Sets the limits in the header of the leader's next entry. */
 void metering_set_limits(const struct replica *replica, struct entry_header *header);
+
+/* The data_bytes_max that lets the present data grow by room bytes; UINT64_MAX: no limit. */
+uint64_t metering_data_bytes_max(const struct replica *replica, uint64_t room, bool is_overrun);
+/* Whether not even small writes of the entry that is being applied may add data. */
+bool metering_is_overrun(const struct replica *replica);
 
 /* Bytes by which the entry that is being applied may still grow the data; UINT64_MAX: no limit. */
 uint64_t metering_entry_room(const struct replica *replica);

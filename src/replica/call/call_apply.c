@@ -28,6 +28,7 @@
 #include "replica/apply/work.h"
 #include "replica/call/call_time.h"
 #include "replica/call/decisions.h"
+#include "replica/call/lock_limits.h"
 #include "replica/call/receipts.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
@@ -409,6 +410,22 @@ static void give_answer(struct replica *replica, struct applied_call *applied,
     call_serve_answer(replica, &applied->name.origin, &applied->answer);
 }
 
+static void finish_share(struct replica *replica, struct applied_call *applied,
+                         const struct lock *lock)
+{
+    struct limited_share share;
+    if (!lock_limits_enter(replica, lock, &share)) {
+        run_share(replica, applied);
+        return;
+    }
+    struct prng *entry_prng = applied->prng;
+    applied->entry.conditions = call_needs_conditions(&applied->entry.call) ? share.conditions : 0;
+    applied->prng = &share.prng;
+    run_share(replica, applied);
+    applied->prng = entry_prng;
+    lock_limits_leave(replica, lock, &share);
+}
+
 static void apply_finish(struct replica *replica, struct applied_call *applied)
 {
     const struct call_name name = {applied->entry.call.subject, applied->entry.call.lock};
@@ -426,7 +443,7 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
     } else if (lock != NULL && lock->granted_ms != 0) {
         call_time_enter(replica, lock, applied->entry.call.time_ms);
         replica->calls->locks.is_confined |= call_may_escape(replica, &applied->entry.call);
-        run_share(replica, applied);
+        finish_share(replica, applied, lock);
         locks_leave(replica);
         receipts_add(replica, lock, &applied->entry.call);
         locks_release(replica, lock);
@@ -507,7 +524,7 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
         }
         applied->answer.outcome = CALL_ABORTED;
     } else if (call_gate_admits(replica, &applied->entry.call, &applied->answer)) {
-        locks_add(replica, &applied->name, applied->entry.bytes);
+        locks_add(replica, &applied->name, lock_limits_attach(replica, &applied->entry));
         return;
     }
     keep_answer(replica, applied, &applied->name);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/level.h"
+#include "replica/apply/metering.h"
 #include "replica/call/calls_internal.h"
 #include "replica/call/decisions.h"
 #include "replica/call/receipts.h"
@@ -83,6 +84,9 @@ static void delete_rows(struct keyspace *keyspace, uint8_t letter)
 void calls_discard(struct replica *replica)
 {
     struct calls *calls = replica->calls;
+    /* Each release may grant a lock. This entry has no limits to store in it, and a node that has
+     * restarted lacks those of the earlier entries. */
+    replica->metering->data_bytes_max = replica->metering->string_bytes_max = 0;
     for (struct call_record *lock; (lock = call_table_next(&calls->locks.table, NULL)) != NULL;) {
         locks_release(replica, (struct lock *)lock);
     }

@@ -327,8 +327,7 @@ static void propose(struct replica *replica, const struct call_header *header,
     bool is_behind =
         find_caller(replica->calls, &header->origin)->bytes[false] >= CALL_WINDOW_BYTES;
     uint32_t conditions =
-        ((call->flags & (CALL_HAS_SCRIPT | CALL_IS_SHARED)) != 0 ? replica_conditions(replica)
-                                                                 : 0) |
+        (call_needs_conditions(call) ? replica_conditions(replica) : 0) |
         (is_behind || call_gate_defers(replica, &header->origin, call) ? CALL_ENTRY_IS_DEFERRED
                                                                        : 0);
     struct buf *out = call_scratch(replica);

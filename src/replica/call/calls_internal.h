@@ -109,6 +109,12 @@ static inline bool call_is_decision(const struct call *call)
            (call->kind == CALL_RUN && (call->flags & CALL_IS_SHARED) != 0);
 }
 
+/* Whether a call's commands, or those of its later FINISH, may depend on replica_conditions. */
+static inline bool call_needs_conditions(const struct call *call)
+{
+    return call->kind == CALL_LOCK || (call->flags & (CALL_HAS_SCRIPT | CALL_IS_SHARED)) != 0;
+}
+
 /* Whether a call is the empty read of calls_open_decision. Locks wait for it too. */
 static inline bool call_is_probe(const struct call *call)
 {

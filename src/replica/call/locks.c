@@ -10,6 +10,7 @@
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/value.h"
 #include "replica/call/calls_internal.h"
+#include "replica/call/lock_limits.h"
 
 /* A lock that is held longer is probably waiting for a shard that is down. Replicated behaviour. */
 enum { OLD_MS = 1000 };
@@ -270,6 +271,7 @@ static void link_lock(struct locks *locks, struct lock *lock)
     link_claims(locks, lock);
     call_table_add(&locks->table, &lock->record);
     locks->granted_count += lock->granted_ms != 0;
+    locks->dividing_count += lock_limits_divide_memory(lock);
     locks->claims_all_count += claims_all(&lock->call);
     locks->shared_counts[lock->call.shard] += lock_is_shared(lock);
 }
@@ -279,13 +281,14 @@ static void free_lock(struct locks *locks, struct lock *lock)
     unlink_claims(locks, lock);
     call_table_remove(&locks->table, &lock->record);
     locks->granted_count -= lock->granted_ms != 0;
+    locks->dividing_count -= lock_limits_divide_memory(lock);
     locks->claims_all_count -= claims_all(&lock->call);
     locks->shared_counts[lock->call.shard] -= lock_is_shared(lock);
     buf_deinit(&lock->extended);
     mem_free(lock);
 }
 
-static void store(struct replica *replica, const struct lock *lock)
+void locks_store(struct replica *replica, const struct lock *lock)
 {
     struct buf *row = call_scratch(replica);
     bytes_put_u64(row, lock->place);
@@ -306,6 +309,8 @@ static bool grant_if_free(struct replica *replica, struct lock *lock)
     lock->granted_ms = clock_ms > 0 ? clock_ms : 1;
     lock->held_since_ms = replica->now_ms;
     locks->granted_count++;
+    locks->dividing_count += lock_limits_divide_memory(lock);
+    lock_limits_decide(replica, lock);
     return true;
 }
 
@@ -332,7 +337,7 @@ void locks_add(struct replica *replica, const struct call_name *name, struct sli
     link_lock(locks, lock);
     note_slots(replica, &lock->call);
     (void)grant_if_free(replica, lock);
-    store(replica, lock);
+    locks_store(replica, lock);
     put_in_force(replica);
 }
 
@@ -359,7 +364,7 @@ void locks_extend(struct replica *replica, struct lock *lock, struct slice claim
     ASSERT(is_call);
     link_claims(&replica->calls->locks, lock);
     note_slots(replica, &(struct call){.claims = claims});
-    store(replica, lock);
+    locks_store(replica, lock);
 }
 
 struct slice locks_find_hidden(const struct replica *replica, uint64_t number,
@@ -420,7 +425,7 @@ void locks_renew(struct replica *replica, struct lock *lock, const struct call_n
     call_table_add(table, &lock->record);
     list_remove(&lock->record.link);
     list_push_back(next, &lock->record.link); /* it keeps its place */
-    store(replica, lock);
+    locks_store(replica, lock);
 }
 
 void locks_release(struct replica *replica, struct lock *lock)
@@ -438,7 +443,7 @@ void locks_release(struct replica *replica, struct lock *lock)
     for (struct lock *next = next_lock(locks, NULL);
          next != NULL && locks->granted_count < locks->table.count; next = next_lock(locks, next)) {
         if (grant_if_free(replica, next)) {
-            store(replica, next);
+            locks_store(replica, next);
         }
     }
     put_in_force(replica);

@@ -11,7 +11,7 @@
  *
  * Row CALL_ROW_LOCK: u64 place in the order, u64 log clock at the grant or 0, and the CALL_LOCK.
  * A CALL_STEP adds its claims to that call, sets its token to the number of hidden values, and
- * counts the extensions in its request.
+ * counts the extensions in its request. The call also holds the share's limits (lock_limits.h).
  * Row CALL_ROW_TIME, whose number is a home: u64 log clock at which its last shared lock has run.
  */
 #ifndef QUORUM_REPLICA_CALL_LOCKS_H
@@ -43,6 +43,7 @@ struct locks {
     uint64_t claims_all_count;
     uint64_t shared_counts[LIMIT_SHARDS]; /* by their home */
     uint64_t hiding_count;                /* of the locks that own hidden values */
+    uint64_t dividing_count;              /* of the locks that divide the free memory */
     struct claim_table claims;
     struct recent_slots recent;
     const struct lock *holder; /* between locks_enter and locks_leave */
@@ -98,6 +99,8 @@ struct slice locks_find_hidden(const struct replica *replica, uint64_t number,
 
 /* Adds the lock of an encoded CALL_LOCK, and grants it if it need not wait. */
 void locks_add(struct replica *replica, const struct call_name *name, struct slice call);
+/* Writes the row of a lock that has changed. */
+void locks_store(struct replica *replica, const struct lock *lock);
 /* Gives a granted lock without hidden values another name, and a later time of its grant. */
 void locks_renew(struct replica *replica, struct lock *lock, const struct call_name *name,
                  int64_t granted_ms);

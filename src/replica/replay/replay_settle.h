@@ -10,8 +10,8 @@
  * A share runs as the FINISH that recovery would have sent right after the point. It therefore sees
  * its own shard's users and functions, which may be older than shard 0's, and the time at which its
  * lock was granted. Its slots are still its shard's: a target accepts a move only after the
- * source's locks in those slots have ended. The clock does not move, and no limit of memory or disk
- * space applies. So a script runs here even if the cluster went on to refuse it for such a reason.
+ * source's locks in those slots have ended. The clock does not move. The share has the same limits
+ * and random numbers as in the cluster (replica/call/lock_limits.h).
  *
  * Add the records of all shards first, and then settle each shard.
  */

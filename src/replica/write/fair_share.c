@@ -61,6 +61,18 @@ void fair_share_begin_entry(struct replica *replica)
     replica->share->unpacked_begin = keyspace_unpacked_bytes(replica->keyspace);
 }
 
+void fair_share_begin_section(struct replica *replica)
+{
+    replica->share->unpacked_begin = keyspace_unpacked_bytes(replica->keyspace);
+    replica->share->altered_begin = keyspace_altered_bytes(replica->keyspace);
+}
+
+void fair_share_end_section(struct replica *replica, const struct fair_share *outer)
+{
+    replica->share->unpacked_begin = outer->unpacked_begin;
+    replica->share->altered_begin = outer->altered_begin;
+}
+
 static bool has_unpacked_much(const struct replica *replica)
 {
     uint64_t bytes = keyspace_unpacked_bytes(replica->keyspace) - replica->share->unpacked_begin;
@@ -71,7 +83,7 @@ bool fair_share_is_used_up(const struct replica *replica, uint64_t steps)
 {
     /* Some 50 ms, against which one more round trip is cheap. */
     return steps >= replica->options.script_part_steps / 2 || has_unpacked_much(replica) ||
-           keyspace_altered_bytes(replica->keyspace) >
+           keyspace_altered_bytes(replica->keyspace) - replica->share->altered_begin >
                metering_values_bytes_max(replica->metering->string_bytes_max) / 2;
 }
 

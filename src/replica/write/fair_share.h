@@ -27,7 +27,8 @@ struct replica;
 struct fair_share {
     uint64_t origin;
     uint64_t steps;          /* of that origin's consecutive batches; 0 when an entry begins */
-    uint64_t unpacked_begin; /* keyspace_unpacked_bytes when the entry began */
+    uint64_t unpacked_begin; /* keyspace_unpacked_bytes when the entry or section began */
+    uint64_t altered_begin;  /* keyspace_altered_bytes when the section began, or 0 */
     uint64_t requeued_index; /* the last entry at which this node's own sequence jumped */
     uint64_t extended_ms;    /* the sum of fair_share_own_ms that postponed clients were given */
 };
@@ -41,6 +42,11 @@ static inline uint64_t fair_share_own_ms(uint64_t steps)
 
 /* Gives the origins a new share, before the batches of an entry are applied. */
 void fair_share_begin_entry(struct replica *replica);
+
+/* Within a section, fair_share_is_used_up ignores what the entry has done before it. outer is a
+ * copy of replica.share from before the section. */
+void fair_share_begin_section(struct replica *replica);
+void fair_share_end_section(struct replica *replica, const struct fair_share *outer);
 
 /* Whether these steps, or the containers that the entry has unpacked, use up a whole share. */
 bool fair_share_is_used_up(const struct replica *replica, uint64_t steps);

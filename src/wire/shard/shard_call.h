@@ -213,7 +213,7 @@ struct call {
 
     /* Only for a shard that has answered with has_clock. */
     int64_t time_ms; /* RUN, FINISH, a renewal: that of the transaction, as clock_ms; 0: none */
-    struct slice receipt; /* a shared FINISH: replica/call/receipts.h */
+    struct slice receipt; /* a shared FINISH: replica/call/receipts.h. LOCK: lock_limits.h */
 };
 
 void call_encode(const struct call *call, struct buf *out);

@@ -49,19 +49,25 @@ static void add_shard_rows(struct made_log *log, uint32_t shard, uint32_t count)
     shard_catalog_destroy(catalog);
 }
 
+void made_log_set_level(struct made_log *log, uint32_t level)
+{
+    buf_clear(&log->replica_state);
+    replicated_state_encode(
+        &(struct replicated_state){.sequences = {0, 1, {{MEMBER, 1, 0}}}, .settings.level = level},
+        &log->replica_state);
+    log->meta.replica_state = buf_slice(&log->replica_state);
+}
+
 void made_log_init(struct made_log *log, uint32_t shard, uint32_t shards_count)
 {
     *log = (struct made_log){.clock_ms = INT64_C(1700000000000)};
-    replicated_state_encode(&(struct replicated_state){.sequences = {0, 1, {{MEMBER, 1, 0}}},
-                                                       .settings.level = LEVEL_LATEST},
-                            &log->replica_state);
     log->meta = (struct replica_state_meta){
         .index = MADE_SNAPSHOT_INDEX,
         .term = 1,
         .configuration = {{(uint8_t)(shard + 1)}, 1, {{MEMBER, 1, RAFT_VOTER, "n", "n:1", "", ""}}},
         .clock_ms = log->clock_ms,
-        .next_slot = LIMIT_DATABASES,
-        .replica_state = buf_slice(&log->replica_state)};
+        .next_slot = LIMIT_DATABASES};
+    made_log_set_level(log, LEVEL_LATEST);
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
         log->meta.slots[i] = i;
     }
@@ -116,6 +122,10 @@ static void put_header(struct made_log *log, enum entry_kind kind, uint32_t batc
 {
     struct entry_header header = header_of(log, kind);
     header.batches_count = batches_count;
+    if (kind == ENTRY_BATCHES) {
+        header.data_bytes_max = log->data_bytes_max;
+        header.string_bytes_max = log->string_bytes_max;
+    }
     entry_payload_set_header(buf_reserve(out, ENTRY_PAYLOAD_HEADER_BYTES), &header);
     buf_commit(out, ENTRY_PAYLOAD_HEADER_BYTES);
 }
@@ -179,6 +189,14 @@ uint64_t made_log_mark(struct made_log *log, uint64_t applied_index)
     return add_entry(log, &payload);
 }
 
+uint64_t made_log_raise_level(struct made_log *log)
+{
+    struct buf payload = {0};
+    const struct entry_header header = header_of(log, ENTRY_SETTINGS);
+    entry_payload_put_settings(&payload, &header, &(struct entry_settings){.level = LEVEL_LATEST});
+    return add_entry(log, &payload);
+}
+
 uint64_t made_log_skip(struct made_log *log, uint64_t index)
 {
     struct buf payload = {0};
@@ -214,7 +232,8 @@ static uint64_t add_call(struct made_log *log, struct call *call)
     struct buf bytes = {0};
     struct buf command = {0};
     call->number = ++log->calls_count;
-    call_entry_put_head(&head, &(struct call_entry){.header.origin = origin});
+    call_entry_put_head(
+        &head, &(struct call_entry){.header.origin = origin, .conditions = log->conditions});
     call_encode(call, &bytes);
     const struct slice arguments[] = {CALL_ENTRY_NAME, buf_slice(&head), buf_slice(&bytes)};
     batch_put_command(&command, 0, arguments, CALL_ENTRY_ARGUMENTS);
@@ -230,11 +249,13 @@ uint64_t made_log_lock(struct made_log *log, const char *key, const char *words)
     struct buf parts = {0};
     struct call call = {.kind = CALL_LOCK,
                         .flags = CALL_QUEUES,
+                        .shard = log->home,
                         .claims = slice_of(claim, sizeof(claim)),
                         .commands = put_words(&commands, words)};
     bytes_set_u32(claim, claim_of_key(slice_of_string(key)));
     if (words != NULL) {
-        call_part_put(&parts, &(struct call_part){.claims_bytes = CLAIM_BYTES,
+        call_part_put(&parts, &(struct call_part){.flags = CALL_HAS_SCRIPT,
+                                                  .claims_bytes = CLAIM_BYTES,
                                                   .commands_bytes = call.commands.size});
         call.flags |= CALL_IS_SHARED;
         call.keys = buf_slice(&parts);
@@ -245,17 +266,32 @@ uint64_t made_log_lock(struct made_log *log, const char *key, const char *words)
     return call.number;
 }
 
+static struct call finish_of(const struct made_commit *commit, struct buf *share)
+{
+    return (struct call){.kind = CALL_FINISH,
+                         .flags = commit->share == NULL ? CALL_IS_SHARED : CALL_HAS_SCRIPT,
+                         .subject = origin,
+                         .lock = commit->lock,
+                         .commands = put_words(share, commit->share)};
+}
+
+uint64_t made_log_finish(struct made_log *log, const struct made_commit *commit)
+{
+    struct buf share = {0};
+    struct call call = finish_of(commit, &share);
+    const uint64_t index = add_call(log, &call);
+    buf_deinit(&share);
+    return index;
+}
+
 uint64_t made_log_commit(struct made_log *log, const struct made_commit *commit)
 {
     struct buf own = {0};
     struct buf share = {0};
     struct buf finish = {0};
     struct buf participants = {0};
-    call_encode(&(struct call){.kind = CALL_FINISH,
-                               .subject = origin,
-                               .lock = commit->lock,
-                               .commands = put_words(&share, commit->share)},
-                &finish);
+    const struct call call = finish_of(commit, &share);
+    call_encode(&call, &finish);
     bytes_put_varint(&participants, 1);
     bytes_put_slice(&participants, buf_slice(&finish));
     const uint64_t index =

@@ -21,13 +21,20 @@ struct made_log {
     uint32_t capacity;
     uint32_t read_count; /* by made_log_next */
     int64_t clock_ms;
-    uint16_t lead_ms; /* of the entries that are added */
+    /* These five go into the entries that are added. */
+    uint32_t home;
+    uint16_t lead_ms;
+    uint32_t conditions;
+    uint64_t data_bytes_max;
+    uint64_t string_bytes_max;
     uint64_t batches_count;
     uint64_t calls_count;
 };
 
 /* shards_count is 0 for an unsharded cluster. */
 void made_log_init(struct made_log *log, uint32_t shard, uint32_t shards_count);
+/* Gives the snapshot another feature level than the latest. */
+void made_log_set_level(struct made_log *log, uint32_t level);
 void made_log_deinit(struct made_log *log);
 
 /* As the next function of a replay, whose context is the log. */
@@ -42,13 +49,14 @@ uint64_t made_log_command(struct made_log *log, const char *words);
 /* Makes one entry of the last two, which must each have one command or call. */
 uint64_t made_log_join(struct made_log *log);
 uint64_t made_log_mark(struct made_log *log, uint64_t applied_index);
+uint64_t made_log_raise_level(struct made_log *log);
 /* Skips the command of that entry. */
 uint64_t made_log_skip(struct made_log *log, uint64_t index);
 uint64_t made_log_permit(struct made_log *log, struct entry_script script);
 /* The only member had this hash at the check entry with that index. */
 uint64_t made_log_check(struct made_log *log, uint64_t index, uint64_t hash);
 
-/* Locks a key for a transaction whose home is shard 0, and returns the number of the lock. With
+/* Locks a key for a transaction whose home is log.home, and returns the number of the lock. With
  * words, the lock is shared and stores that command. */
 uint64_t made_log_lock(struct made_log *log, const char *key, const char *words);
 
@@ -60,5 +68,7 @@ struct made_commit {
     uint64_t token;    /* the least fencing token */
 };
 uint64_t made_log_commit(struct made_log *log, const struct made_commit *commit);
+/* The FINISH of that transaction, for the log of shard 1. */
+uint64_t made_log_finish(struct made_log *log, const struct made_commit *commit);
 
 #endif

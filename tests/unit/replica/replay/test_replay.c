@@ -1,4 +1,5 @@
 /* test_replay.c -- replays of logs that are written by hand, and the settling of their states. */
+#include "base/level.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/value.h"
 #include "lib/unit.h"
@@ -19,12 +20,14 @@ static struct made_log *const made = &logs[0];
 static struct replay *replay;
 static uint32_t begins;
 static uint64_t window_bytes;
+static uint64_t part_steps;
 
 static void open_logs(uint32_t shards_count)
 {
     made_log_init(&logs[0], 0, shards_count);
     made_log_init(&logs[1], 1, 2);
     window_bytes = 0;
+    part_steps = PART_STEPS;
 }
 
 static void close_logs(void)
@@ -52,7 +55,7 @@ static enum result run(struct made_log *log, uint64_t last_index)
     begins = 0;
     return replay_run(
         &(struct replay_input){
-            log, begin, made_log_next, last_index, window_bytes, PART_STEPS, {0}},
+            log, begin, made_log_next, last_index, window_bytes, part_steps, {0}},
         &replay);
 }
 
@@ -319,5 +322,161 @@ UNIT_TEST(replay_settle, refuses_a_commit_whose_lock_still_waits)
     unit_log_keep(LOGGER_ERROR);
     CU_ASSERT_EQUAL(settle(), RESULT_CORRUPT);
     CU_ASSERT_EQUAL(unit_log_count_kept("not of one point"), 1);
+    close_logs();
+}
+
+/* ---- A restore and the cluster agree about a share ---- */
+
+#define SET_SCRIPT "EVAL redis.call('set','a','x') 1 a"
+
+/* No command here needs a permit, or uses up its origin's share of an entry. */
+static void open_shards(void)
+{
+    open_logs(2);
+    part_steps = UINT32_MAX;
+}
+
+static struct made_commit lock_and_commit(const char *key, const char *share, bool is_shared)
+{
+    const struct made_commit result = {.lock =
+                                           made_log_lock(&logs[1], key, is_shared ? share : NULL),
+                                       .share = is_shared ? NULL : share};
+    (void)made_log_commit(&logs[0], &result);
+    return result;
+}
+
+/* Leaves the cluster's state of shard 1 in replay. */
+static void finish(const struct made_commit *transaction)
+{
+    CU_ASSERT_EQUAL_FATAL(run(&logs[1], made_log_finish(&logs[1], transaction)), RESULT_OK);
+}
+
+static bool exists(const char *key)
+{
+    return keyspace_peek(replay_keyspace(replay), 0, slice_of_string(key)) != NULL;
+}
+
+/* Each refuses its share, which otherwise creates the key a. */
+static const struct limit {
+    const char *share;
+    uint32_t conditions;
+    uint64_t data_bytes_max;
+    uint64_t string_bytes_max;
+} limits[] = {
+    {SET_SCRIPT, .conditions = BATCH_DISK_IS_LOW},
+    {SET_SCRIPT, .conditions = BATCH_IS_FULL},
+    {SET_SCRIPT, .conditions = BATCH_LACKS_REPLICAS},
+    {"SADD a x", .data_bytes_max = 1},
+    {"SETRANGE a 2000000 x", .data_bytes_max = 1 << 20},
+    {"SETRANGE a 2000000 x", .string_bytes_max = 1 << 20},
+};
+
+static void impose(const struct limit *limit, bool is_imposed)
+{
+    logs[1].conditions = is_imposed ? limit->conditions : 0;
+    logs[1].data_bytes_max = is_imposed ? limit->data_bytes_max : 0;
+    logs[1].string_bytes_max = is_imposed ? limit->string_bytes_max : 0;
+}
+
+UNIT_TEST(lock_limits, a_share_has_the_limits_of_its_grant_in_a_restore_and_in_the_cluster)
+{
+    for (size_t i = 0; i < 4 * sizeof(limits) / sizeof(*limits); i++) {
+        const struct limit *limit = &limits[i / 4];
+        const bool is_refused = (i & 1) != 0;
+        open_shards();
+        impose(limit, is_refused);
+        const struct made_commit transaction = lock_and_commit("a", limit->share, (i & 2) != 0);
+        CU_ASSERT(settle() == RESULT_OK && exists("a") == !is_refused);
+        impose(limit, !is_refused);
+        finish(&transaction);
+        CU_ASSERT_EQUAL(exists("a"), !is_refused);
+        if (is_refused) { /* the next command of the same entry has that entry's limits again */
+            (void)made_log_command(&logs[1], limit->share);
+            CU_ASSERT(run(&logs[1], made_log_join(&logs[1])) == RESULT_OK && exists("a"));
+        }
+        close_logs();
+    }
+}
+
+/* Only shard 0 takes options, so it is the participant here. */
+UNIT_TEST(lock_limits, a_share_has_the_budgets_of_its_grant)
+{
+    static const char *const options[] = {
+        "QUORUM SET command-max-growth 90000000", "QUORUM SET command-max-growth 1000000",
+        "QUORUM SET command-max-steps 90000000", "QUORUM SET command-max-steps 1000000"};
+    for (uint32_t i = 0; i < 4; i++) {
+        const bool is_refused = (i & 1) != 0;
+        open_shards();
+        made->home = 1;
+        (void)made_log_command(made, options[i]);
+        const uint64_t lock = made_log_lock(made, "b", "SETRANGE b 9000000 x");
+        (void)made_log_command(made, options[i ^ 1]);
+        (void)made_log_finish(made, &(struct made_commit){.lock = lock});
+        run_to(made_log_command(made, "SETRANGE {b}2 9000000 x"));
+        CU_ASSERT(exists("b") == !is_refused && exists("{b}2") == is_refused);
+        close_logs();
+    }
+}
+
+UNIT_TEST(lock_limits, a_lock_of_an_earlier_level_runs_as_in_a_restore_once_the_level_has_risen)
+{
+    for (uint32_t rises = 0; rises <= 1; rises++) {
+        open_shards();
+        made_log_set_level(&logs[1], LEVEL_LIMITS_AT_LOCK - 1);
+        logs[1].conditions = BATCH_DISK_IS_LOW;
+        const struct made_commit transaction = lock_and_commit("a", SET_SCRIPT, true);
+        CU_ASSERT(settle() == RESULT_OK && exists("a"));
+        if (rises) {
+            (void)made_log_raise_level(&logs[1]);
+        }
+        finish(&transaction);
+        CU_ASSERT_EQUAL(exists("a"), rises); /* old entries replay as they did */
+        close_logs();
+    }
+}
+
+UNIT_TEST(lock_limits, concurrent_shares_do_not_each_get_all_free_memory)
+{
+    for (uint32_t is_shared = 0; is_shared <= 1; is_shared++) {
+        open_shards();
+        logs[1].data_bytes_max = 5 << 19;
+        struct made_commit transactions[3];
+        transactions[0] = lock_and_commit("{a}0", "SETRANGE {a}0 1000000 x", is_shared);
+        transactions[1] = lock_and_commit("{a}1", "SETRANGE {a}1 1000000 x", is_shared);
+        transactions[2] = lock_and_commit("{a}2", "SETRANGE {a}2 1000000 x", is_shared);
+        for (uint32_t i = 0; i < 3; i++) {
+            CU_ASSERT(settle() == RESULT_OK && exists("{a}0") && exists("{a}1") && !exists("{a}2"));
+            finish(&transactions[is_shared ? i : 2 - i]);
+        }
+        CU_ASSERT(exists("{a}0") && exists("{a}1") && !exists("{a}2"));
+        close_logs();
+    }
+}
+
+UNIT_TEST(lock_limits, a_lock_that_has_waited_gets_the_memory_that_is_free_at_its_grant)
+{
+    open_shards();
+    const struct made_commit first = lock_and_commit("a", "DEL a", false);
+    (void)lock_and_commit("a", "SETRANGE a 2000000 x", false);
+    logs[1].data_bytes_max = 1 << 20;
+    finish(&first);
+    CU_ASSERT(settle() == RESULT_OK && !exists("a"));
+    close_logs();
+}
+
+UNIT_TEST(lock_limits, a_restore_pops_the_same_random_member_as_the_cluster)
+{
+    open_shards();
+    (void)made_log_command(&logs[1], "EVAL for\ti=1,300\tdo\tredis.call('sadd','a','m'..i)end 1 a");
+    const struct made_commit transaction =
+        lock_and_commit("a", "EVAL redis.call('set','a',redis.call('spop','a')) 1 a", true);
+    CU_ASSERT_EQUAL_FATAL(settle(), RESULT_OK);
+    char member[8];
+    uint32_t number = 0;
+    do {
+        (void)snprintf(member, sizeof(member), "m%u", ++number);
+    } while (!has("a", member) && number < 300);
+    finish(&transaction);
+    CU_ASSERT(has("a", member));
     close_logs();
 }

@@ -1,0 +1,163 @@
+/* lock_limits.c -- see lock_limits.h. */
+#include "replica/call/lock_limits.h"
+
+#include "base/hash.h"
+#include "base/level.h"
+#include "command/admin/cluster_options.h"
+#include "kv/keyspace/keyspace_cost.h"
+#include "kv/keyspace/keyspace_limits.h"
+#include "replica/apply/metering.h"
+#include "replica/call/calls_internal.h"
+
+enum field {
+    FIELD_CONDITIONS,
+    FIELD_IS_OVERRUN,
+    FIELD_ROOM_BYTES, /* UINT64_MAX: no limit */
+    FIELD_STRING_BYTES_MAX,
+    FIELD_STEPS_MAX,
+    FIELD_GROWTH_BYTES_MAX,
+    FIELD_HAS_MAXDATA,
+    FIELDS,
+};
+
+enum {
+    LIMITS_BYTES = FIELDS * sizeof(uint64_t),
+    /* A deduction rewrites the other locks, so a share may add this much beyond its own size
+     * without one. Part of the replicated behaviour. */
+    UNDEDUCTED_BYTES = 128 * 1024,
+};
+
+static bool has_limits(const struct lock *lock)
+{
+    return lock->call.receipt.size == LIMITS_BYTES;
+}
+
+static uint64_t get_field(const struct lock *lock, enum field field)
+{
+    return bytes_read_u64(lock->call.receipt.bytes + field * sizeof(uint64_t));
+}
+
+/* A lock owns the bytes that its call borrows. */
+static void set_field(struct lock *lock, enum field field, uint64_t value)
+{
+    bytes_set_u64((uint8_t *)(uintptr_t)lock->call.receipt.bytes + field * sizeof(uint64_t), value);
+}
+
+/* The home's share runs in the entry that commits it, which a restore replays. */
+static bool needs_limits(const struct replica *replica, const struct call *lock)
+{
+    return keyspace_level(replica->keyspace) >= LEVEL_LIMITS_AT_LOCK &&
+           lock->shard != replica->shards->state.number && (lock->flags & CALL_ONLY_READS) == 0;
+}
+
+/* ---- Deciding ---- */
+
+struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry)
+{
+    if (!needs_limits(replica, &entry->call)) {
+        return entry->bytes;
+    }
+    uint8_t limits[LIMITS_BYTES] = {0};
+    struct buf *out = call_scratch(replica);
+    struct call call = entry->call;
+    bytes_set_u64(limits + FIELD_CONDITIONS * sizeof(uint64_t), entry->conditions);
+    call.receipt = slice_of(limits, sizeof(limits));
+    call_encode(&call, out);
+    return buf_slice(out);
+}
+
+bool lock_limits_divide_memory(const struct lock *lock)
+{
+    return has_limits(lock) && lock->granted_ms != 0 && !lock_is_shared(lock);
+}
+
+void lock_limits_decide(const struct replica *replica, struct lock *lock)
+{
+    if (!has_limits(lock)) {
+        return;
+    }
+    const struct budgets *budgets = keyspace_budgets(replica->keyspace);
+    const uint64_t room = metering_entry_room(replica);
+    const bool is_divided = room != UINT64_MAX && !lock_is_shared(lock);
+    set_field(lock, FIELD_IS_OVERRUN, metering_is_overrun(replica));
+    set_field(lock, FIELD_ROOM_BYTES,
+              is_divided ? room / replica->calls->locks.dividing_count : room);
+    set_field(lock, FIELD_STRING_BYTES_MAX, replica->metering->string_bytes_max);
+    set_field(lock, FIELD_STEPS_MAX, budgets->steps_max);
+    set_field(lock, FIELD_GROWTH_BYTES_MAX, budgets->growth_bytes_max);
+    set_field(lock, FIELD_HAS_MAXDATA, budgets->data_bytes_max != 0);
+}
+
+/* ---- Running ---- */
+
+/* Returns whether the budgets have changed since the grant. Commands ask only whether maxdata is
+ * set, and eviction must not see a former value while the share pauses. */
+static bool use_budgets(struct keyspace *keyspace, const struct lock *lock)
+{
+    struct budgets budgets = *keyspace_budgets(keyspace);
+    budgets.steps_max = get_field(lock, FIELD_STEPS_MAX);
+    budgets.growth_bytes_max = get_field(lock, FIELD_GROWTH_BYTES_MAX);
+    if (get_field(lock, FIELD_HAS_MAXDATA) != (budgets.data_bytes_max != 0)) {
+        budgets.data_bytes_max = budgets.data_bytes_max != 0 ? 0 : INT64_MAX;
+    }
+    const bool have_changed = memcmp(&budgets, keyspace_budgets(keyspace), sizeof(budgets)) != 0;
+    keyspace_set_budgets(keyspace, &budgets);
+    return have_changed;
+}
+
+bool lock_limits_enter(struct replica *replica, const struct lock *lock, struct limited_share *out)
+{
+    if (!needs_limits(replica, &lock->call)) {
+        return false;
+    }
+    struct metering *metering = replica->metering;
+    const struct call_name *name = &lock->record.name;
+    *out = (struct limited_share){.data_bytes_begin = keyspace_data_bytes(replica->keyspace),
+                                  .entry_data_bytes_max = metering->data_bytes_max,
+                                  .entry_string_bytes_max = metering->string_bytes_max,
+                                  .entry_share = *replica->share};
+    prng_init(&out->prng, hash_mix(hash_mix(name->origin.node, name->origin.incarnation),
+                                   hash_mix(replica->shards->state.number, name->number)));
+    fair_share_begin_section(replica);
+    metering->data_bytes_max = metering->string_bytes_max = 0;
+    if (has_limits(lock)) {
+        out->conditions = (uint32_t)get_field(lock, FIELD_CONDITIONS);
+        out->has_other_budgets = use_budgets(replica->keyspace, lock);
+        metering->data_bytes_max = metering_data_bytes_max(
+            replica, get_field(lock, FIELD_ROOM_BYTES), get_field(lock, FIELD_IS_OVERRUN) != 0);
+        metering->string_bytes_max = get_field(lock, FIELD_STRING_BYTES_MAX);
+    }
+    return true;
+}
+
+static void deduct_from_later(struct replica *replica, const struct lock *lock, uint64_t bytes)
+{
+    for (struct call_record *record = NULL;
+         (record = call_table_next(&replica->calls->locks.table, record)) != NULL;) {
+        struct lock *other = (struct lock *)record;
+        if (other != lock && lock_is_shared(other) && other->call.shard == lock->call.shard &&
+            has_limits(other) && get_field(other, FIELD_ROOM_BYTES) != UINT64_MAX) {
+            set_field(other, FIELD_ROOM_BYTES,
+                      minus_u64(get_field(other, FIELD_ROOM_BYTES), bytes));
+            locks_store(replica, other);
+        }
+    }
+}
+
+void lock_limits_leave(struct replica *replica, const struct lock *lock,
+                       const struct limited_share *share)
+{
+    const uint64_t growth =
+        minus_u64(keyspace_data_bytes(replica->keyspace), share->data_bytes_begin);
+    replica->metering->data_bytes_max = share->entry_data_bytes_max;
+    replica->metering->string_bytes_max = share->entry_string_bytes_max;
+    fair_share_end_section(replica, &share->entry_share);
+    if (share->has_other_budgets) { /* the share itself may have set an option */
+        struct cluster_options options;
+        cluster_options_read(replica->keyspace, &options);
+        keyspace_set_budgets(replica->keyspace, &options.budgets);
+    }
+    if (lock_is_shared(lock) && growth > lock->bytes.size + UNDEDUCTED_BYTES) {
+        deduct_from_later(replica, lock, growth);
+    }
+}

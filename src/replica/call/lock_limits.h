@@ -1,0 +1,51 @@
+/* lock_limits.h -- a participant's share runs under the limits that applied at its lock's grant.
+ *
+ * A restore finishes a committed share without seeing the cluster's FINISH entry (replay_settle.h),
+ * and so does a shard that replaces a lost one. From LEVEL_LIMITS_AT_LOCK on, the lock therefore
+ * stores the shortages of its LOCK entry, and the memory limits and budgets of its grant. The
+ * share's random numbers derive from the lock's name. A lock that was taken below that level stores
+ * nothing, and its share runs without memory or disk limits, as it does in a restore.
+ *
+ * Many locks must not each use all free memory. The shared locks of one home run in a fixed order,
+ * so a share's growth is deducted from the later ones. Exclusive locks run in any order, so the
+ * n-th of those that are held at once gets 1/n of the free memory.
+ *
+ * The limits are stored in the field receipt of the CALL_LOCK, which lower levels ignore: a u64 for
+ * each member of enum field in lock_limits.c.
+ */
+#ifndef QUORUM_REPLICA_CALL_LOCK_LIMITS_H
+#define QUORUM_REPLICA_CALL_LOCK_LIMITS_H
+
+#include "base/prng.h"
+#include "replica/call/locks.h"
+#include "replica/write/fair_share.h"
+#include "wire/shard/call_entry.h"
+
+/* The encoded CALL_LOCK to store for an entry. It borrows from the entry or from call_scratch. */
+struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry);
+
+/* Whether a lock counts in locks.dividing_count. */
+bool lock_limits_divide_memory(const struct lock *lock);
+
+/* Sets the limits of a lock that was just granted and counted. The caller stores the lock. */
+void lock_limits_decide(const struct replica *replica, struct lock *lock);
+
+struct limited_share {
+    uint32_t conditions; /* replace those of the FINISH entry */
+    struct prng prng;
+    /* Private: what lock_limits_leave needs. */
+    uint64_t data_bytes_begin;
+    uint64_t entry_data_bytes_max;
+    uint64_t entry_string_bytes_max;
+    struct fair_share entry_share;
+    bool has_other_budgets;
+};
+
+/* Replaces the entry's limits with the lock's, until lock_limits_leave. False: the entry's limits
+ * apply, and nothing has changed. */
+MUST_CHECK bool lock_limits_enter(struct replica *replica, const struct lock *lock,
+                                  struct limited_share *out);
+void lock_limits_leave(struct replica *replica, const struct lock *lock,
+                       const struct limited_share *share);
+
+#endif
