@@ -13,7 +13,7 @@ export const TYPE_NAMES = {
 export const showType = (type) => TYPE_NAMES[type] ?? type;
 
 /** An element with attributes; those that begin with "on" are listeners. Children are elements, or
- * text, whose invisible characters are revealed; null and false are left out. */
+ * text, whose invisible characters are revealed; null, undefined and false are left out. */
 export function el(name, attributes = {}, ...children) {
   const element = document.createElement(name);
   for (const [key, value] of Object.entries(attributes)) {
@@ -25,7 +25,7 @@ export function el(name, attributes = {}, ...children) {
       element.setAttribute(key, value);
     }
   }
-  element.append(...children.flat(Infinity).filter((child) => child !== null && child !== false)
+  element.append(...children.flat(Infinity).filter((child) => (child ?? false) !== false)
     .map((child) => typeof child === 'string' ? reveal(child) : child));
   return element;
 }

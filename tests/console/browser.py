@@ -223,7 +223,9 @@ class Browser:
         return self.evaluate("window.isClicked") is not False  # a new page has none
 
     def click(self, name: str) -> None:
+        """Also fails if the page prints a JavaScript value that was never meant as text."""
         self._find(name, "button, a, summary")
+        assert not re.search(r"undefined|NaN|\[object ", text := self.text()), text
 
     def finish(self, name: str) -> None:
         """Clicks the button of a dialog, which closes when what it is for is done."""
