@@ -49,10 +49,15 @@ FLAGS_asan     := -O1 -g1 -DQUORUM_DEBUG -DQUORUM_ASAN -fsanitize=address,undefi
 FLAGS_tsan     := -O1 -g1 -DQUORUM_DEBUG -fsanitize=thread
 FLAGS_coverage := -O0 -DQUORUM_DEBUG --coverage
 # An empty array has no address; clang, unlike gcc, would end at its NULL + 0.
-FLAGS_fuzz     := $(FLAGS_asan) -fsanitize=fuzzer-no-link -fno-sanitize=pointer-overflow \
-                  -Wno-string-conversion -Wno-string-concatenation
+FLAGS_fuzz     := $(FLAGS_asan) -fsanitize=fuzzer-no-link -fno-sanitize=pointer-overflow
 WARN := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes \
-        -Wswitch-enum -Wvla -Wundef -Wpointer-arith -Wcast-qual -Wwrite-strings -Werror
+        -Wswitch-enum -Wvla -Wundef -Wpointer-arith -Wcast-qual -Wwrite-strings
+# clang warns about C that we write on purpose: enumerators as integer constants, ASSERT(!"text"),
+# long strings in tables, and the external definitions of inline functions.
+WARN += $(if $(IS_GCC),,-Wno-enum-float-conversion -Wno-enum-enum-conversion -Wno-string-conversion \
+                        -Wno-string-concatenation -Wno-static-in-inline)
+# The tests set WERROR=1. A warning of a newer compiler must not stop a user's build.
+WARN += $(if $(filter 1,$(WERROR)),-Werror)
 CPPFLAGS += -D_GNU_SOURCE -Isrc -Itests
 # No a * b + c in one step, which some processors round once and others twice.
 CFLAGS   += -std=c11 -g -fno-omit-frame-pointer -ffp-contract=off $(WARN) $(FLAGS_$(MODE))

@@ -128,7 +128,7 @@ static bool load_functions(struct script_engine *engine, struct reply *reply)
 static bool compile_source(struct script_engine *engine, const struct engine_source *source,
                            struct reply *reply)
 {
-    const char *what = source->is_library ? "function" : "script (new function)";
+    const char *volatile what = source->is_library ? "function" : "script (new function)";
     jmp_buf spent;
     begin_budget(engine, COMPILE_STEPS_MAX, &spent);
     if (setjmp(spent) != 0) {

@@ -263,8 +263,8 @@ static uint64_t count_collisions(const struct core_table *table, const struct co
 static void meter_rehash(const struct core_table *table, const struct core_value *key)
 {
     const size_t nodes = count_nodes(table);
-    const uint64_t steps =
-        STEPS_A_REHASHED_NODE + (budget_current->is_large ? budget_current->miss_steps : 0);
+    const uint64_t steps = STEPS_A_REHASHED_NODE +
+                           (uint64_t)(budget_current->is_large ? budget_current->miss_steps : 0);
     budget_meter(STEPS_A_NEW_KEY + nodes * steps +
                  (uint64_t)table->array_size / SLOTS_SKIPPED_A_STEP);
     if (nodes >= PREDICTED_NODES_MIN) {

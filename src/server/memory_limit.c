@@ -246,7 +246,7 @@ static void add_cgroup(struct search *search, const struct cgroup_kind *kind)
 
 /* ---- All of them ---- */
 
-static uint64_t resource_limit(int resource)
+static uint64_t resource_limit(unsigned resource)
 {
     struct rlimit limit;
     return getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX

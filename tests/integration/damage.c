@@ -59,7 +59,7 @@ static int64_t flip_in_row(const char *path)
                              "SELECT idx, instr(payload, CAST(?1 AS BLOB)) AS place FROM log"
                              " WHERE place > 0",
                              -1, &row, NULL) == SQLITE_OK);
-    CHECK(sqlite3_bind_text(row, 1, MARK + 1, -1, SQLITE_STATIC) == SQLITE_OK);
+    CHECK(sqlite3_bind_text(row, 1, &MARK[1], -1, SQLITE_STATIC) == SQLITE_OK);
     CHECK(sqlite3_step(row) == SQLITE_ROW);
     int64_t index = sqlite3_column_int64(row, 0);
     int place = sqlite3_column_int(row, 1) - 2; /* of the mark's first letter, which is flipped */

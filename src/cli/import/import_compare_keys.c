@@ -55,13 +55,13 @@ static const struct {
     /* Those of a sketch's INFO that do not depend on randomness or on the server's version. */
     const char *fields[FIELDS_MAX];
 } types[TYPES] = {
-    [STRING] = {"string", "STRLEN", "GETRANGE", NULL},
-    [LIST] = {"list", "LLEN", "LRANGE", NULL},
-    [ZSET] = {"zset", "ZCARD", "ZRANGE", NULL},
-    [SET] = {"set", "SCARD", "SSCAN", "SMISMEMBER"},
-    [HASH] = {"hash", "HLEN", "HSCAN", "HMGET"},
-    [STREAM] = {"stream", "XLEN", "XRANGE", NULL},
-    [JSON] = {"ReJSON-RL", "EXISTS", "JSON.GET", NULL},
+    [STRING] = {"string", "STRLEN", .page = "GETRANGE"},
+    [LIST] = {"list", "LLEN", .page = "LRANGE"},
+    [ZSET] = {"zset", "ZCARD", .page = "ZRANGE"},
+    [SET] = {"set", "SCARD", .page = "SSCAN", .lookup = "SMISMEMBER"},
+    [HASH] = {"hash", "HLEN", .page = "HSCAN", .lookup = "HMGET"},
+    [STREAM] = {"stream", "XLEN", .page = "XRANGE"},
+    [JSON] = {"ReJSON-RL", "EXISTS", .page = "JSON.GET"},
     [BLOOM] = {"MBbloom--", "BF.INFO",
                .fields = {"Capacity", "Number of filters", "Number of items inserted",
                           "Expansion rate"}},
@@ -71,7 +71,7 @@ static const struct {
     [CMS] = {"CMSk-TYPE", "CMS.INFO", .fields = {"width", "depth", "count"}},
     [TOP_K] = {"TopK-TYPE", "TOPK.INFO", .fields = {"k", "width", "depth"}},
     [T_DIGEST] = {"TDIS-TYPE", "TDIGEST.INFO", .fields = {"Compression", "Observations"}},
-    [SUGGESTIONS] = {"trietype0", "FT.SUGLEN"},
+    [SUGGESTIONS] = {"trietype0", .size = "FT.SUGLEN"},
 };
 
 enum step {

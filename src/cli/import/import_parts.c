@@ -380,10 +380,11 @@ enum ctl_exit import_parts_send_key(struct import_target *target,
     if (target->shards != NULL) { /* RENAME needs both keys in one slot */
         import_name_in_slot(name, sizeof(name), hash_slot(item->key));
     }
-    struct builder builder = {
-        .sender = {target, item->database, slice_of_string(name), true, target->report->lost},
-        .kind = rdb_kind_of(item->type),
-        .has_guard = item->type == RDB_HASH_TIMED || item->type == RDB_HASH_TIMED_LISTPACK};
+    struct builder builder = {.sender = {target, item->database, slice_of_string(name), true,
+                                         target->report->lost, .weight = 0},
+                              .kind = rdb_kind_of(item->type),
+                              .has_guard = item->type == RDB_HASH_TIMED ||
+                                           item->type == RDB_HASH_TIMED_LISTPACK};
     struct sender *sender = &builder.sender;
     bool was_once = target->is_once;
     target->is_once = true;

@@ -18,8 +18,9 @@
 #define BEGIN SLICE_LITERAL("*1\r\n$5\r\nMULTI\r\n")
 #define END SLICE_LITERAL("*1\r\n$4\r\nEXEC\r\n")
 
+#define NO_DATABASE UINT32_MAX
+
 enum {
-    NO_DATABASE = UINT32_MAX,
     /* One command gets no more arguments. */
     OPEN_ARGUMENTS_MAX = 1000,
     OPEN_BYTES_MAX = 64 * 1024,
@@ -410,7 +411,7 @@ static void on_element(void *context, const struct element_change *change)
 void effects_init(struct effects *effects, struct keyspace *keyspace,
                   const uint8_t mark[EFFECTS_MARK_BYTES])
 {
-    *effects = (struct effects){.recorder = {effects, on_element, on_mutation},
+    *effects = (struct effects){.recorder = {effects, on_element, on_mutation, NULL},
                                 .bytes_max = EFFECTS_BYTES_MAX,
                                 .keyspace = keyspace,
                                 .database = NO_DATABASE};

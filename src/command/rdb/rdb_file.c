@@ -23,7 +23,7 @@ enum rdb_mark {
     RDB_MARK_END = 0xff,
 };
 
-enum { NO_DATABASE = UINT32_MAX };
+#define NO_DATABASE UINT32_MAX
 
 static void put_note(struct rdb_file *file, const char *name, const char *text)
 {

@@ -355,8 +355,11 @@ void memory_guard_describe_full(const struct replica *replica, char *out, size_t
     if (!guard->is_short) {
         bool may_raise = guard->safe_bytes < maxmemory_bytes_max(&memory) &&
                          replica->self_info.memory_bytes_max < maxmemory_bytes_max(&memory);
-        (void)snprintf(more, sizeof(more), may_raise ? "; or set maxmemory, up to %llu MB" : "",
-                       (u64)maxmemory_bytes_max(&memory) / MB);
+        more[0] = '\0';
+        if (may_raise) {
+            (void)snprintf(more, sizeof(more), "; or set maxmemory, up to %llu MB",
+                           (u64)maxmemory_bytes_max(&memory) / MB);
+        }
     }
     bool is_policy_idle = eviction_in_effect(replica) != replica->self_info.eviction;
     (void)snprintf(

@@ -14,7 +14,7 @@ struct source {
 };
 
 /* NONE: no position. */
-enum { NONE = UINT32_MAX };
+#define NONE UINT32_MAX
 
 struct state_merge {
     uint32_t count;
