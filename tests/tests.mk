@@ -14,6 +14,7 @@ WORKERS = $(if $(T),0,auto)
 # $(call run_tier,TIER). T reaches the shell as a variable, because names have quotes and spaces.
 run_tier = $(RUNNER) --tier=$(1) --only="$$T" -n $(WORKERS)
 export T
+check test test-long mutants mutants-sample: export WERROR ?= 1
 # A whole run builds these first, on all cores. The runner builds the rest while the tests wait.
 prebuild = $(if $(T),,MAKEFLAGS= $(MAKE) -s -j$$(nproc) MODE=$(MODE) $(1) >/dev/null && )
 
@@ -31,7 +32,7 @@ test-list:                               ## print the names of all tests
 	@deps/install.sh build test
 	@for tier in test long; do echo "== $$tier"; $(RUNNER) --tier=$$tier --collect-only || exit; done
 # tests/runner/programs.py reads this line.
-LAST_RELEASE := b946359b
+LAST_RELEASE := 680aa60e
 last-release:
 	@tests/lib/released.sh $(LAST_RELEASE) || [ $$? -eq 3 ]
 

@@ -59,6 +59,10 @@ def choices_of(output: str) -> list[str]:
     return re.findall(r"--until (\S+)", output)
 
 
+WRITERS = pytest.mark.parametrize("is_old", [False, pytest.param(True, marks=pytest.mark.long)],
+                                  ids=["current", "0.4.0"])
+
+
 def release_0_4() -> Path:
     return released_build("b946359b") or pytest.skip("the history lacks version 0.4.0")
 

@@ -473,6 +473,7 @@ def test_the_archivers_clock_changes_neither_sets_nor_retention(new_cluster, bui
     assert "begins after" in archive.refusal("--until", first[1], status=4)
 
 
+@pytest.mark.long
 def test_archivers_and_nodes_of_0_4_0_work_with_the_present_ones(build, shards, in_directory):
     archive, old = in_directory, release_0_4()
     with Cluster(old, shards, [3, 1, 1]) as cluster:

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from archives import Clock, data_of, ranges, release_0_4, time_text, write
+from archives import WRITERS, Clock, data_of, ranges, release_0_4, time_text, write
 from lib import s3
 from lib.cluster import Cluster, wait_until
 
@@ -150,7 +150,7 @@ def test_a_shard_without_slots_that_is_down_causes_no_gap(new_cluster, in_direct
 
 @pytest.mark.long
 @pytest.mark.parametrize("may_delete", [True, False], ids=["merged", "deletions-refused"])
-@pytest.mark.parametrize("is_old", [False, True], ids=["current", "0.4.0"])
+@WRITERS
 def test_old_objects_are_merged_without_changing_any_point(build, shards, in_s3, tmp_path, is_old, may_delete):
     archive, clock = in_s3, Clock(build, tmp_path)
     cluster = Cluster(build, shards, 1)

@@ -9,14 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from archives import (DOWNLOADS, TIME, Archive, Clock, choices_of, data_of, ranges, release_0_4, seconds_of,
-                      time_text, write)
+from archives import (DOWNLOADS, TIME, WRITERS, Archive, Clock, choices_of, data_of, ranges, release_0_4,
+                      seconds_of, time_text, write)
 from lib import s3
 from lib.cluster import PATIENCE_SECONDS, Cluster, environment, quorumctl, wait_until
 from lib.module_values import define_index, json_option, write_module_values
 
 SAME_ON_SHARDS = pytest.mark.one_topology(1, "the store does not depend on the shards")
-WRITERS = pytest.mark.parametrize("is_old", [False, True], ids=["current", "0.4.0"])
 
 
 def now():
@@ -397,7 +396,8 @@ def test_times_after_a_start_with_a_wrong_clock_are_restored(build, shards, in_d
 
 
 @pytest.mark.one_topology(3, "the shards have different clocks")
-@pytest.mark.parametrize("has_old_nodes, has_old_archiver", [(False, False), (False, True), (True, True)],
+@pytest.mark.parametrize("has_old_nodes, has_old_archiver",
+                         [(False, False), *(pytest.param(old, True, marks=pytest.mark.long) for old in (False, True))],
                          ids=["current", "archiver-0.4.0", "0.4.0"])
 def test_a_time_that_one_shard_showed_twice_is_a_choice(build, in_directory, tmp_path, has_old_nodes, has_old_archiver):
     archive, cluster = in_directory, Cluster(release_0_4() if has_old_nodes else build, 2)

@@ -21,6 +21,7 @@ import offer_options
 import offer_shards
 import offer_since_0_2
 import offer_since_0_4
+import offer_since_0_5
 import test_offers
 from observed import Observed
 from offers import Offers, compare, read, read_corrections
@@ -48,6 +49,8 @@ def offers_of(build: Path, tree: Path, known: list[Offers]) -> Offers:
             offer_shards.list_all(offers, build)
             if "v=0.3.0" not in version:
                 offer_since_0_4.list_all(offers, build)
+                if "v=0.4.0" not in version:
+                    offer_since_0_5.list_all(offers, build)
     return offers
 
 

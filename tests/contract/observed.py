@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from lib.cluster import Cluster
+from lib.cluster import Cluster, wait_until
 
 
 class Observed(Cluster):
@@ -20,6 +20,8 @@ class Observed(Cluster):
         self.clients = [node.client() for node in self.nodes]
         for client in self.clients:
             client.ask("SET", "ready", "yes")
+        wait_until("the leader lists all followers",
+                   lambda: len(self.clients[0].ask("ROLE")[2]) == len(self.nodes) - 1)
         return self
 
     def alike(self, text: str) -> str:

@@ -71,11 +71,16 @@ def list_archive(offers: Offers, where: str, cluster: Cluster) -> None:
         offers.text(f"{where}, quorumctl restore ARCHIVE {options}".rstrip(), f"exit status {done.returncode}")
 
 
+def list_replies(offers: Offers, where: str, cluster: Cluster, conversation: list[str]) -> None:
+    with cluster.client() as client:
+        eventually("all shards have JSON", lambda: client.ask("JSON.MGET", "a", "b", "c", "$"))
+        for step, line in enumerate(conversation, 1):
+            words = shlex.split(line)
+            offers.text(f"{where}, step {step}, reply to {' '.join(words[:3])}", str(plain(client.typed(*words))))
+
+
 def list_all(offers: Offers, build: Path) -> None:
     for shards, where in ((1, "on one shard"), (3, "on three shards")):
-        with Cluster(build, shards) as cluster, cluster.client() as client:
-            eventually("all shards have JSON", lambda: client.ask("JSON.MGET", "a", "b", "c", "$"))
-            for step, line in enumerate(CONVERSATION, 1):
-                words = shlex.split(line)
-                offers.text(f"{where}, step {step}, reply to {' '.join(words[:3])}", str(plain(client.typed(*words))))
+        with Cluster(build, shards) as cluster:
+            list_replies(offers, where, cluster, CONVERSATION)
             list_archive(offers, where, cluster)

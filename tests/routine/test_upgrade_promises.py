@@ -75,7 +75,8 @@ def test_a_new_cluster_takes_the_option_from_its_configuration(new_cluster):
     await_eviction(cluster.nodes, True)
 
 
-@pytest.mark.parametrize("version", [pytest.param("0.3.0", marks=pytest.mark.long), "0.4.0"])
+@pytest.mark.long
+@pytest.mark.parametrize("version", RELEASES)
 def test_an_upgrade_and_a_restore_keep_the_eviction_of_the_release(build, shards, version):
     evicts = version == "0.4.0"
     with Cluster(release(version), shards, 1, [POLICY]) as cluster:
@@ -108,6 +109,7 @@ def test_an_upgrade_and_a_restore_keep_the_eviction_of_the_release(build, shards
 
 
 @pytest.mark.one_topology(1, "only shard 0 decides")
+@pytest.mark.long
 def test_an_upgrade_obeys_a_no_in_one_configuration_and_ignores_a_cache_with_maxmemory(build):
     with Cluster(release("0.4.0"), 1, 2, [POLICY]) as cluster:
         upgrade(cluster, build, cluster.nodes[:1], f"--{OPTION}=no")

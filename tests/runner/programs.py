@@ -15,7 +15,7 @@ from functools import cache
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-OLDER_RELEASES = {"0.1.0": "8cfcecd", "0.2.0": "85071259", "0.3.0": "01113e35"}
+OLDER_RELEASES = {"0.1.0": "8cfcecd", "0.2.0": "85071259", "0.3.0": "01113e35", "0.4.0": "b946359b"}
 # The unit tests of these directories start no thread and wait for no clock.
 PURE = ("base", "raft", "kv", "wire", "script", "search", "command", "replica", "client", "linear")
 # 'make test' sanitizes the unit tests of these layers, which parse input and hold the data. The
@@ -61,7 +61,7 @@ def _scripts() -> Iterator[Program]:
     [last_release] = re.findall(r"LAST_RELEASE := (\w+)", (ROOT / "tests/tests.mk").read_text())
     for name, command in {
         "compose": "PROGRAMS=$BUILD tests/compose/run.sh",
-        "upgrade/0.4.0": f"RELEASES={last_release} tests/upgrade/run.sh $BUILD",
+        "upgrade/0.5.0": f"RELEASES={last_release} tests/upgrade/run.sh $BUILD",
         "metrics": "OLDER_RELEASES=no tests/metrics/run.sh $BUILD build/prometheus",
         "docs/examples": "tests/docs/examples.py $BUILD",
         "redis/1-shard": "COUNT=14000 redis-tests/run.sh $BUILD",

@@ -426,6 +426,7 @@ def test_the_documented_rights_suffice_and_shard_0_needs_them_in_its_aclfile(bui
         assert node.ask("SET", key, 1) == b"OK"
 
 
+@pytest.mark.long
 def test_a_backup_of_version_0_4_replaces_a_shard(build, tmp_path):
     released = released_build("b946359b") or pytest.skip("the history lacks version 0.4.0")
     with Cluster(released, 2, options=OPTIONS) as cluster:

@@ -18,6 +18,7 @@ declare -A parts_of=(
     [85071259]='level_3_cluster level_3_files snapshots commands'
     [01113e35]='level_3_cluster level_3_files snapshots commands'
     [b946359b]='level_3_cluster level_3_files snapshots commands'
+    [680aa60e]='level_3_cluster level_3_files snapshots commands'
 )
 output=$(mktemp -d) || exit 1
 trap 'rm -rf "$output"' EXIT
@@ -47,5 +48,5 @@ test_release() { # commit
     counted $((60 + 240 * ${UPGRADES:-1})) "$new/rolling" "$old/quorum" "$new/quorum"
 }
 
-for release in ${RELEASES:-8cfcecd 85071259 01113e35 b946359b}; do test_release "$release"; done
+for release in ${RELEASES:-8cfcecd 85071259 01113e35 b946359b 680aa60e}; do test_release "$release"; done
 checks_end

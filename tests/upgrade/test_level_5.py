@@ -1,7 +1,6 @@
 """test_level_5.py -- a cluster of version 0.4.0 with documents, sketches, indexes and an archive."""
 
 import json
-import threading
 import time
 
 import pytest
@@ -9,6 +8,7 @@ import pytest
 from archives import Archive, data_of, time_text
 from lib.cluster import LATEST_LEVEL, Cluster, Error, eventually, quorumctl, released_build
 from lib.module_values import define_index, found_keys, write_indexed, write_module_values
+from rolling_load import Load, change_version, crash_and_compare, levels
 
 ROWS = json.dumps({"rows": [{"id": 2**63 + i, "n": i, "tags": ["a", "b"][:i % 3]} for i in range(600)]})
 # Feature level 6 gives each of these another result, or stores it differently.
@@ -44,46 +44,7 @@ def old_data(node):
     return {key: value for key, value in data_of(node).items() if not key.startswith((b"load-", b"caught-up"))}
 
 
-def levels(nodes):
-    return {node.info("raft")["raft_level"] for node in nodes}
-
-
-class Load(threading.Thread):
-    """Changes documents and sketches in all shards through one node, and searches. It never retries."""
-
-    def __init__(self, cluster, node):
-        super().__init__(daemon=True)
-        name = f"load-{node.data.name}"
-        self.documents = [cluster.key_in(shard, name) for shard in range(3)]
-        self.sketch = cluster.key_in(node.shard + 1, f"{name}-sketch")
-        self.client, self.count, self.error = node.client(), 0, None
-        self.pause = threading.Lock()  # held while its node is down
-        self.client.ask("JSON.MSET", *(word for key in self.documents for word in (key, "$", '{"rows":[{"n":0}]}')))
-        self.client.ask("CMS.INITBYDIM", self.sketch, 100, 2)
-        self.start()
-
-    def run(self):
-        try:
-            while True:
-                with self.pause:
-                    self.step()
-                time.sleep(0.05)
-        except Exception as error:
-            self.error = error
-
-    def step(self):
-        self.count += 1
-        replies = self.client.pipeline([
-            ["MULTI"], *(["JSON.NUMINCRBY", key, "$.rows[?(@.n>=0)].n", 1] for key in self.documents),
-            ["CMS.INCRBY", self.sketch, "item", 1], ["EXEC"], ["FT.SEARCH", "alias", "*", "LIMIT", 0, 0]])
-        assert replies[-2:] == [[b"[%d]" % self.count] * 3 + [[self.count]], [20]], replies
-
-    def await_progress(self):
-        goal = self.count + 2
-        eventually("the load continues", lambda: self.error or self.count >= goal)
-        assert self.error is None, self.error
-
-
+@pytest.mark.long
 def test_it_is_upgraded_node_by_node_under_load_and_its_files_open(build, old, shards, tmp_path):
     with Cluster(old, shards, 3, ["--disk-reserve=0"]) as cluster, Archive(old, tmp_path) as archive:
         first = cluster.running()
@@ -111,14 +72,7 @@ def test_it_is_upgraded_node_by_node_under_load_and_its_files_open(build, old, s
             if node is cluster.shards[-1][-1]:  # the first shard is about to reach level 6
                 assert write_corrected(cluster, "mixed") == old_results
                 before = old_data(first)
-            with loads[node].pause:
-                assert node.stop() == 0
-                node.binary = build / "quorum"
-                node.restart()
-                eventually("the node is ready", lambda n=node: n.open("/readyz"))
-                loads[node].client = node.client()
-            for load in loads.values():
-                load.await_progress()
+            change_version(node, build, loads)
         eventually("the level rises", lambda: levels(cluster.nodes) == {str(LATEST_LEVEL)})
         assert write_corrected(cluster, "load-new") != old_results
         archive.build = cluster.build = build
@@ -132,15 +86,7 @@ def test_it_is_upgraded_node_by_node_under_load_and_its_files_open(build, old, s
         after = data_of(first)
         assert old_data(first) == before
 
-        for node in cluster.nodes:
-            node.kill()
-        for node in cluster.nodes:
-            node.start()
-        for node in cluster.nodes:
-            eventually("the node serves", lambda n=node: n.ask("DBSIZE"))
-            assert not list(node.data.glob("damaged-*")) and not (node.data / "diverged").exists()
-        for shard in cluster.shards:
-            eventually("the states are equal", lambda s=shard: len({n.info("raft")["raft_state_hash"] for n in s}) == 1)
+        crash_and_compare(cluster)
         assert data_of(first) == after
 
         at_first = {key: value for key, value in before.items() if not key.startswith(b"mixed")}

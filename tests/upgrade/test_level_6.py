@@ -1,0 +1,92 @@
+"""test_level_6.py -- a cluster of version 0.5.0 with maxdata and an archive, upgraded and rolled back."""
+
+import itertools
+import time
+
+import pytest
+
+from archives import Archive, data_of, time_text
+from lib.cluster import LATEST_LEVEL, Cluster, Error, eventually, quorumctl, released_build
+from lib.module_values import define_index, write_indexed, write_module_values
+from rolling_load import Load, change_version, crash_and_compare, levels
+
+OPTIONS = ["--disk-reserve=0", "--maxmemory=4mb", "--maxdata=1gb"]
+KEYS = 300  # of each type, in each shard
+_numbers = itertools.count()
+
+
+class ColdLoad(Load):
+    """Also changes collections that have left memory, in a transaction across shards."""
+
+    def step(self):
+        super().step()
+        number = next(_numbers)
+        key, member = number % KEYS, f"new-{number}"
+        replies = self.client.pipeline([["MULTI"], ["SADD", f"load-set-{key}", member],
+                                        ["HSET", f"load-hash-{key}", member, 1], ["STRLEN", f"text-{key}"], ["EXEC"]])
+        assert replies[-1] == [1, 1, 20_000], replies
+
+
+def fill(cluster):
+    with cluster.client() as client:
+        eventually("all shards have JSON", lambda: client.ask("JSON.MGET", "a", "b", "c", "$"))
+        write_module_values(client, "value-")
+        define_index(client)
+        write_indexed(client)
+        keys = range(KEYS * len(cluster.shards))
+        for commands in ((["SADD", f"load-set-{i}", *range(100)] for i in keys),
+                         (["HSET", f"load-hash-{i}", *range(100)] for i in keys),
+                         (["SET", f"text-{i}", f"{i:04}" * 5000] for i in keys)):
+            assert not any(isinstance(reply, Error) for reply in client.pipeline(commands))
+    for node in cluster.nodes:
+        eventually("values leave memory", lambda n=node: n.info("memory")["cold_keys"] != "0")
+        eventually("the node has its index", lambda n=node: n.ask("FT.SEARCH", "alias", "*"))
+
+
+def lasting(data):
+    return {key: value for key, value in data.items() if not key.startswith((b"load-", b"caught-up"))}
+
+
+def test_it_is_upgraded_rolled_back_and_upgraded_under_load(build, shards, tmp_path):
+    old = released_build("680aa60e") or pytest.skip("this clone has no history")
+    with Cluster(old, shards, 3, OPTIONS) as cluster, Archive(old, tmp_path) as archive:
+        first = cluster.running()
+        archiver = archive.follow(cluster)
+        archiver.wait_for_set()
+        fill(cluster)
+        before = lasting(data_of(first))
+        backup = tmp_path / "backup.db"
+        assert cluster.control("backup", backup).returncode == 0
+        archive.catch_up(cluster)
+        moment = time_text(time.time())
+        loads = {node: ColdLoad(cluster, node) for node in cluster.nodes}
+
+        for version, *options in ((build, "--max-feature-level=6"), (old,), (build,)):
+            assert levels(cluster.nodes) == {"6"}
+            for node in sorted(cluster.nodes, key=lambda node: (node.name, -node.shard)):
+                change_version(node, version, loads, *options)
+                if node.name != first.name:  # the next version reads a snapshot, or else replays the log
+                    node.ask("SAVE")
+        eventually("the level rises", lambda: levels(cluster.nodes) == {str(LATEST_LEVEL)})
+        archive.build = cluster.build = build
+        archive.catch_up(cluster)  # the old archiver still runs
+        archiver.stop()
+        archive.follow(cluster)
+        for load in loads.values():
+            load.await_progress()
+            load.pause.acquire()
+        archive.catch_up(cluster)
+        after = data_of(first)
+        assert lasting(after) == before
+
+        crash_and_compare(cluster)
+        assert data_of(first) == after
+        archive.verify("--full")
+        assert archive.data() == after
+        assert lasting(archive.data("--until", moment)) == before
+        with Cluster(build, 0) as restored:
+            [node] = restored.prepare()
+            done = quorumctl(build, "restore", backup, node.data, "--id", node.name, "--raft", f"127.0.0.1:{node.raft}")
+            assert done.returncode == 0, done
+            restored.start([node])
+            assert lasting(data_of(node)) == before
