@@ -64,7 +64,7 @@ CFLAGS   += -std=c11 -g -fno-omit-frame-pointer -ffp-contract=off $(WARN) $(FLAG
 # gcc can give the stack slot of a live array to another variable (GCC bug 90348).
 CFLAGS   += $(if $(IS_GCC),-fstack-reuse=none)
 # libxxhash is used from its header alone and needs no linking.
-LDLIBS     := -levent_extra -levent_core -luring -lsqlite3 -ljansson -lstemmer -lutf8proc -lssl -lcrypto \
+LDLIBS     := -levent_extra -levent_core -luring -lsqlite3 -ljansson -lstemmer -lssl -lcrypto \
               -lpthread -lm
 LDLIBS_cli := -lhiredis -lcurl -lexpat -lzstd
 

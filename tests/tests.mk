@@ -119,7 +119,7 @@ SIM_MODE := $(if $(filter release,$(MODE)),sim,$(MODE))
 $(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c) $(CHECKER) \
                       src/cli/data/shard_owners.c) \
                     $(call archives,$(LAYERS_client))
-	$(call link,-lstemmer -lutf8proc -lcrypto -lm)
+	$(call link,-lstemmer -lcrypto -lm)
 sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3] [COLD=1]
 	@$(MAKE) --no-print-directory MODE=$(SIM_MODE) BUILD=$(dir $(BUILD))$(SIM_MODE) \
 	    $(dir $(BUILD))$(SIM_MODE)/simulator
@@ -322,7 +322,7 @@ $(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/j
                      $(BUILD)/tests/bench/json/rapidjson.o $(call archives,kv base)
 	$(call link,-lstdc++ -lm)
 $(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,search base)
-	$(call link,-lsqlite3 -lstemmer -lutf8proc -lm)
+	$(call link,-lsqlite3 -lstemmer -lm)
 BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bench-text bench-vectors \
              bare-http bare-majority delay-proxy disk_faults_preload.so)
 bench: bench-$(or $(PHASE),all)          ## benchmark against Redis and etcd (an hour); PHASE=quick runs a part

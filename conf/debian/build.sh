@@ -32,6 +32,8 @@ sed -e "s/@packages@/pkg-config, $packages/" -e "s/@maker@/$maker/" conf/debian/
 {
     cat conf/debian/copyright
     sed -e '1,/^Copyright/d' LICENSE | sed -e 1d -e 's/^$/./' -e 's/^/ /'
+    echo
+    cat src/search/words/unicode_tables.license
 } >"$copy/debian/copyright"
 for file in rules postinst prerm postrm lintian-overrides; do
     cp "conf/debian/$file" "$copy/debian/$file"

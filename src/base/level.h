@@ -192,6 +192,11 @@ enum {
     /* A share's memory and disk limits are decided when its lock is granted. */
     LEVEL_LIMITS_AT_LOCK = 7,
 
+    /* Scripts round subnormal numbers correctly, whichever C library a node has. */
+    LEVEL_EXACT_SUBNORMALS = 7,
+    /* A shard stops collecting a cursor's rows at the size that the query's origin has room for. */
+    LEVEL_BOUNDED_CURSORS = 7,
+
     /* The highest one that this program knows. */
     LEVEL_LATEST = 7,
 };

@@ -49,6 +49,7 @@
 #include "replica/write/throttle.h"
 #include "replica/write/write_times.h"
 #include "script/script.h"
+#include "search/words/fingerprint.h"
 
 /* The replica and its parts, in one allocation. */
 struct whole_replica {
@@ -147,6 +148,7 @@ static void init_parts(struct replica *replica, const struct replica_start *star
     replica->incarnation = start->incarnation;
     replica->self_info = start->self;
     replica->self_info.candidacy.start_id = start->incarnation;
+    replica->self_info.words_fingerprint = words_fingerprint();
     memcpy(replica->new_cluster_id, start->new_cluster_id, RAFT_CLUSTER_ID_BYTES);
     batches_init(&replica->batches);
     loads_init(replica);

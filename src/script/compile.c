@@ -161,6 +161,7 @@ void engine_begin(struct script_engine *engine)
         engine->budget.is_metered = engine->level >= LEVEL_BUDGETS;
         engine->budget.is_portable = engine->level >= LEVEL_PORTABLE_SCRIPTS;
         engine->budget.is_calibrated = engine->level >= LEVEL_CALIBRATED_STEPS;
+        engine->budget.rounds_exactly = engine->level >= LEVEL_EXACT_SUBNORMALS;
         engine->redis.is_redis_7_4 = engine->level >= LEVEL_REDIS_7_4;
         prepared_clear(&engine->prepared);
     }

@@ -1,6 +1,8 @@
 /* digest.c -- see digest.h. */
 #include "script/digest.h"
 
+/* Unlike SHA1(), the low-level functions work with any OpenSSL configuration. */
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/sha.h>
 #include <stdint.h>
 #include <string.h>
@@ -9,7 +11,10 @@ void script_digest(struct slice text, char digest[SCRIPT_DIGEST_BYTES])
 {
     static const char digits[] = "0123456789abcdef";
     uint8_t hash[SHA_DIGEST_LENGTH];
-    (void)SHA1(text.bytes, text.size, hash);
+    SHA_CTX state;
+    (void)SHA1_Init(&state);
+    (void)SHA1_Update(&state, text.bytes, text.size);
+    (void)SHA1_Final(hash, &state);
     for (size_t i = 0; i < sizeof(hash); i++) {
         digest[2 * i] = digits[hash[i] >> 4];
         digest[2 * i + 1] = digits[hash[i] & 15];

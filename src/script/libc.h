@@ -4,6 +4,8 @@
  * pow gives another last digit on another processor, strcoll asks the locale and takes as long as
  * its texts are, and cjson's memory has to lie in the arena with the rest of a script's world.
  * Nobody else calls them. They work for the script of budget_current.
+ *
+ * A Lua that was compiled as C23 gets the earlier strtoul, which does not accept the prefix "0b".
  */
 #ifndef QUORUM_SCRIPT_LIBC_H
 #define QUORUM_SCRIPT_LIBC_H

@@ -2,6 +2,7 @@
 #include "script/lua_number.h"
 
 #include <ctype.h>
+#include <float.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -17,6 +18,8 @@ enum {
     STEPS_A_FORMAT = 32,
     STEPS_A_PARSE = 12,
     STEPS_A_PARSED_BYTE = 1,
+    STEPS_A_SUBNORMAL = 600,
+    STEPS_A_SUBNORMAL_BYTE = 24,
     EXPONENT_BITS_A_STEP = 16,
 };
 
@@ -35,10 +38,25 @@ uint64_t lua_number_format_steps(lua_Number number)
     return STEPS_A_FORMAT + steps_of_exponent(number);
 }
 
+/* Before glibc 2.41, strtod rounds some subnormal numbers down that it should round up. */
+static lua_Number parse_tiny(struct slice text)
+{
+    double number = 0;
+    bool is_in_range = true;
+    const bool is_number = number_parse_double_loosely(text, &number, &is_in_range);
+    if (is_number && (number != 0 || !is_in_range)) {
+        budget_meter_later(STEPS_A_SUBNORMAL + text.size * STEPS_A_SUBNORMAL_BYTE);
+    }
+    return number;
+}
+
 static lua_Number parse_slowly(const char *text, char **end)
 {
     char *stop;
-    const lua_Number number = strtod(text, &stop);
+    lua_Number number = strtod(text, &stop);
+    if (fabs(number) <= DBL_MIN && budget_current->rounds_exactly) {
+        number = parse_tiny(slice_of(text, (size_t)(stop - text)));
+    }
     budget_meter_later(STEPS_A_PARSE + (uint64_t)(stop - text) * STEPS_A_PARSED_BYTE +
                        steps_of_exponent(number));
     if (end != NULL) {

@@ -72,6 +72,7 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         bytes_put_u64(out, info->candidacy.manual_term);
         peer_body_put_text(out, info->access.password_hash, ACCESS_HASH_BYTES);
         peer_body_put_flag(out, info->access.needs_certificate);
+        bytes_put_u64(out, info->words_fingerprint);
     }
 }
 
@@ -137,6 +138,9 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
         peer_body_get_text(reader, out->access.password_hash, ACCESS_HASH_BYTES);
         out->access.needs_certificate = peer_body_get_flag(reader);
     }
+    if (bytes_left(reader) > 0) { /* Version 0.5.0 ends here. */
+        out->words_fingerprint = (uint32_t)bytes_get_u64(reader);
+    }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }
 
@@ -165,6 +169,7 @@ bool peer_body_get_node_info(struct bytes_reader *reader, struct peer_node_info 
     out->is_http_closed = false;
     out->placement = (struct placement){0};
     out->candidacy = (struct peer_candidacy){0};
+    out->words_fingerprint = 0;
     if (bytes_left(reader) > 0) {
         get_more_info(reader, out);
     }

@@ -113,6 +113,7 @@ struct peer_node_info {
     bool is_http_closed; /* it has no plain HTTP port, whatever address the Raft log records */
     struct placement placement;
     struct peer_candidacy candidacy;
+    uint32_t words_fingerprint; /* search/words/fingerprint.h; 0: it is not reported */
 };
 
 /* A snapshot is told from any other by all four together. */

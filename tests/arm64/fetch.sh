@@ -9,7 +9,7 @@ mkdir -p "${1:?the directory is missing}"
 root=$(cd "$1" && pwd)
 # The C library comes with the cross compiler. Of the others the static archives are linked.
 set -- libevent-dev liburing-dev libsqlite3-dev libjansson-dev liblua5.1-0-dev lua-cjson-dev \
-    lua-bitop-dev libssl-dev libxxhash-dev libcunit1-dev libstemmer-dev libutf8proc-dev
+    lua-bitop-dev libssl-dev libxxhash-dev libcunit1-dev libstemmer-dev
 [ "$(cat "$root/complete" 2>/dev/null)" != "$*" ] || exit 0
 
 mkdir -p "$root/apt/lists/partial" "$root/apt/archives/partial"

@@ -133,45 +133,32 @@ rule_libraries_stay_in_their_layers() {
         else if (/<zstd/ && layer != "cli") bad = "libzstd"
         else if (/<jansson/ && layer != "cli") bad = "jansson"
         else if (/<lua/ && layer != "script") bad = "Lua"
-        else if (/<(libstemmer|utf8proc)/ && layer != "search") bad = "the text libraries"
+        else if (/<libstemmer/ && layer != "search") bad = "libstemmer"
         else if (/<xxhash/ && layer != "base") bad = "libxxhash"
         else bad = ""
         if (bad != "") print FILENAME ":" FNR ": " bad " does not belong in src/" layer
     }' $headers $modules
 }
 
-# Memory is none of it: these may ask the system for some. Lua could do anything, but scripts do not
-# see what would (src/script/world.c).
-rule_pure_objects_call_nothing_impure() {
-    clock='time|clock|clock_.*|gettimeofday|ftime|localtime.*|gmtime.*|mktime|nanosleep|u?sleep'
-    chance='s?rand|rand_r|s?random|.*rand48|getrandom|getentropy|arc4random.*'
-    threads='pthread_.*|thrd_.*|mtx_.*|sem_.*'
-    files='f?open(at|64)?|fdopen|creat|close|p?readv?|p?writev?|lseek|f(data)?sync|rename|unlink|mmap'
-    stdio='v?f?printf|f?puts|f?putc|putchar|perror|fwrite|fread|fflush|std(out|err|in)|.*scanf'
-    network='socket|connect|bind|listen|accept4?|send(to|msg)?|recv(from|msg)?|poll|select|epoll_.*'
-    process='(secure_)?getenv|setlocale|localeconv|v?fork|exec[lv].*|signal|sigaction|exit|getpid'
-    libraries='sqlite3_.*|ev(ent|buffer|http|util|timer|dns|signal)?_.*|bufferevent_.*|json_.*|redis.*'
-    banned="$clock|$chance|$threads|$files|$stdio|$network|$process|$libraries"
-    # Our own JSON functions begin as jansson's do.
-    own=$(readelf -sW "$build/libkv.a" "$build/libcommand.a" 2>/dev/null |
-        awk '$5 == "GLOBAL" && $7 != "UND" && $8 ~ /^json_/ { printf " %s ", $8 }')
+rule_pure_layers_call_only_audited_library_functions() {
+    audited=tests/tidy/library_calls.txt
+    # Not nm: of objects that gcc is to optimise at the link, it leaves out printf and its kin.
     for directory in $pure; do
-        archive=$build/lib$directory.a
-        [ -f "$archive" ] || {
-            echo "$archive is not built"
-            continue
-        }
-        # Not nm: of objects that gcc is to optimise at the link, it leaves out printf and its kin.
-        undefined=$(readelf -sW "$archive" 2>&1) || echo "readelf cannot read $archive"
-        echo "$undefined" | awk -v banned="^($banned)\$" -v directory="$directory" -v own="$own" '
-            $1 == "File:" { object = $2; gsub(/.*\(|\)/, "", object) }
-            $7 == "UND" {
-                symbol = $8; sub(/@.*/, "", symbol)
-                if (object ~ /^(mem|arena)\.o$/ && symbol == "mmap") next
-                if (object == "lua.o" || index(own, " " symbol " ")) next
-                if (symbol ~ banned) print "src/" directory " (pure): " object " calls " symbol
-            }'
-    done
+        readelf -sW "$build/lib$directory.a" 2>/dev/null || echo "Unreadable: $build/lib$directory.a"
+    done | awk -v audited="$audited" '
+        FILENAME == audited { if ($1 !~ /^#/) for (i = 2; i <= NF; i++) allowed[$1 " " $i]; next }
+        $1 == "Unreadable:" { print $2 " is not built, or readelf cannot read it" }
+        $1 == "File:" { object = $2; gsub(/.*\/lib|\.o\)/, "", object); sub(/\.a\(/, "/", object) }
+        $5 == "GLOBAL" || $5 == "WEAK" { if ($(NF - 1) == "UND") calls[object " " $NF]; else own[$NF] }
+        END {
+            for (call in calls) {
+                split(call, part, " "); name = part[2]
+                if (name in own || name ~ /^__(asan|ubsan|tsan|sanitizer|gcov|aarch64)_/) continue
+                if (name ~ /^__.*_chk$/) name = substr(name, 3, length(name) - 6)
+                if (!(("* " name) in allowed) && !((part[1] " " name) in allowed))
+                    print part[1] ".o calls " name ", which " audited " does not allow there"
+            }
+        }' "$audited" - | sort
 }
 
 rule_headers_form_a_tree() {

@@ -1,10 +1,9 @@
 /* slot_stats.c -- see slot_stats.h. The errors have the words of Redis. */
 #include "client/discovery/slot_stats.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/sort.h"
 #include "client/node_commands.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/shard/shards.h"
@@ -152,8 +151,8 @@ void slot_stats_reply(struct session *session, const struct slot_stats_query *qu
         }
     }
     if (query->order != SLOT_STATS_BY_SLOT) {
-        qsort(rows, count, sizeof(*rows),
-              query->order == SLOT_STATS_ASCENDING ? compare_ascending : compare_descending);
+        sort_stable(rows, count, sizeof(*rows),
+                    query->order == SLOT_STATS_ASCENDING ? compare_ascending : compare_descending);
     }
     count = count < query->limit ? count : query->limit;
     reply_array(&session->reply, count);

@@ -1,9 +1,8 @@
 /* tracking_commands.c -- CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR. Error texts as in
  * Redis 7.0.
  */
-#include <stdlib.h>
-
 #include "base/number.h"
+#include "base/sort.h"
 #include "client/node_commands.h"
 #include "client/pubsub/pubsub.h"
 #include "client/pubsub/tracking.h"
@@ -120,7 +119,7 @@ static void get_prefixes(const struct session *session, struct prefixes *out)
 {
     out->count = session->subscriptions->counts[PUBSUB_PREFIX];
     pubsub_get_names(session, PUBSUB_PREFIX, out->names);
-    qsort(out->names, out->count, sizeof(out->names[0]), compare_names);
+    sort_stable(out->names, out->count, sizeof(out->names[0]), compare_names);
 }
 
 /* False after an error. */

@@ -1,9 +1,8 @@
 /* tracking_tell.c -- the messages of CLIENT TRACKING: see tracking.h. */
-#include <stdlib.h>
-
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "client/auth/identity.h"
 #include "client/client_memory.h"
 #include "client/executor_internal.h"
@@ -355,7 +354,8 @@ static void tell_group(struct session *session, void *context)
 static void tell_by_prefix(const struct tracking *tracking, struct changes *changes)
 {
     if (changes->matches_count > 0) {
-        qsort(changes->matches, changes->matches_count, sizeof(*changes->matches), compare_matches);
+        sort_stable(changes->matches, changes->matches_count, sizeof(*changes->matches),
+                    compare_matches);
     }
     uint32_t end = 0;
     for (uint32_t begin = 0; begin < changes->matches_count; begin = end) {

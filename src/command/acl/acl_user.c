@@ -1,6 +1,8 @@
 /* acl_user.c -- see acl_user.h. */
 #include "command/acl/acl_user.h"
 
+/* Unlike SHA256(), the low-level functions work with any OpenSSL configuration. */
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/sha.h>
 
 #include "base/assert.h"
@@ -10,7 +12,10 @@ void acl_hash_password(struct slice password, char hash[ACL_PASSWORD_BYTES])
 {
     static const char digits[] = "0123456789abcdef";
     uint8_t bytes[SHA256_DIGEST_LENGTH];
-    (void)SHA256(password.size == 0 ? (const uint8_t *)"" : password.bytes, password.size, bytes);
+    SHA256_CTX state;
+    (void)SHA256_Init(&state);
+    (void)SHA256_Update(&state, password.bytes, password.size);
+    (void)SHA256_Final(bytes, &state);
     for (size_t i = 0; i < sizeof(bytes); i++) {
         hash[2 * i] = digits[bytes[i] >> 4];
         hash[2 * i + 1] = digits[bytes[i] & 15];

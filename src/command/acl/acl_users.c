@@ -2,13 +2,12 @@
  * that made this user (u64), and his rules. */
 #include "command/acl/acl_users.h"
 
-#include <stdlib.h>
-
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kv/value.h"
 
 #define DEFAULT SLICE_LITERAL("default")
@@ -91,7 +90,7 @@ static int compare_names(const void *a, const void *b)
 
 void acl_users_sort(struct acl_users *users)
 {
-    qsort(users->rows, users->count, sizeof(struct acl_user *), compare_names);
+    sort_stable(users->rows, users->count, sizeof(struct acl_user *), compare_names);
     row_index_deinit(&users->unsorted);
 }
 
@@ -285,7 +284,7 @@ uint32_t acl_users_remove(struct acl_users *users, struct keyspace *keyspace,
         removed += is_there && !slice_equals(names[i], DEFAULT) &&
                    keyspace_delete(keyspace, KEYSPACE_LIBRARY, buf_slice(&key));
     }
-    qsort(places, removed, sizeof(*places), compare_places);
+    sort_stable(places, removed, sizeof(*places), compare_places);
     for (uint32_t i = 0; i < removed; i++) {
         uint32_t end = i + 1 < removed ? places[i + 1] : users->count;
         acl_user_destroy(users->rows[places[i]]);

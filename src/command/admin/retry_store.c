@@ -6,11 +6,10 @@
  */
 #include "command/admin/retry_store.h"
 
-#include <stdlib.h>
-
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/level.h"
+#include "base/sort.h"
 #include "base/state_row.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_limits.h"
@@ -367,7 +366,7 @@ static int compare_rows(const void *a, const void *b)
 static void put_merged(struct merged_rows *merged, struct answers answers, struct buf *out)
 {
     struct buf rows = {0};
-    qsort(merged->rows, merged->count, sizeof(*merged->rows), compare_rows);
+    sort_stable(merged->rows, merged->count, sizeof(*merged->rows), compare_rows);
     for (uint32_t i = 0; i < merged->count; i++) {
         if (i == 0 || merged->rows[i].number != merged->rows[i - 1].number ||
             merged->rows[i].request != merged->rows[i - 1].request) {

@@ -1,13 +1,12 @@
 /* random_positions.c -- random picks by position: see random_positions.h. */
 #include "command/collection/random_positions.h"
 
-#include <stdlib.h>
-
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/level.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "command/meter.h"
 
 enum {
@@ -31,7 +30,7 @@ static void pick_few(struct prng *prng, uint32_t *positions, uint32_t size, uint
         for (uint32_t i = found; i < count; i++) {
             positions[i] = (uint32_t)prng_below(prng, size);
         }
-        qsort(positions, count, sizeof(*positions), compare_positions);
+        sort_stable(positions, count, sizeof(*positions), compare_positions);
         found = 1;
         for (uint32_t i = 1; i < count; i++) {
             if (positions[i] != positions[found - 1]) {

@@ -4,9 +4,8 @@
  * Results that are not sorted come as Redis gives them: by cells around the center, in each by
  * score. Points at the same distance stay in that order when they are sorted.
  */
-#include <stdlib.h>
-
 #include "base/mem.h"
+#include "base/sort.h"
 #include "command/collection/geo_support.h"
 #include "command/command_extent.h"
 #include "command/command_handlers.h"
@@ -346,8 +345,8 @@ static void find(const struct command_context *context, const struct search *sea
     /* The first so many are the nearest. */
     bool is_sorted = search->order != SEARCH_UNSORTED || (search->count > 0 && !search->takes_any);
     if (is_sorted && results->count > 0 && !command_is_stopped(context)) {
-        qsort(results->found, results->count, sizeof(*results->found),
-              search->order == SEARCH_DESCENDING ? compare_descending : compare_ascending);
+        sort_stable(results->found, results->count, sizeof(*results->found),
+                    search->order == SEARCH_DESCENDING ? compare_descending : compare_ascending);
     }
     if (search->count > 0 && results->count > search->count) {
         results->count = (uint32_t)search->count;

@@ -2,9 +2,9 @@
  * difference, listed, stored and counted.
  */
 #include <math.h>
-#include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/sort.h"
 #include "command/collection/zset_support.h"
 #include "command/command_handlers.h"
 #include "command/meter.h"
@@ -207,8 +207,8 @@ static void put_smallest_first(struct combination *combination)
     for (uint32_t i = 0; i < combination->count; i++) {
         combination->operands[i].position = i;
     }
-    qsort(combination->operands, combination->count, sizeof(combination->operands[0]),
-          compare_operands);
+    sort_stable(combination->operands, combination->count, sizeof(combination->operands[0]),
+                compare_operands);
 }
 
 static void unite(struct combination *combination)

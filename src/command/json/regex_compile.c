@@ -3,7 +3,7 @@
 #include "base/min_max.h"
 #include "base/utf8.h"
 #include "command/json/regex_internal.h"
-#include "search/words/category.h"
+#include "search/words/unicode.h"
 
 enum {
     PATTERN_BYTES_MAX = 16 * 1024,

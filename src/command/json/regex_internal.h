@@ -34,7 +34,7 @@ struct regex_instruction {
     bool ignores_case;
 };
 
-/* The first of a range whose last is a set of categories (search/words/category.h). */
+/* The first of a range whose last is a set of categories (search/words/unicode.h). */
 #define REGEX_CATEGORIES UINT32_MAX
 
 struct regex_range {

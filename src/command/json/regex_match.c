@@ -3,7 +3,7 @@
 #include "base/utf8.h"
 #include "command/json/regex_internal.h"
 #include "command/meter.h"
-#include "search/words/category.h"
+#include "search/words/unicode.h"
 
 /* Stands before and after the text. */
 #define NO_CHARACTER UINT32_MAX

@@ -7,11 +7,10 @@
  */
 #include "command/rdb/rdb_convert.h"
 
-#include <stdlib.h>
-
 #include "base/hash.h"
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "command/admin/cluster_options.h"
 #include "command/search/catalog.h"
 #include "command/value_types.h"
@@ -304,7 +303,7 @@ static void free_buffers(struct writer *writer)
 static enum result prepare_heads(struct writer *writer)
 {
     if (writer->heads_count > 0) {
-        qsort(writer->heads, writer->heads_count, sizeof(*writer->heads), compare_heads);
+        sort_stable(writer->heads, writer->heads_count, sizeof(*writer->heads), compare_heads);
     }
     if (writer->output == NULL || !writer->has_uncounted || !writer->source->has_keys) {
         return RESULT_OK;

@@ -1,11 +1,10 @@
 /* search_codec.c -- see search_codec.h. */
 #include "command/rdb/search_codec.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/rdb.h"
+#include "base/sort.h"
 #include "command/search/catalog.h"
 #include "search/language.h"
 #include "search/words/synonyms.h"
@@ -248,7 +247,7 @@ static int compare_groups(const void *a, const void *b)
 static void put_updates(struct reading *reading, struct synonym *synonyms, uint32_t count)
 {
     struct buf update = {0};
-    qsort(synonyms, count, sizeof(*synonyms), compare_groups);
+    sort_stable(synonyms, count, sizeof(*synonyms), compare_groups);
     for (uint32_t i = 0; i < count; i++) {
         if (buf_size(&update) == 0) {
             const struct slice head[] = {reading->schema.name, synonyms[i].group};

@@ -6,10 +6,10 @@
 #include "command/scripting/function_store.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/sort.h"
 #include "command/command_support.h"
 #include "kv/value.h"
 
@@ -295,7 +295,7 @@ void function_store_visit(struct keyspace *keyspace, function_library_visitor *v
     size_t count = buf_size(&items) / sizeof(const struct item *);
     const struct item **sorted = (const struct item **)(void *)items.bytes;
     if (count > 0) {
-        qsort(sorted, count, sizeof(const struct item *), compare_items);
+        sort_stable(sorted, count, sizeof(const struct item *), compare_items);
     }
     for (size_t i = 0; i < count; i++) {
         struct slice key = keyspace_item_key(sorted[i]);

@@ -8,10 +8,10 @@
  */
 #include "command/scripting/script_store.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/level.h"
+#include "base/sort.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/types/list.h"
@@ -242,7 +242,7 @@ void script_store_flush(struct keyspace *keyspace)
     keyspace_for_each(keyspace, KEYSPACE_LIBRARY, gather, &keys);
     /* In one order on all nodes, whatever their tables look like. */
     if (buf_size(&keys) > 0) {
-        qsort(keys.bytes + keys.head, buf_size(&keys) / KEY_BYTES, KEY_BYTES, compare_keys);
+        sort_stable(keys.bytes + keys.head, buf_size(&keys) / KEY_BYTES, KEY_BYTES, compare_keys);
     }
     for (size_t i = 0; i < buf_size(&keys); i += KEY_BYTES) {
         (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY,

@@ -1,9 +1,8 @@
 /* key_routes.c -- see key_routes.h. */
 #include "command/search/key_routes.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
+#include "base/sort.h"
 
 void key_routes_deinit(struct key_routes *routes)
 {
@@ -31,7 +30,7 @@ uint32_t key_routes_add(struct key_routes *routes, struct text_list prefixes,
 {
     const size_t bytes = prefixes.count * sizeof(struct slice);
     struct slice *sorted = memcpy(mem_alloc(bytes), prefixes.items, bytes);
-    qsort(sorted, prefixes.count, sizeof(*sorted), compare_prefixes);
+    sort_stable(sorted, prefixes.count, sizeof(*sorted), compare_prefixes);
     routes->tree.memory = &routes->memory;
     routes->last_number++;
     struct search_work work = {0};

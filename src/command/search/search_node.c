@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "base/sort.h"
 #include "command/search/cursors.h"
 #include "command/search/search_node_internal.h"
 #include "kv/keyspace/keyspace_limits.h"
@@ -168,8 +169,8 @@ static void review_catalog(struct search_node *node)
         catalog_visit(node->site.keyspace, review_entry, &review);
     }
     if (review.indexes.count > 1) {
-        qsort(review.indexes.items, review.indexes.count, sizeof(struct live_index *),
-              compare_indexes);
+        sort_stable(review.indexes.items, review.indexes.count, sizeof(struct live_index *),
+                    compare_indexes);
     }
     for (uint32_t i = 0; i < node->indexes.count; i++) {
         struct live_index *index = node->indexes.items[i];

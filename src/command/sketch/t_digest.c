@@ -2,7 +2,6 @@
 #include "command/sketch/t_digest.h"
 
 #include <math.h>
-#include <stdlib.h>
 
 #include "base/double_bytes.h"
 #include "base/elementary.h"
@@ -10,6 +9,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/pause.h"
+#include "base/sort.h"
 #include "command/sketch/t_digest_cache.h"
 
 enum { HEADER_BYTES = 56, CENTROID_BYTES = 16, APPEND_STEPS = 6, LOGARITHM_STEPS = 200 };
@@ -155,7 +155,7 @@ static void swap(struct centroid *a, struct centroid *b)
     *b = kept;
 }
 
-/* A total order, so that every qsort gives the same bytes. */
+/* A total order, so that every sort gives the same bytes. */
 static int compare(const void *left, const void *right)
 {
     const struct centroid *a = left;
@@ -194,7 +194,7 @@ static void sort(struct centroid *range, uint32_t count, double lower_bound, uin
         count -= smaller + 1;
     }
     if (count > 2) {
-        qsort(range, count, sizeof(*range), compare);
+        sort_stable(range, count, sizeof(*range), compare);
     } else if (count == 2 && range[0].mean > range[1].mean) {
         swap(&range[0], &range[1]);
     }

@@ -1,8 +1,7 @@
 /* t_top_k.c -- the commands of top-k sketches, TOPK.*. */
-#include <stdlib.h>
-
 #include "base/mem.h"
 #include "base/pause.h"
+#include "base/sort.h"
 #include "command/command_handlers.h"
 #include "command/rdb/effects.h"
 #include "command/sketch/sketch_support.h"
@@ -187,7 +186,7 @@ static void list(struct command_context *context, struct top_k *top)
         }
     }
     if (command_spend(context, sketch_sort_steps(listed))) {
-        qsort(keys, listed, sizeof(*keys), compare_keys);
+        sort_stable(keys, listed, sizeof(*keys), compare_keys);
     }
     reply_array(context->reply, (uint64_t)listed * (has_counts ? 2 : 1));
     for (uint32_t i = 0; i < listed && !top_k_has_failed(top); i++) {

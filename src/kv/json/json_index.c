@@ -1,11 +1,10 @@
 /* json_index.c -- see json_index.h. */
 #include "kv/json/json_index.h"
 
-#include <stdlib.h>
-
 #include "base/hash.h"
 #include "base/min_max.h"
 #include "base/pause.h"
+#include "base/sort.h"
 
 enum {
     HASH_BITS = 21,
@@ -196,7 +195,7 @@ static bool sort_keys(struct key **sorted_keys, uint32_t count, struct names *na
             if (!json_pay(names->payer, (uint64_t)(end - first) * COLLISION_STEPS)) {
                 return false;
             }
-            qsort_r(keys + first, end - first, sizeof(*keys), compare_names, names);
+            sort_stable_with(keys + first, end - first, sizeof(*keys), compare_names, names);
             pause_after((uint64_t)(end - first) * PAUSE_ELEMENT_BYTES);
         }
     }

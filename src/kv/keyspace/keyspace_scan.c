@@ -1,10 +1,9 @@
 /* keyspace_scan.c -- walks over the keyspace: SCAN, KEYS, and the contents' hash. */
-#include <stdlib.h>
-
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/hash_slot.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/keyspace/keyspace_limits.h"
@@ -94,7 +93,7 @@ uint64_t keyspace_scan_alike(struct keyspace *keyspace, uint32_t database, uint6
     size_t count = buf_size(&gathering.items) / sizeof(struct item *);
     struct item **items = (struct item **)(void *)gathering.items.bytes;
     if (count > 0) {
-        qsort(items, count, sizeof(struct item *), compare_keys);
+        sort_stable(items, count, sizeof(struct item *), compare_keys);
     }
     for (size_t i = 0; i < count; i++) {
         visit(items[i], context);
@@ -136,7 +135,7 @@ void keyspace_visit_alike(const struct keyspace *keyspace, uint32_t database, st
         items[i].place = dict_scan_place(dict_hash(dict, item_key(items[i].item)) &
                                          (dict_cells_count(dict) - 1));
     }
-    qsort(items, count, sizeof(*items), compare_placed);
+    sort_stable(items, count, sizeof(*items), compare_placed);
     for (size_t i = 0; i < count; i++) {
         visit(items[i].item, context);
     }

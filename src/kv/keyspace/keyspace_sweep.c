@@ -6,9 +6,8 @@
  */
 #include "kv/keyspace/keyspace_cold.h"
 
-#include <stdlib.h>
-
 #include "base/min_max.h"
+#include "base/sort.h"
 #include "kv/keyspace/keyspace_internal.h"
 
 enum {
@@ -132,7 +131,7 @@ static void sweep_step(struct keyspace *keyspace)
         return;
     }
     cold->idle_rounds = 0;
-    qsort(sample, count, sizeof(*sample), compare_merits);
+    sort_stable(sample, count, sizeof(*sample), compare_merits);
     const uint32_t dropped =
         cold->bytes_max == 0 ? count : (count + SAMPLE_DIVISOR - 1) / SAMPLE_DIVISOR;
     for (uint32_t i = 0; i < dropped; i++) {

@@ -3,10 +3,9 @@
  */
 #include "kv/keyspace/large_containers.h"
 
-#include <stdlib.h>
-
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kv/types/container_types.h"
 #include "kv/types/type_table.h"
 
@@ -65,7 +64,8 @@ static bool sort_restored(struct large_containers *large)
 {
     bool are_distinct = true;
     if (!large->is_sorted && large->restored_count > 0) {
-        qsort(large->restored, large->restored_count, sizeof(large->restored[0]), compare_slots);
+        sort_stable(large->restored, large->restored_count, sizeof(large->restored[0]),
+                    compare_slots);
         for (uint32_t i = 1; i < large->restored_count; i++) {
             are_distinct = are_distinct && large->restored[i]->slot != large->restored[i - 1]->slot;
         }

@@ -4,9 +4,8 @@
  * So each chunk of its table notes how old the oldest in it is, until the chunk changes, and those
  * with nothing old enough are passed over.
  */
-#include <stdlib.h>
-
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kv/stream/stream_ids.h"
 
 struct idle_list {
@@ -31,7 +30,7 @@ static int compare(const void *a, const void *b)
 static void settle(struct idle_list *list)
 {
     if (list->count > 1) {
-        qsort(list->entries, list->count, sizeof(*list->entries), compare);
+        sort_stable(list->entries, list->count, sizeof(*list->entries), compare);
     }
     if (list->count_max > 0 && list->count >= list->count_max) {
         list->count = (uint32_t)list->count_max;

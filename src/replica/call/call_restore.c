@@ -1,9 +1,8 @@
 /* call_restore.c -- see call_restore.h. */
 #include "replica/call/call_restore.h"
 
-#include <stdlib.h>
-
 #include "base/level.h"
+#include "base/sort.h"
 #include "replica/apply/metering.h"
 #include "replica/call/calls_internal.h"
 #include "replica/call/decisions.h"
@@ -73,7 +72,7 @@ static void delete_rows(struct keyspace *keyspace, uint8_t letter)
     struct call_name *names = (struct call_name *)(void *)list.bytes;
     const size_t count = buf_size(&list) / sizeof(*names);
     if (count > 0) {
-        qsort(names, count, sizeof(*names), compare_names);
+        sort_stable(names, count, sizeof(*names), compare_names);
     }
     for (size_t i = 0; i < count; i++) {
         call_row_delete(keyspace, letter, &names[i]);

@@ -1,10 +1,9 @@
 /* lock_report.c -- see lock_report.h. */
 #include "replica/call/lock_report.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "base/sort.h"
 #include "command/command_keys.h"
 #include "replica/apply/exec_entry.h"
 #include "replica/call/calls_internal.h"
@@ -90,7 +89,7 @@ static void count_claims(struct lock_report *report, struct slice claims)
         return;
     }
     uint8_t *sorted = (uint8_t *)mem_copy_bytes(claims.bytes, claims.size);
-    qsort(sorted, count, CLAIM_BYTES, compare_claims);
+    sort_stable(sorted, count, CLAIM_BYTES, compare_claims);
     for (size_t i = 0; i < count; i++) {
         const uint8_t *claim = sorted + i * CLAIM_BYTES;
         uint32_t slot = claim_slot(bytes_read_u32(claim));

@@ -1,11 +1,10 @@
 /* locks.c -- see locks.h. */
 #include "replica/call/locks.h"
 
-#include <stdlib.h>
-
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/value.h"
@@ -555,7 +554,7 @@ void locks_load(struct replica *replica)
     locks_deinit(&replica->calls->locks);
     call_rows_visit(replica->keyspace, CALL_ROW_LOCK, load_row, &loading);
     if (loading.count > 0) {
-        qsort(loading.locks, loading.count, sizeof(struct lock *), compare_places);
+        sort_stable(loading.locks, loading.count, sizeof(struct lock *), compare_places);
     }
     for (uint32_t i = 0; i < loading.count; i++) {
         link_lock(&replica->calls->locks, loading.locks[i]);

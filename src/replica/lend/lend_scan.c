@@ -5,12 +5,11 @@
  * because it need not report a key that was added after the iteration began. For the same reason,
  * the shards answer as of that beginning, and need not try the writes of the loop.
  */
-#include <stdlib.h>
-
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/number.h"
+#include "base/sort.h"
 #include "command/across/across.h"
 #include "kv/keyspace/dict.h"
 #include "kv/keyspace/keyspace_slots.h"
@@ -119,7 +118,7 @@ static void list_window(struct lend_scratch *scratch)
         buf_append(&window->keys, &key, sizeof(key));
     }
     if (keys_count(window) > 0) {
-        qsort(keys_of(window), keys_count(window), sizeof(struct found_key), compare_places);
+        sort_stable(keys_of(window), keys_count(window), sizeof(struct found_key), compare_places);
     }
 }
 

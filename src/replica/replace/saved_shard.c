@@ -1,9 +1,8 @@
 /* saved_shard.c -- see saved_shard.h. */
 #include "replica/replace/saved_shard.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
+#include "base/sort.h"
 #include "kv/types/type_table.h"
 #include "wire/shard/shard_call.h"
 
@@ -84,7 +83,7 @@ static enum result begin_value(struct reader *reader, uint32_t parts_slot)
 {
     enum result result = visit_keys(reader);
     if (reader->parts_slot == 0 && reader->heads_count > 0) {
-        qsort(reader->heads, reader->heads_count, sizeof(*reader->heads), compare_heads);
+        sort_stable(reader->heads, reader->heads_count, sizeof(*reader->heads), compare_heads);
     }
     reader->parts_slot = parts_slot;
     if (result != RESULT_OK || reader->heads_used == reader->heads_count ||

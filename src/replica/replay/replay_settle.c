@@ -1,11 +1,10 @@
 /* replay_settle.c -- see replay_settle.h. */
 #include "replica/replay/replay_settle.h"
 
-#include <stdlib.h>
-
 #include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/sort.h"
 #include "replica/apply/metering.h"
 #include "replica/apply/script_permit.h"
 #include "replica/call/calls_internal.h"
@@ -236,7 +235,7 @@ enum result replay_settle(struct replay *replay, struct replay_shares *shares)
         }
     }
     if (shares->count > 0) {
-        qsort(shares->rows, shares->count, sizeof(*shares->rows), compare_shares);
+        sort_stable(shares->rows, shares->count, sizeof(*shares->rows), compare_shares);
     }
     replay_work(replay, apply_shares, shares);
     while (replica_is_paused(replica)) { /* its budget ends a script that never would */

@@ -7,11 +7,11 @@
 #include "replica/resources/eviction.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "base/sort.h"
 #include "command/command_events.h"
 #include "command/search/search_node.h"
 #include "kv/keyspace/keyspace_cost.h"
@@ -265,7 +265,7 @@ static uint64_t name_best(struct replica *replica, uint64_t wanted_bytes, uint32
     uint32_t count_max = count / replica->options.memory.samples;
     count_max = count_max == 0 && count > 0 ? 1 : count_max;
     if (count > 0) {
-        qsort(eviction->candidates, count, sizeof(*eviction->candidates), compare_merits);
+        sort_stable(eviction->candidates, count, sizeof(*eviction->candidates), compare_merits);
     }
     for (uint32_t i = 0; i < count_max && bytes < wanted_bytes; i++) {
         const struct victim *victim = &eviction->candidates[i];

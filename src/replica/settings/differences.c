@@ -50,6 +50,16 @@ static bool read_eviction(const struct peer_node_info *info, char value[VALUE_BY
     return info->name[0] != '\0';
 }
 
+static bool read_words(const struct peer_node_info *info, char value[VALUE_BYTES])
+{
+    (void)snprintf(value, VALUE_BYTES, "%08x", info->words_fingerprint);
+    return info->words_fingerprint != 0;
+}
+
+#define WORDS_NAME "the fingerprint of the stemmer and tokenizer"
+#define WORDS_REMEDY                                                                               \
+    "a search can find different documents on these nodes; install the same version of "           \
+    "libstemmer on all nodes, and restart them"
 #define CERTIFICATE_REMEDY "give all nodes the same value, and close the same plain ports on all"
 #define LEADERS_COUNTS                                                                             \
     "the leader's value applies to all nodes; run CONFIG SET on any node to set one value for all"
@@ -58,6 +68,7 @@ static const struct option options[] = {
     {"requirepass", "a node without it demands the others' password; set it on all nodes or none",
      read_password},
     {"tls-auth-clients", CERTIFICATE_REMEDY, read_certificate},
+    {WORDS_NAME, WORDS_REMEDY, read_words},
     /* As long as they are not the cluster's: shared_options.h. */
     {"maxmemory", LEADERS_COUNTS, read_memory},
     {"maxmemory-policy", LEADERS_COUNTS, read_eviction},
@@ -99,7 +110,8 @@ static bool is_compared(const struct replica *replica, const struct option *opti
     if (option->read == read_certificate) { /* earlier versions do not report it */
         return keyspace_level(replica->keyspace) >= LEVEL_ACCESS_RULES;
     }
-    return option->read == read_password || !replica->cluster_options.has_memory;
+    return option->read == read_password || option->read == read_words ||
+           !replica->cluster_options.has_memory;
 }
 
 /* A program that speaks TLS to this node may be unable to ask the nodes of such a shard itself. */
@@ -121,6 +133,25 @@ static void visit_shards(const struct replica *replica, replica_difference_visit
     }
 }
 
+/* Each shard compares its own members, so its leader can stand for them. */
+static void visit_words_of_shards(const struct replica *replica, replica_difference_visitor *visit,
+                                  void *context)
+{
+    const uint32_t own = replica->self_info.words_fingerprint;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        const struct shard_status *status = shards_status(replica, i);
+        if (status != NULL && status->words_fingerprint != 0 && status->words_fingerprint != own) {
+            char text[TEXT_BYTES];
+            (void)snprintf(text, sizeof(text),
+                           WORDS_NAME
+                           " is %08x here, and %08x on the leader of shard %u: " WORDS_REMEDY,
+                           own, status->words_fingerprint, i);
+            visit(text, context);
+            return;
+        }
+    }
+}
+
 void replica_visit_differences(const struct replica *replica, replica_difference_visitor *visit,
                                void *context)
 {
@@ -131,6 +162,7 @@ void replica_visit_differences(const struct replica *replica, replica_difference
         }
     }
     visit_shards(replica, visit, context);
+    visit_words_of_shards(replica, visit, context);
     if (replica->membership->strangers[0] != '\0') {
         (void)snprintf(text, sizeof(text),
                        "peers lists %s, which is not in this node's cluster: a node without data "

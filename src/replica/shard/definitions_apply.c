@@ -20,6 +20,7 @@
 
 #include "base/level.h"
 #include "base/min_max.h"
+#include "base/sort.h"
 #include "command/acl/acl_users.h"
 #include "command/admin/retry_store.h"
 #include "command/scripting/script_store.h"
@@ -181,7 +182,7 @@ static void sort_keys(struct keys *keys)
         buf_append(&keys->index, &key, sizeof(key));
     }
     if (keys->count > 0) {
-        qsort(keys->index.bytes, keys->count, sizeof(struct slice), compare_keys);
+        sort_stable(keys->index.bytes, keys->count, sizeof(struct slice), compare_keys);
     }
 }
 

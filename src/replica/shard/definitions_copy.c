@@ -10,11 +10,10 @@
  */
 #include "replica/shard/definitions_internal.h"
 
-#include <stdlib.h>
-
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/min_max.h"
+#include "base/sort.h"
 #include "command/acl/acl_reduce.h"
 #include "command/admin/cluster_options.h"
 #include "command/scripting/script_store.h"
@@ -140,7 +139,7 @@ static uint64_t put_rows(struct selection *selection, uint64_t version, struct b
     const struct item **items = (const struct item **)(void *)selection->items.bytes;
     size_t count = buf_size(&selection->items) / sizeof(const struct item *);
     if (count > 0) {
-        qsort(items, count, sizeof(const struct item *), compare_ages);
+        sort_stable(items, count, sizeof(const struct item *), compare_ages);
     }
     uint64_t last = 0;
     for (size_t i = 0; i < count; i++) {

@@ -160,6 +160,7 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
         .memory_limit_bytes = shard_status_memory_limit(replica),
         .needs_maxdata = cold_limit_is_needed(replica),
         .operations = reported->operations,
+        .words_fingerprint = replica->self_info.words_fingerprint,
         .has_access = true,
         .access = replica->access->members.rules,
         .is_access_complete = replica->access->members.is_complete};

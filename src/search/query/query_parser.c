@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/sort.h"
 
 /* The memory of a query is a list of blocks, with the newest first. */
 struct block {
@@ -83,7 +84,7 @@ static void sort_parameters(struct parser *parser)
             return;
         }
     }
-    qsort(parser->by_name, count, sizeof(const struct slice *), compare_names);
+    sort_stable(parser->by_name, count, sizeof(const struct slice *), compare_names);
     for (uint32_t i = 1; i < count; i++) {
         if (slice_equals(*parser->by_name[i - 1], *parser->by_name[i])) {
             search_fail(parser->error, "Duplicate parameter `%.*s`",

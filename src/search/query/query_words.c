@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/sort.h"
 #include "search/words/tokenizer.h"
 
 /* The result is valid until the next call. */
@@ -29,7 +30,7 @@ static void sort_stop_words(struct parser *parser)
         parser->stop_words[i] = parser_copy(parser, buf_slice(&folded));
     }
     buf_deinit(&folded);
-    qsort(parser->stop_words, words.count, sizeof(struct slice), compare_words);
+    sort_stable(parser->stop_words, words.count, sizeof(struct slice), compare_words);
 }
 
 /* word_is_stop_word scans the schema's own list, which is too slow for each word of a long query.

@@ -28,7 +28,10 @@ void stemmer_run(struct stemmer *stemmer, uint8_t language, struct slice word, s
     if (stemmer->algorithm == NULL || stemmer->language != language) {
         stemmer_deinit(stemmer);
         *stemmer = (struct stemmer){sb_stemmer_new(language_name(language), NULL), language};
-        ASSERT(stemmer->algorithm != NULL);
+    }
+    if (stemmer->algorithm == NULL) { /* the library lacks the language; see fingerprint.h */
+        buf_append_slice(out, word);
+        return;
     }
     const sb_symbol *bytes = sb_stemmer_stem(stemmer->algorithm, word.bytes, (int)word.size);
     ASSERT(bytes != NULL);

@@ -1,10 +1,9 @@
 /* synonyms.c -- see synonyms.h. */
 #include "search/words/synonyms.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "base/sort.h"
 #include "search/words/tokenizer.h"
 
 enum { OFFSET_BYTES = sizeof(uint32_t) };
@@ -90,7 +89,7 @@ static struct addition *fold_and_sort(struct text_list words, struct buf *folded
     for (uint32_t i = 0; i < words.count; i++) {
         additions[i].word.bytes = folded->bytes + additions[i].offset;
     }
-    qsort(additions, words.count, sizeof(*additions), compare_additions);
+    sort_stable(additions, words.count, sizeof(*additions), compare_additions);
     return additions;
 }
 

@@ -1,11 +1,10 @@
 /* tokenizer.c -- see tokenizer.h. */
 #include "search/words/tokenizer.h"
 
-#include <utf8proc.h>
-
 #include "base/bytes.h"
 #include "base/min_max.h"
 #include "base/utf8.h"
+#include "search/words/unicode.h"
 
 /* Steps are reported after this many bytes at the latest. */
 enum { STRETCH_BYTES = 1024 };
@@ -38,10 +37,8 @@ static size_t wide_separator_size(struct slice text, size_t offset)
     }
     struct slice rest = slice_of(text.bytes + offset, text.size - offset);
     const uint32_t code = utf8_take(&rest);
-    const utf8proc_category_t category = utf8proc_category((utf8proc_int32_t)code);
-    const bool separates = (category >= UTF8PROC_CATEGORY_PD && category <= UTF8PROC_CATEGORY_PO) ||
-                           (category >= UTF8PROC_CATEGORY_ZS && category <= UTF8PROC_CATEGORY_CC) ||
-                           code == ZERO_WIDTH_SPACE || code == BYTE_ORDER_MARK;
+    const bool separates =
+        unicode_is_separator(code) || code == ZERO_WIDTH_SPACE || code == BYTE_ORDER_MARK;
     return separates ? text.size - offset - rest.size : 0;
 }
 
@@ -98,7 +95,7 @@ struct slice word_take_chinese(struct slice *text)
 
 enum folding { FOLD_PLAINLY, FOLD_UNESCAPING, FOLD_PORTABLY };
 
-/* These ranges have gained no capital letter since Unicode 13, which utf8proc 2.6 has. */
+/* Stored suggestions and synonyms are folded only in these ranges. */
 static bool has_settled_case(uint32_t code)
 {
     return code < 0x1c80 || (code >= 0x1c90 && code < 0x2c2f) || (code >= 0xff21 && code <= 0xff3a);
@@ -119,11 +116,11 @@ static uint32_t compose(uint32_t code, struct slice *text)
 {
     while (may_combine(text->bytes, text->size)) {
         struct slice rest = *text;
-        utf8proc_int32_t pair[] = {(utf8proc_int32_t)code, (utf8proc_int32_t)utf8_take(&rest)};
-        if (utf8proc_normalize_utf32(pair, 2, UTF8PROC_COMPOSE | UTF8PROC_STABLE) != 1) {
+        const uint32_t composed = unicode_compose(code, utf8_take(&rest));
+        if (composed == 0) {
             break;
         }
-        code = (uint32_t)pair[0];
+        code = composed;
         *text = rest;
     }
     return code;
@@ -140,9 +137,8 @@ static inline size_t fold_character(struct slice text, size_t *offset, enum fold
         const uint32_t code = compose(utf8_take(&rest), &rest);
         if (text.size - rest.size > *offset + 1) {
             *offset = text.size - rest.size;
-            const uint32_t lower = folding == FOLD_PORTABLY && !has_settled_case(code)
-                                       ? code
-                                       : (uint32_t)utf8proc_tolower((utf8proc_int32_t)code);
+            const uint32_t lower =
+                folding == FOLD_PORTABLY && !has_settled_case(code) ? code : unicode_lower(code);
             return utf8_encode(lower == FINAL_SIGMA ? SIGMA : lower, out);
         }
     }

@@ -28,8 +28,7 @@ void word_fold(struct slice text, struct buf *out);
 /* As word_fold, for a text of any size. It reports its steps. */
 void word_fold_long(struct slice text, struct buf *out, struct search_work *work);
 
-/* As word_fold, for replicated state. It leaves out the rare scripts whose case depends on the
- * version of Unicode that a node's library has. */
+/* As word_fold, for replicated state. It leaves the case of some rare scripts unchanged. */
 void word_fold_portably(struct slice text, struct buf *out);
 
 /* Whether a folded word is one of the schema's stop words, or else of the default ones. */

@@ -146,7 +146,8 @@ struct shard_status {
     enum shard_obstacle obstacle;
     /* Sent with it: evict-at-safe-limit is no. A shard below that option's level has no copy. */
     bool refuses_safe_eviction;
-    bool needs_maxdata; /* sent only if it is true: its data does not fit into memory */
+    bool needs_maxdata;         /* its data does not fit into memory */
+    uint32_t words_fingerprint; /* of its leader; 0 up to version 0.5.0 */
 };
 
 void shard_status_encode(const struct shard_status *status, struct buf *out);

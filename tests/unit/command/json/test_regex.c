@@ -7,7 +7,7 @@
 #include "command/json/regex.h"
 #include "command/meter.h"
 #include "lib/unit.h"
-#include "search/words/category.h"
+#include "search/words/unicode.h"
 
 static const struct command_context unmetered;
 
@@ -177,7 +177,6 @@ UNIT_TEST(regex, matches_whole_texts_as_rfc_9485_says)
     }
 }
 
-/* If a newer utf8proc fails this, make category_of hide its changes. */
 UNIT_TEST(regex, the_categories_are_those_of_unicode_15_0)
 {
     const uint32_t others = category_find(SLICE_LITERAL("C")) & ~category_find(SLICE_LITERAL("Cf"));

@@ -5,6 +5,7 @@
 #include "search/words/stemmer.h"
 #include "search/words/synonyms.h"
 #include "search/words/tokenizer.h"
+#include "search/words/unicode.h"
 
 static bool splits_into(const char *text, const char *expected)
 {
@@ -29,6 +30,26 @@ UNIT_TEST(words, splits_unescapes_and_folds)
     CU_ASSERT(splits_into("a\\-b c\\ d e\\\\ f\\g\\", "a-b|c d|e\\|fg|"));
     CU_ASSERT(splits_into("ÄPFEL Ⱥ ПРИВЕТ 日本語", "äpfel|ⱥ|привет|日本語|"));
     CU_ASSERT(splits_into("A\xff\xc3 \xe2\x82", "a\xff\xc3|\xe2\x82|"));
+}
+
+/* The expected sums come from utf8proc 2.8, with which release 0.5.0 runs on Debian 12. */
+UNIT_TEST(words, case_and_compositions_are_those_of_stored_data)
+{
+    static const uint32_t marks[][2] = {{0x300, 0x37f}, {0x1140, 0x11ff}, {0x3080, 0x30bf}};
+    uint64_t lower = 0;
+    uint64_t composed = 0;
+    for (uint32_t code = 0; code <= 0x10ffff; code++) {
+        lower = lower * 31 + unicode_lower(code);
+        for (size_t i = 0; i < 3 && code < 0x3100; i++) {
+            for (uint32_t mark = marks[i][0]; mark <= marks[i][1]; mark++) {
+                const uint32_t joined = unicode_compose(code, mark);
+                composed = joined == 0 ? composed : composed * 31 + joined;
+            }
+        }
+    }
+    CU_ASSERT_EQUAL(lower, UINT64_C(0x5c88cc59417a5290));
+    CU_ASSERT_EQUAL(composed, UINT64_C(0xa8db04a81ac8832b));
+    CU_ASSERT(splits_into("\uac00\u11a7 \uac00\u11a8 \uac01\u11a8", "\uac00|\uac01|\uac01\u11a8|"));
 }
 
 UNIT_TEST(words, splits_at_the_spaces_and_punctuation_of_any_script)
