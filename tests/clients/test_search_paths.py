@@ -271,10 +271,13 @@ def test_a_transaction_that_writes_scores_and_pages_as_a_query_does(client):
 
 
 def test_every_kind_of_client_reads_a_large_cursor_in_a_script(cluster, client):
+    """The error in the last row keeps the cursor from loading all rows at once."""
+    client.pipeline(["HSET", f"doc:{n}", "price", "none" if n == DOCUMENTS - 1 else 1] for n in range(DOCUMENTS))
     client.pipeline(["HSET", f"doc:{n}", "body", "x" * 400_000] for n in range(DOCUMENTS))
     with Client(cluster.running(1).port) as cluster_client:
         for reader in (client, cluster_client):
-            _, cursor = reader.ask(*"FT.AGGREGATE docs * LOAD 1 @body WITHCURSOR COUNT 2".split())
+            _, cursor = reader.ask(*"FT.AGGREGATE docs * LOAD 2 @body @price SORTBY 1 @n APPLY @price+1 AS x".split(),
+                                   "WITHCURSOR", "COUNT", 2)
             assert reader.ask("EVAL", "return #redis.call('FT.CURSOR', 'READ', 'docs', ARGV[1])[1]", 0, cursor) == 3
             assert reader.ask("FT.CURSOR", "DEL", "docs", cursor) == b"OK"
 

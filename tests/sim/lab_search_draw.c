@@ -343,7 +343,7 @@ static void put_keys(struct lab_search *search, struct lab_query *query)
     }
 }
 
-/* Padding makes a result so large that its cursor loads the rows page by page. Those may then be
+/* Padding makes a result so large that its cursor may load the rows page by page. Those may then be
  * newer than the scan, so keys must not expire. */
 static void put_cursor(struct lab_search *search)
 {

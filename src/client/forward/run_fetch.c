@@ -2,6 +2,7 @@
 #include "client/forward/forward_internal.h"
 
 #include "client/client_memory.h"
+#include "replica/resources/memory_guard.h"
 
 /* The call whose answer has a share's replies in this phase; NULL: there is none. */
 static const struct open_call *find_source(const struct run *run, uint32_t position,
@@ -30,6 +31,22 @@ bool run_take_piece(struct run *run, struct large_replies *large, const struct c
     run->session->forwarding->fetched_bytes += large->bytes.capacity - capacity;
     client_memory_note(run->session);
     return has_more;
+}
+
+bool run_is_near_eviction(const struct run *run)
+{
+    const uint64_t bytes = run->session->executor->clients_bytes;
+    const uint64_t option = replica_options(run->replica)->clients_bytes_max;
+    return bytes > memory_guard_clients_bytes_max(run->replica) / 2 ||
+           (option != 0 && bytes > option - option / 8);
+}
+
+void run_drop_pieces(struct run *run, struct large_replies *large)
+{
+    run->session->forwarding->fetched_bytes -= large->bytes.capacity;
+    buf_deinit(&large->bytes);
+    large->is_whole = false;
+    client_memory_note(run->session);
 }
 
 /* A write may depend on the replies to its LOCK, and an element that a blocking command has popped

@@ -14,7 +14,7 @@
 #include "replica/resources/memory_guard.h"
 #include "wire/reply_reader.h"
 
-enum { MERGE_TURN_US = 2000 };
+enum { MERGE_TURN_US = 2000, OPTIONAL_TRIES_MAX = 3 };
 
 #define ERROR_TOO_MANY_RESULTS                                                                     \
     "OOM the search results of this script or transaction are too large for the memory of this "   \
@@ -185,6 +185,7 @@ static void ask(struct run *run, uint32_t count, bool may_skip)
     run_enter(run, PHASE_SEARCH);
     round->merged = round->questions;
     round->position = round->first;
+    round->drops_parts = false;
     put_queries(run, count, &commands, &briefs);
     const bool is_needed = buf_size(&commands) > 0 || !may_skip;
     const struct call call = {
@@ -232,16 +233,49 @@ void run_search_send(struct run *run)
 /* No shard waits for another, because it would drop its parts meanwhile. */
 static void fetch_pieces(struct run *run)
 {
-    for (uint32_t i = 0; i < run->search->shards_count; i++) {
-        struct searched_shard *shard = &run->search->shards[i];
-        if (calls_is_taken(shard->call) && calls_answer(shard->call)->whole_size != 0 &&
-            run_take_piece(run, &shard->large, calls_answer(shard->call))) {
-            const struct call fetch =
-                large_replies_question(&shard->large, calls_number(shard->call), CALL_READ);
+    struct search_round *round = run->search;
+    for (uint32_t i = 0; i < round->shards_count; i++) {
+        struct searched_shard *shard = &round->shards[i];
+        if (!calls_is_taken(shard->call) || calls_answer(shard->call)->whole_size == 0) {
+            continue;
+        }
+        const bool has_more = run_take_piece(run, &shard->large, calls_answer(shard->call));
+        struct call fetch =
+            large_replies_question(&shard->large, calls_number(shard->call), CALL_READ);
+        round->drops_parts |= search_inquiry_is_optional(&round->inquiries[round->first]) &&
+                              run_is_near_eviction(run);
+        if (round->drops_parts) {
+            run_drop_pieces(run, &shard->large);
+            fetch.token = calls_answer(shard->call)->whole_size; /* the shard then frees its part */
+        }
+        if (has_more) {
             large_replies_ask(run->replica, &shard->large, calls_shard(shard->call), &fetch, run);
             run->awaited++;
         }
     }
+}
+
+static bool has_lost_parts(const struct searched_shard *shard)
+{
+    return calls_answer(shard->call)->whole_size != 0 && !shard->large.is_whole;
+}
+
+/* Whether an optional round should give up. Parts that are lost again and again are probably too
+ * large for their shard to keep. */
+static bool gives_up_parts(const struct run *run)
+{
+    bool is_lost = false;
+    for (uint32_t i = 0; i < run->search->shards_count; i++) {
+        is_lost |= has_lost_parts(&run->search->shards[i]);
+    }
+    return is_lost && (run->search->drops_parts ||
+                       run->session->forwarding->tries.count >= OPTIONAL_TRIES_MAX ||
+                       replica_now_ms(run->replica) >= run_deadline_ms(run));
+}
+
+static bool fall_back(struct search_inquiry *inquiry)
+{
+    return search_inquiry_fall_back(inquiry) && search_inquiry_advance(inquiry);
 }
 
 /* Refuses the run unless every shard has sent its parts. */
@@ -250,7 +284,7 @@ static void take_answers(struct run *run)
     for (uint32_t i = 0; i < run->search->shards_count; i++) {
         struct searched_shard *shard = &run->search->shards[i];
         const struct call_answer *answer = calls_answer(shard->call);
-        const bool is_lost = answer->whole_size != 0 && !shard->large.is_whole;
+        const bool is_lost = has_lost_parts(shard);
         /* A lock that does not end is probably waiting for the shard that has failed. */
         if (answer->outcome != CALL_DONE && run->refusal == CALL_LOCKED) {
             run->refusal = CALL_DONE;
@@ -315,7 +349,7 @@ static void note_denial(struct run *run, struct command_context *context, struct
     buf_deinit(&records);
 }
 
-/* A shard's error becomes the reply. */
+/* A shard's error becomes the reply, unless the round is optional. */
 static enum merging merge_parts(struct run *run, struct command_context *context)
 {
     struct search_round *round = run->search;
@@ -338,6 +372,9 @@ static enum merging merge_parts(struct run *run, struct command_context *context
                                                                        : MERGING_IS_DONE;
         }
         if (reply_is_error(parts[i], "")) {
+            if (fall_back(inquiry)) {
+                return MERGING_ASKS_AGAIN;
+            }
             buf_append_slice(context->reply->out, parts[i]);
             note_denial(run, context, calls_answer(round->shards[i].call)->trace);
             return MERGING_IS_DONE;
@@ -535,8 +572,11 @@ enum search_progress run_search_advance(struct run *run)
         if (run->awaited > 0) {
             return SEARCH_WAITS;
         }
-        take_answers(run);
         run_enter(run, PHASE_MERGE);
+        if (gives_up_parts(run) && fall_back(&run->search->inquiries[run->search->first])) {
+            return ask_again(run, 1);
+        }
+        take_answers(run);
     }
     enum search_progress progress = SEARCH_HAS_FAILED;
     if (!run->session->is_open) {

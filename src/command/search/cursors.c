@@ -25,6 +25,7 @@ struct cursors {
     struct entry *entries[CURSORS_MAX];
     uint32_t count;
     uint64_t bytes;
+    uint64_t spare_bytes; /* the part of bytes in cursors with uses_spare_room */
     uint64_t room;
     uint64_t due_ms; /* no cursor is due earlier */
     struct prng prng;
@@ -46,7 +47,7 @@ void cursor_deinit(struct cursor *cursor)
     buf_deinit(&cursor->command);
 }
 
-/* A large buffer keeps its memory, because copying it would take long. */
+/* A large buffer only loses its unused end, because copying it would take long. */
 static void trim(struct buf *buf, size_t spare_max)
 {
     if (buf_size(buf) <= 2 * (size_t)CURSOR_SMALL_BYTES &&
@@ -55,6 +56,9 @@ static void trim(struct buf *buf, size_t spare_max)
         buf_append_slice(&copy, buf_slice(buf));
         buf_deinit(buf);
         *buf = copy;
+    } else if (buf->capacity > buf->tail + spare_max) {
+        buf->bytes = mem_realloc(buf->bytes, buf->tail);
+        buf->capacity = buf->tail;
     }
 }
 
@@ -64,14 +68,19 @@ static uint64_t count_bytes(const struct cursor *cursor, struct cursor_owner own
            cursor->keys.capacity + cursor->first_key.capacity + cursor->command.capacity;
 }
 
+static void set_bytes(struct cursors *cursors, struct entry *entry, uint64_t bytes)
+{
+    cursors->bytes += bytes - entry->bytes;
+    cursors->spare_bytes += entry->cursor.uses_spare_room ? bytes - entry->bytes : 0;
+    entry->bytes = bytes;
+}
+
 void cursors_note_change(struct cursors *cursors, struct cursor *cursor)
 {
     struct entry *entry = (struct entry *)cursor;
     trim(&cursor->rows, cursor->rows.capacity / 2 + SPARE_BYTES);
     trim(&cursor->keys, cursor->keys.capacity / 2 + SPARE_BYTES);
-    cursors->bytes -= entry->bytes;
-    entry->bytes = count_bytes(cursor, entry->owner);
-    cursors->bytes += entry->bytes;
+    set_bytes(cursors, entry, count_bytes(cursor, entry->owner));
 }
 
 void cursors_drop(struct cursors *cursors, struct cursor *cursor)
@@ -79,7 +88,7 @@ void cursors_drop(struct cursors *cursors, struct cursor *cursor)
     struct entry *entry = (struct entry *)cursor;
     cursors->entries[entry->position] = cursors->entries[--cursors->count];
     cursors->entries[entry->position]->position = entry->position;
-    cursors->bytes -= entry->bytes;
+    set_bytes(cursors, entry, 0);
     cursor_deinit(cursor);
     mem_free(entry);
 }
@@ -137,6 +146,12 @@ void cursors_set_room(struct cursors *cursors, uint64_t bytes)
     cursors->room = bytes;
 }
 
+uint64_t cursors_spare_room(struct cursors *cursors, uint64_t node_bytes, uint64_t now_ms)
+{
+    (void)cursors_expire(cursors, now_ms);
+    return minus_u64(min_u64(node_bytes, CURSORS_BYTES_MAX), cursors->bytes);
+}
+
 bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_owner owner,
                  uint64_t now_ms, struct search_error *error)
 {
@@ -145,7 +160,8 @@ bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_o
     const uint64_t bytes = count_bytes(cursor, owner);
     const uint64_t bytes_max = max_u64(cursors->room, CURSORS_BYTES_MAX);
     (void)cursors_expire(cursors, now_ms);
-    if (cursors->count == CURSORS_MAX || cursors->bytes + bytes > bytes_max) {
+    if (cursors->count == CURSORS_MAX ||
+        (!cursor->uses_spare_room && cursors->bytes - cursors->spare_bytes + bytes > bytes_max)) {
         return search_fail(error,
                            "Too many cursors allocated for index: this node keeps at most %d "
                            "cursors with %" PRIu64 " bytes; delete unused ones, or sort or group "
@@ -156,15 +172,13 @@ bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_o
         cursor->id = 1 + prng_below(&cursors->prng, ID_MAX);
     } while (find(cursors, cursor->id) != NULL);
     struct entry *entry = mem_alloc(sizeof(*entry) + owner.index.size + owner.user.size);
-    *entry = (struct entry){.cursor = *cursor,
-                            .due_ms = now_ms + cursor->idle_ms,
-                            .bytes = bytes,
-                            .position = cursors->count};
+    *entry = (struct entry){
+        .cursor = *cursor, .due_ms = now_ms + cursor->idle_ms, .position = cursors->count};
     entry->owner.index = copy_name(entry->names, owner.index);
     entry->owner.user = copy_name(entry->names + owner.index.size, owner.user);
     *cursor = (struct cursor){.id = cursor->id};
     cursors->entries[cursors->count++] = entry;
-    cursors->bytes += bytes;
+    set_bytes(cursors, entry, bytes);
     cursors->due_ms = min_u64(cursors->due_ms, entry->due_ms);
     return true;
 }

@@ -1,7 +1,8 @@
 /* cursors.h -- the rows of FT.AGGREGATE WITHCURSOR that clients have yet to read.
  *
- * The client's node keeps them, bounded in number, in bytes and in idle time. Of a large result it
- * keeps only keys, and loads their rows page by page (cursor_pages.h).
+ * The client's node keeps them, bounded in number, in bytes and in idle time. It keeps all rows
+ * of a large result only while it has spare room. Otherwise it keeps keys, and loads their rows
+ * page by page (cursor_pages.h).
  */
 #ifndef QUORUM_COMMAND_SEARCH_CURSORS_H
 #define QUORUM_COMMAND_SEARCH_CURSORS_H
@@ -14,7 +15,7 @@
 enum {
     CURSORS_MAX = 1024,
     CURSORS_BYTES_MAX = 256 * 1024 * 1024, /* unless the node has room for more */
-    CURSOR_SMALL_BYTES = 2 * 1024 * 1024,  /* rows of up to this size are loaded at once */
+    CURSOR_SMALL_BYTES = 2 * 1024 * 1024,  /* rows of up to this size need no spare room */
     CURSOR_IDLE_MS_MAX = 300000,
 };
 
@@ -43,6 +44,7 @@ struct cursor {
     struct buf command;   /* FT.AGGREGATE, as batch_put_command writes it */
     uint64_t changes;     /* counts the rounds that have added rows or keys */
     bool is_local;        /* it covers only this node's shard, which is one of several */
+    bool uses_spare_room; /* its bytes never cause another cursor to be refused */
 };
 
 /* Frees its buffers, and leaves them empty. */
@@ -59,8 +61,12 @@ struct cursor_owner {
     struct slice user;
 };
 
-/* All cursors together may take this many bytes, or CURSORS_BYTES_MAX if that is more. */
+/* The cursors without spare room may take this many bytes, or CURSORS_BYTES_MAX if that is more. */
 void cursors_set_room(struct cursors *cursors, uint64_t bytes);
+
+/* The bytes that a further cursor with uses_spare_room may take, if the node can spare this many
+ * for all cursors. */
+uint64_t cursors_spare_room(struct cursors *cursors, uint64_t node_bytes, uint64_t now_ms);
 
 /* Adds a cursor, gives it an ID, and takes ownership of its buffers. False: there is no room. */
 MUST_CHECK bool cursors_add(struct cursors *cursors, struct cursor *cursor,

@@ -7,10 +7,9 @@
 #include "command/search/cursor_pages.h"
 #include "command/search/ft_aggregate_collect.h"
 #include "command/search/search_fetch.h"
+#include "command/search/search_site.h"
 #include "search/aggregate/plan_narrow.h"
 #include "wire/entry_payload.h"
-
-enum { CURSOR_ROWS_DEFAULT = 1000 };
 
 static bool has_clause(const struct aggregate_request *request, enum clause_kind kind)
 {
@@ -177,8 +176,7 @@ static void begin_cursor(const struct aggregate_result *result, struct cursor *c
     *cursor = (struct cursor){
         .total = result->total,
         .is_local = parts->omits_shards,
-        .page_rows =
-            request->cursor_rows == 0 ? CURSOR_ROWS_DEFAULT : (uint64_t)request->cursor_rows,
+        .page_rows = aggregation_page_rows(&result->aggregation),
         .idle_ms = request->cursor_idle_ms == 0
                        ? CURSOR_IDLE_MS_MAX
                        : min_u64((uint64_t)request->cursor_idle_ms, CURSOR_IDLE_MS_MAX)};
@@ -227,12 +225,47 @@ static void refill(struct aggregate_result *result, struct cursor *cursor)
     move_bytes(&result->rows, &cursor->keys);
 }
 
-static bool open_cursor(const struct search_parts *parts, struct cursor *cursor,
-                        struct aggregate_page page)
+static uint64_t find_spare_room(const struct search_parts *parts)
 {
+    const struct search_host *host = &parts->site->host;
+    return cursors_spare_room(parts->cursors, host->find_query_room(host->context), parts->now_ms);
+}
+
+/* With part_bytes_max, the brief must be equal in every pass of the transaction. */
+static void ask_for_all_rows(const struct search_parts *parts)
+{
+    const uint64_t part_bytes_max = parts->inquiry->part_bytes_max;
+    const uint64_t room = part_bytes_max != 0 ? CURSORS_BYTES_MAX : find_spare_room(parts);
+    search_inquiry_ask(parts->inquiry,
+                       &(struct search_brief){.task = ROUND_ROWS,
+                                              .statistics = parts->brief.statistics,
+                                              .wanted = part_bytes_max,
+                                              .bytes_max = max_u64(room, CURSOR_SMALL_BYTES)});
+}
+
+static void ask_for_keys(const struct search_parts *parts)
+{
+    const struct search_brief keys = {.task = ROUND_KEYS, .statistics = parts->brief.statistics};
+    search_inquiry_ask(parts->inquiry, &keys);
+}
+
+static bool open_cursor(struct aggregate_result *result, struct cursor *cursor)
+{
+    const struct search_parts *parts = result->parts;
+    const struct aggregate_page page = cursor_find_page(cursor, parts->work);
     reply_array(parts->reply, 2);
     if (!ft_aggregate_reply(parts->reply, page, cursor->total, parts->work)) {
         return false;
+    }
+    /* The reply may have paused, so only now is it certain how much room there is. */
+    cursor->uses_spare_room = search_brief_is_optional(&parts->brief) ||
+                              (result->aggregation.must_be_small &&
+                               buf_size(&cursor->rows) - page.bytes.size > CURSOR_SMALL_BYTES);
+    if (cursor->uses_spare_room && !page.is_last &&
+        buf_size(&cursor->rows) > find_spare_room(parts)) {
+        move_bytes(&cursor->rows, &result->rows); /* which is freed with pauses */
+        ask_for_keys(parts);
+        return true;
     }
     bool is_good = true;
     if (!page.is_last && !parts->reply->is_cut) {
@@ -248,10 +281,9 @@ static bool open_cursor(const struct search_parts *parts, struct cursor *cursor,
 static bool finish_with_cursor(struct aggregate_result *result)
 {
     const struct search_parts *parts = result->parts;
-    const struct search_brief keys = {.task = ROUND_KEYS, .statistics = parts->brief.statistics};
     struct cursor *cursor = &parts->inquiry->draft;
     if (parts->kind == PART_REFUSED) {
-        search_inquiry_ask(parts->inquiry, &keys);
+        (parts->brief.task == ROUND_ANY ? ask_for_all_rows : ask_for_keys)(parts);
         return true;
     }
     if (parts->brief.number == 0) {
@@ -263,16 +295,7 @@ static bool finish_with_cursor(struct aggregate_result *result)
     if (cursor->changes == parts->brief.number) { /* a job that starts over repeats its round */
         refill(result, cursor);
     }
-    if (cursor_ask(cursor, parts->inquiry, parts->work)) {
-        return true;
-    }
-    const struct aggregate_page page = cursor_find_page(cursor, parts->work);
-    if (result->aggregation.must_be_small &&
-        buf_size(&cursor->rows) - page.bytes.size > CURSOR_SMALL_BYTES) {
-        search_inquiry_ask(parts->inquiry, &keys);
-        return true;
-    }
-    return open_cursor(parts, cursor, page);
+    return cursor_ask(cursor, parts->inquiry, parts->work) || open_cursor(result, cursor);
 }
 
 /* Meanwhile another client may have refilled or deleted the cursor. */

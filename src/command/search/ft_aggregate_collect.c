@@ -9,6 +9,7 @@
 
 #include "base/double_bytes.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "command/search/document_load.h"
 #include "command/search/ft_aggregate_reply.h"
 #include "command/search/search_fetch.h"
@@ -37,6 +38,13 @@ struct loader_list {
     uint32_t capacity;
 };
 
+/* The least that some rows will take in their cursor. */
+struct row_tally {
+    bool is_counting;
+    uint64_t rows;
+    uint64_t bytes;
+};
+
 struct collector {
     struct search_run *run;
     const struct aggregation *aggregation;
@@ -46,6 +54,7 @@ struct collector {
     uint32_t dialect;
     struct loader_list early;
     struct loader_list late;
+    struct row_tally completed;
 };
 
 static bool add_loader(struct collector *collector, uint32_t column)
@@ -156,11 +165,52 @@ static bool check_size(const struct collector *collector, bool is_large)
     return collector->run->kind != PART_REFUSED;
 }
 
+static size_t text_size(const struct datum *value)
+{
+    return value->kind == DATUM_TEXT ? value->text.size : 0;
+}
+
+/* Counts a row, and refuses an optional round once its cursor is certain to lack room. A result
+ * that ends within its first page needs none. */
+static bool check_room(const struct collector *collector, struct row_tally *tally,
+                       const struct datum *row)
+{
+    if (!tally->is_counting) {
+        return true;
+    }
+    const struct plan *plan = collector->plan;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < plan->properties_count; i++) {
+        const struct datum *value = &row[plan->properties[i].replied_column];
+        bytes +=
+            value->kind == DATUM_MISSING ? 0 : plan->properties[i].name.size + text_size(value);
+    }
+    tally->bytes += ROW_HEADER_BYTES +
+                    max_u64(bytes, plan->all_fields == 0 ? 0 : text_size(&row[plan->all_fields]));
+    if (++tally->rows >= aggregation_page_rows(collector->aggregation) &&
+        tally->bytes > collector->run->brief.bytes_max) {
+        collector->run->kind = PART_REFUSED;
+    }
+    return collector->run->kind != PART_REFUSED;
+}
+
+/* Refuses an optional round whose part is too large. Returns false after any refusal. */
+static bool check_part(const struct collector *collector)
+{
+    const struct search_brief *brief = &collector->run->brief;
+    if (search_brief_is_optional(brief) && brief->wanted != 0 &&
+        buf_size(collector->part) > brief->wanted) {
+        collector->run->kind = PART_REFUSED;
+    }
+    return collector->run->kind != PART_REFUSED;
+}
+
 static bool complete_row(void *context, struct datum *row)
 {
-    const struct collector *collector = context;
+    struct collector *collector = context;
     return check_size(collector, buf_size(collector->part) > CURSOR_SMALL_BYTES) &&
-           load_columns(collector, &collector->late, row);
+           check_part(collector) && load_columns(collector, &collector->late, row) &&
+           check_room(collector, &collector->completed, row);
 }
 
 static void describe_hit(const struct plan *plan, const struct hit *hit, struct datum *row)
@@ -202,9 +252,18 @@ static void delegate_limit(const struct plan *plan, const struct schema *schema,
     search->limit = plan_rows_wanted(step);
 }
 
-static bool keeps_all_rows(const struct plan *plan)
+static uint32_t find_first_arrange(const struct plan *plan)
 {
-    for (uint32_t i = 0; i < plan->steps_count; i++) {
+    uint32_t step = 0;
+    while (step < plan->steps_count && plan->steps[step].kind != STEP_ARRANGE) {
+        step++;
+    }
+    return step;
+}
+
+static bool keeps_all_rows(const struct plan *plan, uint32_t first_step)
+{
+    for (uint32_t i = first_step; i < plan->steps_count; i++) {
         if (plan->steps[i].kind == STEP_FILTER || plan->steps[i].limit != PLAN_NO_LIMIT) {
             return false;
         }
@@ -217,10 +276,13 @@ static bool push_matches(const struct collector *collector, struct index_search 
     struct pipeline *pipeline = collector->aggregation->pipeline;
     delegate_limit(collector->plan, collector->run->schema, search);
     const bool skips = search->limit != UINT64_MAX && search->first_key.size == 0;
-    const bool is_capped = collector->aggregation->must_be_small && keeps_all_rows(collector->plan);
+    const bool is_capped =
+        collector->aggregation->must_be_small && keeps_all_rows(collector->plan, 0);
     if (is_capped) {
         search->limit = SMALL_ROWS_MAX;
     }
+    struct row_tally pushed = {.is_counting = collector->completed.is_counting &&
+                                              keeps_all_rows(collector->plan, 0)};
     struct hits hits = {0};
     bool is_good = search_run_find(collector->run, search, &hits) &&
                    check_size(collector, is_capped && hits.total > hits.count);
@@ -231,6 +293,7 @@ static bool push_matches(const struct collector *collector, struct index_search 
         describe_hit(collector->plan, &hits.items[i], collector->row);
         is_good = load_columns(collector, &collector->early, collector->row) &&
                   pipeline_push(pipeline, collector->row) &&
+                  check_room(collector, &pushed, collector->row) &&
                   check_size(collector, pipeline_part_bytes(pipeline) > SMALL_MEMORY_BYTES);
     }
     if (skips) {
@@ -304,10 +367,14 @@ static bool collect(struct collector *collector, struct buf *part)
         return search_run_count_terms(run, &search, part);
     }
     run->kind = collector->plan->key_column != 0 ? PART_KEYS : PART_ROWS;
+    collector->completed.is_counting =
+        search_brief_is_optional(&run->brief) &&
+        keeps_all_rows(collector->plan, find_first_arrange(collector->plan));
     const bool is_good = push_matches(collector, &search) &&
                          pipeline_put_part(aggregation->pipeline, part, complete_row, collector);
-    if (run->kind == PART_REFUSED) {
-        buf_clear(part);
+    if (!check_part(collector)) {
+        datum_block_free(part->bytes, part->capacity, run->work);
+        buf_init(part);
         return true;
     }
     return is_good;

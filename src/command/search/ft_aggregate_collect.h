@@ -13,10 +13,18 @@ struct aggregation {
     struct query query;
     struct plan plan;
     struct pipeline *pipeline;
-    bool must_be_small; /* a large result is refused, so that its cursor can load it in pages */
+    bool must_be_small; /* a large result is refused, and gets a round of its own */
 };
 
 void aggregation_deinit(struct aggregation *aggregation);
+
+/* The rows in a page of its cursor. */
+static inline uint64_t aggregation_page_rows(const struct aggregation *aggregation)
+{
+    enum { CURSOR_ROWS_DEFAULT = 1000 };
+    const uint64_t rows = (uint64_t)aggregation->request.cursor_rows;
+    return rows == 0 ? CURSOR_ROWS_DEFAULT : rows;
+}
 
 /* Collects the part that the brief asks for. False: an error, or the work was stopped. */
 MUST_CHECK bool ft_aggregate_collect(struct search_run *run, const struct aggregation *aggregation,

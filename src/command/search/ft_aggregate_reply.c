@@ -6,7 +6,6 @@
 #include "command/search/ft_aggregate_reply.h"
 
 enum {
-    ROW_HEADER_BYTES = 12,
     FRAME_BYTES = 16, /* about what RESP adds to a name and its value */
 };
 

@@ -8,6 +8,8 @@
 #include "search/aggregate/plan.h"
 #include "wire/reply.h"
 
+enum { ROW_HEADER_BYTES = 12 };
+
 /* Appends a row that has left the pipeline. False: an error, or the work was stopped. */
 MUST_CHECK bool ft_aggregate_put_row(struct buf *rows, const struct plan *plan,
                                      const struct datum *row, struct search_work *work,

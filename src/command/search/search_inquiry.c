@@ -68,3 +68,21 @@ bool search_inquiry_brief(const struct search_inquiry *inquiry, struct search_br
     out->number = bytes_get_varint(&reader);
     return !reader.bad && task <= ROUND_LOAD;
 }
+
+bool search_inquiry_is_optional(const struct search_inquiry *inquiry)
+{
+    struct search_brief brief;
+    return search_inquiry_brief(inquiry, &brief) && search_brief_is_optional(&brief);
+}
+
+bool search_inquiry_fall_back(struct search_inquiry *inquiry)
+{
+    struct search_brief brief;
+    if (!search_inquiry_brief(inquiry, &brief) || !search_brief_is_optional(&brief)) {
+        return false;
+    }
+    cursor_deinit(&inquiry->draft);
+    search_inquiry_ask(inquiry,
+                       &(struct search_brief){.task = ROUND_KEYS, .statistics = brief.statistics});
+    return true;
+}

@@ -8,7 +8,8 @@
  *   most queries       PART_ROWS
  *   a late page        PART_KEYS and PART_LOADED. If a document of the page has changed in between,
  *                      the query starts over, and in the end it asks for PART_ROWS
- *   a large cursor     PART_REFUSED, and then PART_KEYS and PART_LOADED as the client reads
+ *   a large cursor     PART_REFUSED, and then PART_ROWS in an optional round. If that round fails,
+ *                      PART_KEYS and PART_LOADED follow as the client reads
  *
  * Below LEVEL_SEARCH_ROUNDS, shards get no brief, and always send PART_ROWS.
  *
@@ -37,7 +38,8 @@ struct search_brief {
     enum round_task task;
     struct slice statistics; /* of the whole index; empty: a shard uses its own */
     struct slice first_key;  /* ROUND_KEYS: lower keys are left out */
-    /* Of ROUND_LOAD. */
+    /* Of ROUND_LOAD. A ROUND_ROWS with bytes_max is optional: a shard may refuse it if the cursor's
+     * rows would exceed bytes_max, or if wanted is not 0 and the part would have more bytes. */
     struct slice keys;  /* each is a slice, followed by a slice with what PART_KEYS knew of it */
     struct slice marks; /* of the PART_KEYS; empty: the documents may have changed */
     uint64_t wanted;    /* a shard may stop after this many keys */
@@ -47,13 +49,19 @@ struct search_brief {
     uint64_t number; /* the failed attempts of a page, or cursor.changes */
 };
 
+static inline bool search_brief_is_optional(const struct search_brief *brief)
+{
+    return brief->task == ROUND_ROWS && brief->bytes_max != 0;
+}
+
 /* What the client's node keeps between rounds. Zeroed memory is a query without briefs. */
 struct search_inquiry {
     bool has_briefs;
     bool asks_again;
     struct buf brief;
-    struct buf next;     /* the brief of the further round */
-    struct cursor draft; /* the cursor that FT.AGGREGATE is about to open */
+    struct buf next;         /* the brief of the further round */
+    struct cursor draft;     /* the cursor that FT.AGGREGATE is about to open */
+    uint64_t part_bytes_max; /* in an optional round; 0: no limit */
     /* Of FT.CURSOR READ, whose rounds only refill a cursor, and make no reply. */
     uint64_t cursor_id;
     struct buf command; /* that the shards run in its place */
@@ -75,5 +83,11 @@ bool search_inquiry_advance(struct search_inquiry *inquiry);
 /* The result borrows from the inquiry. False: the brief is malformed. */
 MUST_CHECK bool search_inquiry_brief(const struct search_inquiry *inquiry,
                                      struct search_brief *out);
+
+/* Whether the present round is optional. */
+bool search_inquiry_is_optional(const struct search_inquiry *inquiry);
+
+/* If the present round is optional, asks for the round that replaces it, and returns true. */
+bool search_inquiry_fall_back(struct search_inquiry *inquiry);
 
 #endif

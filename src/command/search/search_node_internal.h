@@ -33,6 +33,7 @@ struct search_node {
     uint32_t jobs_count;
     uint32_t paused_count; /* jobs that have a fiber */
     uint64_t job_bytes;
+    uint64_t optional_bytes;   /* the part of job_bytes in optional rounds */
     uint64_t hurried_until_us; /* short queries have lately met paused ones */
     uint64_t paused_at_us;     /* the end of the last slice of those */
     bool has_completed;        /* a job has become done in this turn */
@@ -88,6 +89,7 @@ struct search_job {
     struct buf out;
     struct reply reply;
     uint64_t counted_bytes; /* its share of job_bytes */
+    bool is_optional;       /* its round is (search_inquiry.h) */
 
     uint64_t begun_ms;
     uint64_t timeout_at_ms;
@@ -121,6 +123,9 @@ struct cursors *search_node_cursors(struct search_node *node);
 struct search_job *search_job_create(const struct command_context *context,
                                      const struct search_form *form, struct live_index *index,
                                      struct text_list parts);
+
+/* Gives a new job the contents of an inquiry. */
+void search_job_take_inquiry(struct search_job *job, struct search_inquiry *inquiry);
 
 /* Begins the second stage, whose reply is meant for this one. */
 void search_job_begin_finish(struct search_job *job, const struct reply *reply);

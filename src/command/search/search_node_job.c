@@ -9,6 +9,7 @@
 #include "command/search/search_node_internal.h"
 #include "kv/keyspace/budgets.h"
 #include "kv/keyspace/keyspace_limits.h"
+#include "script/script.h"
 
 enum {
     JOBS_MAX = 16 * 1024, /* ERROR_TOO_MANY_JOBS names it */
@@ -26,12 +27,13 @@ bool search_job_is_in_time(struct search_job *job, uint64_t now_ms)
     return now_ms < job->timeout_at_ms || search_fail(&job->error, "Timeout limit was reached");
 }
 
-/* Such a job has no fiber, and its caller's meter lets the node pause. */
+/* Such a job has no fiber, and its caller's meter lets the node pause. An optional round pays
+ * half, so that steps are left for the rounds that replace it. */
 static bool pay_caller(struct search_job *job)
 {
     const uint64_t steps = job->task.work.steps - job->paid_steps;
     job->paid_steps += steps;
-    return command_spend(job->caller, steps) ||
+    return command_spend(job->caller, job->is_optional ? steps / 2 : steps) ||
            search_fail(&job->error, "ERR the command was stopped");
 }
 
@@ -53,7 +55,8 @@ static void look(struct search_work *work)
     }
     const uint64_t now_us = search_site_now_us(job->task.site);
     if (!search_job_is_in_time(job, now_us / 1000) ||
-        !(job->caller != NULL ? pay_caller(job) : is_within_steps(job))) {
+        ((job->caller == NULL || job->is_optional) && !is_within_steps(job)) ||
+        (job->caller != NULL && !pay_caller(job))) {
         work->is_stopped = true;
     } else if (job->caller == NULL && search_task_is_over(&job->task, now_us)) {
         fiber_pause(job->task.fiber);
@@ -65,6 +68,7 @@ static void count_bytes(struct search_job *job)
     const uint64_t bytes = sizeof(*job) + job->text_bytes +
                            max_u64(job->task.work.bytes, job->part.capacity + job->out.capacity);
     job->node->job_bytes += bytes - job->counted_bytes;
+    job->node->optional_bytes += job->is_optional ? bytes - job->counted_bytes : 0;
     job->counted_bytes = bytes;
 }
 
@@ -296,7 +300,9 @@ static void begin_wait(struct search_job *job)
 void search_job_run(struct search_job *job, uint64_t end_us)
 {
     struct search_node *node = job->node;
-    const uint64_t others = node->job_bytes - job->counted_bytes;
+    /* Other queries may take the memory of an optional round, which then fails when it grows. */
+    const uint64_t others =
+        node->job_bytes - job->counted_bytes - (job->is_optional ? 0 : node->optional_bytes);
     job->task.work.bytes_max =
         max_u64(minus_u64(search_site_query_room(&node->site), others), JOB_BYTES_MIN);
     if (job->state == JOB_READY && !job->is_finishing && job->contents == NULL) {
@@ -381,6 +387,9 @@ static void set_budget(struct search_job *job, const struct command_context *con
     struct meter whole;
     meter_init(&whole, context->keyspace, NULL, NULL);
     job->steps_max = meter_steps_left(context->meter != NULL ? context->meter : &whole);
+    if (context->meter != NULL && context->meter->script != NULL) {
+        job->steps_max = minus_u64(job->steps_max, script_engine_steps(context->meter->script));
+    }
     job->steps_option = keyspace_budgets(context->keyspace)->steps_max;
 }
 
@@ -419,6 +428,13 @@ struct search_job *search_job_create(const struct command_context *context,
     return job;
 }
 
+void search_job_take_inquiry(struct search_job *job, struct search_inquiry *inquiry)
+{
+    job->inquiry = search_inquiry_take(inquiry);
+    job->is_optional = search_inquiry_is_optional(&job->inquiry);
+    job->node->optional_bytes += job->is_optional ? job->counted_bytes : 0;
+}
+
 bool search_job_is_done(const struct search_job *job)
 {
     return job->state == JOB_DONE;
@@ -440,6 +456,7 @@ void search_job_end(struct search_job *job)
         schema_destroy(job->schema);
     }
     job->node->job_bytes -= job->counted_bytes;
+    job->node->optional_bytes -= job->is_optional ? job->counted_bytes : 0;
     job->node->jobs_count--;
     list_remove(&job->link);
     search_inquiry_deinit(&job->inquiry);

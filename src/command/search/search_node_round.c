@@ -130,9 +130,11 @@ enum part_kind search_part_kind(struct slice part)
                : (enum part_kind)part.bytes[part.size - 1];
 }
 
-static bool fits_task(enum part_kind kind, enum round_task task)
+static bool fits_task(enum part_kind kind, const struct search_brief *brief)
 {
-    return kind == PART_REFUSED ? task == ROUND_ANY || task == ROUND_LOAD
+    const enum round_task task = brief->task;
+    return kind == PART_REFUSED
+               ? task == ROUND_ANY || task == ROUND_LOAD || search_brief_is_optional(brief)
            : task == ROUND_ANY  ? kind != PART_LOADED
            : task == ROUND_ROWS ? kind == PART_ROWS
            : task == ROUND_KEYS ? kind == PART_KEYS
@@ -146,7 +148,7 @@ static bool take_trailers(struct search_parts *parts, struct slice *bodies, uint
     for (uint32_t i = 0; i < count; i++) {
         const struct slice part = parts->parts.items[i];
         const enum part_kind kind = search_part_kind(part);
-        if (part.size < TRAILER_BYTES || !fits_task(kind, parts->brief.task) ||
+        if (part.size < TRAILER_BYTES || !fits_task(kind, &parts->brief) ||
             (i > 0 && kind != parts->kind && kind != PART_REFUSED && parts->kind != PART_REFUSED)) {
             return false;
         }

@@ -86,6 +86,18 @@ static bool has_failed(const struct search_job *job)
     return job->error.text[0] != '\0';
 }
 
+/* Replaces the error of an optional round with a further round, and then returns true. The error of
+ * a shard's part is left to the client's node. */
+static bool fall_back(struct search_job *job)
+{
+    if (job->state != JOB_DONE || !has_failed(job) || job->slots != NULL ||
+        !search_inquiry_fall_back(&job->inquiry)) {
+        return false;
+    }
+    job->error.text[0] = '\0';
+    return true;
+}
+
 /* Replies and ends the job if it is done. Unless inquiry is NULL, it then gets the job's. */
 static void conclude(const struct command_context *context, struct search_job *job,
                      struct search_inquiry *inquiry)
@@ -183,7 +195,7 @@ static struct search_job *begin_round(const struct command_context *context,
         search_inquiry_deinit(inquiry);
         return NULL;
     }
-    job->inquiry = search_inquiry_take(inquiry);
+    search_job_take_inquiry(job, inquiry);
     job->applied_index = keyspace_applied_index(context->keyspace);
     job->horizon_ms =
         waits_for_expiry(&job->inquiry) ? keyspace_probe_horizon_ms(context->keyspace) : INT64_MIN;
@@ -255,7 +267,7 @@ void search_query_run(struct command_context *context, struct search_inquiry *in
         return;
     }
     job = find_job(context, job, index, inquiry);
-    while (job != NULL && advance(context, job, end_us)) {
+    while (job != NULL && (advance(context, job, end_us) || fall_back(job))) {
         struct search_inquiry further = search_inquiry_take(&job->inquiry);
         (void)search_inquiry_advance(&further);
         search_job_end(job);
@@ -336,7 +348,7 @@ static struct search_job *begin_merge(const struct command_context *context,
         return NULL;
     }
     job->schema = schema;
-    job->inquiry = search_inquiry_take(inquiry);
+    search_job_take_inquiry(job, inquiry);
     search_job_begin_finish(job, context->reply);
     return job;
 }
@@ -352,6 +364,7 @@ void search_merge(struct command_context *context, struct text_list parts,
     }
     if (job != NULL) {
         search_jobs_advance(job, search_site_now_us(job->task.site) + SEARCH_SLICE_US);
+        (void)fall_back(job);
         conclude(context, job, inquiry);
     }
 }

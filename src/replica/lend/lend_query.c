@@ -5,11 +5,14 @@
  * state, so the nodes' indexes need not agree.
  */
 #include "base/hash.h"
+#include "base/level.h"
+#include "base/min_max.h"
 #include "command/search/catalog.h"
 #include "command/search/ft_define.h"
 #include "command/search/search_node.h"
 #include "replica/lend/lend_internal.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shards.h"
 #include "wire/reply_reader.h"
 
 #define INDEX_IS_NOT_READY                                                                         \
@@ -34,7 +37,7 @@ static void ask_for_parts(struct lend_scratch *scratch, const struct routed *rou
     }
 }
 
-/* A shard's error becomes the reply. */
+/* A shard's error becomes the reply, unless the round is optional. */
 static void merge_parts(const struct lend_scratch *scratch, struct command_context *query,
                         struct slice replies, struct search_inquiry *inquiry)
 {
@@ -42,7 +45,9 @@ static void merge_parts(const struct lend_scratch *scratch, struct command_conte
     for (uint32_t i = 0; i < scratch->lenders_count; i++) {
         parts[i] = reply_take_whole(&replies);
         if (reply_is_error(parts[i], "")) {
-            buf_append_slice(query->reply->out, parts[i]);
+            if (!search_inquiry_fall_back(inquiry)) {
+                buf_append_slice(query->reply->out, parts[i]);
+            }
             return;
         }
         parts[i] = reply_take(&parts[i]).text;
@@ -50,20 +55,46 @@ static void merge_parts(const struct lend_scratch *scratch, struct command_conte
     search_merge(query, (struct text_list){parts, scratch->lenders_count}, inquiry);
 }
 
+/* A lack of memory would end the whole transaction, which holds up to four copies of each part. An
+ * optional round therefore gets an eighth of the budget, and half of maxmemory-clients. */
+static uint64_t find_part_bytes_max(const struct lend_scratch *scratch)
+{
+    const uint64_t budget = min_u64(scratch->memory.budget, scratch->memory.shards_budget) / 8;
+    const uint64_t option = scratch->replica->options.clients_bytes_max / 2;
+    return 1 +
+           (option == 0 ? budget : min_u64(budget, option)) / max_u32(scratch->lenders_count, 1);
+}
+
+static bool affords_optional_round(struct lend_scratch *scratch)
+{
+    return shards_are_at_level(scratch->replica, LEVEL_BOUNDED_CURSORS) &&
+           lend_charge(scratch, scratch->memory.budget / 2) == NULL;
+}
+
 /* A merge may open a cursor, so none runs for a guess. */
 static void run_rounds(struct lend_scratch *scratch, const struct routed *routed,
                        struct command_context *query, struct slice definition)
 {
     struct search_inquiry inquiry = {.has_briefs = true,
+                                     .part_bytes_max = find_part_bytes_max(scratch),
                                      .begun_us = replica_monotonic_us(scratch->replica)};
     struct buf head = {0};
     struct buf replies = {0};
     do {
+        if (search_inquiry_is_optional(&inquiry) && !affords_optional_round(scratch)) {
+            (void)search_inquiry_fall_back(&inquiry);
+            continue;
+        }
         buf_clear(&head);
         buf_clear(&replies);
         bytes_put_slice(&head, buf_slice(&inquiry.brief));
         bytes_put_slice(&head, definition);
+        struct meter *meter = search_inquiry_is_optional(&inquiry) ? query->meter : NULL;
+        const uint64_t steps_max = meter == NULL ? 0 : meter->steps + meter_steps_left(meter) / 4;
         ask_for_parts(scratch, routed, buf_slice(&head), &replies);
+        if (meter != NULL) { /* steps must be left for the rounds that may replace this one */
+            meter->steps = min_u64(meter->steps, steps_max);
+        }
         if (scratch->is_guessing || scratch->is_stopped) {
             reply_null(query->reply);
         } else {

@@ -6,6 +6,7 @@
 #include "lib/unit.h"
 #include "sim/lab_search.h"
 #include "unit/client/forward/forward_lab.h"
+#include "unit/client/search/spare_room.h"
 #include "unit/replica/three_nodes.h"
 #include "wire/reply_reader.h"
 
@@ -130,6 +131,9 @@ static struct lab_search_figures run_seed(uint64_t seed)
     for (uint32_t i = 0; i < ROUNDS && problem == NULL; i++) {
         const uint32_t node = (uint32_t)prng_below(&prng, 3);
         round.client = round.has_shards ? shard_lab_client(node) : &clients[node];
+        if (node > 0) {
+            use_up_spare_room(round.client->node->replica);
+        }
         problem = run_round(search, &round);
         run_for(&round, prng_below(&prng, 2) * prng_below(&prng, PAUSE_MS_MAX));
     }

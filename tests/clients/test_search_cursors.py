@@ -1,0 +1,111 @@
+"""test_search_cursors.py -- a large cursor shows one instant if its node has room, and otherwise still works."""
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lib.cluster import eventually
+
+OPTIONS = ["--request-timeout=60000"]
+NOTES = "n" * 10_000
+
+
+class Bank:
+    """Accounts of 10 KB that all have the same balance at any instant."""
+
+    def __init__(self, cluster, count=900, kind="HASH"):
+        self.client, self.kind = cluster.client(1), kind
+        self.keys = sorted(b"account:%d" % i for i in range(count))
+        root = "$." * (kind == "JSON")
+        self.query = ["FT.AGGREGATE", "accounts", "*", "LOAD", 3, "@__key", "@balance", root + "notes"]
+        self.client.ask("FT.CREATE", "accounts", "ON", kind, "SCHEMA", root + "balance", "AS", "balance", "NUMERIC")
+        for first in range(0, count, 100):
+            assert set(self.client.pipeline(
+                ("JSON.SET", key, "$", json.dumps({"balance": 0, "notes": NOTES})) if root else
+                ("HSET", key, "balance", 0, "notes", NOTES) for key in self.keys[first:first + 100])) <= {2, b"OK"}
+
+    def pay(self):
+        self.client.pipeline(("JSON.NUMINCRBY", key, "$.balance", 1) if self.kind == "JSON" else
+                             ("HINCRBY", key, "balance", 1) for key in self.keys)
+
+    def open(self, steps="", way="alone", client=None):
+        client = client or self.client
+        query = [*self.query, *steps.split(), "WITHCURSOR", "COUNT", 50]
+        if way == "alone":
+            return client.ask(*query)
+        if way == "script":
+            return client.ask("EVAL", "return redis.call(unpack(ARGV))", 0, *query)
+        other = ["SET", "other", 1] if way == "write" else ["PING"]
+        return client.pipeline([["MULTI"], other, query, ["EXEC"]])[-1][-1]
+
+    def balances(self, reply):
+        """Reads a cursor to its end, and checks that it has each account once."""
+        rows = [row[1:4:2] for row in reply[0][1:]]
+        while reply[1] != 0:
+            reply = self.client.ask("FT.CURSOR", "READ", "accounts", reply[1])
+            rows += [row[1:4:2] for row in reply[0][1:]]
+        assert sorted(key for key, _ in rows) == self.keys
+        return {int(balance) for _, balance in rows}
+
+
+WAYS = ["alone", "script", "read", "write"]
+
+
+@pytest.mark.parametrize("kind, is_cold", [("HASH", False), ("JSON", False),
+                                           pytest.param("HASH", True, marks=pytest.mark.long)])
+def test_each_of_several_cursors_shows_its_own_instant(new_cluster, kind, is_cold):
+    cluster = new_cluster(1, OPTIONS + ["--maxmemory=8mb", "--maxdata=1gb"] * is_cold)
+    bank = Bank(cluster, 900 * (len(cluster.shards) if is_cold else 1), kind)
+    if is_cold:
+        eventually("values are cold", lambda: int(cluster.running().info("memory")["cold_keys"]) > 0)
+    replies = []
+    for steps, way in zip(["", "SORTBY 2 @__key DESC", "FILTER @balance>=0", "LIMIT 0 100000"], WAYS):
+        replies.append(bank.open(steps, way))
+        bank.pay()
+    bank.client.ask("DEL", *bank.keys[::7])
+    assert [bank.balances(reply) for reply in replies] == [{0}, {1}, {2}, {3}]
+
+
+@pytest.mark.parametrize("option, value", [("command-max-steps", 2_000_000), ("maxmemory-clients", "4mb")])
+def test_a_cursor_works_within_limits_that_its_whole_result_exceeds(new_cluster, shards, option, value):
+    bank = Bank(new_cluster(1, OPTIONS), 1800)
+    bank.client.ask("CONFIG", "SET", option, value)
+    replies = [bank.open(way=way) for way in WAYS]
+    bank.pay()
+    is_kept = option == "maxmemory-clients" and shards == 1  # only the parts of shards count as a client's memory
+    assert [bank.balances(reply) for reply in replies] == [{0} if is_kept else {0, 1}] * len(WAYS)
+
+
+@pytest.mark.long
+def test_a_small_node_opens_more_cursors_than_it_can_keep(new_cluster):
+    cluster = new_cluster(1, OPTIONS)
+    for node in cluster.nodes:
+        node.wrapper = ["prlimit", f"--data={256 << 20}"]
+        node.restart()
+    cluster.settle()
+    bank = Bank(cluster)
+
+    def open_one(_):
+        with cluster.client(1) as client:
+            return bank.open(client=client)
+
+    first = bank.open()
+    with ThreadPoolExecutor(8) as pool:
+        others = list(pool.map(open_one, range(24)))
+    others += [bank.open(way=way) for way in WAYS * 3]
+    bank.pay()
+    assert bank.balances(first) == {0} and bank.balances(others.pop()) == {0, 1}
+    assert set(bank.client.pipeline(("FT.CURSOR", "DEL", "accounts", cursor) for _, cursor in others)) == {b"OK"}
+    again = bank.open()
+    bank.pay()
+    assert bank.balances(again) == {1}
+
+
+@pytest.mark.long
+def test_a_cursor_keeps_up_to_256_mb_and_leaves_other_cursors_their_room(new_cluster):
+    bank = Bank(new_cluster(1, OPTIONS), 26_000)
+    replies = [bank.open("APPLY @notes AS twice"), bank.open(), bank.open()]
+    assert all(bank.open("LIMIT 0 190")[1] != 0 for _ in range(20))
+    bank.pay()
+    assert [bank.balances(reply) for reply in replies] == [{0, 1}, {0}, {0, 1}]
