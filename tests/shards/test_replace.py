@@ -265,7 +265,9 @@ def test_neither_a_twin_nor_a_clock_step_leads_to_other_data(build, tmp_path):
             return replace(cluster, 1, new, "--from", *words, status=status)
         assert "another cluster" in run(tmp_path / "staging", "-y", status=1)
         assert "earlier nodes" not in run(archive, "--dry-run")
-        for source in (tmp_path / "production", origin):
+        frame = subprocess.check_output(["zstd", "-c", origin])
+        (downloaded := tmp_path / "downloaded").write_bytes(b"QARC\2z" + frame)
+        for source in (tmp_path / "production", origin, downloaded):
             run(source, "--dry-run")
         offers = re.findall(r"--until (\S+)", run(archive, "--until", f"@{times[0]}", "-y", status=4))
         assert len(offers) == 2 and "the data of" in run(archive, "--until", offers[0], "--dry-run")

@@ -13,7 +13,7 @@
 #include "cli/archive/archive_tree.h"
 #include "cli/ctl_text.h"
 
-#define MAGIC SLICE_LITERAL("QARC")
+#define MAGIC SLICE_LITERAL(ARCHIVE_MAGIC)
 #define CLUSTER_PREFIX "cluster-"
 #define DAMAGE_REMEDY                                                                              \
     "; repair that from a copy of the archive, or use a time that quorumctl verify lists as "      \

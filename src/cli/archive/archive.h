@@ -34,7 +34,8 @@
 #include "wire/shard/shard_state.h"
 
 #define ARCHIVE_ID_NAME "quorum-archive"
-#define ARCHIVE_COMPRESSED SLICE_LITERAL("QARC\2z")
+#define ARCHIVE_MAGIC "QARC"
+#define ARCHIVE_COMPRESSED SLICE_LITERAL(ARCHIVE_MAGIC "\2z")
 #define ARCHIVE_MOVE_ADVICE "run quorumctl backup --forget, and archive to a new location"
 
 enum { ARCHIVE_NAME_BYTES = 256, ARCHIVE_ERROR_BYTES = 2048 };

@@ -12,7 +12,6 @@
 
 enum {
     MANIFEST_BYTES_MAX = 8 << 20,
-    BACKUP_RATIO_MAX = 1000,
     /* Twice the threads, so that one slow download does not leave the others idle. */
     AHEAD_OBJECTS = 2 * STORE_PREFETCH_THREADS,
 };
@@ -23,7 +22,7 @@ static uint64_t contents_bytes_max(const struct archive_tree *tree,
 {
     const bool is_single = tree->kind == ARCHIVE_LOG && object->key == object->detail;
     return ARCHIVE_CONTENTS_BYTES + (is_single ? (uint64_t)LIMIT_ENTRY_BYTES : 0) +
-           (tree->kind == ARCHIVE_BACKUPS ? BACKUP_RATIO_MAX * object->size : 0);
+           (tree->kind == ARCHIVE_BACKUPS ? ARCHIVE_BACKUP_RATIO_MAX * object->size : 0);
 }
 
 /* ---- Writing ---- */

@@ -101,7 +101,7 @@ MUST_CHECK bool archive_tree_find_last(const struct archive_tree *tree, uint64_t
 /* ---- Contents (archive_contents.c) ---- */
 
 /* A compressed object may expand to this size, or further if it is a backup or one log entry. */
-enum { ARCHIVE_CONTENTS_BYTES = 8 << 20 };
+enum { ARCHIVE_CONTENTS_BYTES = 8 << 20, ARCHIVE_BACKUP_RATIO_MAX = 1000 };
 
 /* Compresses the bytes, and sets the object's hash and size. */
 MUST_CHECK bool archive_tree_put(const struct archive_tree *tree, struct archive_object *object,

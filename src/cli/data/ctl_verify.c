@@ -152,6 +152,19 @@ static enum ctl_exit check_restored(const char *path)
     return ctl_data_exit(result);
 }
 
+/* Verifies the data that restore would use. */
+static enum ctl_exit verify_choice(const struct source_request *request)
+{
+    struct source source;
+    enum ctl_exit answer = source_find(&source, request);
+    char name[sizeof(source.name) + 32];
+    (void)snprintf(name, sizeof(name), "%s%s", source.is_replayed ? "this point of " : "",
+                   source.name);
+    answer = answer == CTL_OK ? verify_file(source.path, name) : answer;
+    source_close(&source);
+    return answer;
+}
+
 /* It continues after a damaged file, so that one run shows which backups are still usable. */
 static enum ctl_exit verify_series(const struct source_request *request)
 {
@@ -162,7 +175,9 @@ static enum ctl_exit verify_series(const struct source_request *request)
     for (uint32_t i = 0; i < count; i++) {
         char path[PATH_MAX];
         backup_series_path(&series, &series.names[i], path);
-        const enum ctl_exit verdict = verify_file(path, path);
+        const struct source_request file = {
+            .command = request->command, .kind = SOURCE_FILE, .place.location = path};
+        const enum ctl_exit verdict = verify_choice(&file);
         (void)fflush(stdout);
         if (verdict != CTL_OK) {
             (void)fprintf(stderr, "quorumctl: %s cannot be restored\n", path);
@@ -174,19 +189,6 @@ static enum ctl_exit verify_series(const struct source_request *request)
         (void)printf("%u of %u backups in %s are sound\n", sound_count, count, series.directory);
     }
     backup_series_close(&series);
-    return answer;
-}
-
-/* Verifies the data that restore would use. */
-static enum ctl_exit verify_choice(const struct source_request *request)
-{
-    struct source source;
-    enum ctl_exit answer = source_find(&source, request);
-    char name[sizeof(source.name) + 32];
-    (void)snprintf(name, sizeof(name), "%s%s", source.is_replayed ? "this point of " : "",
-                   source.name);
-    answer = answer == CTL_OK ? verify_file(source.path, name) : answer;
-    source_close(&source);
     return answer;
 }
 
@@ -234,8 +236,8 @@ const struct ctl_command ctl_command_verify = {
             "           restorable times and the gaps of each cluster. A gap that the\n"
             "           archiver has recorded is not damage\n\n"
             "  --full   also replay both ends of each range of an archive\n\n"
-            "With --until, it checks only the data that quorumctl restore would use. Pipes\n"
-            "and replays need space in $TMPDIR or /tmp.\n\n" SOURCE_HELP,
+            "With --until, it checks only the data that quorumctl restore would use. Pipes,\n"
+            "backups from a bucket and replays need space in $TMPDIR or /tmp.\n\n" SOURCE_HELP,
     .exits = "0 no damage found; 1 damaged (the message names the row or object),\n"
              "or the archive has no point; 2 invalid command line; 3 a node is running on DIR;\n"
              "4 the data cannot be read, or has an unsupported format version.",

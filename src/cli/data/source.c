@@ -1,15 +1,20 @@
 /* source.c -- see source.h. */
 #include "cli/data/source.h"
 
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/min_max.h"
 #include "base/rdb.h"
 #include "cli/archive/archive_fetch.h"
 #include "cli/ctl_moment.h"
 #include "cli/ctl_scratch.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_until.h"
+#include "cli/data/source_download.h"
 #include "cli/data/source_series.h"
 #include "storage/offline/backup_file.h"
 
@@ -44,7 +49,7 @@ static enum source_kind kind_of(const char *location, bool has_log)
 static const char *find_mistake(const struct source_request *request)
 {
     struct ctl_moment moment;
-    if (request->place.key_file != NULL) {
+    if (request->place.key_file != NULL && request->kind != SOURCE_FILE) {
         return "is not an archive, so it takes no --encryption-key";
     }
     if (request->place.cluster != NULL && request->kind != SOURCE_SERIES) {
@@ -123,32 +128,15 @@ static enum ctl_exit find_in_archive(struct source *source, const struct source_
     return answer;
 }
 
-static enum ctl_exit find_with_log(struct source *source, const struct source_request *request)
+enum file_format { FORMAT_OTHER, FORMAT_RDB, FORMAT_COMPRESSED, FORMAT_ENCRYPTED };
+
+/* A download may be truncated within its magic. */
+static bool has_magic(const char *head, size_t size, const char *magic)
 {
-    struct ctl_until until;
-    const enum ctl_exit answer = ctl_until_replay(request, source->input.path, &until,
-                                                  ctl_scratch_path("replayed", source->path));
-    if (answer == CTL_OK && request->kind != SOURCE_FILE) {
-        (void)snprintf(source->name, sizeof(source->name), "%s", until.backup);
-    }
-    source->is_replayed = true;
-    source->base_index = until.backup_index;
-    return answer;
+    return size > 0 && memcmp(head, magic, min_u64(size, strlen(magic))) == 0;
 }
 
-static enum ctl_exit find_in_series(struct source *source, const struct source_request *request)
-{
-    const enum ctl_exit answer = source_series_choose(request, source->path);
-    if (answer == CTL_OK) {
-        (void)snprintf(source->name, sizeof(source->name), "%s", source->path);
-    }
-    if (answer == CTL_OK && request->notes != NULL) {
-        (void)fprintf(request->notes, "Using the backup %s\n", source->path);
-    }
-    return answer;
-}
-
-static bool is_rdb_file(const char *path)
+static enum file_format format_of(const char *path)
 {
     char head[16];
     FILE *file = fopen(path, "rbe");
@@ -156,7 +144,120 @@ static bool is_rdb_file(const char *path)
     if (file != NULL) {
         (void)fclose(file);
     }
-    return rdb_is_file(slice_of(head, size));
+    return rdb_is_file(slice_of(head, size))              ? FORMAT_RDB
+           : has_magic(head, size, STORE_ENCRYPTED_MAGIC) ? FORMAT_ENCRYPTED
+           : has_magic(head, size, ARCHIVE_MAGIC)         ? FORMAT_COMPRESSED
+                                                          : FORMAT_OTHER;
+}
+
+/* If the file at path is a download, this changes path to that of an unpacked copy. */
+static enum ctl_exit unpack_file(struct source *source, const struct source_request *request,
+                                 char path[PATH_MAX])
+{
+    const enum file_format format = format_of(path);
+    if (format == FORMAT_RDB) {
+        (void)fprintf(stderr,
+                      "quorumctl: %s is an RDB file of Redis, and not a Quorum backup; load it "
+                      "into a running cluster with quorumctl import\n",
+                      source->name);
+        return CTL_NO;
+    }
+    if (format != FORMAT_ENCRYPTED && request->place.key_file != NULL) {
+        char why[PATH_MAX];
+        (void)snprintf(
+            why, sizeof(why),
+            "%.2000s is not an archive or an encrypted backup, so it takes no --encryption-key",
+            source->name);
+        return ctl_usage(request->command, why);
+    }
+    if (format == FORMAT_OTHER) {
+        return CTL_OK;
+    }
+    return need_scratch(source, request)
+               ? source_download_unpack(source->input.path, source->name, request->place.key_file,
+                                        ctl_scratch_path("unpacked-backup", path))
+               : CTL_FAILED;
+}
+
+/* A damaged download is linked as it is, so that it fails only if it is chosen. */
+static bool mirror_backup(const char *path)
+{
+    char mirror[PATH_MAX];
+    char absolute[PATH_MAX];
+    (void)ctl_scratch_path(basename(path), mirror);
+    if (format_of(path) == FORMAT_COMPRESSED) {
+        const enum ctl_exit answer = source_download_unpack(path, path, NULL, mirror);
+        if (answer != CTL_NO) {
+            return answer == CTL_OK;
+        }
+        (void)unlink(mirror);
+    }
+    if (realpath(path, absolute) == NULL || symlink(absolute, mirror) != 0) {
+        (void)fprintf(
+            stderr, "quorumctl: cannot link %s to %s: %s; name one backup instead of the series\n",
+            mirror, path, strerror(errno));
+        return false;
+    }
+    return true;
+}
+
+/* If the series has downloads, this changes directory to a mirror in which they are unpacked. */
+static enum ctl_exit unpack_series(struct source *source, const struct source_request *request,
+                                   char directory[PATH_MAX])
+{
+    struct backup_series series = {.count = 0};
+    char path[PATH_MAX];
+    bool has_downloads = false;
+    enum ctl_exit answer = ctl_data_exit(backup_series_open(&series, request->place.location));
+    for (uint32_t i = 0; answer == CTL_OK && i < series.count; i++) {
+        backup_series_path(&series, &series.names[i], path);
+        has_downloads |= format_of(path) == FORMAT_COMPRESSED;
+    }
+    for (uint32_t i = 0; answer == CTL_OK && has_downloads && i < series.count; i++) {
+        backup_series_path(&series, &series.names[i], path);
+        answer = need_scratch(source, request) && mirror_backup(path) ? CTL_OK : CTL_FAILED;
+    }
+    if (has_downloads) {
+        (void)ctl_scratch_path(".", directory);
+    }
+    backup_series_close(&series);
+    return answer;
+}
+
+static void name_in_series(struct source *source, const struct source_request *request,
+                           const char *path)
+{
+    (void)snprintf(source->name, sizeof(source->name), "%s/%s", request->place.location,
+                   basename(path));
+}
+
+static enum ctl_exit find_with_log(struct source *source, const struct source_request *request,
+                                   const char *backups)
+{
+    struct ctl_until until;
+    const enum ctl_exit answer =
+        ctl_until_replay(request, backups, &until, ctl_scratch_path("replayed", source->path));
+    if (answer == CTL_OK && request->kind != SOURCE_FILE) {
+        name_in_series(source, request, until.backup);
+    }
+    source->is_replayed = true;
+    source->base_index = until.backup_index;
+    return answer;
+}
+
+static enum ctl_exit find_in_series(struct source *source, const struct source_request *request,
+                                    const char *directory)
+{
+    struct source_request unpacked = *request;
+    unpacked.place.location = directory;
+    const enum ctl_exit answer = source_series_choose(&unpacked, source->path);
+    if (answer == CTL_OK) {
+        name_in_series(source, request, source->path);
+    }
+    if (answer == CTL_OK && request->notes != NULL) {
+        (void)fprintf(request->notes, "Using the backup %s\n", source->name);
+    }
+    return answer;
 }
 
 enum ctl_exit source_find(struct source *source, const struct source_request *request)
@@ -171,20 +272,21 @@ enum ctl_exit source_find(struct source *source, const struct source_request *re
     if (!ctl_input_open(&source->input, location)) {
         return CTL_FAILED;
     }
-    if (is_rdb_file(source->input.path)) {
-        (void)fprintf(stderr,
-                      "quorumctl: %s is an RDB file of Redis, and not a Quorum backup; load it "
-                      "into a running cluster with quorumctl import\n",
-                      source->name);
-        return CTL_NO;
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s", source->input.path);
+    const enum ctl_exit answer = request->kind == SOURCE_FILE
+                                     ? unpack_file(source, request, path)
+                                     : unpack_series(source, request, path);
+    if (answer != CTL_OK) {
+        return answer;
     }
     if (request->log != NULL) {
-        return need_scratch(source, request) ? find_with_log(source, request) : CTL_FAILED;
+        return need_scratch(source, request) ? find_with_log(source, request, path) : CTL_FAILED;
     }
     if (request->kind != SOURCE_FILE) {
-        return find_in_series(source, request);
+        return find_in_series(source, request, path);
     }
-    (void)snprintf(source->path, sizeof(source->path), "%s", source->input.path);
+    memcpy(source->path, path, sizeof(path));
     return CTL_OK;
 }
 

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/rdb.h"
+#include "cli/archive/archive.h"
 #include "cli/data/ctl_input.h"
 #include "cli/import/import_rdb.h"
 
@@ -78,6 +79,8 @@ static enum ctl_exit refuse_other(const struct import_file *file)
         {0, "PK\x03\x04", "it is a zip archive; unpack it, and import the file or directory in it"},
         {257, "ustar", "it is a tar archive; unpack it, and import the file or directory in it"},
         {0, "SQLite format 3", "it is an SQLite file; for a Quorum backup, use quorumctl restore"},
+        {0, ARCHIVE_MAGIC, "it is a Quorum backup or a part of an archive; use quorumctl restore"},
+        {0, STORE_ENCRYPTED_MAGIC, "it is an encrypted Quorum backup; use quorumctl restore"},
         {0, "file ", "it looks like a manifest; name the directory with the files that it lists"},
     };
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {

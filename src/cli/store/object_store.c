@@ -1,8 +1,10 @@
 /* object_store.c -- see object_store.h. Checks names, encrypts, and chooses the backend. */
 #include "cli/store/object_store.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <openssl/crypto.h>
+#include <stdio.h>
 
 #include "base/hash.h"
 #include "base/mem.h"
@@ -149,6 +151,35 @@ enum store_outcome object_store_get(struct object_store *store, const char *name
                           DAMAGE_TEXTS[damage]);
     }
     return explain(store, name, outcome);
+}
+
+enum store_outcome object_store_get_file(struct object_store *store, const char *path,
+                                         const char *name, object_sink *sink, void *context)
+{
+    FILE *file = fopen(path, "rbe");
+    if (file == NULL) {
+        return store_fail(&store->status, STORE_REFUSED, "cannot be read: %s", strerror(errno));
+    }
+    struct store_cipher *cipher =
+        store_cipher_decrypt(store->has_key ? &store->key : NULL, name, sink, context);
+    uint8_t piece[STORE_CHUNK_BYTES];
+    bool is_taken = true;
+    int error = 0;
+    while (is_taken && !feof(file)) {
+        const size_t size = fread(piece, 1, sizeof(piece), file);
+        error = ferror(file) ? errno : 0;
+        is_taken = error == 0 && store_cipher_feed(cipher, slice_of(piece, size));
+    }
+    (void)fclose(file);
+    is_taken = is_taken && store_cipher_finish(cipher);
+    const enum store_damage damage = store_cipher_end(cipher);
+    if (error != 0) {
+        return store_fail(&store->status, STORE_REFUSED, "cannot be read: %s", strerror(error));
+    }
+    if (damage != STORE_INTACT && damage != STORE_ALTERED) {
+        return store_fail(&store->status, STORE_REFUSED, "%s", DAMAGE_TEXTS[damage]);
+    }
+    return is_taken ? STORE_OK : damage == STORE_ALTERED ? STORE_DAMAGED : STORE_STOPPED;
 }
 
 struct collector {

@@ -72,6 +72,13 @@ MUST_CHECK enum store_outcome object_store_get(struct object_store *store, const
 MUST_CHECK enum store_outcome object_store_get_bytes(struct object_store *store, const char *name,
                                                      uint64_t bytes_max, struct buf *out);
 
+/* Reads a copy of the named object from any file, with the store's key. If name is NULL, the bytes
+ * are decrypted WITHOUT authentication. Only STORE_REFUSED has an error, which lacks its subject.
+ */
+MUST_CHECK enum store_outcome object_store_get_file(struct object_store *store, const char *path,
+                                                    const char *name, object_sink *sink,
+                                                    void *context);
+
 MUST_CHECK enum store_outcome object_store_list(struct object_store *store,
                                                 const struct object_listing *listing);
 

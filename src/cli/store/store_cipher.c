@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 
-#define MAGIC "Quorum encrypted"
+#define MAGIC STORE_ENCRYPTED_MAGIC
 #define KEY_INFO "quorum object 1"
 
 enum {
@@ -89,8 +89,10 @@ static void transform_chunk(struct store_cipher *cipher, size_t size)
     bytes_set_u32(nonce + 8, size < STORE_CHUNK_BYTES);
     must(EVP_CipherInit_ex(cipher->aes, NULL, NULL, NULL, nonce, -1));
     must(EVP_CipherUpdate(cipher->aes, NULL, &done, cipher->header, STORE_HEADER_BYTES));
-    must(EVP_CipherUpdate(cipher->aes, NULL, &done, (const uint8_t *)cipher->name,
-                          (int)strlen(cipher->name)));
+    if (cipher->name != NULL) {
+        must(EVP_CipherUpdate(cipher->aes, NULL, &done, (const uint8_t *)cipher->name,
+                              (int)strlen(cipher->name)));
+    }
     must(EVP_CipherUpdate(cipher->aes, cipher->piece, &done, cipher->piece, (int)size));
 }
 
@@ -213,7 +215,8 @@ static bool open_chunk(struct store_cipher *cipher, size_t size)
     transform_chunk(cipher, size);
     must(EVP_CIPHER_CTX_ctrl(cipher->aes, EVP_CTRL_GCM_SET_TAG, STORE_TAG_BYTES,
                              cipher->piece + size));
-    return EVP_CipherFinal_ex(cipher->aes, cipher->piece + size, &done) == 1;
+    return EVP_CipherFinal_ex(cipher->aes, cipher->piece + size, &done) == 1 ||
+           cipher->name == NULL;
 }
 
 static bool take_piece(struct store_cipher *cipher)

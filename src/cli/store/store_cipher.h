@@ -46,7 +46,7 @@ struct store_cipher *store_cipher_encrypt(const struct store_key *key,
                                           struct store_upload *encrypted);
 
 /* The sink gets only authenticated bytes. If key is NULL, it gets an unencrypted object as it is.
- * The caller ends the result. */
+ * If name is NULL, nothing is authenticated. The caller ends the result. */
 struct store_cipher *store_cipher_decrypt(const struct store_key *key, const char *name,
                                           object_sink *sink, void *context);
 

@@ -4,6 +4,9 @@
 
 #include "base/slice.h"
 
+/* The first bytes of an encrypted object. */
+#define STORE_ENCRYPTED_MAGIC "Quorum encrypted"
+
 enum store_outcome {
     STORE_OK,
     STORE_MISSING,     /* there is no such object */
