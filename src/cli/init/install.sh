@@ -5,7 +5,8 @@
 #     sudo ./install.sh --restore [OPTION...]  first restores the archive; options of quorumctl restore
 #
 # The files go to /etc/quorum-deployment. The service quorum@N runs the node of shard N, with your
-# own options in /etc/quorum/N.conf and its data in /var/lib/quorum/N.
+# own options in /etc/quorum/N.conf and its data in /var/lib/quorum/N. If that would replace
+# another node that has data, the script changes nothing, and prints how to move the data.
 #
 # machine.env sets REVISION, HOST, ID, SHARDS (those on this machine), SHARDS_COUNT (of the cluster), MEMORY
 # (bytes for all nodes; 0: by the machine's), ARCHIVES (whether the archiver runs here) and
@@ -23,6 +24,147 @@ fail() {
     exit 1
 }
 
+# ---- Nodes that the installation would replace ----
+
+# A deleted file of an installed shard is written again.
+is_deployed() { # configuration file
+    grep -qs "^[^#]*include $target/${1##*/}" "$1" || { [ ! -e "$1" ] && [ -e "$target/${1##*/}" ]; }
+}
+
+read_options() { # configuration file
+    options=$(env -i "${quorumctl%ctl}" --print-config "$1" 2>&1)
+}
+
+# Undoes the quoting of --print-config.
+option() { # pattern of names
+    env printf '%b\n' "$(printf '%s\n' "$options" | sed -En "s/^($1) //p" | sed 's/^"\(.*\)"$/\1/')"
+}
+
+quote() {
+    env printf %q "$1"
+}
+
+node_files() { # data directory, action of find...
+    (cd "$1" && shift && find -L . -maxdepth 1 -type f ! -name reserve ! -name 'snapshot.copy*' "$@")
+}
+
+# Only a replay of the log shows whether keys remain, so this starts a copy of the node without a
+# network. That needs no password, and leaves the node alone. Any doubt counts as data, as do files
+# of over 256 MB, and other members, without which the copy never becomes ready.
+is_empty() ( # data directory
+    [ -e "$1/raft.db" ] || [ -e "$1/state.db" ] || exit 0
+    node_files "$1" -printf '%s\n' | awk '{ sum += $1 } END { exit (sum > 256e6) }' || exit
+    copy=$(mktemp -d /tmp/quorum-install.XXXXXX) || exit
+    node=
+    trap '[ -z "$node" ] || { kill -KILL $node && wait $node; } 2>/dev/null || true; rm -rf "$copy"' EXIT
+    trap 'exit 1' HUP INT TERM
+    for try in $(seq 10); do
+        before=$(node_files "$1" -printf '%p %s %T@\n')
+        node_files "$1" -exec cp -t "$copy" {} + && [ "$before" = "$(node_files "$1" -printf '%p %s %T@\n')" ] && break
+        [ "$try" != 10 ] && rm -f "$copy"/* && sleep 0.3 || exit
+    done
+    name=$("$quorumctl" verify "$copy" | sed -n 's/^raft.db: node \([^,]*\),.*/\1/p')
+    [ -n "$name" ] && chown -R quorum: "$copy" || exit
+    unshare --net setpriv --reuid quorum --regid quorum --clear-groups env -i "${quorumctl%ctl}" --id "$name" \
+        --data "$copy" --peers '' --bind 0.0.0.0 --unixsocket "$copy/socket" --disk-reserve 0 >/dev/null 2>&1 &
+    node=$!
+    for try in $(seq 100); do
+        env -i "$quorumctl" ping --ready -s "$copy/socket" >/dev/null 2>&1 && break
+        [ "$try" != 100 ] && kill -0 $node 2>/dev/null && sleep 0.2 || exit
+    done
+    # Further lines report search indexes.
+    report=$(env -i "$quorumctl" export - -s "$copy/socket" 2>&1 >/dev/null) &&
+        ! echo "$report" | grep -qv ', 0 keys, 0 function libraries'
+)
+
+# The files move into a subdirectory, because their directory may be a mount point, or hold shards.
+refuse_service() { # service, configuration file, data directory
+    port=$(option 'redis|tls-port' | grep -vxm1 0) && address="-p $port" || address="-s $(quote "$(option unixsocket)")"
+    kept=$(quote "$3/replaced-$(date +%s)")
+    [ "$1" = quorum ] && retire= || retire=" && mv $(quote "$2") $kept"
+    fail "the service $1 has data in $3, or cannot be shown to be empty. An empty node would replace it, so nothing was changed.
+To move its keys, functions and indexes, stop its clients, and run this as root:
+
+    mkdir -p $kept && systemctl start $1 &&
+    until quorumctl ping --ready $address; do sleep 1; done &&
+    quorumctl export $kept/keys.rdb $address &&
+    systemctl disable --now $1$retire &&
+    find $(quote "$3/") -maxdepth 1 ! -type d -exec mv -t $kept {} + &&
+    $(quote "$source/install.sh")
+
+When all machines are installed, run:
+
+    quorumctl rebalance --wait-for-shards $SHARDS_COUNT && quorumctl import $kept/keys.rdb
+
+If you do not need the data, leave out the lines with quorumctl. See docs/production.md."
+}
+
+# Prints the data directories that no file need name: those of the service quorum if it is replaced,
+# and those of running nodes on the new ports.
+find_other_directories() {
+    {
+        systemctl show --property=MainPID --value quorum
+        for port in $new_ports; do
+            cat /proc/net/tcp* | awk -v port="$(printf ':%04X$' "$port")" '$2 ~ port && $4 == "0A" { print $10 }'
+        done | xargs -I{} find /proc/[0-9]*/fd -lname 'socket:?{}?' | cut -d/ -f3
+    } | xargs -I{} find /proc/{}/fd -lname '*/raft.db' -printf '%l\n' | sed 's|/raft.db$||'
+    if [ "$replaces_service" = yes ]; then
+        echo /var/lib/quorum
+        systemctl cat quorum | sed -En 's/^[^#]*(QUORUM_DATA=|--data[= ])"?([^ "]+).*/\2/p'
+    fi
+} 2>/dev/null
+
+# A node is replaced if it is the service quorum, or if a new node takes its port or its file.
+check_other_nodes() {
+    new_ports='' new_files='' checked='' replaces_service=yes
+    for shard in $SHARDS; do
+        data=/var/lib/quorum/$shard
+        ! read_options "$settings/$shard.conf" || data=$(option data)
+        if is_deployed "$settings/$shard.conf" && [ -e "$data/raft.db" ]; then
+            systemctl --quiet is-active quorum || replaces_service=no
+        else
+            new_ports="$new_ports $((6379 + shard)) $((8001 + shard)) $((8443 + shard)) $((9001 + shard))"
+            new_files="$new_files $shard.conf"
+        fi
+    done
+    for file in /etc/quorum/*.conf /usr/local/etc/quorum/*.conf; do
+        if [ ! -e "$file" ] || is_deployed "$file"; then continue; fi
+        service=quorum@$(basename "$file" .conf)
+        service=${service%@quorum}
+        [ "$service" = quorum ] && is_replaced=$replaces_service || is_replaced=no
+        if ! read_options "$file"; then
+            # A file without a data directory may be a part that other files include.
+            if [ "$is_replaced" = yes ] || { [ -n "$new_ports" ] && grep -Eqi '^\s*(data|dir)\s' "$file"; }; then
+                fail "cannot tell whether the node of $file has data, so nothing was changed. Correct that file: $options"
+            fi
+            continue
+        fi
+        for used in "${file##*/}" $(option 'redis|tls-port|plain-port|port|https?|health-port'); do
+            case "$new_ports$new_files " in *" $used "*) is_replaced=yes ;; esac
+        done
+        [ "$is_replaced" = yes ] || continue
+        data=$(cd / && realpath -m "$(option data)")
+        is_empty "$data" || refuse_service "$service" "$file" "$data"
+        checked=$checked:$data
+    done
+    find_other_directories | sort -u | while read -r data; do
+        case $checked: in *":$data:"*) continue ;; esac
+        is_empty "$data" || fail "a node has data in $data, or cannot be shown to be empty. An empty node would replace it, so nothing was changed.
+To move the data, run 'quorumctl export FILE' while that node runs, stop it, and move its files away. After the installation, run 'quorumctl import FILE'. See docs/production.md."
+    done
+}
+
+# The package's single node uses the ports of shard 0. A client may have written since the check.
+stop_single_node() {
+    if systemctl --quiet is-active quorum; then
+        systemctl stop quorum
+        (check_other_nodes) || { systemctl start quorum && exit 1; }
+    fi
+    systemctl --quiet disable --now quorum
+}
+
+# ---- The installation ----
+
 check_machine() {
     [ "$(id -u)" = 0 ] || fail 'run it as root, with sudo'
     [ -d /run/systemd/system ] || fail 'systemd does not run here; see docs/install.md for other ways to run a node'
@@ -36,14 +178,15 @@ check_machine() {
         fail "this folder is for $HOST, but this machine is $(sed -n 's/^HOST=//p' $target/machine.env); copy the right folder"
     fi
     if [ -e $target/ca.crt ] && ! cmp -s "$source/ca.crt" $target/ca.crt; then
-        fail "this machine belongs to another deployment. To give that up, stop its services, and move away $target and its data in /var/lib/quorum"
+        fail "this machine belongs to another deployment. To give that up, stop its services, and move away $target and its data in /var/lib/quorum. To keep its keys, run 'quorumctl export FILE' before that, and 'quorumctl import FILE' after the installation"
     fi
     installed=$(sed -n 's/^REVISION=//p' $target/machine.env 2>/dev/null || true)
     if [ "$REVISION" -lt "${installed:-0}" ]; then
         fail "this folder is older than the installed one, and could bring back old passwords. Use the newest; if that is lost, delete $target/machine.env first"
     fi
+    check_other_nodes
     for shard in $SHARDS; do
-        if [ -e "$settings/$shard.conf" ] && ! grep -qF "include $target/$shard.conf" "$settings/$shard.conf"; then
+        if [ -e "$settings/$shard.conf" ] && ! is_deployed "$settings/$shard.conf"; then
             fail "$settings/$shard.conf describes another node; stop it, and move that file and its data away"
         fi
     done
@@ -135,8 +278,6 @@ restore() { # options...
 
 start_services() {
     systemctl daemon-reload
-    # The package's single node uses the ports of shard 0. Its data stays where it is.
-    systemctl --quiet disable --now quorum
     for shard in $SHARDS; do
         output=$(cd / && runuser -u quorum -- "${quorumctl%ctl}" --check-config "$settings/$shard.conf" 2>&1) || fail "$output"
         systemctl --quiet enable "quorum@$shard"
@@ -150,6 +291,7 @@ start_services() {
 
 [ $# = 0 ] || [ "$1" = --restore ] || fail 'the only option is --restore, followed by options of quorumctl restore'
 check_machine
+stop_single_node
 copy_files
 limit_memory
 [ "$ARCHIVES" = no ] || prepare_archiver
