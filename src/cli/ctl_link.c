@@ -116,8 +116,9 @@ static bool read_view(struct ctl_link *link, uint32_t expected)
         !ctl_shards_ask(link->context, &link->at, &view, link->error)) {
         return false;
     }
-    bool is_expected =
-        view.standing == CTL_STANDING_MEMBER && (expected == NAMED || view.own == expected);
+    bool is_expected = view.standing == CTL_STANDING_MEMBER &&
+                       (expected == NAMED || view.own == expected) &&
+                       !ctl_shards_are_foreign(&view, &link->view);
     if (link->reach == CTL_REACH_NEW_GROUP) {
         is_expected =
             expected == NAMED && (view.standing != CTL_STANDING_UNKNOWN || link->view.count == 0);

@@ -10,8 +10,6 @@
 /* How long a command waits for a cluster that makes no progress. */
 enum { CTL_LINK_PATIENCE_MS = 60000 };
 
-enum { CTL_LINK_ID_BYTES = 40 };
-
 enum ctl_reach {
     CTL_REACH_CLUSTER, /* any node of any shard */
     CTL_REACH_SHARD,   /* the shard's leader, or else any of its nodes */
@@ -29,7 +27,7 @@ struct ctl_link {
     enum ctl_reach reach;
     uint32_t shard;
     bool trusts_addresses; /* a listed node need not confirm that it is a member of its shard */
-    char cluster_id[CTL_LINK_ID_BYTES]; /* the raft_cluster_id that each node must have; "": any */
+    char cluster_id[CTL_CLUSTER_ID_BYTES]; /* the raft_cluster_id that each node needs; "": any */
 
     struct ctl_shards view;
     struct ctl_target at; /* the node that answered, or that error is about */

@@ -8,11 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "cli/ctl_server_program.h"
 #include "cli/ctl_settings.h"
+#include "cli/ctl_shards.h"
 
 enum { ANY_PORT = -1 };
 
@@ -30,6 +32,7 @@ struct profile {
     char *settings[SETTINGS]; /* NULL: not set */
     bool has_tls;
     bool is_of_node;
+    int plain_port; /* the node's option of that name */
     char directory[PATH_MAX];
     struct ctl_tls tls; /* with the flags' options */
 };
@@ -38,6 +41,7 @@ struct profile {
 static struct profile chosen;
 static struct ctl_target given; /* by flags and variables alone */
 static bool is_applied;
+static bool is_inferred;
 
 static void clear(struct profile *profile)
 {
@@ -185,6 +189,17 @@ static bool read_profile(const char *path, struct profile *profile)
     return is_read;
 }
 
+/* A broken link or an unreadable folder counts, because another source may name another cluster.
+ * An unreadable home does not count: it is another user's, as after su. */
+static bool may_exist(const char *path)
+{
+    char folder[PATH_MAX];
+    struct stat status;
+    (void)snprintf(folder, sizeof(folder), "%.*s", (int)(strrchr(path, '/') - path), path);
+    return lstat(path, &status) == 0 ||
+           (lstat(folder, &status) == 0 && !S_ISREG(status.st_mode) && access(folder, X_OK) != 0);
+}
+
 /* NULL: there is none. The result may point to room. */
 static const char *find_profile(const struct ctl_options *options, char room[PATH_MAX])
 {
@@ -198,16 +213,40 @@ static const char *find_profile(const struct ctl_options *options, char room[PAT
     base = has_base ? base : getenv("HOME");
     (void)snprintf(room, PATH_MAX, "%s%s/quorum/profile", base == NULL ? "" : base,
                    has_base ? "" : "/.config");
-    return access(room, F_OK) == 0 ? room : access(of_machine, R_OK) == 0 ? of_machine : NULL;
+    return may_exist(room) ? room : access(of_machine, R_OK) == 0 ? of_machine : NULL;
+}
+
+/* If no shard lists the expected address, the port decides, as in a deployment of init. */
+static bool shares_shard(const struct ctl_target *node, const struct ctl_target *expected)
+{
+    char error[CTL_ERROR_BYTES];
+    struct ctl_shards view;
+    bool is_shared = node->port == expected->port;
+    if (ctl_shards_read(node, &view, error) && view.standing == CTL_STANDING_ALONE) {
+        is_shared = true;
+    }
+    for (uint32_t i = 0; i < view.count; i++) {
+        struct ctl_target members[CTL_SHARD_TARGETS_MAX];
+        for (int at = ctl_shards_targets(&view, &view.shards[i], members); at-- > 0;) {
+            if (members[at].port == expected->port &&
+                strcasecmp(members[at].host, expected->host) == 0) {
+                is_shared = view.shards[i].number == view.own;
+            }
+        }
+    }
+    ctl_shards_release(&view);
+    return is_shared;
 }
 
 /* Tries the first address of each machine, and returns the very first if none responds. */
-static const struct profile_address *find_responding(struct profile *profile)
+static const struct profile_address *find_responding(struct profile *profile, enum ctl_scope scope)
 {
     for (uint32_t i = 0; i < profile->count && profile->count > 1; i++) {
         const struct profile_address *address = &profile->addresses[i];
         const struct ctl_target target = complete(profile, address);
-        if (find(profile, address->at.host, ANY_PORT) == address && responds(&target)) {
+        if (find(profile, address->at.host, ANY_PORT) == address && responds(&target) &&
+            (i == 0 || scope == CTL_SCOPE_CLUSTER ||
+             shares_shard(&target, &profile->addresses[0].at))) {
             return address;
         }
     }
@@ -220,10 +259,10 @@ static bool is_host_named(const struct ctl_options *options)
 }
 
 /* -p alone means this machine, as it does without a profile, unless --profile is given too. */
-static const struct profile_address *choose(const struct ctl_options *options, bool may_fail_over)
+static const struct profile_address *choose(const struct ctl_options *options, enum ctl_scope scope)
 {
     if (!is_host_named(options) && !options->is_port_named) {
-        return may_fail_over ? find_responding(&chosen) : &chosen.addresses[0];
+        return scope == CTL_SCOPE_NODE ? &chosen.addresses[0] : find_responding(&chosen, scope);
     }
     return find(&chosen, is_host_named(options) || options->profile == NULL ? given.host : NULL,
                 options->is_port_named ? given.port : ANY_PORT);
@@ -282,6 +321,8 @@ static const char *take_node_line(const struct config_words *words, void *contex
     }
     if (slice_is_word(name, "redis") || slice_is_word(name, "tls-port")) {
         reading->ports[slice_is_word(name, "tls-port")] = (int)strtol(value, NULL, 10);
+    } else if (slice_is_word(name, "plain-port")) {
+        reading->profile->plain_port = (int)strtol(value, NULL, 10);
     } else if (slice_is_word(name, "unixsocket")) {
         (void)snprintf(reading->socket, sizeof(reading->socket), "%s", value);
     } else if (slice_is_word(name, "announce-redis") && ctl_target_set_address(&announced, value)) {
@@ -301,15 +342,16 @@ static void add_node_address(struct profile *profile, struct slice host, int por
     profile->has_tls |= has_tls;
 }
 
-/* A file that cannot be read, or that no node would accept, yields no address. */
-static void read_node(const char *path, struct profile *profile)
+/* False: the file cannot be read, or no node would accept it. */
+static bool read_node(const char *path, struct profile *profile)
 {
     static char *const no_variables[] = {NULL};
     struct node_reading reading = {.profile = profile};
     struct buf text = {0};
     profile->is_of_node = true;
-    if (ctl_server_program_run("--print-config", path, no_variables, &text) == 0 &&
-        ctl_settings_parse(buf_slice(&text), path, take_node_line, &reading)) {
+    const bool is_read = ctl_server_program_run("--print-config", path, no_variables, &text) == 0 &&
+                         ctl_settings_parse(buf_slice(&text), path, take_node_line, &reading);
+    if (is_read) {
         for (int tls = 0; tls < 2; tls++) {
             struct slice hosts = buf_slice(&reading.hosts);
             while (reading.ports[tls] != 0 && hosts.size > 0) {
@@ -323,52 +365,90 @@ static void read_node(const char *path, struct profile *profile)
     }
     buf_deinit(&text);
     buf_deinit(&reading.hosts);
+    return is_read;
 }
 
-/* Chooses the first node with such an address that responds, because a file may be left over from a
- * node that no longer runs. Returns whether any file has such an address. */
-static bool try_nodes(struct ctl_options *options, const char *host, int port)
+/* The address of the node in chosen that has the host or the port on the command line, or NULL. */
+static const struct profile_address *find_named(const struct ctl_options *options)
+{
+    return find(&chosen, is_host_named(options) ? given.host : NULL,
+                options->is_port_named ? given.port : ANY_PORT);
+}
+
+/* Takes the rest of the address from the file at path, unless a server has the default address.
+ * rival is NULL, or another file that may describe the expected node. */
+static void infer_address(struct ctl_options *options, const char *path, const char *rival)
+{
+    char error[CTL_ERROR_BYTES];
+    struct ctl_target anonymous = given;
+    anonymous.password = NULL;
+    anonymous.tls = NULL;
+    redisContext *context = ctl_connect(&anonymous, error, sizeof(error));
+    if (context != NULL || strstr(error, "timed out") != NULL) {
+        redisFree(context);
+    } else if (rival != NULL) {
+        (void)fprintf(
+            stderr,
+            "quorumctl: the node of %s is not used, because %s is invalid, is unreadable, "
+            "or describes another node that may be meant\n",
+            path, rival);
+    } else if (read_node(path, &chosen) && find_named(options) != NULL) {
+        options->target = complete(&chosen, find_named(options));
+        is_inferred = !options->is_port_named;
+    }
+}
+
+static const char *find_unreadable_folder(void)
+{
+    static const char *const folders[] = {"/etc/quorum", "/usr/local/etc/quorum",
+                                          CTL_DEPLOYMENT_DIRECTORY};
+    for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
+        if (access(folders[i], F_OK) == 0 && access(folders[i], R_OK | X_OK) != 0) {
+            return folders[i];
+        }
+    }
+    return NULL;
+}
+
+/* Several files may list the given address, because one may be left over from a former node. The
+ * first whose settings reach the node supplies them. */
+static void apply_node(struct ctl_options *options)
 {
     glob_t files;
+    const char *candidate = NULL;
+    const char *rival = find_unreadable_folder();
     bool is_listed = false;
     const bool has_files =
         glob("{/etc,/usr/local/etc}/quorum/*.conf", GLOB_BRACE, NULL, &files) == 0;
-    for (size_t i = 0; has_files && i < files.gl_pathc && chosen.count == 0; i++) {
-        read_node(files.gl_pathv[i], &chosen);
-        const struct profile_address *address = find(&chosen, host, port);
+    for (size_t i = 0; has_files && i < files.gl_pathc; i++) {
+        const char *path = files.gl_pathv[i];
+        const bool is_read = read_node(path, &chosen);
+        const struct profile_address *address = find(&chosen, given.host, given.port);
         const struct ctl_target target = address == NULL ? given : complete(&chosen, address);
         is_listed |= address != NULL;
         if (address != NULL && responds(&target)) {
             options->target = target;
-        } else {
-            clear(&chosen);
+            break;
         }
-    }
-    globfree(&files);
-    return is_listed;
-}
-
-static void apply_node(struct ctl_options *options)
-{
-    if (try_nodes(options, given.host, given.port) ||
-        (is_host_named(options) && options->is_port_named)) {
-        return;
-    }
-    /* Whatever answers at the default address comes before a node at another one. */
-    (void)try_nodes(options, is_host_named(options) ? given.host : NULL,
-                    options->is_port_named ? given.port : ANY_PORT);
-    struct ctl_target anonymous = given;
-    anonymous.password = NULL;
-    anonymous.tls = NULL;
-    if (chosen.count > 0 && responds(&anonymous)) {
-        options->target = given;
+        const bool fits = find_named(options) != NULL &&
+                          (options->is_port_named || strcmp(basename(path), "quorum.conf") == 0);
+        if (fits && candidate == NULL) {
+            candidate = path;
+        } else if (fits || !is_read || find(&chosen, NULL, given.port) != NULL ||
+                   chosen.plain_port == given.port) {
+            rival = path;
+        }
         clear(&chosen);
     }
+    if (!is_listed && candidate != NULL) {
+        infer_address(options, candidate, rival);
+    }
+    globfree(&files);
 }
 
 /* ---- The interface ---- */
 
-bool ctl_profile_apply(struct ctl_options *options, bool may_fail_over)
+bool ctl_profile_apply(struct ctl_options *options, enum ctl_scope scope)
 {
     char room[PATH_MAX];
     const char *path = find_profile(options, room);
@@ -382,7 +462,7 @@ bool ctl_profile_apply(struct ctl_options *options, bool may_fail_over)
     if (path != NULL && !read_profile(path, &chosen)) {
         return false;
     }
-    const struct profile_address *address = path == NULL ? NULL : choose(options, may_fail_over);
+    const struct profile_address *address = path == NULL ? NULL : choose(options, scope);
     if (address != NULL) {
         options->target = complete(&chosen, address);
     } else if (options->profile != NULL) {
@@ -396,6 +476,11 @@ bool ctl_profile_apply(struct ctl_options *options, bool may_fail_over)
         apply_node(options);
     }
     return true;
+}
+
+bool ctl_profile_is_inferred(void)
+{
+    return is_inferred;
 }
 
 bool ctl_profile_target_at(const struct ctl_options *options, const char *address,

@@ -9,6 +9,9 @@
  *
  * Credentials are used only for an address that their source lists, and for the members that the
  * node at that address reports. With TLS, a profile also demands a certificate for the host.
+ *
+ * A node's file replaces the default address only if it is quorum.conf or has the port of -p, and
+ * if no other file may describe the expected node.
  */
 #ifndef QUORUM_CLI_CTL_PROFILE_H
 #define QUORUM_CLI_CTL_PROFILE_H
@@ -18,9 +21,16 @@
 /* Where a machine of quorumctl init has its files, including a profile. */
 #define CTL_DEPLOYMENT_DIRECTORY "/etc/quorum-deployment"
 
-/* Completes options->target, once in a program. may_fail_over: if no address is named, it chooses a
- * machine that responds. False: a profile is unusable, and the cause is printed. */
-MUST_CHECK bool ctl_profile_apply(struct ctl_options *options, bool may_fail_over);
+/* What a command acts on, and thus which nodes of a profile can replace its first one. */
+enum ctl_scope { CTL_SCOPE_NODE, CTL_SCOPE_SHARD, CTL_SCOPE_CLUSTER };
+
+/* Completes options->target, once in a program. False: a profile is unusable, and the cause is
+ * printed. */
+MUST_CHECK bool ctl_profile_apply(struct ctl_options *options, enum ctl_scope scope);
+
+/* Whether quorum.conf has replaced the default address. The user may then have meant a node at the
+ * default address that is down and has no file. */
+bool ctl_profile_is_inferred(void);
 
 /* Makes the target for a further address on the command line. False: it is not host:port. */
 MUST_CHECK bool ctl_profile_target_at(const struct ctl_options *options, const char *address,

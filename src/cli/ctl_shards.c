@@ -123,6 +123,7 @@ static bool read_all(const redisReply *reply, struct ctl_shards *out)
         return false;
     }
     ctl_reply_text(reply, "problem", out->problem, sizeof(out->problem));
+    ctl_reply_text(reply, "cluster", out->cluster, sizeof(out->cluster));
     ctl_reply_text(reply, "lock-holder", out->lock_holder, sizeof(out->lock_holder));
     out->shards = mem_alloc_zeroed(shards->elements + 1, sizeof(*out->shards));
     out->moves = mem_alloc_zeroed(moves->elements + 1, sizeof(*out->moves));
@@ -217,6 +218,12 @@ void ctl_shards_release(struct ctl_shards *shards)
 }
 
 /* ---- Looking up ---- */
+
+bool ctl_shards_are_foreign(const struct ctl_shards *view, const struct ctl_shards *expected)
+{
+    return view->cluster[0] != '\0' && expected->cluster[0] != '\0' &&
+           strcmp(view->cluster, expected->cluster) != 0;
+}
 
 bool ctl_shards_are_current(const struct ctl_shards *shards, char why[CTL_SHARD_COMPLAINT_BYTES])
 {
@@ -344,7 +351,8 @@ static bool belongs_to(redisContext *context, const struct ctl_shards *shards, u
     if (!ctl_shards_ask(context, &shards->asked, &view, error)) {
         return false;
     }
-    bool belongs = view.standing == CTL_STANDING_MEMBER && view.own == number;
+    bool belongs = view.standing == CTL_STANDING_MEMBER && view.own == number &&
+                   !ctl_shards_are_foreign(&view, shards);
     (void)snprintf(error, CTL_ERROR_BYTES, "%.255s",
                    view.standing == CTL_STANDING_UNKNOWN ? view.problem
                                                          : "the node is not part of this shard");

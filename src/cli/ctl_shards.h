@@ -12,7 +12,7 @@
 #include "base/slot_set.h"
 #include "cli/ctl.h"
 
-enum { CTL_SHARD_WORD_BYTES = 24, CTL_SHARD_TEXT_BYTES = 512 };
+enum { CTL_SHARD_WORD_BYTES = 24, CTL_SHARD_TEXT_BYTES = 512, CTL_CLUSTER_ID_BYTES = 40 };
 
 enum ctl_standing {
     CTL_STANDING_UNKNOWN, /* the node cannot tell; problem has its error, and no nodes are listed */
@@ -78,6 +78,7 @@ struct ctl_shards {
     uint32_t own;                           /* the number of the asked node's shard */
     char problem[CTL_SHARD_TEXT_BYTES];     /* why the node cannot join, or cannot tell; or "" */
     char lock_holder[CTL_SHARD_TEXT_BYTES]; /* who took the rebalance lock last; or "" */
+    char cluster[CTL_CLUSTER_ID_BYTES];     /* the ID that its shards share; "": unknown */
     struct ctl_shard *shards;               /* by ascending number; numbers may have gaps */
     uint32_t count;
     struct ctl_move *moves; /* the running and the most recent ones, by ascending number */
@@ -103,6 +104,9 @@ static inline bool ctl_shards_are_several(const struct ctl_shards *shards)
 {
     return shards->standing == CTL_STANDING_MEMBER && shards->count > 1;
 }
+
+/* Whether the view is known to be of another cluster than the expected one. */
+bool ctl_shards_are_foreign(const struct ctl_shards *view, const struct ctl_shards *expected);
 
 /* Whether the list describes the cluster as it is. If not, why has the cause and the remedy. */
 enum { CTL_SHARD_COMPLAINT_BYTES = 2 * CTL_SHARD_TEXT_BYTES };

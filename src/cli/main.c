@@ -60,6 +60,20 @@ static void print_line(enum logger_level level, const char *line, void *context)
     (void)fprintf(stderr, "quorumctl: %s\n", line);
 }
 
+static enum ctl_scope scope_of(const struct ctl_command *command, const struct ctl_options *options)
+{
+    static const struct ctl_command *const of_shard[] = {
+        &ctl_command_members,  &ctl_command_add,    &ctl_command_promote, &ctl_command_demote,
+        &ctl_command_transfer, &ctl_command_remove, &ctl_command_skip};
+    bool is_of_shard = command == &ctl_command_shard && strcmp(options->arguments[0], "admit") == 0;
+    for (size_t i = 0; i < sizeof(of_shard) / sizeof(of_shard[0]); i++) {
+        is_of_shard |= command == of_shard[i];
+    }
+    return is_of_shard                    ? CTL_SCOPE_SHARD
+           : command == &ctl_command_ping ? CTL_SCOPE_NODE
+                                          : CTL_SCOPE_CLUSTER;
+}
+
 static enum ctl_exit run(const struct ctl_command *command, int argc, char **argv)
 {
     static struct ctl_options options;
@@ -75,7 +89,7 @@ static enum ctl_exit run(const struct ctl_command *command, int argc, char **arg
         return print_help(command);
     }
     if ((command->options & CTL_BIT(CTL_OPTION_PROFILE)) != 0 &&
-        !ctl_profile_apply(&options, command != &ctl_command_ping)) {
+        !ctl_profile_apply(&options, scope_of(command, &options))) {
         return CTL_USAGE;
     }
     logger_set_sink(print_line, NULL);

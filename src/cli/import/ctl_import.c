@@ -5,6 +5,7 @@
 
 #include "base/redis_version.h"
 #include "cli/ctl_commands.h"
+#include "cli/ctl_profile.h"
 #include "cli/import/import_files.h"
 #include "cli/import/import_live.h"
 #include "cli/import/import_replay.h"
@@ -38,6 +39,12 @@ static enum ctl_exit find_room(struct import_target *target, bool may_empty, con
     }
     *must_empty =
         *must_empty || (may_empty && (target->limits.has_libraries || target->limits.has_indexes));
+    if (*must_empty && ctl_profile_is_inferred()) {
+        return ctl_complain(
+            target->node,
+            "this node of quorum.conf has data, and nothing answers at the default address; "
+            "to import into this node, name it with -p or -s");
+    }
     if (*must_empty && doubt != NULL) {
         (void)fprintf(stderr, "quorumctl: %s. The cluster holds data, and is unchanged.\n", doubt);
         return CTL_NO;
@@ -64,7 +71,7 @@ static enum ctl_exit import_input(struct import_target *target, const struct ctl
     if (answer == CTL_OK) {
         answer = import_target_open(target);
     }
-    if (answer == CTL_OK && (files.has_commands || may_empty)) {
+    if (answer == CTL_OK && (files.has_commands || may_empty || ctl_profile_is_inferred())) {
         answer = find_room(target, may_empty, doubt, &must_empty);
     }
     if (answer == CTL_OK && doubt != NULL) {

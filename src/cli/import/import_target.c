@@ -74,6 +74,11 @@ static enum outcome connect_if_needed(struct import_target *target, char *error)
         return import_shard_connect(target->shard, error);
     }
     target->context = ctl_connect(import_target_node(target), error, CTL_ERROR_BYTES);
+    if (target->context != NULL && target->link.cluster_id[0] != '\0' &&
+        !ctl_shards_confirm(target->context, "raft_cluster_id", target->link.cluster_id,
+                            "another cluster has taken this address", error)) {
+        disconnect(target);
+    }
     if (target->context == NULL && target->link.view.count > 0 &&
         ctl_link_refresh(&target->link) == LINK_OK) {
         target->context = ctl_link_detach(&target->link);

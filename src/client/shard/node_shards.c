@@ -1,4 +1,6 @@
 /* node_shards.c -- the commands that describe a sharded cluster, and those that change it. */
+#include <stdio.h>
+
 #include "client/node_commands.h"
 
 #include "base/level.h"
@@ -153,6 +155,15 @@ static void put_catalog(struct session *session, const struct shard_status *own)
     }
 }
 
+static void put_cluster(struct reply *reply, const struct shard_state *state)
+{
+    char text[2 * sizeof(state->cluster.bytes) + 1];
+    for (size_t i = 0; i < sizeof(state->cluster.bytes); i++) {
+        (void)snprintf(text + 2 * i, 3, "%02x", state->cluster.bytes[i]);
+    }
+    put_text(reply, "cluster", state->standing == SHARD_MEMBER ? text : NULL);
+}
+
 enum execute_result node_quorum_shards(struct session *session, const struct slice *arguments,
                                        uint32_t arguments_count)
 {
@@ -162,12 +173,13 @@ enum execute_result node_quorum_shards(struct session *session, const struct sli
     const struct shard_catalog *catalog = shards_catalog(replica);
     struct shard_status own;
     shards_own_status(replica, &own);
-    reply_map(&session->reply, 6);
+    reply_map(&session->reply, 7);
     put_number(&session->reply, "shard", shards_state(replica)->number);
     put_text(&session->reply, "standing", shards_standing_name(replica));
     put_text(&session->reply, "problem", shards_join_problem(replica));
     put_text(&session->reply, "lock-holder", catalog == NULL ? NULL : catalog->lock_holder);
     put_catalog(session, &own);
+    put_cluster(&session->reply, shards_state(replica));
     shard_roster_deinit(&own.roster);
     return EXECUTE_TAKEN;
 }
