@@ -41,6 +41,7 @@ class Operator:
 
     def __init__(self, machines: Machines, shards: int) -> None:
         self.machines, self.shards = machines, shards
+        self.doctor = "quorumctl doctor"
         self.unused = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
 
     def prepare(self, build: Path, package: Path) -> None:
@@ -66,7 +67,7 @@ class Operator:
         if hosts:
             script = script.replace(" ".join(HOSTS), hosts)
         # A machine that has just started may still be catching up.
-        return self.run(script.replace("quorumctl doctor", "for _ in $(seq 60); do quorumctl doctor && break; sleep 1; done; quorumctl doctor"))
+        return self.run(script.replace("quorumctl doctor", f"for _ in $(seq 60); do {self.doctor} && break; sleep 1; done; {self.doctor}"))
 
     def change(self, task: str) -> None:
         """Runs a command of the page's table, and then the commands that it prints."""
@@ -88,7 +89,7 @@ class Operator:
         return wait_until(script, lambda: self.run(script) or "done", AssertionError, 90)
 
     def await_health(self) -> None:
-        self.eventually("quorumctl doctor")
+        self.eventually(self.doctor)
 
     def expect_data(self, host: str = HOSTS[1]) -> None:
         assert self.eventually(f"{AS_APP} -h {host} MGET hello a b c").split() == ["world", "1", "2", "3"]
@@ -188,6 +189,9 @@ def test_a_deployment_of_0_5_0_is_upgraded(build, package, shards, tmp_path):
         # The old install.sh leaves this data behind, which must not stop the new one.
         operator.run(f"scp build/deb/*.deb {HOSTS[2]}:")
         machines.run(HOSTS[2], "sudo apt install -y ./*.deb; until redis-cli -e SET left behind; do sleep 0.1; done")
+        # Warnings about speed depend on where the test runs.
+        operator.doctor = """quorumctl doctor | awk '/^(warning|problem)/ && !/^warning.*to flush the log/ {
+            print; bad = 1 } END { exit bad || NR == 0 }'"""
         for step in ("1. Write", "2. Install", "3. Connect"):
             operator.follow(step)
         operator.run(f"{AS_APP} -h 10.0.0.3 MSET a 1 b 2 c 3 z last-write")
