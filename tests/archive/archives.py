@@ -257,3 +257,18 @@ class Archive(ExitStack):
 def ranges(output: str, kind: str = "restorable") -> list[tuple[str, str]]:
     """Reads the lines of one kind from the output of verify."""
     return re.findall(rf"{kind} +({TIME}) to ({TIME})", output)
+
+
+def settle_sets(archive: Archive, cluster: Cluster) -> str:
+    """Completes or removes the set that a stopped archiver has begun, and returns the newest set."""
+    def sets_of(kind: str, field: int = 0) -> dict[str, str]:
+        return {name: name.split("/")[-1].split("-")[field] for name in archive.names(f"/{kind}/")}
+    if max(sets_of("snapshots", 1).values()) > max(sets_of("sets").values()):
+        archiver = archive.follow(cluster)
+        archiver.wait_for_set()
+        archiver.stop()
+    newest = max(sets_of("sets").values())
+    for name, its_set in sets_of("files").items():
+        if its_set > newest:
+            archive.write(name, None)
+    return newest

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from archives import Clock, data_of, ranges, release_0_4, seconds_of, time_text, write
+from archives import Clock, data_of, ranges, release_0_4, seconds_of, settle_sets, time_text, write
 from lib import s3
 from lib.cluster import Cluster, eventually, quorumctl, wait_until
 
@@ -359,21 +359,6 @@ def test_large_entries_need_little_memory_and_much_log_gets_a_snapshot(new_clust
     assert len(archive.names("/sets/")) == 1
 
 
-def settle_sets(archive, cluster):
-    """Completes or removes the set that a stopped archiver has begun, and returns the newest set."""
-    def sets_of(kind, field=0):
-        return {name: name.split("/")[-1].split("-")[field] for name in archive.names(f"/{kind}/")}
-    if max(sets_of("snapshots", 1).values()) > max(sets_of("sets").values()):
-        archiver = archive.follow(cluster)
-        archiver.wait_for_set()
-        archiver.stop()
-    newest = max(sets_of("sets").values())
-    for name, its_set in sets_of("files").items():
-        if its_set > newest:
-            archive.write(name, None)
-    return newest
-
-
 def test_retention(new_cluster, in_s3):
     archive, cluster = in_s3, new_cluster()
     archiver = archive.follow(cluster, "--every", "1s")
@@ -424,7 +409,7 @@ def test_retention(new_cluster, in_s3):
     # The deletion is interrupted after its first request, which takes only manifests.
     fault = archive.s3.inject(s3.access_denied, r"POST .*\?delete|DELETE ", s3.ALWAYS, skip=1)
     assert not keeps_everything()
-    assert all("/points/" in name for name in names - set(archive.names()))
+    assert all("/sets/" in name for name in names - set(archive.names()))
     archive.verify(*own)
     archive.s3.inject(s3.error(404, "NoSuchKey"), "GET [^?]*/files/")
     assert "verify starts again" in archive.verify(*own)

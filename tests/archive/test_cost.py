@@ -114,7 +114,7 @@ def test_no_object_has_a_value_that_the_oldest_point_has_lost(new_cluster, in_di
             for shard, key in enumerate(keys):
                 client.ask("SET", key, f"<{shard}:{count}>")
     archive.catch_up(cluster)
-    wait_until("retention has finished", lambda: len(archive.names("/sets/")) == 1)
+    wait_until("retention has finished", lambda: len(archive.names("/sets/")) == 1 and not archive.names("/expiring/"))
     archiver.stop()
     # The oldest time may select a few more writes of the same millisecond.
     index = min(int(name.rpartition("/")[2].split("-")[0]) for name in archive.names("/snapshots/") if "shard-00" in name)

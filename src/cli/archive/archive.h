@@ -4,6 +4,7 @@
  *     cluster-ID/                    ID: the Raft group of shard 0
  *         points/.../...             restorable points (archive_point.h)
  *         sets/...                   the first point of each full set of snapshots
+ *         expiring/...               a note while retention deletes (archive_retention.h)
  *         backups/...                ordinary backups, uploaded without --follow
  *         shard-NN-GROUP/
  *             log/.../...            segments of the Raft log (archive_log.h)

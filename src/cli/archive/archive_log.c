@@ -128,6 +128,22 @@ bool archive_segment_load(struct archive *archive, const struct archive_group *g
            archive_damaged(archive, name, "holds another part of a log than its name says");
 }
 
+bool archive_segment_list_next(struct archive_cursor *cursor, uint64_t index,
+                               struct archive_object *out)
+{
+    struct archive_object cover;
+    bool has_next = archive_cursor_next(cursor, out);
+    if (has_next && out->detail > index + 1 &&
+        archive_cursor_find_cover(cursor, out->detail, &cover)) {
+        /* A shorter segment that continues the log will do too. */
+        while (has_next && out->detail > max_u64(cover.detail, index + 1) &&
+               out->key <= cover.key) {
+            has_next = archive_cursor_next(cursor, out);
+        }
+    }
+    return has_next && !cursor->has_failed;
+}
+
 bool archive_segment_load_listed(struct archive_cursor *cursor, const struct archive_group *group,
                                  struct archive_object *object, struct archive_segment *segment)
 {
@@ -253,12 +269,14 @@ static bool find_next(struct archive_cursor *cursor, uint64_t index, struct arch
 {
     struct archive_object object;
     *out = (struct archive_object){.key = 0};
-    for (uint32_t i = 0; i < OVERLAP_SEGMENTS_MAX && archive_cursor_next(cursor, &object); i++) {
+    for (uint32_t i = 0; i < OVERLAP_SEGMENTS_MAX && archive_cursor_next(cursor, &object);) {
         if (object.key > index && object.detail <= index + 1) {
             *out = object;
             return true;
         }
         *out = object.key > index && out->key == 0 ? object : *out;
+        /* Any number of parts may precede the result of their merge. */
+        i += !archive_tree_share_folder(&cursor->tree, out->key, object.key);
     }
     return false;
 }

@@ -53,6 +53,10 @@ struct archive_segment {
 MUST_CHECK bool archive_segment_load(struct archive *archive, const struct archive_group *group,
                                      const struct archive_object *object,
                                      struct archive_segment *segment);
+/* As archive_cursor_next. If that segment does not continue the log after index, this skips to the
+ * result of its merge, if there is one. */
+MUST_CHECK bool archive_segment_list_next(struct archive_cursor *cursor, uint64_t index,
+                                          struct archive_object *out);
 /* Loads the object that the cursor gave last, or replaces it with the result of its merge. */
 MUST_CHECK bool archive_segment_load_listed(struct archive_cursor *cursor,
                                             const struct archive_group *group,

@@ -263,18 +263,19 @@ bool archive_log_trim(struct archive *archive, const struct archive_group *group
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, group);
     struct archive_cursor cursor;
     struct archive_object object;
-    bool is_continued = false;
+    uint64_t first_key = 0;
     bool is_done = true;
     archive_cursor_begin(&cursor, &tree, index + 1);
     /* An overlapping segment may sort after those that it contains. */
     for (uint32_t i = 0;
-         is_done && i < ARCHIVE_CURSOR_OBJECTS && archive_cursor_next(&cursor, &object); i++) {
-        is_continued = true;
+         is_done && i < ARCHIVE_CURSOR_OBJECTS && archive_cursor_next(&cursor, &object);) {
+        first_key = first_key == 0 ? object.key : first_key;
+        i += !archive_tree_share_folder(&tree, first_key, object.key);
         is_done = object.detail > index ||
                   (put_rest(&tree, group, &object, index) &&
                    archive_tree_delete_all(&tree, &object, 1)) ||
                   archive_is_damaged(archive);
     }
     return is_done && !cursor.has_failed &&
-           (!is_continued || archive_tree_delete(&tree, index + 1, UINT64_MAX));
+           (first_key == 0 || archive_tree_delete(&tree, index + 1, UINT64_MAX));
 }

@@ -204,7 +204,7 @@ static bool find_omission(const struct archive_moment *moment, const struct arch
     bool is_read = true;
     archive_cursor_begin(&cursor, &tree, index + 1);
     while (is_read && (time.mark <= mark || log_time_now(&time) <= moment->until_ms) &&
-           archive_cursor_next(&cursor, &object)) {
+           archive_segment_list_next(&cursor, index, &object)) {
         archive_cursor_prefetch(&cursor, UINT64_MAX);
         const bool is_loaded = archive_segment_load_listed(&cursor, group, &object, &segment);
         is_read = is_loaded || archive_is_damaged(archive);

@@ -200,7 +200,7 @@ bool archive_set_find_oldest(struct archive *archive, struct archive_object *out
 void archive_points_begin(struct archive_points *points, struct archive *archive, int64_t time_ms)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
-    *points = (struct archive_points){.has_failed = false};
+    *points = (struct archive_points){.from_ms = time_ms};
     archive_cursor_begin(&points->cursor, &tree, (uint64_t)time_ms);
 }
 
@@ -228,6 +228,7 @@ bool archive_points_load(const struct archive_tree *tree, const struct archive_o
 static bool load_manifest(struct archive_points *points)
 {
     struct archive_cursor *cursor = &points->cursor;
+    points->has_sought_cover = false;
     archive_cursor_prefetch(cursor, UINT64_MAX);
     while (!archive_points_load(&cursor->tree, &points->object, &points->bytes, &points->reader)) {
         if (!archive_cursor_replace(cursor, &points->object)) {
@@ -237,13 +238,47 @@ static bool load_manifest(struct archive_points *points)
     return true;
 }
 
+static bool may_follow_hole(const struct archive_points *points, const struct archive_point *point)
+{
+    return !points->has_sought_cover && point->previous > points->current.number &&
+           point->time_ms > points->from_ms;
+}
+
+/* Continues in a merged manifest that has the points before this one. False: there is no sound
+ * one, and nothing has changed. If the store fails, this ends the reading instead. */
+static bool switch_to_cover(struct archive_points *points, const struct archive_point *point)
+{
+    struct archive_cursor *cursor = &points->cursor;
+    struct archive_object cover;
+    struct buf bytes = {0};
+    struct bytes_reader reader;
+    points->has_sought_cover = true;
+    if (archive_cursor_find_cover(cursor, (uint64_t)point->time_ms, &cover)) {
+        if (archive_points_load(&cursor->tree, &cover, &bytes, &reader)) {
+            buf_deinit(&points->bytes);
+            points->object = cover;
+            points->bytes = bytes;
+            points->reader = reader;
+            return true;
+        }
+        buf_deinit(&bytes);
+        cursor->has_failed = !archive_is_damaged(cursor->tree.archive);
+    }
+    if (cursor->has_failed) {
+        cursor->has_ended = true;
+        points->reader = bytes_reader_of(slice_of(NULL, 0));
+    }
+    return cursor->has_failed;
+}
+
 bool archive_points_next(struct archive_points *points)
 {
     struct archive_point point;
     points->has_failed = false;
     for (;;) {
         while (bytes_left(&points->reader) > 0 && decode(&points->reader, &point)) {
-            if (point.number > points->current.number && point.time_ms > points->current.time_ms) {
+            if (point.number > points->current.number && point.time_ms > points->current.time_ms &&
+                !(may_follow_hole(points, &point) && switch_to_cover(points, &point))) {
                 points->current = point;
                 return true;
             }

@@ -94,10 +94,12 @@ MUST_CHECK bool archive_points_load(const struct archive_tree *tree,
 
 struct archive_points {
     struct archive_cursor cursor;
+    int64_t from_ms;
     struct archive_object object; /* the manifest that is being read */
     struct buf bytes;
     struct bytes_reader reader;
     struct archive_point current;
+    bool has_sought_cover; /* for the manifest that the cursor gave last */
     bool has_failed;
 };
 

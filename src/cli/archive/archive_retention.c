@@ -73,7 +73,7 @@ static uint32_t prefer_pinned(struct archive *archive, const struct archive_obje
     return from;
 }
 
-/* Finds the first object of the oldest key to keep. Its key is 0 unless there is an older one. */
+/* Finds the first object of the oldest key to keep. Its key is 0 if nothing is to be deleted. */
 static bool find_oldest_kept(const struct archive_tree *tree, struct archive_keep keep,
                              struct archive_object *out)
 {
@@ -98,7 +98,10 @@ static bool find_oldest_kept(const struct archive_tree *tree, struct archive_kee
     }
     uint32_t from = keys > keep.count && is_read ? archive_keep_from(stamped, keys, keep) : 0;
     from = from > 0 ? prefer_pinned(tree->archive, firsts, from) : from;
-    *out = keys > 0 && from > 0 ? firsts[from] : (struct archive_object){.key = 0};
+    bool deletes = from > 0;
+    is_read =
+        is_read && (deletes || keys == 0 || archive_find_expiring(tree->archive, firsts, &deletes));
+    *out = keys > 0 && deletes ? firsts[from] : (struct archive_object){.key = 0};
     mem_free(stamped);
     mem_free(firsts);
     return is_read;
@@ -193,6 +196,24 @@ static bool delete_from(struct archive *archive, enum archive_kind kind,
     return archive_tree_delete(&tree, key_end, detail_end);
 }
 
+/* A full store refuses the note, and needs the deletion all the more. */
+static bool expire_sets(struct archive *archive, uint64_t kept_set)
+{
+    const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_EXPIRING, NULL);
+    return (archive_tree_put_note(&notes, kept_set, 0, "") || archive->outcome != STORE_STOPPED) &&
+           delete_from(archive, ARCHIVE_SETS, NULL, kept_set, UINT64_MAX);
+}
+
+bool archive_find_expiring(struct archive *archive, const struct archive_object *oldest,
+                           bool *is_expiring)
+{
+    const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_EXPIRING, NULL);
+    struct archive_object note;
+    const bool is_listed = archive_tree_find_last(&notes, UINT64_MAX, &note);
+    *is_expiring = oldest->key != 0 && note.key >= oldest->key;
+    return is_listed;
+}
+
 static bool delete_before(struct archive *archive, const struct archive_point *point)
 {
     struct archive_groups groups;
@@ -201,8 +222,8 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
     for (uint32_t i = 0; i < groups.count && is_done; i++) {
         is_done = find_log_end(archive, &groups.items[i], point, &log_ends[i]);
     }
-    is_done =
-        is_done && delete_from(archive, ARCHIVE_POINTS, NULL, (uint64_t)point->time_ms, UINT64_MAX);
+    is_done = is_done && expire_sets(archive, point->set) &&
+              delete_from(archive, ARCHIVE_POINTS, NULL, (uint64_t)point->time_ms, UINT64_MAX);
     for (uint32_t i = 0; i < groups.count && is_done; i++) {
         const struct archive_group *group = &groups.items[i];
         is_done = delete_from(archive, ARCHIVE_SNAPSHOTS, group, UINT64_MAX, point->set) &&
@@ -213,7 +234,7 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
     }
     mem_free(log_ends);
     mem_free(groups.items);
-    return is_done && delete_from(archive, ARCHIVE_SETS, NULL, point->set, UINT64_MAX);
+    return is_done && delete_from(archive, ARCHIVE_EXPIRING, NULL, UINT64_MAX, UINT64_MAX);
 }
 
 /* The log of a new archive begins a moment before its first snapshots. */

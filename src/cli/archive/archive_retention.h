@@ -1,4 +1,10 @@
-/* archive_retention.h -- deletes the old objects of one cluster from an archive. */
+/* archive_retention.h -- deletes the old objects of one cluster from an archive.
+ *
+ * A batch of deletions may stop after any subset. So the manifests of the old sets go first. The
+ * oldest one that remains still has all that follows it, and restores ignore what precedes it. A
+ * note in the folder "expiring" exists until those objects are gone too. It distinguishes them from
+ * the objects of a set whose manifest was lost.
+ */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_RETENTION_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_RETENTION_H
 
@@ -27,12 +33,15 @@ struct archive_kept {
 };
 
 /* Keeps the sets that archive_keep_from chooses, and all that follows the oldest of them. It first
- * reads back and checks everything that the point of that set needs. The manifests of older sets
- * are deleted last, so the next call finishes an interrupted one. No log entry that precedes the
- * snapshots of the oldest set remains. It keeps up to two more sets if only then those snapshots
- * are exactly of the oldest point. */
+ * reads back and checks everything that the point of that set needs. The next call finishes an
+ * interrupted one. No log entry that precedes the snapshots of the oldest set remains. It keeps up
+ * to two more sets if only then those snapshots are exactly of the oldest point. */
 MUST_CHECK bool archive_keep_sets(struct archive *archive, struct archive_keep keep,
                                   struct archive_kept *out);
+
+/* Finds out whether retention has yet to delete what precedes this set, which is the oldest. */
+MUST_CHECK bool archive_find_expiring(struct archive *archive, const struct archive_object *oldest,
+                                      bool *is_expiring);
 
 /* Keeps the count backups with the newest data, after it has read back and checked the newest. */
 MUST_CHECK bool archive_keep_backups(struct archive *archive, uint64_t count);

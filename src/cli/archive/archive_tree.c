@@ -31,6 +31,7 @@ static const struct layout {
     [ARCHIVE_FORKS] = {"forks", 0, {0}},
     [ARCHIVE_POINTS] = {"points", 2, {86400000, 600000}},
     [ARCHIVE_SETS] = {"sets", 0, {0}},
+    [ARCHIVE_EXPIRING] = {"expiring", 0, {0}},
     [ARCHIVE_BACKUPS] = {"backups", 0, {0}},
 };
 
@@ -284,6 +285,25 @@ bool archive_cursor_replace(struct archive_cursor *cursor, struct archive_object
     return is_found;
 }
 
+bool archive_cursor_find_cover(struct archive_cursor *cursor, uint64_t detail_end,
+                               struct archive_object *out)
+{
+    const uint64_t key = cursor->objects[cursor->taken - 1].key;
+    struct archive_cursor *ahead = mem_alloc(sizeof(*ahead));
+    struct archive_object other;
+    *ahead = *cursor;
+    ahead->has_ended |= ahead->count < ARCHIVE_CURSOR_OBJECTS; /* it has the whole folder */
+    *out = (struct archive_object){.detail = detail_end};
+    while (archive_cursor_next(ahead, &other) &&
+           archive_tree_share_folder(&cursor->tree, key, other.key)) {
+        *out = other.detail < out->detail ? other : *out;
+    }
+    cursor->has_failed = ahead->has_failed;
+    cursor->has_ended |= ahead->has_failed;
+    mem_free(ahead);
+    return out->key != 0 && !cursor->has_failed;
+}
+
 bool archive_cursor_check_size(const struct archive_cursor *cursor)
 {
     return !cursor->has_wrong_size[cursor->taken - 1] ||
@@ -303,8 +323,10 @@ static bool note_last(struct folder *folder, const struct archive_object *child)
     if (child->key > search->key_max) {
         return end_listing(folder);
     }
+    if (!search->is_found || child->key != search->last.key || folder->tree->kind != ARCHIVE_LOG) {
+        search->last = *child;
+    }
     search->is_found = true;
-    search->last = *child;
     return true;
 }
 

@@ -12,6 +12,7 @@
  *     files      the set                  the piece (archive_snapshot.h)
  *     points     the last point's key     the first point's key
  *     sets       the set                  its point's key
+ *     expiring   the oldest set to keep   0
  *     backups    the time                 the index (archive_backups.h)
  *     forks      the first disputed index 0, or 1 if earlier entries may differ too
  *
@@ -32,6 +33,7 @@ enum archive_kind {
     /* Of the cluster. */
     ARCHIVE_POINTS,
     ARCHIVE_SETS,
+    ARCHIVE_EXPIRING,
     ARCHIVE_BACKUPS,
 };
 
@@ -91,10 +93,16 @@ void archive_cursor_prefetch(struct archive_cursor *cursor, uint64_t detail_max)
  * moves the cursor and the object on to the one that has its key now. False: there is none. */
 MUST_CHECK bool archive_cursor_replace(struct archive_cursor *cursor,
                                        struct archive_object *object);
+/* For log and points: an interrupted merge leaves any of its parts, which sort before the result.
+ * This finds the object with the lowest detail below detail_end among those that follow the last
+ * one in its folder. The cursor does not move. False: there is none, or has_failed is set. */
+MUST_CHECK bool archive_cursor_find_cover(struct archive_cursor *cursor, uint64_t detail_end,
+                                          struct archive_object *out);
 /* Fails unless the object that the cursor gave last was listed with the size in its name. */
 MUST_CHECK bool archive_cursor_check_size(const struct archive_cursor *cursor);
 
-/* Finds the last object whose key is at most key_max. */
+/* Finds the last object whose key is at most key_max. Of the log segments with that key, it
+ * finds the longest, because a shorter one may be left from a merge. */
 MUST_CHECK bool archive_tree_find_last(const struct archive_tree *tree, uint64_t key_max,
                                        struct archive_object *out);
 

@@ -13,6 +13,7 @@
 #include "cli/archive/archive_log.h"
 #include "cli/archive/archive_progress.h"
 #include "cli/archive/archive_ranges.h"
+#include "cli/archive/archive_retention.h"
 #include "cli/archive/archive_snapshot.h"
 #include "cli/archive/archive_timeline.h"
 #include "cli/ctl_scratch.h"
@@ -60,6 +61,7 @@ struct verifying {
     bool has_any;     /* something can be restored */
     /* Of one cluster. */
     struct archive_object oldest_set;
+    bool is_expiring;      /* any of the objects before that set may remain */
     int64_t newest_set_ms; /* the time of its point */
     struct checked_group *groups;
     uint32_t groups_count;
@@ -166,6 +168,16 @@ static void fill_holes(struct checked_group *checked, uint64_t first)
     }
 }
 
+/* Retention deletes the log before a group's first snapshot, and all of a former shard's. */
+static uint64_t find_log_start(const struct verifying *verifying,
+                               const struct checked_group *checked)
+{
+    if (!verifying->is_expiring) {
+        return 0;
+    }
+    return checked->snapshots.count == 0 ? UINT64_MAX : checked->snapshots.items[0].object.key;
+}
+
 static void check_log(struct verifying *verifying, struct checked_group *checked)
 {
     struct archive *archive = verifying->archive;
@@ -175,7 +187,7 @@ static void check_log(struct verifying *verifying, struct checked_group *checked
     struct archive_object object;
     struct archive_span before = {.last = 0};
     archive_progress_begin(0, "shard %u: checking the log", checked->group.number);
-    archive_cursor_begin(&cursor, &tree, 0);
+    archive_cursor_begin(&cursor, &tree, find_log_start(verifying, checked));
     while (!verifying->has_failed && archive_cursor_next(&cursor, &object)) {
         archive_cursor_prefetch(&cursor, UINT64_MAX);
         const bool is_loaded =
@@ -330,7 +342,6 @@ static void check_points(struct verifying *verifying, int64_t newest_ms)
     verifying->has_any |= archive_ranges_print(&ranges);
 }
 
-/* Retention deletes the points before a set sooner than the older sets. */
 static void check_sets(struct verifying *verifying)
 {
     struct archive *archive = verifying->archive;
@@ -346,7 +357,7 @@ static void check_sets(struct verifying *verifying)
         verifying->newest_set_ms = (int64_t)object.detail;
     }
     verifying->has_failed |= cursor.has_failed;
-    if (!verifying->has_failed &&
+    if (!verifying->has_failed && !verifying->is_expiring &&
         note(verifying, archive_tree_find_last(&points, kept_from_ms - 1, &object)) &&
         object.key != 0) {
         (void)note(verifying, archive_damaged(archive, sets.folder, "is missing its oldest set"));
@@ -417,6 +428,8 @@ static void check_cluster(struct verifying *verifying)
     (void)printf("cluster %s\n", archive_id_text(&archive->cluster).text);
     (void)note(verifying, archive_tree_find_last(&points, UINT64_MAX, &newest) &&
                               archive_set_find_oldest(archive, &verifying->oldest_set) &&
+                              archive_find_expiring(archive, &verifying->oldest_set,
+                                                    &verifying->is_expiring) &&
                               archive_list_groups(archive, &groups));
     for (uint32_t i = 0; i < groups.count && !verifying->has_failed; i++) {
         struct checked_group *checked = find_group(verifying, &groups.items[i]);
@@ -433,8 +446,8 @@ static void check_cluster(struct verifying *verifying)
     mem_free(groups.items);
 }
 
-/* Retention deletes the points of a set first, and its manifest last. */
-static bool is_expiring(struct archive *archive, const struct archive_object *set)
+/* Up to version 0.5.0, retention deletes the points of a set first, and its manifest last. */
+static bool has_lost_points(struct archive *archive, const struct archive_object *set)
 {
     struct archive_point point;
     struct archive_object newest;
@@ -455,7 +468,8 @@ static void check_live_cluster(struct verifying *verifying)
             verifying->oldest_set.key == 0) {
             break;
         }
-        const bool is_under_way = is_expiring(archive, &verifying->oldest_set);
+        const bool is_under_way =
+            verifying->is_expiring || has_lost_points(archive, &verifying->oldest_set);
         const bool has_expired =
             archive_set_find_oldest(archive, &oldest) && oldest.key != verifying->oldest_set.key;
         if (has_expired && attempt == ATTEMPTS) {

@@ -100,8 +100,9 @@ static bool print_group(struct printing *printing, struct archive *archive,
     printing->index =
         max_u64(minus_u64(printing->options->from, 1), skipped == NULL ? 0 : skipped->cut);
     archive_cursor_begin(&cursor, &tree, printing->index + 1);
-    bool is_first = true;
-    while (is_read && printing->index < printing->to && archive_cursor_next(&cursor, &object)) {
+    bool is_first = true; /* find_offset must not begin among the leftovers of a merge */
+    while (is_read && printing->index < printing->to &&
+           archive_segment_list_next(&cursor, is_first ? 0 : printing->index, &object)) {
         archive_cursor_prefetch(&cursor, printing->to);
         is_read = archive_segment_load_listed(&cursor, group, &object, &segment);
         if (!is_read && archive->outcome == STORE_MISSING) {

@@ -239,6 +239,112 @@ UNIT_TEST(archive_merge, keeps_all_points_and_the_name_that_shows_a_clock_step)
     end();
 }
 
+enum { PARTS = 5 };
+
+/* The manifests 1 to PARTS have one point each, and were merged. A bit is set for each that is
+ * left. */
+static void put_merged_points(uint32_t left)
+{
+    struct archive_point *points = mem_alloc((PARTS + 2) * sizeof(*points));
+    for (uint32_t i = 0; i < PARTS + 2; i++) {
+        points[i] = (struct archive_point){.number = i + 1,
+                                           .previous = i,
+                                           .time_ms = 100 * ((int64_t)i + 1),
+                                           .count = 1,
+                                           .parts = {{.group = group, .cut = i, .end = i + 1}}};
+        if (i == 0 || i > PARTS || (left >> (i - 1) & 1) != 0) {
+            CU_ASSERT(archive_points_put(&archive, &points[i], 1));
+        }
+    }
+    CU_ASSERT(archive_points_put(&archive, points + 1, PARTS));
+    mem_free(points);
+}
+
+static void expect_points_until(uint64_t last)
+{
+    struct archive_points points;
+    struct archive_point before;
+    struct archive_point after;
+    archive_points_begin(&points, &archive, 0);
+    for (uint64_t number = 1; number <= last; number++) {
+        CU_ASSERT(archive_points_next(&points) && points.current.number == number);
+        CU_ASSERT(archive_points_find(&archive, 100 * (int64_t)number - 1, &before, &after) &&
+                  before.number == number - 1 && after.number == number);
+    }
+    archive_points_close(&points);
+}
+
+UNIT_TEST(archive_merge, all_points_are_found_whichever_parts_are_left)
+{
+    for (uint32_t left = 0; left < 1 << PARTS; left++) {
+        begin();
+        put_merged_points(left);
+        expect_points_until(PARTS + 2);
+        CU_ASSERT(archive_merge(&archive, NULL, 100, 599)); /* It does not reach the result. */
+        expect_points_until(PARTS + 2);
+        CU_ASSERT(archive_merge(&archive, NULL, 0, 1000));
+        expect_points_until(PARTS + 2);
+        end();
+    }
+}
+
+UNIT_TEST(archive_merge, the_parts_of_a_damaged_manifest_stay_readable)
+{
+    begin();
+    put_merged_points((1 << PARTS) - 1);
+    tree = archive_tree_of(&archive, ARCHIVE_POINTS, NULL);
+    CU_ASSERT(
+        archive_tree_put(&tree, &(struct archive_object){700, 100, 0, 0}, SLICE_LITERAL("x")));
+    expect_points_until(PARTS);
+    end();
+}
+
+static void expect_whole_log(uint64_t last)
+{
+    struct archive_cursor cursor;
+    struct archive_object object;
+    struct archive_log_end log_end;
+    uint64_t index = 0;
+    expect_stop(0, last, ARCHIVE_LOG_END);
+    archive_cursor_begin(&cursor, &tree, 0);
+    for (; archive_segment_list_next(&cursor, index, &object); index = object.key) {
+        CU_ASSERT(object.detail <= index + 1);
+    }
+    CU_ASSERT_EQUAL(index, last);
+    CU_ASSERT(archive_log_find_end(&archive, &group, last, &log_end) && log_end.span.first == 1);
+}
+
+UNIT_TEST(archive_merge, all_entries_are_found_whichever_parts_are_left)
+{
+    for (uint32_t left = 0; left < 1 << PARTS; left++) {
+        begin();
+        put_segment(0, 1, PARTS, 1);
+        for (uint64_t i = 0; i < PARTS; i++) {
+            if ((left >> i & 1) != 0) {
+                put_segment(0, i + 1, i + 1, 1);
+            }
+        }
+        expect_whole_log(PARTS);
+        CU_ASSERT(archive_merge(&archive, &group, 0, PARTS) && count_from(0) == 1);
+        end();
+    }
+}
+
+UNIT_TEST(archive_merge, more_parts_may_be_left_than_one_listing_has)
+{
+    enum { LAST = ARCHIVE_CURSOR_OBJECTS + 10 };
+    begin();
+    put_segment(0, 1, LAST, 1);
+    for (uint64_t index = 3; index < LAST; index++) {
+        put_segment(0, index, index, 1);
+    }
+    expect_whole_log(LAST);
+    CU_ASSERT(archive_log_trim(&archive, &group, 1));
+    expect_stop(0, 0, ARCHIVE_LOG_FAILED);
+    expect_stop(1, LAST, ARCHIVE_LOG_END);
+    end();
+}
+
 static bool is_listed(uint64_t after_index, uint64_t last_index)
 {
     struct archive_log_listing listing = {.after_index = after_index, .last_index = last_index};
