@@ -128,7 +128,7 @@ sim:                                     ## simulate clusters under faults: SEED
 
 # The storage code on a simulated disk: its own file calls and waits are wrapped by the linker.
 comma := ,
-SIM_WRAPPED := open close read write pread pwrite fsync ftruncate posix_fallocate rename link \
+SIM_WRAPPED := open close read write pread pwrite fsync fdatasync ftruncate posix_fallocate rename link \
                unlink unlinkat mkdir access stat lstat fstat fcntl statvfs opendir readdir closedir dirfd \
                _exit clock_gettime pthread_create pthread_join pthread_cond_wait pthread_cond_timedwait \
                pthread_cond_signal pthread_cond_broadcast pthread_cond_destroy

@@ -366,7 +366,7 @@ OPTION(budgets, data_bytes_max, BYTES, "maxdata", "0", memory, "BYTES",
        "in memory",
        RANGE(0, INT64_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
 OPTION(server, scrub_seconds, INTEGER, "scrub-interval", "604800", memory, "SECONDS",
-       "with maxdata, time in which the node verifies all its state files once; 0: never",
+       "time in which the node verifies all its state files once; 0: never",
        RANGE(0, INT32_MAX), .flags = CONFIG_MUTABLE)
 OPTION(server, maxmemory_clients, SHARE, "maxmemory-clients", "0", memory, "BYTES|N%",
        "memory limit for the buffers of all Redis clients, in bytes or as a percentage of "

@@ -139,6 +139,9 @@ static enum result open_files(void *context, uint64_t client, bool merges,
     reader->bundle_used_ms = server->loop.now_ms;
     const struct lent_contents *contents = NULL;
     enum result result = lent_bundle_describe(reader->bundle, &contents);
+    if (result == RESULT_CORRUPT) {
+        state_store_note_damage(server->state);
+    }
     if (result == RESULT_OK) {
         *out = (struct archive_files){.index = contents->index,
                                       .term = contents->term,

@@ -11,6 +11,8 @@
  *   the mark (DIVERGED)        the log alone: votes and acknowledges, and waits for a snapshot
  *   state.db damaged, B = 0    the log alone, replayed: it holds everything
  *   rows of state.db damaged   as with the mark
+ *   state.db unreadable,       as with the mark, and with the membership of state_members.h
+ *     or S < B
  *   anything else              damage: an empty node that knows its cluster and waits for a leader,
  *                              with a new disk id, so that its old promises bind nobody
  *
@@ -21,11 +23,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "server/server_internal.h"
 #include "server/state_facts.h"
 #include "storage/offline/damaged_dir.h"
+#include "storage/state/state_members.h"
 #include "wire/entry_skip.h"
 
 /* How far the incarnations of two starts lie apart at most, by a clock that is behind. */
@@ -211,25 +215,94 @@ static void reset_log(struct server *server, struct server_data *data)
     log->commit_index = data->state.index;
 }
 
+static bool may_refetch(const struct server *server)
+{
+    if (server->config->damaged_data == CONFIG_STOP) {
+        logger_log(LOGGER_ERROR, "this node will not start because damaged-data is 'stop'; set it "
+                                 "to 'refetch' to fetch the state from the other nodes");
+        return false;
+    }
+    return true;
+}
+
+/* Whether another node votes in the newest configuration. */
+static bool has_other_voters(const struct server *server, const struct server_data *data)
+{
+    struct raft_configuration known = data->state.configuration;
+    for (uint64_t i = 0; i < data->log.entries_count; i++) {
+        const struct raft_entry *entry = &data->log.entries[i];
+        if (entry->type == RAFT_ENTRY_CONFIGURATION) {
+            enum result result = raft_configuration_decode(blob_slice(entry->payload), &known);
+            ASSERT(result == RESULT_OK); /* The log was verified. */
+        }
+    }
+    for (uint32_t i = 0; i < known.members_count; i++) {
+        const struct raft_member *member = &known.members[i];
+        if (member->role == RAFT_VOTER && member->id != server->self_id) {
+            return true;
+        }
+    }
+    logger_log(
+        LOGGER_ERROR,
+        "there is no other voter to fetch the state from, so this node will not start; run "
+        "'quorumctl verify %s' to see what is intact, or restore a backup with 'quorumctl restore'",
+        server->config->data);
+    return false;
+}
+
+static bool await_state(const struct server *server, struct server_data *data)
+{
+    if (!may_refetch(server) || !has_other_voters(server, data)) {
+        return false;
+    }
+    logger_log(LOGGER_WARNING,
+               "state.db is damaged: this node keeps its Raft log and its vote, and serves no "
+               "clients until it has fetched the state from the other nodes");
+    data->is_state_missing = true;
+    return true;
+}
+
+static enum result set_state_aside(struct server *server, struct server_data *data)
+{
+    if (server->state != NULL) {
+        state_store_close(server->state);
+        server->state = NULL;
+    }
+    data->is_state_damaged = false;
+    data->state_bytes = 0;
+    enum result result = damaged_dir_move_state(server->config->data);
+    return result == RESULT_OK ? open_state(server, data) : result;
+}
+
 /* The log holds everything from the first entry on: a damaged state.db is not needed. */
 static enum result replace_state(struct server *server, struct server_data *data)
 {
     if (server->config->damaged_data == CONFIG_STOP) {
         return RESULT_CORRUPT;
     }
-    if (server->state != NULL) {
-        state_store_close(server->state);
-        server->state = NULL;
-    }
-    enum result result = damaged_dir_move_state(server->config->data);
-    if (result != RESULT_OK) {
-        return result;
-    }
     logger_log(LOGGER_NOTICE, "the Raft log is complete: replaying it from its first entry");
-    data->is_state_damaged = false;
     data->is_state_missing = false;
-    data->state_bytes = 0;
-    return open_state(server, data);
+    return set_state_aside(server, data);
+}
+
+/* No state file describes the snapshot that the log builds on. Raft needs only its membership.
+ * RESULT_CORRUPT: that is unknown too. */
+static enum result keep_log_alone(struct server *server, struct server_data *data)
+{
+    struct state_meta members;
+    state_members_read(server->config->data, &members);
+    data->state = members;
+    if (members.index < data->log.base_index || !log_reaches_state(data) ||
+        memcmp(members.configuration.cluster_id, data->log.cluster_id, RAFT_CLUSTER_ID_BYTES) !=
+            0) {
+        return RESULT_CORRUPT;
+    }
+    if (!await_state(server, data)) {
+        return RESULT_CLOSED;
+    }
+    enum result result = data->is_state_damaged ? set_state_aside(server, data) : RESULT_OK;
+    data->state = members;
+    return result;
 }
 
 /* Makes log and state fit, as the table above says. RESULT_CORRUPT, logged, when they cannot. */
@@ -237,7 +310,7 @@ static enum result fit(struct server *server, struct server_data *data)
 {
     uint64_t base = data->log.base_index;
     if (data->is_state_damaged) {
-        return base == 0 ? replace_state(server, data) : RESULT_CORRUPT;
+        return base == 0 ? replace_state(server, data) : keep_log_alone(server, data);
     }
     if (base > data->state.index) {
         logger_log(LOGGER_ERROR,
@@ -246,7 +319,7 @@ static enum result fit(struct server *server, struct server_data *data)
                    server->config->data, number(base),
                    data->state.index == 0 ? "missing or empty" : "older",
                    number(data->state.index));
-        return RESULT_CORRUPT;
+        return keep_log_alone(server, data);
     }
     if (!log_reaches_state(data)) {
         if (data->log.commit_index >= data->state.index) {
@@ -263,34 +336,6 @@ static enum result fit(struct server *server, struct server_data *data)
 }
 
 /* ---- Damage ---- */
-
-static bool may_refetch(const struct server *server)
-{
-    if (server->config->damaged_data == CONFIG_STOP) {
-        logger_log(LOGGER_ERROR, "this node will not start because damaged-data is 'stop'; set it "
-                                 "to 'refetch' to fetch the state from the other nodes");
-        return false;
-    }
-    return true;
-}
-
-/* Whether anybody else votes in the cluster that the state is of. */
-static bool has_other_voters(const struct server *server, const struct server_data *data)
-{
-    const struct raft_configuration *known = &data->state.configuration;
-    for (uint32_t i = 0; i < known->members_count; i++) {
-        const struct raft_member *member = &known->members[i];
-        if (member->role == RAFT_VOTER && member->id != server->self_id) {
-            return true;
-        }
-    }
-    logger_log(
-        LOGGER_ERROR,
-        "there is no other voter to fetch the state from, so this node will not start; run "
-        "'quorumctl verify %s' to see what is intact, or restore a backup with 'quorumctl restore'",
-        server->config->data);
-    return false;
-}
 
 void server_data_close(struct server *server)
 {
@@ -315,6 +360,21 @@ void server_data_deinit(struct server_data *data)
     *data = (struct server_data){.restore = NULL};
 }
 
+/* No file names the cluster any more, so the node can only find it as a wiped node does. */
+static bool rejoin(struct server *server)
+{
+    const struct config *config = server->config;
+    if (config->members_count > 1 || config->join[0] != '\0') {
+        return damaged_dir_rejoin(config->data) == RESULT_OK && server_bootstrap(server, true);
+    }
+    logger_log(LOGGER_ERROR,
+               "%s is damaged, and its cluster ID cannot be read; set join to the Raft address of "
+               "another member. If there is none, move all files away (keep them), and then "
+               "restore a backup with 'quorumctl restore', or start without data",
+               config->data);
+    return false;
+}
+
 /* The whole directory is of no use: an empty node of the same cluster in its place. */
 static bool start_empty(struct server *server, struct server_data *data)
 {
@@ -324,7 +384,8 @@ static bool start_empty(struct server *server, struct server_data *data)
         return false;
     }
     struct log_store_options options = log_options(server, false);
-    if (damaged_dir_recover(&options, &server->bootstrap) != RESULT_OK ||
+    enum result result = damaged_dir_recover(&options, &server->bootstrap);
+    if (!(result == RESULT_NOT_FOUND ? rejoin(server) : result == RESULT_OK) ||
         data_dir_clear_mark(server->config->data, DATA_DIR_DIVERGED) != RESULT_OK) {
         return false;
     }
@@ -346,14 +407,8 @@ static bool do_without_state(struct server *server, struct server_data *data)
     if (data->log.base_index == 0) {
         return replace_state(server, data) == RESULT_OK;
     }
-    if (!may_refetch(server) || !has_other_voters(server, data) ||
-        data_dir_set_mark(server->config->data, DATA_DIR_DIVERGED) != RESULT_OK) {
-        return false;
-    }
-    logger_log(LOGGER_WARNING,
-               "state.db is damaged: this node keeps its Raft log and its vote, and serves no "
-               "clients until it has fetched the state from the other nodes");
-    return true;
+    return await_state(server, data) &&
+           data_dir_set_mark(server->config->data, DATA_DIR_DIVERGED) == RESULT_OK;
 }
 
 /* ---- In order ---- */

@@ -6,7 +6,6 @@
 #include "base/logger.h"
 #include "base/min_max.h"
 #include "replica/members/health.h"
-#include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/service.h"
 #include "server/server_internal.h"
@@ -53,8 +52,9 @@ static bool is_leader_with_followers(const struct server *server)
 
 void server_disk_watch_speed(struct server *server)
 {
-    const bool has_cold_values = cold_limit_is_on(server->loop.replica);
-    state_store_set_scrub(server->state, has_cold_values ? server->config->scrub_seconds : 0);
+    const bool has_state = !replica_is_state_missing(server->loop.replica);
+    state_store_set_scrub(server->state, has_state ? server->config->scrub_seconds : 0);
+    log_store_flush_end(server->store);
     uint64_t limit_ms = server->config->slow_disk_ms;
     struct log_store_stats stats;
     log_store_get_stats(server->store, &stats);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/logger.h"
+#include "replica/snapshot/snapshot_repair.h"
 #include "server/server_internal.h"
 #include "server/state_facts.h"
 #include "storage/file/storage_fatal.h"
@@ -44,7 +45,7 @@ static void carry_out(struct server *server, const struct replica_order *order)
     struct snapshot_files *files = server->snapshots;
     switch (order->type) {
     case REPLICA_ORDER_STATE_BEGIN:
-        state_store_begin(state);
+        (order->is_whole ? state_store_begin_whole : state_store_begin)(state);
         break;
     case REPLICA_ORDER_STATE_PUT:
         state_store_put(state, order->rows);
@@ -195,12 +196,17 @@ static void on_state(evutil_socket_t descriptor, short what, void *context)
         (void)log_store_keep(server->store, server->config->keep_log_days, true);
         replica_on_state_given_up(server->loop.replica);
     }
-    if (outcome.index > server->state_saved_index) {
+    if (outcome.index > server->state_saved_index || outcome.is_rewritten) {
         server->state_saved_index = outcome.index;
         replica_on_state_saved(server->loop.replica, outcome.index);
     }
     if (outcome.is_copy_done) {
         report_copy(server, &outcome);
+    }
+    if (outcome.is_damaged && !snapshot_repair(server->loop.replica)) {
+        storage_fatal("trust the state in", server->config->data,
+                      "a file is damaged, and not all values are in memory",
+                      "restart the node, and it will fetch the state from the other nodes");
     }
     report_rows(server);
 }

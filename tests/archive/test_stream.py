@@ -245,6 +245,7 @@ def test_files_have_a_limit_and_no_link_survives_a_crash(new_cluster):
         file.seek(damaged.read_bytes().index(b"precious"))
         file.write(b"spurious")
     assert node.text("QUORUM", "BACKUP", "FILES").startswith("ERR this node cannot read")
+    wait_until("the node repairs the file", lambda: not node.text("QUORUM", "BACKUP", "FILES").startswith("ERR"))
     assert node.text("PING") == "PONG"
 
 

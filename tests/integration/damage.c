@@ -269,6 +269,6 @@ void test_removed_files(struct cluster *cluster)
         cluster_stop(cluster, victim);
         cluster_path(cluster, victim, files[i], path);
         CHECK(unlink(path) == 0);
-        expect_way_back(cluster, victim, i + 1);
+        expect_way_back(cluster, victim, 1); /* Without state.db, it keeps its log. */
     }
 }

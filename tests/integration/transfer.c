@@ -13,7 +13,6 @@
 #include "lib/files.h"
 #include "lib/redis_client.h"
 #include "lib/tcp_proxy.h"
-#include "storage/file/storage_fatal.h"
 
 enum {
     VICTIM = 2,
@@ -385,7 +384,7 @@ static void wait_for_merges(struct cluster *cluster, uint32_t node)
 
 /* What is sent are the files of the state themselves. A disk that spoils it is found out: the
  * receiver compares the whole with the hash from when it was made, and the sender does so before it
- * sends it again. It stops then, and takes the state from the others at its next start. */
+ * sends it again. The sender then writes its state again from memory. */
 void test_spoilt_copy(struct cluster *cluster)
 {
     struct tcp_proxy *proxies[CLUSTER_NODES_MAX];
@@ -401,12 +400,9 @@ void test_spoilt_copy(struct cluster *cluster)
     wait_bytes(proxy, begin + STATE_BYTES / 16);
     spoil_copy(cluster, peace.leader);
     tcp_proxy_set_rate(proxy, 4 * RATE);
-    int status = cluster_wait_end(cluster, peace.leader);
-    CHECK(status == STORAGE_FATAL_EXIT_CODE);
-    CHECK(cluster_count_in_log(cluster, VICTIM, "differs from the one that was sent") > 0);
-    cluster_launch(cluster, peace.leader);
     wait_applied(cluster, VICTIM, index);
-    wait_applied(cluster, peace.leader, index);
+    CHECK(cluster_count_in_log(cluster, VICTIM, "differs from the one that was sent") > 0);
+    CHECK(cluster_count_in_log(cluster, peace.leader, "writes its state again from memory") > 0);
     load_check(cluster, VICTIM, &bulk);
     load_check(cluster, peace.leader, &bulk);
     cluster_check_agreement(cluster);

@@ -45,6 +45,7 @@
     X(LAB_STATE_FLIPPED, "bits flipped in memory", 30, 48, 1.1)                                    \
     X(LAB_STATE_NOTICED, "altered states noticed", 35, 49, 1)                                      \
     X(LAB_STATE_SPREAD, "of them handed on in a snapshot", 0, 6, 1)                                \
+    X(LAB_STATE_REWRITTEN, "damaged snapshots written again from memory", 200, 750, 12)            \
     X(LAB_COPY_DAMAGED, "snapshots damaged on the way", 8, 151, 25)                                \
     X(LAB_TRANSFER_RESUMED, "snapshots fetched on from where it broke off", 3, 12, 1.2)            \
     X(LAB_TRANSFER_TAKEN_UP, "of them by a node that was restarted", 1, 8.3, 1)                    \

@@ -8,6 +8,7 @@
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/snapshot/snapshot_repair.h"
 #include "sim/lab.h"
 #include "sim/lab_transfer.h"
 
@@ -97,6 +98,7 @@ void lab_state_submit(struct lab_node *node, const struct replica_order *order)
     if (order->type == REPLICA_ORDER_STATE_BEGIN) {
         operation.content_hash = content_hash(node);
         operation.alteration = node->alteration;
+        operation.is_whole = order->is_whole;
     } else if (order->type == REPLICA_ORDER_STATE_PUT) {
         operation.bytes = blob_copy(blob_slice(order->rows));
         state->put_bytes += operation.bytes->size;
@@ -158,13 +160,21 @@ static enum result commit(struct lab_node *node, const struct lab_operation *ope
     ASSERT(state->is_begun);
     state->is_begun = false;
     if (result == RESULT_OK) {
-        ASSERT(operation->meta->index > state->saved.meta.index);
+        ASSERT(operation->meta->index + state->is_whole > state->saved.meta.index);
+        if (state->is_whole) {
+            lab_image_deinit(&state->saved);
+        }
         lab_image_set_meta(&state->saved, operation->meta);
         lab_image_put_all(&state->saved, buf_slice(&state->staged));
         lab_image_sweep(&state->saved);
         state->saved.content_hash = state->staged_content_hash;
         state->saved.alteration = state->staged_alteration;
         state->commits++;
+    }
+    if (result == RESULT_OK && state->is_whole) {
+        state->is_damaged = false;
+        node->lab->faults.counts[LAB_STATE_REWRITTEN]++;
+        replica_restore_destroy(lab_state_restore(node, false)); /* compares the contents */
     }
     buf_clear(&state->staged);
     return result;
@@ -245,6 +255,7 @@ static struct outcome carry_out(struct lab_node *node, const struct lab_operatio
         state->staged_content_hash = operation->content_hash;
         state->staged_alteration = operation->alteration;
         state->is_begun = true;
+        state->is_whole = operation->is_whole;
         break;
     case REPLICA_ORDER_STATE_PUT:
         ASSERT(state->is_begun);
@@ -404,6 +415,8 @@ static bool crashes(struct lab_state *state, bool is_after)
 void lab_state_complete(struct lab_node *node)
 {
     struct lab_state *state = &node->state;
+    /* A node with cold values would have to stop, so it is spared this damage. */
+    state->is_damaged = state->is_damaged && snapshot_repair(node->replica);
     while (!state->has_crashed && lab_state_due_ms(state) <= node->lab->now_ms) {
         if (state->copy_due_ms != 0 && state->copy_due_ms <= node->lab->now_ms) {
             state->copy_due_ms = 0;

@@ -25,6 +25,7 @@ struct lab_operation {
     enum lab_alteration alteration;  /* the same */
     uint64_t number, offset;         /* COPY_READ; LOG_READ: number is its index */
     uint32_t count;
+    bool is_whole;                 /* STATE_BEGIN */
     bool is_held;                  /* COPY_READ */
     struct peer_snapshot snapshot; /* RECEIVE_VERIFY */
 };
@@ -35,6 +36,7 @@ struct lab_state {
     uint64_t staged_content_hash;
     enum lab_alteration staged_alteration;
     bool is_begun;
+    bool is_whole;
     struct buf copy;
     struct buf held_copy;
     uint64_t copy_bytes_at_save; /* its size when the log was last cut */
@@ -58,6 +60,7 @@ struct lab_state {
     uint64_t padding_bytes;   /* makes files larger */
     bool keeps_transfers;     /* a crash loses nothing of what was sent and received */
     bool corrupts_copy;       /* the next pieces read are damaged */
+    bool is_damaged;          /* the replica is told so, until it has replaced all rows */
     bool misnames_copy;       /* the next copy is said to be of the index behind its own */
     uint64_t crash_at;        /* the node crashes at this operation from here on; 0: never */
     bool is_crash_after;      /* it has taken effect by then, but nobody was told */

@@ -283,6 +283,7 @@ static void strike_disk(struct sim_chaos *chaos, struct lab_node *node, enum sim
         count(sim, LAB_DISK_LOW);
     } else if (fault == SIM_DAMAGE_COPY) {
         node->state.corrupts_copy = true;
+        node->state.is_damaged = true;
     } else {
         lose_disk(chaos, node, fault == SIM_ROT_DISK);
     }

@@ -57,6 +57,8 @@ void simvfs_disk_format(uint64_t seed)
     memset(&disk->durable_names, 0, sizeof(disk->durable_names));
     disk->entry_changes_count = 0;
     disk->clock_us = 0;
+    disk->has_lost_log = false;
+    disk->copy.name[0] = '\0';
     prng_init(&disk->prng, seed);
 }
 
@@ -90,6 +92,11 @@ uint64_t simvfs_disk_clock_us(void)
     return simvfs_disk->clock_us;
 }
 
+void simvfs_disk_wait(uint64_t us)
+{
+    simvfs_disk->clock_us += us;
+}
+
 bool simvfs_disk_is_damaged(const char *name)
 {
     const struct simvfs_entry *entry = simvfs_find_entry(&simvfs_disk->names, name);
@@ -109,7 +116,7 @@ static bool any_is_damaged(bool (*is_of)(const char *name))
 
 bool simvfs_disk_log_is_damaged(void)
 {
-    return any_is_damaged(simvfs_disk_is_of_log);
+    return simvfs_disk->has_lost_log || any_is_damaged(simvfs_disk_is_of_log);
 }
 
 bool simvfs_disk_state_is_damaged(void)

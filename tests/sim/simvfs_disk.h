@@ -61,6 +61,10 @@ enum {
     ROW(SIMVFS_BIT_ROT, "bits rot")                                                                \
     ROW(SIMVFS_SECTOR_ZEROED, "sector reads as zeros")                                             \
     ROW(SIMVFS_PAGE_SWAPPED, "page holds another one's content")                                   \
+    ROW(SIMVFS_LOG_CUT, "log file is cut anywhere")                                                \
+    ROW(SIMVFS_LOG_ZEROED, "end of a log file reads as zeros")                                     \
+    ROW(SIMVFS_LOG_DELETED, "log file is deleted")                                                 \
+    ROW(SIMVFS_LOG_OLDER, "log file is an older copy")                                             \
     ROW(SIMVFS_FILE_CUT, "database file is cut short")
 
 #define SIMVFS_FAULT_NAME(name, text) name,
@@ -104,6 +108,9 @@ struct simvfs_counts *simvfs_disk_totals(void);
 /* The simulated time since format, in microseconds: it goes on with calls, and with lives. */
 uint64_t simvfs_disk_clock_us(void);
 
+/* Advances the simulated time. */
+void simvfs_disk_wait(uint64_t us);
+
 /* Counts a fault. */
 void simvfs_disk_count(enum simvfs_fault fault);
 
@@ -146,6 +153,16 @@ void simvfs_disk_lose_power(void);
 /* Damages a file that holds something, at random, in cache and at rest. Returns its name, and what
  * was done in description; NULL when the file holds nothing. */
 const char *simvfs_disk_damage(const char *name, char *description, size_t description_bytes);
+
+/* Keeps a copy of a file, if it exists, for the next function. */
+void simvfs_disk_keep_copy(const char *name);
+
+/* Cuts a file of the log or its evidence, zeroes its end, or deletes it; or else puts the kept copy
+ * back. The kernel has written its cache before. Returns as simvfs_disk_damage does. */
+const char *simvfs_disk_lose_end(const char *name, char *description, size_t description_bytes);
+
+/* The log that simvfs_disk_lose_end has damaged was set aside. */
+void simvfs_disk_forget_loss(void);
 
 /* Whether the file of that name was damaged, or a write of it lost or misdirected. */
 bool simvfs_disk_is_damaged(const char *name);

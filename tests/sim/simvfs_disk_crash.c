@@ -321,3 +321,61 @@ const char *simvfs_disk_damage(const char *name, char *description, size_t descr
     show_durable(file);
     return entry->name;
 }
+
+/* ---- Damage that leaves a valid, shorter log ---- */
+
+static struct simvfs_file *find_file(const char *name)
+{
+    const struct simvfs_entry *entry = simvfs_find_entry(&simvfs_disk->names, name);
+    return entry == NULL ? NULL : &simvfs_disk->files[entry->file];
+}
+
+void simvfs_disk_keep_copy(const char *name)
+{
+    const struct simvfs_file *file = find_file(name);
+    if (file != NULL) {
+        (void)snprintf(simvfs_disk->copy.name, SIMVFS_NAME_BYTES, "%s", name);
+        simvfs_disk->copy.size = file->size;
+        memcpy(simvfs_disk->copy.bytes, file->cache, file->size);
+    }
+}
+
+const char *simvfs_disk_lose_end(const char *name, char *description, size_t description_bytes)
+{
+    struct simvfs_disk *disk = simvfs_disk;
+    const enum simvfs_fault fault = (enum simvfs_fault)(SIMVFS_LOG_CUT + below(4));
+    name = fault == SIMVFS_LOG_OLDER ? disk->copy.name : name;
+    struct simvfs_file *file = find_file(name);
+    if (file == NULL) {
+        return NULL;
+    }
+    for (int i = 0; i < SIMVFS_FILES_MAX; i++) {
+        simvfs_settle_file(&disk->files[i]);
+    }
+    simvfs_settle_directory();
+    const uint32_t offset = below(3) == 0 ? 0 : (uint32_t)below(file->durable_size + 1U);
+    if (fault == SIMVFS_LOG_CUT) {
+        truncate_durable(file, offset);
+    } else if (fault == SIMVFS_LOG_ZEROED) {
+        memset(file->durable + offset, 0, file->durable_size - offset);
+    } else if (fault == SIMVFS_LOG_DELETED) {
+        simvfs_find_entry(&disk->durable_names, name)->is_used = false;
+        simvfs_find_entry(&disk->names, name)->is_used = false;
+        disk->has_lost_log = simvfs_disk_is_of_log(name);
+    } else {
+        truncate_durable(file, disk->copy.size);
+        memcpy(file->durable, disk->copy.bytes, disk->copy.size);
+        simvfs_note_used(file, disk->copy.size);
+        disk->has_lost_log = !simvfs_disk_is_of_log(name);
+    }
+    simvfs_disk_count(fault);
+    (void)snprintf(description, description_bytes, "%s (%u)", simvfs_fault_text(fault), offset);
+    file->is_damaged = true;
+    show_durable(file);
+    return name;
+}
+
+void simvfs_disk_forget_loss(void)
+{
+    simvfs_disk->has_lost_log = false;
+}

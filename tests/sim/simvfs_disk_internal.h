@@ -67,6 +67,12 @@ struct simvfs_disk {
     struct simvfs_names durable_names;
     uint32_t entry_changes_count; /* not durable */
     struct simvfs_entry_change entry_changes[SIMVFS_ENTRY_CHANGES_MAX];
+    bool has_lost_log; /* a file of the log was deleted, or its evidence is an older copy */
+    struct {
+        char name[SIMVFS_NAME_BYTES];
+        uint32_t size;
+        uint8_t bytes[SIMVFS_FILE_BYTES_MAX];
+    } copy;
     struct simvfs_file files[SIMVFS_FILES_MAX];
 };
 

@@ -56,6 +56,7 @@ ssize_t __wrap_write(int descriptor, const void *bytes, size_t size);
 ssize_t __wrap_pread(int descriptor, void *out, size_t size, off_t offset);
 ssize_t __wrap_pwrite(int descriptor, const void *bytes, size_t size, off_t offset);
 int __wrap_fsync(int descriptor);
+int __wrap_fdatasync(int descriptor);
 int __wrap_ftruncate(int descriptor, off_t size);
 int __wrap_posix_fallocate(int descriptor, off_t offset, off_t size);
 int __wrap_rename(const char *from, const char *to);
@@ -188,6 +189,11 @@ int __wrap_fsync(int number)
     }
     return answer(descriptor->at == ROOT ? simvfs_disk_sync_directory()
                                          : simvfs_disk_sync(descriptor->at));
+}
+
+int __wrap_fdatasync(int number)
+{
+    return __wrap_fsync(number);
 }
 
 int __wrap_ftruncate(int number, off_t size)

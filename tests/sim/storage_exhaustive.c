@@ -14,7 +14,7 @@
 
 enum {
     STEPS_BEFORE = 12,
-    STEPS = 12,
+    STEPS = 13,
     AFTERS_COUNT = 4,
     CALLS_MAX = 20000,
     CALLS_OF_START = 80, /* about how many a start makes on what the scenario leaves */

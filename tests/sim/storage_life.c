@@ -14,6 +14,7 @@
 #include "sim/simvfs_disk.h"
 #include "sim/storage_life_internal.h"
 #include "sim/storage_threads.h"
+#include "storage/log/log_end.h"
 #include "storage/offline/damaged_dir.h"
 
 enum {
@@ -90,6 +91,13 @@ static void collect_state(void)
     }
     living.life->given_up += outcome.is_given_up;
     living.outcome.is_given_up = living.outcome.is_given_up || outcome.is_given_up;
+    living.life->rewrites += outcome.is_rewritten;
+    const uint64_t *faults = simvfs_disk_life()->faults;
+    if (outcome.is_damaged && !living.outcome.is_damaged && !simvfs_disk_state_is_damaged() &&
+        faults[SIMVFS_READ_EIO] + faults[SIMVFS_READ_SHORT] == 0) {
+        model_fail(living.model, "sound state files are reported as damaged");
+    }
+    living.outcome.is_damaged = outcome.is_damaged;
     if (outcome.is_copy_done) {
         bool is_given_up = living.outcome.is_given_up;
         bool is_install_done = living.outcome.is_install_done;
@@ -158,6 +166,7 @@ static void begin_anew(void)
     model->checks = checks;
     model->tails_lost = tails_lost;
     model->pages_stale = pages_stale;
+    simvfs_disk_forget_loss();
     life->is_created = false;
     life->is_log_damaged = false;
     life->is_state_damaged = false;
@@ -185,7 +194,7 @@ static void move_state_aside(void)
 /* The WAL of a file of the log that is gone holds nothing. */
 static bool has_data(void)
 {
-    bool has_data = exists("raft.db-wal") || exists("state.db-wal");
+    bool has_data = exists(LOG_END_NAME) || exists("raft.db-wal") || exists("state.db-wal");
     for (int i = 0; i < SIMVFS_NAMES_MAX && !has_data; i++) {
         const char *name = simvfs_disk_name_at(i);
         has_data = name != NULL && strstr(name, "-wal") == NULL &&
@@ -210,6 +219,10 @@ static void move_damage_aside(const struct log_store_options *options)
     struct raft_configuration expected;
     model_bootstrap(&expected);
     enum result result = has_files ? damaged_dir_recover(options, &found) : RESULT_OK;
+    if (result == RESULT_NOT_FOUND) {
+        has_files = false;
+        result = damaged_dir_rejoin(SIMVFS_ROOT);
+    }
     if (result != RESULT_OK) {
         not_opened("damaged directory", result);
     }
@@ -248,7 +261,9 @@ static void open_log(struct log_store_options *options)
     if (found.created && life->is_created) {
         model_fail(model, "the log was there, and is taken for a new one");
     }
-    model_check_log(model, &found, is_damaged, is_damaged);
+    model_check_log(model, &found, is_damaged && life->may_end_lag);
+    life->is_end_flushed = true;
+    life->may_end_lag = false;
     log_recovery_deinit(&found);
     life->is_created = true;
     life->in_files += log_goes_on();
@@ -359,6 +374,7 @@ static void stop(void)
     living.state = NULL;
     model_drop_candidates(living.model); /* Was begun and not committed. */
     log_store_close(log);
+    living.life->is_end_flushed = true;
     state_store_close(state);
     snapshot_files_close(living.files);
     disk_reserve_close(living.reserve);

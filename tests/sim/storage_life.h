@@ -36,6 +36,10 @@ struct life {
     bool is_log_damaged; /* noticed */
     bool is_state_damaged;
     bool is_moving; /* damaged files, and perhaps all were moved */
+    /* The evidence of the log's end (log_end.h). Unless it may lag, damage must never cost anything
+     * that was reported durable without being noticed. */
+    bool is_end_flushed;
+    bool may_end_lag;
     /* The copy that was noted, and what of it is received, for the next life to go on with. */
     struct model_snapshot copied;
     struct snapshot_kept copy; /* index 0: none */
@@ -50,6 +54,7 @@ struct life {
     uint64_t units_reported;
     uint64_t snapshots_reported;
     uint64_t copies;
+    uint64_t rewrites;
     uint64_t installs;
     uint64_t resumed; /* files that verified, with a part from a life before */
     uint64_t reads;   /* entries read back while the log was in use */

@@ -21,6 +21,7 @@ static void submit(struct model_unit *unit)
     struct raft_entry entries[MODEL_UNIT_ENTRIES_MAX];
     unit->persist.id = ++living.persist_id;
     model_note_unit(living.model, unit);
+    living.life->is_end_flushed = false;
     for (uint32_t i = 0; i < unit->entries_count; i++) {
         entries[i] = (struct raft_entry){.index = unit->first_index + i,
                                          .term = unit->entries[i].term,
@@ -94,6 +95,15 @@ static void submit_units(uint64_t count)
     }
 }
 
+static void flush_end(void)
+{
+    enum { LONGEST_REST_US = 1000 * 1000 };
+    simvfs_disk_wait(LONGEST_REST_US);
+    log_store_flush_end(living.log);
+    life_settle();
+    living.life->is_end_flushed = !storage_threads_are_stalled();
+}
+
 static void compact(void)
 {
     struct model *model = living.model;
@@ -127,14 +137,14 @@ static void let_go_sometimes(void)
     }
 }
 
-static void put_rows(const struct model_snapshot *snapshot)
+static void put_rows(const struct model_snapshot *snapshot, bool is_whole)
 {
     struct buf rows;
     buf_init(&rows);
-    bool is_other_slot = snapshot->slot != living.model->snapshot.slot;
+    bool has_all = is_whole || snapshot->slot != living.model->snapshot.slot;
     for (uint32_t key = 0; key < MODEL_KEYS; key++) {
         bool is_same = snapshot->versions[key] == living.model->snapshot.versions[key];
-        if (is_other_slot ? snapshot->versions[key] == 0 : is_same && below(16) != 0) {
+        if (has_all ? snapshot->versions[key] == 0 : is_same && below(16) != 0) {
             continue;
         }
         struct state_row row;
@@ -176,8 +186,9 @@ static void make_snapshot(uint64_t index, uint64_t term)
     living.outcome.is_given_up = false;
     living.is_begun = true;
     storage_threads_hold();
-    state_store_begin(living.state);
-    put_rows(&snapshot);
+    const bool is_whole = living.outcome.is_damaged || below(8) == 0;
+    (is_whole ? state_store_begin_whole : state_store_begin)(living.state);
+    put_rows(&snapshot, is_whole);
     storage_threads_release();
     if (index <= living.model->log.commit_index && below(6) == 0) {
         submit_units(1); /* The log goes on meanwhile. */
@@ -307,6 +318,9 @@ void life_step(void)
     uint64_t drawn = below(100);
     if (drawn < 45) {
         submit_units(1);
+        if (drawn < 15) {
+            flush_end();
+        }
     } else if (drawn < 60) {
         submit_units(2 + below(UNITS_AT_ONCE_MAX - 1));
     } else if (drawn < 75) {
@@ -329,8 +343,9 @@ void life_step(void)
 bool life_fixed_step(uint32_t number)
 {
     static void (*const steps[])(void) = {
-        one_unit,  three_units, snapshot_of_commit, one_unit,     compact,     three_units,
-        life_copy, one_unit,    snapshot_of_commit, life_receive, reset_ahead, one_unit,
+        one_unit,    three_units, snapshot_of_commit, one_unit,           compact,
+        three_units, life_copy,   one_unit,           snapshot_of_commit, life_receive,
+        reset_ahead, one_unit,    flush_end,
     };
     if (number >= sizeof(steps) / sizeof(steps[0])) {
         return false;

@@ -15,6 +15,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "sim/storage_sim.h"
+#include "storage/log/log_end.h"
 
 enum { LIVES_MIN = 2, LIVES_RANGE = 5, STEPS_MAX = 40, CALLS_TO_CRASH = 1200, FLOOR = 5 };
 
@@ -34,6 +35,7 @@ static struct {
     uint64_t units;
     uint64_t snapshots;
     uint64_t copies;
+    uint64_t rewrites;
     uint64_t installs;
     uint64_t resumed;
     uint64_t reads;
@@ -52,6 +54,7 @@ static void add_sums(const struct life *life)
     sums.checks += life->model.checks;
     sums.units += life->units_reported;
     sums.snapshots += life->snapshots_reported;
+    sums.rewrites += life->rewrites;
     sums.copies += life->copies;
     sums.installs += life->installs;
     sums.resumed += life->resumed;
@@ -99,13 +102,24 @@ static const char *draw_file(struct prng *prng, bool (*is_of)(const char *name))
     return drawn;
 }
 
+static const char *draw_log_file(struct prng *prng)
+{
+    return prng_below(prng, 8) == 0 ? LOG_END_NAME : draw_file(prng, simvfs_disk_is_of_log);
+}
+
 /* Damage is bounded: at most once a seed, one file, so that it is known what it may cost. */
 static void damage_once(struct prng *prng)
 {
     char text[128];
-    bool is_log = prng_below(prng, 2) == 0;
-    const char *drawn = draw_file(prng, is_log ? simvfs_disk_is_of_log : simvfs_disk_is_of_state);
-    const char *name = simvfs_disk_damage(drawn, text, sizeof(text));
+    const char *name = NULL;
+    if (sim_life->is_created && !sim_life->may_end_lag && prng_below(prng, 3) != 0) {
+        name = simvfs_disk_lose_end(draw_log_file(prng), text, sizeof(text));
+    } else {
+        bool is_log = prng_below(prng, 2) == 0;
+        const char *drawn =
+            draw_file(prng, is_log ? simvfs_disk_is_of_log : simvfs_disk_is_of_state);
+        name = simvfs_disk_damage(drawn, text, sizeof(text));
+    }
     if (name != NULL) {
         life_log(sim_life, "== damage to %s: %s", name, text);
     }
@@ -132,7 +146,7 @@ static bool run_seed(uint64_t seed)
     sim_begin(seed);
     struct simvfs_plan plan = draw_plan(&prng);
     uint64_t lives = LIVES_MIN + prng_below(&prng, LIVES_RANGE);
-    uint64_t damaged_life = prng_below(&prng, 2) == 0 ? 1 + prng_below(&prng, lives) : 0;
+    uint64_t damaged_life = prng_below(&prng, 3) != 0 ? 1 + prng_below(&prng, lives) : 0;
     bool is_damaged_by_write = prng_below(&prng, 2) == 0;
     for (uint64_t i = 1; i <= lives; i++) {
         draw_life(&prng, &plan);
@@ -149,10 +163,13 @@ static bool run_seed(uint64_t seed)
         if (prng_below(&prng, 2) == 0) {
             life_log(sim_life, "== power loss");
             simvfs_disk_lose_power();
+            sim_life->may_end_lag |= !sim_life->is_end_flushed;
         }
-        if (is_damaged_here && !is_damaged_by_write) {
+        const uint64_t *faults = simvfs_disk_life()->faults;
+        if (is_damaged_here && faults[SIMVFS_WRITE_LOST] + faults[SIMVFS_WRITE_MISDIRECTED] == 0) {
             damage_once(&prng);
         }
+        simvfs_disk_keep_copy(draw_log_file(&prng));
     }
     return sim_heal(prng_next(&prng));
 }
@@ -258,7 +275,8 @@ static uint64_t print_counts(bool has_floors)
                  sums.moved_aside, sums.tails_lost, sums.pages_stale);
     (void)printf("%" PRIu64 " starts with a log in several files\n", sums.in_files);
     (void)printf("%" PRIu64 " starts with files of its past that were kept\n", sums.pasts);
-    if (has_floors && (sums.in_files < FLOOR || sums.pasts < FLOOR)) {
+    (void)printf("%" PRIu64 " snapshots that replaced all files\n", sums.rewrites);
+    if (has_floors && (sums.in_files < FLOOR || sums.rewrites < FLOOR || sums.pasts < FLOOR)) {
         failed++;
         (void)printf("FAILED: one of these is below %d\n", FLOOR);
     }

@@ -300,8 +300,7 @@ static bool is_stale_state_row(const struct model *model, const struct log_recov
            found->commit_index <= log->commit_index && entries_fit(log, found);
 }
 
-void model_check_log(struct model *model, const struct log_recovery *found, bool is_wal_damaged,
-                     bool may_be_stale)
+void model_check_log(struct model *model, const struct log_recovery *found, bool may_be_stale)
 {
     model->checks++;
     struct raft_configuration bootstrap;
@@ -313,7 +312,7 @@ void model_check_log(struct model *model, const struct log_recovery *found, bool
         model_fail(model, "the disk id changed");
     }
     if (!goes_on_from(model, &model->log, found)) {
-        if (is_wal_damaged && goes_on_from(model, &model->previous, found)) {
+        if (may_be_stale && goes_on_from(model, &model->previous, found)) {
             model->tails_lost++;
         } else if (may_be_stale && is_stale_state_row(model, found)) {
             model->pages_stale++;

@@ -102,8 +102,7 @@ bool model_entry_fits(const struct model_entry *expected, const struct raft_entr
 
 /* Compares what was found with the model, which goes on from there. may_be_stale: the files were
  * damaged in a way that can look like an older state. */
-void model_check_log(struct model *model, const struct log_recovery *found, bool is_wal_damaged,
-                     bool may_be_stale);
+void model_check_log(struct model *model, const struct log_recovery *found, bool may_be_stale);
 
 /* ---- The state ---- */
 

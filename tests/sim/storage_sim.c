@@ -101,6 +101,17 @@ static bool judge(struct life *life, int status)
     }
 }
 
+/* The evidence is lowered before entries are removed, and a failed write or flush may lose it. */
+static void note_end_lag(struct life *life)
+{
+    const uint64_t *faults = simvfs_disk_life()->faults;
+    life->may_end_lag |= faults[SIMVFS_WRITE_EIO] + faults[SIMVFS_SYNC_EIO] > 0;
+    for (uint32_t i = 0; i < life->model.units_count; i++) {
+        const struct raft_persist *persist = &life->model.units[i].persist;
+        life->may_end_lag |= persist->truncate_from != 0 || persist->reset_index != 0;
+    }
+}
+
 bool sim_live(const struct simvfs_plan *plan)
 {
     simvfs_disk_begin_life(plan);
@@ -117,6 +128,7 @@ bool sim_live(const struct simvfs_plan *plan)
     life_log(sim_life, "== the life ended with %d after %llu calls",
              WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status),
              (unsigned long long)simvfs_disk_life()->calls);
+    note_end_lag(sim_life);
     simvfs_disk_end_life();
     return is_right;
 }

@@ -71,6 +71,10 @@ static void put_loss(const struct ctl_data *data, struct buf *out)
                       "These writes may have been acknowledged to clients. This directory cannot "
                       "show whether any exist.\n",
                       (u64)index, (u64)term);
+    if (data->summary.is_short) {
+        buf_append_format(out, "What is lost: the damaged end of this node's own log, with any "
+                               "acknowledged writes in it.\n");
+    }
     if (index > committed) {
         buf_append_format(out,
                           "What may take effect: the %llu entries after index %llu are not known "
@@ -107,7 +111,8 @@ static enum ctl_exit check(const struct ctl_options *options, const struct ctl_d
     if (ctl_options_has(options, CTL_OPTION_FORCE)) {
         return CTL_OK;
     }
-    if (self != NULL && self->role == RAFT_VOTER && voters_of(configuration) == 1) {
+    if (self != NULL && self->role == RAFT_VOTER && voters_of(configuration) == 1 &&
+        !data->summary.is_short) {
         (void)fprintf(stderr,
                       "quorumctl: %s is already the only voter of its cluster, so no majority was "
                       "lost; just start it, or use --force to recover anyway\n",
@@ -206,7 +211,7 @@ const struct ctl_command ctl_command_recover = {
     .usage = "DIR [--yes] [--force]",
     .help = "Use this command after a permanent loss of quorum: the remaining voters cannot\n"
             "form a majority. DIR is the data directory of a surviving node, which must be\n"
-            "stopped.\n\n"
+            "stopped. The command also accepts the loss when a log has lost its end.\n\n"
             "The command verifies DIR, lists what it found and what may be lost, and asks you\n"
             "to type 'recover'. It then turns the node into a single-node cluster with a new\n"
             "cluster ID, keeping every entry in its log. Finally it prints how to start the\n"

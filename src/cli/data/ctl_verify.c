@@ -73,6 +73,9 @@ static enum ctl_exit verify_directory(const char *directory)
     enum ctl_exit answer = ctl_data_exit(ctl_data_read(directory, data));
     if (answer == CTL_OK) {
         put_data(data, &out);
+        answer = data->summary.is_short ? CTL_NO : CTL_OK;
+    }
+    if (answer == CTL_OK) {
         buf_append_format(&out, "%s is sound\n", directory);
     }
     if (answer == CTL_OK && data->is_diverged) {

@@ -361,6 +361,9 @@ void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *me
             database->rewritten_earlier = database->rewritten;
             database->rewritten = none;
         }
+        if (window->from_index == 0) {
+            changed_map_deinit(&database->changed); /* nothing is saved */
+        }
         database->walked = database->changed;
         database->changed = changed_map_of(&database->dict);
         database->walk = (struct walk){0, database->dict.count == 0};
@@ -538,6 +541,12 @@ void keyspace_snapshot_end(struct keyspace *keyspace, bool is_saved)
     keyspace->snapshot.is_merging = !is_saved;
     large_containers_end(&keyspace->large, is_saved);
     cold_end_snapshot(keyspace, is_saved);
+}
+
+void keyspace_snapshot_forget_saved(struct keyspace *keyspace)
+{
+    ASSERT(!keyspace->window.is_running);
+    keyspace->window.from_index = 0;
 }
 
 bool keyspace_snapshot_is_running(const struct keyspace *keyspace)

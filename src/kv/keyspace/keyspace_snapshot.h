@@ -53,6 +53,10 @@ size_t keyspace_snapshot_ahead_bytes(const struct keyspace *keyspace);
  * before it is through with it does the rest at once). */
 void keyspace_snapshot_end(struct keyspace *keyspace, bool is_saved);
 
+/* Counts nothing as saved, so that the next snapshot has all rows. None may be running, and no
+ * value may be cold. */
+void keyspace_snapshot_forget_saved(struct keyspace *keyspace);
+
 bool keyspace_snapshot_is_running(const struct keyspace *keyspace);
 
 /* Whether the running snapshot keeps a flushed database in memory. */

@@ -78,6 +78,7 @@ struct snapshot_save {
     struct snapshot_schedule schedule;
     struct snapshot_pin pin;
     bool is_wanted;                 /* somebody asked for one */
+    bool is_whole;                  /* one with all rows is due or under way: snapshot_repair.h */
     struct replica_state_meta meta; /* of the one under way */
     struct buf replica_state;       /* its bytes */
     struct buf rows;

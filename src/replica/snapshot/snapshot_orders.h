@@ -99,7 +99,9 @@ struct replica_order {
             uint32_t bytes;
             bool is_held; /* from the copy of the last COPY_HOLD */
         } read;           /* COPY_READ */
-        bool is_whole; /* COPY_MAKE: one file; else those that there are, which only members take */
+        /* STATE_BEGIN: all rows follow. COPY_MAKE: one file; else those that there are, which only
+         * members take. */
+        bool is_whole;
         struct slice bytes;            /* RECEIVE_WRITE */
         struct peer_snapshot snapshot; /* RECEIVE_BEGIN; RECEIVE_VERIFY: what it must be */
     };

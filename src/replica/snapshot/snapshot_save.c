@@ -270,7 +270,7 @@ static bool is_scheduled(struct replica *replica)
 static bool save_is_due(struct replica *replica)
 {
     const struct snapshot_save *save = replica->save;
-    if (save->phase != SAVE_IDLE || replica->applied_index <= save->index ||
+    if (save->phase != SAVE_IDLE || replica->applied_index <= (save->is_whole ? 0 : save->index) ||
         snapshot_receive_holds_apply(replica) || replica->now_ms < save->retry_at_ms ||
         !keyspace_snapshot_may_begin(replica->keyspace) || skips_are_ahead(replica)) {
         return false;
@@ -278,7 +278,8 @@ static bool save_is_due(struct replica *replica)
     /* Each snapshot would write a string again that is arriving in pieces. */
     const bool waits = save->log_bytes - save->saved_log_bytes < 2 * (uint64_t)LIMIT_BULK_BYTES &&
                        calls_are_hiding_string(replica);
-    return save->is_wanted || replica->debt->wants_snapshot || (!waits && is_scheduled(replica));
+    return save->is_wanted || save->is_whole || replica->debt->wants_snapshot ||
+           (!waits && is_scheduled(replica));
 }
 
 /* What somebody asked for is not delayed. */
@@ -293,7 +294,7 @@ static void set_pace(struct replica *replica)
     save->steps = 0;
     save->steps_expected =
         keys / replica->options.snapshot.step_items * 3 / 2; /* empty buckets are looked at, too */
-    bool is_prompt = save->is_wanted || save->schedule.is_shrunk;
+    bool is_prompt = save->is_wanted || save->is_whole || save->schedule.is_shrunk;
     save->pace_ms = is_prompt ? 0 : pace_ms < PACE_MS_MAX ? pace_ms : PACE_MS_MAX;
 }
 
@@ -357,7 +358,8 @@ static void begin(struct replica *replica)
     save->begun_ms = replica->now_ms;
     save->is_wanted = false;
     save->phase = SAVE_ENCODING;
-    orders_add_type(&replica->orders, REPLICA_ORDER_STATE_BEGIN);
+    struct replica_order order = {.type = REPLICA_ORDER_STATE_BEGIN, .is_whole = save->is_whole};
+    orders_add(&replica->orders, &order);
 }
 
 /* ---- Middle ---- */
@@ -481,6 +483,7 @@ static void note_saved(struct replica *replica, uint64_t index, uint64_t term)
     save->term = term;
     save->saved_wall_ms = replica->wall_ms;
     save->has_failed = false;
+    save->is_whole = false;
     save->retry_at_ms = 0;
     save->retry_wait_ms = RETRY_MS;
 }

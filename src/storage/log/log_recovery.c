@@ -6,6 +6,8 @@
  */
 #include "storage/log/log_recovery.h"
 
+#include <string.h>
+
 #include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
@@ -254,11 +256,17 @@ enum result log_recovery_load(struct raft_db *db, const struct log_store_options
                                  .base_index = db->state.base_index,
                                  .base_term = db->state.base_term};
     struct keeping keeping = {.options = options, .out = out};
+    memcpy(out->cluster_id, db->state.cluster_id, sizeof(out->cluster_id));
+    bool is_short = false;
     uint64_t good_index;
     enum result result = log_recovery_read_bootstrap(db, &out->bootstrap);
     if (result == RESULT_OK) {
         result = log_recovery_read(db, &good_index, keep_entry, &keeping);
     }
+    if (result == RESULT_OK) {
+        result = log_end_check(db, &is_short);
+    }
+    result = is_short ? RESULT_CORRUPT : result;
     if (result != RESULT_OK) {
         log_recovery_deinit(out);
     }

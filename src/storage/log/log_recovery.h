@@ -6,7 +6,8 @@
 
 /*
  * Fills out from an open raft.db: bootstrap, hard state and every entry, each checked for its
- * checksum, its place in the chain, a term that does not fall, and the cluster it names.
+ * checksum, its place in the chain, a term that does not fall, and the cluster it names. The log
+ * must reach as far as its evidence (log_end.h).
  *
  * incarnation and created are left alone. Returns RESULT_CORRUPT, RESULT_VERSION, RESULT_IDENTITY
  * or RESULT_IO, logged; out is then as zeroed.
@@ -19,7 +20,8 @@ MUST_CHECK enum result log_recovery_load(struct raft_db *db,
  * RESULT_OK ends the reading with that result. */
 typedef enum result log_recovery_on_entry(const struct raft_entry *entry, void *context);
 
-/* The same without keeping entries. good_index is the last index that verified, also on failure. */
+/* Verifies the entries without keeping them, and ignores the evidence. good_index is the last index
+ * that verified, also on failure. */
 MUST_CHECK enum result log_recovery_read(struct raft_db *db, uint64_t *good_index,
                                          log_recovery_on_entry *on_entry, void *context);
 

@@ -114,7 +114,7 @@ static enum result record_start(struct raft_db *db, const struct log_store_optio
         result = sqlite_file_checkpoint(&db->file, SQLITE_CHECKPOINT_TRUNCATE);
     }
     db->wal_commits = 0;
-    return result;
+    return result == RESULT_OK ? log_end_open(db) : result;
 }
 
 static enum result open_database(struct raft_db *db, const struct log_store_options *options,
@@ -271,6 +271,18 @@ void log_store_compact(struct log_store *store, uint64_t index)
     submit_index(store, UNIT_COMPACT, index, 0);
 }
 
+void log_store_flush_end(struct log_store *store)
+{
+    worker_lock(store->worker);
+    const bool is_due = store->stats.commits != store->end_flush.commits &&
+                        log_store_now_us() >= store->end_flush.rest_until_us;
+    store->end_flush.is_due = is_due;
+    worker_unlock(store->worker);
+    if (is_due) {
+        worker_rouse(store->worker);
+    }
+}
+
 void log_store_use_files(struct log_store *store)
 {
     if (!store->uses_files) {
@@ -376,6 +388,7 @@ void log_store_close(struct log_store *store)
         enum result result = raft_db_rollback(&store->db);
         ASSERT(result == RESULT_OK);
     }
+    log_end_flush(&store->db);
     raft_db_close(&store->db, is_clean);
     log_kept_close(store);
     mem_free(store);

@@ -69,6 +69,7 @@ struct log_recovery {
     struct raft_hard_state hard_state;
     struct raft_configuration bootstrap; /* as recorded when the directory was new */
     uint64_t commit_index; /* highest commit index recorded, a hint that is never too high */
+    uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES];
     uint64_t disk_id;
     uint64_t incarnation; /* grows with every start; durable before return */
     uint32_t promised_ms; /* the longest promise_ms that may still bind the node */
@@ -112,6 +113,10 @@ void log_store_write(struct log_store *store);
 /* Makes the descriptor readable. This and log_store_write may run while another thread has the
  * loop, provided that this one uses log_store_submit instead of log_store_add. */
 void log_store_signal(struct log_store *store);
+
+/* Has the thread flush the evidence of the log's end (log_end.h), if there were commits. Call it a
+ * few times a second. On a slow disk, some calls do nothing. */
+void log_store_flush_end(struct log_store *store);
 
 /* From here on the log goes on in another file when one is full. May be said again. */
 void log_store_use_files(struct log_store *store);

@@ -26,6 +26,7 @@
  */
 #include "base/assert.h"
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "storage/file/disk_reserve.h"
 #include "storage/log/log_store_internal.h"
 
@@ -45,6 +46,9 @@ enum {
     QUICK_COMMIT_US_MAX = 2000,
     SLOW_DISK_FACTOR = 10,
     QUICK_COMMITS_MIN = 8,
+    /* Commits wait for a flush of the evidence, so such flushes get 1 % of the time. */
+    END_REST_FACTOR = 100,
+    END_REST_US_MAX = 1000 * 1000,
 };
 
 /* A group: jobs first..last of a chain, written in one transaction. */
@@ -323,6 +327,25 @@ static void checkpoint_if_due(struct log_store *store)
     }
 }
 
+static void flush_end_if_due(struct log_store *store)
+{
+    worker_lock(store->worker);
+    const bool is_due = store->end_flush.is_due;
+    worker_unlock(store->worker);
+    if (!is_due) {
+        return;
+    }
+    const uint64_t begun_us = log_store_now_us();
+    log_end_flush(&store->db);
+    const uint64_t now_us = log_store_now_us();
+    worker_lock(store->worker);
+    store->end_flush.is_due = false;
+    store->end_flush.commits = store->stats.commits;
+    store->end_flush.rest_until_us =
+        now_us + min_u64((now_us - begun_us) * END_REST_FACTOR, END_REST_US_MAX);
+    worker_unlock(store->worker);
+}
+
 static bool upkeep_is_due(struct log_store *store)
 {
     return checkpoint_is_due(store) || next_is_due(store) || log_kept_releases_file(store);
@@ -332,6 +355,7 @@ static bool upkeep_is_due(struct log_store *store)
  * behind a later group. */
 static bool keep_up(struct log_store *store)
 {
+    flush_end_if_due(store);
     checkpoint_if_due(store);
     bool goes_on = log_kept_tend(store);
     raft_db_uncache_old_file(&store->db);

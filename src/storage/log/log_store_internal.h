@@ -88,6 +88,11 @@ struct log_store {
         uint64_t looked_at_us;  /* for those that are too old */
         bool is_due, is_urgent; /* the thread is to look; to remove some whatever their age */
     } keeping;                  /* under the worker's mutex, too */
+    struct {
+        bool is_due;
+        uint64_t commits; /* stats.commits at the last flush */
+        uint64_t rest_until_us;
+    } end_flush; /* under the worker's mutex */
     struct log_archives archives;
     struct log_reader reader;
     struct log_spares spares;

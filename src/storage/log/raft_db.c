@@ -308,6 +308,18 @@ static enum result load_state(struct raft_db *db, const struct opening *opening)
 
 /* ---- To be written ---- */
 
+static enum result check_was_never_written(struct raft_db *db)
+{
+    struct log_end end;
+    enum result result = log_end_read(db->directory, &end);
+    if (result != RESULT_OK || end.term == 0) {
+        return result;
+    }
+    return sqlite_file_corrupt(
+        &db->file, "it is missing or empty, but the Raft log was durable up to index %llu",
+        (unsigned long long)end.index);
+}
+
 /* A new file's name must be on disk as well before anything in it counts. */
 static enum result create_new(struct raft_db *db, const struct log_store_options *options)
 {
@@ -357,6 +369,9 @@ enum result raft_db_open(struct raft_db *db, const struct log_store_options *opt
     enum result result = raft_db_find_files(db->directory, &opening.files, &db->spare_wals);
     if (result == RESULT_OK) {
         result = connect_all(db, &opening);
+    }
+    if (result == RESULT_OK && opening.is_new) {
+        result = check_was_never_written(db);
     }
     if (result == RESULT_OK) {
         result = remove_unused(db, &opening);
@@ -428,6 +443,7 @@ void raft_db_make_failures_fatal(struct raft_db *db)
 
 void raft_db_close(struct raft_db *db, bool is_clean)
 {
+    log_end_close(db);
     raft_db_close_others(db, is_clean);
     raft_db_finalize(db);
     sqlite_file_close(&db->file, is_clean);

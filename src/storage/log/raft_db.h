@@ -48,6 +48,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "storage/log/log_end.h"
 #include "storage/log/log_store.h"
 #include "storage/log/raft_db_names.h"
 #include "storage/sqlite/sqlite_file.h"
@@ -135,6 +136,7 @@ struct raft_db {
     bool is_releasing;     /* a spare WAL has lost its name, and is freed in steps: */
     int releasing;         /* its descriptor */
     struct kept_log *kept; /* takes the files that go; NULL: none does */
+    struct log_end_file end;
     /* The file that is written. */
     struct sqlite_file file;
     uint32_t number;     /* 0: raft.db itself */

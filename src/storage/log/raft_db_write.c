@@ -61,10 +61,10 @@ static enum result truncate_log(struct raft_db *db, uint64_t from_index)
         return RESULT_OK;
     }
     uint64_t term;
-    enum result result = RESULT_OK;
+    enum result result = log_end_lower(db);
     if (from_index - 1 == state->base_index) {
         state->last_chain = state->base_chain;
-    } else {
+    } else if (result == RESULT_OK) {
         result = raft_db_read_place(db, from_index - 1, &term, &state->last_chain);
     }
     if (result != RESULT_OK) {
@@ -193,7 +193,8 @@ enum result raft_db_reset(struct raft_db *db, uint64_t index, uint64_t term)
     state->commit_index = index;
     state->after_index = index;
     db->is_row_wanted = true;
-    return run(db, RAFT_DB_CLEAR, "clear the log in");
+    enum result result = log_end_lower(db);
+    return result == RESULT_OK ? run(db, RAFT_DB_CLEAR, "clear the log in") : result;
 }
 
 /* Whether more has changed than the log's end and the commit index. */
@@ -252,6 +253,7 @@ enum result raft_db_commit(struct raft_db *db)
     if (result == RESULT_OK) {
         db->stored_state = db->state;
         db->wal_commits++;
+        log_end_raise(db);
     }
     if (result == RESULT_OK && is_due) {
         db->recorded_index = db->state.last_index;

@@ -246,6 +246,9 @@ static enum result move_log(const char *directory, const char *aside, uint32_t l
     struct move to = {.directory = directory, .aside = aside};
     struct raft_db_numbers files = {.count = 0};
     enum result result = find_log(directory, &files);
+    if (!raft_db_numbers_has(&files, 0)) {
+        raft_db_numbers_add(&files, 0); /* Its WAL may be left. */
+    }
     for (uint32_t i = 0; i < files.count && result == RESULT_OK; i++) {
         if (files.numbers[i] != last) {
             result = move_log_file(&to, files.numbers[i]);
@@ -280,6 +283,9 @@ static enum result set_aside(const char *directory, const struct finding *findin
         result = is_log_last ? move_log(directory, aside, finding->number)
                              : move_state(directory, aside);
     }
+    if (result == RESULT_OK) { /* Without its evidence, a short log would pass for a whole one. */
+        result = move_database(directory, aside, LOG_END_NAME);
+    }
     if (result == RESULT_OK) {
         logger_log(LOGGER_WARNING,
                    "the damaged files were moved to %s; this node starts empty with a new disk ID "
@@ -287,6 +293,13 @@ static enum result set_aside(const char *directory, const struct finding *findin
                    aside);
     }
     return result;
+}
+
+enum result damaged_dir_rejoin(const char *directory)
+{
+    enum result result = data_dir_set_mark(directory, DATA_DIR_JOINS);
+    return result == RESULT_OK ? set_aside(directory, &(struct finding){.is_from_log = true})
+                               : result;
 }
 
 enum result damaged_dir_move_state(const char *directory)
@@ -325,17 +338,13 @@ enum result damaged_dir_recover(const struct log_store_options *options,
         return result;
     }
     if (!finding.is_found) {
-        logger_log(
-            LOGGER_ERROR,
-            "%s is damaged, and its cluster ID cannot be read; move its files away (keep them), "
-            "remove the node from the cluster and add it again with an empty directory",
-            options->directory);
         return RESULT_NOT_FOUND;
     }
     if (!has_other_voters(&finding.configuration, options->node_id)) {
         logger_log(LOGGER_ERROR,
                    "%s is damaged, and there is no other member to fetch the data from; inspect it "
-                   "with quorumctl verify, and restore a backup with quorumctl restore",
+                   "with quorumctl verify, and restore a backup with quorumctl restore. If the log "
+                   "has only lost its end, quorumctl recover accepts that loss",
                    options->directory);
         return RESULT_CONFLICT;
     }

@@ -19,15 +19,18 @@
  * then moves the stores' files aside, synced. bootstrap is what log_store_options.bootstrap has to
  * be for the next log_store_open; options are those of the open that failed.
  *
- * Every refusal is logged with a remedy and moves nothing: RESULT_NOT_FOUND: no membership with a
- * cluster id can be read; RESULT_CONFLICT: this node is the only voter, nobody could catch it up;
+ * A refusal moves nothing. RESULT_NOT_FOUND, not logged: no membership with a cluster ID can be
+ * read. The others are logged with a remedy. RESULT_CONFLICT: this node is the only voter.
  * RESULT_IDENTITY: the files are another node's. RESULT_IO: moving failed half-way; call it again.
  */
 MUST_CHECK enum result damaged_dir_recover(const struct log_store_options *options,
                                            struct raft_configuration *bootstrap);
 
-/* Moves state.db alone aside, likewise: for a log that holds everything from the first entry on,
- * which makes the state again. Its store must be closed. RESULT_IO, logged. */
+/* After RESULT_NOT_FOUND, for a node whose options name its peers: moves the files aside, and marks
+ * the directory so that the node never bootstraps a cluster. RESULT_FULL, RESULT_IO: logged. */
+MUST_CHECK enum result damaged_dir_rejoin(const char *directory);
+
+/* Moves only the state files aside. Their store must be closed. RESULT_IO, logged. */
 MUST_CHECK enum result damaged_dir_move_state(const char *directory);
 
 #endif

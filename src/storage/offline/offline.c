@@ -74,6 +74,9 @@ enum result offline_read_log(const char *directory, struct offline_summary *summ
     if (result == RESULT_OK) {
         result = log_recovery_read(&db, good_index, on_entry, context);
     }
+    if (result == RESULT_OK) {
+        result = log_end_check(&db, &summary->is_short);
+    }
     raft_db_close(&db, false);
     data_dir_unlock(&lock);
     return result;

@@ -31,6 +31,7 @@ struct offline_summary {
     uint64_t last_index;
     uint64_t incarnation;
     bool was_running; /* the node did not end in order */
+    bool is_short;    /* offline_read_log has found and logged that the log has lost its end */
 };
 
 /* Reads and verifies the rows of identity and state. RESULT_NOT_FOUND: there is no raft.db. */

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "storage/log/log_recovery.h"
 #include "storage/log/raft_db.h"
 #include "storage/offline/offline_internal.h"
@@ -25,6 +26,7 @@ struct recovery {
     uint64_t snapshot_index;
     uint64_t snapshot_term;
     struct raft_db db;
+    struct log_end end;
     struct raft_configuration configuration; /* the newest; no members: none found */
 };
 
@@ -82,6 +84,9 @@ static enum result read_all(struct recovery *recovery)
     enum result result = found == RESULT_NOT_FOUND ? RESULT_OK : found;
     if (result == RESULT_OK) {
         result = raft_db_open_as_is(&recovery->db, recovery->directory);
+    }
+    if (result == RESULT_OK) {
+        result = log_end_read(recovery->directory, &recovery->end);
     }
     if (result == RESULT_OK) {
         result = check_snapshot(recovery, &meta);
@@ -210,12 +215,12 @@ static enum result write_all(struct recovery *recovery, const struct raft_config
                                : result;
 }
 
-/* Behind all there is, in a term that is new. */
+/* The entry follows all others. Its new term makes the evidence of a lost end obsolete. */
 static void place(const struct recovery *recovery, struct offline_recovered *out)
 {
     const struct raft_db_state *state = &recovery->db.state;
     bool is_reset = recovery->has_state && !recovery->has_its_entry;
-    uint64_t term = state->hard_state.term;
+    uint64_t term = max_u64(state->hard_state.term, recovery->end.term);
     out->index = (is_reset ? recovery->snapshot_index : state->last_index) + 1;
     out->term = (recovery->snapshot_term > term ? recovery->snapshot_term : term) + 1;
     out->committed_index = state->commit_index;

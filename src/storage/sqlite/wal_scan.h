@@ -4,7 +4,7 @@
  * the rest: right for the torn end of an unfinished write, a loss of acknowledged transactions when
  * the damage is older. With synchronous=FULL every transaction is flushed before the next begins,
  * so a good frame of a later transaction proves that the bad frame was once good (fault S1).
- * What stays ambiguous is damage to the last transaction alone: that looks like a torn write.
+ * Damage that reaches the end of the file looks like a torn write here. log_end.h detects it.
  */
 #ifndef QUORUM_STORAGE_SQLITE_WAL_SCAN_H
 #define QUORUM_STORAGE_SQLITE_WAL_SCAN_H

@@ -210,20 +210,27 @@ static void path_of(const struct state_store_options *options, const char *name,
     (void)snprintf(out, PATH_BYTES, "%s/%s", options->directory, name);
 }
 
-static enum result make_empty(const struct state_store_options *options)
+enum result state_db_write_empty(const struct state_store_options *options,
+                                 const struct state_meta *meta)
+{
+    char path[PATH_BYTES];
+    path_of(options, NEW_NAME, path);
+    struct state_db db;
+    enum result result = state_db_create(&db, path, options, STATE_LAYOUT_ROWS, 0);
+    if (result == RESULT_OK) {
+        return state_db_finish(&db, meta, NULL);
+    }
+    state_db_close(&db, false);
+    return result;
+}
+
+enum result state_db_place_empty(const struct state_store_options *options)
 {
     char path[PATH_BYTES];
     char place[PATH_BYTES];
     path_of(options, NEW_NAME, path);
     path_of(options, "state.db", place);
-    struct state_db db;
-    enum result result = state_db_create(&db, path, options, STATE_LAYOUT_ROWS, 0);
-    if (result == RESULT_OK) {
-        result = state_db_finish(&db, &(struct state_meta){0}, NULL);
-    } else {
-        state_db_close(&db, false);
-    }
-    return result == RESULT_OK ? state_file_put_in_place(path, place) : result;
+    return state_file_put_in_place(path, place);
 }
 
 /* Folds in the write-ahead log, and leaves the mode in which there is one. Its content is written
@@ -272,7 +279,8 @@ enum result state_db_settle(const struct state_store_options *options)
     }
     state_db_close(&db, result == RESULT_OK);
     if (result == RESULT_OK && is_new) {
-        return make_empty(options);
+        result = state_db_write_empty(options, &(struct state_meta){0});
+        return result == RESULT_OK ? state_db_place_empty(options) : result;
     }
     /* What a crash renamed may not have its name for good yet. */
     return result == RESULT_OK ? data_dir_sync(options->directory) : result;

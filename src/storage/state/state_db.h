@@ -89,6 +89,11 @@ struct state_db {
  * Checks what lies on disk, version, identity and tables. Each failure is logged. */
 MUST_CHECK enum result state_db_settle(const struct state_store_options *options);
 
+/* These write a base without rows under a temporary name, and then rename it to state.db. */
+MUST_CHECK enum result state_db_write_empty(const struct state_store_options *options,
+                                            const struct state_meta *meta);
+MUST_CHECK enum result state_db_place_empty(const struct state_store_options *options);
+
 /* Opens an existing file of any node and loads meta. Logs each failure, after which the caller
  * still calls state_db_close.
  *   state_db_open_still: one that nobody changes; nothing is locked, written or made beside it

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/assert.h"
 #include "base/logger.h"
@@ -106,6 +107,27 @@ enum result state_files_open_part(const struct state_files *files, const struct 
     state_files_path(files, part, path);
     (void)snprintf(wal, sizeof(wal), "%s-wal", path);
     return file_bytes(wal) > 0 ? state_db_open_as_is(db, path) : state_db_open_still(db, path);
+}
+
+enum result state_files_check_age(const struct state_part *part, struct state_db *db)
+{
+    const bool is_other_base = part->last == 0 && db->totals.rows_count != part->rows;
+    return db->meta.index >= part->index && !is_other_base
+               ? RESULT_OK
+               : sqlite_file_corrupt(&db->file, "it was replaced by an older copy");
+}
+
+void state_files_note_failure(struct state_files *files, enum result result)
+{
+    files->is_damaged |= result == RESULT_CORRUPT;
+    for (uint32_t i = 0; i < files->count && !files->is_damaged; i++) {
+        char path[PATH_MAX];
+        struct stat status;
+        state_files_path(files, &files->parts[i], path);
+        files->is_damaged = stat(path, &status) == 0
+                                ? (uint64_t)status.st_size != files->parts[i].bytes
+                                : errno == ENOENT;
+    }
 }
 
 /* ---- Finding the newest state ---- */
@@ -308,6 +330,17 @@ void state_files_merged(struct state_files *files, uint32_t from, uint32_t to,
     memmove(&files->parts[from + 1], &files->parts[to + 1],
             (files->count - to - 1) * sizeof(*files->parts));
     files->count -= to - from;
+}
+
+void state_files_start_over(struct state_files *files)
+{
+    char path[PATH_MAX];
+    state_files_path(files, &files->parts[0], path);
+    while (--files->count > 0) {
+        note_stale(files, &files->parts[files->count]);
+    }
+    push(files, &(struct state_part){.bytes = file_bytes(path)}, 0);
+    files->is_damaged = false;
 }
 
 enum result state_files_remove_stale(struct state_files *files)

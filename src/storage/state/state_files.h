@@ -44,6 +44,7 @@ struct state_files {
     uint64_t next_number;
     struct state_part *stale; /* files that are no part of it */
     uint32_t stale_count;
+    bool is_damaged;        /* see state_files_note_failure */
     pthread_rwlock_t *lock; /* of state_reader.h; NULL: no other thread reads the parts */
 };
 
@@ -63,6 +64,16 @@ void state_files_path(const struct state_files *files, const struct state_part *
 /* Opens a part to be read. On failure the caller still calls state_db_close. */
 MUST_CHECK enum result state_files_open_part(const struct state_files *files,
                                              const struct state_part *part, struct state_db *db);
+
+/* RESULT_CORRUPT, logged: the file that was opened for a part is an older copy of it. */
+MUST_CHECK enum result state_files_check_age(const struct state_part *part, struct state_db *db);
+
+/* For the owner of the files, after reading them has failed. Sets is_damaged if the result is
+ * RESULT_CORRUPT, or if a file is missing or has another size. */
+void state_files_note_failure(struct state_files *files, enum result result);
+
+/* Makes all changes stale, after an empty base was put in place. */
+void state_files_start_over(struct state_files *files);
 
 /* The bytes of all parts from a position on, up to before another; the base has position 0. */
 uint64_t state_files_bytes(const struct state_files *files, uint32_t from, uint32_t end);

@@ -201,6 +201,7 @@ enum result state_merge_open(const struct state_files *files, uint32_t from, uin
             state_files_path(files, &files->parts[i], path);
             result = state_db_open_per_read(db, path, (struct still_span){0, 0});
         }
+        result = result == RESULT_OK ? state_files_check_age(&files->parts[i], db) : result;
     }
     return begin(merge, result, out);
 }

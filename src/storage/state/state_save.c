@@ -5,9 +5,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "storage/file/file_copy.h"
 #include "storage/file/storage_fatal.h"
+#include "storage/state/state_members.h"
 
 enum { SLOTS_MIN = 16 };
 
@@ -43,6 +45,21 @@ void state_save_begin(struct state_save *save)
     save->is_begun = true;
     save->stamp = save->files->stamp;
     save->removals = 0;
+}
+
+/* Its stamp differs from that of every earlier base, so that no earlier changes fit it. */
+static struct state_meta empty_base_meta(const struct state_save *save)
+{
+    return (struct state_meta){.state_hash =
+                                   hash_mix(save->files->stamp, save->files->next_number)};
+}
+
+void state_save_begin_whole(struct state_save *save)
+{
+    const struct state_meta base = empty_base_meta(save);
+    state_save_begin(save);
+    save->is_whole = true;
+    save->stamp = state_meta_stamp(&base);
 }
 
 /* ---- Rows ---- */
@@ -162,30 +179,53 @@ static void note_dead_databases(struct state_save *save, const struct state_meta
     }
 }
 
+/* Makes the written files the newest parts of the state. */
+static void add_written(struct state_save *save, const struct state_meta *meta)
+{
+    static const struct state_meta half;
+    state_files_begin_change(save->files);
+    if (save->is_whole) {
+        check(save, state_db_place_empty(save->options));
+        state_files_start_over(save->files);
+    }
+    for (uint32_t i = 0; i < save->written_count; i++) {
+        bool is_last = i + 1 == save->written_count;
+        state_files_add(save->files, &save->written[i], is_last ? meta : &half);
+    }
+    state_files_end_change(save->files);
+}
+
 enum result state_save_end(struct state_save *save, const struct state_meta *meta)
 {
     enum result result = write_file(save, meta);
+    if (result == RESULT_OK && save->is_whole) {
+        const struct state_meta base = empty_base_meta(save);
+        result = state_db_write_empty(save->options, &base);
+    }
     if (result != RESULT_OK) {
         return result;
     }
-    note_dead_databases(save, meta);
-    state_tidy_note_removals(save->tidy, save->removals);
-    state_tidy_note_slots_gone(save->tidy, save->gone_slots, save->gone_count);
-    state_tidy_note_shrunk(save->tidy, meta->gone_percent);
+    if (save->is_whole) {
+        state_tidy_init(save->tidy, save->files, save->options);
+    } else {
+        note_dead_databases(save, meta);
+        state_tidy_note_removals(save->tidy, save->removals);
+        state_tidy_note_slots_gone(save->tidy, save->gone_slots, save->gone_count);
+        state_tidy_note_shrunk(save->tidy, meta->gone_percent);
+    }
     save->gone_count = 0;
     /* First, and for good: else it could be found before what comes now, and be taken for its
      * beginning. */
     check(save, state_files_remove_stale(save->files));
-    static const struct state_meta half;
     for (uint32_t i = 0; i < save->written_count; i++) {
-        bool is_last = i + 1 == save->written_count;
         put_in_place(save, i);
-        state_files_begin_change(save->files);
-        state_files_add(save->files, &save->written[i], is_last ? meta : &half);
-        state_files_end_change(save->files);
     }
+    add_written(save, meta);
+    check(save, state_files_remove_stale(save->files)); /* what a whole save has replaced */
+    check(save, state_members_write(save->files->directory, meta));
     save->written_count = 0;
     save->is_begun = false;
+    save->is_whole = false;
     state_tidy_wake(save->tidy, meta->data_bytes);
     return RESULT_OK;
 }
@@ -201,4 +241,5 @@ void state_save_give_up(struct state_save *save)
     save->gone_count = 0;
     forget_rows(save);
     save->is_begun = false;
+    save->is_whole = false;
 }

@@ -23,6 +23,7 @@ struct state_save {
     struct state_tidy *tidy;
     const struct state_store_options *options;
     bool is_begun;
+    bool is_whole;
     struct row_batch rows; /* borrowed, not written yet */
     uint64_t rows_bytes;
     struct state_part *written; /* files under temporary names */
@@ -41,6 +42,10 @@ void state_save_deinit(struct state_save *save);
 
 /* What was begun before must have been ended or given up. */
 void state_save_begin(struct state_save *save);
+
+/* Begins a save of all rows, which reads no earlier file and replaces them all. Its files are
+ * changes to a new, empty base, whose rename makes them count. No merge may run meanwhile. */
+void state_save_begin_whole(struct state_save *save);
 
 /* Takes encoded rows, borrowed until written. */
 void state_save_put(struct state_save *save, struct slice rows);

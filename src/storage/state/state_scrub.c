@@ -2,7 +2,6 @@
 #include "storage/state/state_scrub.h"
 
 #include "base/min_max.h"
-#include "storage/file/storage_fatal.h"
 
 enum { STEP_BYTES = 1024 * 1024, ROW_OVERHEAD_BYTES = 40 };
 
@@ -24,12 +23,14 @@ static enum result begin_file(struct state_scrub *scrub, const struct state_file
     state_files_path(files, part, path);
     scrub->serial = part->serial;
     scrub->cursor = (struct state_cursor){.db = NULL};
-    const enum result result =
+    enum result result =
         state_db_open_per_read(&scrub->db, path, (struct still_span){0, part->bytes});
-    return result == RESULT_OK ? state_cursor_begin(&scrub->cursor, &scrub->db) : result;
+    result = result == RESULT_OK ? state_files_check_age(part, &scrub->db) : result;
+    return result == RESULT_OK ? state_cursor_begin_lazy(&scrub->cursor, &scrub->db, &scrub->value)
+                               : result;
 }
 
-static void verify_some(struct state_scrub *scrub, const struct state_files *files)
+static void verify_some(struct state_scrub *scrub, struct state_files *files)
 {
     if (scrub->position >= files->count || files->parts[scrub->position].serial != scrub->serial) {
         state_scrub_stop(scrub); /* a merge has verified and replaced that file */
@@ -37,12 +38,13 @@ static void verify_some(struct state_scrub *scrub, const struct state_files *fil
     enum result result = scrub->serial == 0 ? begin_file(scrub, files) : RESULT_OK;
     struct state_cursor *cursor = &scrub->cursor;
     for (scrub->bytes = 0; result == RESULT_OK && cursor->is_at_row && scrub->bytes < STEP_BYTES;) {
+        result = state_cursor_load_value(cursor);
         scrub->bytes += cursor->row.key.size + cursor->row.value.size + ROW_OVERHEAD_BYTES;
-        result = state_cursor_next(cursor);
+        result = result == RESULT_OK ? state_cursor_next(cursor) : result;
     }
-    if (result == RESULT_CORRUPT) {
-        storage_fatal("trust the state in", files->directory, "see the previous message",
-                      "restart the node, and it will fetch the state from the other nodes");
+    buf_deinit(&scrub->value); /* The next step may be hours away. */
+    if (result != RESULT_OK) {
+        state_files_note_failure(files, result);
     }
     if (result != RESULT_OK || !cursor->is_at_row) {
         state_scrub_stop(scrub);
@@ -50,11 +52,15 @@ static void verify_some(struct state_scrub *scrub, const struct state_files *fil
     }
 }
 
-uint64_t state_scrub_step(struct state_scrub *scrub, const struct state_files *files,
-                          uint64_t period_s, uint64_t now_us)
+uint64_t state_scrub_step(struct state_scrub *scrub, struct state_files *files, uint64_t period_s,
+                          uint64_t now_us)
 {
     const double us_per_byte =
         (double)period_s * 1e6 / (double)max_u64(state_files_bytes(files, 0, files->count), 1);
+    if (scrub->last_us == 0) { /* The node has just verified all files while it loaded them. */
+        scrub->last_us = now_us;
+        scrub->bytes = STATE_DB_PAGE_BYTES;
+    }
     if (now_us >= scrub->last_us + (uint64_t)((double)scrub->bytes * us_per_byte)) {
         verify_some(scrub, files);
         scrub->bytes = max_u64(scrub->bytes, STATE_DB_PAGE_BYTES);

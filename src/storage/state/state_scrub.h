@@ -1,7 +1,7 @@
 /* state_scrub.h -- slowly verifies the state files, again and again (private to storage).
  *
- * A cold value may not be read for months. The scrub finds its damage before a second node has some
- * too, and stops the process as a merge does. It runs in the thread that merges.
+ * A file may not be read for months. The scrub finds its damage before a second node has some too,
+ * and sets state_files.is_damaged. It runs in the thread that merges.
  */
 #ifndef QUORUM_STORAGE_STATE_STATE_SCRUB_H
 #define QUORUM_STORAGE_STATE_STATE_SCRUB_H
@@ -16,12 +16,13 @@ struct state_scrub {
     uint64_t bytes;    /* that it has read */
     struct state_db db;
     struct state_cursor cursor;
+    struct buf value;
 };
 
 /* Verifies a few rows if that is due, at a pace that covers all files in period_s. Returns the
  * milliseconds until the next step. */
-uint64_t state_scrub_step(struct state_scrub *scrub, const struct state_files *files,
-                          uint64_t period_s, uint64_t now_us);
+uint64_t state_scrub_step(struct state_scrub *scrub, struct state_files *files, uint64_t period_s,
+                          uint64_t now_us);
 
 /* Closes its file. The next step begins that file again. */
 void state_scrub_stop(struct state_scrub *scrub);

@@ -122,6 +122,11 @@ enum result state_store_load_next(struct state_store *store, struct blob **rows)
     return result;
 }
 
+void state_store_note_damage(struct state_store *store)
+{
+    submit(store, (struct state_job){.kind = JOB_NOTE_DAMAGE});
+}
+
 void state_store_set_scrub(struct state_store *store, uint64_t period_s)
 {
     if (store->scrub_period_s != period_s) {
@@ -133,6 +138,11 @@ void state_store_set_scrub(struct state_store *store, uint64_t period_s)
 void state_store_begin(struct state_store *store)
 {
     submit(store, (struct state_job){.kind = JOB_BEGIN});
+}
+
+void state_store_begin_whole(struct state_store *store)
+{
+    submit(store, (struct state_job){.kind = JOB_BEGIN, .is_whole = true});
 }
 
 void state_store_put(struct state_store *store, struct blob *rows)
@@ -214,6 +224,7 @@ void state_store_completed(struct state_store *store, struct state_store_outcome
     *outcome = store->outcome;
     store->outcome.is_copy_done = false;
     store->outcome.is_given_up = false;
+    store->outcome.is_rewritten = false;
     store->outcome.is_install_done = false;
     worker_unlock(store->worker);
     if (outcome->is_copy_done) {

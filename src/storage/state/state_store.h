@@ -63,6 +63,9 @@ void state_store_begin(struct state_store *store);
 void state_store_put(struct state_store *store, struct blob *rows);
 void state_store_commit(struct state_store *store, const struct state_meta *meta);
 
+/* Begins a snapshot that has all rows. It replaces all files, and so repairs damaged ones. */
+void state_store_begin_whole(struct state_store *store);
+
 /* Rows submitted and not taken up yet, in bytes: the caller holds back when it is much. What the
  * thread has gathered to be sorted, 64 MiB at most and one put more, does not count. */
 uint64_t state_store_backlog(const struct state_store *store);
@@ -113,6 +116,9 @@ void state_store_leave_rows(struct state_store *store);
 MUST_CHECK enum result state_store_read_row(struct state_store *store, const struct row_name *name,
                                             struct buf *out);
 
+/* Another reader of the files has found damage. The outcome then reports it. */
+void state_store_note_damage(struct state_store *store);
+
 /* From now on, the thread verifies all files once in this time (state_scrub.h); 0: never. */
 void state_store_set_scrub(struct state_store *store, uint64_t period_s);
 
@@ -128,6 +134,9 @@ struct state_store_outcome {
     uint64_t copy_bytes;
     uint64_t copy_hash; /* XXH3 of the whole file */
     bool is_given_up;   /* a snapshot could not be written for want of room */
+    /* A file is damaged, as logged. Copies fail until a whole snapshot or an install succeeds. */
+    bool is_damaged;
+    bool is_rewritten; /* a whole snapshot has ended, perhaps at the index of the one before */
     bool is_install_done;
     enum result install_result;
 };

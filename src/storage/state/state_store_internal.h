@@ -15,6 +15,7 @@
 enum state_job_kind {
     JOB_READ_META,
     JOB_LOAD,
+    JOB_NOTE_DAMAGE,
     JOB_BEGIN,
     JOB_PUT,
     JOB_COMMIT,
@@ -29,6 +30,7 @@ struct state_job {
     struct blob *rows;          /* PUT */
     struct state_meta *meta;    /* COMMIT; its replica_state lie behind it in the same memory */
     char *path;                 /* COPY, INSTALL */
+    bool is_whole;              /* BEGIN */
     bool merges;                /* COPY, VISIT */
     state_store_visitor *visit; /* VISIT */
     void *visit_context;

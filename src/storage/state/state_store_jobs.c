@@ -17,6 +17,7 @@
 #include "storage/file/disk_reserve.h"
 #include "storage/file/file_copy.h"
 #include "storage/file/storage_fatal.h"
+#include "storage/state/state_members.h"
 #include "storage/state/state_store_internal.h"
 
 enum {
@@ -135,11 +136,32 @@ static bool is_done(struct state_store *store, enum result result)
     return false;
 }
 
-static void begin(struct state_store *store)
+static void begin(struct state_store *store, bool is_whole)
 {
     give_up(store);
     store->passes_over = false;
-    state_save_begin(&store->save);
+    if (is_whole) {
+        state_readers_finish(store);
+        state_tidy_stop(&store->tidy);
+        state_save_begin_whole(&store->save);
+    } else {
+        state_save_begin(&store->save);
+    }
+}
+
+static bool awaits_rewrite(const struct state_store *store)
+{
+    return store->files.is_damaged || store->save.is_whole;
+}
+
+static void report_damage(struct state_store *store)
+{
+    if (store->files.is_damaged && !store->outcome.is_damaged) {
+        worker_lock(store->worker);
+        store->outcome.is_damaged = true;
+        worker_unlock(store->worker);
+        worker_wake(store->worker);
+    }
 }
 
 void state_jobs_hand_back(struct state_store *store, struct state_job *job)
@@ -161,8 +183,9 @@ static void lower_backlog(struct state_store *store, const struct state_job *job
  * each file, because one long pause would look like a hung disk. */
 static void catch_up(struct state_store *store, uint64_t owed_bytes)
 {
-    for (uint64_t bytes = 0; bytes < owed_bytes && state_tidy_is_behind(&store->tidy) &&
-                             (state_readers_step(store) || state_tidy_step(&store->tidy));
+    for (uint64_t bytes = 0;
+         bytes < owed_bytes && !awaits_rewrite(store) && state_tidy_is_behind(&store->tidy) &&
+         (state_readers_step(store) || state_tidy_step(&store->tidy));
          bytes += STATE_TIDY_STEP_BYTES) {
     }
 }
@@ -202,6 +225,7 @@ static void put(struct state_store *store, struct state_job *job)
 static void commit(struct state_store *store, const struct state_job *job)
 {
     const uint64_t rows_bytes = store->save.rows_bytes;
+    const bool is_whole = store->save.is_whole;
     if (store->passes_over || !is_done(store, state_save_end(&store->save, job->meta))) {
         return;
     }
@@ -212,6 +236,8 @@ static void commit(struct state_store *store, const struct state_job *job)
     catch_up(store, OWED_BYTES_MIN + OWED_FACTOR * rows_bytes);
     worker_lock(store->worker);
     store->outcome.index = job->meta->index;
+    store->outcome.is_damaged = store->files.is_damaged;
+    store->outcome.is_rewritten |= is_whole;
     worker_unlock(store->worker);
 }
 
@@ -227,11 +253,24 @@ static enum result settle(const struct state_store_options *options)
     return result;
 }
 
+/* Files that were replaced by older copies must not overwrite the newer membership. */
+static enum result update_members(const struct state_store *store)
+{
+    struct state_meta members;
+    state_members_read(store->directory, &members);
+    return members.index <= store->files.meta.index
+               ? state_members_write(store->directory, &store->files.meta)
+               : RESULT_OK;
+}
+
 enum result state_jobs_open(struct state_store *store)
 {
     enum result result = settle(&store->options);
     if (result == RESULT_OK) {
         result = state_files_open(&store->files, store->directory, &store->options);
+    }
+    if (result == RESULT_OK) {
+        result = update_members(store);
     }
     store->files.lock = state_reader_lock(store->reader);
     state_tidy_init(&store->tidy, &store->files, &store->options);
@@ -266,6 +305,7 @@ static void install(struct state_store *store, const struct state_job *job)
     (void)pthread_rwlock_unlock(state_reader_lock(store->reader));
     worker_lock(store->worker);
     store->outcome.is_install_done = true;
+    store->outcome.is_damaged = false;
     store->outcome.install_result = result;
     store->outcome.index = store->files.meta.index;
     worker_unlock(store->worker);
@@ -280,8 +320,11 @@ static void run_job(struct state_store *store, struct state_job *job)
     case JOB_LOAD:
         load(store);
         break;
+    case JOB_NOTE_DAMAGE:
+        state_files_note_failure(&store->files, RESULT_CORRUPT);
+        break;
     case JOB_BEGIN:
-        begin(store);
+        begin(store, job->is_whole);
         break;
     case JOB_PUT:
         put(store, job);
@@ -336,12 +379,14 @@ static uint64_t now_us(void)
     return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-bool state_jobs_tidy(void *context)
+static bool tidy_some(struct state_store *store)
 {
-    struct state_store *store = context;
     uint64_t begun_us = now_us();
     if (state_readers_step(store)) {
         return true;
+    }
+    if (awaits_rewrite(store)) {
+        return false;
     }
     bool goes_on = state_tidy_step(&store->tidy);
     if (goes_on && !state_tidy_is_pressed(&store->tidy)) {
@@ -353,8 +398,17 @@ bool state_jobs_tidy(void *context)
         return goes_on;
     }
     const uint64_t rest_ms = state_scrub_step(&store->scrub, &store->files, period_s, now_us());
-    worker_rest(store->worker, (unsigned)min_u64(rest_ms, SCRUB_REST_MS_MAX));
+    if (!store->files.is_damaged) {
+        worker_rest(store->worker, (unsigned)min_u64(rest_ms, SCRUB_REST_MS_MAX));
+    }
     return true;
+}
+
+bool state_jobs_tidy(void *context)
+{
+    const bool goes_on = tidy_some(context);
+    report_damage(context);
+    return goes_on;
 }
 
 void state_jobs_end(struct state_store *store)

@@ -4,7 +4,7 @@
  * that the state has, whatever is saved later. Readers are served in order, and the only merge that
  * begins meanwhile is that of the first reader's files, so later files never get mixed into them.
  */
-#include "storage/file/storage_fatal.h"
+#include "base/logger.h"
 #include "storage/state/state_store_internal.h"
 
 /* The files that a reader is owed. They borrow everything from the store's. */
@@ -65,21 +65,19 @@ static enum result merge_some(struct state_store *store, struct state_job *job)
 }
 
 /* The hash of a base tells later whether the disk has damaged it. */
-static void note_base(struct state_store *store, const char *copy_path, enum result result)
+static enum result check_base(struct state_store *store, const char *copy_path)
 {
     struct state_part *base = &store->files.parts[0];
-    if (result == RESULT_CORRUPT ||
-        (result == RESULT_OK && base->is_hashed && store->copy.hash != base->hash)) {
-        char place[PATH_MAX];
-        state_files_path(&store->files, base, place);
+    if (base->is_hashed && store->copy.hash != base->hash) {
+        logger_log(LOGGER_ERROR,
+                   "%s/state.db is damaged: its contents differ from what was written",
+                   store->directory);
         (void)state_file_remove(copy_path);
-        storage_fatal("trust", place, "its contents differ from what was written",
-                      "restart the node, and it will fetch the state from the other nodes");
+        return RESULT_CORRUPT;
     }
-    if (result == RESULT_OK) {
-        base->hash = store->copy.hash;
-        base->is_hashed = true;
-    }
+    base->hash = store->copy.hash;
+    base->is_hashed = true;
+    return RESULT_OK;
 }
 
 /* A merge has verified the rows of the base that it wrote. */
@@ -92,8 +90,11 @@ static enum result begin_copy(struct state_store *store, const struct state_job 
 
 static void report_copy(struct state_store *store, const struct state_job *job, enum result result)
 {
-    if (job->merges) {
-        note_base(store, job->path, result);
+    if (job->merges && result == RESULT_OK) {
+        result = check_base(store, job->path);
+    }
+    if (result != RESULT_OK) {
+        state_files_note_failure(&store->files, result);
     }
     worker_lock(store->worker);
     store->outcome.is_copy_done = true;
@@ -109,6 +110,9 @@ static enum result serve(struct state_store *store, struct state_job *job)
 {
     if (store->copy.stream != NULL) {
         return state_copy_step(&store->copy);
+    }
+    if (store->files.is_damaged) {
+        return RESULT_CORRUPT;
     }
     enum result result = job->merges ? merge_some(store, job) : RESULT_OK;
     return result == RESULT_OK && job->kind == JOB_COPY ? begin_copy(store, job) : result;

@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "storage/file/file_copy.h"
-#include "storage/file/storage_fatal.h"
 
 enum {
     SLACK_BYTES_MAX_DEFAULT = 16 * 1024 * 1024,
@@ -188,15 +187,11 @@ void state_tidy_stop(struct state_tidy *tidy)
     }
 }
 
-/* What is damaged on the disk is noticed here first; the next start says what to do. */
 static enum result give_up(struct state_tidy *tidy, enum result result)
 {
     state_tidy_stop(tidy);
     tidy->is_resting = true;
-    if (result == RESULT_CORRUPT) {
-        storage_fatal("trust the state in", tidy->files->directory, "see the previous message",
-                      "restart the node, and it will fetch the state from the other nodes");
-    }
+    state_files_note_failure(tidy->files, result);
     logger_log(LOGGER_WARNING,
                "merging the snapshot files in %s is postponed until the next snapshot",
                tidy->files->directory);

@@ -209,16 +209,9 @@ UNIT_TEST(store_upkeep, with_little_memory_rows_are_written_and_released_before_
     state_fixture_deinit(&fixture);
 }
 
-static void copy_state(struct fixture *base)
-{
-    struct state_fixture *fixture = (struct state_fixture *)base;
-    _exit(state_fixture_open(fixture) == RESULT_OK ? (int)state_fixture_copy(fixture, "again") : 1);
-}
-
-UNIT_TEST(store_upkeep, a_copy_of_an_unreadable_base_fails_and_of_a_damaged_one_stops)
+UNIT_TEST(store_upkeep, a_copy_of_an_unreadable_base_fails_and_a_damaged_one_is_reported)
 {
     struct state_fixture fixture;
-    char messages[2048];
     state_fixture_init(&fixture);
     small_state(&fixture.base, "state.db", 1, "a1", 0);
     open_state(&fixture);
@@ -227,9 +220,11 @@ UNIT_TEST(store_upkeep, a_copy_of_an_unreadable_base_fails_and_of_a_damaged_one_
     CU_ASSERT_EQUAL(state_fixture_copy(&fixture, "again"), RESULT_IO);
     state_fixture_close(&fixture);
     fixture_sql_on(&fixture.base, "state.db", "UPDATE rows SET modified = 7");
-    CU_ASSERT_EQUAL(fixture_in_child(&fixture.base, copy_state, messages, sizeof(messages)),
-                    STORAGE_FATAL_EXIT_CODE);
-    CU_ASSERT(call_faults_logged("its contents differ from what was written"));
+    open_state(&fixture);
+    CU_ASSERT_EQUAL(state_fixture_copy(&fixture, "again"), RESULT_CORRUPT);
+    while (!fixture.outcome.is_damaged) {
+        wait_for_outcome(&fixture);
+    }
     state_fixture_deinit(&fixture);
 }
 

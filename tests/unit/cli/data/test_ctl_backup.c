@@ -257,8 +257,8 @@ static enum ctl_exit verify_input(const char *name)
 
 static void stop(void)
 {
-    static const char *const names[] = {"copy",     "file",         "file.part",
-                                        "state.db", "state.db-wal", "piped"};
+    static const char *const names[] = {"copy",         "file",  "file.part", "state.db",
+                                        "state.db-wal", "piped", "members"};
     (void)close(node.listener);
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         (void)unlink(path_of(names[i]));

@@ -184,7 +184,8 @@ UNIT_TEST(data_dir, may_lie_behind_symbolic_links)
     CU_ASSERT_EQUAL_FATAL(mkdir(path, 0700), 0);
     check_usable(&fixture, path);
     CU_ASSERT(fixture_file_size(&fixture, "data/raft.db") > 0);
-    for (const char *const *name = (const char *const[]){"lock", "raft.db", "state.db", NULL};
+    for (const char *const *name =
+             (const char *const[]){"lock", "log-end", "raft.db", "state.db", NULL};
          *name != NULL; name++) {
         char file[FIXTURE_PATH_BYTES + 128];
         (void)snprintf(file, sizeof(file), "%s/%s", path, *name);
@@ -225,7 +226,8 @@ static void make_long(const struct fixture *fixture, size_t bytes, char path[PAT
 static void remove_long(const struct fixture *fixture, char path[PATH_MAX])
 {
     while (strcmp(path, fixture->directory) != 0) {
-        for (const char *const *name = (const char *const[]){"lock", "raft.db", "state.db", NULL};
+        for (const char *const *name =
+                 (const char *const[]){"lock", "log-end", "raft.db", "state.db", NULL};
              *name != NULL; name++) {
             char file[PATH_MAX + 16];
             (void)snprintf(file, sizeof(file), "%s/%s", path, *name);

@@ -257,13 +257,15 @@ UNIT_TEST(wal_damage, a_file_that_was_cut_is_damaged_by_every_sqlite)
     fixture_deinit(&fixture);
 }
 
-/* The end may be torn by the crash itself; nothing behind it shows that it was ever whole. */
-UNIT_TEST(wal_damage, a_torn_end_is_cut_off)
+/* The end may be torn by the crash itself; only the evidence shows that it was once whole. */
+UNIT_TEST(wal_damage, a_torn_end_is_cut_off_unless_it_was_durable)
 {
     struct fixture fixture;
     prepare_killed(&fixture);
     off_t size = fixture_file_size(&fixture, "raft.db-wal");
     CU_ASSERT_EQUAL(truncate(fixture_path(&fixture, "raft.db-wal"), size - 100), 0);
+    CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture), RESULT_CORRUPT);
+    CU_ASSERT_EQUAL(unlink(fixture_path(&fixture, LOG_END_NAME)), 0);
     CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture), RESULT_OK);
     CU_ASSERT_EQUAL(fixture.recovery.entries_count, ENTRIES - 1);
     fixture_deinit(&fixture);

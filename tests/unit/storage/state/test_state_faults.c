@@ -224,12 +224,11 @@ static void copy_what_is_spoilt(struct fixture *base)
         _exit(1);
     }
     fixture_flip_byte(base, "state.db", fixture_file_size(base, "state.db") / 2);
-    (void)state_fixture_copy(fixture, "copy of what is spoilt");
-    _exit(2);
+    _exit((int)state_fixture_copy(fixture, "copy of what is spoilt"));
 }
 
 /* Fault X6: what the disk has spoilt is not handed on. */
-UNIT_TEST(state_faults, a_spoilt_state_ends_the_process_before_it_is_copied)
+UNIT_TEST(state_faults, a_spoilt_state_is_not_copied)
 {
     struct state_fixture fixture;
     state_fixture_init(&fixture);
@@ -240,7 +239,7 @@ UNIT_TEST(state_faults, a_spoilt_state_ends_the_process_before_it_is_copied)
     char messages[2048];
     CU_ASSERT_EQUAL(
         fixture_in_child(&fixture.base, copy_what_is_spoilt, messages, sizeof(messages)),
-        STORAGE_FATAL_EXIT_CODE);
+        RESULT_CORRUPT);
     CU_ASSERT_PTR_NOT_NULL(strstr(messages, "its contents differ from what was written"));
     CU_ASSERT_EQUAL(fixture_file_size(&fixture.base, "copy of what is spoilt"), -1);
     state_fixture_deinit(&fixture);

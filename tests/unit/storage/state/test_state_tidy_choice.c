@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "lib/unit.h"
-#include "storage/file/storage_fatal.h"
 #include "storage/state/state_save.h"
 #include "unit/storage/call_faults.h"
 #include "unit/storage/small_data.h"
@@ -178,20 +177,20 @@ UNIT_TEST(state_tidy_choice, finishing_ends_a_merge_of_the_base_alone)
     end();
 }
 
-static void finish(struct fixture *own)
+UNIT_TEST(state_tidy_choice, damage_that_a_merge_finds_is_noted)
 {
-    (void)own;
-    _Exit((int)state_fixture_merge_all(&tidy));
-}
-
-UNIT_TEST(state_tidy_choice, damage_that_a_merge_finds_stops_the_process)
-{
-    char messages[2048];
     begin(1);
     fixture_sql_on(&fixture, "state.db", "UPDATE rows SET modified = 7");
-    CU_ASSERT_EQUAL(fixture_in_child(&fixture, finish, messages, sizeof(messages)),
-                    STORAGE_FATAL_EXIT_CODE);
-    CU_ASSERT_PTR_NOT_NULL(strstr(messages, "cannot trust the state in"));
+    CU_ASSERT_EQUAL(state_fixture_merge_all(&tidy), RESULT_CORRUPT);
+    CU_ASSERT(files.is_damaged);
+    end();
+}
+
+UNIT_TEST(state_tidy_choice, an_older_copy_of_a_file_is_not_merged)
+{
+    begin(1);
+    files.parts[0].index++;
+    CU_ASSERT_EQUAL(state_fixture_merge_all(&tidy), RESULT_CORRUPT);
     end();
 }
 
@@ -231,7 +230,9 @@ UNIT_TEST(state_tidy_choice, a_save_that_removes_a_slot_makes_its_rows_count_as_
     state_save_put(&save, buf_slice(&rows));
     call_faults_arm((struct call_fault){.calls = "fsync"});
     CU_ASSERT(state_save_end(&save, &meta) == RESULT_OK && tidy.gone_bytes > 0);
-    CU_ASSERT_EQUAL(call_faults_report()->calls, 1); /* the directory; SQLite flushes the file */
+    /* They are for the directory, and for the file members and its name. SQLite flushes the rest.
+     */
+    CU_ASSERT_EQUAL(call_faults_report()->calls, 3);
     state_save_deinit(&save);
     buf_deinit(&rows);
     end();
