@@ -2,6 +2,7 @@
 #include "command/command_values.h"
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "command/command_keys.h"
 #include "command/meter.h"
@@ -72,6 +73,7 @@ struct value_walk {
     const struct command_context *context;
     uint32_t lone_key; /* the argument, until it was visited */
     bool has_keys;
+    bool is_read_only; /* the key that was visited last */
     struct command_keys keys;
 };
 
@@ -81,6 +83,7 @@ static void walk_begin(struct value_walk *walk, const struct command_context *co
     walk->context = context;
     walk->lone_key = 0;
     walk->has_keys = false;
+    walk->is_read_only = false;
     if (!needs_values(context)) {
         return;
     }
@@ -109,6 +112,7 @@ static const struct item *walk_next(struct value_walk *walk)
            (walk->has_keys = command_keys_next(&walk->keys, &key))) {
         if (key.flags.size < 2 || !discards_value((const char *)key.flags.bytes)) {
             item = find(walk->context, key.argument);
+            walk->is_read_only = key.flags.size >= 2 && key.flags.bytes[1] == 'O';
         }
     }
     return item;
@@ -128,7 +132,80 @@ enum wanted command_want_values(const struct command_context *context, enum load
     return worst;
 }
 
+bool command_may_change_values(const struct command_context *context)
+{
+    const struct command *command = context->command;
+    if (command->id == COMMAND_PFCOUNT) { /* it stores its result, unless the disk is full */
+        return context->arguments_count == 2 && context->meter != NULL &&
+               !context->meter->keeps_values;
+    }
+    return (command->flags & COMMAND_FLAG_WRITE) != 0 && command->id != COMMAND_GETDEL &&
+           command->id != COMMAND_DELEX && command->id != COMMAND_DELIFEQ &&
+           command->id != COMMAND_DEL && command->id != COMMAND_UNLINK && needs_values(context);
+}
+
+static uint64_t weight_of(const struct command_context *context, const struct item *item)
+{
+    return keyspace_is_due(context->keyspace, item) ? 0
+                                                    : keyspace_item_weight(context->keyspace, item);
+}
+
+uint64_t command_weigh_values(const struct command_context *context, struct buf *changed)
+{
+    const bool may_change = command_may_change_values(context);
+    uint64_t bytes = 0;
+    struct value_walk walk;
+    walk_begin(&walk, context);
+    for (const struct item *item; (item = walk_next(&walk)) != NULL;) {
+        const uint64_t weight = weight_of(context, item);
+        if (!may_change || walk.is_read_only) {
+            bytes += weight;
+        } else if (weight > 0) {
+            buf_append(changed, &item, sizeof(const struct item *));
+        }
+    }
+    return bytes;
+}
+
+bool command_changes_droppable(const struct command_context *context)
+{
+    struct buf changed = {0};
+    (void)command_weigh_values(context, &changed);
+    const bool changes = buf_size(&changed) > 0;
+    buf_deinit(&changed);
+    return changes;
+}
+
 /* ---- The rules ---- */
+
+const char *command_values_error(enum meter_refusal refusal)
+{
+    if (refusal == METER_NO_DISK) {
+        return "DISKFULL with maxdata, a changed value needs disk space, and too little is free. "
+               "Nothing was changed: free up space, or delete keys";
+    }
+    return refusal == METER_NO_STEPS
+               ? "ERR with maxdata, the undeclared keys of a script or SORT exceed "
+                 "command-max-steps. Nothing was changed: declare them, or raise that option"
+               : "OOM with maxdata, the values that one command, transaction or script uses and "
+                 "changes do not fit into memory. Nothing was changed: split it";
+}
+
+static bool refuse(const struct command_context *context, enum meter_refusal refusal)
+{
+    if (keyspace_level(context->keyspace) >= LEVEL_WHOLE_TRANSACTIONS) {
+        context->meter->values_refusal = refusal;
+    }
+    return meter_refuse(context->meter, refusal);
+}
+
+/* A node puts back what it has popped for a client that left, and that write must not fail. */
+static bool needs_disk(const struct command_context *context)
+{
+    const bool is_own = context->user == NULL && !context->is_in_script &&
+                        (context->command->flags & COMMAND_FLAG_DENYOOM) != 0;
+    return !is_own && command_changes_droppable(context);
+}
 
 static bool is_limited(const struct command_context *context)
 {
@@ -165,7 +242,11 @@ static bool pay_for_key(const struct command_context *context, const struct item
         meter->used_keys = mem_alloc_zeroed(1, sizeof(*meter->used_keys));
     }
     const uint64_t hash = hash_bytes(context->database, keyspace_item_key(item)) | 1ULL << 63;
-    return is_free(meter->used_keys, hash) || command_spend(context, KEY_STEPS);
+    if (is_free(meter->used_keys, hash)) {
+        return true;
+    }
+    meter->has_paid_for_keys = true;
+    return command_spend(context, KEY_STEPS);
 }
 
 void command_forget_values(struct meter *meter)
@@ -180,12 +261,12 @@ static bool fits(const struct command_context *context, uint64_t bytes)
     if (context->command->class == COMMAND_CLASS_WRITE) {
         bytes += keyspace_altered_bytes(context->keyspace) - meter->altered_bytes_begin;
     }
-    return bytes <= meter->values_bytes_max || meter_refuse(meter, METER_MANY_VALUES);
+    return bytes <= meter->values_bytes_max || refuse(context, METER_MANY_VALUES);
 }
 
 bool command_take_value(const struct command_context *context, const struct item *item)
 {
-    const uint64_t size = is_limited(context) ? keyspace_item_loadable_bytes(item) : 0;
+    const uint64_t size = is_limited(context) ? keyspace_item_weight(context->keyspace, item) : 0;
     return size == 0 ||
            (fits(context, context->meter->held_bytes += size) && pay_for_key(context, item));
 }
@@ -193,6 +274,9 @@ bool command_take_value(const struct command_context *context, const struct item
 /* A lone value always fits, so that every value can be read and changed. */
 static bool follows_rules(const struct command_context *context)
 {
+    if (context->meter->keeps_values && needs_disk(context)) {
+        return refuse(context, METER_NO_DISK);
+    }
     const bool is_lone = has_one_key(context->command);
     if (is_lone && !context->is_in_script) {
         return !needs_values(context) || discards_value(context->command->key_specs) ||
@@ -202,8 +286,7 @@ static bool follows_rules(const struct command_context *context)
     uint64_t bytes = 0;
     walk_begin(&walk, context);
     for (const struct item *item; (item = walk_next(&walk)) != NULL;) {
-        const uint64_t size =
-            keyspace_is_due(context->keyspace, item) ? 0 : keyspace_item_loadable_bytes(item);
+        const uint64_t size = weight_of(context, item);
         if (size > 0 &&
             (!fits(context, bytes) || (context->is_in_script && !pay_for_key(context, item)))) {
             return false;

@@ -87,6 +87,7 @@ struct meter meter_for_script(const struct command_context *context)
     meter.has_refused = false;
     meter.declared_keys = context->arguments_count;
     meter.key_uses = 0;
+    meter.values_refusal = METER_ALLOWS;
     /* A script may store its own arguments, as a plain command may. */
     meter.free_bytes +=
         count_argument_bytes(context) + (uint64_t)context->arguments_count * ELEMENT_BYTES;
@@ -324,6 +325,9 @@ static void reply_refusal(const struct command_context *context, enum meter_refu
                            "uses and changes must fit into %" PRIu64
                            " bytes of memory: split it. %s",
                            context->meter->values_bytes_max, outcome);
+        break;
+    case METER_NO_DISK:
+        reply_error(context->reply, command_values_error(refusal));
         break;
     case METER_ABANDONED:
     case METER_ALLOWS:

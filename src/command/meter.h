@@ -52,6 +52,7 @@ enum meter_refusal {
     METER_NO_MEMORY,
     METER_LONG_STRING,
     METER_MANY_VALUES, /* command_values.h */
+    METER_NO_DISK,     /* command_values.h */
     METER_ABANDONED,
 };
 
@@ -67,6 +68,9 @@ struct meter {
     bool has_refused;          /* a budget has stopped a command */
     enum meter_refusal refusal;
     /* For command_values.h. values_bytes_max is 0 if its rules do not apply. */
+    bool keeps_values; /* the rule of the disk applies */
+    bool has_paid_for_keys;
+    enum meter_refusal values_refusal; /* stays set, and ends the script or transaction */
     uint32_t declared_keys;
     uint32_t key_uses;
     uint64_t values_bytes_max;

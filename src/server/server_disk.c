@@ -6,6 +6,7 @@
 #include "base/logger.h"
 #include "base/min_max.h"
 #include "replica/members/health.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/service.h"
 #include "server/server_internal.h"
@@ -29,6 +30,7 @@ void server_disk_watch_room(struct server *server)
     disk_reserve_check(server->reserve, &server->disk_space);
     server_memory_fit_interval(server);
     server_archive_retain(server);
+    server->disk_space.is_low |= cold_limit_cannot_save(server->loop.replica);
     if (log_store_keep(server->store, server->config->keep_log_days, server->disk_space.is_low)) {
         server->disk_space.is_low = was_low;
     }

@@ -1,6 +1,13 @@
 """cold_data.py -- clusters that hold six times as much data as their maxmemory."""
 
+import os
 import random
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
 
 from lib.cluster import Cluster, Error, Node, eventually
 
@@ -43,3 +50,21 @@ def filled(new_cluster, nodes: int = 1, *options: str) -> Cluster:
     fill(cluster)
     await_cold(cluster.nodes)
     return cluster
+
+
+def mount_small_disk(node: Node) -> Path:
+    """Restarts a node on a disk of its own, which ends with the process."""
+    if subprocess.run(["unshare", "-rm", "true"], check=False).returncode != 0:
+        pytest.skip("a small disk cannot be mounted; run as root, and give a container --privileged")
+    node.stop()
+    data, saved = shlex.quote(str(node.data)), shlex.quote(str(node.data.rename(node.data.with_name("saved"))))
+    node.data.mkdir()
+    mount = f'mount -t tmpfs -o size=300m,mode=700 disk {data} && cp -a {saved}/. {data} && exec "$@"'
+    node.wrapper = ["unshare", "-rm", "sh", "-c", mount, "sh"]
+    node.restart()
+    return Path(f"/proc/{node.pid}/root{node.data}")
+
+
+def fill_disk(disk: Path, free_bytes: int) -> None:
+    with (disk / "filler").open("ab") as filler:
+        os.posix_fallocate(filler.fileno(), filler.tell(), max(1, shutil.disk_usage(disk).free - free_bytes))

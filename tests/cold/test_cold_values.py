@@ -2,18 +2,16 @@
 
 import contextlib
 import json
-import os
 import random
 import re
-import shlex
 import shutil
 import sqlite3
-import subprocess
 from pathlib import Path
 
 import pytest
 
-from cold_data import KEYS, MEMORY_BYTES, TIERED, VALUE_BYTES, await_cold, check, figure, fill, filled, value_of
+from cold_data import (KEYS, MEMORY_BYTES, TIERED, VALUE_BYTES, await_cold, check, figure, fill, fill_disk, filled,
+                       mount_small_disk, value_of)
 from lib.cluster import Error, Node, eventually, quorumctl, redis_server, wait_until
 from lib.resp import Client
 
@@ -313,24 +311,15 @@ def test_a_hung_read_delays_only_its_client_and_costs_the_leadership(new_cluster
 
 
 def test_a_full_disk_refuses_writes_and_loses_nothing(new_cluster):
-    if subprocess.run(["unshare", "-rm", "true"], check=False).returncode != 0:
-        pytest.skip("a small disk cannot be mounted; run as root, and give a container --privileged")
     cluster = new_cluster(1, [*TIERED, "--disk-reserve=4mb"])
     node, tag = cluster.running(2), cluster.key_in(2)
-    node.stop()
-    data, saved = shlex.quote(str(node.data)), shlex.quote(str(node.data.rename(node.data.with_name("saved"))))
-    node.data.mkdir()
-    mount = f'mount -t tmpfs -o size=300m,mode=700 disk {data} && cp -a {saved}/. {data} && exec "$@"'
-    node.wrapper = ["unshare", "-rm", "sh", "-c", mount, "sh"]
-    node.restart()
-    disk = Path(f"/proc/{node.pid}/root{node.data}")
+    disk = mount_small_disk(node)
     keys = [f"{{{tag}}}{i}" for i in range(4000)]
     values = [value_of(i) for i in range(len(keys))]
     with cluster.client() as client:
         assert {client("SET", *pair) for pair in zip(keys, values)} == {b"OK"}
         await_cold([node])
-        with (disk / "filler").open("wb") as filler:
-            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - (32 << 20))
+        fill_disk(disk, 32 << 20)
         wait_until("writes are refused", lambda: client.text("SET", tag, "x").startswith("DISKFULL"))
         assert client.text("APPEND", keys[0], "lost").startswith("DISKFULL")
         assert client.pipeline(("GET", key) for key in keys) == values

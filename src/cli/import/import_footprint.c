@@ -27,6 +27,8 @@ enum {
     PACK_BYTES_MAX = 65535,
     LISTPACK_COUNT_MAX = 512, /* of a set of integers, or a hash of short texts */
     LISTPACK_TEXT_MAX = 64,
+    FRUGAL_COUNT_MAX = 1021, /* with maxdata */
+    FRUGAL_SORTED_COUNT_MAX = 253,
     /* A large hash, set or sorted set: kv/types/dense_table.h and sorted_order.h. */
     TABLE = 120,
     ENTRY = 6,
@@ -58,6 +60,8 @@ enum {
 struct sums {
     enum rdb_kind kind;
     uint64_t count;
+    bool is_frugal;
+    uint64_t row; /* on disk */
     uint64_t text_max;
     uint64_t element_max;
     uint64_t tokens;      /* of all texts and scores, in the compact form of kv/element.h */
@@ -128,6 +132,7 @@ static void add(struct sums *sums, const struct dump_element *element)
         sums->columns++;
         bytes += sizeof(element->score);
     }
+    sums->row += bytes + element->texts_count;
     sums->entries += cell_size(ENTRY + bytes);
 }
 
@@ -148,8 +153,12 @@ static uint64_t hash_or_set_bytes(const struct sums *sums)
     bool is_intset = sums->kind == RDB_KIND_SET && sums->integers == sums->count;
     bool is_listpack = sums->kind == RDB_KIND_HASH && sums->text_max <= LISTPACK_TEXT_MAX;
     uint64_t packed = is_intset ? sums->count * sums->integer_max : sums->tokens + sums->columns;
-    if (sums->count <= (is_intset || is_listpack ? LISTPACK_COUNT_MAX : PACK_COUNT_MAX) &&
-        sums->element_max <= PACK_ELEMENT_MAX && packed <= PACK_BYTES_MAX) {
+    uint64_t count_max = is_intset || is_listpack ? LISTPACK_COUNT_MAX : PACK_COUNT_MAX;
+    if (sums->is_frugal) {
+        count_max = sums->kind == RDB_KIND_ZSET ? FRUGAL_SORTED_COUNT_MAX : FRUGAL_COUNT_MAX;
+    }
+    if (sums->count <= count_max && sums->element_max <= PACK_ELEMENT_MAX &&
+        packed <= PACK_BYTES_MAX) {
         return cell_size(PACK + packed);
     }
     uint64_t each = sums->kind == RDB_KIND_ZSET ? ENTRY_IN_TABLE + ENTRY_IN_ORDER : ENTRY_IN_TABLE;
@@ -198,30 +207,32 @@ static uint64_t key_bytes(const struct import_rdb_item *item, uint64_t inside)
            (item->expiry_ms != 0 ? ITEM_EXPIRY + KEY_IN_EXPIRY_HEAP : 0);
 }
 
-uint64_t import_footprint(const struct import_rdb_item *item, uint64_t *droppable)
+struct footprint import_footprint(const struct import_rdb_item *item, bool has_maxdata)
 {
-    *droppable = 0;
     if (item->module != NULL) {
-        *droppable = container_parts_of(item->module) == NULL ? container_memory(item->module) : 0;
-        return key_bytes(item, ITEM_POINTER) + container_memory(item->module);
+        const uint64_t key = key_bytes(item, ITEM_POINTER);
+        const uint64_t whole = key + container_memory(item->module);
+        return (struct footprint){
+            has_maxdata && container_parts_of(item->module) == NULL ? key : whole, whole};
     }
     enum rdb_kind kind = rdb_kind_of(item->type);
-    struct value_sums sums = {.elements.kind = kind, .times.kind = RDB_KIND_ZSET};
+    struct value_sums sums = {.elements = {.kind = kind, .is_frugal = has_maxdata},
+                              .times.kind = RDB_KIND_ZSET};
     if (!import_elements_visit(item->type, item->value, visit_element, &sums) ||
         (sums.elements.count == 0 && kind != RDB_KIND_STREAM)) {
-        return 0;
+        return (struct footprint){0};
     }
     uint64_t outside = outside_bytes(&sums.elements, item);
     uint64_t inside = outside > 0 ? ITEM_POINTER : sums.elements.tokens - 1;
     uint64_t bytes = key_bytes(item, inside) + outside;
     const uint64_t most = kind == RDB_KIND_STRING ? COLD_VALUE_BYTES_MAX : WHOLE_CONTAINER_MAX;
-    if (kind != RDB_KIND_STREAM && sums.times.count == 0 && outside >= COLD_VALUE_BYTES_MIN &&
-        outside <= most) {
-        *droppable = outside;
-    }
+    const bool is_droppable = has_maxdata && kind != RDB_KIND_STREAM && sums.times.count == 0 &&
+                              outside >= COLD_VALUE_BYTES_MIN && outside <= most;
+    const uint64_t least = is_droppable ? sums.elements.row / COLD_ROW_DIVISOR : 0;
     if (sums.times.count > 0) {
         bytes += FIELD_TIMES + item->key.size + hash_or_set_bytes(&sums.times);
         bytes += sums.times.count > PACK_COUNT_MAX ? sums.times.count * FIELD_TIME_SLACK : 0;
     }
-    return bytes;
+    return (struct footprint){bytes - (is_droppable ? outside : 0),
+                              bytes + minus_u64(least, outside)};
 }

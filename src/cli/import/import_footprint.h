@@ -9,9 +9,13 @@
 
 #include "cli/import/import_rdb.h"
 
-/* The bytes that the key adds to used_memory, with the default limits of the packed encodings.
- * Returns 0 for a value that is damaged or has no elements, because that is not imported.
- * *droppable: the part of that which can be cold (maxdata). */
-uint64_t import_footprint(const struct import_rdb_item *item, uint64_t *droppable);
+struct footprint {
+    uint64_t pinned; /* the bytes that always stay in memory; without maxdata, all of them */
+    uint64_t whole;  /* the bytes that maxdata counts */
+};
+
+/* What the key adds to a node, with the default limits of the packed encodings. All zero for a
+ * value that is damaged or has no elements, because that is not imported. */
+struct footprint import_footprint(const struct import_rdb_item *item, bool has_maxdata);
 
 #endif

@@ -67,11 +67,10 @@ static void visit_keys(struct estimate *estimate, key_visitor *visit)
 static bool add_key(struct estimate *all, const struct import_rdb_item *item)
 {
     struct estimate *estimate = &all[import_target_index(all->target, item->key)];
-    uint64_t droppable;
-    const uint64_t bytes = import_footprint(item, &droppable);
-    estimate->keys += bytes > 0;
-    estimate->whole += bytes;
-    estimate->needed += bytes - (estimate->shard->limits.maxdata != 0 ? droppable : 0);
+    const struct footprint footprint = import_footprint(item, estimate->shard->limits.maxdata != 0);
+    estimate->keys += footprint.whole > 0;
+    estimate->whole += footprint.whole;
+    estimate->needed += footprint.pinned;
     return true;
 }
 
@@ -129,10 +128,8 @@ static bool subtract_replaced(struct estimate *estimate, const struct import_rdb
         import_pipeline_select(query, item->database);
     }
     /* MEMORY USAGE counts a cold value too. The old value is taken to be as pinned as the new. */
-    uint64_t droppable;
-    const uint64_t bytes = import_footprint(item, &droppable);
     estimate->pinned[import_pipeline_begin(query, "MEMORY", 2)] =
-        estimate->shard->limits.maxdata != 0 ? bytes - droppable : UINT64_MAX;
+        estimate->shard->limits.maxdata != 0 ? import_footprint(item, true).pinned : UINT64_MAX;
     import_pipeline_add_text(query, "USAGE");
     import_pipeline_add(query, item->key);
     if (query->count >= QUERY_COMMANDS || buf_size(&query->request) >= QUERY_BYTES) {

@@ -6,6 +6,7 @@
 #include "client/forward/run_clock.h"
 #include "command/admin/retry_store.h"
 #include "replica/apply/retries.h"
+#include "replica/resources/cold_limit.h"
 #include "wire/reply_reader.h"
 
 /* A lock that need not wait is given up after this time, so that the others are not held long. So
@@ -155,6 +156,12 @@ void run_lock(struct run *run, struct share *share)
     call.flags |= run->is_read ? CALL_ONLY_READS : 0;
     if (run_is_lent(run) && share == run->shares[0]) { /* a resent script must not run again */
         run_add_number(run, &call);
+    }
+    if (cold_limit_maxdata(run->replica) != 0 && !run->is_read && !run_is_lent(run)) {
+        /* The shares of a command such as LMOVE are not known before its keys are locked. */
+        call.effects = buf_size(&share->commands) == 0 && !run->is_exec && !run->is_pipeline
+                           ? forward_item_command(run->session->forwarding, 0)
+                           : buf_slice(&share->commands);
     }
     call.reply = buf_slice(&share->names);
     call.shard = run->shares[0]->shard;

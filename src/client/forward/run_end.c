@@ -186,6 +186,17 @@ static struct share *end_by_replies(struct run *run, uint32_t position, uint32_t
     const size_t reply_at = buf_size(&forwarding->replies);
     bool is_whole = true;
     run->lacking = NULL;
+    if (first->opens_exec && first->tape_size == 1) { /* its only shard may refuse a transaction */
+        struct slice *replies = &run->shares[run->tape.bytes[first->tape_at]]->replies;
+        struct slice rest = *replies;
+        const struct slice error =
+            reply_is_error(rest, "EXECABORT") ? reply_take_whole(&rest) : slice_of(NULL, 0);
+        if (error.size > 0) {
+            buf_append_slice(reply.out, error);
+            *replies = rest;
+            position = end;
+        }
+    }
     for (; position < end; position++) {
         is_whole &= run_merge(run, run_step_at(run, position), &reply);
     }
@@ -237,6 +248,11 @@ bool run_make_reply(struct run *run)
 {
     struct reply reply = run_begin_reply(run);
     if (run->is_exec) {
+        const struct call_answer *home = run->shares_count == 0 ? NULL : run->shares[0]->answer;
+        if (home != NULL && !run->is_read && reply_is_error(home->replies, "EXECABORT")) {
+            buf_append_slice(reply.out, home->replies); /* no other shard had a command */
+            return true;
+        }
         reply_array(&reply, run_steps_count(run));
     }
     for (uint32_t i = 0; i < run_steps_count(run); i++) {

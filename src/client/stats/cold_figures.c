@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "kv/keyspace/keyspace_cost.h"
 #include "replica/resources/cold_limit.h"
 #include "replica/resources/loads.h"
 #include "replica/service.h"
@@ -33,7 +32,7 @@ static struct figures gather(const struct replica *replica)
          "Limit for the data in memory and on disk (maxdata); 0 if all data is in memory.",
          cold_limit_maxdata(replica), false},
         {"data_bytes:", "quorum_data_bytes", "Size of the hot and cold data, as maxdata counts it.",
-         keyspace_data_bytes(keyspace), false},
+         cold_limit_data_bytes(replica), false},
         {"pinned_memory:", "quorum_memory_pinned_bytes",
          "Memory of keys, indexes and the values that cannot be dropped.",
          cold_limit_pinned_bytes(replica), false},

@@ -45,7 +45,7 @@ struct running {
     bool has_searched;
     int64_t time_us;    /* its TIME; 0: it has not asked yet */
     struct meter meter; /* of its commands, if the context has one */
-    const char *stop;   /* its reply, if it has needed a key that is not served here */
+    const char *stop;   /* its reply, if it was ended in a way that pcall cannot catch */
     bool was_refused;   /* the last error of its calls is one that Redis would not give */
     bool is_journaled;  /* from its first write on */
     struct undo_section undo;
@@ -362,6 +362,10 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     }
     if (inner.has_escaped) { /* SORT */
         stop(running, SCRIPT_KEY_IS_HELD);
+    } else if (running->meter.values_refusal != METER_ALLOWS) {
+        running->stop = command_values_error(running->meter.values_refusal);
+        running->context->meter->values_refusal = running->meter.values_refusal;
+        script_engine_stop(inner.scripts);
     } else if (reply->is_cut) {
         running->has_cut_reply = true;
         (void)script_engine_spend(inner.scripts, UINT64_MAX);
@@ -471,6 +475,9 @@ static void run_script(struct running *running, struct script_call *script)
     const size_t reply_start = buf_size(context->reply->out);
     const bool has_ended = script_run(context->scripts, script, &host, context->reply);
     command_forget_values(&running->meter);
+    if (context->meter != NULL) {
+        context->meter->has_paid_for_keys |= running->meter.has_paid_for_keys;
+    }
     if (running->stop != NULL) {
         buf_truncate(context->reply->out, reply_start);
         reply_error(context->reply, running->stop);

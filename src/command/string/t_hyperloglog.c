@@ -140,11 +140,13 @@ static void count_one(struct command_context *context)
         }
         estimate = hyperloglog_estimate(registers);
         command_charge(context, 2 * REGISTERS_STEPS);
-        struct buf bytes = {0};
-        copy_or_make(&string, &bytes);
-        hyperloglog_note(&bytes, estimate);
-        put_back(context, 1, &bytes);
-        buf_deinit(&bytes);
+        if (context->meter == NULL || !context->meter->keeps_values) {
+            struct buf bytes = {0};
+            copy_or_make(&string, &bytes);
+            hyperloglog_note(&bytes, estimate);
+            put_back(context, 1, &bytes);
+            buf_deinit(&bytes);
+        }
     }
     reply_integer(context->reply, (int64_t)estimate);
 }

@@ -9,8 +9,17 @@
 
 _Static_assert(VALUE_TYPE_COUNT <= 16, "an item has four bits for its type");
 
-/* The fields of a stub's word, above its lowest bit. */
-enum { STUB_ENCODING_SHIFT = 1, STUB_COUNT_SHIFT = 5, STUB_BYTES_SHIFT = 32 };
+/* The fields of a stub's word, above its lowest bit. A value with more memory than its field can
+ * hold has 0 there, and counts by its data bytes. */
+enum {
+    STUB_ENCODING_SHIFT = 1,
+    STUB_COUNT_SHIFT = 5,
+    STUB_COUNT_MAX = (1 << 21) - 1,
+    STUB_MEMORY_SHIFT = 26,
+    STUB_MEMORY_MAX = (1 << 15) - 1,
+    STUB_MEMORY_UNIT = 8,
+    STUB_BYTES_SHIFT = 41,
+};
 
 static size_t item_size(const struct item *item)
 {
@@ -290,7 +299,7 @@ struct item_facts item_facts(const struct item *item)
         uint64_t word;
         memcpy(&word, item->body + item_word_offset(item), sizeof(word));
         facts.encoding = (enum value_encoding)(word >> STUB_ENCODING_SHIFT & 0xf);
-        facts.count = (uint32_t)word >> STUB_COUNT_SHIFT;
+        facts.count = word >> STUB_COUNT_SHIFT & STUB_COUNT_MAX;
         facts.bytes = word >> STUB_BYTES_SHIFT;
     } else if (item->type == VALUE_TYPE_STRING) {
         facts.bytes = item_box(item)->size;
@@ -306,11 +315,23 @@ struct item_facts item_facts(const struct item *item)
 void item_make_stub(struct item *item)
 {
     const struct item_facts facts = item_facts(item);
-    ASSERT(facts.bytes <= UINT32_MAX && facts.count <= UINT32_MAX >> STUB_COUNT_SHIFT);
+    const uint64_t memory = item_value_memory(item) / STUB_MEMORY_UNIT;
+    ASSERT(facts.bytes <= UINT64_MAX >> STUB_BYTES_SHIFT && facts.count <= STUB_COUNT_MAX);
     const uint64_t word = 1 | (uint64_t)facts.encoding << STUB_ENCODING_SHIFT |
-                          facts.count << STUB_COUNT_SHIFT | facts.bytes << STUB_BYTES_SHIFT;
+                          facts.count << STUB_COUNT_SHIFT | facts.bytes << STUB_BYTES_SHIFT |
+                          (memory <= STUB_MEMORY_MAX ? memory : 0) << STUB_MEMORY_SHIFT;
     free_value(item);
     memcpy(word_at(item), &word, sizeof(word));
+}
+
+uint64_t item_dropped_memory(const struct item *item)
+{
+    uint64_t word = 0;
+    if (item_is_stub(item)) {
+        memcpy(&word, item->body + item_word_offset(item), sizeof(word));
+    }
+    const uint64_t memory = word >> STUB_MEMORY_SHIFT & STUB_MEMORY_MAX;
+    return memory != 0 ? memory * STUB_MEMORY_UNIT : word >> STUB_BYTES_SHIFT;
 }
 
 void item_set_box(struct item *item, struct item_box *box)

@@ -112,6 +112,9 @@ struct item_facts item_facts(const struct item *item);
 /* Frees the box or container, and keeps its facts. */
 void item_make_stub(struct item *item);
 
+/* The memory that a stub's value took when it was dropped; 0 for any other item. */
+uint64_t item_dropped_memory(const struct item *item);
+
 /* Gives the stub of a string its box. */
 void item_set_box(struct item *item, struct item_box *box);
 

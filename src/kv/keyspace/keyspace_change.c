@@ -178,7 +178,9 @@ uint64_t keyspace_unpacked_bytes(const struct keyspace *keyspace)
 
 struct container *keyspace_create_container(const struct keyspace *keyspace, enum value_type type)
 {
-    return container_create(type, keyspace->databases[0].dict.hash_seed);
+    struct container *container = container_create(type, keyspace->databases[0].dict.hash_seed);
+    container_as_full(container)->is_frugal = keyspace->budgets.data_bytes_max != 0;
+    return container;
 }
 
 enum result keyspace_decode_container(const struct keyspace *keyspace, enum value_type type,

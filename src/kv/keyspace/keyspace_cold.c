@@ -2,10 +2,12 @@
 #include "kv/keyspace/keyspace_cold.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/min_max.h"
 #include "base/pause.h"
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/types/container_types.h"
+#include "kv/types/type_table.h"
 
 void keyspace_set_loader(struct keyspace *keyspace, const struct loader *loader)
 {
@@ -60,27 +62,56 @@ static bool is_loose(const struct keyspace *keyspace, const struct item *item)
                 : keyspace->cold.drops_small);
 }
 
+static uint64_t text_bytes_of(const struct item_facts *facts)
+{
+    return facts->bytes - CONTAINER_EMPTY_DATA_BYTES -
+           facts->count * container_types[facts->type].element_bytes;
+}
+
+static bool is_collection(const struct item *item)
+{
+    return item->type == VALUE_TYPE_LIST || item->type == VALUE_TYPE_HASH ||
+           item->type == VALUE_TYPE_SET || item->type == VALUE_TYPE_ZSET;
+}
+
+/* Memory holds numbers in binary, and a row holds them as text. Memory bounds the pinned values. */
+static uint64_t row_surcharge_of(const struct item *item)
+{
+    if (!is_collection(item) || !(item_is_stub(item) || item_has_flag(item, ITEM_IS_LOOSE))) {
+        return 0;
+    }
+    const struct item_facts facts = item_facts(item);
+    /* The text bytes of a list include the lengths of its elements. */
+    const uint64_t lengths = facts.type == VALUE_TYPE_LIST   ? 0
+                             : facts.type == VALUE_TYPE_HASH ? 2
+                                                             : 1;
+    return minus_u64((text_bytes_of(&facts) + lengths * facts.count) / COLD_ROW_DIVISOR,
+                     item_value_memory(item) + item_dropped_memory(item));
+}
+
 void cold_count(struct keyspace *keyspace, struct database *database, struct item *item)
 {
     struct database_memory *memory = &database->memory;
     item_set_flag(item, ITEM_IS_LOOSE, false);
     if (item_is_stub(item)) {
         memory->cold_keys++;
-        memory->cold_bytes += item_facts(item).bytes;
+        memory->cold_bytes += item_dropped_memory(item);
         keyspace->cold.has_stubs = true;
         keyspace->cold.coolings++;
     } else if (database < &keyspace->databases[LIMIT_DATABASES] && is_loose(keyspace, item)) {
         item_set_flag(item, ITEM_IS_LOOSE, true);
         memory->loose_bytes += item_value_memory(item);
     }
+    memory->row_surcharge += row_surcharge_of(item);
 }
 
 void cold_uncount(struct database *database, struct item *item)
 {
     struct database_memory *memory = &database->memory;
+    memory->row_surcharge -= row_surcharge_of(item);
     if (item_is_stub(item)) {
         memory->cold_keys--;
-        memory->cold_bytes -= item_facts(item).bytes;
+        memory->cold_bytes -= item_dropped_memory(item);
     } else if (item_has_flag(item, ITEM_IS_LOOSE)) {
         item_set_flag(item, ITEM_IS_LOOSE, false);
         memory->loose_bytes -= item_value_memory(item);
@@ -122,6 +153,27 @@ struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace)
     return figures;
 }
 
+uint64_t keyspace_size_bytes(const struct keyspace *keyspace)
+{
+    uint64_t bytes = keyspace_lasting_bytes(keyspace);
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        const struct database_memory *memory = &keyspace->databases[i].memory;
+        bytes += memory->cold_bytes + memory->row_surcharge;
+    }
+    return min_u64(bytes, keyspace->data_bytes);
+}
+
+uint64_t keyspace_key_size_bytes(const struct keyspace *keyspace, uint32_t database,
+                                 const struct item *item)
+{
+    return keyspace_key_memory(keyspace, database, item) + row_surcharge_of(item);
+}
+
+uint64_t keyspace_item_dropped_bytes(const struct item *item)
+{
+    return item_dropped_memory(item);
+}
+
 uint64_t keyspace_item_pinned_bytes(const struct item *item)
 {
     return item_memory(item) - (item_has_flag(item, ITEM_IS_LOOSE) ? item_value_memory(item) : 0);
@@ -134,6 +186,24 @@ uint64_t keyspace_item_loadable_bytes(const struct item *item)
                    bytes <= COLD_VALUE_BYTES_MAX
                ? bytes
                : 0;
+}
+
+/* All of these figures are part of the replicated behaviour. */
+uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item *item)
+{
+    enum { PINNED_COUNT = 1024, PACK_BYTES = 16, RECORD_BYTES = 3, TABLE_DIVISOR = 4 };
+    const uint64_t bytes = keyspace_item_loadable_bytes(item);
+    if (bytes == 0 || keyspace_level(keyspace) < LEVEL_DATA_SIZES || !is_collection(item)) {
+        return bytes;
+    }
+    /* With these encodings, one node may have a table where another has a pack. */
+    const struct item_facts facts = item_facts(item);
+    const uint64_t each =
+        facts.encoding == VALUE_ENCODING_HASHTABLE || facts.encoding == VALUE_ENCODING_SKIPLIST
+            ? container_types[facts.type].element_bytes / TABLE_DIVISOR
+            : RECORD_BYTES;
+    const uint64_t weight = PACK_BYTES + text_bytes_of(&facts) + facts.count * each;
+    return weight < COLD_VALUE_BYTES_MIN || facts.count > PINNED_COUNT ? 0 : min_u64(weight, bytes);
 }
 
 uint64_t keyspace_altered_bytes(const struct keyspace *keyspace)
@@ -161,7 +231,7 @@ void cold_begin_change(struct keyspace *keyspace, const struct spot *spot)
         item->modified_index >= keyspace->window.applied_index) {
         return;
     }
-    const uint64_t bytes = keyspace_item_loadable_bytes(item);
+    const uint64_t bytes = keyspace_item_weight(keyspace, item);
     const uint64_t hash = spot->hash + spot->number;
     if (bytes > 0 && cold->altered[hash % ALTERED_HASHES] != hash) {
         cold->altered[hash % ALTERED_HASHES] = hash;

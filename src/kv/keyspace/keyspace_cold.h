@@ -24,6 +24,9 @@ enum {
     /* Only values in this range are dropped. Dropping a smaller one would free too little. */
     COLD_VALUE_BYTES_MIN = 128,
     COLD_VALUE_BYTES_MAX = 4 * 1024 * 1024,
+    /* Such a value counts as at least this part of its row, so that maxdata bounds the files too.
+     */
+    COLD_ROW_DIVISOR = 2,
 };
 
 /* Who needs a value. Later ranks may use fewer of the loads that can be under way. */
@@ -106,12 +109,23 @@ struct cold_figures {
     uint64_t loose_bytes; /* the memory of values that can be dropped, now or once they are saved */
     uint64_t unsaved_bytes; /* an upper bound on the part of that which no snapshot has yet */
     uint64_t cold_keys;
-    uint64_t cold_bytes; /* the data bytes of their values */
+    uint64_t cold_bytes; /* the memory that their values took */
     uint64_t lookups;    /* by reads and writes, that have found a key */
     uint64_t drops;
     uint64_t loads;
 };
 struct cold_figures keyspace_cold_figures(const struct keyspace *keyspace);
+
+/* The memory that the data would take if it were all hot, raised by COLD_ROW_DIVISOR.
+ * It never exceeds keyspace_data_bytes. Nodes differ a little in it, so no applied command
+ * may depend on it. */
+uint64_t keyspace_size_bytes(const struct keyspace *keyspace);
+/* One key's share of keyspace_size_bytes, while that is below keyspace_data_bytes. */
+uint64_t keyspace_key_size_bytes(const struct keyspace *keyspace, uint32_t database,
+                                 const struct item *item);
+
+/* The memory that a cold value took; 0 for a hot one. */
+uint64_t keyspace_item_dropped_bytes(const struct item *item);
 
 /* The memory that an item takes however many values are dropped. */
 uint64_t keyspace_item_pinned_bytes(const struct item *item);
@@ -119,7 +133,11 @@ uint64_t keyspace_item_pinned_bytes(const struct item *item);
 /* The data bytes of an item's value, if any node may have dropped it; otherwise 0. */
 uint64_t keyspace_item_loadable_bytes(const struct item *item);
 
-/* The sum of that over the values that the current entry has changed. They stay in memory until a
+/* An estimate of a value's memory that is equal on all nodes; 0 if no node can drop the value.
+ * Below LEVEL_DATA_SIZES it is keyspace_item_loadable_bytes. */
+uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item *item);
+
+/* The weight of the values that the current entry has changed. They stay in memory until a
  * snapshot has them. It is equal on all nodes, and only counted while maxdata is set. */
 uint64_t keyspace_altered_bytes(const struct keyspace *keyspace);
 

@@ -85,6 +85,7 @@ struct database_memory {
     uint64_t loose_bytes; /* these three as in struct cold_figures */
     uint64_t cold_keys;
     uint64_t cold_bytes;
+    uint64_t row_surcharge; /* what keyspace_size_bytes adds for rows that are large on disk */
     /* Long strings by the power of two that their length rounds up to. */
     uint32_t string_counts[32];
     uint32_t string_mask; /* has a bit for each count that is not 0 */

@@ -82,7 +82,7 @@ uint64_t keyspace_key_memory(const struct keyspace *keyspace, uint32_t database,
     const struct database *home = &keyspace->databases[database];
     uint64_t bytes = item_memory(item) +
                      share_of(dict_lasting_memory(&home->dict), home->dict.count, sizeof(item));
-    bytes += item_is_stub(item) ? item_facts(item).bytes : 0;
+    bytes += item_dropped_memory(item);
     if (item->is_volatile) {
         bytes += share_of(expiry_heap_memory(&home->expiries), home->expiries.count,
                           sizeof(struct expiry_entry));

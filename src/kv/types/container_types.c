@@ -139,6 +139,7 @@ struct container *container_copy(const struct container *container, uint64_t has
     struct container *copy = NULL;
     if (operations->copy != NULL) {
         copy = container_create(container->type, hash_seed);
+        container_as_full(copy)->is_frugal = container->is_pack;
         operations->copy(copy, container);
         copy->encoding = container->encoding;
         return copy;

@@ -323,8 +323,7 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     switch (header.kind) {
     case ENTRY_BATCHES:
         replica->settings->has_history = true;
-        replica->metering->data_bytes_max = header.data_bytes_max;
-        replica->metering->string_bytes_max = header.string_bytes_max;
+        metering_take_limits(replica, &header);
         fair_share_begin_entry(replica);
         apply_batches(replica, &reader, header.batches_count, &prng);
         break;

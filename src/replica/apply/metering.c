@@ -17,6 +17,12 @@ enum {
     OVERSHOOT_BYTES_MIN = 64 * 1024 * 1024,
     /* As an entry's data_bytes_max: not even small writes may add data. */
     OVERRUN_DATA_BYTES_MAX = 1,
+    /* The place of values_rule in an entry's seed. */
+    RULE_SHIFT = 10,
+    RULE_MASK = 31,
+    /* One entry may change this part of the memory for values, or this many bytes. */
+    SHARE_DIVISOR = 8,
+    SHARE_BYTES_MIN = 1024 * 1024,
     /* A few seconds. */
     UNSAVED_STEPS_MAX = 500 * 1000 * 1000,
 };
@@ -58,15 +64,31 @@ bool metering_is_overrun(const struct replica *replica)
     return replica->metering->data_bytes_max == OVERRUN_DATA_BYTES_MAX;
 }
 
+static uint64_t find_values_rule(const struct replica *replica)
+{
+    if (!replica->cold->is_needed) {
+        return VALUES_FIT;
+    }
+    const uint64_t share =
+        max_u64(replica->cold->values_bytes_max / SHARE_DIVISOR, SHARE_BYTES_MIN);
+    return cold_limit_keeps_values(replica)
+               ? VALUES_KEPT
+               : min_u64((uint64_t)(63 - __builtin_clzll(share)), RULE_MASK);
+}
+
 void metering_set_limits(const struct replica *replica, struct entry_header *header)
 {
+    /* Also at a lower level, which may rise before the entry is applied. */
+    header->seed &= ~((uint64_t)RULE_MASK << RULE_SHIFT);
+    header->seed |= find_values_rule(replica) << RULE_SHIFT;
     if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
         return;
     }
     uint64_t room = metering_room_below_maxmemory(replica);
     uint64_t safe_room = memory_guard_room_bytes(replica);
     room = room < safe_room ? room : safe_room;
-    if (cold_limit_maxdata(replica) != 0) {
+    if (cold_limit_maxdata(replica) != 0 &&
+        keyspace_level(replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS) {
         const uint64_t limit = cold_limit_maxdata(replica);
         room = min_u64(room, minus_u64(limit, keyspace_data_bytes(replica->keyspace)) +
                                  OVERSHOOT_BYTES_MIN);
@@ -74,6 +96,37 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
     header->data_bytes_max =
         metering_data_bytes_max(replica, room, memory_guard_is_overrun(replica));
     header->string_bytes_max = find_string_bytes_max(replica);
+}
+
+void metering_take_limits(struct replica *replica, const struct entry_header *header)
+{
+    replica->metering->data_bytes_max = header->data_bytes_max;
+    replica->metering->string_bytes_max = header->string_bytes_max;
+    replica->metering->values_rule = keyspace_level(replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS
+                                         ? RULE_MASK
+                                         : header->seed >> RULE_SHIFT & RULE_MASK;
+}
+
+/* Part of the replicated behaviour. */
+static uint64_t values_bytes_max(uint64_t string_bytes_max)
+{
+    return string_bytes_max == 0 ? LIMIT_BULK_BYTES : string_bytes_max;
+}
+
+void metering_limit_values(const struct replica *replica, struct meter *meter)
+{
+    const struct metering *metering = replica->metering;
+    meter->values_bytes_max =
+        metering->values_rule == VALUES_FIT ? 0 : values_bytes_max(metering->string_bytes_max);
+    meter->keeps_values = metering->values_rule == VALUES_KEPT;
+}
+
+uint64_t metering_values_share(const struct replica *replica)
+{
+    const struct metering *metering = replica->metering;
+    return min_u64(values_bytes_max(metering->string_bytes_max) / 2,
+                   metering->values_rule > VALUES_KEPT ? UINT64_C(1) << metering->values_rule
+                                                       : UINT64_MAX);
 }
 
 uint64_t metering_entry_room(const struct replica *replica)
@@ -96,7 +149,7 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
     }
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = replica->metering->string_bytes_max;
-    meter->values_bytes_max = metering_values_bytes_max(meter->string_bytes_max);
+    metering_limit_values(replica, meter);
     meter->is_overrun = metering_is_overrun(replica);
     return meter;
 }
@@ -120,7 +173,19 @@ void replica_meter_read(struct replica *replica, struct meter *meter)
     static const struct meter_host host = {work_rest, find_read_room, work_pause};
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = find_string_bytes_max(replica);
-    meter->values_bytes_max = metering_values_bytes_max(meter->string_bytes_max);
+    meter->values_bytes_max =
+        !replica->cold->is_needed && keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS
+            ? 0
+            : values_bytes_max(meter->string_bytes_max);
+}
+
+void metering_begin_read(struct replica *replica, struct meter *meter)
+{
+    replica_meter_read(replica, meter);
+    meter->string_bytes_max = replica->metering->string_bytes_max;
+    if (keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS) {
+        metering_limit_values(replica, meter);
+    }
 }
 
 void metering_note_steps(struct replica *replica, uint64_t steps)

@@ -27,11 +27,21 @@ struct entry_header;
 struct meter;
 struct replica;
 
+/* From LEVEL_WHOLE_TRANSACTIONS on, the leader tells in each entry how the rules of
+ * command/command_values.h apply. Any higher number is the binary logarithm of the weight of
+ * changed values that uses up an entry's fair share. */
+enum {
+    VALUES_FIT,  /* all data fits into memory, so no rule applies */
+    VALUES_KEPT, /* the rule of the disk applies too */
+};
+
 /* All zero at first. */
 struct metering {
     /* The limits in the header of the entry that is being applied, or in a lock (lock_limits.h). */
     uint64_t data_bytes_max;
     uint64_t string_bytes_max;
+    uint64_t values_rule;
+    bool is_share;          /* other shards run the rest of the present call's commands */
     uint64_t rerun_steps;   /* of the present command's scripts that only this node ran */
     bool has_written;       /* an earlier command of the present transaction */
     bool has_asked_room;    /* a read has depended on this node's free memory */
@@ -48,6 +58,15 @@ uint64_t metering_data_bytes_max(const struct replica *replica, uint64_t room, b
 /* Whether not even small writes of the entry that is being applied may add data. */
 bool metering_is_overrun(const struct replica *replica);
 
+/* Takes the limits of the entry that is about to be applied. */
+void metering_take_limits(struct replica *replica, const struct entry_header *header);
+
+/* Gives a meter the entry's rules for values. */
+void metering_limit_values(const struct replica *replica, struct meter *meter);
+
+/* The weight of the changed values that uses up the entry's fair share. */
+uint64_t metering_values_share(const struct replica *replica);
+
 /* Bytes by which the entry that is being applied may still grow the data; UINT64_MAX: no limit. */
 uint64_t metering_entry_room(const struct replica *replica);
 
@@ -59,13 +78,10 @@ uint64_t metering_read_room(const struct replica *replica);
 /* Prepares a meter for a command of the entry. Returns NULL below LEVEL_BUDGETS. */
 struct meter *metering_begin(struct replica *replica, struct meter *meter);
 
+/* Prepares a meter for a read that every node runs in the entry. */
+void metering_begin_read(struct replica *replica, struct meter *meter);
+
 /* Notes the work of applied commands, and asks for a snapshot when a restart would repeat much. */
 void metering_note_steps(struct replica *replica, uint64_t steps);
-
-/* meter.values_bytes_max under an entry's string_bytes_max. Part of the replicated behaviour. */
-static inline uint64_t metering_values_bytes_max(uint64_t string_bytes_max)
-{
-    return string_bytes_max == 0 ? LIMIT_BULK_BYTES : string_bytes_max;
-}
 
 #endif

@@ -94,8 +94,7 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     if (is_read) {
         run.run.is_applied = false;
         run.run.meter = &meter;
-        replica_meter_read(replica, &meter);
-        meter.string_bytes_max = replica->metering->string_bytes_max;
+        metering_begin_read(replica, &meter);
     }
     replica->retries->may_differ = replica->metering->has_asked_room = false;
     if (replica->arguments.is_numbered && !is_read) {
@@ -253,6 +252,7 @@ static void run_share(struct replica *replica, struct applied_call *applied)
         .is_spare = !applied->is_own};
     buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
     replica->calls->applied_client = call->client;
+    replica->metering->is_share = call_is_share(call);
     raise_token(replica, applied);
     applied->answer.token = shards_token(replica, applied->answer.index);
     if (applied->entry.call.effects.size > 0 && !replica->quarantine->is_skipping) {
@@ -265,14 +265,10 @@ static void run_share(struct replica *replica, struct applied_call *applied)
         run_commands(replica, applied);
     }
     replica->calls->applied_client = 0;
+    replica->metering->is_share = false;
     replica->calls->running.name.number = 0;
     applied->answer.trace = buf_slice(&replica->calls->trace);
     applied->answer.took_us = applied->is_own ? replica_monotonic_us(replica) - begin_us : 0;
-}
-
-uint64_t calls_applied_client(const struct replica *replica)
-{
-    return replica->calls->applied_client;
 }
 
 /* ---- The kinds ---- */
@@ -339,7 +335,8 @@ static void commit(struct replica *replica, struct applied_call *applied)
     if (is_shared && !call_gate_admits_decision(replica, &applied->answer)) {
         return;
     }
-    if (replica->quarantine->is_skipping && refuse_skipped(replica, applied)) {
+    if ((replica->quarantine->is_skipping && refuse_skipped(replica, applied)) ||
+        !call_gate_admits_values(replica, call, &applied->answer, &applied->reply)) {
         return;
     }
     run_share(replica, applied);
@@ -499,8 +496,9 @@ static bool is_deferred(const struct replica *replica, const struct applied_call
 /* CALL_RUN, CALL_STEP and CALL_LOCK, which must not take effect twice. */
 static void apply_once(struct replica *replica, struct applied_call *applied, bool is_new)
 {
+    const struct call *call = &applied->entry.call;
     if (!is_new) {
-        if (applied->is_own && applied->entry.call.kind != CALL_LOCK) {
+        if (applied->is_own && call->kind != CALL_LOCK) {
             call_serve_answer_again(replica, &applied->name);
         }
         return;
@@ -512,18 +510,18 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
     } else if (is_deferred(replica, applied)) {
         applied->answer.outcome = CALL_LATER;
         applied->answer.is_over_budget = true;
-    } else if (applied->entry.call.kind == CALL_RUN) {
+    } else if (call->kind == CALL_RUN) {
         apply_run(replica, applied);
-    } else if (applied->entry.call.kind == CALL_STEP) {
-        applied->steps +=
-            call_step_run(replica, &applied->name.origin, &applied->entry.call, &applied->answer);
-    } else if ((applied->entry.call.flags & CALL_HOLDS_LOCK) != 0 &&
+    } else if (call->kind == CALL_STEP) {
+        applied->steps += call_step_run(replica, &applied->name.origin, call, &applied->answer);
+    } else if ((call->flags & CALL_HOLDS_LOCK) != 0 &&
                keyspace_level(replica->keyspace) >= LEVEL_ONE_CLOCK) {
-        if (call_time_renew(replica, &applied->name, &applied->entry.call)) {
+        if (call_time_renew(replica, &applied->name, call)) {
             return;
         }
         applied->answer.outcome = CALL_ABORTED;
-    } else if (call_gate_admits(replica, &applied->entry.call, &applied->answer)) {
+    } else if (call_gate_admits(replica, call, &applied->answer) &&
+               call_gate_admits_values(replica, call, &applied->answer, &applied->reply)) {
         locks_add(replica, &applied->name, lock_limits_attach(replica, &applied->entry));
         return;
     }

@@ -2,7 +2,10 @@
 #include "replica/call/calls_internal.h"
 
 #include "base/level.h"
+#include "command/command_values.h"
 #include "replica/apply/effort.h"
+#include "replica/apply/exec_values.h"
+#include "replica/apply/metering.h"
 #include "replica/call/decisions.h"
 #include "replica/shard/definitions.h"
 
@@ -72,6 +75,28 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
         return refuse(answer, CALL_LATER);
     }
     return !meets_lock(replica, call, answer) || refuse(answer, CALL_LOCKED);
+}
+
+bool call_gate_admits_values(const struct replica *replica, const struct call *call,
+                             struct call_answer *answer, struct reply *reply)
+{
+    const bool is_lock = call->kind == CALL_LOCK;
+    if (!is_lock && ((call->flags & CALL_HOLDS_LOCK) != 0 ||
+                     (call->participants.size == 0 && (call->flags & CALL_IS_UNMETERED) == 0))) {
+        return true;
+    }
+    const struct exec_values values = exec_values_weigh(
+        replica, is_lock && (call->flags & CALL_IS_SHARED) == 0 ? call->effects : call->commands);
+    if ((call->flags & CALL_IS_WEIGHED) != 0 &&
+        (values.refusal != METER_ALLOWS || values.changed_bytes > metering_values_share(replica))) {
+        answer->is_over_budget = true; /* the origin divides the pipeline */
+        return refuse(answer, CALL_LATER);
+    }
+    if (values.refusal == METER_ALLOWS) {
+        return true;
+    }
+    reply_error(reply, command_values_error(values.refusal));
+    return refuse(answer, CALL_REFUSED);
 }
 
 bool call_gate_admits_decision(const struct replica *replica, struct call_answer *answer)

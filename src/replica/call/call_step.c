@@ -8,8 +8,10 @@
 #include "base/level.h"
 #include "replica/apply/metering.h"
 #include "replica/call/call_time.h"
+#include "replica/lend/lend_format.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/shard/shards.h"
 
 enum { HIDDEN_VALUES_MAX = 16 * 1024 * 1024 };
@@ -25,7 +27,8 @@ bool call_step_lend(struct replica *replica, const struct call *call, struct buf
                                                         : LEND_SMALL,
         .script_us = replica->script_clock.applied_us,
         .access_ms = (call->flags & CALL_NO_TOUCH) != 0 ? KEYSPACE_UNTOUCHED : read.estimate_ms,
-        .conditions = replica_conditions(replica),
+        .conditions = replica_conditions(replica) |
+                      (cold_limit_keeps_values(replica) ? LENT_KEEPS_VALUES : 0),
         .room_bytes = metering_entry_room(replica),
         .is_exact = shards_are_at_level(replica, LEVEL_EXACT_LENDING),
         .budget_bytes = lend_budget_bytes(replica)};

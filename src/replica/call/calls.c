@@ -162,3 +162,8 @@ struct buf *calls_trace_of_misses(struct replica *replica)
                ? calls_trace(replica, &(bool){false})
                : NULL;
 }
+
+uint64_t calls_applied_client(const struct replica *replica)
+{
+    return replica->calls->applied_client;
+}

@@ -115,6 +115,12 @@ static inline bool call_needs_conditions(const struct call *call)
     return call->kind == CALL_LOCK || (call->flags & (CALL_HAS_SCRIPT | CALL_IS_SHARED)) != 0;
 }
 
+/* Whether a RUN or FINISH has only a part of its transaction's changes among its commands. */
+static inline bool call_is_share(const struct call *call)
+{
+    return call->kind == CALL_FINISH || call->participants.size + call->effects.size > 0;
+}
+
 /* Whether a call is the empty read of calls_open_decision. Locks wait for it too. */
 static inline bool call_is_probe(const struct call *call)
 {
@@ -175,6 +181,10 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
 /* The same for the slots alone. */
 bool call_gate_admits_slots(struct replica *replica, const struct call *call,
                             struct call_answer *answer);
+/* Whether the values of a LOCK's share, or of a RUN that may not fail in part, follow the rules of
+ * replica/apply/exec_values.h. An error goes to reply. */
+bool call_gate_admits_values(const struct replica *replica, const struct call *call,
+                             struct call_answer *answer, struct reply *reply);
 /* Whether the shard may order another transaction. One that is about to be removed may not. */
 bool call_gate_admits_decision(const struct replica *replica, struct call_answer *answer);
 /* Whether no participant of a CALL_RUN was replaced since it granted its lock. */

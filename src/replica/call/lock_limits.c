@@ -17,6 +17,7 @@ enum field {
     FIELD_STEPS_MAX,
     FIELD_GROWTH_BYTES_MAX,
     FIELD_HAS_MAXDATA,
+    FIELD_VALUES_RULE,
     FIELDS,
 };
 
@@ -83,6 +84,7 @@ void lock_limits_decide(const struct replica *replica, struct lock *lock)
     set_field(lock, FIELD_ROOM_BYTES,
               is_divided ? room / replica->calls->locks.dividing_count : room);
     set_field(lock, FIELD_STRING_BYTES_MAX, replica->metering->string_bytes_max);
+    set_field(lock, FIELD_VALUES_RULE, replica->metering->values_rule);
     set_field(lock, FIELD_STEPS_MAX, budgets->steps_max);
     set_field(lock, FIELD_GROWTH_BYTES_MAX, budgets->growth_bytes_max);
     set_field(lock, FIELD_HAS_MAXDATA, budgets->data_bytes_max != 0);
@@ -115,17 +117,20 @@ bool lock_limits_enter(struct replica *replica, const struct lock *lock, struct 
     *out = (struct limited_share){.data_bytes_begin = keyspace_data_bytes(replica->keyspace),
                                   .entry_data_bytes_max = metering->data_bytes_max,
                                   .entry_string_bytes_max = metering->string_bytes_max,
+                                  .entry_values_rule = metering->values_rule,
                                   .entry_share = *replica->share};
     prng_init(&out->prng, hash_mix(hash_mix(name->origin.node, name->origin.incarnation),
                                    hash_mix(replica->shards->state.number, name->number)));
     fair_share_begin_section(replica);
     metering->data_bytes_max = metering->string_bytes_max = 0;
+    metering->values_rule = VALUES_FIT;
     if (has_limits(lock)) {
         out->conditions = (uint32_t)get_field(lock, FIELD_CONDITIONS);
         out->has_other_budgets = use_budgets(replica->keyspace, lock);
         metering->data_bytes_max = metering_data_bytes_max(
             replica, get_field(lock, FIELD_ROOM_BYTES), get_field(lock, FIELD_IS_OVERRUN) != 0);
         metering->string_bytes_max = get_field(lock, FIELD_STRING_BYTES_MAX);
+        metering->values_rule = get_field(lock, FIELD_VALUES_RULE);
     }
     return true;
 }
@@ -151,6 +156,7 @@ void lock_limits_leave(struct replica *replica, const struct lock *lock,
         minus_u64(keyspace_data_bytes(replica->keyspace), share->data_bytes_begin);
     replica->metering->data_bytes_max = share->entry_data_bytes_max;
     replica->metering->string_bytes_max = share->entry_string_bytes_max;
+    replica->metering->values_rule = share->entry_values_rule;
     fair_share_end_section(replica, &share->entry_share);
     if (share->has_other_budgets) { /* the share itself may have set an option */
         struct cluster_options options;

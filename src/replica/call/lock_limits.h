@@ -37,6 +37,7 @@ struct limited_share {
     uint64_t data_bytes_begin;
     uint64_t entry_data_bytes_max;
     uint64_t entry_string_bytes_max;
+    uint64_t entry_values_rule;
     struct fair_share entry_share;
     bool has_other_budgets;
 };

@@ -45,6 +45,8 @@
 
 /* Beside BATCH_IS_FULL and its relatives, from LEVEL_EXACT_LENDING on. */
 enum { LENT_IS_EXACT = 1 << 0 };
+/* Another condition, which older origins ignore: cold_limit_keeps_values. */
+enum { LENT_KEEPS_VALUES = 1 << 1 };
 
 /* Append only. */
 enum lend_action {

@@ -1,6 +1,7 @@
 /* lend_remote.c -- commands that run on their shard: their trials, answers and guesses. */
 #include "base/hash.h"
 #include "base/min_max.h"
+#include "command/command_values.h"
 #include "replica/lend/lend_internal.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
@@ -253,7 +254,11 @@ bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
         return true;
     }
     const bool is_refused = !take_answer(run, &answer);
-    if (!is_refused && routed->writes) {
+    if (is_refused && reply_is_error(answer.bytes, "OOM with maxdata")) {
+        lend_refuse(scratch, command_values_error(METER_MANY_VALUES));
+    } else if (is_refused && reply_is_error(answer.bytes, "DISKFULL with maxdata")) {
+        lend_refuse(scratch, command_values_error(METER_NO_DISK));
+    } else if (!is_refused && routed->writes) {
         lend_log_command(scratch, lender, routed);
     }
     return !is_refused;

@@ -9,6 +9,7 @@
 #include "command/across/across.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
+#include "command/command_values.h"
 #include "command/search/ft_define.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/lend/lend_internal.h"
@@ -377,6 +378,22 @@ static bool may_run_on_shard(struct lend_scratch *scratch, const struct routed *
     return may;
 }
 
+/* The rule of the disk (command/command_values.h), which the effects will not check. */
+static bool lacks_disk(const struct lend_scratch *scratch, const struct routed *routed)
+{
+    if ((scratch->conditions & LENT_KEEPS_VALUES) == 0 || !routed->writes ||
+        !command_may_change_values(routed->run)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < routed->keys.count; i++) {
+        const struct lent_key *key = routed->keys.keys[i];
+        if (key->is_stub && key->data_bytes <= COLD_VALUE_BYTES_MAX) {
+            return true;
+        }
+    }
+    return command_changes_droppable(routed->run);
+}
+
 void lend_route_piece(struct lend_scratch *scratch, struct command_context *run, bool is_certain)
 {
     const struct command *form =
@@ -398,7 +415,10 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
     if (command_names_index_and_keys(run->command)) {
         lend_use_index(scratch, run->arguments[1]);
     }
-    if (run->command->id == COMMAND_SCAN && run->is_in_script) {
+    if (lacks_disk(scratch, &routed)) {
+        lend_refuse(scratch, command_values_error(METER_NO_DISK));
+        reply_null(run->reply);
+    } else if (run->command->id == COMMAND_SCAN && run->is_in_script) {
         scan(scratch, &routed);
     } else if (command_concerns_all_keys(run->command) || command_is_query(run->command)) {
         lend_run_on_all(scratch, &routed);

@@ -27,3 +27,17 @@ void announce_to_all(struct replica *replica)
     }
     replica->announce_at_ms = replica->now_ms + ANNOUNCE_AGAIN_MS;
 }
+
+bool node_info_most_disks_are_low(const struct replica *replica)
+{
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    uint32_t voters = 0;
+    uint32_t low = 0;
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        const struct raft_member *member = &configuration->members[i];
+        const struct peer_node_info *info = replica_peer_info(replica, member->id);
+        voters += member->role == RAFT_VOTER;
+        low += member->role == RAFT_VOTER && info != NULL && info->is_disk_low;
+    }
+    return voters - low <= voters / 2;
+}

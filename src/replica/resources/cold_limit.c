@@ -1,9 +1,11 @@
 /* cold_limit.c -- see cold_limit.h. */
 #include "replica/resources/cold_limit.h"
 
+#include "base/level.h"
 #include "base/min_max.h"
 #include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_cost.h"
+#include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/eviction.h"
 #include "replica/snapshot/snapshot.h"
@@ -25,12 +27,18 @@ uint64_t cold_limit_maxdata(const struct replica *replica)
     return keyspace_budgets(replica->keyspace)->data_bytes_max;
 }
 
-/* While snapshots fail, nothing makes unsaved values droppable. */
+/* Below that level, an older leader would evict what this one has admitted. */
+uint64_t cold_limit_data_bytes(const struct replica *replica)
+{
+    const struct keyspace *keyspace = replica->keyspace;
+    return keyspace_level(keyspace) < LEVEL_DATA_SIZES ? keyspace_data_bytes(keyspace)
+                                                       : keyspace_size_bytes(keyspace);
+}
+
 static uint64_t pinned_key_bytes(const struct replica *replica)
 {
-    const struct cold_figures figures = keyspace_cold_figures(replica->keyspace);
-    return keyspace_lasting_bytes(replica->keyspace) - figures.loose_bytes +
-           (replica->save->has_failed ? figures.unsaved_bytes : 0);
+    return keyspace_lasting_bytes(replica->keyspace) -
+           keyspace_cold_figures(replica->keyspace).loose_bytes;
 }
 
 uint64_t cold_limit_pinned_bytes(const struct replica *replica)
@@ -68,8 +76,7 @@ uint64_t cold_limit_item_bytes(const struct replica *replica, const struct item 
     if (cold_limit_maxdata(replica) != 0) {
         return with_values(keyspace_item_pinned_bytes(item) + index_bytes);
     }
-    return keyspace_item_memory(item) + index_bytes +
-           (keyspace_item_is_cold(item) ? keyspace_item_facts(item).bytes : 0);
+    return keyspace_item_memory(item) + index_bytes + keyspace_item_dropped_bytes(item);
 }
 
 void cold_limit_project(const struct replica *replica, uint64_t *bytes, uint64_t *limit)
@@ -79,7 +86,7 @@ void cold_limit_project(const struct replica *replica, uint64_t *bytes, uint64_t
         return;
     }
     const uint64_t whole = whole_bytes(replica) + memory_guard_of(replica)->index_bytes;
-    const uint64_t data = keyspace_data_bytes(replica->keyspace);
+    const uint64_t data = cold_limit_data_bytes(replica);
     double room = (double)maxdata;
     if (whole >= MIX_BYTES_MIN) {
         room = room * (double)whole / (double)max_u64(data, 1);
@@ -111,11 +118,8 @@ const char *cold_limit_explain_full(const struct replica *replica)
     if (cold_limit_maxdata(replica) == 0) {
         return "";
     }
-    return replica->save->has_failed
-               ? " Snapshots fail, so new values must stay in memory: free disk space, or see the "
-                 "node's log"
-               : " Keys, indexes and values that must stay in memory take three "
-                 "quarters of it: delete keys, or raise maxmemory";
+    return " Keys, indexes and values that must stay in memory take three "
+           "quarters of it: delete keys, or raise maxmemory";
 }
 
 bool cold_limit_is_on(const struct replica *replica)
@@ -167,6 +171,7 @@ static void review(struct replica *replica)
 bool cold_limit_turn(struct replica *replica)
 {
     struct keyspace *keyspace = replica->keyspace;
+    replica->cold->is_needed = cold_limit_is_needed(replica);
     if (!replica->cold->is_on && cold_limit_maxdata(replica) == 0 &&
         !keyspace_has_stubs(keyspace) && replica->options.memory.value_bytes_max == 0) {
         return false;
@@ -199,16 +204,48 @@ bool cold_limit_wants_snapshot(const struct replica *replica)
 
 bool cold_limit_is_exceeded(const struct replica *replica)
 {
+    const uint64_t bytes_max = replica->cold->values_bytes_max;
     return minus_u64(unsaved_bytes(replica), replica->has_started ? 0 : START_SLACK_BYTES) >
-           replica->cold->values_bytes_max;
+           bytes_max - bytes_max / SNAPSHOT_DIVISOR;
 }
 
-/* It waits only for a snapshot that is under way, because others may need further entries. */
+bool cold_limit_cannot_save(const struct replica *replica)
+{
+    return replica->save->has_failed && replica->cold->is_needed && cold_limit_is_exceeded(replica);
+}
+
+bool cold_limit_keeps_values(const struct replica *replica)
+{
+    if (!replica->cold->is_needed) {
+        return false;
+    }
+    const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
+    return (leader != NULL && leader->is_disk_low) || cold_limit_cannot_save(replica) ||
+           node_info_most_disks_are_low(replica);
+}
+
+/* If most disks are full, the leader lets no more values change, and the deletions that free the
+ * disks come after the few entries that were under way. A leader has checked its own entries. */
+bool cold_limit_awaits_space(const struct replica *replica)
+{
+    if (!cold_limit_cannot_save(replica)) {
+        return false;
+    }
+    const bool is_leader = replica->status.role == RAFT_LEADER;
+    if (node_info_most_disks_are_low(replica)) {
+        return !is_leader && minus_u64(unsaved_bytes(replica), START_SLACK_BYTES) >
+                                 replica->cold->values_bytes_max;
+    }
+    return !is_leader || replica->applied_term < replica->status.term;
+}
+
+/* A snapshot that has not begun may need further entries, so applying does not wait for it. */
 bool cold_limit_holds_apply(const struct replica *replica)
 {
     const struct snapshot_save *save = replica->save;
     return cold_limit_is_exceeded(replica) &&
-           (!replica->has_started || (save->phase != SAVE_IDLE && !save->has_failed));
+           (!replica->has_started || (save->phase != SAVE_IDLE && !save->has_failed) ||
+            cold_limit_awaits_space(replica));
 }
 
 uint64_t cold_limit_restore_bytes(const struct replica *replica)

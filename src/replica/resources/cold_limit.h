@@ -2,8 +2,12 @@
  *
  * Keys, indexes and the values that cannot be dropped are pinned, and may take three quarters of
  * the memory limit. The rest holds the most used values, and those that no snapshot has yet. When
- * the latter take a quarter of it, a snapshot begins. When they take all of it, applying waits
+ * the latter take a quarter of it, a snapshot begins. When they take three quarters, applying waits
  * between entries until that snapshot is saved.
+ *
+ * Unsaved values are never pinned, because evicting other keys would not free them. A leader that
+ * lacks disk space lets no more values change (apply/metering.h). A follower that lacks it stops
+ * applying entries until a snapshot succeeds.
  *
  * After maxdata was set to 0, the cold values are loaded in the background if they fit.
  */
@@ -20,6 +24,7 @@ struct replica;
 /* As of the last review. */
 struct cold_limit {
     bool is_on;                /* values may be dropped */
+    bool is_needed;            /* cold_limit_is_needed */
     uint64_t memory_bytes_max; /* for the data and its indexes; UINT64_MAX: no limit is known */
     uint64_t values_bytes_max; /* what the pinned data leaves of that */
     uint64_t values_bytes_cap; /* set by a replay, which has no member's limit; 0: none */
@@ -27,6 +32,9 @@ struct cold_limit {
 
 /* maxdata; 0: it is not set. */
 uint64_t cold_limit_maxdata(const struct replica *replica);
+
+/* The size of the data, as maxdata counts it. No applied command may depend on it. */
+uint64_t cold_limit_data_bytes(const struct replica *replica);
 
 /* What the keys count for against the limits of memory, and what one of them adds to that. With
  * maxdata it is four thirds of the pinned memory, so that the limits apply at three quarters. */
@@ -63,6 +71,14 @@ bool cold_limit_wants_snapshot(const struct replica *replica);
 /* Whether unsaved values have used up their memory, and whether applying waits for that reason. */
 bool cold_limit_is_exceeded(const struct replica *replica);
 bool cold_limit_holds_apply(const struct replica *replica);
+
+/* Whether unsaved values have used up their memory while snapshots fail, and whether applying
+ * therefore waits for free disk space. */
+bool cold_limit_cannot_save(const struct replica *replica);
+bool cold_limit_awaits_space(const struct replica *replica);
+
+/* Whether droppable values may not change: the data exceeds memory, and snapshots may fail. */
+bool cold_limit_keeps_values(const struct replica *replica);
 
 /* For a snapshot that begins now: replicated_state.memory_bytes_max. */
 uint64_t cold_limit_restore_bytes(const struct replica *replica);

@@ -12,36 +12,49 @@
 #include "replica/members/leader_priority.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/step.h"
 
 enum {
     HAND_OVER_AGAIN_MS = 3000,
 };
 
+static bool lacks_space(const struct replica *replica, uint64_t id)
+{
+    if (id == replica->self) {
+        return replica->self_info.is_disk_low || cold_limit_cannot_save(replica);
+    }
+    const struct peer_node_info *info = replica_peer_info(replica, id);
+    return info != NULL && info->is_disk_low;
+}
+
 bool disk_full_refuses(const struct replica *replica, uint32_t flags, char text[DISK_REFUSAL_BYTES])
 {
-    if ((flags & COMMAND_FLAG_DENYOOM) == 0) {
-        return false;
+    if ((flags & COMMAND_FLAG_DENYOOM) == 0) { /* a node that applies nothing gets no result */
+        return cold_limit_awaits_space(replica) && disk_full_holds_reads(replica, text);
     }
     uint64_t leader = replica->status.leader;
-    const struct peer_node_info *info = replica_peer_info(replica, leader);
-    bool is_leader_low = info != NULL && info->is_disk_low;
-    if (!replica->self_info.is_disk_low && !is_leader_low) {
+    uint64_t low = lacks_space(replica, replica->self) ? replica->self : leader;
+    const bool is_named = lacks_space(replica, low);
+    if (!is_named && !cold_limit_keeps_values(replica)) {
         return false;
     }
-    uint64_t low = replica->self_info.is_disk_low ? replica->self : leader;
     (void)snprintf(text, DISK_REFUSAL_BYTES,
                    "DISKFULL the disk of %s%s has too little free space for this write; nothing "
                    "was done: free up space there. Reads, DEL and membership changes still work",
-                   low == leader ? "the leader, " : "this node, ", replica_node_name(replica, low));
+                   !is_named       ? "most followers of "
+                   : low == leader ? "the leader, "
+                                   : "this node, ",
+                   replica_node_name(replica, low));
     return true;
 }
 
 bool disk_full_holds_reads(const struct replica *replica, char text[DISK_REFUSAL_BYTES])
 {
     const struct raft_status *status = &replica->status;
-    if (!replica->self_info.is_disk_low || status->leader == RAFT_ID_NONE ||
-        status->leader == replica->self || status->last_index == status->persisted_index) {
+    if (!cold_limit_awaits_space(replica) &&
+        (!replica->self_info.is_disk_low || status->leader == RAFT_ID_NONE ||
+         status->leader == replica->self || status->last_index == status->persisted_index)) {
         return false;
     }
     (void)snprintf(text, DISK_REFUSAL_BYTES,

@@ -14,6 +14,7 @@
 #include "base/sort.h"
 #include "command/command_events.h"
 #include "command/search/search_node.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/keyspace_watcher.h"
@@ -129,8 +130,8 @@ bool eviction_exceeds_maxdata(const struct replica *replica, uint64_t more_bytes
 {
     enum { LAG_DIVISOR = 16, LAG_BYTES_MIN = 4 * 1024 * 1024 };
     const uint64_t maxdata = cold_limit_maxdata(replica);
-    const uint64_t bytes = keyspace_data_bytes(replica->keyspace) + more_bytes;
-    if (maxdata == 0 || bytes <= maxdata) {
+    const uint64_t bytes = maxdata == 0 ? 0 : cold_limit_data_bytes(replica) + more_bytes;
+    if (bytes <= maxdata) {
         return false;
     }
     return !eviction_has_victims(replica->keyspace, eviction_in_effect(replica)) ||
@@ -261,6 +262,8 @@ static uint64_t name_best(struct replica *replica, uint64_t wanted_bytes, uint32
 {
     struct eviction *eviction = replica->eviction;
     uint64_t bytes = 0;
+    const bool counts_memory =
+        cold_limit_data_bytes(replica) < keyspace_data_bytes(replica->keyspace);
     uint32_t count = eviction->candidates_count;
     uint32_t count_max = count / replica->options.memory.samples;
     count_max = count_max == 0 && count > 0 ? 1 : count_max;
@@ -273,8 +276,10 @@ static uint64_t name_best(struct replica *replica, uint64_t wanted_bytes, uint32
         batch_put_command(&eviction->names, victim->database, &key, 1);
         const uint64_t index_bytes =
             victim->database == 0 ? search_node_key_bytes(replica->search, victim->item) : 0;
-        bytes += eviction->is_for_data ? keyspace_item_data_bytes(victim->item)
-                                       : cold_limit_item_bytes(replica, victim->item, index_bytes);
+        bytes += !eviction->is_for_data ? cold_limit_item_bytes(replica, victim->item, index_bytes)
+                 : counts_memory
+                     ? keyspace_key_size_bytes(replica->keyspace, victim->database, victim->item)
+                     : keyspace_item_data_bytes(victim->item);
         *names_count += 1;
     }
     return bytes;
@@ -330,7 +335,7 @@ uint32_t eviction_put_batch(struct replica *replica, struct buf *payload)
         replica->applied_index < eviction->settled_index) {
         return 0;
     }
-    const uint64_t data_bytes = keyspace_data_bytes(replica->keyspace);
+    const uint64_t data_bytes = cold_limit_data_bytes(replica);
     const bool is_for_data =
         eviction_limit_due_bytes(&eviction->data_limit, data_bytes) > 0 &&
         eviction_limit_due_bytes(&eviction->limit, memory_guard_data_bytes(replica)) == 0;

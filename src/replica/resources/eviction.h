@@ -38,7 +38,7 @@ struct eviction {
     bool is_refused_by_first; /* shard 0's last status has refuses_safe_eviction */
     struct memory_guard guard;
     struct eviction_limit limit;      /* for memory_guard_data_bytes */
-    struct eviction_limit data_limit; /* for keyspace_data_bytes, by maxdata */
+    struct eviction_limit data_limit; /* for cold_limit_data_bytes, by maxdata */
     bool is_for_data;                 /* the last choice was for data_limit */
 };
 

@@ -5,7 +5,6 @@
 
 #include "base/logger.h"
 #include "base/min_max.h"
-#include "kv/keyspace/keyspace_cost.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
 #include "replica/resources/eviction.h"
@@ -90,7 +89,7 @@ void eviction_limit_review(struct replica *replica, uint64_t members_bytes)
     }
     eviction->data_limit.target_bytes = maxdata;
     follow(replica, &eviction->data_limit, maxdata, maxdata,
-           keyspace_data_bytes(replica->keyspace));
+           maxdata == UINT64_MAX ? 0 : cold_limit_data_bytes(replica));
 }
 
 uint64_t eviction_limit_due_bytes(const struct eviction_limit *limit, uint64_t data_bytes)

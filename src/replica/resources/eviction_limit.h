@@ -7,7 +7,7 @@
  * data has shrunk. Until they meet, no key is evicted without a write, and a write evicts twice its
  * size. Only lowering maxmemory itself evicts at once, as in Redis.
  *
- * maxdata has a limit of the same kind, for keyspace_data_bytes.
+ * maxdata has a limit of the same kind, for cold_limit_data_bytes.
  *
  * Every node keeps its own limit, because it admits its own clients' writes and may become leader.
  */

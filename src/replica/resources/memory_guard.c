@@ -247,9 +247,13 @@ static void log_change(struct replica *replica, struct memory_guard *guard)
     }
 }
 
-/* Half of the room below the safe limit and below maxmemory. */
+/* Half of the room below the safe limit and below maxmemory. With maxdata there is none, so that
+ * a container has the same size before it is dropped and after it is loaded. */
 static uint64_t spare_bytes(const struct replica *replica)
 {
+    if (cold_limit_maxdata(replica) != 0) {
+        return 0;
+    }
     const struct memory_guard *guard = &replica->eviction->guard;
     uint64_t maxmemory_bytes = replica->options.memory.bytes_max;
     uint64_t room = guard->is_known ? minus_u64(guard->safe_bytes, guard->data_bytes) : UINT64_MAX;

@@ -1,5 +1,5 @@
 /* move_target.c -- the leader of a move's target puts the source's steps into its log. */
-#include "kv/keyspace/keyspace_cost.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/log_debt.h"
 #include "replica/resources/memory_guard.h"
@@ -77,7 +77,7 @@ static enum room find_room(const struct replica *replica, uint64_t more_bytes)
     bool is_empty = more_bytes == 0 && replica->shards->state.move.chunks == 0;
     if (!is_empty && eviction_exceeds_maxdata(replica, more_bytes)) {
         return eviction_limit_due_bytes(&replica->eviction->data_limit,
-                                        keyspace_data_bytes(replica->keyspace)) > 0 &&
+                                        cold_limit_data_bytes(replica)) > 0 &&
                        eviction_has_victims(replica->keyspace, eviction_in_effect(replica))
                    ? ROOM_AFTER_EVICTION
                    : ROOM_LACKING;

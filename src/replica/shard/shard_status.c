@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "replica/members/leader_priority.h"
+#include "replica/members/node_info.h"
 #include "replica/members/replicas_up.h"
 #include "replica/members/roster.h"
 #include "replica/resources/cold_limit.h"
@@ -39,16 +40,7 @@ uint64_t shard_status_memory_limit(const struct replica *replica)
 /* A majority without space would soon stop the shard, although its leader still takes writes. */
 static bool lacks_disk_space(const struct replica *replica)
 {
-    const struct raft_configuration *configuration = replica_configuration(replica);
-    uint32_t voters = 0;
-    uint32_t low = 0;
-    for (uint32_t i = 0; i < configuration->members_count; i++) {
-        const struct raft_member *member = &configuration->members[i];
-        const struct peer_node_info *told = replica_peer_info(replica, member->id);
-        voters += member->role == RAFT_VOTER;
-        low += member->role == RAFT_VOTER && told != NULL && told->is_disk_low;
-    }
-    return replica->self_info.is_disk_low || voters - low <= voters / 2;
+    return replica->self_info.is_disk_low || node_info_most_disks_are_low(replica);
 }
 
 static enum shard_obstacle find_own_obstacle(const struct replica *replica)

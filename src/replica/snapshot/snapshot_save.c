@@ -46,6 +46,7 @@ enum {
     COMPACT_BYTES = 16 * 1024 * 1024,
     RETRY_MS = 1000,
     RETRY_MS_MAX = 60 * 1000,
+    COLD_RETRY_MS_MAX = 4000,
     /* For lagging members, the log keeps up to this multiple of options.log_bytes, or the size of
      * the snapshot that was sent. A snapshot of any size can thus be fetched during writes. */
     HELD_FACTOR = 4,
@@ -70,7 +71,9 @@ static void trail_add(const struct replica *replica, struct trail *trail,
 static uint64_t trailing_bytes_max(const struct replica *replica)
 {
     return schedule_trailing_bytes(&replica->save->schedule, &replica->options.snapshot,
-                                   keyspace_data_bytes(replica->keyspace));
+                                   cold_limit_maxdata(replica) != 0
+                                       ? cold_limit_data_bytes(replica)
+                                       : keyspace_data_bytes(replica->keyspace));
 }
 
 /* Never less than the trailing part, whatever the options. */
@@ -531,6 +534,9 @@ void replica_on_state_given_up(struct replica *replica)
     give_up(replica);
     save->failures++;
     save->has_failed = true;
+    if (replica->cold->is_needed) { /* writes may wait for the next try */
+        save->retry_wait_ms = min_u64(save->retry_wait_ms, COLD_RETRY_MS_MAX);
+    }
     save->retry_at_ms = replica->now_ms + save->retry_wait_ms;
     logger_log(LOGGER_WARNING,
                "snapshot at index %" PRIu64 " failed for lack of disk space; retrying in %" PRIu64

@@ -84,7 +84,7 @@ bool fair_share_is_used_up(const struct replica *replica, uint64_t steps)
     /* Some 50 ms, against which one more round trip is cheap. */
     return steps >= replica->options.script_part_steps / 2 || has_unpacked_much(replica) ||
            keyspace_altered_bytes(replica->keyspace) - replica->share->altered_begin >
-               metering_values_bytes_max(replica->metering->string_bytes_max) / 2;
+               metering_values_share(replica);
 }
 
 bool fair_share_charge(struct replica *replica, const struct batch_header *header, uint64_t steps)

@@ -201,7 +201,9 @@ struct call {
     struct slice watches;  /* replica/apply/watches.h; the call is refused if one has changed */
     struct slice keys;     /* struct call_key */
     struct slice commands; /* as batch_put_command writes them */
-    struct slice effects;  /* replica/lend/lend.h; applied before the commands */
+    /* replica/lend/lend.h; applied before the commands. An exclusive LOCK with maxdata: the
+     * commands that will follow, which the shard only weighs (replica/apply/exec_values.h). */
+    struct slice effects;
     /* RUN: for each other shard of the transaction, a varint shard and a slice with its FINISH. */
     struct slice participants;
     /* Of a numbered write whose commands lack the number: RUN, KEEP, and a home LOCK that lends. */
