@@ -16,6 +16,7 @@ static const int ending[SIGNALS] = {SIGINT, SIGTERM, SIGHUP};
 
 static struct {
     char path[PATH_MAX - NAME_BYTES];
+    bool exists;
     void (*on_removal)(void);
     struct sigaction before[SIGNALS];
 } scratch;
@@ -52,12 +53,18 @@ void ctl_scratch_remove_in(int directory, const char *prefix)
 void ctl_scratch_remove(void)
 {
     remove_entry(AT_FDCWD, scratch.path);
+    scratch.exists = false;
     if (scratch.on_removal != NULL) {
         scratch.on_removal();
     }
     for (int i = 0; i < SIGNALS; i++) {
         (void)sigaction(ending[i], &scratch.before[i], NULL);
     }
+}
+
+bool ctl_scratch_exists(void)
+{
+    return scratch.exists;
 }
 
 static void on_signal(int number)
@@ -81,6 +88,7 @@ bool ctl_scratch_create(const char *parent, void (*on_removal)(void))
                                      : "choose a writable directory");
         return false;
     }
+    scratch.exists = true;
     scratch.on_removal = on_removal;
     struct sigaction action = {.sa_handler = on_signal};
     (void)sigfillset(&action.sa_mask);

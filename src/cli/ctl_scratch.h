@@ -14,6 +14,7 @@
  * called after the removal, and must be safe in a signal handler. A failure is reported. */
 bool ctl_scratch_create(const char *parent, void (*on_removal)(void));
 void ctl_scratch_remove(void);
+bool ctl_scratch_exists(void);
 
 /* The path of a file in it. Returns out. */
 const char *ctl_scratch_path(const char *name, char out[PATH_MAX]);

@@ -63,8 +63,10 @@ struct host_facts {
     /* The file system of the data directory. */
     uint64_t disk_free_bytes; /* UINT64_MAX: not known */
     uint64_t disk_total_bytes;
-    bool disk_has_reserve; /* a file that is given up when the disk is full */
-    bool disk_is_low;      /* too little room for writes that need some */
+    uint64_t disk_missing_bytes;   /* as in INFO */
+    uint64_t disk_shortfall_bytes; /* as in INFO */
+    bool disk_has_reserve;         /* a file that is given up when the disk is full */
+    bool disk_is_low;              /* too little room for writes that need some */
     /* The audit log. */
     uint64_t audit_lines, audit_dropped;
     const char *audit_error; /* why it cannot be written just now; NULL: it can, or there is none */

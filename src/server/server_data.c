@@ -29,6 +29,7 @@
 #include "server/server_internal.h"
 #include "server/state_facts.h"
 #include "storage/offline/damaged_dir.h"
+#include "storage/offline/start_space.h"
 #include "storage/state/state_members.h"
 #include "wire/entry_skip.h"
 
@@ -74,6 +75,10 @@ static enum result open_state(struct server *server, struct server_data *data)
                                           .node_id = server->self_id,
                                           .reserve = server->reserve,
                                           .memory_bytes = server->memory.usable_bytes};
+    if (server->store == NULL) {
+        enum { WAL_FACTOR = 8 }; /* twice the size of a full log file */
+        start_space_free(&options, WAL_FACTOR * server->config->wal_max_bytes);
+    }
     return state_store_open(&options, &data->state, &server->state);
 }
 

@@ -9,8 +9,56 @@
 #include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/service.h"
+#include "replica/snapshot/snapshot.h"
 #include "server/server_internal.h"
 #include "server/slow_disk.h"
+
+enum {
+    DATA_COPIES = 3, /* the state, the output of a merge, and the writes in between */
+    WARN_AGAIN_MS = 10 * 60 * 1000,
+    FULL_WARN_AGAIN_MS = 60 * 1000,
+    /* The disk is checked whenever the log has taken this part of the spare space. */
+    CHECK_DIVISOR = 8,
+    CHECK_BYTES_MIN = 512 * 1024,
+};
+
+static unsigned long long megabytes(uint64_t bytes)
+{
+    return (bytes + (1 << 20) - 1) >> 20;
+}
+
+/* Reports a lack of space that merging does not end. */
+static void warn_of_shortfall(struct server *server)
+{
+    const struct disk_space *disk = &server->disk_space;
+    const struct state_space *state = &server->state_space;
+    if (state->is_busy || disk->free_bytes == UINT64_MAX) {
+        return;
+    }
+    const uint64_t spare_bytes = minus_u64(disk->free_bytes, server->config->disk_free_bytes_min);
+    server->disk_shortfall_bytes =
+        minus_u64(DATA_COPIES * state->live_bytes, state->files_bytes + spare_bytes);
+    if (server->loop.now_ms < server->disk_warn_at_ms) {
+        return;
+    }
+    if (disk->is_low) {
+        server->disk_warn_at_ms = server->loop.now_ms + FULL_WARN_AGAIN_MS;
+        logger_log(
+            LOGGER_WARNING,
+            "disk: merging can free no more space in %s. To resume writes, add %llu MB to "
+            "the file system, or delete at least %llu MB of keys",
+            server->config->data, megabytes(disk->missing_bytes),
+            megabytes(state->lacking_bytes != 0 ? state->lacking_bytes : disk->missing_bytes));
+    } else if (server->disk_shortfall_bytes > 0) {
+        server->disk_warn_at_ms = server->loop.now_ms + WARN_AGAIN_MS;
+        logger_log(LOGGER_WARNING,
+                   "disk: the space for merging %llu MB of data in %s is running out. Add at least "
+                   "%llu MB to the file system, or delete %llu MB of keys",
+                   megabytes(state->live_bytes), server->config->data,
+                   megabytes(server->disk_shortfall_bytes),
+                   megabytes(server->disk_shortfall_bytes / DATA_COPIES));
+    }
+}
 
 /* The figures; what follows from them the replica says. */
 static void tell(const struct server *server)
@@ -28,6 +76,8 @@ void server_disk_watch_room(struct server *server)
 {
     bool was_low = server->disk_space.is_low;
     disk_reserve_check(server->reserve, &server->disk_space);
+    server->disk_checked_log_bytes = snapshot_save_state(server->loop.replica)->log_bytes;
+    server->state_space = state_store_review_space(server->state);
     server_memory_fit_interval(server);
     server_archive_retain(server);
     server->disk_space.is_low |= cold_limit_cannot_save(server->loop.replica);
@@ -36,12 +86,25 @@ void server_disk_watch_room(struct server *server)
     }
     bool is_low = server->disk_space.is_low;
     if (is_low == was_low) {
+        warn_of_shortfall(server);
         return;
     }
+    server->disk_warn_at_ms = 0;
     tell(server);
     replica_set_disk_state(server->loop.replica, is_low ? REPLICA_DISK_LOW : REPLICA_DISK_OK);
     server->self_info.is_disk_low = is_low;
     peer_net_set_self(server->peers, &server->self_info);
+}
+
+void server_disk_watch_growth(struct server *server)
+{
+    const struct snapshot_save *save = snapshot_save_state(server->loop.replica);
+    const uint64_t spare_bytes =
+        minus_u64(server->disk_space.free_bytes, server->config->disk_free_bytes_min);
+    const uint64_t grown_bytes = save->log_bytes - server->disk_checked_log_bytes;
+    if (grown_bytes > max_u64(spare_bytes / CHECK_DIVISOR, CHECK_BYTES_MIN)) {
+        server_disk_watch_room(server);
+    }
 }
 
 static bool is_leader_with_followers(const struct server *server)

@@ -122,6 +122,8 @@ static void fill_storage(struct server *server, struct host_facts *facts)
     facts->storage_waiting_us = stats.oldest_unit_us;
     facts->disk_free_bytes = server->disk_space.free_bytes;
     facts->disk_total_bytes = server->disk_space.total_bytes;
+    facts->disk_missing_bytes = server->disk_space.missing_bytes;
+    facts->disk_shortfall_bytes = server->disk_shortfall_bytes;
     facts->disk_has_reserve = server->disk_space.has_reserve;
     facts->disk_is_low = server->disk_space.is_low;
 }

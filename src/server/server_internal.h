@@ -105,6 +105,10 @@ struct server {
     struct loop loop;
     struct data_dir_lock lock;
     struct disk_reserve *reserve;
+    struct state_space state_space;
+    uint64_t disk_checked_log_bytes; /* the log's total growth at the last check */
+    uint64_t disk_shortfall_bytes;   /* as in INFO */
+    uint64_t disk_warn_at_ms;        /* the earliest time for the next warning about space */
     struct log_store *store;
     struct state_store *state;
     struct snapshot_files *snapshots;
@@ -230,6 +234,8 @@ void server_host_fill_memory(struct host_facts *facts);
 /* server_disk.c: room on the disk, looked at once a second, and its speed, some times a second; and
  * what follows from them. */
 void server_disk_watch_room(struct server *server);
+/* Once a turn, because heavy writes can fill a disk between two ticks. */
+void server_disk_watch_growth(struct server *server);
 void server_disk_watch_speed(struct server *server);
 
 /* server_founding.c: whether a node without data bootstraps a cluster with its peers, or joins

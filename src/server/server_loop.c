@@ -204,6 +204,7 @@ static void end_turn(struct server *server)
     server_founding_turn(server);
     server_copy_turn(server);
     server_join_turn(server);
+    server_disk_watch_growth(server);
     replica_note_state_backlog(server->loop.replica, state_store_backlog(server->state));
     replica_note_receive_backlog(server->loop.replica, snapshot_files_backlog(server->snapshots));
     bool is_to_write = hand_out_ahead(server);

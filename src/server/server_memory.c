@@ -103,7 +103,7 @@ void server_memory_fit_options(const struct server *server, struct replica_optio
 void server_memory_fit_interval(struct server *server)
 {
     const struct disk_space *space = &server->disk_space;
-    uint64_t floor_bytes = server->config->disk_free_bytes_min;
+    uint64_t floor_bytes = server->config->disk_free_bytes_min + server->state_space.claimed_bytes;
     struct schedule_resources resources = {
         .memory_bytes = server->memory.usable_bytes / LOG_DIVISOR,
         .disk_free_bytes = space->free_bytes > floor_bytes ? space->free_bytes - floor_bytes : 0};

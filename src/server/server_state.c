@@ -194,6 +194,7 @@ static void on_state(evutil_socket_t descriptor, short what, void *context)
     }
     if (outcome.is_given_up) {
         (void)log_store_keep(server->store, server->config->keep_log_days, true);
+        log_store_drop_spares(server->store);
         replica_on_state_given_up(server->loop.replica);
     }
     if (outcome.index > server->state_saved_index || outcome.is_rewritten) {

@@ -2,6 +2,7 @@
  *
  * The node makes a consistent copy of its state (QUORUM BACKUP BEGIN), which is read piece by piece
  * (READ) and given up (END). The leaders of several shards first agree on a cut (ctl_cut.h).
+ * A node with a full disk sends unmerged files instead, which are merged in a temporary directory.
  */
 #include "cli/data/ctl_copy.h"
 
@@ -17,13 +18,14 @@
 #include "base/mem.h"
 #include "cli/ctl_clock.h"
 #include "cli/ctl_reply.h"
+#include "cli/ctl_scratch.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_cut.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_parts.h"
 #include "storage/file/data_dir.h"
-#include "storage/state/state_db.h"
+#include "storage/state/state_bundle.h"
 
 enum {
     PIECE_BYTES = 1 << 20,
@@ -68,7 +70,7 @@ static bool catch_up(struct ctl_copy *copy, char error[CTL_ERROR_BYTES])
 }
 
 /* A node serves one backup at a time, and needs a moment to see that a client was killed. */
-static redisReply *ask_to_begin(const struct ctl_copy *copy, char error[CTL_ERROR_BYTES])
+static redisReply *ask_to_begin(struct ctl_copy *copy, char error[CTL_ERROR_BYTES])
 {
     static const char *words[] = {"QUORUM", "BACKUP", "BEGIN"};
     static const struct timespec pause = {.tv_nsec = BUSY_PAUSE_MS * 1000000L};
@@ -79,7 +81,9 @@ static redisReply *ask_to_begin(const struct ctl_copy *copy, char error[CTL_ERRO
         (void)nanosleep(&pause, NULL);
         reply = ctl_call(copy->context, BEGIN_SECONDS, 3, words, error);
     }
-    return reply;
+    static const char *unmerged[] = {"QUORUM", "BACKUP", "UNMERGED"};
+    copy->is_unmerged = reply == NULL && begins(error, "ERR no disk space to merge");
+    return copy->is_unmerged ? ctl_call(copy->context, BEGIN_SECONDS, 3, unmerged, error) : reply;
 }
 
 /* Takes the reply to BEGIN, or NULL and its error. */
@@ -122,6 +126,8 @@ static redisReply *read_piece(struct ctl_copy *copy, uint64_t offset)
     return reply;
 }
 
+static enum ctl_exit merge_here(struct ctl_copy *whole, struct ctl_copy *copy);
+
 static enum ctl_exit begin_shards(struct ctl_copy *copy, uint64_t excluded)
 {
     struct ctl_copy_shards *shards = mem_alloc_zeroed(1, sizeof(*shards));
@@ -139,14 +145,19 @@ static enum ctl_exit begin_shards(struct ctl_copy *copy, uint64_t excluded)
             answer =
                 ctl_complain(part->target, "the node gave up its part of the backup; try again");
         }
-        set.parts[i] = (struct backup_part){shard->number, part->index, part->bytes, part->hash};
+    }
+    copy->shards_count = set.count;
+    copy->shards = shards;
+    for (uint32_t i = 0; i < set.count; i++) {
+        struct ctl_copy *part = &shards->copies[i];
+        answer = answer == CTL_OK ? merge_here(copy, part) : answer;
+        set.parts[i] = (struct backup_part){shards->cut.shards[i].number, part->index, part->bytes,
+                                            part->hash};
         copy->index += part->index;
     }
     backup_set_encode_header(&set, &shards->header);
     copy->bytes = set.bytes;
     copy->hash = set.hash;
-    copy->shards_count = set.count;
-    copy->shards = shards;
     if (answer != CTL_OK) {
         ctl_copy_end(copy);
     }
@@ -170,6 +181,7 @@ enum ctl_exit ctl_copy_begin(struct ctl_copy *copy, const struct ctl_target *tar
         (void)fprintf(stderr, "quorumctl: the backup may lack the newest writes: %s\n", lag);
     }
     enum ctl_exit answer = is_shard ? CTL_NO : take_begun(copy, reply, error);
+    answer = answer == CTL_OK ? merge_here(copy, copy) : answer;
     if (answer != CTL_OK) {
         redisFree(copy->context);
         copy->context = NULL;
@@ -189,6 +201,10 @@ static void end_node(struct ctl_copy *copy)
 {
     static const char *words[] = {"QUORUM", "BACKUP", "END"};
     char error[CTL_ERROR_BYTES];
+    if (copy->merged != NULL) {
+        (void)fclose(copy->merged);
+        copy->merged = NULL;
+    }
     if (copy->context != NULL) {
         freeReplyObject(ctl_call(copy->context, ANSWER_SECONDS, 3, words, error));
         redisFree(copy->context);
@@ -266,8 +282,24 @@ static enum ctl_exit compare(const struct ctl_copy *copy, uint64_t bytes, uint64
     return CTL_NO;
 }
 
+static enum ctl_exit write_merged(const struct ctl_copy *copy, struct writing *writing)
+{
+    char piece[64 * 1024];
+    for (size_t size; (size = fread(piece, 1, sizeof(piece), copy->merged)) > 0;) {
+        if (!ctl_write_all(writing->descriptor, piece, size)) {
+            return failed("write", writing->name);
+        }
+        writing->done += size;
+        remind_shards(writing);
+    }
+    return ferror(copy->merged) != 0 ? failed("read", "the merged snapshot") : CTL_OK;
+}
+
 static enum ctl_exit write_node(struct ctl_copy *copy, struct writing *writing)
 {
+    if (copy->merged != NULL) {
+        return write_merged(copy, writing);
+    }
     struct hash_stream *came = hash_stream_create(0);
     enum ctl_exit answer = CTL_OK;
     uint64_t done = 0;
@@ -284,7 +316,7 @@ static enum ctl_exit write_node(struct ctl_copy *copy, struct writing *writing)
         done += (uint64_t)piece->len;
         writing->done += (uint64_t)piece->len;
         freeReplyObject(piece);
-        show_progress(writing->whole, writing->done);
+        show_progress(copy->is_unmerged ? copy : writing->whole, writing->done);
         remind_shards(writing);
     }
     uint64_t hash = hash_stream_finish(came);
@@ -318,6 +350,68 @@ enum ctl_exit ctl_copy_write_each(struct ctl_copy *copy, const int *descriptors,
         writing.descriptor = descriptors[i];
         answer = write_node(&copy->shards->copies[i], &writing);
         end_node(&copy->shards->copies[i]);
+    }
+    return answer;
+}
+
+/* ---- A node with a full disk ---- */
+
+static void on_merged_some(void *writing, uint64_t bytes)
+{
+    (void)bytes;
+    remind_shards(writing);
+}
+
+static enum ctl_exit fetch_and_merge(struct ctl_copy *whole, struct ctl_copy *copy,
+                                     const char *fetched, const char *merged)
+{
+    const int descriptor = open(fetched, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, FILE_MODE);
+    if (descriptor < 0) {
+        return failed("create", fetched);
+    }
+    struct writing writing = {.whole = whole, .descriptor = descriptor, .name = fetched};
+    const enum ctl_exit answer = write_node(copy, &writing);
+    (void)close(descriptor);
+    end_node(copy);
+    if (answer != CTL_OK) {
+        return answer;
+    }
+    struct state_merge *merge = NULL;
+    enum result result = state_bundle_open_rows(&fetched, 1, &merge);
+    if (result == RESULT_OK) {
+        result = state_bundle_write_rows(merge, merged, copy->bytes,
+                                         (struct state_progress){on_merged_some, &writing});
+    }
+    state_merge_close(merge);
+    result = result == RESULT_OK ? state_file_hash(merged, &copy->bytes, &copy->hash) : result;
+    if (result == RESULT_OK && (copy->merged = fopen(merged, "rbe")) == NULL) {
+        return failed("open", merged);
+    }
+    return ctl_data_exit(result);
+}
+
+static enum ctl_exit merge_here(struct ctl_copy *whole, struct ctl_copy *copy)
+{
+    if (!copy->is_unmerged) {
+        return CTL_OK;
+    }
+    const bool had_scratch = ctl_scratch_exists();
+    if (!had_scratch && !ctl_scratch_create(NULL, NULL)) {
+        return CTL_FAILED;
+    }
+    char fetched[PATH_MAX];
+    char merged[PATH_MAX];
+    (void)fprintf(
+        stderr,
+        "quorumctl: a node has no disk space to merge its snapshot, so it is merged in %s%s\n",
+        ctl_scratch_path("", merged), had_scratch ? "" : " (TMPDIR selects the directory)");
+    const enum ctl_exit answer =
+        fetch_and_merge(whole, copy, ctl_scratch_path("node.fetched", fetched),
+                        ctl_scratch_path("node.merged", merged));
+    (void)unlink(fetched);
+    (void)unlink(merged);
+    if (!had_scratch) {
+        ctl_scratch_remove();
     }
     return answer;
 }
@@ -358,7 +452,7 @@ static enum ctl_exit check_file(const struct ctl_copy *copy, const char *path)
 static enum ctl_exit write_file(struct ctl_copy *copy, const struct ctl_target *target,
                                 int descriptor, const char *path)
 {
-    bool is_begun = copy->context != NULL || copy->shards != NULL;
+    bool is_begun = copy->context != NULL || copy->shards != NULL || copy->merged != NULL;
     enum ctl_exit answer = is_begun ? CTL_OK : ctl_copy_begin(copy, target);
     if (answer == CTL_OK) {
         answer = ctl_copy_write(copy, descriptor, path);

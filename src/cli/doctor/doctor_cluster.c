@@ -172,13 +172,20 @@ static void judge_room(const struct ctl_survey *survey, struct ctl_findings *out
         data += ctl_info_number(node->info, "cold_bytes", 0);
         least = free < least ? free : least;
         judge_maxdata(node, out);
-        if (free < data || node->is_disk_low) {
+        const uint64_t shortfall = ctl_info_number(node->info, "disk_shortfall_bytes", 0);
+        const uint64_t missing = ctl_info_number(node->info, "disk_missing_bytes", 0);
+        const bool is_nearly_full = free < data || node->is_disk_low;
+        if (is_nearly_full || shortfall > 0) {
             is_well = false;
             ctl_text_size(room, free);
-            ctl_findings_add(out, CTL_WARNING,
-                             "the disk of %s has %s left: the next snapshot may not fit",
-                             node->member.id, room);
-            ctl_findings_remedy(out, "free up disk space, or enlarge the file system");
+            ctl_findings_add(out, CTL_WARNING, "the disk of %s has %s left: %s", node->member.id,
+                             room,
+                             is_nearly_full ? "the next snapshot may not fit"
+                                            : "the space for merges is running out");
+            const uint64_t wanted = max_u64(shortfall, missing);
+            ctl_text_size(room, wanted);
+            ctl_findings_remedy(out, "free up disk space, or enlarge the file system%s%s",
+                                wanted == 0 ? "" : " by at least ", wanted == 0 ? "" : room);
         }
     }
     if (is_well && least != CTL_UNKNOWN) {

@@ -6,6 +6,7 @@
  */
 #include <stdio.h>
 
+#include "base/level.h"
 #include "base/number.h"
 #include "client/catch_up.h"
 #include "client/executor_internal.h"
@@ -23,6 +24,9 @@ enum {
 };
 
 #define ERROR_BACKUP_BUSY "ERR another client is taking a backup of this node"
+#define ERROR_NO_SPACE_TO_MERGE                                                                    \
+    "ERR no disk space to merge the snapshot on this node. Run quorumctl backup FILE, with a "     \
+    "quorumctl of the node's version, which needs no space there"
 
 static enum execute_result fail(struct session *session, const char *error)
 {
@@ -259,7 +263,7 @@ static enum execute_result cut_step(struct session *session,
     return EXECUTE_TAKEN;
 }
 
-static enum execute_result begin_at_cut(struct session *session)
+static enum execute_result begin_at_cut(struct session *session, bool takes_unmerged)
 {
     struct replica *replica = session->executor->replica;
     struct backup *backup = snapshot_send_backup(replica);
@@ -267,6 +271,9 @@ static enum execute_result begin_at_cut(struct session *session)
         session->wait.snapshot.failures = snapshot_send_failures(replica);
     }
     backup->used_ms = replica_now_ms(replica);
+    if (backup->is_unmerged && !takes_unmerged) {
+        return fail(session, ERROR_NO_SPACE_TO_MERGE); /* The cut stays for UNMERGED. */
+    }
     if (backup->is_begun) {
         session_wait_end(session);
         reply_snapshot(&session->reply, &backup->snapshot);
@@ -284,7 +291,7 @@ static enum execute_result begin_at_cut(struct session *session)
 
 /* ---- The copy ---- */
 
-static enum execute_result backup_begin(struct session *session)
+static enum execute_result backup_begin(struct session *session, bool takes_unmerged)
 {
     struct replica *replica = session->executor->replica;
     struct backup *backup = snapshot_send_backup(replica);
@@ -313,12 +320,17 @@ static enum execute_result backup_begin(struct session *session)
         end_backup(replica);
         backup->client = session->id;
         backup->index = replica_applied_index(replica);
+        backup->is_unmerged =
+            takes_unmerged && keyspace_level(replica_keyspace(replica)) >= LEVEL_STATE_BUNDLES;
         session->wait.snapshot.failures = snapshot_send_failures(replica);
     }
     backup->used_ms = replica_now_ms(replica);
-    if (snapshot_send_has_copy(replica, backup->index)) {
+    if (backup->is_unmerged && !takes_unmerged) {
+        return fail_backup(session, ERROR_NO_SPACE_TO_MERGE);
+    }
+    if (snapshot_send_backup_copy(replica) != NULL) {
         backup->is_begun = true;
-        backup->snapshot = *snapshot_send_copy(replica);
+        backup->snapshot = *snapshot_send_backup_copy(replica);
         session_wait_end(session);
         reply_snapshot(&session->reply, &backup->snapshot);
         return EXECUTE_TAKEN;
@@ -399,8 +411,9 @@ static enum execute_result backup_end(struct session *session)
 enum execute_result node_quorum_backup(struct session *session, const struct slice *arguments,
                                        uint32_t arguments_count)
 {
-    if (arguments_count == 3 && slice_is_word(arguments[2], "begin")) {
-        return has_cut(session) ? begin_at_cut(session) : backup_begin(session);
+    const bool takes_unmerged = slice_is_word(arguments[2], "unmerged");
+    if (arguments_count == 3 && (takes_unmerged || slice_is_word(arguments[2], "begin"))) {
+        return (has_cut(session) ? begin_at_cut : backup_begin)(session, takes_unmerged);
     }
     if (arguments_count == 3 && slice_is_word(arguments[2], "prepare")) {
         return cut_step(session, shard_cut_prepare);

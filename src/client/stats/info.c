@@ -239,6 +239,8 @@ static void persistence(struct info *info)
     LINE("disk_size_bytes:%llu\r\n", (u64)facts->disk_total_bytes);
     LINE("disk_free_bytes:%llu\r\ndisk_is_low:%d\r\ndisk_has_reserve:%d\r\n",
          (u64)facts->disk_free_bytes, facts->disk_is_low, facts->disk_has_reserve);
+    LINE("disk_shortfall_bytes:%llu\r\ndisk_missing_bytes:%llu\r\n",
+         (u64)facts->disk_shortfall_bytes, (u64)facts->disk_missing_bytes);
 }
 
 /* Kilobytes a second of clients' traffic, over the time since INFO was last asked for (at least a

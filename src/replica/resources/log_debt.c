@@ -2,6 +2,7 @@
 #include "replica/resources/log_debt.h"
 
 #include "base/min_max.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
@@ -21,6 +22,10 @@ enum {
     /* Of a long string: one that the snapshot writes, one that a merge reads, and the old value by
      * which a single write can exceed the budget. */
     STRING_COPIES = 3,
+    /* The unsaved log may take this part of the free disk space, and at least the minimum. */
+    DISK_DIVISOR = 3,
+    DISK_BUDGET_MIN = 2 * 1024 * 1024,
+    LOW_DISK_BUDGET = 8 * 1024 * 1024, /* for deletions */
 };
 
 static uint64_t bytes_at(const struct replica *replica, uint64_t index)
@@ -63,6 +68,16 @@ static uint64_t budget_bytes(const struct replica *replica)
     return bytes > node_bytes / BUDGET_MIN_DIVISOR ? bytes : node_bytes / BUDGET_MIN_DIVISOR;
 }
 
+static uint64_t disk_budget_bytes(const struct replica *replica)
+{
+    const struct schedule_resources *resources = &replica->save->schedule.resources;
+    if (resources->memory_bytes == 0) {
+        return UINT64_MAX; /* The disk was not measured yet. */
+    }
+    return max_u64(resources->disk_free_bytes / DISK_DIVISOR,
+                   replica->self_info.is_disk_low ? LOW_DISK_BUDGET : DISK_BUDGET_MIN);
+}
+
 static uint64_t debt_bytes(const struct replica *replica)
 {
     const struct snapshot_save *save = replica->save;
@@ -103,15 +118,37 @@ void log_debt_turn(struct replica *replica)
     if (cold_limit_maxdata(replica) != 0 && replica->cold->is_on) {
         budget = min_u64(budget, max_u64(replica->cold->memory_bytes_max / 2, COLD_BUDGET_MIN));
     }
+    const bool is_much_waiting = debt->waiting_bytes > budget / WAITING_DIVISOR;
     uint64_t bytes = debt_bytes(replica);
-    debt->wants_snapshot |= bytes > budget / 2;
+    const uint64_t with_disk = min_u64(budget, disk_budget_bytes(replica));
+    debt->wants_snapshot |= bytes > with_disk / 2;
+    /* A follower with a full disk keeps entries in memory, so that it can serve reads. */
+    if (!replica->self_info.is_disk_low || replica->status.role == RAFT_LEADER) {
+        budget = with_disk;
+    }
     debt->wants_throttle = bytes > budget / 4 * 3 && is_saving(replica);
     /* Followers can commit without the leader's disk, but the entries wait for it in memory. */
-    bool is_disk_behind = debt->waiting_bytes > budget / WAITING_DIVISOR &&
-                          replica->status.persisted_index < replica->applied_index;
+    bool is_disk_behind =
+        is_much_waiting && replica->status.persisted_index < replica->applied_index;
     debt->holds_writes = is_disk_behind || (bytes > budget && is_saving(replica));
-    debt->holds_appends = debt->holds_writes || (debt->waiting_bytes > budget / WAITING_DIVISOR &&
-                                                 is_working_off(replica));
+    debt->holds_appends = debt->holds_writes || (is_much_waiting && is_working_off(replica));
+}
+
+bool log_debt_wants_space(const struct replica *replica)
+{
+    const struct snapshot_save *save = replica->save;
+    const struct schedule_resources *resources = &save->schedule.resources;
+    const uint64_t deleted_bytes =
+        minus_u64(save->begun_data_bytes, keyspace_data_bytes(replica->keyspace));
+    const bool gains_much =
+        resources->memory_bytes != 0 && deleted_bytes > resources->disk_free_bytes / 2;
+    if (!(replica->self_info.is_disk_low || gains_much) ||
+        replica->now_ms < save->begun_ms + SCHEDULE_SHRUNK_MS) {
+        return false;
+    }
+    struct keyspace_stats stats;
+    keyspace_get_stats(replica->keyspace, &stats);
+    return stats.mutations != save->saved_mutations;
 }
 
 bool log_debt_ignores(const struct replica *replica, const struct raft_message *message)

@@ -3,7 +3,8 @@
  * An entry costs memory until it is applied and durable. After that it still does until a snapshot
  * covers it: the keyspace remembers removed keys and old values for the snapshot, and a restart
  * reads the entry again. This sum is the node's debt. Its budget is half of the memory that the
- * data leaves, or less while the node measures that little memory is free.
+ * data leaves, or less while the node measures that little memory is free. It is also at most a
+ * third of the free disk space, so that the snapshot still fits when the disk becomes full.
  *
  * At half of the budget a snapshot begins, and at three quarters the node asks for writes to be
  * spaced out (throttle.h). Beyond the budget the node takes no new writes until the snapshot is
@@ -37,6 +38,10 @@ struct log_debt {
 
 /* Reviews the debt: once a turn, after entries are applied and before the snapshot's turn. */
 void log_debt_turn(struct replica *replica);
+
+/* Whether a nearly full disk needs a snapshot to free the space of deleted keys. Deletions hardly
+ * lengthen the log, so the usual snapshot may be far away. */
+bool log_debt_wants_space(const struct replica *replica);
 
 /* Whether a message is an append that this node does not take now. */
 bool log_debt_ignores(const struct replica *replica, const struct raft_message *message);

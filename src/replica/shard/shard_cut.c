@@ -182,7 +182,7 @@ bool shard_cut_delays_snapshot(const struct replica *replica)
 /* A backup that has begun keeps its copy, even if somebody else needs a newer one. */
 static void claim_copy(struct replica *replica)
 {
-    const struct peer_snapshot *copy = snapshot_send_copy(replica);
+    const struct peer_snapshot *copy = snapshot_send_backup_copy(replica);
     struct backup *backup = &replica->send->backup;
     uint64_t index = replica->shards->cut.index;
     bool has_failed = replica->save->phase == SAVE_IDLE && replica->save->index < index;

@@ -223,6 +223,7 @@ struct backup {
     bool is_begun;                 /* it was told what the copy is: */
     struct peer_snapshot snapshot; /* of that */
     bool is_held;                  /* that copy was dropped since, and stays open for this client */
+    bool is_unmerged; /* a merged copy did not fit, so the client has to merge the files */
     enum backup_read read;
     uint64_t read_number;
     uint64_t read_offset;
@@ -284,6 +285,9 @@ struct backup *snapshot_send_backup(struct replica *replica);
 
 /* The copy, or NULL when there is none in one file. */
 const struct peer_snapshot *snapshot_send_copy(const struct replica *replica);
+
+/* The copy if it suits the backup, or NULL. */
+const struct peer_snapshot *snapshot_send_backup_copy(const struct replica *replica);
 
 /* How many snapshots and copies could not be made, since the start. */
 uint64_t snapshot_send_failures(const struct replica *replica);

@@ -19,7 +19,6 @@
 #include <inttypes.h>
 
 #include "base/assert.h"
-#include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
 #include "kv/keyspace/keyspace_cost.h"
@@ -28,7 +27,6 @@
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
 #include "replica/resources/log_debt.h"
-#include "replica/settings/settings.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/step.h"
 
@@ -189,13 +187,19 @@ void snapshot_save_count_log(struct replica *replica)
     save->saved_log_bytes = save->log_bytes;
 }
 
+static void shorten_trailing(struct replica *replica, uint64_t bytes_max)
+{
+    struct snapshot_save *save = replica->save;
+    while (save->trailing.bytes > bytes_max && save->trailing.index < save->index) {
+        trail_drop_first(replica, &save->trailing);
+    }
+}
+
 /* After the data has shrunk, a follower is better served by the snapshot than by a longer log. */
 static void free_space_of_shrunk(struct replica *replica)
 {
     struct snapshot_save *save = replica->save;
-    while (save->trailing.bytes > save->begun_data_bytes && save->trailing.index < save->index) {
-        trail_drop_first(replica, &save->trailing);
-    }
+    shorten_trailing(replica, save->begun_data_bytes);
     schedule_reset_peak(&save->schedule, save->begun_data_bytes);
     note_data(replica);
 }
@@ -267,7 +271,7 @@ static bool is_scheduled(struct replica *replica)
     for (uint32_t i = 0; i < configuration->members_count; i++) {
         view.position += configuration->members[i].id < replica->self;
     }
-    return schedule_take_due(&save->schedule, &view);
+    return log_debt_wants_space(replica) || schedule_take_due(&save->schedule, &view);
 }
 
 static bool save_is_due(struct replica *replica)
@@ -297,7 +301,8 @@ static void set_pace(struct replica *replica)
     save->steps = 0;
     save->steps_expected =
         keys / replica->options.snapshot.step_items * 3 / 2; /* empty buckets are looked at, too */
-    bool is_prompt = save->is_wanted || save->is_whole || save->schedule.is_shrunk;
+    bool is_prompt = save->is_wanted || save->is_whole || save->schedule.is_shrunk ||
+                     replica->self_info.is_disk_low;
     save->pace_ms = is_prompt ? 0 : pace_ms < PACE_MS_MAX ? pace_ms : PACE_MS_MAX;
 }
 
@@ -313,30 +318,6 @@ static bool is_ahead_of_pace(const struct replica *replica)
         replica->applied_index - save->meta.index >= options->log_entries / PACE_DIVISOR;
     return elapsed_ms < save->pace_ms && !grows_fast && save->steps < save->steps_expected &&
            save->steps * save->pace_ms > elapsed_ms * save->steps_expected;
-}
-
-void snapshot_save_describe(struct replica *replica, const struct keyspace_meta *keyspace)
-{
-    struct snapshot_save *save = replica->save;
-    struct replicated_state state = {.hash_seed = replica->hash_seed,
-                                     .sequences = replica->sequences,
-                                     .settings = settings_in_force(replica),
-                                     .script_time_us = replica->script_clock.applied_us,
-                                     .written_ms = replica->written_ms,
-                                     .memory_bytes_max = cold_limit_restore_bytes(replica)};
-    buf_clear(&save->replica_state);
-    replicated_state_encode(&state, &save->replica_state);
-    save->meta = (struct replica_state_meta){.index = replica->applied_index,
-                                             .term = replica->applied_term,
-                                             .configuration = replica->applied_configuration,
-                                             .clock_ms = keyspace->clock_ms,
-                                             .state_hash = keyspace->state_hash,
-                                             .next_slot = keyspace->next_slot,
-                                             .replica_state = buf_slice(&save->replica_state)};
-    if (state.memory_bytes_max != 0 && state.settings.level >= LEVEL_COLD_VALUES) {
-        save->meta.layout = STATE_LAYOUT_PACKED;
-    }
-    memcpy(save->meta.slots, keyspace->slots, sizeof(save->meta.slots));
 }
 
 static void begin(struct replica *replica)
@@ -532,6 +513,10 @@ void replica_on_state_given_up(struct replica *replica)
         return;
     }
     give_up(replica);
+    if (replica->self_info.is_disk_low) { /* The next try needs the space of the older log. */
+        shorten_trailing(replica, 0);
+        save->compact_to = max_u64(save->compact_to, compaction_index(replica));
+    }
     save->failures++;
     save->has_failed = true;
     if (replica->cold->is_needed) { /* writes may wait for the next try */

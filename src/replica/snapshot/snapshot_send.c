@@ -182,6 +182,9 @@ static void drop_copy(struct replica *replica)
 static bool needs_whole(const struct replica *replica)
 {
     const struct snapshot_send *send = replica->send;
+    if (send->backup.is_unmerged && !send->backup.is_begun) {
+        return false;
+    }
     return (send->backup.client != 0 && !send->backup.is_held) || send->export_index != 0 ||
            send->has_failed_member || keyspace_level(replica->keyspace) < LEVEL_STATE_BUNDLES;
 }
@@ -237,6 +240,18 @@ static void copy_failed(struct replica *replica)
         send->retry_wait_ms * 2 < RETRY_MS_MAX ? send->retry_wait_ms * 2 : RETRY_MS_MAX;
 }
 
+/* Returns whether a waiting backup now gets the files as they are, which takes no disk space. */
+static bool do_without_merge(struct replica *replica)
+{
+    struct backup *backup = &replica->send->backup;
+    if (backup->client == 0 || backup->is_begun || backup->is_unmerged ||
+        keyspace_level(replica->keyspace) < LEVEL_STATE_BUNDLES) {
+        return false;
+    }
+    backup->is_unmerged = true;
+    return true;
+}
+
 /* Nobody was offered the new copy, nor asked for it. */
 static void forget_asked(struct snapshot_send *send)
 {
@@ -258,7 +273,9 @@ void replica_on_copy_made(struct replica *replica, enum result result,
     if (result != RESULT_OK) {
         logger_log(LOGGER_WARNING, "the snapshot could not be copied: %s", result_text(result));
         send->phase = COPY_NONE;
-        copy_failed(replica);
+        if (result != RESULT_FULL || !do_without_merge(replica)) {
+            copy_failed(replica);
+        }
         return;
     }
     logger_log(LOGGER_NOTICE,
@@ -369,34 +386,6 @@ void snapshot_send_asked(struct replica *replica, uint64_t from,
     }
 }
 
-void snapshot_send_read_for_backup(struct replica *replica, uint64_t offset, uint32_t bytes)
-{
-    struct backup *backup = &replica->send->backup;
-    backup->read_offset = offset;
-    backup->read_bytes = bytes;
-    /* Not ordered here: clients are served behind the turn, too, when its orders have been taken.
-     */
-    backup->read = BACKUP_READ_WANTED;
-    replica->has_new_requests = true;
-}
-
-void snapshot_send_note_served(struct replica *replica)
-{
-    struct backup *backup = &replica->send->backup;
-    uint64_t end = backup->read_offset + backup->read_bytes;
-    if (backup->read_offset <= backup->served_bytes && end > backup->served_bytes) {
-        backup->served_bytes = end;
-        if (end == backup->snapshot.bytes) {
-            replica->send->backup_wall_ms = replica->wall_ms;
-        }
-    }
-}
-
-int64_t snapshot_send_last_backup_ms(const struct replica *replica)
-{
-    return replica->send->backup_wall_ms;
-}
-
 static void backup_was_read(struct backup *backup, struct slice bytes)
 {
     buf_clear(&backup->bytes);
@@ -489,7 +478,7 @@ static void serve_backup(struct replica *replica)
         backup->read = is_ordered ? BACKUP_READ_WAITS : BACKUP_READ_FAILED;
         backup->read_number = is_ordered ? send->reads_numbered : 0;
     }
-    if (!backup->is_begun && !snapshot_send_has_copy(replica, backup->index)) {
+    if (!backup->is_begun && snapshot_send_backup_copy(replica) == NULL) {
         if (backup->index != 0) { /* 0: it waits for its cut (shard/shard_cut.h) */
             make_copy(replica, backup->index);
         }
@@ -528,6 +517,16 @@ static void serve_export(struct replica *replica)
     send->needed_ms = replica->now_ms;
 }
 
+/* The copy's hard links keep merges from freeing space. */
+static uint64_t drop_at_ms(const struct replica *replica)
+{
+    const struct snapshot_send *send = replica->send;
+    const struct schedule_resources *resources = &replica->save->schedule.resources;
+    const bool is_short =
+        resources->memory_bytes != 0 && resources->disk_free_bytes < send->snapshot.bytes;
+    return send->needed_ms + (is_short ? ASKED_LATELY_MS : DROP_MS);
+}
+
 void snapshot_send_turn(struct replica *replica)
 {
     struct snapshot_send *send = replica->send;
@@ -540,7 +539,7 @@ void snapshot_send_turn(struct replica *replica)
         orders_add_type(&replica->orders, REPLICA_ORDER_COPY_RELEASE);
         send->has_held_copy = false;
     }
-    if (send->phase == COPY_READY && replica->now_ms >= send->needed_ms + DROP_MS) {
+    if (send->phase == COPY_READY && replica->now_ms >= drop_at_ms(replica)) {
         drop_copy(replica);
     }
 }
@@ -552,7 +551,7 @@ uint64_t snapshot_send_deadline_ms(const struct replica *replica)
     if (send->receivers_count > 0 || send->is_awaited || send->has_held_copy) {
         return now_ms + OFFER_MS;
     }
-    return send->phase == COPY_READY ? send->needed_ms + DROP_MS : UINT64_MAX;
+    return send->phase == COPY_READY ? drop_at_ms(replica) : UINT64_MAX;
 }
 
 static bool is_needed(const struct replica *replica)
@@ -582,14 +581,16 @@ void snapshot_send_deinit(struct replica *replica)
     buf_deinit(&replica->send->backup.bytes);
 }
 
-struct backup *snapshot_send_backup(struct replica *replica)
-{
-    return &replica->send->backup;
-}
-
 const struct peer_snapshot *snapshot_send_copy(const struct replica *replica)
 {
     return snapshot_send_has_copy(replica, 0) ? &replica->send->snapshot : NULL;
+}
+
+const struct peer_snapshot *snapshot_send_backup_copy(const struct replica *replica)
+{
+    const struct snapshot_send *send = replica->send;
+    const bool suits = send->is_whole || send->backup.is_unmerged;
+    return suits && has_any_copy(replica, send->backup.index) ? &send->snapshot : NULL;
 }
 
 uint64_t snapshot_send_failures(const struct replica *replica)

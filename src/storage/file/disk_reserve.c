@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 
 enum { FILE_MODE = 0600, FILE_SYSTEM_PART = 8 };
 
@@ -28,6 +29,7 @@ struct disk_reserve {
     pthread_mutex_t mutex; /* guards what follows, and the file */
     uint64_t reserve_bytes;
     uint64_t free_bytes_min;
+    _Atomic uint64_t borrowed_bytes;
     bool has_reserve;
     bool is_low;
 };
@@ -154,11 +156,51 @@ bool disk_reserve_release(struct disk_reserve *reserve)
     return is_given;
 }
 
+/* The free space at which low ends. */
+static uint64_t enough_bytes(const struct disk_reserve *reserve)
+{
+    return reserve->free_bytes_min + reserve->free_bytes_min / 4 +
+           (reserve->has_reserve ? 0 : reserve->reserve_bytes);
+}
+
+struct disk_room disk_reserve_room(struct disk_reserve *reserve, const char *directory)
+{
+    struct disk_room room = {.is_low = false};
+    uint64_t total_bytes = 0;
+    if (!measure(directory, &room.free_bytes, &total_bytes) || reserve == NULL) {
+        room.usable_bytes = room.free_bytes;
+        return room;
+    }
+    lock(reserve);
+    const uint64_t all = room.free_bytes + (reserve->has_reserve ? reserve->reserve_bytes : 0);
+    room.is_low = reserve->is_low && room.free_bytes < enough_bytes(reserve);
+    room.usable_bytes =
+        room.is_low ? all : minus_u64(all, reserve->free_bytes_min + reserve->reserve_bytes);
+    unlock(reserve);
+    return room;
+}
+
+void disk_reserve_make_room(struct disk_reserve *reserve, uint64_t bytes)
+{
+    if (reserve != NULL) {
+        const struct disk_room room = disk_reserve_room(reserve, reserve->directory);
+        if (room.is_low && room.free_bytes < bytes) {
+            (void)disk_reserve_release(reserve);
+        }
+    }
+}
+
+void disk_reserve_set_borrowed(struct disk_reserve *reserve, uint64_t bytes)
+{
+    if (reserve != NULL) {
+        reserve->borrowed_bytes = bytes;
+    }
+}
+
 static void make_anew(struct disk_reserve *reserve, uint64_t *free_bytes)
 {
-    uint64_t wanted = reserve->free_bytes_min + reserve->free_bytes_min / 4;
     if (reserve->has_reserve || reserve->reserve_bytes == 0 ||
-        *free_bytes < wanted + reserve->reserve_bytes) {
+        *free_bytes < enough_bytes(reserve)) {
         return;
     }
     reserve->has_reserve = allocate(reserve) == 0;
@@ -181,15 +223,17 @@ void disk_reserve_check(struct disk_reserve *reserve, struct disk_space *out)
     }
     bool lacks_reserve = reserve->reserve_bytes > 0 && !reserve->has_reserve;
     uint64_t least = reserve->free_bytes_min;
-    if (is_known && free_bytes < least) {
+    if (is_known && free_bytes + reserve->borrowed_bytes < least) {
         reserve->is_low = true;
     } else if (is_known && free_bytes >= least + least / 4 && !lacks_reserve) {
         reserve->is_low = false;
     }
-    *out = (struct disk_space){.free_bytes = is_known ? free_bytes : UINT64_MAX,
-                               .total_bytes = total_bytes,
-                               .has_reserve = reserve->has_reserve,
-                               .is_low = reserve->is_low};
+    *out = (struct disk_space){
+        .free_bytes = is_known ? free_bytes : UINT64_MAX,
+        .total_bytes = total_bytes,
+        .missing_bytes = reserve->is_low ? minus_u64(enough_bytes(reserve), free_bytes) : 0,
+        .has_reserve = reserve->has_reserve,
+        .is_low = reserve->is_low};
     unlock(reserve);
 }
 

@@ -31,9 +31,28 @@ MUST_CHECK enum result disk_reserve_open(const struct disk_reserve_options *opti
 /* Gives the room to whoever writes next; true when there was any to give. Logged. */
 bool disk_reserve_release(struct disk_reserve *reserve);
 
+/* The space for work that frees space. It is 0 if the file system cannot be asked. */
+struct disk_room {
+    uint64_t free_bytes;
+    uint64_t usable_bytes; /* above the threshold; while is_low, all free space and the reserve */
+    bool is_low;           /* writes are refused, and the next check will not change that */
+};
+
+/* The reserve may be NULL. */
+struct disk_room disk_reserve_room(struct disk_reserve *reserve, const char *directory);
+
+/* Releases the reserve if writes are refused already, and less than bytes are free. Accepts NULL.
+ */
+void disk_reserve_make_room(struct disk_reserve *reserve, uint64_t bytes);
+
+/* Counts this much as free when deciding whether to refuse writes, because it will return shortly.
+ * Each call replaces the last. Accepts NULL. */
+void disk_reserve_set_borrowed(struct disk_reserve *reserve, uint64_t bytes);
+
 struct disk_space {
-    uint64_t free_bytes;  /* available to this process, the reserve not counted */
-    uint64_t total_bytes; /* 0: not known */
+    uint64_t free_bytes;    /* available to this process, the reserve not counted */
+    uint64_t total_bytes;   /* 0: not known */
+    uint64_t missing_bytes; /* is_low ends when this much more is free */
     bool has_reserve;
     bool is_low; /* stays until there is a quarter more than the threshold free, and the reserve */
 };

@@ -138,6 +138,7 @@ static enum result take_frame(struct scan *scan, uint64_t number, struct wal_sca
     bool is_behind_damage = report->damaged_frame != 0;
     if (is_good && !is_behind_damage) {
         report->frames = number;
+        report->good_bytes = HEADER_BYTES + number * (FRAME_HEADER_BYTES + scan->page_bytes);
     } else if (is_good && scan->commit_seen) {
         report->later_frame = number;
         return RESULT_CORRUPT;

@@ -15,6 +15,7 @@
 
 struct wal_scan_report {
     uint64_t frames;        /* good ones before the first bad one, or in all */
+    uint64_t good_bytes;    /* of the file, up to the end of those frames */
     uint64_t damaged_frame; /* from 1; 0: the file's header */
     uint64_t later_frame;   /* the good frame that proves the damage */
 };

@@ -22,6 +22,9 @@
  *   rows                 also start and size, if the value is NULL: its place among those bytes
  *   chunks               id (from 0), bytes: STATE_DB_CHUNK_BYTES of them, and fewer in the last
  *
+ * In a pruned file, the header fields application_id and user_version hold the upper and the lower
+ * half of needed_index (state_files.h). They are 0 in all other files.
+ *
  * A row's checksum is XXH3 over slot, type, expiry, modified and the key's size, which seeds XXH3
  * over the key, which seeds XXH3 over the whole value. rows_count and rows_sum (the checksums'
  * sum) are of the file's own rows: so a row that is missing, left over or old, each whole in
@@ -52,6 +55,7 @@ enum {
     STATE_DB_PAGE_BYTES = 65536,
     STATE_DB_PART_BYTES = 16 * 1024 - 160,
     STATE_DB_PACKED_PAGE_BYTES = 8192,
+    STATE_DB_ROW_OVERHEAD_BYTES = 40, /* about what a row takes besides its key and value */
     /* A table with row IDs keeps a record of up to 35 bytes less than a page in that page. */
     STATE_DB_CHUNK_BYTES = STATE_DB_PACKED_PAGE_BYTES - 40
 };
@@ -69,6 +73,7 @@ struct state_db {
     sqlite3_stmt *put_part; /* or chunk */
     struct buf chunk;       /* the last one, which is not full */
     uint64_t packed_bytes;
+    uint64_t needed_index; /* for state_db_finish */
     struct state_meta meta;
     struct buf replica_state; /* what meta.replica_state borrows */
     struct state_db_totals totals;
@@ -77,6 +82,11 @@ struct state_db {
     uint64_t built_on;            /* the stamp of the state that the changes follow */
     struct state_db_totals whole; /* of the state that changes lead to; only backups say it */
 };
+
+static inline uint64_t state_db_row_bytes(const struct state_row *row)
+{
+    return row->key.size + row->value.size + STATE_DB_ROW_OVERHEAD_BYTES;
+}
 
 #define STATE_DB_REMEDY_CORRUPT                                                                    \
     "this copy of the data cannot be trusted. A node can restore it from its peers when it "       \
@@ -148,6 +158,9 @@ MUST_CHECK enum result state_db_load_meta(struct state_db *db);
 /* Says that the file's rows are changes, and to what. */
 MUST_CHECK enum result state_db_put_built_on(struct state_db *db, uint64_t stamp);
 
+MUST_CHECK enum result state_db_put_needed_index(struct state_db *db);
+MUST_CHECK enum result state_db_load_needed_index(struct state_db *db, uint64_t *index);
+
 /* Tells states apart: the same for the same meta. */
 uint64_t state_meta_stamp(const struct state_meta *meta);
 
@@ -185,6 +198,7 @@ struct state_cursor {
     bool is_at_row;       /* false: at the end */
     bool is_value_pending;
     struct state_db_totals totals;
+    uint64_t read_bytes;      /* state_db_row_bytes of the verified rows */
     uint64_t parts_count;     /* in a packed file: bytes of chunks */
     uint64_t next_chunk;      /* the one after that at which parts stands; 0: it stands at none */
     struct buf value;         /* put together from parts */

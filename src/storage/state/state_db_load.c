@@ -124,6 +124,7 @@ static enum result verify_row(struct state_cursor *cursor)
     if (!cursor->db->holds_changes && !state_meta_has_slot(&cursor->db->meta, row->slot)) {
         return bad_row(cursor, "is left over: no database has that slot");
     }
+    cursor->read_bytes += state_db_row_bytes(row);
     cursor->totals.rows_count++;
     cursor->totals.rows_sum += checksum;
     return RESULT_OK;

@@ -171,6 +171,9 @@ enum result state_db_finish(struct state_db *db, const struct state_meta *meta,
     if (result == RESULT_OK) {
         result = state_db_put_meta(db, meta);
     }
+    if (result == RESULT_OK && db->needed_index != 0) {
+        result = state_db_put_needed_index(db);
+    }
     if (result == RESULT_OK && built_on != NULL) {
         result = state_db_put_built_on(db, *built_on);
     }

@@ -176,13 +176,14 @@ static enum result check_owner(struct search *search, struct state_db *db)
     return search->options == NULL ? RESULT_OK : state_db_check_identity(db, search->options);
 }
 
-static void take(struct search *search, struct state_part *part, const struct state_db *db)
+static enum result take(struct search *search, struct state_part *part, struct state_db *db)
 {
     char path[PATH_MAX];
     state_files_path(search->files, part, path);
     part->bytes = file_bytes(path);
     part->rows = db->totals.rows_count;
     part->layout = db->layout;
+    const enum result result = state_db_load_needed_index(db, &part->needed_index);
     push(search->files, part, db->meta.index);
     search->stamp = db->stamp;
     search->number = part->last;
@@ -190,6 +191,7 @@ static void take(struct search *search, struct state_part *part, const struct st
         keep_meta(search->files, &db->meta);
         search->complete_count = search->files->count;
     }
+    return result;
 }
 
 static enum result take_base(struct search *search)
@@ -204,7 +206,7 @@ static enum result take_base(struct search *search)
         result = sqlite_file_corrupt(&db.file, "it holds only incremental changes");
     }
     if (result == RESULT_OK) {
-        take(search, &base, &db);
+        result = take(search, &base, &db);
     }
     state_db_close(&db, false);
     return result;
@@ -220,7 +222,7 @@ static enum result try_changes(struct search *search, struct state_part *part, b
     }
     *is_taken = result == RESULT_OK && db.holds_changes && db.built_on == search->stamp;
     if (*is_taken) {
-        take(search, part, &db);
+        result = take(search, part, &db);
     }
     state_db_close(&db, false);
     return result;
@@ -242,6 +244,21 @@ static enum result follow(struct search *search)
     }
     files->stale_count = result == RESULT_OK ? stale_count : 0;
     return result;
+}
+
+/* The log cannot make up for a missing file if an older one was pruned. */
+static enum result check_pruned(const struct state_files *files)
+{
+    for (uint32_t i = 0; i < files->count; i++) {
+        if (files->parts[i].needed_index > files->meta.index) {
+            logger_log(LOGGER_ERROR,
+                       "a state file is missing in %s: the others end at index %" PRIu64
+                       ", and must reach index %" PRIu64 "; " STATE_DB_REMEDY_CORRUPT,
+                       files->directory, files->meta.index, files->parts[i].needed_index);
+            return RESULT_CORRUPT;
+        }
+    }
+    return RESULT_OK;
 }
 
 enum result state_files_open(struct state_files *files, const char *directory,
@@ -266,7 +283,7 @@ enum result state_files_open(struct state_files *files, const char *directory,
     while (result == RESULT_OK && files->count > search.complete_count) {
         note_stale(files, &files->parts[--files->count]);
     }
-    return result;
+    return result == RESULT_OK ? check_pruned(files) : result;
 }
 
 void state_files_close(struct state_files *files)

@@ -26,7 +26,9 @@ struct state_part {
     uint64_t last;
     uint64_t bytes;
     uint64_t rows;
-    uint64_t index;  /* of the snapshot that it leads to; 0: it is not the last file of one */
+    uint64_t index; /* of the snapshot that it leads to; 0: it is not the last file of one */
+    /* A pruned file (state_survey.h) lacks rows of the snapshots before this index; else 0. */
+    uint64_t needed_index;
     uint64_t serial; /* differs for all files that this process has had */
     uint64_t hash;   /* of the whole file, once it is_hashed */
     bool is_hashed;

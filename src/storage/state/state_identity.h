@@ -24,13 +24,22 @@ struct state_meta {
 };
 #define STATE_REPLICA_STATE_BYTES_MAX 4096
 
+/* How the state files use the disk. */
+struct state_space {
+    uint64_t files_bytes;
+    uint64_t live_bytes;    /* the estimated size after a merge of all files */
+    uint64_t claimed_bytes; /* the running merge will still write about this much */
+    uint64_t lacking_bytes; /* dead rows cannot be freed without this much more space; or 0 */
+    bool is_busy;           /* work is under way that may free space */
+};
+
 struct disk_reserve;
 
 struct state_store_options {
     const char *directory; /* locked by this process */
     const char *node_name;
     uint64_t node_id;
-    struct disk_reserve *reserve; /* given up when opening finds no room; NULL: none */
+    struct disk_reserve *reserve; /* released when the disk is full; NULL: none */
     uint64_t slack_bytes_max; /* of deleted data, or of changes, before all is merged; 0: 16 MiB */
     uint64_t memory_bytes;    /* of the process, of which a save takes a small part; 0: ample */
 };

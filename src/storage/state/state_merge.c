@@ -23,6 +23,7 @@ struct state_merge {
     uint32_t taken;     /* whose row was handed out last */
     uint32_t gone_slot; /* 0: none; no row of it in a source before gone_by counts */
     uint32_t gone_by;
+    struct slice kept; /* see state_merge_keep_only; or empty */
     struct buf value;
     struct source sources[];
 };
@@ -112,9 +113,37 @@ static enum result leave_taken(struct state_merge *merge)
     return result == RESULT_OK ? advance(merge, 0) : result;
 }
 
+struct state_merge_place state_merge_place(const struct state_merge *merge)
+{
+    const uint32_t taken = merge->taken;
+    const struct state_cursor *cursor = &merge->sources[taken].cursor;
+    const uint32_t child = first_child(merge, 0);
+    return (struct state_merge_place){
+        .source = taken,
+        .number = cursor->totals.rows_count - !cursor->is_value_pending,
+        .hides_older =
+            taken != 0 && ((is_at_row(merge, 0) && compare(merge, 0, taken) == 0) ||
+                           (child != NONE && compare(merge, merge->heap[child], taken) == 0))};
+}
+
+uint64_t state_merge_read_bytes(const struct state_merge *merge, uint32_t source)
+{
+    return merge->sources[source].cursor.read_bytes;
+}
+
+void state_merge_keep_only(struct state_merge *merge, struct slice bits)
+{
+    merge->kept = bits;
+}
+
 /* A slot's removal has an empty key, so it comes before all rows of the slot. */
 static bool counts(struct state_merge *merge, const struct state_row *row)
 {
+    if (merge->kept.size > 0) {
+        const struct slice bits = merge->kept;
+        const uint64_t number = state_merge_place(merge).number;
+        return number / 8 < bits.size && (bits.bytes[number / 8] >> number % 8 & 1) != 0;
+    }
     bool is_whole = !merge->sources[0].db.holds_changes;
     if (row->type == STATE_ROW_SLOT_REMOVED) {
         merge->gone_slot = row->slot;

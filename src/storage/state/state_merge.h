@@ -44,6 +44,20 @@ MUST_CHECK enum result state_merge_next(struct state_merge *merge, const struct 
 MUST_CHECK enum result state_merge_advance(struct state_merge *merge, const struct state_row **row,
                                            bool *is_dropped);
 
+/* Where the row that state_merge_advance has returned comes from. */
+struct state_merge_place {
+    uint32_t source;  /* the position among the merged parts */
+    uint64_t number;  /* of the row in that part, from 0 */
+    bool hides_older; /* an older part has a row with the same key */
+};
+struct state_merge_place state_merge_place(const struct state_merge *merge);
+
+/* The sum of state_db_row_bytes over the rows that were read from a part. */
+uint64_t state_merge_read_bytes(const struct state_merge *merge, uint32_t source);
+
+/* For a merge of one part: keeps row n if bit n % 8 of byte n / 8 is set. The bits are borrowed. */
+void state_merge_keep_only(struct state_merge *merge, struct slice bits);
+
 /* What the newest part leads to, and what the oldest is built on; NULL: it is the base. Borrowed.
  */
 const struct state_meta *state_merge_meta(const struct state_merge *merge);

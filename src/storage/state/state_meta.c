@@ -1,4 +1,5 @@
 /* state_meta.c -- the rows of meta: what a file leads to, and what it builds on. */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -136,6 +137,22 @@ enum result state_db_put_meta(struct state_db *db, const struct state_meta *meta
 enum result state_db_put_built_on(struct state_db *db, uint64_t stamp)
 {
     return put_row(db, META_BUILT_ON, &(struct state_meta){.state_hash = stamp}, &db->whole);
+}
+
+/* Older versions would refuse another table or row, but they ignore these fields. */
+enum result state_db_put_needed_index(struct state_db *db)
+{
+    char sql[96];
+    (void)snprintf(sql, sizeof(sql), "PRAGMA application_id = %d; PRAGMA user_version = %d",
+                   (int32_t)(db->needed_index >> 32), (int32_t)db->needed_index);
+    return sqlite_file_run(&db->file, sql, "write the header of");
+}
+
+enum result state_db_load_needed_index(struct state_db *db, uint64_t *index)
+{
+    static const char sql[] = "SELECT (application_id << 32) | (user_version & 0xffffffff)"
+                              " FROM pragma_application_id, pragma_user_version";
+    return sqlite_file_read_number(&db->file, sql, index);
 }
 
 static enum result decode_configuration(struct state_db *db, struct slice encoded,

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "storage/file/disk_reserve.h"
 #include "storage/file/file_copy.h"
 #include "storage/file/storage_fatal.h"
 #include "storage/state/state_members.h"
@@ -122,6 +123,8 @@ static enum result write_file(struct state_save *save, const struct state_meta *
     path_of(save, &part, true, path);
     save->written = mem_realloc(save->written, (save->written_count + 1) * sizeof(*save->written));
     save->written[save->written_count++] = part; /* From here on it is removed if need be. */
+    /* Only a snapshot lets the log and deleted keys return their space. */
+    disk_reserve_make_room(save->options->reserve, 2 * save->rows_bytes + STATE_DB_PAGE_BYTES);
     enum result result = state_db_create(&db, path, save->options, meta->layout, save->rows_bytes);
     if (result != RESULT_OK) {
         state_db_close(&db, false);
@@ -219,6 +222,7 @@ enum result state_save_end(struct state_save *save, const struct state_meta *met
     check(save, state_files_remove_stale(save->files));
     for (uint32_t i = 0; i < save->written_count; i++) {
         put_in_place(save, i);
+        state_tidy_note_saved(save->tidy, save->written[i].bytes);
     }
     add_written(save, meta);
     check(save, state_files_remove_stale(save->files)); /* what a whole save has replaced */

@@ -3,7 +3,7 @@
 
 #include "base/min_max.h"
 
-enum { STEP_BYTES = 1024 * 1024, ROW_OVERHEAD_BYTES = 40 };
+enum { STEP_BYTES = 1024 * 1024 };
 
 void state_scrub_stop(struct state_scrub *scrub)
 {
@@ -39,7 +39,7 @@ static void verify_some(struct state_scrub *scrub, struct state_files *files)
     struct state_cursor *cursor = &scrub->cursor;
     for (scrub->bytes = 0; result == RESULT_OK && cursor->is_at_row && scrub->bytes < STEP_BYTES;) {
         result = state_cursor_load_value(cursor);
-        scrub->bytes += cursor->row.key.size + cursor->row.value.size + ROW_OVERHEAD_BYTES;
+        scrub->bytes += state_db_row_bytes(&cursor->row);
         result = result == RESULT_OK ? state_cursor_next(cursor) : result;
     }
     buf_deinit(&scrub->value); /* The next step may be hours away. */

@@ -177,6 +177,15 @@ uint64_t state_store_backlog(const struct state_store *store)
     return backlog;
 }
 
+struct state_space state_store_review_space(struct state_store *store)
+{
+    worker_lock(store->worker);
+    const struct state_space space = store->space;
+    worker_unlock(store->worker);
+    worker_rouse(store->worker);
+    return space;
+}
+
 static void submit_copy(struct state_store *store, const char *path, bool merges)
 {
     ASSERT(!store->is_copying);

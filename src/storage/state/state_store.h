@@ -70,6 +70,9 @@ void state_store_begin_whole(struct state_store *store);
  * thread has gathered to be sorted, 64 MiB at most and one put more, does not count. */
 uint64_t state_store_backlog(const struct state_store *store);
 
+/* Returns the newest figures, and lets the thread check whether the free space has changed. */
+struct state_space state_store_review_space(struct state_store *store);
+
 /* Merges the state as of the last commit into one file, and gives that a second name, path, synced,
  * directory included; what a backup and a restore are given. Nobody may write to it:
  * the store goes on in the same file. Done in the thread, in steps, and later snapshots may end

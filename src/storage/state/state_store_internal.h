@@ -76,8 +76,9 @@ struct state_store {
     struct worker *worker;
     struct worker_job *spent; /* worked off, to be freed; loop thread only, as is the next */
     bool is_copying;
-    bool is_closing; /* under the worker's mutex, as are the next two */
+    bool is_closing; /* under the worker's mutex, as are the next three */
     uint64_t backlog;
+    struct state_space space;
     struct state_store_outcome outcome;
     struct state_reader *reader;
     struct row_thread row_threads[ROW_THREADS + URGENT_THREADS];

@@ -27,6 +27,9 @@ enum {
     /* While merging is behind, a save pays for this much of it, plus a multiple of its own size. */
     OWED_BYTES_MIN = 64 * 1024 * 1024,
     OWED_FACTOR = 4,
+    /* While disk space is short, a save pays up to this long for each file. Saves get smaller as
+     * the space shrinks (log_debt.h), so writes slow down until merging keeps up. */
+    SHORT_OF_SPACE_US = 1500 * 1000,
     /* Otherwise the thread rests this many times as long as a step has taken. */
     REST_FACTOR = 3,
     REST_MS_MAX = 100,
@@ -179,15 +182,36 @@ static void lower_backlog(struct state_store *store, const struct state_job *job
     worker_unlock(store->worker);
 }
 
+static uint64_t now_us(void)
+{
+    struct timespec now;
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+static void publish_space(struct state_store *store)
+{
+    const struct state_space space = state_tidy_space(&store->tidy);
+    worker_lock(store->worker);
+    store->space = space;
+    worker_unlock(store->worker);
+}
+
 /* Saves that follow each other without a pause must not put off merging for ever. They pay after
  * each file, because one long pause would look like a hung disk. */
 static void catch_up(struct state_store *store, uint64_t owed_bytes)
 {
+    const uint64_t begun_us = now_us();
     for (uint64_t bytes = 0;
          bytes < owed_bytes && !awaits_rewrite(store) && state_tidy_is_behind(&store->tidy) &&
          (state_readers_step(store) || state_tidy_step(&store->tidy));
          bytes += STATE_TIDY_STEP_BYTES) {
     }
+    while (!awaits_rewrite(store) &&
+           (double)(now_us() - begun_us) < SHORT_OF_SPACE_US * state_tidy_shortage(&store->tidy) &&
+           (state_readers_step(store) || state_tidy_step(&store->tidy))) {
+    }
+    publish_space(store);
 }
 
 /* The job stays here until its rows are written. */
@@ -372,23 +396,18 @@ void state_jobs_run(struct worker_job *first, void *context)
     }
 }
 
-static uint64_t now_us(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
 static bool tidy_some(struct state_store *store)
 {
     uint64_t begun_us = now_us();
     if (state_readers_step(store)) {
+        publish_space(store);
         return true;
     }
     if (awaits_rewrite(store)) {
         return false;
     }
     bool goes_on = state_tidy_step(&store->tidy);
+    publish_space(store);
     if (goes_on && !state_tidy_is_pressed(&store->tidy)) {
         worker_rest(store->worker,
                     (unsigned)min_u64((now_us() - begun_us) * REST_FACTOR / 1000, REST_MS_MAX));

@@ -1,14 +1,10 @@
 /* state_tidy.h -- few files, and none that is mostly of what is gone: merges parts of a state in
  * the background (private to storage).
  *
- * All become a new base once the changes have twice as many bytes as the base and the files twice
- * as many as the data, or once half of what the files hold is gone. So a row is written less than
- * twice for each time that it changes, data that only grows is written once, and room returns. In
- * between, when there are many changes, the newest are merged into one that is no smaller than the
- * one before it. "Many" is 16, or up to 64 if they are large.
- *
- * It is the state store's thread that does it, a bit at a time while it has nothing else to do.
- * Whatever comes in between, what is there is whole. Without room it waits for the next save.
+ * The state store's thread does this in steps, and state_choice.h decides what comes next. One
+ * rename completes each rewrite, so the state is whole after a crash at any point. Its output does
+ * not count against disk-free-min, and is discarded before the log would run out of space. Once
+ * writes are refused, a rewrite may also use the reserve.
  */
 #ifndef QUORUM_STORAGE_STATE_STATE_TIDY_H
 #define QUORUM_STORAGE_STATE_STATE_TIDY_H
@@ -17,7 +13,7 @@
 #include <stdint.h>
 
 #include "storage/state/state_files.h"
-#include "storage/state/state_merge.h"
+#include "storage/state/state_survey.h"
 
 /* Of rows, in one step. */
 enum { STATE_TIDY_STEP_BYTES = 1024 * 1024 };
@@ -26,12 +22,23 @@ struct state_tidy {
     struct state_files *files;
     const struct state_store_options *options;
     uint64_t gone_bytes; /* in the files, of what is no part of the state any more: an estimate */
-    uint64_t live_bytes; /* of the data, as last reported; 0: unknown */
-    bool is_resting;     /* there was no room, or a file could not be made */
+    uint64_t data_bytes; /* as the last save reported them; 0: unknown */
+    uint64_t live_bytes; /* the estimated size of the state in one file; 0: unknown */
+    uint64_t measured_bytes;      /* that size according to the last full merge or survey */
+    uint64_t measured_data_bytes; /* data_bytes at that time */
+    uint64_t unsurveyed_bytes;    /* about the most that can have died since the last survey */
+    uint64_t lacking_bytes;       /* see struct state_space */
+    bool is_resting;              /* nothing begins before the next save */
+    bool has_overrun;             /* a rewrite has run out of space since the last save */
+    struct state_survey survey;
     struct state_merge *merge; /* NULL: none is under way */
     uint32_t from;             /* the parts that it merges */
     uint32_t to;
-    uint64_t gone_before; /* of gone_bytes, what it leaves out */
+    const struct surveyed_file *pruned; /* NULL: it is a merge */
+    bool is_for_reader;
+    uint64_t expected_bytes; /* of its output */
+    uint64_t data_before;    /* data_bytes at its start, or at the survey's */
+    uint64_t gone_before;    /* of gone_bytes, what it leaves out */
     struct state_db out;
     struct state_part *obsolete; /* changes that the last merge took over, still to be removed */
     uint32_t obsolete_count;
@@ -54,8 +61,11 @@ void state_tidy_note_slots_gone(struct state_tidy *tidy, const uint32_t *slots, 
  * miss: removed rows that were larger than the average, and values that have become smaller. */
 void state_tidy_note_shrunk(struct state_tidy *tidy, uint32_t percent);
 
+/* A save has added a file of this size. */
+void state_tidy_note_saved(struct state_tidy *tidy, uint64_t bytes);
+
 /* A save has come, of about so much data (0: unknown). There may be room again. */
-void state_tidy_wake(struct state_tidy *tidy, uint64_t live_bytes);
+void state_tidy_wake(struct state_tidy *tidy, uint64_t data_bytes);
 
 /* Does a bit; returns whether there may be more to do. */
 bool state_tidy_step(struct state_tidy *tidy);
@@ -64,10 +74,15 @@ bool state_tidy_step(struct state_tidy *tidy);
  * read side by side, or the files of the last merge still take their space. */
 bool state_tidy_is_behind(const struct state_tidy *tidy);
 
+/* From 0 to 1: how close saves are to using up the free space before merging has returned any. */
+double state_tidy_shortage(const struct state_tidy *tidy);
+
+struct state_space state_tidy_space(const struct state_tidy *tidy);
+
 /* Whether merging is behind, or would fall behind or run out of disk space if it took its time. */
 bool state_tidy_is_pressed(const struct state_tidy *tidy);
 
-/* Whether the disk has as much space to spare as a background merge of the first parts needs. */
+/* Whether the disk has twice the space that a merge of the first parts needs. */
 bool state_tidy_has_room(const struct state_tidy *tidy, uint32_t count);
 
 /* One step towards making a base of the first parts, after the merge that is under way.

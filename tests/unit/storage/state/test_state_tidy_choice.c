@@ -48,8 +48,8 @@ static void end(void)
 /* The position of the first file of the merge that begins, or -1. */
 static int first_merged(void)
 {
-    state_tidy_wake(&tidy, tidy.live_bytes);
-    int from = state_tidy_step(&tidy) ? (int)tidy.from : -1;
+    state_tidy_wake(&tidy, tidy.data_bytes);
+    int from = state_tidy_step(&tidy) && tidy.merge != NULL ? (int)tidy.from : -1;
     state_tidy_stop(&tidy);
     CU_ASSERT_FALSE(small_exists(&fixture, "state.merged.part"));
     return from;
@@ -145,21 +145,23 @@ UNIT_TEST(state_tidy_choice, of_many_changes_the_newest_are_merged_up_to_a_large
     end();
 }
 
-UNIT_TEST(state_tidy_choice, without_twice_the_room_it_waits_for_the_next_save)
+UNIT_TEST(state_tidy_choice, a_merge_needs_room_for_the_live_data_and_an_allowance)
 {
     begin(1);
     options.slack_bytes_max = 10;
     files.parts[0].bytes = 100;
     files.parts[1].bytes = 900;
     CU_ASSERT_FALSE(state_tidy_step(&tidy)); /* No row was read yet. */
-    call_faults_set_free_bytes(1999);
+    call_faults_set_free_bytes(1039);
     CU_ASSERT_EQUAL(first_merged(), -1);
-    call_faults_set_free_bytes(2000);
-    CU_ASSERT_FALSE(state_tidy_step(&tidy));
+    call_faults_set_free_bytes(1040);
     CU_ASSERT_EQUAL(first_merged(), 0);
     state_tidy_note_live(&tidy, 0, 600); /* What is gone needs no room. */
     state_tidy_wake(&tidy, 0);
-    call_faults_set_free_bytes(1200);
+    call_faults_set_free_bytes(640);
+    CU_ASSERT_EQUAL(first_merged(), 0);
+    state_tidy_wake(&tidy, 80); /* Neither do overwritten rows. */
+    call_faults_set_free_bytes(130);
     CU_ASSERT_EQUAL(first_merged(), 0);
     call_faults_arm((struct call_fault){.calls = "statvfs", .error = EIO});
     CU_ASSERT_EQUAL(first_merged(), -1);
@@ -246,7 +248,7 @@ UNIT_TEST(state_tidy_choice, a_small_process_has_too_many_files_once_they_can_be
     CU_ASSERT_FALSE(state_tidy_is_behind(&tidy));
     options.memory_bytes = 1;
     CU_ASSERT(state_tidy_is_behind(&tidy));
-    state_tidy_wake(&tidy, tidy.live_bytes);
+    state_tidy_wake(&tidy, tidy.data_bytes);
     while (state_tidy_is_behind(&tidy) && state_tidy_step(&tidy)) {
     }
     CU_ASSERT(files.count <= MANY);

@@ -1,0 +1,36 @@
+/* snapshot_backup.c -- the progress of the client that reads a backup: see snapshot.h. */
+#include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
+
+void snapshot_send_read_for_backup(struct replica *replica, uint64_t offset, uint32_t bytes)
+{
+    struct backup *backup = &replica->send->backup;
+    backup->read_offset = offset;
+    backup->read_bytes = bytes;
+    /* Not ordered here: clients are served behind the turn, too, when its orders have been taken.
+     */
+    backup->read = BACKUP_READ_WANTED;
+    replica->has_new_requests = true;
+}
+
+void snapshot_send_note_served(struct replica *replica)
+{
+    struct backup *backup = &replica->send->backup;
+    uint64_t end = backup->read_offset + backup->read_bytes;
+    if (backup->read_offset <= backup->served_bytes && end > backup->served_bytes) {
+        backup->served_bytes = end;
+        if (end == backup->snapshot.bytes) {
+            replica->send->backup_wall_ms = replica->wall_ms;
+        }
+    }
+}
+
+int64_t snapshot_send_last_backup_ms(const struct replica *replica)
+{
+    return replica->send->backup_wall_ms;
+}
+
+struct backup *snapshot_send_backup(struct replica *replica)
+{
+    return &replica->send->backup;
+}

@@ -1,0 +1,234 @@
+"""A disk of the recommended size never fills, and a full one recovers when keys are deleted."""
+
+import itertools
+import os
+import random
+import re
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lib.cluster import Cluster, Error, eventually, quorumctl, released_build, wait_until
+from lib.disks import Disk
+
+MB = 1 << 20
+# With these, 50 MB take the place of the manual's 400 MB.
+SMALL = ["--snapshot-log-bytes=8mb", "--wal-max-bytes=512kb", "--disk-reserve=8mb", "--disk-free-min=8mb"]
+COLD = ["--maxmemory=64mb", "--maxdata=10gb"]
+# On a busy machine, a delayed write must not time out: the thread that merges has a low priority.
+PATIENT = ["--request-timeout=30000"]
+
+
+def long(*values):
+    return pytest.param(*values, marks=pytest.mark.long)
+
+
+class Strings:
+    def __init__(self, size):
+        self.size = size + 40  # on disk
+        self.noise = os.urandom(size)
+
+    def value(self, key, lap):
+        return (b"%d %d " % (key, lap) + self.noise)[:len(self.noise)]
+
+    def write(self, key, lap):
+        return "SET", key, self.value(key, lap)
+
+    def read(self, key):
+        return "GET", key
+
+
+class Hashes(Strings):
+    def __init__(self, fields):
+        super().__init__(200)
+        self.size, self.fields = fields * 210, fields
+
+    def write(self, key, lap):
+        value = self.value(key, lap)
+        return "HSET", key, *(word for field in range(self.fields) for word in (field, value))
+
+    def read(self, key):
+        return "HGET", key, self.fields - 1
+
+
+KINDS = {"small": Strings(150), "medium": Strings(8000), "large": Strings(3 * MB),
+         "hashes": Hashes(20), "large-hashes": Hashes(3000)}
+
+
+def batches(kind, keys):
+    keys = iter(keys)
+    while batch := list(itertools.islice(keys, MB // kind.size + 1)):
+        yield batch
+
+
+def errors_of(client, commands):
+    return [reply for reply in client.pipeline(commands) if isinstance(reply, Error)]
+
+
+def assert_values(node, kind, keys, lap):
+    with node.client() as client:
+        for batch in batches(kind, keys):
+            assert client.pipeline(map(kind.read, batch)) == [kind.value(key, lap) for key in batch]
+
+
+def back_up(cluster, path):
+    done = cluster.control("backup", path, "--force")
+    assert done.returncode == 0, done.stderr
+    return done.stderr
+
+
+def assert_restores(cluster, path, kind, keys):
+    with Cluster(cluster.build) as target:
+        done = quorumctl(cluster.build, "export", path.with_suffix(".rdb"), "--from", path, "--force")
+        assert done.returncode == 0, done.stderr
+        done = target.control("import", path.with_suffix(".rdb"))
+        assert done.returncode == 0, done.stderr
+        assert_values(target.running(), kind, keys, 0)
+
+
+def is_low(node):
+    return node.info("persistence")["disk_is_low"] == "1"
+
+
+def fill(cluster, kind):
+    """Writes new keys until all disks of a shard stay full, and returns the keys."""
+    written, new = [], batches(kind, itertools.count())
+
+    def write_until_refused():
+        with cluster.leader().client() as client:
+            for batch in new:
+                replies = client.pipeline(kind.write(key, 0) for key in batch)
+                written.extend(key for key, reply in zip(batch, replies) if not isinstance(reply, Error))
+                if errors := [reply for reply in replies if isinstance(reply, Error)]:
+                    assert errors[0].startswith("DISKFULL"), errors[0]
+                    break
+        for node in cluster.nodes:
+            eventually("a snapshot fits", lambda it=node: it.ask("SAVE"))
+        return any(all(map(is_low, shard)) for shard in cluster.shards)
+    wait_until("the disks are full", write_until_refused, seconds=200)
+    return written
+
+
+def await_writes(cluster):
+    wait_until("no disk is low", lambda: not any(map(is_low, cluster.nodes)), seconds=120)
+    for shard in range(len(cluster.shards)):
+        eventually("writes resume", lambda at=shard: cluster.running().ask("SET", cluster.key_in(at), 1))
+
+
+@pytest.mark.one_topology(1, "the cases name their topology")
+@pytest.mark.parametrize(("sizes", "name", "megabytes", "laps", "options"), [
+    ([1], "medium", 30, 9, SMALL),
+    long([1], "medium", 100, 50, []),
+    long([1], "medium", 100, 50, COLD),
+    long([1], "medium", 600, 10, COLD),
+    long([1], "small", 30, 10, SMALL),
+    long([1], "large", 100, 15, SMALL),
+    long([1], "hashes", 40, 10, SMALL + COLD),
+    long([1], "large-hashes", 40, 10, SMALL),
+    long([3], "medium", 50, 15, SMALL),
+    long([1, 1, 1], "medium", 40, 12, SMALL + COLD),
+])
+def test_overwrites_never_fill_a_disk_of_the_recommended_size(build, tmp_path, sizes, name, megabytes, laps, options):
+    kind = KINDS[name]
+    cluster = Cluster(build, len(sizes), sizes, options + PATIENT)
+    for node in cluster.nodes:
+        Disk(node, 5 * megabytes + (50 if SMALL[0] in options else 400))
+    keys = list(range(len(sizes) * megabytes * MB // kind.size))
+    with cluster, cluster.client() as client, ThreadPoolExecutor(1) as pool:
+        backups = []
+        for lap in range(laps):
+            random.Random(lap).shuffle(keys)
+            for batch in batches(kind, keys):
+                assert not errors_of(client, (kind.write(key, lap) for key in batch))
+            if lap % 8 == 1:  # Each backup merges, so frequent ones would hide a lack of merges.
+                backups.append(pool.submit(back_up, cluster, tmp_path / "backup.db"))
+        for backup in backups:
+            backup.result()
+        assert not any("disk space is low" in node.log() for node in cluster.nodes)
+        cluster.running().restart()
+        assert_values(cluster.running(), kind, keys, laps - 1)
+
+
+@pytest.mark.one_topology(1, "the cases name their topology")
+@pytest.mark.parametrize(("sizes", "name", "megabytes", "options"), [
+    ([1], "medium", 100, SMALL + COLD),
+    long([1, 1, 1], "medium", 100, SMALL),
+    long([3], "medium", 120, SMALL),
+    long([3], "medium", 500, COLD),
+    long([1], "medium", 1500, []),
+    long([1], "small", 150, SMALL),
+    long([1], "large", 600, COLD),
+    long([1], "hashes", 150, SMALL + COLD),
+    long([1], "large-hashes", 150, SMALL),
+])
+def test_a_full_disk_serves_a_backup_and_recovers_after_deletions(build, tmp_path, sizes, name, megabytes, options):
+    kind = KINDS[name]
+    cluster = Cluster(build, len(sizes), sizes, options + PATIENT)
+    disks = [Disk(node, megabytes) for node in cluster.nodes]
+    with cluster, cluster.client() as client:
+        keys = fill(cluster, kind)
+        assert "no disk space to merge" in back_up(cluster, tmp_path / "backup.db")
+        if megabytes <= 100:  # Restoring the larger ones would take most of the time.
+            assert_restores(cluster, tmp_path / "backup.db", kind, keys)
+        for batch in batches(kind, keys[::3]):  # Too few for a merge of all files to fit.
+            assert not errors_of(client, (("DEL", key) for key in batch))
+        await_writes(cluster)
+        deleted_bytes = len(keys[::3]) * kind.size // len(sizes)
+        # The last third may wait, because it is no more than half of the space that is free by then.
+        wait_until("the space is back", lambda: all(disk.free_bytes() > 0.6 * deleted_bytes for disk in disks),
+                   seconds=120)
+        for node in cluster.nodes:
+            node.kill()
+            node.restart()
+        assert_values(cluster.running(), kind, keys[1::3] + keys[2::3], 0)
+        assert cluster.running().ask("DBSIZE") == len(keys) - len(keys[::3]) + len(sizes)
+
+
+@pytest.mark.one_topology(1, "each node watches its own disk")
+def test_a_node_warns_early_and_names_the_missing_space(build):
+    cluster, kind = Cluster(build, options=SMALL + PATIENT), KINDS["medium"]
+    node = cluster.nodes[0]
+    disk = Disk(node, 200)
+    with cluster, cluster.client() as client:
+        assert not errors_of(client, (kind.write(key, 0) for key in range(2500)))
+        client.ask("SAVE")
+        assert node.info()["disk_shortfall_bytes"] == "0"
+        disk.fill(35 * MB)
+        node.wait_for_log("is running out. Add at least")
+        assert int(node.info()["disk_shortfall_bytes"]) > 0 and not is_low(node)
+        assert "enlarge the file system by at least" in cluster.control("doctor").stdout
+        filler = disk.fill(2 * MB)
+        node.wait_for_log("To resume writes, add")
+        assert int(node.info()["disk_missing_bytes"]) > 0
+        assert "Run quorumctl backup" in node.text("QUORUM", "BACKUP", "BEGIN")
+        named = int(re.findall(r"To resume writes, add (\d+) MB", node.log())[-1])
+        os.truncate(filler, filler.stat().st_size - (named + 1) * MB)
+        await_writes(cluster)
+
+
+@pytest.mark.one_topology(1, "each node frees its own disk")
+@pytest.mark.parametrize(("size", "megabytes", "disk", "options"), [
+    (1, 30, 150, SMALL), long(1, 100, 900, []), long(1, 300, 1900, COLD), long(3, 40, 250, SMALL + COLD)])
+def test_a_disk_that_version_0_5_has_filled_recovers_after_the_upgrade(build, size, megabytes, disk, options):
+    if (old := released_build("680aa60e")) is None:
+        pytest.skip("the release is not in this clone's history")
+    cluster, kind = Cluster(old, 1, size, options), KINDS["medium"]
+    disks = [Disk(node, disk) for node in cluster.nodes]
+    keys = range(megabytes * MB // kind.size)
+    with cluster:
+        with cluster.client() as client:
+            assert any(errors_of(client, (kind.write(key, 0) for key in batch))
+                       for batch in batches(kind, list(keys) * 30))
+        wait_until("a disk is low", lambda: any(map(is_low, cluster.nodes)))
+        for node, its_disk in zip(cluster.nodes, disks):
+            node.kill()
+            # Under a faster load, the log takes the reserve and the last byte.
+            (its_disk.path / "reserve").unlink(missing_ok=True)
+            if its_disk.free_bytes() > 0:
+                its_disk.fill(0)
+            node.binary = build / "quorum"
+            node.start()
+        for node in cluster.nodes:
+            node.wait_ready()
+        await_writes(cluster)
+        assert_values(cluster.running(), kind, keys, 0)

@@ -1,0 +1,38 @@
+"""disks.py -- gives a node a disk of a chosen size, which outlasts its restarts."""
+
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from .cluster import DIES_WITH_PARENT, Node
+
+
+class Disk:
+    """A tmpfs at the data directory of a node that has not started. It ends with the cluster.
+
+    A helper process keeps the mount namespace, and 'path' leads into it.
+    """
+
+    def __init__(self, node: Node, megabytes: int) -> None:
+        if subprocess.run(["unshare", "-rm", "true"], check=False).returncode != 0:
+            pytest.skip("a small disk cannot be mounted; run as root, and give a container --privileged")
+        node.data.mkdir()
+        mount = f'mount -t tmpfs -o size={megabytes}m,mode=700 disk "$0" && echo mounted && exec cat'
+        keeper = node.cluster.cleanup.enter_context(subprocess.Popen(
+            ["unshare", "-rm", "sh", "-c", mount, node.data], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        assert keeper.stdout and keeper.stdout.readline() == b"mounted\n"
+        node.wrapper = ["nsenter", f"--target={keeper.pid}", "--user", "--mount", "--preserve-credentials",
+                        *DIES_WITH_PARENT]
+        self.path = Path(f"/proc/{keeper.pid}/root{node.data}")
+
+    def free_bytes(self) -> int:
+        return shutil.disk_usage(self.path).free
+
+    def fill(self, left_bytes: int) -> Path:
+        """Takes the free space as another program would, and returns the file."""
+        with (self.path / "filler").open("ab") as filler:
+            os.posix_fallocate(filler.fileno(), filler.tell(), self.free_bytes() - left_bytes)
+        return self.path / "filler"
