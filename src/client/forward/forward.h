@@ -57,9 +57,10 @@ struct forward_tries {
     uint64_t excused_ms; /* the time that busy links and long commands have cost them */
     uint32_t count;
     uint32_t conflicts;
-    bool must_queue;  /* for locks */
-    bool must_share;  /* it takes shared locks even if it reads, or has one shard */
-    bool is_separate; /* from the runs of other clients */
+    bool must_queue;   /* for locks */
+    bool must_share;   /* it takes shared locks even if it reads, or has one shard */
+    bool is_separate;  /* from the runs of other clients */
+    bool was_deferred; /* with shared locks: see cut_item.needs_own_commit */
     bool has_home;
     bool has_old_slot;
     uint32_t home;         /* of a shared lock that it has met */

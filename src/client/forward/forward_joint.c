@@ -181,6 +181,16 @@ static void send_first_calls(struct joint *joint)
     buf_deinit(&fields.commands);
 }
 
+static void note_permissions(struct joint *joint, const struct run *run)
+{
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        if ((run->shares[i]->flags & CALL_IS_PERMITTED) != 0 &&
+            (joint->definitions == 0 || run->definitions.version < joint->definitions)) {
+            joint->definitions = run->definitions.version + 1;
+        }
+    }
+}
+
 void joint_start(struct executor *executor, struct joint_member *members, uint32_t count)
 {
     struct forwarder *forwarder = executor->forwarder;
@@ -206,6 +216,7 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
     for (uint32_t i = 0; i < count; i++) {
         struct run *run = members[i].run;
         run->merged.joint = joint;
+        note_permissions(joint, run);
         /* Waiting for its turn does not count against request-timeout while joints commit. */
         if (run->session->forwarding->tries.count == 1) {
             struct forwarding *forwarding = run->session->forwarding;
@@ -231,7 +242,8 @@ static void decide(struct joint *joint)
     struct buf *finish = &joint->executor->forwarder->scratch;
     struct buf participants = {0};
     struct call call = {.kind = CALL_RUN,
-                        .flags = CALL_IS_SHARED | CALL_IS_BOUNDED | CALL_HAS_CLOCK};
+                        .flags = CALL_IS_SHARED | CALL_IS_BOUNDED | CALL_HAS_CLOCK,
+                        .definitions = joint->definitions};
     for (const struct joint_share *share = joint->shares;
          share < joint->shares + joint->shares_count; share++) {
         call.token = max_u64(call.token, calls_answer(share->lock)->token + 1);

@@ -44,6 +44,7 @@ struct joint {
     bool queues;
     uint32_t home;
     uint32_t awaited;
+    uint64_t definitions; /* for the decision: the oldest of its parts with CALL_IS_PERMITTED */
     uint64_t begun_ms;
     uint64_t locked_ms;
     uint64_t deadline_ms;

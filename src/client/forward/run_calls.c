@@ -157,7 +157,8 @@ void run_lock(struct run *run, struct share *share)
     if (run_is_lent(run) && share == run->shares[0]) { /* a resent script must not run again */
         run_add_number(run, &call);
     }
-    if (cold_limit_maxdata(run->replica) != 0 && !run->is_read && !run_is_lent(run)) {
+    if ((share->can_amplify || cold_limit_maxdata(run->replica) != 0) && !run->is_read &&
+        !run_is_lent(run)) {
         /* The shares of a command such as LMOVE are not known before its keys are locked. */
         call.effects = buf_size(&share->commands) == 0 && !run->is_exec && !run->is_pipeline
                            ? forward_item_command(run->session->forwarding, 0)

@@ -90,6 +90,7 @@ void run_commit_decide(struct run *run)
     const struct share *home = run->shares[0];
     struct buf *finish = &run->session->executor->forwarder->scratch;
     struct buf participants = {0};
+    bool has_permitted = false;
     for (uint32_t i = 0; i < run->shares_count; i++) {
         const struct open_call *lock = run->shares[i]->first;
         ASSERT(lock == NULL ? i == 0 : calls_answer(lock)->outcome == CALL_DONE);
@@ -97,6 +98,7 @@ void run_commit_decide(struct run *run)
     for (uint32_t i = 1; i < run->shares_count; i++) {
         if (has_work(run, run->shares[i])) {
             const struct call call = finish_call_of(run, run->shares[i]);
+            has_permitted |= (call.flags & CALL_IS_PERMITTED) != 0;
             buf_clear(finish);
             call_encode(&call, finish);
             bytes_put_varint(&participants, run->shares[i]->shard);
@@ -112,7 +114,7 @@ void run_commit_decide(struct run *run)
         call.commands = run->is_read ? slice_of(NULL, 0) : buf_slice(&home->commands);
         call.effects = buf_slice(&home->effects);
         /* The members of a group may have arrived after the shards checked the LOCK. */
-        const bool needs_current = run->definitions.drops_documents ||
+        const bool needs_current = has_permitted || run->definitions.drops_documents ||
                                    run->definitions.lends_catalog || run_has_members(run);
         call.definitions = needs_current ? run->definitions.version + 1 : 0;
     }

@@ -10,6 +10,7 @@
 #include "client/auth/login.h"
 #include "client/forward/run_lend.h"
 #include "command/acl/acl_user.h"
+#include "command/command_search.h"
 #include "command/command_slots.h"
 #include "replica/shard/definitions.h"
 
@@ -27,6 +28,7 @@ struct item_survey {
     struct cut_item item;
     uint32_t place;
     bool needs_lending;
+    bool is_denied;
     bool is_unreachable;
     bool has_old_slot;
 };
@@ -52,6 +54,7 @@ static uint32_t survey_keys(const struct run *run, struct item_survey *survey,
         place = run_join_places(place, shard);
     }
     survey->item.has_script |= is_wide;
+    survey->item.needs_own_commit |= is_wide || command_names_index_and_keys(command);
     survey->item.is_lendable &= place != PLACE_ANY || is_wide || command->id == COMMAND_PUBLISH;
     survey->needs_lending |= place == PLACE_SEVERAL && command->across != ACROSS_SPLIT;
     return place;
@@ -87,7 +90,8 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
         }
         (void)survey_keys(run, survey, part, &executor->forwarder->parts);
         survey->item.is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
-        survey->item.is_lendable &= is_allowed(run, part, &executor->forwarder->parts);
+        survey->is_denied |= !is_allowed(run, part, &executor->forwarder->parts);
+        survey->item.is_lendable &= !survey->is_denied;
     }
     if (is_whole && survey->place != PLACE_SEVERAL) {
         survey->item.is_read = false;
@@ -108,14 +112,14 @@ static enum item_kind survey_command(const struct run *run, struct item_survey *
     if (run_is_definition(command) || command->across == ACROSS_FIRST_SHARD) {
         survey->place = survey->item.shard = SHARD_FIRST;
         survey->item.is_lendable = false;
+        survey->item.needs_own_commit = true;
         return ITEM_WHOLE;
     }
+    survey->is_denied = !is_allowed(run, command, arguments);
     if (survey_keys(run, survey, command, arguments) != PLACE_SEVERAL) {
         return ITEM_WHOLE;
     }
-    return !is_allowed(run, command, arguments) ? ITEM_ALONE
-           : survey->needs_lending              ? ITEM_LENT
-                                                : ITEM_SPLIT;
+    return survey->is_denied ? ITEM_ALONE : survey->needs_lending ? ITEM_LENT : ITEM_SPLIT;
 }
 
 static struct item_survey survey_item(const struct run *run, size_t at)
@@ -143,6 +147,9 @@ static struct item_survey survey_item(const struct run *run, size_t at)
         survey.item.shard = (uint8_t)run_default_shard(run, item);
         survey.is_unreachable = calls_is_shard_down(run->replica, survey.item.shard);
     }
+    survey.item.needs_own_commit =
+        kind == ITEM_WHOLE &&
+        (survey.item.needs_own_commit || survey.is_denied || run_tries(run)->was_deferred);
     survey.item.kind = (uint8_t)kind;
     survey.item.is_spread = survey.place == PLACE_SEVERAL;
     survey.item.claims_end = (uint32_t)buf_size(&executor->forwarder->claims);
@@ -196,7 +203,8 @@ static struct prefixes begin_prefixes(const struct run *run)
         }
     } else if (run->has_rounds) {
         spread_max = forwarding->run_limit < SPREAD_COMMANDS_MIN ? 1 : forwarding->run_limit;
-        prefixes.lent.count_max = (uint32_t)min_u64(spread_max, forwarding->lent_limit);
+        prefixes.lent.count_max = /* lending needs current users too */
+            tries->was_deferred ? 0 : (uint32_t)min_u64(spread_max, forwarding->lent_limit);
     } else if (forwarding->run_limit >= SPREAD_COMMANDS_MIN && !tries->must_queue) {
         spread_max = (uint32_t)min_u64(forwarding->run_limit, SHORT_COMMANDS_MAX);
     }
@@ -213,9 +221,9 @@ static bool grow_prefixes(const struct run *run, struct prefixes *prefixes, cons
     const bool is_alone = runs_alone(queued);
     const bool is_whole = item->kind == ITEM_WHOLE && (!is_alone || item == first);
     const bool is_unordered = run->session->routing == FORWARD_UNORDERED;
-    const bool is_independent = is_unordered
-                                    ? is_whole || (item->kind == ITEM_SPLIT && item == first)
-                                    : (is_whole || item->kind == ITEM_SPLIT) && !item->has_script;
+    const bool is_independent =
+        is_unordered ? is_whole || (item->kind == ITEM_SPLIT && item == first)
+                     : (is_whole || item->kind == ITEM_SPLIT) && !item->needs_own_commit;
     bool grows = grow(&prefixes->local, is_whole && item->shard == first->shard);
     grows |= grow(&prefixes->independent, is_independent);
     grows |=

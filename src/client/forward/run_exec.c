@@ -20,6 +20,7 @@ struct survey {
     uint32_t home;
     bool needs_lending;
     bool has_definitions;
+    bool needs_first;
     bool uses_new_definitions; /* outside shard 0 */
 };
 
@@ -74,6 +75,7 @@ static struct survey survey_parts(struct run *run, struct slice commands)
             (place == PLACE_SEVERAL && part->across != ACROSS_SPLIT) || command_is_query(part);
         survey.has_definitions |=
             definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD;
+        survey.needs_first |= run_define_needs_first(run, part);
         run_catalog_survey(run, part, arguments);
         survey.needs_lending |= run_catalog_needs_lending(run);
         run->claims_all |= run_concerns_all_shards(run, part, arguments);
@@ -307,6 +309,10 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
     if (run->claims_all || survey.home == PLACE_ANY) {
         survey.home = choose_home(run, item, survey.place, is_lent);
     }
+    /* The definitions could change between the commit and a FINISH. A number fixes the home. */
+    if (survey.needs_first && item->number == 0 && !item->is_confined) {
+        survey.home = SHARD_FIRST;
+    }
     const bool is_spread = run_join_places(survey.place, survey.home) == PLACE_SEVERAL;
     if (survey.home != PLACE_ANY) {
         (void)run_share(run, survey.home);
@@ -325,7 +331,13 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
     }
     (void)add_watches(run, arguments->slices[1], NULL);
     for (uint32_t i = 0; i < run->shares_count; i++) {
-        (void)wrap_share(run, run->shares[i], arguments);
+        struct share *share = run->shares[i];
+        /* Scripts and the commands for indexes check further permissions while they run. */
+        if (wrap_share(run, share, arguments) && i > 0 && run->planning.needs_user &&
+            (run_is_lent(run) || !run->planning.has_scripts) &&
+            !(run->planning.uses_catalog && share->shard == SHARD_FIRST)) {
+            share->flags |= CALL_IS_PERMITTED;
+        }
     }
     if (run_is_lent(run)) {
         run_lend_widen(run);

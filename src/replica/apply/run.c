@@ -11,6 +11,7 @@
 #include "replica/apply/retries.h"
 #include "replica/apply/script_permit.h"
 #include "replica/apply/work.h"
+#include "replica/call/calls.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
@@ -56,7 +57,7 @@ void run_begin(struct replica *replica, struct applied_command *command, struct 
     run->clock = &replica->script_clock;
     script_engine_set_level(run->scripts, keyspace_level(run->keyspace));
     run->users = replica->users;
-    run->user = run_find_user(replica);
+    run->user = command->is_call && calls_is_permitted(replica) ? NULL : run_find_user(replica);
     replica->audience.begin_command(replica->audience.context, command);
 }
 

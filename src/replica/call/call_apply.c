@@ -171,7 +171,7 @@ static void raise_token(struct replica *replica, const struct applied_call *appl
 static void run_commands(struct replica *replica, struct applied_call *applied)
 {
     struct bytes_reader reader = bytes_reader_of(applied->entry.call.commands);
-    replica->calls->running.flags = applied->entry.call.flags;
+    replica->calls->running.flags = replica->calls->applied_flags = applied->entry.call.flags;
     replica->calls->applied_client = applied->entry.call.client;
     while (bytes_left(&reader) > 0 && !replica->work->is_ending) {
         prefetch_if_due(replica, &reader, &replica->calls->ahead);

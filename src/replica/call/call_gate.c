@@ -149,3 +149,9 @@ bool call_gate_defers(struct replica *replica, const struct call_origin *origin,
     }
     return !call_answers_reserve(replica, &(struct call_name){*origin, call->number}, weight);
 }
+
+bool calls_is_permitted(const struct replica *replica)
+{
+    return (replica->calls->applied_flags & CALL_IS_PERMITTED) != 0 &&
+           keyspace_level(replica->keyspace) >= LEVEL_LIMITS_AT_LOCK;
+}

@@ -151,6 +151,8 @@ bool calls_are_hiding_string(const struct replica *replica);
 
 /* The client of the call whose commands or effects are being applied; else 0. */
 uint64_t calls_applied_client(const struct replica *replica);
+/* While a call's commands are applied: whether CALL_IS_PERMITTED exempts them from ACL checks. */
+bool calls_is_permitted(const struct replica *replica);
 /* The node that has sent the call whose commands are being applied; else 0. */
 uint64_t calls_applied_node(const struct replica *replica);
 

@@ -72,6 +72,7 @@ struct calls {
     struct locks locks;
     struct call_table decisions;
     uint64_t applied_client;
+    uint32_t applied_flags;     /* of the last call or part that the log has begun */
     uint64_t entry_reply_bytes; /* of the entry's calls so far, as far as all nodes count alike */
     bool has_new_token;         /* the entry has raised the shard's token_offset */
 

@@ -4,9 +4,13 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "command/admin/cluster_options.h"
+#include "command/command_growth.h"
+#include "command/command_support.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_limits.h"
+#include "replica/apply/exec_entry.h"
 #include "replica/apply/metering.h"
+#include "replica/apply/run.h"
 #include "replica/call/calls_internal.h"
 
 enum field {
@@ -18,6 +22,7 @@ enum field {
     FIELD_GROWTH_BYTES_MAX,
     FIELD_HAS_MAXDATA,
     FIELD_VALUES_RULE,
+    FIELD_RESERVED_BYTES,
     FIELDS,
 };
 
@@ -26,6 +31,8 @@ enum {
     /* A deduction rewrites the other locks, so a share may add this much beyond its own size
      * without one. Part of the replicated behaviour. */
     UNDEDUCTED_BYTES = 128 * 1024,
+    /* Any transaction may add this much, whatever its room. */
+    UNRESERVED_BYTES = 16 * 1024,
 };
 
 static bool has_limits(const struct lock *lock)
@@ -67,9 +74,45 @@ struct slice lock_limits_attach(struct replica *replica, const struct call_entry
     return buf_slice(out);
 }
 
-bool lock_limits_divide_memory(const struct lock *lock)
+uint64_t lock_limits_reserved_bytes(const struct lock *lock)
 {
-    return has_limits(lock) && lock->granted_ms != 0 && !lock_is_shared(lock);
+    return has_limits(lock) ? get_field(lock, FIELD_RESERVED_BYTES) : 0;
+}
+
+/* The share is one EXEC, or plain commands. */
+static uint64_t estimate_growth(struct keyspace *keyspace, struct slice share)
+{
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(share);
+    uint64_t largest = share.size;
+    uint64_t sum = 0;
+    while (sum < COMMAND_GROWTH_UNKNOWN && bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &arguments) == RESULT_OK) {
+        const struct command *command = command_lookup_words(arguments.slices, arguments.count);
+        if (exec_is_entry(&arguments)) {
+            reader = bytes_reader_of(arguments.slices[2]);
+        } else if (command != NULL && command_level(command) <= keyspace_level(keyspace) &&
+                   command_accepts_count(command, arguments.count)) {
+            struct command_context context = run_context(command, &arguments, NULL, NULL);
+            context.keyspace = keyspace;
+            const uint64_t bytes = command_estimate_growth(&context, largest);
+            largest = max_u64(largest, bytes);
+            sum += bytes;
+        }
+    }
+    command_arguments_deinit(&arguments);
+    return sum;
+}
+
+/* Returns the room of an exclusive lock. */
+static uint64_t reserve(const struct replica *replica, struct lock *lock, uint64_t free_bytes)
+{
+    const struct locks *locks = &replica->calls->locks;
+    const uint64_t room = max_u64(minus_u64(free_bytes, locks->reserved_bytes),
+                                  free_bytes / (locks->reserving_count + 1));
+    const uint64_t growth = estimate_growth(replica->keyspace, lock->call.effects);
+    set_field(lock, FIELD_RESERVED_BYTES, growth > UNRESERVED_BYTES ? min_u64(growth, room) : 0);
+    return room;
 }
 
 void lock_limits_decide(const struct replica *replica, struct lock *lock)
@@ -81,8 +124,7 @@ void lock_limits_decide(const struct replica *replica, struct lock *lock)
     const uint64_t room = metering_entry_room(replica);
     const bool is_divided = room != UINT64_MAX && !lock_is_shared(lock);
     set_field(lock, FIELD_IS_OVERRUN, metering_is_overrun(replica));
-    set_field(lock, FIELD_ROOM_BYTES,
-              is_divided ? room / replica->calls->locks.dividing_count : room);
+    set_field(lock, FIELD_ROOM_BYTES, is_divided ? reserve(replica, lock, room) : room);
     set_field(lock, FIELD_STRING_BYTES_MAX, replica->metering->string_bytes_max);
     set_field(lock, FIELD_VALUES_RULE, replica->metering->values_rule);
     set_field(lock, FIELD_STEPS_MAX, budgets->steps_max);

@@ -7,8 +7,9 @@
  * nothing, and its share runs without memory or disk limits, as it does in a restore.
  *
  * Many locks must not each use all free memory. The shared locks of one home run in a fixed order,
- * so a share's growth is deducted from the later ones. Exclusive locks run in any order, so the
- * n-th of those that are held at once gets 1/n of the free memory.
+ * so a share's growth is deducted from the later ones. Exclusive locks run in any order, so one
+ * whose commands may add much reserves that memory (command/command_growth.h). A later one gets the
+ * rest. Estimates can be too high, so beside n reservations it gets at least 1/(n+1) of the memory.
  *
  * The limits are stored in the field receipt of the CALL_LOCK, which lower levels ignore: a u64 for
  * each member of enum field in lock_limits.c.
@@ -24,10 +25,10 @@
 /* The encoded CALL_LOCK to store for an entry. It borrows from the entry or from call_scratch. */
 struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry);
 
-/* Whether a lock counts in locks.dividing_count. */
-bool lock_limits_divide_memory(const struct lock *lock);
+/* 0 until the lock is granted. */
+uint64_t lock_limits_reserved_bytes(const struct lock *lock);
 
-/* Sets the limits of a lock that was just granted and counted. The caller stores the lock. */
+/* Sets the limits of a lock that was just granted. The caller counts and stores the lock. */
 void lock_limits_decide(const struct replica *replica, struct lock *lock);
 
 struct limited_share {

@@ -265,12 +265,18 @@ static void unlink_claims(struct locks *locks, struct lock *lock)
     mem_free(lock->claims);
 }
 
+static void count_reservation(struct locks *locks, const struct lock *lock)
+{
+    locks->reserving_count += lock_limits_reserved_bytes(lock) != 0;
+    locks->reserved_bytes += lock_limits_reserved_bytes(lock);
+}
+
 static void link_lock(struct locks *locks, struct lock *lock)
 {
     link_claims(locks, lock);
     call_table_add(&locks->table, &lock->record);
     locks->granted_count += lock->granted_ms != 0;
-    locks->dividing_count += lock_limits_divide_memory(lock);
+    count_reservation(locks, lock);
     locks->claims_all_count += claims_all(&lock->call);
     locks->shared_counts[lock->call.shard] += lock_is_shared(lock);
 }
@@ -280,7 +286,8 @@ static void free_lock(struct locks *locks, struct lock *lock)
     unlink_claims(locks, lock);
     call_table_remove(&locks->table, &lock->record);
     locks->granted_count -= lock->granted_ms != 0;
-    locks->dividing_count -= lock_limits_divide_memory(lock);
+    locks->reserving_count -= lock_limits_reserved_bytes(lock) != 0;
+    locks->reserved_bytes -= lock_limits_reserved_bytes(lock);
     locks->claims_all_count -= claims_all(&lock->call);
     locks->shared_counts[lock->call.shard] -= lock_is_shared(lock);
     buf_deinit(&lock->extended);
@@ -308,8 +315,8 @@ static bool grant_if_free(struct replica *replica, struct lock *lock)
     lock->granted_ms = clock_ms > 0 ? clock_ms : 1;
     lock->held_since_ms = replica->now_ms;
     locks->granted_count++;
-    locks->dividing_count += lock_limits_divide_memory(lock);
     lock_limits_decide(replica, lock);
+    count_reservation(locks, lock);
     return true;
 }
 

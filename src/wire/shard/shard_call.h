@@ -171,6 +171,10 @@ enum {
     /* From LEVEL_ORPHANED_QUERIES on. With CALL_SEARCHES: the client is gone, so the call is
      * aborted. A READ with only this flag sets it in the earlier READ whose number is in lock. */
     CALL_IS_ORPHAN = 1 << 29,
+    /* From LEVEL_LIMITS_AT_LOCK on: the origin has checked the permissions of the commands,
+     * although they name their user. The decision has checked that the origin's users were current.
+     */
+    CALL_IS_PERMITTED = 1 << 30,
 };
 
 struct call {

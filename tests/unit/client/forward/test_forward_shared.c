@@ -298,7 +298,7 @@ UNIT_TEST(forward_shared, a_participant_that_asks_the_home_keeps_a_decided_share
     finish_and_expect(shard_lab_client(1), ":1\r\n");
 }
 
-UNIT_TEST(forward_shared, a_script_that_has_joined_a_lock_uses_no_key_outside_it)
+UNIT_TEST(forward_shared, a_script_waits_for_a_shared_lock_and_is_not_passed)
 {
     open_with_unfinished_share();
     (void)forward_lab_say(&clients[1],
@@ -306,9 +306,9 @@ UNIT_TEST(forward_shared, a_script_that_has_joined_a_lock_uses_no_key_outside_it
     shard_lab_run(20);
     (void)forward_lab_say(&clients[2], "RPUSH b 2;RPUSH c 2");
     shard_lab_run(20);
-    forward_lab_expect(shard_lab_client(1), "LLEN b", ":2");
+    forward_lab_expect(shard_lab_client(1), "LLEN b", ":1");
     forward_lab_expect(shard_lab_client(1), "INCR g", ":1");
-    finish_and_expect(&clients[1], "*2\r\n:2\r\n:2\r\n");
+    finish_and_expect(&clients[1], "*2\r\n:1\r\n:2\r\n");
 }
 
 UNIT_TEST(forward_shared, a_key_that_one_share_has_seen_expire_is_gone_for_the_next)

@@ -1,4 +1,4 @@
-/* test_shard_replace_shares.c -- the share of a script whose lock has grown after the saved state.
+/* test_shard_replace_shares.c -- shares whose lock or limits have changed after the saved state.
  *
  * Shard 0 has the key b, and is the home. Shard 1 has the key a, and is lost.
  */
@@ -34,8 +34,7 @@ static struct lab *add_site(const struct lab_node *joins)
     return site;
 }
 
-/* Saves shard 1 while the script waits for its call of that kind. */
-static void save_before(enum call_kind kind, const char *script)
+static void open_shards(void)
 {
     shard_lab_open(0, 1);
     for (uint32_t i = 0; i < 3; i++) {
@@ -48,6 +47,12 @@ static void save_before(enum call_kind kind, const char *script)
     lab_client_reopen(&client, shard_lab_leader(2), NULL);
     shard_lab_expect_by(&client, "MSET a 1 b 1 {a}x 1 {a}name {a}x", "+OK");
     shard_lab_run(200);
+}
+
+/* Saves shard 1 while the script waits for its call of that kind. */
+static void save_before(enum call_kind kind, const char *script)
+{
+    open_shards();
     lab_client_say(&client, script);
     run_until(kind);
     CU_ASSERT(calls_is_locked(shard_lab_leader(1)->replica, SLICE_LITERAL("a")));
@@ -63,19 +68,50 @@ static void lose(void)
 }
 
 /* The home has committed in every test. */
-static void expect_outcome(struct replace_transactions counts, bool has_share_run)
+static void expect_replacement(struct replace_transactions counts)
 {
     CU_ASSERT(lab_replace_run(&replace));
     CU_ASSERT(memcmp(&counts, &replace.plan.transactions, sizeof(counts)) == 0);
     shard_lab_run(3000);
     (void)lab_client_hear(&client, 0);
     shard_lab_expect_by(&client, "GET b", "$1\r\n2");
+}
+
+static void expect_share_and_close(bool has_share_run)
+{
     shard_lab_expect_by(&client, "GET a", has_share_run ? "$1\r\n2" : "$1\r\n1");
     shard_lab_expect_by(&client, "GETRANGE {a}x 0 0", has_share_run ? "$1\r\nx" : "$1\r\n1");
     shard_lab_close();
     lab_image_deinit(&saved.image);
     saved = (struct lab_saved){.image.rows_count = 0};
     lab_client_deinit(&client);
+}
+
+static void expect_outcome(struct replace_transactions counts, bool has_share_run)
+{
+    expect_replacement(counts);
+    expect_share_and_close(has_share_run);
+}
+
+UNIT_TEST(shard_replace_shares, a_saved_lock_keeps_the_limits_of_its_grant)
+{
+    static const char *const limits[] = {"QUORUM SET command-max-growth 90000000",
+                                         "QUORUM SET command-max-growth 1000000"};
+    for (uint32_t is_refused = 0; is_refused <= 1; is_refused++) {
+        open_shards();
+        shard_lab_expect(0, limits[is_refused], "+OK");
+        lab_client_say(&client, "MSET b 2 a 2 {a}x x");
+        lab_client_say(&client, "SETRANGE {a}long 2000000 x");
+        run_until(CALL_FINISH);
+        CU_ASSERT_FATAL(lab_saved_take(replace.lost, NULL, &saved));
+        shard_lab_expect(0, limits[!is_refused], "+OK");
+        lose();
+        shard_lab.filter = NULL;
+        expect_replacement((struct replace_transactions){.finished = 1});
+        shard_lab_expect_by(&client, "EXISTS {a}long", is_refused ? ":0" : ":1");
+        shard_lab_expect_by(&client, "SETRANGE {a}2 2000000 x", is_refused ? ":2000001" : "-OOM");
+        expect_share_and_close(true);
+    }
 }
 
 UNIT_TEST(shard_replace_shares, a_lock_that_was_saved_with_all_its_keys_runs_its_share)

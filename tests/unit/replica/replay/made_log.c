@@ -259,6 +259,8 @@ uint64_t made_log_lock(struct made_log *log, const char *key, const char *words)
                                                   .commands_bytes = call.commands.size});
         call.flags |= CALL_IS_SHARED;
         call.keys = buf_slice(&parts);
+    } else {
+        call.effects = put_words(&commands, log->announced);
     }
     (void)add_call(log, &call);
     buf_deinit(&commands);

@@ -21,7 +21,8 @@ struct made_log {
     uint32_t capacity;
     uint32_t read_count; /* by made_log_next */
     int64_t clock_ms;
-    /* These five go into the entries that are added. */
+    /* These six go into the entries that are added. */
+    const char *announced; /* the command that an exclusive lock will run, or NULL */
     uint32_t home;
     uint16_t lead_ms;
     uint32_t conditions;

@@ -338,6 +338,7 @@ static void open_shards(void)
 
 static struct made_commit lock_and_commit(const char *key, const char *share, bool is_shared)
 {
+    logs[1].announced = share;
     const struct made_commit result = {.lock =
                                            made_log_lock(&logs[1], key, is_shared ? share : NULL),
                                        .share = is_shared ? NULL : share};
@@ -354,6 +355,18 @@ static void finish(const struct made_commit *transaction)
 static bool exists(const char *key)
 {
     return keyspace_peek(replay_keyspace(replay), 0, slice_of_string(key)) != NULL;
+}
+
+/* Only origins of earlier versions put a script into a shared lock. */
+UNIT_TEST(replay_settle, a_script_in_a_shared_lock_uses_no_key_outside_it)
+{
+    open_shards();
+    const struct made_commit transaction =
+        lock_and_commit("a", "EVAL redis.call('set','{a}2','x') 1 a", true);
+    CU_ASSERT(settle() == RESULT_OK && !exists("{a}2"));
+    finish(&transaction);
+    CU_ASSERT_FALSE(exists("{a}2"));
+    close_logs();
 }
 
 /* Each refuses its share, which otherwise creates the key a. */

@@ -1,0 +1,183 @@
+/* test_forward_committed.c -- nothing that happens after a commit changes the result of a share.
+ *
+ * A restore runs a share right after its commit, so the cluster must come to the same result later.
+ */
+#include <stdio.h>
+
+#include "lib/unit.h"
+#include "unit/client/forward/forward_lab.h"
+
+/* Admitted writes may exceed maxmemory by 64 MB. */
+#define SET_MAXMEMORY "QUORUM SET maxmemory 10000000"
+
+enum { CLIENTS = 41 };
+
+static struct lab_client clients[CLIENTS];
+static struct lab_client *const app = &clients[0];
+
+static void open_clients(void)
+{
+    forward_lab_open(1);
+    shard_lab_expect(0, "ACL SETUSER app on nopass ~* +@all", "+OK");
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        lab_client_open(&clients[i], shard_lab_leader(2), NULL);
+    }
+    forward_lab_expect(app, "AUTH app x", "+OK");
+}
+
+static void close_clients(void)
+{
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        lab_client_deinit(&clients[i]);
+    }
+    forward_lab_close();
+}
+
+static void start(struct lab_client *client, const char *commands)
+{
+    (void)forward_lab_say(client, commands);
+    shard_lab_run(20);
+}
+
+static void heal_and_expect(const char *commands, const char *replies)
+{
+    shard_lab_lose_calls(0);
+    shard_lab_run(1500);
+    forward_lab_expect(shard_lab_client(0), commands, replies);
+}
+
+/* ---- Users and code ---- */
+
+UNIT_TEST(forward_committed, a_change_of_its_user_takes_effect_before_or_after_a_whole_transaction)
+{
+    static const char *const writes[] = {"INCR b;INCR c", "INCR b;MULTI;INCR c;EXEC",
+                                         "MULTI;INCR b;INCR c;FUNCTION FLUSH;EXEC"};
+    for (uint32_t i = 0; i < 4 * sizeof(writes) / sizeof(*writes); i++) {
+        const bool is_committed = (i & 1) != 0;
+        open_clients();
+        shard_lab_lose_calls(1u << (is_committed ? CALL_FINISH : CALL_RUN));
+        start(app, writes[i / 4]);
+        CU_ASSERT(forward_lab_figures().locks > 0);
+        CU_ASSERT_EQUAL(forward_lab_figures().decisions, is_committed);
+        shard_lab_expect(0, (i & 2) != 0 ? "ACL DELUSER app" : "ACL SETUSER app -incr",
+                         (i & 2) != 0 ? ":1" : "+OK");
+        heal_and_expect("EXISTS b c", is_committed ? ":2" : ":0");
+        close_clients();
+    }
+}
+
+UNIT_TEST(forward_committed, a_pipeline_of_a_node_with_outdated_users_follows_the_current_ones)
+{
+    open_clients();
+    shard_lab_lose_steps(1u << STEP_DEFINITIONS);
+    start(shard_lab_client(0), "ACL SETUSER app -incr");
+    const char *replies = forward_lab_ask(app, "SET c 1;INCR b;SET a 1;SET {b}2 1");
+    CU_ASSERT(strstr(replies, "+OK\r\n-NOPERM") == replies);
+    forward_lab_expect(app, "EXISTS b", ":0");
+    shard_lab_lose_steps(0);
+    forward_lab_expect(app, "EXISTS a c {b}2", ":3");
+    close_clients();
+}
+
+UNIT_TEST(forward_committed, a_transaction_changes_definitions_in_its_commit)
+{
+    open_clients();
+    shard_lab_lose_calls(1u << CALL_FINISH);
+    start(app, "MULTI;INCR c;ACL SETUSER new;EXEC");
+    CU_ASSERT_EQUAL(forward_lab_figures().decisions, 1);
+    shard_lab_expect(0, "ACL DELUSER new", ":1");
+    heal_and_expect("EXISTS c", ":1");
+    close_clients();
+}
+
+/* Its code can be replaced, and it can be killed. */
+UNIT_TEST(forward_committed, a_script_is_not_committed_before_it_has_run)
+{
+    char call[80];
+    open_clients();
+    (void)snprintf(call, sizeof(call), "EVALSHA %.40s 1 c",
+                   shard_lab_ask(0, "SCRIPT LOAD return(redis.call('INCR','c'))") + 5);
+    forward_lab_lose_calls(0, 1u << CALL_FINISH);
+    start(&clients[1], "MSET b 1 c 1");
+    start(app, call);
+    CU_ASSERT_EQUAL(forward_lab_figures().decisions, 1);
+    shard_lab_expect(0, "SCRIPT FLUSH", "+OK");
+    heal_and_expect("GET c", "$1 1");
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(app, 0), "NOSCRIPT"));
+    close_clients();
+}
+
+/* ---- Limits ---- */
+
+/* Where a pipeline stops can depend on the other commands of its entry. */
+UNIT_TEST(forward_committed, a_pipeline_that_has_joined_a_lock_does_not_stop)
+{
+    open_clients();
+    forward_lab_expect(app, "SETRANGE {c}long 300000 x", ":300001");
+    forward_lab_lose_calls(0, 1u << CALL_FINISH);
+    start(&clients[1], "MSET b 1 c 1");
+    start(app, "INCR c;GET {c}long;INCR c");
+    CU_ASSERT_EQUAL(forward_lab_figures().decisions, 2);
+    lab_pause(shard_lab_leader(2)); /* so that it cannot send the rest again */
+    heal_and_expect("GET c", "$1 3");
+    lab_resume(&shard_lab.labs[2]->nodes[0]);
+    close_clients();
+}
+
+UNIT_TEST(forward_committed, a_pipeline_that_is_too_costly_to_join_a_lock_waits_for_it)
+{
+    open_clients();
+    forward_lab_lose_calls(0, 1u << CALL_FINISH);
+    start(&clients[1], "MSET b 1 c 1");
+    start(app, "INCR c;SETRANGE {c}long 5000000 x;INCR c");
+    CU_ASSERT_EQUAL(forward_lab_figures().queued_locks, 1);
+    heal_and_expect("GET c", "$1 3");
+    close_clients();
+}
+
+/* WATCH makes its locks exclusive. The command gets a key of its own in shard 1. */
+static void start_exclusive(uint32_t i, const char *command, const char *rest)
+{
+    char text[160];
+    (void)snprintf(text, sizeof(text), "WATCH {b}%u;MULTI;INCR {b}%u;%s {c}%u %s;EXEC", i, i,
+                   command, i, rest);
+    (void)forward_lab_say(&clients[i], text);
+}
+
+UNIT_TEST(forward_committed, small_transactions_leave_the_free_memory_to_a_large_one)
+{
+    static const char *const small[][2] = {
+        {"INCR", ""}, {"SETBIT", "1000 1"}, {"BITFIELD", "SET u32 #9 2000000000"}, {"BF.ADD", "x"}};
+    for (uint32_t kind = 0; kind < sizeof(small) / sizeof(*small); kind++) {
+        open_clients();
+        shard_lab_expect(0, SET_MAXMEMORY, "+OK");
+        shard_lab_lose_calls(1u << CALL_RUN);
+        for (uint32_t i = 1; i < CLIENTS; i++) {
+            start_exclusive(i, small[kind][0], small[kind][1]);
+        }
+        shard_lab_run(20);
+        start_exclusive(0, "SETRANGE", "3000000 x");
+        shard_lab_run(20);
+        CU_ASSERT(forward_lab_figures().locks >= CLIENTS);
+        heal_and_expect("STRLEN {c}0", ":3000001");
+        close_clients();
+    }
+}
+
+UNIT_TEST(forward_committed, large_transactions_do_not_each_get_all_free_memory)
+{
+    static const char *const large[][2] = {{"SETRANGE", "30000000 x"},
+                                           {"BITFIELD", "SET u8 #30000000 1"},
+                                           {"CMS.INITBYDIM", "7500000 1"}};
+    for (uint32_t kind = 0; kind < sizeof(large) / sizeof(*large); kind++) {
+        open_clients();
+        shard_lab_expect(0, SET_MAXMEMORY, "+OK");
+        shard_lab_lose_calls(1u << CALL_RUN);
+        for (uint32_t i = 0; i < 4; i++) {
+            start_exclusive(i, large[kind][0], large[kind][1]);
+        }
+        shard_lab_run(20);
+        heal_and_expect("EXISTS {c}0 {c}1 {c}2 {c}3", ":2");
+        close_clients();
+    }
+}
