@@ -77,13 +77,28 @@ def test_a_cursor_works_within_limits_that_its_whole_result_exceeds(new_cluster,
     assert [bank.balances(reply) for reply in replies] == [{0} if is_kept else {0, 1}] * len(WAYS)
 
 
-@pytest.mark.long
-def test_a_small_node_opens_more_cursors_than_it_can_keep(new_cluster):
-    cluster = new_cluster(1, OPTIONS)
+def limit_memory(cluster):
     for node in cluster.nodes:
         node.wrapper = ["prlimit", f"--data={256 << 20}"]
         node.restart()
     cluster.settle()
+    return cluster
+
+
+@pytest.mark.long
+def test_cursors_give_their_memory_to_growing_data(new_cluster):
+    cluster = limit_memory(new_cluster(1, [*OPTIONS, "--maxmemory=130mb"]))
+    bank, tag = Bank(cluster), cluster.key_in(1)
+    replies = [bank.open(steps) for steps in ["", "SORTBY 2 @__key DESC"] * 4]
+    for megabyte in range(95):
+        assert set(bank.client.pipeline(("SET", f"{{{tag}}}{megabyte}:{i}", NOTES) for i in range(100))) == {b"OK"}
+    bank.pay()
+    assert [bank.balances(reply) for reply in replies].count({0, 1}) >= 6
+
+
+@pytest.mark.long
+def test_a_small_node_opens_more_cursors_than_it_can_keep(new_cluster):
+    cluster = limit_memory(new_cluster(1, OPTIONS))
     bank = Bank(cluster)
 
     def open_one(_):

@@ -28,17 +28,26 @@ struct aggregate_page cursor_find_page(const struct cursor *cursor, struct searc
     return page;
 }
 
-static struct slice find_first_keys(struct slice keys, uint64_t count, struct search_work *work)
+static struct slice find_first_keys(struct slice keys, uint64_t count, size_t bytes_max,
+                                    struct search_work *work)
 {
     struct bytes_reader reader = bytes_reader_of(keys);
     size_t size = 0;
-    for (; count > 0 && size < min_u64(keys.size, FETCH_KEYS_BYTES_MAX); count--) {
+    for (; count > 0 && size < min_u64(keys.size, bytes_max); count--) {
         (void)bytes_get_slice(&reader);
         (void)bytes_get_slice(&reader);
         size = keys.size - bytes_left(&reader);
         search_charge(work, 4);
     }
     return slice_of(keys.bytes, size);
+}
+
+void cursor_consume(struct cursor *cursor, struct aggregate_page page)
+{
+    const struct slice keys = find_first_keys(buf_slice(&cursor->row_keys), page.count, SIZE_MAX,
+                                              &(struct search_work){0});
+    buf_consume(&cursor->row_keys, keys.size);
+    buf_consume(&cursor->rows, page.bytes.size);
 }
 
 bool cursor_ask(const struct cursor *cursor, struct search_inquiry *inquiry,
@@ -59,8 +68,8 @@ bool cursor_ask(const struct cursor *cursor, struct search_inquiry *inquiry,
         brief.task = ROUND_LOAD;
         brief.wanted = cursor->page_rows - page.count;
         brief.bytes_max = min_u64(find_bytes_max(cursor) - page.bytes.size, PAGE_BYTES_MAX);
-        brief.keys =
-            find_first_keys(buf_slice(&cursor->keys), max_u64(brief.wanted, USUAL_ROWS), work);
+        brief.keys = find_first_keys(buf_slice(&cursor->keys), max_u64(brief.wanted, USUAL_ROWS),
+                                     FETCH_KEYS_BYTES_MAX, work);
     }
     search_inquiry_ask(inquiry, &brief);
     return true;

@@ -19,4 +19,7 @@ bool cursor_ask(const struct cursor *cursor, struct search_inquiry *inquiry,
 /* For FT.CURSOR READ: begins such a round in a zeroed inquiry. False: the page needs none. */
 bool cursor_begin_refill(const struct cursor *cursor, struct search_inquiry *inquiry);
 
+/* Removes the page that cursor_find_page has returned. */
+void cursor_consume(struct cursor *cursor, struct aggregate_page page);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "base/bytes.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/prng.h"
@@ -45,6 +46,7 @@ void cursor_deinit(struct cursor *cursor)
     buf_deinit(&cursor->keys);
     buf_deinit(&cursor->first_key);
     buf_deinit(&cursor->command);
+    buf_deinit(&cursor->row_keys);
 }
 
 /* A large buffer only loses its unused end, because copying it would take long. */
@@ -65,7 +67,8 @@ static void trim(struct buf *buf, size_t spare_max)
 static uint64_t count_bytes(const struct cursor *cursor, struct cursor_owner owner)
 {
     return sizeof(struct entry) + owner.index.size + owner.user.size + cursor->rows.capacity +
-           cursor->keys.capacity + cursor->first_key.capacity + cursor->command.capacity;
+           cursor->keys.capacity + cursor->first_key.capacity + cursor->command.capacity +
+           cursor->row_keys.capacity;
 }
 
 static void set_bytes(struct cursors *cursors, struct entry *entry, uint64_t bytes)
@@ -149,7 +152,47 @@ void cursors_set_room(struct cursors *cursors, uint64_t bytes)
 uint64_t cursors_spare_room(struct cursors *cursors, uint64_t node_bytes, uint64_t now_ms)
 {
     (void)cursors_expire(cursors, now_ms);
-    return minus_u64(min_u64(node_bytes, CURSORS_BYTES_MAX), cursors->bytes);
+    uint64_t bytes_max = CURSORS_BYTES_MAX; /* which does not cover the keys of kept rows */
+    for (uint32_t i = 0; i < cursors->count; i++) {
+        bytes_max += cursors->entries[i]->cursor.row_keys.capacity;
+    }
+    return minus_u64(min_u64(node_bytes, bytes_max), cursors->bytes);
+}
+
+static void unload_rows(struct cursors *cursors, struct entry *entry)
+{
+    struct cursor *cursor = &entry->cursor;
+    set_bytes(cursors, entry, 0);
+    cursor->uses_spare_room = false;
+    buf_deinit(&cursor->rows);
+    if (cursor->is_scan) {
+        struct bytes_reader reader = bytes_reader_of(buf_slice(&cursor->row_keys));
+        buf_append_slice(&cursor->first_key, bytes_get_slice(&reader));
+        buf_deinit(&cursor->row_keys);
+    } else {
+        cursor->keys = cursor->row_keys;
+        buf_init(&cursor->row_keys);
+    }
+    cursors_note_change(cursors, cursor);
+}
+
+/* The margin lets cursors keep their rows while the node's free memory only fluctuates. */
+void cursors_shrink(struct cursors *cursors, uint64_t node_bytes)
+{
+    while (cursors->spare_bytes > 0 && cursors->bytes / 3 * 2 > node_bytes) {
+        struct entry *largest = NULL;
+        for (uint32_t i = 0; i < cursors->count; i++) {
+            struct entry *entry = cursors->entries[i];
+            if (buf_size(&entry->cursor.row_keys) > 0 &&
+                (largest == NULL || entry->bytes >= largest->bytes)) {
+                largest = entry;
+            }
+        }
+        if (largest == NULL) {
+            return;
+        }
+        unload_rows(cursors, largest);
+    }
 }
 
 bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_owner owner,
@@ -157,6 +200,7 @@ bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_o
 {
     trim(&cursor->rows, SPARE_BYTES);
     trim(&cursor->keys, SPARE_BYTES);
+    trim(&cursor->row_keys, SPARE_BYTES);
     const uint64_t bytes = count_bytes(cursor, owner);
     const uint64_t bytes_max = max_u64(cursors->room, CURSORS_BYTES_MAX);
     (void)cursors_expire(cursors, now_ms);

@@ -45,6 +45,9 @@ struct cursor {
     uint64_t changes;     /* counts the rounds that have added rows or keys */
     bool is_local;        /* it covers only this node's shard, which is one of several */
     bool uses_spare_room; /* its bytes never cause another cursor to be refused */
+    /* With spare room, these allow it to free its rows and load them again. */
+    bool is_scan;        /* it can continue from a first_key */
+    struct buf row_keys; /* one for each row, as search_brief.keys */
 };
 
 /* Frees its buffers, and leaves them empty. */
@@ -67,6 +70,10 @@ void cursors_set_room(struct cursors *cursors, uint64_t bytes);
 /* The bytes that a further cursor with uses_spare_room may take, if the node can spare this many
  * for all cursors. */
 uint64_t cursors_spare_room(struct cursors *cursors, uint64_t node_bytes, uint64_t now_ms);
+
+/* Makes the largest cursors with spare room free their rows, while all cursors take much more than
+ * the node can spare. */
+void cursors_shrink(struct cursors *cursors, uint64_t node_bytes);
 
 /* Adds a cursor, gives it an ID, and takes ownership of its buffers. False: there is no room. */
 MUST_CHECK bool cursors_add(struct cursors *cursors, struct cursor *cursor,

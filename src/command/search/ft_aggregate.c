@@ -95,32 +95,41 @@ struct aggregate_result {
     uint64_t keys_count;
     size_t last_key_at;
     struct fetched_rows fetched;
+    const struct datum *row_key; /* NULL unless the round is optional */
+    struct buf row_keys;
 };
 
-static bool put_row(void *context, struct datum *row)
-{
-    struct aggregate_result *result = context;
-    return ft_aggregate_put_row(&result->rows, &result->aggregation.plan, row, result->parts->work,
-                                result->parts->error);
-}
-
 /* The head of a key is its score, if the plan has one. */
-static bool put_key(void *context, struct datum *row)
+static bool append_key(const struct aggregate_result *result, const struct datum *key,
+                       const struct datum *row, struct buf *out)
 {
-    struct aggregate_result *result = context;
     const struct plan *plan = &result->aggregation.plan;
-    const struct datum *key = &row[plan->key_column];
     const struct datum *score = plan->score_column == 0 ? NULL : &row[plan->score_column];
     if (key->kind != DATUM_TEXT || (score != NULL && score->kind != DATUM_NUMBER)) {
         return search_refuse_part(result->parts->error);
     }
     uint8_t head[sizeof(double)];
     bytes_set_double(head, score == NULL ? 0 : score->number);
+    return datum_put_slice(out, key->text, result->parts->work) &&
+           datum_put_slice(out, slice_of(head, score == NULL ? 0 : sizeof(head)),
+                           result->parts->work);
+}
+
+static bool put_row(void *context, struct datum *row)
+{
+    struct aggregate_result *result = context;
+    return (result->row_key == NULL ||
+            append_key(result, result->row_key, row, &result->row_keys)) &&
+           ft_aggregate_put_row(&result->rows, &result->aggregation.plan, row, result->parts->work,
+                                result->parts->error);
+}
+
+static bool put_key(void *context, struct datum *row)
+{
+    struct aggregate_result *result = context;
     result->keys_count++;
     result->last_key_at = buf_size(&result->rows);
-    return datum_put_slice(&result->rows, key->text, result->parts->work) &&
-           datum_put_slice(&result->rows, slice_of(head, score == NULL ? 0 : sizeof(head)),
-                           result->parts->work);
+    return append_key(result, &row[result->aggregation.plan.key_column], row, &result->rows);
 }
 
 static bool merge(struct aggregate_result *result)
@@ -142,6 +151,10 @@ static bool merge(struct aggregate_result *result)
     }
     if ((parts->kind == PART_KEYS) != (result->aggregation.plan.key_column != 0)) {
         return search_refuse_part(parts->error);
+    }
+    if (search_brief_is_optional(&parts->brief) &&
+        !has_clause(&result->aggregation.request, CLAUSE_GROUPBY)) {
+        result->row_key = pipeline_track_keys(pipeline);
     }
     for (uint32_t i = 0; is_good && i < parts->parts.count; i++) {
         is_good = pipeline_merge_part(pipeline, parts->parts.items[i]);
@@ -176,11 +189,13 @@ static void begin_cursor(const struct aggregate_result *result, struct cursor *c
     *cursor = (struct cursor){
         .total = result->total,
         .is_local = parts->omits_shards,
+        .uses_spare_room = search_brief_is_optional(&parts->brief),
+        .is_scan = is_scan(&result->aggregation),
         .page_rows = aggregation_page_rows(&result->aggregation),
         .idle_ms = request->cursor_idle_ms == 0
                        ? CURSOR_IDLE_MS_MAX
                        : min_u64((uint64_t)request->cursor_idle_ms, CURSOR_IDLE_MS_MAX)};
-    if (parts->kind == PART_KEYS) {
+    if (parts->kind == PART_KEYS || cursor->uses_spare_room) {
         uint32_t count = parts->arguments.count + 2;
         struct slice *words = mem_alloc((count + 2) * sizeof(*words));
         words[0] = SLICE_LITERAL("FT.AGGREGATE");
@@ -213,6 +228,7 @@ static void refill(struct aggregate_result *result, struct cursor *cursor)
     if (result->parts->kind != PART_KEYS) {
         buf_consume(&cursor->keys, result->fetched.keys_bytes);
         move_bytes(&result->rows, &cursor->rows);
+        move_bytes(&result->row_keys, &cursor->row_keys);
         return;
     }
     buf_clear(&cursor->first_key);
@@ -253,14 +269,17 @@ static bool open_cursor(struct aggregate_result *result, struct cursor *cursor)
 {
     const struct search_parts *parts = result->parts;
     const struct aggregate_page page = cursor_find_page(cursor, parts->work);
+    if (result->aggregation.must_be_small &&
+        buf_size(&cursor->rows) - page.bytes.size > CURSOR_SMALL_BYTES) {
+        move_bytes(&cursor->rows, &result->rows); /* which is freed with pauses */
+        ask_for_all_rows(parts);
+        return true;
+    }
     reply_array(parts->reply, 2);
     if (!ft_aggregate_reply(parts->reply, page, cursor->total, parts->work)) {
         return false;
     }
     /* The reply may have paused, so only now is it certain how much room there is. */
-    cursor->uses_spare_room = search_brief_is_optional(&parts->brief) ||
-                              (result->aggregation.must_be_small &&
-                               buf_size(&cursor->rows) - page.bytes.size > CURSOR_SMALL_BYTES);
     if (cursor->uses_spare_room && !page.is_last &&
         buf_size(&cursor->rows) > find_spare_room(parts)) {
         move_bytes(&cursor->rows, &result->rows); /* which is freed with pauses */
@@ -269,7 +288,7 @@ static bool open_cursor(struct aggregate_result *result, struct cursor *cursor)
     }
     bool is_good = true;
     if (!page.is_last && !parts->reply->is_cut) {
-        buf_consume(&cursor->rows, page.bytes.size);
+        cursor_consume(cursor, page);
         const struct cursor_owner owner = {parts->schema->name, parts->user};
         cursors_set_room(parts->cursors, parts->work->bytes_max / 2);
         is_good = cursors_add(parts->cursors, cursor, owner, parts->now_ms, parts->error);
@@ -330,6 +349,7 @@ static bool finish(const struct search_parts *parts)
     }
     mem_free(result.fetched.items);
     datum_block_free(result.rows.bytes, result.rows.capacity, parts->work);
+    datum_block_free(result.row_keys.bytes, result.row_keys.capacity, parts->work);
     aggregation_deinit(aggregation);
     return is_good;
 }

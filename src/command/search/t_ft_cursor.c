@@ -165,7 +165,7 @@ static void reply_page(struct command_context *context, struct cursor *cursor)
     if (!is_complete || context->reply->is_cut) {
         return; /* the client does not get these rows, so they stay */
     }
-    buf_consume(&cursor->rows, page.bytes.size);
+    cursor_consume(cursor, page);
     (page.is_last ? cursors_drop : cursors_note_change)(cursors, cursor);
 }
 

@@ -27,6 +27,8 @@ struct pipeline {
     row_visitor *visit;
     void *context;
     uint64_t total;
+    struct datum key;        /* of the row that has last left an ARRANGE */
+    struct datum *keyed_row; /* room for a row and its key; NULL: keys are not tracked */
     struct datum_store scratch;
     struct datum inputs[EXPRESSION_PROPERTIES_MAX];
     struct stage stages[];
@@ -79,6 +81,7 @@ void pipeline_destroy(struct pipeline *pipeline)
             clear_stage(pipeline, &pipeline->stages[i]);
         }
         datum_store_deinit(&pipeline->scratch, pipeline->work);
+        mem_free(pipeline->keyed_row);
         mem_free(pipeline);
     }
 }
@@ -86,6 +89,16 @@ void pipeline_destroy(struct pipeline *pipeline)
 void pipeline_set_profile(struct pipeline *pipeline, struct search_profile *profile)
 {
     pipeline->profile = profile;
+}
+
+/* The shared step replaces the key in column 0, so later steps get a further column. */
+const struct datum *pipeline_track_keys(struct pipeline *pipeline)
+{
+    pipeline->keyed_row = mem_alloc_zeroed(pipeline->plan->sources_count + 1, sizeof(struct datum));
+    for (uint32_t i = pipeline->shared + 1; i < pipeline->plan->steps_count; i++) {
+        pipeline->stages[i].top.width++;
+    }
+    return &pipeline->key;
 }
 
 /* Runs an APPLY or a FILTER. */
@@ -120,6 +133,10 @@ static bool gather(struct pipeline *pipeline, uint32_t position, struct datum *r
         for (uint32_t i = 0; i < plan->sources_count; i++) {
             row[i].kind = plan->is_kept[i] ? row[i].kind : DATUM_MISSING;
         }
+    }
+    if (pipeline->keyed_row != NULL) {
+        row = memcpy(pipeline->keyed_row, row, plan->sources_count * sizeof(*row));
+        row[plan->sources_count] = pipeline->key;
     }
     const bool is_good = plan->steps[position].kind == STEP_GROUP
                              ? groups_add(&stage->groups, row)
@@ -257,6 +274,7 @@ static bool flush_rows(struct pipeline *pipeline, uint32_t step)
         pipeline->total += top->offered - minus_u64(top->list.count, arrange->offset);
     }
     for (size_t i = arrange->offset; is_good && i < top->list.count; i++) {
+        pipeline->key = top->list.items[i].row[top->width > arrange->width ? arrange->width : 0];
         is_good = push_at_position(pipeline, step + 1, top->list.items[i].row, i);
     }
     return is_good;

@@ -52,4 +52,8 @@ MUST_CHECK bool pipeline_merge_part(struct pipeline *pipeline, struct slice part
 MUST_CHECK bool pipeline_finish(struct pipeline *pipeline, row_visitor *visit, void *context,
                                 uint64_t *total);
 
+/* Returns where the visitor of pipeline_finish finds the key of its row. Call it at most once, and
+ * only for a plan without GROUP. */
+const struct datum *pipeline_track_keys(struct pipeline *pipeline);
+
 #endif

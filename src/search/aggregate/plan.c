@@ -498,8 +498,8 @@ static bool begin_plan(struct builder *builder)
     if (builder->input.selects) {
         is_good = is_good &&
                   add_column(builder, SOURCE_KEY, SLICE_LITERAL(""), &builder->plan->key_column);
-        builder->plan->score_column = builder->input.request->has_scores ? builder->width : 0;
     }
+    builder->plan->score_column = builder->input.request->has_scores ? builder->width : 0;
     const struct slice score = SLICE_LITERAL("__score");
     return is_good && (!builder->input.request->has_scores ||
                        define_source(builder, SOURCE_SCORE, score, score) != NULL);

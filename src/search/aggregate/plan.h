@@ -72,11 +72,11 @@ struct plan {
     uint32_t dropped_count; /* further steps, which do not run; sources borrow names from them */
     struct plan_property *properties; /* of the reply's rows */
     uint32_t properties_count;
-    uint32_t all_fields; /* their column with SOURCE_ALL_FIELDS, or 0 */
+    uint32_t all_fields;   /* their column with SOURCE_ALL_FIELDS, or 0 */
+    uint32_t score_column; /* of a document's row; 0: it has no scores */
     /* Of a plan that selects, and otherwise 0 and NULL. */
     uint32_t key_column;
-    uint32_t score_column; /* 0: it has no scores */
-    const bool *is_kept;   /* for each column: whether it matters from the first ARRANGE on */
+    const bool *is_kept; /* for each column: whether it matters from the first ARRANGE on */
     struct datum_store store;
 };
 

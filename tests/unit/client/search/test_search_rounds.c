@@ -406,3 +406,45 @@ UNIT_TEST(search_rounds, below_their_level_a_query_takes_one_round)
     EXPECT_TEXT(ask("FT.PROFILE i SEARCH QUERY *"), "-ERR ...not supported...");
     forward_lab_close();
 }
+
+/* Returns a hash of all pages. The node has only node_bytes for cursors after the second one. */
+static uint64_t hash_pages(const char *steps, uint64_t node_bytes)
+{
+    struct cursors *cursors = search_node_cursors(replica_search(client->node->replica));
+    const char *reply = ask("FT.AGGREGATE i %s WITHCURSOR COUNT %d", steps, PAGE_ROWS);
+    uint64_t hash = 0;
+    for (uint32_t page = 1; reply[0] == '*'; page++) {
+        const char *end = strrchr(reply, ':');
+        const uint64_t id = strtoull(end + 1, NULL, 10);
+        hash = hash_bytes(hash, slice_of(reply, (size_t)(end - reply)));
+        if (id == 0) {
+            CU_ASSERT(page > 2);
+            return hash;
+        }
+        if (page == 2) {
+            cursors_shrink(cursors, node_bytes);
+            CU_ASSERT_EQUAL(cursors_figures(cursors, slice_of(NULL, 0)).bytes < BODY_BYTES,
+                            node_bytes == 0);
+        }
+        reply = ask("FT.CURSOR READ i %" PRIu64, id);
+    }
+    CU_FAIL("a page has failed");
+    return 0;
+}
+
+UNIT_TEST(search_rounds, a_cursor_that_frees_its_rows_returns_the_same_pages)
+{
+    static const char *const queries[] = {
+        "* LOAD 2 @n @body FILTER @n%2", "walk|wall ADDSCORES LOAD * SORTBY 2 @__score DESC",
+        "* LOAD 2 @n @body SORTBY 2 @n DESC MAX 80 FILTER @n%9 SORTBY 1 @t LIMIT 3 60"};
+    FOR_BOTH_LAYOUTS(shards)
+    {
+        open_shards(shards, BODY_BYTES);
+        cursors_drop_index(search_node_cursors(replica_search(client->node->replica)),
+                           SLICE_LITERAL("none"));
+        for (size_t i = 0; i < sizeof(queries) / sizeof(queries[0]); i++) {
+            CU_ASSERT_EQUAL(hash_pages(queries[i], UINT64_MAX), hash_pages(queries[i], 0));
+        }
+        close_shards();
+    }
+}
