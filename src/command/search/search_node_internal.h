@@ -72,6 +72,7 @@ struct search_job {
     enum job_state state;
     enum job_interruption interruption;
     bool is_finishing;        /* the second stage; the first one collects the part */
+    bool is_optional;         /* its round is optional (search_inquiry.h) */
     uint32_t failed_attempts; /* to end without a pause, while too many other jobs were paused */
     struct value_wait wait;   /* in search_run_load */
     uint32_t wanted_hits;     /* by search_run_look_ahead */
@@ -89,7 +90,6 @@ struct search_job {
     struct buf out;
     struct reply reply;
     uint64_t counted_bytes; /* its share of job_bytes */
-    bool is_optional;       /* its round is (search_inquiry.h) */
 
     uint64_t begun_ms;
     uint64_t timeout_at_ms;
