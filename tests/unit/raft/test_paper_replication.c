@@ -433,7 +433,7 @@ UNIT_TEST(raft_paper_replication, slow_follower_is_not_flooded)
     for (int i = 0; i < 10; i++) {
         cluster.now_ms = cluster.nodes[1].deadline_ms;
         (void)cluster_step(&cluster, 1, &(struct raft_event){.type = RAFT_EVENT_DEADLINE});
-        for (uint32_t at = 0; cluster.mails_count > 0; at++) {
+        while (cluster.mails_count > 0) {
             const struct raft_message *message = &cluster.mails[0].message;
             CU_ASSERT_FALSE(message->type == RAFT_MESSAGE_APPEND && message->to == 2 &&
                             message->append.entries_count > 0);

@@ -48,7 +48,7 @@ struct replica_start lone_start(void)
         .raft = {.id = SELF,
                  .disk_id = SELF,
                  .seed = 1,
-                 .timers = {LONE_ELECTION_MS, LONE_ELECTION_MS, 50, 0}},
+                 .timers = {LONE_ELECTION_MS, LONE_ELECTION_MS, 50, 0, false}},
         .incarnation = 1,
         .new_cluster_id = {2},
         .self = {.name = "node-1"},

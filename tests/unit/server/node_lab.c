@@ -114,7 +114,7 @@ static void create_replica(struct server *server, struct server_data *data)
         .raft = {.id = server->self_id,
                  .disk_id = log->disk_id,
                  .timers = {config->election_timeout_ms_min, config->election_timeout_ms_max,
-                            config->heartbeat_interval_ms, config->replication_delay_ms},
+                            config->heartbeat_interval_ms, config->replication_delay_ms, false},
                  .hard_state = log->hard_state,
                  .configuration = log->bootstrap,
                  .entries = log->entries,

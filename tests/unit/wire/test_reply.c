@@ -84,7 +84,7 @@ UNIT_TEST(reply, bulks_of_every_short_size_in_a_buffer_that_has_room)
         (void)buf_reserve(&out, 100);
         reply_bulk(reply, slice_of(text, (size_t)size));
         CU_ASSERT_EQUAL(reply->strings_count, 1);
-        CU_ASSERT_EQUAL(reply->longest, size);
+        CU_ASSERT_EQUAL(reply->longest, (size_t)size);
         (void)snprintf(expected, sizeof(expected), "$%d\r\n%.*s\r\n", size, size, text);
         check_out(expected);
     }

@@ -213,7 +213,7 @@ static enum ctl_exit run_backup(const struct ctl_options *options)
 
 static enum ctl_exit backup_to(uint16_t port, const char *argument, bool force)
 {
-    struct ctl_options options = {.target = {"127.0.0.1", port, NULL},
+    struct ctl_options options = {.target = {.host = "127.0.0.1", .port = port},
                                   .given = force ? CTL_BIT(CTL_OPTION_FORCE) : 0,
                                   .arguments_count = 1};
     options.arguments[0] = argument;
@@ -408,7 +408,7 @@ static enum ctl_exit back_up_series(uint16_t port, uint64_t keep)
     char series[PATH_BYTES];
     (void)snprintf(series, sizeof(series), "%s", path_of("series"));
     struct ctl_options options = {
-        .target = {"127.0.0.1", port, NULL}, .directory = series, .keep = keep};
+        .target = {.host = "127.0.0.1", .port = port}, .directory = series, .keep = keep};
     options.given = CTL_BIT(CTL_OPTION_TO_DIRECTORY) | (keep > 0 ? CTL_BIT(CTL_OPTION_KEEP) : 0);
     return run_backup(&options);
 }

@@ -390,7 +390,7 @@ UNIT_TEST(shard_replay, a_restore_into_shards_prints_the_time_without_the_epoch)
 {
     begin(0);
     buf_clear(&logs[0].replica_state);
-    replicated_state_encode(&(struct replicated_state){.settings = {LEVEL_LATEST, 5000}},
+    replicated_state_encode(&(struct replicated_state){.settings = {LEVEL_LATEST, 5000, .json = 0}},
                             &logs[0].replica_state);
     logs[0].meta.replica_state = buf_slice(&logs[0].replica_state);
     add_to_series(1);

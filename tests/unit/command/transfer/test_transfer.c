@@ -43,9 +43,9 @@ static bool moves_correctly(uint64_t seed)
     struct transfer_lab lab;
     transfer_lab_open(&lab, seed);
     play(&lab, 1500);
-    transfer_lab_start(&lab, 50 << seed % 5);
+    transfer_lab_start(&lab, 50u << seed % 5);
     uint64_t steps = 1 + prng_below(&lab.prng, 600);
-    uint64_t bytes_max = 40 << prng_below(&lab.prng, 5);
+    uint64_t bytes_max = 40u << prng_below(&lab.prng, 5);
     bool is_good = true;
     for (uint64_t i = 0; i < steps; i++) {
         play(&lab, prng_below(&lab.prng, 6));
@@ -96,7 +96,7 @@ UNIT_TEST(transfer, damaged_records_do_no_harm)
         transfer_lab_open(&lab, seed);
         lab.shift_ms = (int64_t)(seed % 3) * 5 - 5;
         play(&lab, 500);
-        transfer_lab_start(&lab, 50 << seed % 8);
+        transfer_lab_start(&lab, 50u << seed % 8);
         for (uint64_t i = 0; i < 600; i++) {
             struct retry_id id = {.id = SLICE_LITERAL("id")};
             play(&lab, 2);

@@ -76,7 +76,7 @@ UNIT_TEST(peer_failures, a_refusal_that_passes_by_itself_is_no_warning)
             peer_refusal_log(&net, &refusal);
             refusal.address = "b:1"; /* the same node is not logged again */
             peer_refusal_log(&net, &refusal);
-            CU_ASSERT_EQUAL(unit_log_count_kept(cases[i].text), 1 - above);
+            CU_ASSERT_EQUAL(unit_log_count_kept(cases[i].text), above ? 0u : 1u);
         }
     }
 }
