@@ -47,9 +47,10 @@ def lasting(data):
     return {key: value for key, value in data.items() if not key.startswith((b"load-", b"caught-up"))}
 
 
-def test_it_is_upgraded_rolled_back_and_upgraded_under_load(build, shards, tmp_path):
+@pytest.mark.parametrize("count", [1, pytest.param(3, marks=pytest.mark.long)], ids=["1-shard", "3-shards"])
+def test_it_is_upgraded_rolled_back_and_upgraded_under_load(build, count, tmp_path):
     old = released_build("680aa60e") or pytest.skip("this clone has no history")
-    with Cluster(old, shards, 3, OPTIONS) as cluster, Archive(old, tmp_path) as archive:
+    with Cluster(old, count, 3, OPTIONS) as cluster, Archive(old, tmp_path) as archive:
         first = cluster.running()
         archiver = archive.follow(cluster)
         archiver.wait_for_set()
