@@ -47,10 +47,9 @@ def lasting(data):
     return {key: value for key, value in data.items() if not key.startswith((b"load-", b"caught-up"))}
 
 
-@pytest.mark.parametrize("count", [1, pytest.param(3, marks=pytest.mark.long)], ids=["1-shard", "3-shards"])
-def test_it_is_upgraded_rolled_back_and_upgraded_under_load(build, count, tmp_path):
+def upgrade_roll_back_and_upgrade(build, shards, tmp_path):
     old = released_build("680aa60e") or pytest.skip("this clone has no history")
-    with Cluster(old, count, 3, OPTIONS) as cluster, Archive(old, tmp_path) as archive:
+    with Cluster(old, shards, 3, OPTIONS) as cluster, Archive(old, tmp_path) as archive:
         first = cluster.running()
         archiver = archive.follow(cluster)
         archiver.wait_for_set()
@@ -91,3 +90,14 @@ def test_it_is_upgraded_rolled_back_and_upgraded_under_load(build, count, tmp_pa
             assert done.returncode == 0, done
             restored.start([node])
             assert lasting(data_of(node)) == before
+
+
+@pytest.mark.one_topology(1, "the long tier has three shards")
+def test_one_shard_is_upgraded_rolled_back_and_upgraded_under_load(build, tmp_path):
+    upgrade_roll_back_and_upgrade(build, 1, tmp_path)
+
+
+@pytest.mark.long
+@pytest.mark.one_topology(3, "the default tier has one shard")
+def test_three_shards_are_upgraded_rolled_back_and_upgraded_under_load(build, tmp_path):
+    upgrade_roll_back_and_upgrade(build, 3, tmp_path)
