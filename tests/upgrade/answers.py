@@ -108,6 +108,10 @@ COMMANDS_SINCE_0_4 = """
 QUORUM ADMIT-SHARD | LOCKS | REPLACE-SHARD nonsense 9 x | SPANNING-SCRIPTS
 FT.CURSOR HELP
 """
+COMMANDS_SINCE_0_5 = """
+QUORUM MARK-DRAINED 9
+FT.CONFIG HELP TIMEOUT
+"""
 # Asked as a whole of a node of each version, which must give the same replies.
 MODULE_COMMANDS = """
 FLUSHALL
@@ -203,6 +207,27 @@ TDIGEST.TRIMMED_MEAN merged 0.1 0.9
 TDIGEST.INFO merged
 DUMP doc | bloom | cuckoo | sum | top | merged
 """
+MODULE_COMMANDS_SINCE_0_5 = """
+FT.CREATE names PREFIX 1 name- SCHEMA name TEXT
+FT.SYNUPDATE names 1 bob robert
+FT.SYNDUMP names
+FT.ADD names name-1 1 FIELDS name robert
+FT.SEARCH names bob
+FT.GET names name-1
+FT.MGET names name-1 name-2
+FT.EXPLAIN names running
+FT.EXPLAINCLI names running
+FT.PROFILE nothing SEARCH QUERY bob
+FT.HYBRID names SEARCH bob VSIM @nothing $v PARAMS 2 v abcd
+FT.CURSOR GC names 0
+FT.CONFIG SET MINPREFIX 2 | GET MINPREFIX
+FT.DEL names name-1
+FT.DROPINDEX names
+FT.SUGADD words hello 1 | words help 2
+FT.SUGGET words hal FUZZY WITHSCORES
+FT.SUGDEL words hello
+FT.SUGLEN words
+"""
 WITH_SAME_ANSWER = (b"GEORADIUS", b"ZRANGE")
 # name:value a line, or name=value in one.
 FIELD = re.compile(rb"^([\w-]+):|(?:^|[ ,])([\w-]+)=", re.MULTILINE)
@@ -212,11 +237,13 @@ def all_commands(released_names):
     """Each as a list of words."""
     lines = COMMANDS + (COMMANDS_SINCE_0_2 if b"ACL" in released_names else "")
     lines += COMMANDS_SINCE_0_3 if b"DELIFEQ" in released_names else ""
+    lines += COMMANDS_SINCE_0_5 if b"FT.SUGADD" in released_names else ""
     return parse(lines + (COMMANDS_SINCE_0_4 if b"JSON.SET" in released_names else ""))
 
 
 def module_commands(released_names):
-    return parse(MODULE_COMMANDS if b"JSON.SET" in released_names else "")
+    lines = MODULE_COMMANDS if b"JSON.SET" in released_names else ""
+    return parse(lines + (MODULE_COMMANDS_SINCE_0_5 if b"FT.SUGADD" in released_names else ""))
 
 
 def parse(lines):
