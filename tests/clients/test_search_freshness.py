@@ -149,7 +149,9 @@ def test_indexes_count_towards_maxmemory(new_cluster):
             fill(client, range(first, first + 500))
             assert client.ask("DBSIZE") > 1000
         eventually("eviction has caught up", lambda: used() <= limit)
-        assert 1000 < count(client) == client.ask("DBSIZE") < 3000
+        # A last key may still be evicted, so both numbers must be of one instant.
+        [indexed], keys = client.pipeline([["MULTI"], ["FT.SEARCH", "i", "*", "LIMIT", 0, 0], ["DBSIZE"], ["EXEC"]])[-1]
+        assert 1000 < indexed == keys < 3000
 
 
 def test_indexes_take_no_memory_while_search_is_off(new_cluster):
