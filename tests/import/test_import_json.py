@@ -13,7 +13,7 @@ from contextlib import contextmanager
 import pytest
 
 from inputs import YEAR_2100_MS, aof, document as stored_document, module, payload, rdb, text
-from lib.cluster import LATEST_LEVEL, Cluster, environment, released_build, wait_until
+from lib.cluster import Cluster, environment, released_build, wait_until
 from lib.resp import encode
 from test_import_files import Rig
 
@@ -417,6 +417,6 @@ def test_a_transaction_stays_whole_and_the_level_may_rise(new_cluster, tmp_path)
         assert count_calls(rig, "exec") == before + 1
         for node in rig.cluster.nodes:
             node.ask("CONFIG", "SET", "max-feature-level", 6)
-        wait_until("the level rises", lambda: all(n.info()["raft_level"] == str(LATEST_LEVEL) for n in rig.cluster.nodes))
+        wait_until("the level rises", lambda: all(n.info()["raft_level"] == "6" for n in rig.cluster.nodes))
         source.feed.write(aof(twice))
         wait_until("the change arrives", lambda: rig("JSON.GET", "{k}n") == b"[[11]]")
