@@ -210,8 +210,9 @@ static bool has_relay(struct sim_world *world, uint32_t members)
     for (uint32_t end = 0; end < world->labs.count; end++) {
         const struct lab_node *leader = lab_leader(world->labs.labs[end]);
         bool is_cut_off = world->sickness.is_cut && (world->sickness.sites >> end & 1) != 0;
-        for (uint32_t i = 0; is_cut_off && leader != NULL && i < world->labs.count; i++) {
-            if (sim_site_number(&world->sites[i], shards_catalog(leader->replica)) == SHARD_NONE) {
+        const struct shard_catalog *known = leader == NULL ? NULL : shards_catalog(leader->replica);
+        for (uint32_t i = 0; is_cut_off && known != NULL && i < world->labs.count; i++) {
+            if (sim_site_number(&world->sites[i], known) == SHARD_NONE) {
                 relays &= ~(1u << i);
             }
         }
