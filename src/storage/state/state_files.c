@@ -9,12 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "storage/file/data_dir.h"
 #include "storage/file/file_copy.h"
+#include "storage/file/file_ownership.h"
 
 enum { PARTS_MIN = 16, NAME_BYTES = 64 };
 
@@ -117,6 +119,24 @@ enum result state_files_check_age(const struct state_part *part, struct state_db
                : sqlite_file_corrupt(&db->file, "it was replaced by an older copy");
 }
 
+/* Reads the file again, because the first error may have been transient, or that of another file.
+ */
+static bool has_unreadable_block(const char *path)
+{
+    const int descriptor = file_ownership_open(path);
+    if (descriptor < 0) {
+        return errno == EIO;
+    }
+    uint8_t block[STATE_DB_PAGE_BYTES];
+    uint64_t offset = 0;
+    while (file_read_at(descriptor, offset, block, sizeof(block))) {
+        offset += sizeof(block);
+    }
+    const bool is_unreadable = errno == EIO;
+    (void)close(descriptor);
+    return is_unreadable;
+}
+
 void state_files_note_failure(struct state_files *files, enum result result)
 {
     files->is_damaged |= result == RESULT_CORRUPT;
@@ -127,6 +147,7 @@ void state_files_note_failure(struct state_files *files, enum result result)
         files->is_damaged = stat(path, &status) == 0
                                 ? (uint64_t)status.st_size != files->parts[i].bytes
                                 : errno == ENOENT;
+        files->is_damaged |= result == RESULT_IO && has_unreadable_block(path);
     }
 }
 

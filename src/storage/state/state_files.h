@@ -71,7 +71,7 @@ MUST_CHECK enum result state_files_open_part(const struct state_files *files,
 MUST_CHECK enum result state_files_check_age(const struct state_part *part, struct state_db *db);
 
 /* For the owner of the files, after reading them has failed. Sets is_damaged if the result is
- * RESULT_CORRUPT, or if a file is missing or has another size. */
+ * RESULT_CORRUPT, or if a file is missing, has another size, or has an unreadable block. */
 void state_files_note_failure(struct state_files *files, enum result result);
 
 /* Makes all changes stale, after an empty base was put in place. */

@@ -6,6 +6,7 @@
 
 #include "lib/unit.h"
 #include "storage/state/state_save.h"
+#include "storage/state/state_scrub.h"
 #include "unit/storage/call_faults.h"
 #include "unit/storage/small_data.h"
 #include "unit/storage/state/state_fixture.h"
@@ -67,6 +68,27 @@ UNIT_TEST(state_tidy_choice, all_is_merged_when_changes_exceed_the_slack_and_twi
         files.parts[1].bytes = cases[i].changes;
         options.slack_bytes_max = cases[i].slack;
         CU_ASSERT_EQUAL(first_merged(), cases[i].first);
+    }
+    end();
+}
+
+UNIT_TEST(state_tidy_choice, a_file_is_damaged_if_it_stays_unreadable)
+{
+    static const struct call_fault faults[] = {
+        {.calls = "connect pread", .error = EIO},
+        {.calls = "connect pread", .error = ENOMEM, .is_lasting = true},
+        {.calls = "connect pread", .error = EIO, .is_lasting = true}};
+    begin(MANY);
+    for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+        struct state_scrub scrub = {.last_us = 1};
+        files.is_damaged = false;
+        call_faults_arm(faults[i]);
+        (void)state_scrub_step(&scrub, &files, 1, 2);
+        CU_ASSERT(call_faults_logged("cannot ") && files.is_damaged == (i == 2));
+        files.is_damaged = false;
+        call_faults_arm(faults[i]);
+        (void)first_merged();
+        CU_ASSERT(call_faults_logged("cannot ") && files.is_damaged == (i == 2));
     }
     end();
 }
