@@ -410,6 +410,11 @@ static const char *find_unreadable_folder(void)
     return NULL;
 }
 
+static bool is_main_file(const char *path)
+{
+    return strcmp(basename(path), "quorum.conf") == 0;
+}
+
 /* Several files may list the given address, because one may be left over from a former node. The
  * first whose settings reach the node supplies them. */
 static void apply_node(struct ctl_options *options)
@@ -420,6 +425,10 @@ static void apply_node(struct ctl_options *options)
     bool is_listed = false;
     const bool has_files =
         glob("{/etc,/usr/local/etc}/quorum/*.conf", GLOB_BRACE, NULL, &files) == 0;
+    bool has_main_file = false;
+    for (size_t i = 0; has_files && i < files.gl_pathc; i++) {
+        has_main_file |= is_main_file(files.gl_pathv[i]);
+    }
     for (size_t i = 0; has_files && i < files.gl_pathc; i++) {
         const char *path = files.gl_pathv[i];
         const bool is_read = read_node(path, &chosen);
@@ -430,8 +439,8 @@ static void apply_node(struct ctl_options *options)
             options->target = target;
             break;
         }
-        const bool fits = find_named(options) != NULL &&
-                          (options->is_port_named || strcmp(basename(path), "quorum.conf") == 0);
+        const bool is_default = has_main_file ? is_main_file(path) : candidate == NULL;
+        const bool fits = find_named(options) != NULL && (options->is_port_named || is_default);
         if (fits && candidate == NULL) {
             candidate = path;
         } else if (fits || !is_read || find(&chosen, NULL, given.port) != NULL ||

@@ -10,8 +10,9 @@
  * Credentials are used only for an address that their source lists, and for the members that the
  * node at that address reports. With TLS, a profile also demands a certificate for the host.
  *
- * A node's file replaces the default address only if it is quorum.conf or has the port of -p, and
- * if no other file may describe the expected node.
+ * One node's file can replace the default address: the one with the port of -p, or else
+ * quorum.conf, or else the first by name. That choice never depends on which nodes are running.
+ * The file is not used if another one may describe the expected node.
  */
 #ifndef QUORUM_CLI_CTL_PROFILE_H
 #define QUORUM_CLI_CTL_PROFILE_H
@@ -28,8 +29,8 @@ enum ctl_scope { CTL_SCOPE_NODE, CTL_SCOPE_SHARD, CTL_SCOPE_CLUSTER };
  * printed. */
 MUST_CHECK bool ctl_profile_apply(struct ctl_options *options, enum ctl_scope scope);
 
-/* Whether quorum.conf has replaced the default address. The user may then have meant a node at the
- * default address that is down and has no file. */
+/* Whether a node's file has replaced the default address. The user may then have meant a node at
+ * the default address that is down and has no file. */
 bool ctl_profile_is_inferred(void);
 
 /* Makes the target for a further address on the command line. False: it is not host:port. */

@@ -98,9 +98,11 @@ def test_no_other_node_of_the_machine_replaces_the_expected_one(build, tmp_path)
         cli='redis-cli -e -h 127.0.0.2 -p 7000'
         $cli SET key old; quorumctl export rdb -p 7000; $cli SET key new
 
-        all_fail
-        all_fail -h 127.0.0.2
+        echo 'redis 7001' >quorum/second.conf
+        quorumctl ping; quorumctl ping -h 127.0.0.2; fails 1 import rdb
+        mv quorum/second.conf quorum/first.conf; all_fail; rm quorum/first.conf
         for line in 'redis 6379' 'redis 7001' 'mistyped 1'; do echo "$line" >quorum/quorum.conf; all_fail; done
+        all_fail -h 127.0.0.2
         all_fail -p 7000
         printf 'bind 127.0.0.3\nredis 7000\n' >quorum/quorum.conf
         all_fail -p 7000

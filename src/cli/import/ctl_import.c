@@ -42,8 +42,8 @@ static enum ctl_exit find_room(struct import_target *target, bool may_empty, con
     if (*must_empty && ctl_profile_is_inferred()) {
         return ctl_complain(
             target->node,
-            "this node of quorum.conf has data, and nothing answers at the default address; "
-            "to import into this node, name it with -p or -s");
+            "nothing answers at the default address, and this node, which a configuration file "
+            "names, already has data; to import into it, name it with -p or -s");
     }
     if (*must_empty && doubt != NULL) {
         (void)fprintf(stderr, "quorumctl: %s. The cluster holds data, and is unchanged.\n", doubt);
