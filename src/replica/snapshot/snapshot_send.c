@@ -209,6 +209,7 @@ static void make_copy(struct replica *replica, uint64_t index)
     send->is_whole = needs_whole(replica);
     struct replica_order order = {.type = REPLICA_ORDER_COPY_MAKE, .is_whole = send->is_whole};
     orders_add(&replica->orders, &order);
+    replica->save->pace_ms = 0; /* The copy waits for a snapshot that is under way. */
     send->phase = COPY_MAKING;
     send->snapshot = (struct peer_snapshot){.index = replica->save->index,
                                             .bytes = keyspace_data_bytes(replica->keyspace)};

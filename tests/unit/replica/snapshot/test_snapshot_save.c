@@ -544,3 +544,20 @@ UNIT_TEST(replica_snapshot_save, a_snapshot_and_the_log_are_the_state)
         close_all();
     }
 }
+
+UNIT_TEST(replica_snapshot_save, a_paced_snapshot_hurries_when_a_follower_waits_for_the_files)
+{
+    struct replica *replica = snapshot_lab_open_with(&lab, &client, 3, 1)->replica;
+    (void)snapshot_lab_leave_behind(&lab, &client);
+    replica->options.snapshot.step_items = 1;
+    lab_run_for(&lab, 40000);
+    for (uint32_t key = 0; replica->save->phase == SAVE_IDLE; key++) {
+        snapshot_lab_write(&client, key, key);
+    }
+    lab_run_for(&lab, 2000);
+    CU_ASSERT_EQUAL(replica->save->phase, SAVE_ENCODING);
+    lab_network_heal(&lab.network);
+    lab_run_for(&lab, 2000);
+    CU_ASSERT_EQUAL(replica->save->phase, SAVE_IDLE);
+    close_all();
+}
