@@ -40,6 +40,10 @@ option() { # pattern of names
     env printf '%b\n' "$(printf '%s\n' "$options" | sed -En "s/^($1) //p" | sed 's/^"\(.*\)"$/\1/')"
 }
 
+data_of() { # shard
+    if read_options "$settings/$1.conf"; then (cd / && realpath -m "$(option data)"); else echo "/var/lib/quorum/$1"; fi
+}
+
 quote() {
     env printf %q "$1"
 }
@@ -63,7 +67,7 @@ is_empty() ( # data directory
         node_files "$1" -exec cp -t "$copy" {} + && [ "$before" = "$(node_files "$1" -printf '%p %s %T@\n')" ] && break
         [ "$try" != 10 ] && rm -f "$copy"/* && sleep 0.3 || exit
     done
-    name=$("$quorumctl" verify "$copy" | sed -n 's/^raft.db: node \([^,]*\),.*/\1/p')
+    name=$("$quorumctl" verify "$copy" 2>/dev/null | sed -n 's/^raft.db: node \([^,]*\),.*/\1/p')
     [ -n "$name" ] && chown -R quorum: "$copy" || exit
     unshare --net setpriv --reuid quorum --regid quorum --clear-groups env -i "${quorumctl%ctl}" --id "$name" \
         --data "$copy" --peers '' --bind 0.0.0.0 --unixsocket "$copy/socket" --disk-reserve 0 >/dev/null 2>&1 &
@@ -86,7 +90,7 @@ refuse_service() { # service, configuration file, data directory
 To move its keys, functions and indexes, stop its clients, and run this as root:
 
     mkdir -p $kept && systemctl start $1 &&
-    until quorumctl ping --ready $address; do sleep 1; done &&
+    for try in \$(seq 120); do quorumctl ping --ready $address && break; sleep 1; done &&
     quorumctl export $kept/keys.rdb $address &&
     systemctl disable --now $1$retire &&
     find $(quote "$3/") -maxdepth 1 ! -type d -exec mv -t $kept {} + &&
@@ -96,6 +100,7 @@ When all machines are installed, run:
 
     quorumctl rebalance --wait-for-shards $SHARDS_COUNT && quorumctl import $kept/keys.rdb
 
+If the node does not start, 'journalctl -u $1' names the cause. If it needs a password, export REDISCLI_AUTH for the first step.
 If you do not need the data, leave out the lines with quorumctl. See docs/production.md."
 }
 
@@ -118,9 +123,7 @@ find_other_directories() {
 check_other_nodes() {
     new_ports='' new_files='' checked='' replaces_service=yes
     for shard in $SHARDS; do
-        data=/var/lib/quorum/$shard
-        ! read_options "$settings/$shard.conf" || data=$(option data)
-        if is_deployed "$settings/$shard.conf" && [ -e "$data/raft.db" ]; then
+        if is_deployed "$settings/$shard.conf" && [ -e "$(data_of "$shard")/raft.db" ]; then
             systemctl --quiet is-active quorum || replaces_service=no
         else
             new_ports="$new_ports $((6379 + shard)) $((8001 + shard)) $((8443 + shard)) $((9001 + shard))"
@@ -255,14 +258,19 @@ prepare_archiver() {
 restore() { # options...
     [ -e $target/archive.env ] || fail 'this deployment has no archive; see docs/recovery.md for backup files'
     for shard in $SHARDS; do
-        if systemctl --quiet is-active "quorum@$shard" || [ -n "$(ls -A "/var/lib/quorum/$shard" 2>/dev/null)" ]; then
-            fail "/var/lib/quorum/$shard is in use or has data. On all machines, first run: systemctl stop quorum-archive 'quorum@*'; mv -T /var/lib/quorum /var/lib/quorum.$(date +%s)"
+        read_options "$settings/$shard.conf" || fail "$options"
+        data=$(data_of "$shard")
+        ! mountpoint -q "$data" || fail "$data is a mount point; set data in $settings/$shard.conf to a subdirectory of it"
+        if systemctl --quiet is-active "quorum@$shard" || [ -n "$(ls -A "$data" 2>/dev/null)" ]; then
+            case $data in /var/lib/quorum/*) old=/var/lib/quorum ;; *) old=$(quote "$data") ;; esac
+            fail "$data is in use or has data. On all machines, first run: systemctl stop quorum-archive 'quorum@*'; mv -T $old $old.$(date +%s)"
         fi
     done
     case $HOST in *:*) host="[$HOST]" ;; *) host=$HOST ;; esac
     for shard in $RESTORED_SHARDS; do
-        draft=/var/lib/quorum/$shard.restoring
+        draft=$(data_of "$shard").restoring
         [ ! -e "$draft/raft.db" ] || rm -r "$draft"
+        install -d -m 700 -o quorum -g quorum "$draft"
         place=--shard=$shard/$SHARDS_COUNT
         [ "$SHARDS_COUNT" != 1 ] || place=
         # Its advice on starting a node does not apply here.
@@ -272,7 +280,8 @@ restore() { # options...
         echo "$output" | sed '/^$/,$d; s/ of the new cluster .*/./'
     done
     for shard in $RESTORED_SHARDS; do
-        mv -T "/var/lib/quorum/$shard.restoring" "/var/lib/quorum/$shard"
+        data=$(data_of "$shard")
+        mv -T "$data.restoring" "$data"
     done
 }
 
