@@ -129,6 +129,68 @@ def test_a_single_node_names_its_loss_and_recover_accepts_it(new_cluster):
 
 
 @one_shard
+@pytest.mark.parametrize("has_snapshot", [False, True])
+@pytest.mark.parametrize("kinds", [["emptied"], pytest.param(KINDS[1:-1], marks=pytest.mark.long)], ids=["emptied", "others"])
+def test_recover_keeps_the_writes_before_any_damage_to_the_log(new_cluster, kinds, has_snapshot):
+    cluster = new_cluster(1, OPTIONS)
+    node = cluster.leader()
+    keys, saved = [f"key:{i:03}" for i in range(150)], 60 * has_snapshot
+    write(node, keys[:saved])
+    if has_snapshot:
+        node.ask("SAVE")
+    write(node, keys[saved:])
+    node.kill()
+    image = node.data.rename(node.data.with_suffix(".image"))
+    files = {file.name: file.read_bytes() for file in image.glob("raft.db*")}
+    assert len(files) > 4
+    for name, kind in itertools.product(sorted(files), kinds):
+        print(f"{name}: {kind}")
+        database = name.removesuffix("-wal")
+        content = files.get(database, b"") + files.get(f"{database}-wal", b"")
+        intact = next((i for i, key in enumerate(keys) if i >= saved and key.encode() in content), len(keys))
+        shutil.rmtree(node.data, ignore_errors=True)
+        shutil.copytree(image, node.data)
+        damage(node.data / name, kind)
+        done = cluster.control("recover", node.data, "--force", "--yes")
+        if intact == 0 and "no intact entry" in done.stderr:
+            continue
+        assert done.returncode == 0, done.stderr
+        node.restart()
+        values = node.ask("MGET", *keys)
+        kept = values.count(VALUE)
+        assert kept >= intact and None not in values[:kept]
+        assert kept == len(keys) or "What is lost" in done.stdout
+        node.kill()
+
+
+@one_shard
+def test_the_first_node_remembers_members_that_joined_in_the_lost_part(new_cluster):
+    cluster = new_cluster(1, ["--disk-reserve=1mb"])
+    first = cluster.leader()
+    first.restart()  # This moves the entries so far out of the WAL.
+    for _ in range(2):
+        (node := cluster.prepare_member()).start()
+        node.wait_ready()
+    wait_until("all nodes vote", lambda: cluster.control("members").stdout.count("voter") == 3)
+    write(first, ["key"])
+    first.kill()
+    damage(first.data / "raft.db-wal", "emptied")
+    first.restart()
+    assert eventually("the node serves", lambda: first.ask("GET", "key")) == VALUE
+    first.kill()
+    for pattern in ("raft.db*", "state.db*", "log-end"):  # A crash in the middle of a repair leaves this.
+        for file in first.data.glob(pattern):
+            file.unlink()
+    first.restart()
+    assert eventually("the node serves", lambda: first.ask("GET", "key")) == VALUE
+    first.kill()
+    for file in filter(Path.is_file, first.data.iterdir()):
+        damage(file, "emptied")
+    first.start()
+    first.wait_for_log("set join")
+
+
+@one_shard
 @pytest.mark.parametrize("kind", ["half zeroed", pytest.param("deleted", marks=pytest.mark.long)])
 def test_the_scrub_finds_damage_and_the_node_writes_its_state_again(new_cluster, kind):
     cluster = new_cluster(1, [*OPTIONS, "--debug-value-memory=0"])
@@ -173,7 +235,7 @@ def test_the_programs_of_0_5_0_cause_no_false_alarm(build):
             run(programs)
         assert cluster.control("recover", node.data, "--yes", "--force").returncode == 0
         run(build)
-        leftovers = {name: (node.data / name).read_bytes() for name in ("log-end", "members")}
+        leftovers = {name: (node.data / name).read_bytes() for name in ("log-end", "log-members", "members")}
         shutil.rmtree(node.data)
         assert cluster.control("restore", backup, node.data, "--id", node.name,
                                "--raft", f"127.0.0.1:{node.raft}").returncode == 0

@@ -131,7 +131,8 @@ static void judge_leader(const struct ctl_survey *survey, struct ctl_findings *o
     }
     ctl_findings_remedy(
         out, "start the nodes that are down; if all are running, check for a network partition or "
-             "a firewall; if a majority is permanently lost, use quorumctl recover");
+             "a firewall, and check their logs for damaged files; if a majority is permanently "
+             "lost or damaged, use quorumctl recover");
 }
 
 /* Only a cluster with a majority lets a member go. */

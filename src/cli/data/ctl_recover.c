@@ -75,6 +75,11 @@ static void put_loss(const struct ctl_data *data, struct buf *out)
         buf_append_format(out, "What is lost: the damaged end of this node's own log, with any "
                                "acknowledged writes in it.\n");
     }
+    if (index == 0) {
+        buf_append_format(out,
+                          "This directory has no data. If its node was damaged, the data is in "
+                          "its folder damaged-TIME.\n");
+    }
     if (index > committed) {
         buf_append_format(out,
                           "What may take effect: the %llu entries after index %llu are not known "
@@ -166,6 +171,53 @@ static enum ctl_exit recover(const char *directory, const struct ctl_data *data,
     return CTL_OK;
 }
 
+static bool is_confirmed(const struct ctl_options *options)
+{
+    if (ctl_options_has(options, CTL_OPTION_YES) ||
+        ctl_confirm("\nType 'recover' to continue: ", "recover")) {
+        return true;
+    }
+    (void)fprintf(stderr, "quorumctl: not confirmed; nothing was changed\n");
+    return false;
+}
+
+static bool accepts_loss(const void *context, uint64_t intact_index, uint64_t durable_index)
+{
+    const struct ctl_options *options = context;
+    (void)printf("The snapshot and the log are intact up to index %llu.\n", (u64)intact_index);
+    if (durable_index > intact_index) {
+        (void)printf(
+            "What is lost: entries %llu to at least %llu, with their acknowledged writes.\n",
+            (u64)intact_index + 1, (u64)durable_index);
+    } else {
+        (void)printf("What may be lost: any later entries, with their acknowledged writes.\n");
+    }
+    (void)printf(
+        "If the other members have a majority, just start this node: nothing is lost that way.\n"
+        "Recovery commits the intact entries, and keeps the damaged files in %s/damaged-TIME.\n",
+        options->arguments[0]);
+    (void)fflush(stdout);
+    if (!ctl_options_has(options, CTL_OPTION_FORCE)) {
+        (void)fprintf(stderr, "quorumctl: nothing was changed; add --force to accept that loss\n");
+        return false;
+    }
+    return is_confirmed(options);
+}
+
+static enum ctl_exit salvage_and_recover(const struct ctl_options *options, struct ctl_data *data)
+{
+    uint8_t new_id[RAFT_CLUSTER_ID_BYTES];
+    struct offline_salvage salvage = {
+        .directory = options->arguments[0], .accepts = accepts_loss, .context = options};
+    if (!ctl_data_draw(new_id, sizeof(new_id)) ||
+        !ctl_data_draw(&salvage.disk_id, sizeof(salvage.disk_id))) {
+        return CTL_FAILED;
+    }
+    enum result result = offline_salvage(&salvage);
+    result = result == RESULT_OK ? ctl_data_read(salvage.directory, data) : result;
+    return result == RESULT_OK ? recover(salvage.directory, data, new_id) : ctl_data_exit(result);
+}
+
 static enum ctl_exit ask_and_recover(const struct ctl_options *options, const struct ctl_data *data)
 {
     uint8_t new_id[RAFT_CLUSTER_ID_BYTES];
@@ -181,13 +233,7 @@ static enum ctl_exit ask_and_recover(const struct ctl_options *options, const st
     put_loss(data, &out);
     ctl_text_flush(&out);
     buf_deinit(&out);
-    if (!ctl_options_has(options, CTL_OPTION_YES) && !ctl_confirm("\n"
-                                                                  "Type 'recover' to continue: ",
-                                                                  "recover")) {
-        (void)fprintf(stderr, "quorumctl: not confirmed; nothing was changed\n");
-        return CTL_NO;
-    }
-    return recover(options->arguments[0], data, new_id);
+    return is_confirmed(options) ? recover(options->arguments[0], data, new_id) : CTL_NO;
 }
 
 static enum ctl_exit run(const struct ctl_options *options)
@@ -197,10 +243,10 @@ static enum ctl_exit run(const struct ctl_options *options)
         return CTL_FAILED;
     }
     struct ctl_data *data = mem_alloc(sizeof(*data));
-    enum ctl_exit answer = ctl_data_exit(ctl_data_read(directory, data));
-    if (answer == CTL_OK) {
-        answer = ask_and_recover(options, data);
-    }
+    const enum result result = ctl_data_read(directory, data);
+    const enum ctl_exit answer = result == RESULT_OK        ? ask_and_recover(options, data)
+                                 : result == RESULT_CORRUPT ? salvage_and_recover(options, data)
+                                                            : ctl_data_exit(result);
     mem_free(data);
     return answer;
 }
@@ -227,7 +273,8 @@ const struct ctl_command ctl_command_recover = {
             "transaction across shards, the other shards keep their parts of it.\n\n"
             "  -y, --yes    do not ask for confirmation\n"
             "  -f, --force  recover even if the node is already the only voter, or its data\n"
-            "               is marked as diverged from the majority's\n",
+            "               is marked as diverged from the majority's. Of a damaged log, keep\n"
+            "               the entries before the damage\n",
     .exits = "0 success; 1 not confirmed, nothing to recover, or DIR is damaged\n"
              "(the message names the row), and nothing was changed; 2 invalid command line;\n"
              "3 a node is running on DIR; 4 a file cannot be read or written.",

@@ -184,7 +184,9 @@ static void judge_room(const struct ctl_survey *survey, struct ctl_findings *out
                                             : "the space for merges is running out");
             const uint64_t wanted = max_u64(shortfall, missing);
             ctl_text_size(room, wanted);
-            ctl_findings_remedy(out, "free up disk space, or enlarge the file system%s%s",
+            ctl_findings_remedy(out,
+                                "free up disk space, for example in the damaged-TIME folders of "
+                                "finished repairs, or enlarge the file system%s%s",
                                 wanted == 0 ? "" : " by at least ", wanted == 0 ? "" : room);
         }
     }

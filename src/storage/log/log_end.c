@@ -189,3 +189,40 @@ enum result log_end_lower(struct raft_db *db)
     const enum result result = put(db, encode(db, db->stored_state.commit_index, 0));
     return result == RESULT_OK ? flush(db) : result;
 }
+
+/* ---- The members ---- */
+
+enum result log_end_write_members(struct raft_db *db, const struct raft_entry *entry)
+{
+    char path[PATH_MAX];
+    struct buf *note = &db->end.note;
+    (void)snprintf(path, sizeof(path), "%s/" LOG_MEMBERS_NAME, db->directory);
+    buf_clear(note);
+    bytes_put_u64(note, FORMAT_VERSION);
+    bytes_put_u64(note, entry->index);
+    bytes_put_slice(note, blob_slice(entry->payload));
+    if (!db->end.is_open || note_file_write(path, note) || is_disk_full()) {
+        return RESULT_OK;
+    }
+    if (db->file.failures_are_fatal) {
+        storage_fatal("write", path, strerror(errno), REMEDY_IO);
+    }
+    logger_log(LOGGER_ERROR, "cannot write %s: %s; " REMEDY_IO, path, strerror(errno));
+    return RESULT_IO;
+}
+
+uint64_t log_end_read_members(const char *directory, struct raft_configuration *out)
+{
+    char path[PATH_MAX];
+    struct buf note = {0};
+    uint64_t index = 0;
+    (void)snprintf(path, sizeof(path), "%s/" LOG_MEMBERS_NAME, directory);
+    const enum result result = note_file_read(path, &note);
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&note));
+    if (result == RESULT_OK && bytes_get_u64(&reader) == FORMAT_VERSION) {
+        index = bytes_get_u64(&reader);
+        index = raft_configuration_decode(bytes_get_slice(&reader), out) == RESULT_OK ? index : 0;
+    }
+    buf_deinit(&note);
+    return index;
+}

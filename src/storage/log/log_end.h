@@ -13,6 +13,10 @@
  * The file is a note (note_file.h) of 64-bit numbers: the format version 1, and then the fields of
  * struct log_end. The fault model is that of Alagappan et al., "Protocol-Aware Recovery for
  * Consensus-Based Storage", FAST 2018.
+ *
+ * A second note, "log-members", copies the newest configuration entry: the format version 1, the
+ * index, and the payload after its size. Without it, the first node of a cluster would forget the
+ * other members together with the end of its log.
  */
 #ifndef QUORUM_STORAGE_LOG_LOG_END_H
 #define QUORUM_STORAGE_LOG_LOG_END_H
@@ -22,8 +26,10 @@
 
 #include "base/buf.h"
 #include "base/result.h"
+#include "raft/raft.h"
 
 #define LOG_END_NAME "log-end"
+#define LOG_MEMBERS_NAME "log-members"
 
 struct raft_db;
 
@@ -61,5 +67,11 @@ void log_end_flush(struct raft_db *db);
 
 /* Durably limits the evidence to committed entries. After RESULT_FULL, the log must stay whole. */
 MUST_CHECK enum result log_end_lower(struct raft_db *db);
+
+/* Durably copies a configuration entry. On a full disk, the older copy stays. RESULT_IO, logged. */
+MUST_CHECK enum result log_end_write_members(struct raft_db *db, const struct raft_entry *entry);
+
+/* Returns the index of that entry, or 0 if there is no readable copy. */
+uint64_t log_end_read_members(const char *directory, struct raft_configuration *out);
 
 #endif

@@ -117,6 +117,17 @@ static enum result record_start(struct raft_db *db, const struct log_store_optio
     return result == RESULT_OK ? log_end_open(db) : result;
 }
 
+/* The copy may be missing or old, as after an upgrade or a recovery. */
+static enum result copy_members(struct raft_db *db, const struct log_recovery *found)
+{
+    for (uint64_t i = found->entries_count; i-- > 0;) {
+        if (found->entries[i].type == RAFT_ENTRY_CONFIGURATION) {
+            return log_end_write_members(db, &found->entries[i]);
+        }
+    }
+    return RESULT_OK;
+}
+
 static enum result open_database(struct raft_db *db, const struct log_store_options *options,
                                  struct log_recovery *recovery)
 {
@@ -132,6 +143,9 @@ static enum result open_database(struct raft_db *db, const struct log_store_opti
     found.promised_ms = db->promise_ms;
     if (result == RESULT_OK) {
         result = record_start(db, options);
+    }
+    if (result == RESULT_OK) {
+        result = copy_members(db, &found);
     }
     if (result != RESULT_OK) {
         log_recovery_deinit(&found);

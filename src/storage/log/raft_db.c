@@ -308,8 +308,16 @@ static enum result load_state(struct raft_db *db, const struct opening *opening)
 
 /* ---- To be written ---- */
 
-static enum result check_was_never_written(struct raft_db *db)
+static enum result check_was_never_written(struct raft_db *db,
+                                           const struct raft_configuration *bootstrap)
 {
+    /* A node with peers asks them whether its cluster exists. A node without any cannot. */
+    if (bootstrap != NULL && bootstrap->members_count == 1 &&
+        !raft_db_cluster_id_is_set(bootstrap->cluster_id) &&
+        data_dir_has_mark(db->directory, LOG_MEMBERS_NAME)) {
+        return sqlite_file_corrupt(&db->file,
+                                   "it is missing or empty, but " LOG_MEMBERS_NAME " exists");
+    }
     struct log_end end;
     enum result result = log_end_read(db->directory, &end);
     if (result != RESULT_OK || end.term == 0) {
@@ -371,7 +379,7 @@ enum result raft_db_open(struct raft_db *db, const struct log_store_options *opt
         result = connect_all(db, &opening);
     }
     if (result == RESULT_OK && opening.is_new) {
-        result = check_was_never_written(db);
+        result = check_was_never_written(db, options->bootstrap);
     }
     if (result == RESULT_OK) {
         result = remove_unused(db, &opening);

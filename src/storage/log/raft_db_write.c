@@ -113,6 +113,7 @@ static enum result append_entry(struct raft_db *db, const struct raft_entry *ent
     ASSERT(entry->index == state->last_index + 1);
     if (entry->type == RAFT_ENTRY_CONFIGURATION) {
         enum result result = take_configuration(db, entry);
+        result = result == RESULT_OK ? log_end_write_members(db, entry) : result;
         if (result != RESULT_OK) {
             return result;
         }

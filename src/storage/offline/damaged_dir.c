@@ -17,10 +17,14 @@
 #include <time.h>
 
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "storage/file/data_dir.h"
+#include "storage/file/file_copy.h"
 #include "storage/log/log_checksum.h"
 #include "storage/log/raft_db.h"
+#include "storage/offline/offline_internal.h"
 #include "storage/state/state_files.h"
+#include "storage/state/state_members.h"
 
 enum { DIRECTORY_MODE = 0700 };
 
@@ -83,20 +87,32 @@ static enum result ask_state(const struct log_store_options *options, struct fin
 
 /* ---- raft.db ---- */
 
-/* One row of SELECT idx, term, checksum, payload, of a configuration entry. */
+bool damaged_log_read_row(sqlite3_stmt *row, struct raft_entry *out)
+{
+    const sqlite3_int64 type = sqlite3_column_int64(row, 2);
+    const struct slice payload = sqlite_file_column_bytes(row, 5);
+    if (type < 0 || type > RAFT_ENTRY_TYPE_MAX || payload.size > LIMIT_ENTRY_BYTES) {
+        return false;
+    }
+    *out = (struct raft_entry){.index = (uint64_t)sqlite3_column_int64(row, 0),
+                               .term = (uint64_t)sqlite3_column_int64(row, 1),
+                               .type = (enum raft_entry_type)type,
+                               .payload = blob_copy(payload)};
+    if (log_checksum_of(out) != (uint64_t)sqlite3_column_int64(row, 3)) {
+        blob_release(out->payload);
+        return false;
+    }
+    return true;
+}
+
 static void ask_row(const struct raft_db *db, sqlite3_stmt *row, struct finding *finding)
 {
-    struct raft_entry entry = {.index = (uint64_t)sqlite3_column_int64(row, 0),
-                               .term = (uint64_t)sqlite3_column_int64(row, 1),
-                               .type = RAFT_ENTRY_CONFIGURATION};
-    struct slice payload = sqlite_file_column_bytes(row, 3);
-    if (payload.size > LIMIT_ENTRY_BYTES) {
+    struct raft_entry entry;
+    struct raft_configuration configuration;
+    if (!damaged_log_read_row(row, &entry)) {
         return;
     }
-    struct raft_configuration configuration;
-    entry.payload = blob_copy(payload);
-    if (log_checksum_of(&entry) == (uint64_t)sqlite3_column_int64(row, 2) &&
-        raft_configuration_decode(payload, &configuration) == RESULT_OK) {
+    if (raft_configuration_decode(blob_slice(entry.payload), &configuration) == RESULT_OK) {
         if (!raft_db_cluster_id_is_set(configuration.cluster_id)) {
             memcpy(configuration.cluster_id, db->state.cluster_id, RAFT_CLUSTER_ID_BYTES);
         }
@@ -109,9 +125,10 @@ static void ask_row(const struct raft_db *db, sqlite3_stmt *row, struct finding 
 static void ask_rows(struct raft_db *db, struct finding *finding)
 {
     char sql[128];
-    (void)snprintf(sql, sizeof(sql),
-                   "SELECT idx, term, checksum, payload FROM log WHERE type = %d ORDER BY idx",
-                   (int)RAFT_ENTRY_CONFIGURATION);
+    (void)snprintf(
+        sql, sizeof(sql),
+        "SELECT idx, term, type, checksum, chain, payload FROM log WHERE type = %d ORDER BY idx",
+        (int)RAFT_ENTRY_CONFIGURATION);
     sqlite3_stmt *row = NULL;
     if (sqlite3_prepare_v2(db->file.connection, sql, -1, &row, NULL) == SQLITE_OK) {
         while (sqlite3_step(row) == SQLITE_ROW) {
@@ -121,13 +138,8 @@ static void ask_rows(struct raft_db *db, struct finding *finding)
     (void)sqlite3_finalize(row);
 }
 
-static enum result ask_connected(struct raft_db *db, const struct log_store_options *options,
-                                 struct finding *finding)
+static enum result ask_log_file(struct raft_db *db, void *finding)
 {
-    enum result result = raft_db_read_owner(db, options);
-    if (result != RESULT_OK) {
-        return result;
-    }
     struct raft_configuration bootstrap = {.members_count = 0};
     if (raft_db_load_state(db) != RESULT_OK) {
         db->state = (struct raft_db_state){.last_index = 0};
@@ -143,22 +155,6 @@ static enum result ask_connected(struct raft_db *db, const struct log_store_opti
     return RESULT_OK;
 }
 
-/* Connected without the examination that found the damage. */
-static enum result ask_log_file(const struct log_store_options *options, uint32_t number,
-                                struct finding *finding)
-{
-    char path[PATH_MAX];
-    struct raft_db db = {.number = number};
-    raft_db_path(options->directory, number, path);
-    sqlite_file_init(&db.file, path, READ_ON);
-    enum result result = sqlite_file_connect(&db.file);
-    if (result == RESULT_OK) {
-        result = ask_connected(&db, options, finding);
-    }
-    raft_db_close(&db, false);
-    return result == RESULT_IDENTITY || result == RESULT_VERSION ? result : RESULT_OK;
-}
-
 static enum result find_log(const char *directory, struct raft_db_numbers *files)
 {
     struct raft_db_numbers wals = {.count = 0};
@@ -170,15 +166,53 @@ static enum result find_log(const char *directory, struct raft_db_numbers *files
     return result;
 }
 
-static enum result ask_log(const struct log_store_options *options, struct finding *finding)
+enum result damaged_log_each_file(const char *directory, const struct log_store_options *owner,
+                                  damaged_log_visitor *visit, void *context)
 {
     struct raft_db_numbers files = {.count = 0};
-    enum result result = find_log(options->directory, &files);
+    enum result result = find_log(directory, &files);
     for (uint32_t i = 0; i < files.count && result == RESULT_OK; i++) {
-        result = ask_log_file(options, files.numbers[i], finding);
+        char path[PATH_MAX];
+        struct raft_db db = {.number = files.numbers[i]};
+        raft_db_path(directory, db.number, path);
+        if (file_bytes(path) == 0) {
+            continue; /* SQLite would delete its WAL. */
+        }
+        sqlite_file_init(&db.file, path, READ_ON);
+        result = sqlite_file_connect(&db.file);
+        result = result == RESULT_OK ? raft_db_read_owner(&db, owner) : result;
+        result = result == RESULT_OK ? visit(&db, context) : result;
+        result = result == RESULT_IDENTITY || result == RESULT_VERSION ? result : RESULT_OK;
+        raft_db_close(&db, false);
     }
     raft_db_numbers_deinit(&files);
     return result;
+}
+
+/* ---- Copies of the membership ---- */
+
+/* A copy may be left from the cluster that the directory had before a recovery or a restore. */
+static void consider_copy(struct finding *finding, const struct state_meta *copy)
+{
+    const bool is_newer = copy->index > finding->index;
+    if (is_newer && raft_db_cluster_id_is_set(copy->configuration.cluster_id) &&
+        (!finding->is_found ||
+         memcmp(copy->configuration.cluster_id, finding->configuration.cluster_id,
+                RAFT_CLUSTER_ID_BYTES) == 0)) {
+        finding->configuration = copy->configuration;
+        finding->index = copy->index;
+        finding->is_found = true;
+    }
+}
+
+/* The lost part may have added the other members. */
+static void ask_copies(const char *directory, struct finding *finding)
+{
+    struct state_meta copy;
+    state_members_read(directory, &copy);
+    consider_copy(finding, &copy);
+    copy.index = log_end_read_members(directory, &copy.configuration);
+    consider_copy(finding, &copy);
 }
 
 /* ---- Setting aside ---- */
@@ -240,8 +274,7 @@ static enum result move_log_file(const struct move *to, uint32_t number)
     return move_database(to->directory, to->aside, strrchr(path, '/') + 1);
 }
 
-/* The file that told goes last: until then what is left does not pass for a whole log. */
-static enum result move_log(const char *directory, const char *aside, uint32_t last)
+static enum result move_log_except(const char *directory, const char *aside, uint32_t kept)
 {
     struct move to = {.directory = directory, .aside = aside};
     struct raft_db_numbers files = {.count = 0};
@@ -250,12 +283,19 @@ static enum result move_log(const char *directory, const char *aside, uint32_t l
         raft_db_numbers_add(&files, 0); /* Its WAL may be left. */
     }
     for (uint32_t i = 0; i < files.count && result == RESULT_OK; i++) {
-        if (files.numbers[i] != last) {
+        if (files.numbers[i] != kept) {
             result = move_log_file(&to, files.numbers[i]);
         }
     }
     raft_db_numbers_deinit(&files);
-    return result == RESULT_OK ? move_log_file(&to, last) : result;
+    return result;
+}
+
+/* The file that named the members goes last, so that the rest never looks like a whole log. */
+static enum result move_log(const char *directory, const char *aside, uint32_t last)
+{
+    const enum result result = move_log_except(directory, aside, last);
+    return result == RESULT_OK ? move_log_file(&(struct move){directory, aside}, last) : result;
 }
 
 /* Makes DIR/damaged-<unix ms>. */
@@ -295,6 +335,35 @@ static enum result set_aside(const char *directory, const struct finding *findin
     return result;
 }
 
+/* The number must not have a spare WAL either, which SQLite would apply to the file. */
+static enum result find_unused_number(const char *directory, uint32_t *out)
+{
+    struct raft_db_numbers used[2] = {{.count = 0}, {.count = 0}};
+    const enum result result = raft_db_find_files(directory, &used[0], &used[1]);
+    *out = 1;
+    for (int i = 0; i < 2; i++) {
+        *out = used[i].count == 0 ? *out : max_u32(*out, used[i].numbers[used[i].count - 1] + 1);
+        raft_db_numbers_deinit(&used[i]);
+    }
+    return result;
+}
+
+enum result damaged_log_replace(const char *directory, const char *draft)
+{
+    char path[PATH_MAX];
+    char newest[PATH_MAX];
+    char aside[PATH_MAX];
+    uint32_t number;
+    enum result result = find_unused_number(directory, &number);
+    raft_db_path(draft, 0, path);
+    raft_db_path(directory, number, newest);
+    result = result == RESULT_OK ? state_file_put_in_place(path, newest) : result;
+    result = result == RESULT_OK ? make_aside(directory, aside) : result;
+    result = result == RESULT_OK ? move_log_except(directory, aside, number) : result;
+    raft_db_path(directory, 0, path);
+    return result == RESULT_OK ? state_file_put_in_place(newest, path) : result;
+}
+
 enum result damaged_dir_rejoin(const char *directory)
 {
     enum result result = data_dir_set_mark(directory, DATA_DIR_JOINS);
@@ -330,22 +399,25 @@ enum result damaged_dir_recover(const struct log_store_options *options,
                                 struct raft_configuration *bootstrap)
 {
     struct finding finding = {.is_found = false};
-    enum result result = ask_log(options, &finding);
+    enum result result = damaged_log_each_file(options->directory, options, ask_log_file, &finding);
     if (result == RESULT_OK) {
         result = ask_state(options, &finding);
     }
     if (result != RESULT_OK) {
         return result;
     }
+    ask_copies(options->directory, &finding);
     if (!finding.is_found) {
         return RESULT_NOT_FOUND;
     }
     if (!has_other_voters(&finding.configuration, options->node_id)) {
-        logger_log(LOGGER_ERROR,
-                   "%s is damaged, and there is no other member to fetch the data from; inspect it "
-                   "with quorumctl verify, and restore a backup with quorumctl restore. If the log "
-                   "has only lost its end, quorumctl recover accepts that loss",
-                   options->directory);
+        logger_log(
+            LOGGER_ERROR,
+            "%s is damaged, and there is no other member to fetch the data from; inspect it "
+            "with quorumctl verify, and restore a backup with quorumctl restore. If only the "
+            "Raft log is damaged, 'quorumctl recover %s --force' shows what is lost, and "
+            "keeps the rest",
+            options->directory, options->directory);
         return RESULT_CONFLICT;
     }
     result = set_aside(options->directory, &finding);

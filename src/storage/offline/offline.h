@@ -81,6 +81,20 @@ MUST_CHECK enum result offline_recover(const char *directory,
                                        const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES],
                                        struct offline_recovered *out);
 
+struct offline_salvage {
+    const char *directory;
+    uint64_t disk_id; /* new, because the node can no longer keep the old disk's promises */
+    /* Is asked before anything changes. The log was durable up to durable_index; 0: unknown. */
+    bool (*accepts)(const void *context, uint64_t intact_index, uint64_t durable_index);
+    const void *context;
+};
+
+/* Prepares a directory with a damaged log for offline_recover. The new log has the intact entries
+ * that follow the snapshot without a gap. The old files are moved to DIR/damaged-TIME.
+ * RESULT_CONFLICT: the loss was not accepted. RESULT_CORRUPT: the state is damaged too, or nothing
+ * is intact. After a crash, call it again. */
+MUST_CHECK enum result offline_salvage(const struct offline_salvage *options);
+
 struct offline_restore {
     const char *directory;  /* empty or missing: made */
     const char *state_path; /* the backup; stays as it is */

@@ -134,11 +134,7 @@ static enum result make_log(const struct offline_restore *options,
                                             .new_disk_id = options->member.disk_id};
     struct raft_db db;
     bool created;
-    enum result result = data_dir_clear_mark(log_options.directory, LOG_END_NAME); /* a leftover */
-    if (result != RESULT_OK) {
-        return result;
-    }
-    result = raft_db_open(&db, &log_options, &created);
+    enum result result = raft_db_open(&db, &log_options, &created);
     if (result == RESULT_OK) {
         result = fill_log(&db, meta);
     }

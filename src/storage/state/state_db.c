@@ -142,6 +142,15 @@ static enum result read_identity(struct state_db *db, struct identity *out)
     return result;
 }
 
+enum result state_db_read_owner(struct state_db *db, char name[LIMIT_NODE_NAME_BYTES], uint64_t *id)
+{
+    struct identity found = {0};
+    const enum result result = read_identity(db, &found);
+    memcpy(name, found.node_name, LIMIT_NODE_NAME_BYTES);
+    *id = found.node_id;
+    return result;
+}
+
 enum result state_db_check_identity(struct state_db *db, const struct state_store_options *options)
 {
     struct identity found = {0};

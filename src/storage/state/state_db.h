@@ -130,6 +130,10 @@ MUST_CHECK enum result state_db_open_as_is(struct state_db *db, const char *path
 MUST_CHECK enum result state_db_check_identity(struct state_db *db,
                                                const struct state_store_options *options);
 
+/* Reads which node the file belongs to. */
+MUST_CHECK enum result state_db_read_owner(struct state_db *db, char name[LIMIT_NODE_NAME_BYTES],
+                                           uint64_t *id);
+
 /* For a file that is read from end to end beside many others: keeps only the pages in use, unless
  * values lie in parts, whose pages are looked up again and again. */
 MUST_CHECK enum result state_db_shrink_cache(struct state_db *db);

@@ -41,8 +41,8 @@ static void make_directory(void)
 
 static void remove_directory(void)
 {
-    static const char *const names[] = {"log-end",     "members",  "raft.db", "raft.db-wal",
-                                        "raft.db-shm", "state.db", "lock"};
+    static const char *const names[] = {"log-end",     "log-members", "members",  "raft.db",
+                                        "raft.db-wal", "raft.db-shm", "state.db", "lock"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         remove_file(names[i]);
     }

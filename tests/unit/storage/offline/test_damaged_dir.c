@@ -223,6 +223,7 @@ UNIT_TEST(damaged_dir, refuses_when_the_cluster_is_not_known_or_another_nodes)
     CU_ASSERT_EQUAL(damaged_dir_recover(&fixture.base.options, &bootstrap), RESULT_IDENTITY);
     fixture.base.options.node_name = "node-1";
     destroy_file(&fixture, "raft.db");
+    destroy_file(&fixture, "log-members");
     CU_ASSERT_EQUAL(damaged_dir_recover(&fixture.base.options, &bootstrap), RESULT_NOT_FOUND);
     CU_ASSERT(fixture_file_size(&fixture.base, "raft.db") > 0);
     CU_ASSERT_EQUAL(count_set_aside(&fixture), 0);
