@@ -45,6 +45,9 @@ void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint6
 /* The value at the spot is about to be changed or moved: loads it, and counts it as altered. */
 void cold_begin_change(struct keyspace *keyspace, const struct spot *spot);
 
+/* Whether the value at the spot is in memory, and could be dropped now. */
+bool cold_may_drop(struct keyspace *keyspace, const struct spot *spot);
+
 void cold_begin_entry(struct keyspace *keyspace);
 void cold_begin_snapshot(struct keyspace *keyspace);
 void cold_end_snapshot(struct keyspace *keyspace, bool is_saved);

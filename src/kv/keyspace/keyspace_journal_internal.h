@@ -14,6 +14,9 @@
  * to its value, and puts the values back with the ordinary code, which keeps all tables and counts
  * right.
  *
+ * A value that is replaced or removed is held as a stub if it could have been dropped just before
+ * (keyspace_cold.h).
+ *
  * A flush sets the database aside until the outermost section ends. The fresh database in its place
  * has only keys that were written since, so another flush removes those one by one.
  *

@@ -52,10 +52,15 @@ void journal_save_key(struct keyspace *keyspace, const struct spot *spot)
 {
     struct saved_keys *keys = &keyspace->journal->keys;
     const struct saved_name name = name_of(keyspace, spot);
-    if (saved_keys_find(keys, &name) != NULL) {
+    struct saved_key *saved = saved_keys_find(keys, &name);
+    if (saved != NULL) {
+        saved->may_drop = false;
         return;
     }
-    struct saved_key *saved = saved_keys_add(keys, &name, &keyspace->section->keys);
+    const bool may_drop =
+        keyspace->cold.has_stubs && spot->link != NULL && cold_may_drop(keyspace, spot);
+    saved = saved_keys_add(keys, &name, &keyspace->section->keys);
+    saved->may_drop = may_drop;
     if (spot->link == NULL) {
         saved->was_absent = true;
         return;
@@ -179,6 +184,10 @@ void journal_take_item(struct keyspace *keyspace, const struct spot *spot, struc
                        bool is_replaced)
 {
     struct saved_key *saved = find(keyspace, spot);
+    /* Otherwise a script that reads and removes cold values would keep them all in memory. */
+    if (saved->may_drop && saved->origin == saved && buf_size(&saved->log) == 0) {
+        item_make_stub(item);
+    }
     take_item(keyspace, saved, item);
     if (!is_replaced) {
         note_gone(keyspace, saved);

@@ -91,6 +91,13 @@ static bool is_saved(struct keyspace *keyspace, struct database *database, const
            (keyspace->section == NULL || !journal_has_key(keyspace, database, item_key(item)));
 }
 
+bool cold_may_drop(struct keyspace *keyspace, const struct spot *spot)
+{
+    return keyspace->cold.bytes_max != UINT64_MAX && keyspace->cold.loader != NULL &&
+           item_has_flag(*spot->link, ITEM_IS_LOOSE) &&
+           is_saved(keyspace, spot->database, *spot->link);
+}
+
 static uint64_t merit_of(const struct keyspace *keyspace, const struct item *item)
 {
     const int64_t now_ms = keyspace->cold.now_ms;

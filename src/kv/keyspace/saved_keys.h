@@ -34,6 +34,7 @@ struct saved_key {
     uint32_t access;
     enum value_encoding encoding; /* of a container */
     bool was_absent;
+    bool may_drop; /* the state files have the value, and only one change of the key has begun */
     /* Most scripts overwrite a few small strings. held then points here, and needs no allocation.
      */
     uint64_t small_item[16];
