@@ -92,7 +92,19 @@ void batch_put_header(struct buf *out, const struct batch_header *header)
     bytes_put_u32(out, header->commands_bytes);
 }
 
-enum { MANTISSA_BITS = 10, STRING_SHIFT = 3, FLAGS_UNUSED = 6 };
+enum { MANTISSA_BITS = 10, STRING_SHIFT = 3, FLAGS_UNUSED = 6, VALUES_RULE_SHIFT = 10 };
+
+void entry_header_set_values_rule(struct entry_header *header, uint64_t rule)
+{
+    ASSERT(rule <= ENTRY_VALUES_RULE_MAX);
+    header->seed &= ~((uint64_t)ENTRY_VALUES_RULE_MAX << VALUES_RULE_SHIFT);
+    header->seed |= rule << VALUES_RULE_SHIFT;
+}
+
+uint64_t entry_header_values_rule(const struct entry_header *header)
+{
+    return header->seed >> VALUES_RULE_SHIFT & ENTRY_VALUES_RULE_MAX;
+}
 
 static uint16_t shorten(uint64_t number)
 {

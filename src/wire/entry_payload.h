@@ -63,6 +63,7 @@
 #define ENTRY_PAYLOAD_HEADER_BYTES 24
 #define BATCH_HEADER_BYTES 32
 #define ENTRY_LEAD_MS_MAX 1023
+#define ENTRY_VALUES_RULE_MAX 31
 
 /* What a payload can be. All but batches have batches_count 0 and a struct of their own behind the
  * header. Nodes that do not know a kind stop before it, so a new one waits for a level
@@ -90,6 +91,11 @@ struct entry_header {
     uint16_t lead_ms;
     uint64_t seed;
 };
+
+/* The values_rule of an entry with batches (replica/apply/metering.h). Set it after the seed, whose
+ * bits it shares. Below LEVEL_WHOLE_TRANSACTIONS, those bits have no meaning. */
+void entry_header_set_values_rule(struct entry_header *header, uint64_t rule);
+uint64_t entry_header_values_rule(const struct entry_header *header);
 
 /* The hashes of the members' states that the leader has heard of: each node compares its own. */
 struct entry_check {

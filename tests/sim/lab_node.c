@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/node_id.h"
 #include "client/executor_internal.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/apply/work.h"
@@ -118,6 +119,9 @@ static void describe_self(const struct lab_node *node, struct replica_start *sta
     }
 }
 
+/* One cold run in five has a maxdata that it never reaches, so that the rules for values apply. */
+enum { MAXDATA_SEEDS = 5, MAXDATA_REMAINDER = 3, MAXDATA_BYTES = 1 << 30 };
+
 /* Creates a replica from what is on the node's disks, knowing of so much that it is committed. */
 static struct replica *create_replica(struct lab_node *node, uint64_t incarnation,
                                       uint64_t commit_index)
@@ -165,6 +169,9 @@ static struct replica *create_replica(struct lab_node *node, uint64_t incarnatio
     start.transfers = lab_transfer_find(&node->state);
     start.restore = node->is_state_missing ? NULL : lab_state_restore(node, host.read_row != NULL);
     start.options.memory.value_bytes_max = host.read_row == NULL ? 0 : lab_rows_start(node);
+    if (lab_rows_are_drawn && lab->options.seed % MAXDATA_SEEDS == MAXDATA_REMAINDER) {
+        start.options.budgets.data_bytes_max = MAXDATA_BYTES;
+    }
     uint64_t name[2] = {prng_next(&lab->prng), node->number};
     memcpy(start.new_cluster_id, name, sizeof(start.new_cluster_id));
     if (lab_level(node) >= LEVEL_MODULE_TYPES) {
@@ -228,10 +235,12 @@ struct lab_common lab_common_of(const struct replica *replica)
     struct prng prng;
     prng_init(&prng, replica->applied_index);
     const struct item *item = keyspace_random_item(replica->keyspace, 0, &prng);
+    /* Nodes must also agree on the weight of the value, whether it is hot, cold or restored. */
+    const uint64_t weight = item == NULL ? 0 : keyspace_item_weight(replica->keyspace, item);
     return (struct lab_common){.state_hash = keyspace_state_hash(replica->keyspace),
                                .data_bytes = keyspace_data_bytes(replica->keyspace),
                                .random_key =
-                                   item == NULL ? 0 : hash_bytes(0, keyspace_item_key(item))};
+                                   item == NULL ? 0 : hash_bytes(weight, keyspace_item_key(item))};
 }
 
 void lab_check_replay(struct lab_node *node)

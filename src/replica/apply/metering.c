@@ -10,6 +10,7 @@
 #include "replica/resources/cold_limit.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
+#include "replica/settings/settings.h"
 #include "replica/snapshot/snapshot.h"
 
 enum {
@@ -17,10 +18,9 @@ enum {
     OVERSHOOT_BYTES_MIN = 64 * 1024 * 1024,
     /* As an entry's data_bytes_max: not even small writes may add data. */
     OVERRUN_DATA_BYTES_MAX = 1,
-    /* The place of values_rule in an entry's seed. */
-    RULE_SHIFT = 10,
-    RULE_MASK = 31,
-    /* One entry may change this part of the memory for values, or this many bytes. */
+    /* Changed values stay in memory until a snapshot has them. Once an entry has changed an eighth
+     * of the leader's memory for values, and at least SHARE_BYTES_MIN, the remaining commands of a
+     * batch therefore wait for a later entry (replica/write/fair_share.h). */
     SHARE_DIVISOR = 8,
     SHARE_BYTES_MIN = 1024 * 1024,
     /* A few seconds. */
@@ -64,23 +64,32 @@ bool metering_is_overrun(const struct replica *replica)
     return replica->metering->data_bytes_max == OVERRUN_DATA_BYTES_MAX;
 }
 
+/* debug-value-memory makes a node act as if its data exceeded its memory. */
+static bool exceeds_memory(const struct replica *replica)
+{
+    return replica->cold->is_needed ||
+           (replica->options.memory.value_bytes_max != 0 && cold_limit_maxdata(replica) != 0);
+}
+
 static uint64_t find_values_rule(const struct replica *replica)
 {
-    if (!replica->cold->is_needed) {
+    if (!exceeds_memory(replica)) {
         return VALUES_FIT;
     }
     const uint64_t share =
         max_u64(replica->cold->values_bytes_max / SHARE_DIVISOR, SHARE_BYTES_MIN);
     return cold_limit_keeps_values(replica)
                ? VALUES_KEPT
-               : min_u64((uint64_t)(63 - __builtin_clzll(share)), RULE_MASK);
+               : min_u64((uint64_t)(63 - __builtin_clzll(share)), ENTRY_VALUES_RULE_MAX);
 }
 
 void metering_set_limits(const struct replica *replica, struct entry_header *header)
 {
-    /* Also at a lower level, which may rise before the entry is applied. */
-    header->seed &= ~((uint64_t)RULE_MASK << RULE_SHIFT);
-    header->seed |= find_values_rule(replica) << RULE_SHIFT;
+    /* The entry is applied at the level that the entries before it set. */
+    if (keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS ||
+        settings_may_be_pending(replica)) {
+        entry_header_set_values_rule(header, find_values_rule(replica));
+    }
     if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
         return;
     }
@@ -103,8 +112,8 @@ void metering_take_limits(struct replica *replica, const struct entry_header *he
     replica->metering->data_bytes_max = header->data_bytes_max;
     replica->metering->string_bytes_max = header->string_bytes_max;
     replica->metering->values_rule = keyspace_level(replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS
-                                         ? RULE_MASK
-                                         : header->seed >> RULE_SHIFT & RULE_MASK;
+                                         ? ENTRY_VALUES_RULE_MAX
+                                         : entry_header_values_rule(header);
 }
 
 /* Part of the replicated behaviour. */
@@ -174,7 +183,7 @@ void replica_meter_read(struct replica *replica, struct meter *meter)
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = find_string_bytes_max(replica);
     meter->values_bytes_max =
-        !replica->cold->is_needed && keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS
+        !exceeds_memory(replica) && keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS
             ? 0
             : values_bytes_max(meter->string_bytes_max);
 }

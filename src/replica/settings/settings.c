@@ -197,13 +197,19 @@ static bool has_commands(const struct replica *replica)
            batches_peek_unsent(&replica->batches) != NULL;
 }
 
-bool settings_are_due(const struct replica *replica, int64_t stamp_ms, struct entry_settings *out)
+bool settings_may_be_pending(const struct replica *replica)
 {
     const struct settings *settings = replica->settings;
     bool is_under_way = settings->proposed_term == replica->status.term &&
                         settings->proposed_index > replica->applied_index;
     /* Before it has applied an entry of its own term, a leader does not know what is in force. */
-    if (is_under_way || replica->applied_term != replica->status.term) {
+    return is_under_way || replica->applied_term != replica->status.term;
+}
+
+bool settings_are_due(const struct replica *replica, int64_t stamp_ms, struct entry_settings *out)
+{
+    const struct settings *settings = replica->settings;
+    if (settings_may_be_pending(replica)) {
         return false;
     }
     struct entry_settings in_force = settings_in_force(replica);

@@ -71,6 +71,8 @@ uint64_t settings_find_behind(const struct replica *replica, uint32_t *level);
  */
 int64_t settings_clock_now(const struct replica *replica);
 
+/* Whether a leader's log may have settings that it has not applied yet. */
+bool settings_may_be_pending(const struct replica *replica);
 /* Whether a leader has to append settings now, with this stamp, and which. */
 bool settings_are_due(const struct replica *replica, int64_t stamp_ms, struct entry_settings *out);
 /* Whether a leader has to keep commands out of the log, as the first level is not chosen yet. */
