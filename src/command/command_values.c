@@ -199,14 +199,6 @@ static bool refuse(const struct command_context *context, enum meter_refusal ref
     return meter_refuse(context->meter, refusal);
 }
 
-/* A node puts back what it has popped for a client that left, and that write must not fail. */
-static bool needs_disk(const struct command_context *context)
-{
-    const bool is_own = context->user == NULL && !context->is_in_script &&
-                        (context->command->flags & COMMAND_FLAG_DENYOOM) != 0;
-    return !is_own && command_changes_droppable(context);
-}
-
 static bool is_limited(const struct command_context *context)
 {
     return context->meter != NULL && context->meter->values_bytes_max != 0 &&
@@ -274,7 +266,7 @@ bool command_take_value(const struct command_context *context, const struct item
 /* A lone value always fits, so that every value can be read and changed. */
 static bool follows_rules(const struct command_context *context)
 {
-    if (context->meter->keeps_values && needs_disk(context)) {
+    if (context->meter->keeps_values && command_changes_droppable(context)) {
         return refuse(context, METER_NO_DISK);
     }
     const bool is_lone = has_one_key(context->command);

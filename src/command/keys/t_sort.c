@@ -396,7 +396,10 @@ static void finish(struct command_context *context, const struct sort_options *o
     if (options->store == 0) {
         uint32_t each = options->gets_count == 0 ? 1 : options->gets_count;
         reply_array(context->reply, number * each);
-        for (uint64_t i = 0; i < number && !context->reply->is_cut; i++) {
+        /* The dry run of a transaction keeps no reply, but has to count all values. */
+        const bool is_dry_run = context->command->id == COMMAND_SORT_RO && context->is_applied &&
+                                context->meter != NULL && !context->is_in_script;
+        for (uint64_t i = 0; i < number && (is_dry_run || !context->reply->is_cut); i++) {
             give_out(context, options, entries[i].element, reply_result, NULL);
         }
         return;

@@ -4,17 +4,24 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/level.h"
-#include "base/number.h"
+#include "base/prng.h"
+#include "command/acl/acl_users.h"
+#include "command/command_support.h"
 #include "command/command_undo.h"
 #include "command/command_values.h"
 #include "command/meter.h"
+#include "command/search/ft_define.h"
 #include "replica/apply/exec_values.h"
 #include "replica/apply/exec_weight.h"
 #include "replica/apply/metering.h"
 #include "replica/apply/retries.h"
 #include "replica/apply/run.h"
+#include "replica/apply/script_permit.h"
 #include "replica/apply/watches.h"
+#include "replica/apply/work.h"
+#include "replica/call/calls.h"
 #include "replica/replica_internal.h"
+#include "script/script.h"
 #include "wire/entry_payload.h"
 
 bool exec_is_control(const struct command *command)
@@ -41,6 +48,162 @@ bool exec_may_wait(const struct replica *replica, const struct command *command)
             slice_is_word(slice_of_string(command->container), "quorum"));
 }
 
+/* ---- Dry runs: see exec_values.h ---- */
+
+/* A dry run changes these copies of the state that the journal does not cover. */
+struct dry_run {
+    struct replica *replica;
+    struct meter writes;
+    struct meter reads;
+    struct prng prng;
+    struct script_clock clock;
+    struct acl_users users; /* empty until a command changes a user */
+    bool has_user;
+    bool has_escaped;
+    struct buf reply;
+};
+
+/* Changes of indexes are skipped too: an undo would rebuild them, and a dry run does not search. */
+static bool is_skipped(const struct replica *replica, const struct command_context *run)
+{
+    const struct command *command = run->command;
+    return command->class == COMMAND_CLASS_NODE || command->handler == NULL ||
+           exec_may_wait(replica, command) ||
+           (ft_changes_catalog(command) &&
+            !ft_drop_deletes(command, run->arguments, run->arguments_count));
+}
+
+/* The part poses as one of a call, which this node neither counts nor shows to monitors. SCRIPT
+ * KILL can still stop it. */
+static const char *run_unseen(struct dry_run *dry, struct applied_command *part)
+{
+    struct replica *replica = dry->replica;
+    struct command_context *run = &part->run;
+    const struct acl_user *user = run->user;
+    struct acl_users *users = run->users;
+    const bool is_script = command_runs_script(run->command);
+    part->is_call = true;
+    part->waiter = NULL;
+    run_begin(replica, part, &dry->prng);
+    run->user = user;
+    run->users = users;
+    run->clock = &dry->clock;
+    run->note_inner = NULL;
+    if (is_script) {
+        script_permit_count(replica, true);
+        command_run(run);
+        script_permit_count(replica, false);
+    } else {
+        command_run(run);
+    }
+    run_end(replica, part);
+    dry->has_escaped = run->may_escape && run->has_escaped;
+    if (is_script && script_was_killed(replica->scripts)) {
+        return "ERR a script was killed. Nothing was changed";
+    }
+    return run->meter == NULL || dry->has_escaped ? NULL : exec_values_find_error(run->meter);
+}
+
+/* This draws the same random numbers as run_part, so that the real run uses the same keys. */
+static const char *dry_run_part(struct dry_run *dry, const struct applied_command *whole,
+                                const struct command_arguments *arguments)
+{
+    enum { REPLY_BYTES_MAX = 4096 };
+    struct replica *replica = dry->replica;
+    const struct command *command = exec_values_find_command(replica->keyspace, arguments);
+    struct applied_command part = run_make_part(whole, command, arguments, &dry->writes);
+    struct command_context *run = &part.run;
+    if (command == NULL || is_skipped(replica, run)) {
+        return NULL;
+    }
+    struct reply reply = {
+        .out = &dry->reply, .protocol = REPLY_RESP2, .bytes_max = REPLY_BYTES_MAX};
+    buf_clear(&dry->reply);
+    run->reply = &reply;
+    run->keyspace = replica->keyspace;
+    const bool is_read = command->class == COMMAND_CLASS_READ && !command_runs_script(command);
+    if (is_read) {
+        (void)prng_next(&dry->prng);
+        run->meter = &dry->reads;
+    }
+    if ((command->id == COMMAND_ACL_SETUSER || command->id == COMMAND_ACL_DELUSER) &&
+        dry->users.count == 0) {
+        acl_users_init(&dry->users);
+        acl_users_load(&dry->users, replica->keyspace);
+    }
+    run->users = dry->users.count > 0 ? &dry->users : replica->users;
+    run->user = dry->has_user ? run_find_user_in(replica, run->users) : NULL;
+    if (!acl_context_allows(run, command_as_named(command, run->arguments), run->arguments,
+                            run->arguments_count, &run->denial)) {
+        return NULL;
+    }
+    if (is_read && !exec_values_reads_by_pattern(command, arguments)) {
+        struct buf changed = {0};
+        const uint64_t bytes = command_weigh_values(run, &changed);
+        buf_deinit(&changed);
+        return exec_values_fit(run->meter, bytes) ? NULL : command_values_error(METER_MANY_VALUES);
+    }
+    return run_unseen(dry, &part);
+}
+
+/* Returns the error for the transaction, or NULL, and adds its work to *steps. */
+static const char *dry_run(struct replica *replica, const struct applied_command *whole,
+                           struct slice commands, const struct prng *prng, uint64_t *steps)
+{
+    struct dry_run dry = {.replica = replica,
+                          .prng = *prng,
+                          .clock = replica->script_clock,
+                          .has_user = whole->run.user != NULL};
+    meter_allow_for_size(metering_begin(replica, &dry.writes), commands.size);
+    dry.reads = dry.writes;
+    struct buf *trace = calls_trace(replica, &(bool){false});
+    const size_t trace_size = trace == NULL ? 0 : buf_size(trace);
+    struct undo_section undo;
+    command_undo_begin(&undo, replica->keyspace, whole->run.events);
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    const char *error = NULL;
+    while (error == NULL && !dry.has_escaped && bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &arguments) == RESULT_OK) {
+        error = dry_run_part(&dry, whole, &arguments);
+    }
+    command_undo_revert_with_pauses(&undo, &dry.writes);
+    if (trace != NULL) {
+        buf_truncate(trace, trace_size);
+    }
+    command_arguments_deinit(&arguments);
+    acl_users_deinit(&dry.users);
+    buf_deinit(&dry.reply);
+    *steps += dry.writes.steps + dry.reads.steps;
+    /* A node that is stopping has cut the run short, and must not report that as a refusal. */
+    return replica->work->is_ending ? NULL : error;
+}
+
+const char *exec_dry_run_share(struct replica *replica, struct slice commands)
+{
+    const struct audience *audience = &replica->audience;
+    const struct applied_command whole = {
+        .run = {.events = audience->begin_changes(audience->context), .locks_all_shards = true},
+        .index = replica->applied_index + 1,
+        .is_call = true};
+    struct prng prng;
+    prng_init(&prng, whole.index);
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    const char *error = NULL;
+    uint64_t steps = 0;
+    while (error == NULL && bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &arguments) == RESULT_OK) {
+        if (exec_is_entry(&arguments)) {
+            error = dry_run(replica, &whole, arguments.slices[2], &prng, &steps);
+        }
+    }
+    audience->end_changes(audience->context);
+    command_arguments_deinit(&arguments);
+    metering_note_steps(replica, steps);
+    return error;
+}
+
 /* ---- Running ---- */
 
 /* The commands that can be decoded; a forged entry's rest changes nothing, on every node alike. */
@@ -54,13 +217,14 @@ static uint32_t count_commands(struct slice commands, struct command_arguments *
     return count;
 }
 
-static void refuse(struct reply *reply, enum meter_refusal refusal)
+static void refuse(struct reply *reply, const char *error)
 {
-    reply_error_format(reply, "EXECABORT Transaction discarded because of: %s",
-                       command_values_error(refusal));
+    reply_error_format(reply, "EXECABORT Transaction discarded because of: %s", error);
 }
 
-/* A share was weighed before its transaction committed. One with a script uses no other shard. */
+/* A share must not be refused here, because other shards run their shares in any case. It was
+ * checked before the commit (call_gate_admits_values). A share with a script or SORT is the
+ * exception: the other shards have no commands then. */
 static struct exec_values weigh(const struct replica *replica, struct slice commands)
 {
     const struct exec_values values = exec_values_weigh(replica, commands);
@@ -69,26 +233,10 @@ static struct exec_values weigh(const struct replica *replica, struct slice comm
                : values;
 }
 
-static enum meter_refusal find_refusal(const struct meter *meter)
-{
-    return meter->has_paid_for_keys && meter_steps_left(meter) == 0 ? METER_NO_STEPS
-                                                                    : meter->values_refusal;
-}
-
-/* Takes back the SELECT commands of a transaction that was undone. */
-static void select_again(struct replica *replica, const struct applied_command *whole,
-                         struct prng *prng)
-{
-    char number[NUMBER_INT64_BYTES];
-    struct slice words[] = {SLICE_LITERAL("select"),
-                            slice_of(number, number_format_int64(whole->run.database, number))};
-    (void)run_part(replica, whole, &(struct command_arguments){.count = 2, .slices = words}, prng,
-                   NULL);
-}
-
-/* is_tried: a refusal by the rules for values undoes all commands. */
+/* With may_be_refused, this undoes all commands and replies EXECABORT as soon as one of them breaks
+ * a rule of command/command_values.h. */
 static void run_commands(struct replica *replica, struct applied_command *whole, struct prng *prng,
-                         struct meter *read_meter, bool is_tried)
+                         struct meter *read_meter, bool may_be_refused)
 {
     const struct slice commands = replica->arguments.slices[2];
     const uint32_t count = count_commands(commands, &replica->inner_arguments);
@@ -96,32 +244,29 @@ static void run_commands(struct replica *replica, struct applied_command *whole,
     struct reply *reply = whole->run.reply;
     const size_t reply_start = buf_size(reply->out);
     const size_t longest = reply->longest;
-    enum meter_refusal refusal = METER_ALLOWS;
+    const char *refusal = NULL;
     struct undo_section undo;
-    if (whole->run.may_escape || is_tried) {
+    if (whole->run.may_escape || may_be_refused) {
         command_undo_begin(&undo, replica->keyspace, whole->run.events);
     }
     reply_array(reply, count);
-    for (uint32_t i = 0; i < count && !whole->run.has_escaped && refusal == METER_ALLOWS; i++) {
+    for (uint32_t i = 0; i < count && !whole->run.has_escaped && refusal == NULL; i++) {
         enum result result = batch_get_command(&reader, &replica->inner_arguments);
         ASSERT(result == RESULT_OK);
         whole->run.has_escaped =
             !run_part(replica, whole, &replica->inner_arguments, prng, read_meter);
-        refusal = is_tried ? find_refusal(whole->run.meter) : METER_ALLOWS;
+        refusal = may_be_refused ? exec_values_find_error(whole->run.meter) : NULL;
     }
     if (whole->run.has_escaped) {
         command_undo_revert(&undo);
-    } else if (refusal != METER_ALLOWS) {
+    } else if (refusal != NULL) {
         command_undo_revert_with_pauses(&undo, whole->run.meter);
-        if (replica->inner_arguments.database != whole->run.database && !whole->is_call) {
-            select_again(replica, whole, prng);
-        }
         buf_truncate(reply->out, reply_start);
         reply->is_cut = false;
         reply->longest = longest;
         replica->retries->may_differ = false;
         refuse(reply, refusal);
-    } else if (whole->run.may_escape || is_tried) {
+    } else if (whole->run.may_escape || may_be_refused) {
         command_undo_keep(&undo);
     }
 }
@@ -137,8 +282,12 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
     struct reply *reply = whole->run.reply;
     const struct exec_values values =
         whole->run.meter == NULL ? (struct exec_values){0} : weigh(replica, commands);
-    if (values.refusal != METER_ALLOWS && !values.can_be_tried) {
-        refuse(reply, values.refusal);
+    uint64_t dry_steps = 0;
+    const char *refusal =
+        values.needs_dry_run ? dry_run(replica, whole, commands, prng, &dry_steps) : NULL;
+    if (refusal != NULL) {
+        command_charge(&whole->run, dry_steps);
+        refuse(reply, refusal);
         return;
     }
     /* Where the reply may be kept, every node has to make as much of it. */
@@ -154,11 +303,14 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
         meter_allow_for_size(whole->run.meter, commands.size);
         meter_allow_for_size(read_meter, commands.size);
     }
-    if (values.are_limited && !values.uses_other_keys) {
+    const bool may_be_refused =
+        !values.needs_dry_run && (values.refusal != METER_ALLOWS || values.uses_other_keys);
+    if (values.are_limited) { /* no rule may stop a command unless all of them can be undone */
         reads.values_bytes_max = 0;
-        if (!values.can_be_tried) {
+        if (!may_be_refused) {
             whole->run.meter->values_bytes_max = 0;
         }
     }
-    run_commands(replica, whole, prng, read_meter, values.can_be_tried);
+    run_commands(replica, whole, prng, read_meter, may_be_refused);
+    command_charge(&whole->run, dry_steps); /* last, so that the commands had their whole budget */
 }

@@ -27,4 +27,8 @@ bool exec_may_wait(const struct replica *replica, const struct command *command)
 /* Runs the transaction that replica->arguments hold, with exactly one reply. */
 void exec_run(struct replica *replica, struct applied_command *whole, struct prng *prng);
 
+/* Makes a dry run (exec_values.h) of each transaction among the commands of a call that has not
+ * begun. Returns the first error, or NULL. */
+const char *exec_dry_run_share(struct replica *replica, struct slice commands);
+
 #endif

@@ -10,7 +10,6 @@
 #include "command/command_slots.h"
 #include "command/command_support.h"
 #include "command/command_values.h"
-#include "command/search/ft_define.h"
 #include "replica/apply/exec_entry.h"
 #include "replica/apply/metering.h"
 #include "replica/replica_internal.h"
@@ -21,40 +20,64 @@ struct tally {
     struct buf changed;    /* pointers to items, with repeats */
     uint64_t read_bytes;   /* the most that one read uses */
     uint64_t source_bytes; /* the most that one write uses without changing it */
-    bool has_swapped;
+    bool may_have_swapped;
     bool uses_other_keys;
-    bool changes_definitions; /* the journal cannot undo these */
-    bool changes_node;        /* nor these, but they are no data */
+    bool reads_by_pattern;
+    bool is_irreversible;
 };
+
+const struct command *exec_values_find_command(const struct keyspace *keyspace,
+                                               const struct command_arguments *arguments)
+{
+    const struct command *command = command_lookup_words(arguments->slices, arguments->count);
+    return command == NULL || command_level(command) > keyspace_level(keyspace) ||
+                   !command_accepts_count(command, arguments->count)
+               ? NULL
+               : command_read_form(command, arguments->slices, arguments->count);
+}
+
+bool exec_values_reads_by_pattern(const struct command *command,
+                                  const struct command_arguments *arguments)
+{
+    for (uint32_t i = 2; command->id == COMMAND_SORT_RO && i < arguments->count; i++) {
+        const struct slice word = arguments->slices[i];
+        if (word.size > 0 && memchr(word.bytes, '*', word.size) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_irreversible(const struct command *command)
+{
+    return command->class == COMMAND_CLASS_NODE
+               ? command->id != COMMAND_UNWATCH && command->id != COMMAND_PING &&
+                     command->id != COMMAND_ECHO && command->id != COMMAND_TIME
+               : command->across == ACROSS_DEFINITION;
+}
 
 static void add_command(struct tally *tally, const struct command_arguments *arguments)
 {
-    const struct command *command = command_lookup_words(arguments->slices, arguments->count);
-    if (command == NULL || command_level(command) > keyspace_level(tally->keyspace) ||
-        !command_accepts_count(command, arguments->count)) {
+    const struct command *command = exec_values_find_command(tally->keyspace, arguments);
+    if (command == NULL) {
         return;
     }
     tally->uses_other_keys |= command_uses_other_keys(command);
+    tally->reads_by_pattern |= exec_values_reads_by_pattern(command, arguments);
+    tally->is_irreversible |= is_irreversible(command);
+    tally->may_have_swapped |= command->id == COMMAND_SWAPDB || command_runs_script(command);
     if (command_runs_script(command)) {
         return;
     }
-    const bool is_special =
-        (command->flags & COMMAND_FLAG_NOSCRIPT) != 0 && !command_has_keys(command);
-    tally->changes_node |=
-        is_special && command->class == COMMAND_CLASS_NODE && command->id != COMMAND_UNWATCH;
-    tally->changes_definitions |=
-        (is_special && command->class == COMMAND_CLASS_WRITE) || ft_changes_catalog(command);
-    tally->has_swapped |= command->id == COMMAND_SWAPDB;
-    struct command_context context = {
-        .keyspace = tally->keyspace,
-        .meter = tally->meter,
-        .command = command_read_form(command, arguments->slices, arguments->count),
-        .arguments = arguments->slices,
-        .arguments_count = arguments->count};
+    struct command_context context = {.keyspace = tally->keyspace,
+                                      .meter = tally->meter,
+                                      .command = command,
+                                      .arguments = arguments->slices,
+                                      .arguments_count = arguments->count};
     uint64_t *most =
-        context.command->class == COMMAND_CLASS_READ ? &tally->read_bytes : &tally->source_bytes;
+        command->class == COMMAND_CLASS_READ ? &tally->read_bytes : &tally->source_bytes;
     for (; context.database < LIMIT_DATABASES; context.database++) {
-        if (tally->has_swapped || context.database == arguments->database) {
+        if (tally->may_have_swapped || context.database == arguments->database) {
             *most = max_u64(*most, command_weigh_values(&context, &tally->changed));
         }
     }
@@ -95,6 +118,12 @@ static uint64_t weigh_changed(struct tally *tally)
     return bytes;
 }
 
+/* The rule of memory lets the last value exceed the limit. */
+bool exec_values_fit(const struct meter *meter, uint64_t bytes)
+{
+    return bytes <= meter->values_bytes_max + COLD_VALUE_BYTES_MAX;
+}
+
 struct exec_values exec_values_weigh(const struct replica *replica, struct slice commands)
 {
     if (replica->metering->values_rule == VALUES_FIT ||
@@ -109,17 +138,22 @@ struct exec_values exec_values_weigh(const struct replica *replica, struct slice
                                  .uses_other_keys = tally.uses_other_keys,
                                  .changed_bytes = weigh_changed(&tally)};
     buf_deinit(&tally.changed);
-    /* The rule of memory lets the last value exceed the limit. */
-    const uint64_t bytes_max = meter.values_bytes_max + COLD_VALUE_BYTES_MAX;
     if (meter.keeps_values && values.changed_bytes > 0) {
         values.refusal = METER_NO_DISK;
-    } else if (tally.read_bytes > bytes_max) { /* only the client's node would run the read */
+    } else if (!exec_values_fit(
+                   &meter, max_u64(tally.read_bytes, values.changed_bytes + tally.source_bytes))) {
         values.refusal = METER_MANY_VALUES;
-    } else {
-        const bool fits = values.changed_bytes + tally.source_bytes <= bytes_max;
-        values.refusal = fits ? METER_ALLOWS : METER_MANY_VALUES;
-        values.can_be_tried =
-            !tally.changes_definitions && (fits ? tally.uses_other_keys : !tally.changes_node);
     }
+    values.needs_dry_run =
+        tally.reads_by_pattern || !exec_values_fit(&meter, tally.read_bytes) ||
+        (tally.is_irreversible && (values.refusal != METER_ALLOWS || values.uses_other_keys));
     return values;
+}
+
+const char *exec_values_find_error(const struct meter *meter)
+{
+    const enum meter_refusal refusal = meter->has_paid_for_keys && meter_steps_left(meter) == 0
+                                           ? METER_NO_STEPS
+                                           : meter->values_refusal;
+    return refusal == METER_ALLOWS ? NULL : command_values_error(refusal);
 }

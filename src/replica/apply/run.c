@@ -33,14 +33,20 @@ void run_discard_reply(struct replica *replica, bool is_whole)
     replica->nowhere.is_cut = false;
 }
 
-const struct acl_user *run_find_user(const struct replica *replica)
+const struct acl_user *run_find_user_in(const struct replica *replica,
+                                        const struct acl_users *users)
 {
     const struct command_arguments *given = &replica->arguments;
     if (!given->names_user) {
-        return acl_users_default(replica->users);
+        return acl_users_default(users);
     }
-    const struct acl_user *user = acl_users_find(replica->users, given->user);
+    const struct acl_user *user = acl_users_find(users, given->user);
     return given->user.size == 0 ? NULL : user == NULL ? acl_users_nobody() : user;
+}
+
+const struct acl_user *run_find_user(const struct replica *replica)
+{
+    return run_find_user_in(replica, replica->users);
 }
 
 void run_begin(struct replica *replica, struct applied_command *command, struct prng *prng)
@@ -138,6 +144,15 @@ static inline __attribute__((always_inline)) void run_handler(struct replica *re
     ASSERT(buf_size(run->reply->out) > before); /* every data command replies */
 }
 
+/* A node puts back what it has popped for a client that left, even on a full disk. */
+static void exempt_own_write(const struct replica *replica, const struct command_context *run)
+{
+    if (run->meter != NULL && run->meter->keeps_values && run_find_user(replica) == NULL &&
+        (run->command->flags & COMMAND_FLAG_DENYOOM) != 0) {
+        run->meter->keeps_values = false;
+    }
+}
+
 void run_whole(struct replica *replica, struct applied_command *command, struct prng *prng)
 {
     replica->metering->rerun_steps = 0;
@@ -152,6 +167,7 @@ void run_whole(struct replica *replica, struct applied_command *command, struct 
         command_refuse_unknown(command->run.arguments, command->run.arguments_count,
                                command->run.reply);
     } else {
+        exempt_own_write(replica, &command->run);
         run_handler(replica, command);
     }
 }
@@ -194,16 +210,11 @@ bool run_may_be_piece(const struct command *command)
                                command->id == COMMAND_UNLINK || command_replaces_database(command));
 }
 
-bool run_part(struct replica *replica, const struct applied_command *whole,
-              const struct command_arguments *arguments, struct prng *prng,
-              struct meter *read_meter)
+struct applied_command run_make_part(const struct applied_command *whole,
+                                     const struct command *command,
+                                     const struct command_arguments *arguments, struct meter *meter)
 {
-    struct reply *reply = whole->run.reply;
-    struct buf errors = {0};
-    struct reply resolving = {.out = &errors, .protocol = reply->protocol};
-    const struct command *command =
-        command_resolve_known(replica->keyspace, arguments->slices, arguments->count, &resolving);
-    struct applied_command part = {.run = run_context(command, arguments, whole->run.meter, reply),
+    struct applied_command part = {.run = run_context(command, arguments, meter, whole->run.reply),
                                    .waiter = whole->waiter,
                                    .index = whole->index,
                                    .done_index = whole->index,
@@ -219,6 +230,19 @@ bool run_part(struct replica *replica, const struct applied_command *whole,
         part.run.locks_all_shards = whole->run.locks_all_shards;
         part.run.meter = run_may_be_piece(command) ? NULL : part.run.meter;
     }
+    return part;
+}
+
+bool run_part(struct replica *replica, const struct applied_command *whole,
+              const struct command_arguments *arguments, struct prng *prng,
+              struct meter *read_meter)
+{
+    struct reply *reply = whole->run.reply;
+    struct buf errors = {0};
+    struct reply resolving = {.out = &errors, .protocol = reply->protocol};
+    const struct command *command =
+        command_resolve_known(replica->keyspace, arguments->slices, arguments->count, &resolving);
+    struct applied_command part = run_make_part(whole, command, arguments, whole->run.meter);
     if (reply == &replica->nowhere) {
         run_discard_reply(replica, false);
     }

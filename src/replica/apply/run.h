@@ -27,6 +27,9 @@ static inline struct command_context run_context(const struct command *command,
 
 /* The user who gave the command that replica->arguments hold; NULL: a node itself. */
 const struct acl_user *run_find_user(const struct replica *replica);
+/* Finds that user in a copy of the replica's users. */
+const struct acl_user *run_find_user_in(const struct replica *replica,
+                                        const struct acl_users *users);
 
 /* Empties replica->nowhere for the next command. It keeps only the beginning of a long reply,
  * unless is_whole. */
@@ -38,6 +41,12 @@ void run_begin(struct replica *replica, struct applied_command *command, struct 
 /* Runs it, a transaction too, unless its user may not: then its reply says so, as on every node. */
 void run_whole(struct replica *replica, struct applied_command *command, struct prng *prng);
 void run_end(struct replica *replica, struct applied_command *command);
+
+/* Prepares a part of whole, with the reply and the conditions of whole. command may be NULL. */
+struct applied_command run_make_part(const struct applied_command *whole,
+                                     const struct command *command,
+                                     const struct command_arguments *arguments,
+                                     struct meter *meter);
 
 /* Runs a command as a part of whole, which has begun: into the reply of that, counted, shown and
  * with its events. What cannot be run there is answered with an error; a command about the client's

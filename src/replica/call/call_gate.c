@@ -4,9 +4,11 @@
 #include "base/level.h"
 #include "command/command_values.h"
 #include "replica/apply/effort.h"
+#include "replica/apply/exec.h"
 #include "replica/apply/exec_values.h"
 #include "replica/apply/metering.h"
 #include "replica/call/decisions.h"
+#include "replica/quarantine/quarantine.h"
 #include "replica/shard/definitions.h"
 
 /* Of a share that cannot stop: a few milliseconds of work. */
@@ -77,7 +79,7 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
     return !meets_lock(replica, call, answer) || refuse(answer, CALL_LOCKED);
 }
 
-bool call_gate_admits_values(const struct replica *replica, const struct call *call,
+bool call_gate_admits_values(struct replica *replica, const struct call *call,
                              struct call_answer *answer, struct reply *reply)
 {
     const bool is_lock = call->kind == CALL_LOCK;
@@ -85,17 +87,26 @@ bool call_gate_admits_values(const struct replica *replica, const struct call *c
                      (call->participants.size == 0 && (call->flags & CALL_IS_UNMETERED) == 0))) {
         return true;
     }
-    const struct exec_values values = exec_values_weigh(
-        replica, is_lock && (call->flags & CALL_IS_SHARED) == 0 ? call->effects : call->commands);
+    const struct slice commands =
+        is_lock && (call->flags & CALL_IS_SHARED) == 0 ? call->effects : call->commands;
+    const struct exec_values values = exec_values_weigh(replica, commands);
     if ((call->flags & CALL_IS_WEIGHED) != 0 &&
         (values.refusal != METER_ALLOWS || values.changed_bytes > metering_values_share(replica))) {
         answer->is_over_budget = true; /* the origin divides the pipeline */
         return refuse(answer, CALL_LATER);
     }
-    if (values.refusal == METER_ALLOWS) {
+    /* A transaction with a script or SORT is checked when it runs. */
+    if (values.refusal == METER_ALLOWS ||
+        (values.refusal == METER_MANY_VALUES && values.uses_other_keys)) {
         return true;
     }
-    reply_error(reply, command_values_error(values.refusal));
+    const char *error = values.refusal == METER_NO_DISK || replica->quarantine->is_skipping
+                            ? command_values_error(values.refusal)
+                            : exec_dry_run_share(replica, commands);
+    if (error == NULL) {
+        return true;
+    }
+    reply_error(reply, error);
     return refuse(answer, CALL_REFUSED);
 }
 

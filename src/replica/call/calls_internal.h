@@ -184,7 +184,7 @@ bool call_gate_admits_slots(struct replica *replica, const struct call *call,
                             struct call_answer *answer);
 /* Whether the values of a LOCK's share, or of a RUN that may not fail in part, follow the rules of
  * replica/apply/exec_values.h. An error goes to reply. */
-bool call_gate_admits_values(const struct replica *replica, const struct call *call,
+bool call_gate_admits_values(struct replica *replica, const struct call *call,
                              struct call_answer *answer, struct reply *reply);
 /* Whether the shard may order another transaction. One that is about to be removed may not. */
 bool call_gate_admits_decision(const struct replica *replica, struct call_answer *answer);

@@ -1,0 +1,108 @@
+"""test_cold_transactions.py -- with maxdata, a transaction runs whole or not at all, whatever its commands are."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from cold_data import MEMORY_BYTES, await_cold
+from lib.cluster import Error, eventually
+from test_cold_limits import MB, transact, with_large_values
+
+EXPIRE = "for i = 0, ARGV[2] - 1 do redis.pcall('EXPIRE', ARGV[1] .. i, 1000) end"
+LIBRARY = f"#!lua name=library\nredis.register_function('expire', function(KEYS, ARGV) {EXPIRE} end)"
+INDEX = ("FT.CREATE", "index", "PREFIX", 1, "document:", "SCHEMA", "field", "TAG")
+
+
+@pytest.fixture
+def large(new_cluster):
+    return with_large_values(new_cluster, 1, f"--maxmemory={MEMORY_BYTES}")
+
+
+def test_definitions_and_node_commands_share_the_outcome_of_their_transaction(large):
+    cluster, keys = large
+    prefix = keys[0][:-1]
+    count, numbers = prefix + "count", prefix + "numbers"
+    script = ("EVAL", EXPIRE, 1, count, prefix, 30)
+    sort = (numbers, "BY", prefix + "*", "ALPHA")
+    cases = [
+        [("CLIENT", "SETNAME", "changed"), script],
+        [("FUNCTION", "LOAD", LIBRARY), ("FCALL", "expire", 1, count, prefix, 30)],
+        [("ACL", "SETUSER", "added"), script],
+        [INDEX, ("SORT", *sort, "STORE", prefix + "sorted")],
+        [("SORT_RO", *sort)],
+        [("SORT", numbers, "GET", prefix + "*")],
+        [("EVAL", "return 1", 1, count), ("MGET", *keys[:19])],
+    ]
+    with cluster.client() as client:
+        def read_state() -> list:
+            return client.pipeline([("GET", count), ("CLIENT", "GETNAME"), ("FUNCTION", "LIST"), ("ACL", "USERS"),
+                                    ("FT._LIST",), ("DBSIZE",), *(("EXPIRETIME", key) for key in keys)])
+
+        client.ask("RPUSH", numbers, *range(30))
+        halves = []
+        for commands in cases:
+            before = read_state()
+            reply = transact(client, [("INCR", count), *commands])
+            if isinstance(reply, Error):
+                is_whole = "OOM" in reply and read_state() == before
+            else:  # across shards, the client's node may have the memory for it
+                is_whole = not any(isinstance(part, Error) for part in reply)
+            halves += [] if is_whole else [(commands[0][:2], str(reply)[:200])]
+        assert not halves
+
+
+def test_a_large_transaction_that_changes_little_runs_once(large):
+    cluster, keys = large
+    prefix, far = keys[0][:-1], cluster.key_in(0)
+    near = prefix + "near"
+    idle = [("EXPIRE", key, 1000, "XX") for key in keys]
+    with cluster.client() as client, cluster.client() as listener:
+        listener.ask("SUBSCRIBE", "channel")
+        for command in ("CLIENT", "SETNAME", "name"), ("ACL", "SETUSER", "added"), INDEX, ("SET", far, 1):
+            assert transact(client, [command, *idle]) == [b"OK", *[0] * 30]
+        assert transact(client, [*idle, ("INCR", near), ("INCR", far)]) == [*[0] * 30, 1, 2]
+        reply = transact(client, [("FUNCTION", "LOAD", LIBRARY), ("FCALL", "expire", 1, near, prefix, 2), ("INCR", near),
+                                  ("PUBLISH", "channel", "first")])
+        assert reply[:3] == [b"library", None, 2] and client.ask("TTL", keys[1]) > 0
+        assert listener.read()[2] == b"first"
+        client.ask("PUBLISH", "channel", "second")
+        assert listener.read()[2] == b"second"
+        assert transact(client, [("DEL", *keys), ("MGET", *keys)]) == [30, [None] * 30]
+
+
+@pytest.mark.one_topology(1, "across shards, the client's node runs such a script once, on lent values")
+def test_killing_a_script_before_its_transaction_is_admitted_discards_the_transaction(large):
+    cluster, _ = large
+    node = cluster.running()
+    node.ask("CONFIG", "SET", "command-max-steps", 10**12, "busy-reply-threshold", 10)
+    with node.client() as client:
+        client.pipeline([("MULTI",), ("INCR", "count"), ("ACL", "SETUSER", "added"), ("EVAL", "while true do end", 0)])
+        client.send("EXEC")
+        eventually("the script is killed", lambda: node.ask("SCRIPT", "KILL"))
+        assert client.read().startswith("EXECABORT")
+    node.restart()
+    assert eventually("the node has replayed its log", lambda: node.ask("INCR", "count")) == 1
+    assert node.ask("ACL", "USERS") == [b"default"]
+
+
+@pytest.mark.parametrize("removal", ["redis.call('DEL', key)",
+                                     pytest.param("redis.call('SET', key, 1)", marks=pytest.mark.long)])
+def test_a_script_does_not_hold_the_cold_values_that_it_has_read_and_removed(large, removal):
+    cluster, keys = large
+    node = cluster.shards[-1][0]
+    script = f"for _, key in ipairs(KEYS) do redis.call('GETRANGE', key, 0, 0) {removal} end while ARGV[1] do end"
+
+    def read_peak() -> int:
+        return int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text())[1]) * 1024
+
+    cluster.running().ask("CONFIG", "SET", "command-max-steps", 2_000_000)
+    node.ask("SAVE")
+    await_cold([node])
+    Path(f"/proc/{node.pid}/clear_refs").write_text("5")  # resets the peak
+    before = read_peak()
+    assert "undone" in node.text("EVAL", script, 30, *keys, "endless")
+    assert read_peak() - before < 15 * MB
+    assert all(node.ask("GET", key) == b"v" * MB for key in keys)
+    assert node.ask("EVAL", script, 30, *keys) is None
+    assert all(node.ask("STRLEN", key) <= 1 for key in keys)
