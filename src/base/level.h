@@ -186,7 +186,7 @@ enum {
 
     /* The option maxdata counts values at about their size in memory. */
     LEVEL_DATA_SIZES = 7,
-    /* With maxdata, a transaction runs whole, or is refused before it begins. */
+    /* A transaction or script that breaks a rule of command/command_values.h changes nothing. */
     LEVEL_WHOLE_TRANSACTIONS = 7,
 
     /* A share's memory and disk limits are decided when its lock is granted. */
