@@ -1,6 +1,7 @@
-/* mem.c -- allocation that cannot fail. */
+/* mem.c -- see mem.h and mem_reclaim.h. */
 #include "base/mem.h"
 
+#include <errno.h>
 #include <malloc.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,6 +12,8 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
+#include "base/mem_reclaim.h"
+#include "base/min_max.h"
 
 enum {
     /* Memory of so many bytes is asked for in huge pages. */
@@ -19,6 +22,43 @@ enum {
     ALWAYS_MAPPED_BYTES = 128 * 1024 * 1024,
     GROW_ITEMS_MIN = 16,
 };
+
+static _Thread_local bool is_reclaiming_thread;
+static struct {
+    mem_reclaimer *reclaim;
+    void *context;
+    uint64_t bytes_left;
+} reclaimer;
+
+static void call_reclaimer(uint64_t size)
+{
+    reclaimer.bytes_left = UINT64_MAX; /* so that its own allocations do not call it */
+    if (reclaimer.reclaim != NULL) {
+        const int error = errno;
+        reclaimer.bytes_left = reclaimer.reclaim(reclaimer.context, size);
+        errno = error;
+    }
+}
+
+void mem_reclaim_set(mem_reclaimer *reclaim, void *context)
+{
+    reclaimer.reclaim = reclaim;
+    reclaimer.context = context;
+    call_reclaimer(0);
+}
+
+void mem_reclaim_in_this_thread(bool is_on)
+{
+    is_reclaiming_thread = is_on;
+}
+
+void mem_reclaim_before(uint64_t size)
+{
+    if (is_reclaiming_thread &&
+        __builtin_sub_overflow(reclaimer.bytes_left, size, &reclaimer.bytes_left)) {
+        call_reclaimer(size);
+    }
+}
 
 static void *check(void *memory, size_t size)
 {
@@ -60,18 +100,21 @@ static void *advise(void *memory, size_t size)
 void *mem_alloc(size_t size)
 {
     size = size == 0 ? 1 : size;
+    mem_reclaim_before(size);
     return advise(check(malloc(size), size), size);
 }
 
 void *mem_alloc_zeroed(size_t count, size_t size)
 {
     count = count == 0 ? 1 : count;
+    mem_reclaim_before(count * size);
     return check(calloc(count, size), count * size);
 }
 
 void *mem_realloc(void *memory, size_t size)
 {
     size = size == 0 ? 1 : size;
+    mem_reclaim_before(size < HUGE_BYTES_MIN ? size : minus_u64(size, malloc_usable_size(memory)));
     return advise(check(realloc(memory, size), size), size);
 }
 
@@ -79,11 +122,12 @@ void *mem_realloc(void *memory, size_t size)
 void *mem_extend(void *memory, size_t size, size_t new_size)
 {
     const bool leaves_heap = size < MAPPED_BYTES_MIN && new_size >= MAPPED_BYTES_MIN;
+    mem_reclaim_before(leaves_heap ? new_size : 0);
     void *mapped = leaves_heap ? malloc(ALWAYS_MAPPED_BYTES) : NULL;
     if (mapped == NULL) {
         return mem_realloc(memory, new_size);
     }
-    mapped = memcpy(mem_realloc(mapped, new_size), memory, size);
+    mapped = memcpy(advise(check(realloc(mapped, new_size), new_size), new_size), memory, size);
     free(memory);
     return mapped;
 }
@@ -136,6 +180,7 @@ void *mem_reserve_revoked(size_t size)
 void *mem_reserve(size_t size)
 {
     void *memory = mem_reserve_revoked(size);
+    mem_reclaim_before(size);
     mem_grant(memory, size); /* only now, for RLIMIT_DATA counts what is writable */
     return memory;
 }

@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/mem_reclaim.h"
 
 enum {
     SMALL_SLAB_BITS = 16, /* whole pages, also where a page has 64 KB */
@@ -158,6 +159,7 @@ static struct slab *take_empty_slab(struct pool *pool)
 static struct slab *begin_slab(struct bin *bin)
 {
     struct pool *pool = pool_of(bin->piece_bytes);
+    mem_reclaim_before((size_t)1 << pool->slab_bits);
     struct slab *slab = take_empty_slab(pool);
     if (slab->is_revoked) {
         mem_grant(pieces_of(pool, slab), (size_t)1 << pool->slab_bits);

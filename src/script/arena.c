@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/mem_reclaim.h"
 
 #define ARENA_ALIGNMENT ((size_t)4 << 30)
 #define ARENA_BYTES ((size_t)1 << 30)
@@ -97,6 +98,7 @@ static void map(struct arena *arena, size_t mapped)
     if (mapped > arena->mapped) {
         uint8_t *end = begin + arena->mapped;
         const size_t more = mapped - arena->mapped;
+        mem_reclaim_before(more);
         if (arena->is_reserved ? mprotect(end, more, PROT_READ | PROT_WRITE) != 0
                                : !map_at(end, more)) {
             stop_without_memory(mapped);

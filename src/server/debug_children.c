@@ -14,6 +14,7 @@
 
 #include "base/dialogue.h"
 #include "base/logger.h"
+#include "base/mem_reclaim.h"
 #include "net/loop.h"
 #include "server/descriptors.h"
 #include "server/diagnostics.h"
@@ -89,6 +90,7 @@ _Noreturn static void live(const struct debug_child *child, pid_t parent)
     }
     descriptors_keep(child->descriptor);
     diagnostics_reopen();
+    mem_reclaim_in_this_thread(false);
     limit(child->memory_bytes_max);
     (void)alarm(LIFE_SECONDS);
     (void)fcntl(child->descriptor, F_SETFL, 0); /* to wait in send and recv */

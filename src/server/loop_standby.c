@@ -8,6 +8,7 @@
 
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/mem_reclaim.h"
 
 enum { LOOK_EVERY_US = 10000, STACK_BYTES = 2 * 1024 * 1024 };
 
@@ -44,6 +45,7 @@ static void *watch(void *context)
     struct loop_standby *standby = context;
     uint64_t seen = 0;
     (void)pthread_setname_np(pthread_self(), "loop-standby");
+    mem_reclaim_in_this_thread(true); /* it allocates only while it has the loop */
     (void)pthread_mutex_lock(&standby->mutex);
     while (!standby->is_closing) {
         if (standby->releases != seen) {
@@ -99,6 +101,7 @@ void loop_standby_close(struct loop_standby *standby)
 
 void loop_standby_release(struct loop_standby *standby)
 {
+    mem_reclaim_in_this_thread(false);
     (void)pthread_mutex_lock(&standby->mutex);
     standby->releases++;
     standby->is_released = true;
@@ -121,5 +124,6 @@ bool loop_standby_reclaim(struct loop_standby *standby)
         (void)pthread_cond_wait(&standby->changed, &standby->mutex);
     }
     (void)pthread_mutex_unlock(&standby->mutex);
+    mem_reclaim_in_this_thread(true);
     return was_taken;
 }

@@ -4,8 +4,12 @@
 
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/mem_reclaim.h"
+#include "base/min_max.h"
 #include "base/queue_memory.h"
 #include "base/slab.h"
+#include "command/search/search_node.h"
+#include "replica/service.h"
 #include "replica/snapshot/snapshot.h"
 #include "server/memory_limit.h"
 #include "server/server_internal.h"
@@ -20,6 +24,8 @@ enum {
     MB = 1024 * 1024,
     SMALL_NODE_BYTES = 1024 * MB,
     AMPLE_NODE_BYTES = 2000 * MB,
+    CURSOR_RESERVE_DIVISOR = 16,
+    CURSOR_RESERVE_BYTES_MAX = 64 * MB,
     TRIM_INTERVAL_MS = 10000,
     /* A small node with less than an eighth free cannot wait for long. */
     URGENT_TRIM_INTERVAL_MS = 1000,
@@ -75,6 +81,7 @@ void server_memory_trim_heap(const struct server *server)
 void server_memory_begin(struct server *server)
 {
     server->heap_begin = sbrk(0);
+    mem_reclaim_in_this_thread(true);
     slab_allow_huge_pages(!server->config->avoids_huge_pages);
     if (memory_limit_own_sources().space_bytes_max != UINT64_MAX) {
         /* The heap of each further thread would reserve 64 MB of the limited address space. */
@@ -131,6 +138,17 @@ static void trim_if_short(struct server *server)
     }
 }
 
+/* The threads that save snapshots copy long strings, and cannot make cursors give way. */
+static uint64_t measure_free_bytes(void *context)
+{
+    const struct server *server = context;
+    const struct memory_limit_sources sources = memory_limit_own_sources();
+    struct memory_measurement now;
+    return minus_u64(memory_limit_measure(&sources, &now) ? now.free_bytes
+                                                          : server->memory.free_bytes,
+                     2 * memory_guard_of(server->loop.replica)->longest_string_bytes);
+}
+
 void server_memory_watch(struct server *server)
 {
     if (measure(server)) {
@@ -139,5 +157,9 @@ void server_memory_watch(struct server *server)
     trim_if_short(server);
     if (server->memory.limit_bytes != 0) {
         memory_guard_measured(server->loop.replica, &server->memory);
+        const uint64_t reserve =
+            min_u64(server->memory.usable_bytes / CURSOR_RESERVE_DIVISOR, CURSOR_RESERVE_BYTES_MAX);
+        cursors_watch_memory(search_node_cursors(replica_search(server->loop.replica)),
+                             (struct memory_gauge){measure_free_bytes, server, reserve});
     }
 }

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib.cluster import eventually
+from lib.cluster import Error, eventually
 
 OPTIONS = ["--request-timeout=60000"]
 NOTES = "n" * 10_000
@@ -34,6 +34,8 @@ class Bank:
         query = [*self.query, *steps.split(), "WITHCURSOR", "COUNT", 50]
         if way == "alone":
             return client.ask(*query)
+        if way == "pipeline":
+            return client.pipeline([query])[0]
         if way == "script":
             return client.ask("EVAL", "return redis.call(unpack(ARGV))", 0, *query)
         other = ["SET", "other", 1] if way == "write" else ["PING"]
@@ -85,15 +87,65 @@ def limit_memory(cluster):
     return cluster
 
 
+def add_data(cluster, megabytes):
+    client, tag = cluster.client(1), cluster.key_in(1)
+    for megabyte in megabytes:
+        assert set(client.pipeline(("SET", f"{{{tag}}}{megabyte}:{i}", NOTES) for i in range(100))) == {b"OK"}
+
+
 @pytest.mark.long
-def test_cursors_give_their_memory_to_growing_data(new_cluster):
+def test_cursors_keep_their_rows_until_growing_data_needs_the_memory(new_cluster):
     cluster = limit_memory(new_cluster(1, [*OPTIONS, "--maxmemory=130mb"]))
-    bank, tag = Bank(cluster), cluster.key_in(1)
-    replies = [bank.open(steps) for steps in ["", "SORTBY 2 @__key DESC"] * 4]
-    for megabyte in range(95):
-        assert set(bank.client.pipeline(("SET", f"{{{tag}}}{megabyte}:{i}", NOTES) for i in range(100))) == {b"OK"}
+    bank = Bank(cluster)
+    replies = [bank.open(steps) for steps in ["", "SORTBY 2 @__key DESC"] * 6]
+    add_data(cluster, range(20))
     bank.pay()
-    assert [bank.balances(reply) for reply in replies].count({0, 1}) >= 6
+    assert [bank.balances(reply) for reply in replies] == [{0}] * 12
+    replies = [bank.open(steps) for steps in ["", "SORTBY 2 @__key DESC"] * 6]
+    add_data(cluster, range(20, 95))
+    bank.pay()
+    balances = [bank.balances(reply) for reply in replies]
+    assert {1} in balances and {1, 2} in balances
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("steps, count", [("LIMIT 0 190", 95), ("LIMIT 0 120", 180),
+                                          ("GROUPBY 3 @__key @balance @notes", 11)])
+def test_cursors_that_cannot_load_their_rows_again_never_stop_a_node(new_cluster, steps, count):
+    cluster = limit_memory(new_cluster(1, [*OPTIONS, "--maxmemory=130mb"]))
+    bank = Bank(cluster)
+
+    def open_all():
+        cursors = []
+        while not isinstance(reply := bank.open(steps, "pipeline"), Error):
+            cursors.append(reply[1])
+            assert len(cursors) < 2 * count
+        assert str(reply).startswith(("Too many cursors", "OOM the query")) and "memory" in str(reply)
+        assert len(cursors) >= count
+        return [("FT.CURSOR", "DEL", "accounts", cursor) for cursor in cursors]
+
+    assert set(bank.client.pipeline(open_all())) == {b"OK"}
+    deletions = open_all()
+    add_data(cluster, range(95))
+    ended = [reply for reply in bank.client.pipeline(deletions) if reply != b"OK"]
+    assert 0 < len(ended) < len(deletions) and all("Cursor not found" in str(reply) for reply in ended)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("need", ["write", "script", "query"])
+def test_cursors_give_way_to_one_large_command(new_cluster, need):
+    cluster = limit_memory(new_cluster(1, OPTIONS))
+    bank = Bank(cluster)
+    replies = [bank.open() for _ in range(15)]
+    assert all(bank.open("LIMIT 0 190")[1] != 0 for _ in range(30))
+    if need == "write":
+        assert bank.client.ask("SET", cluster.key_in(1), b"v" * (16 << 20)) == b"OK"
+    elif need == "script":
+        assert bank.client.ask("EVAL", "local t = {} for i = 1, 3000 do t[i] = ARGV[1] .. i end return #t", 0, NOTES) == 3000
+    else:
+        assert len(bank.client.ask(*bank.query)) == 901
+    bank.client.ask("SAVE")
+    assert all(bank.balances(reply) == {0} for reply in replies)
 
 
 @pytest.mark.long

@@ -5,13 +5,20 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "base/mem_reclaim.h"
 #include "base/min_max.h"
 #include "base/prng.h"
 
 /* JavaScript clients read an ID as a double. */
 #define ID_MAX (UINT64_C(1) << 52)
 
-enum { SPARE_BYTES = 4096 };
+enum {
+    SPARE_BYTES = 4096,
+    /* A small node gives each block of MAPPED_BYTES its own mapping, which it keeps when it
+       shrinks. */
+    MAPPED_BYTES = 1024 * 1024,
+    HEAP_BYTES_MAX = 32 * 1024,
+};
 
 struct entry {
     struct cursor cursor;
@@ -30,6 +37,8 @@ struct cursors {
     uint64_t room;
     uint64_t due_ms; /* no cursor is due earlier */
     struct prng prng;
+    struct memory_gauge gauge; /* zeroed: the memory has no known limit */
+    const struct entry *in_use;
 };
 
 struct cursors *cursors_create(uint64_t seed)
@@ -49,15 +58,18 @@ void cursor_deinit(struct cursor *cursor)
     buf_deinit(&cursor->row_keys);
 }
 
-/* A large buffer only loses its unused end, because copying it would take long. */
+/* A large buffer only loses its unused end, because copying it would take long. A copy avoids the
+ * heap, whose holes would not count as free memory. */
 static void trim(struct buf *buf, size_t spare_max)
 {
-    if (buf_size(buf) <= 2 * (size_t)CURSOR_SMALL_BYTES &&
-        buf->capacity > buf_size(buf) + spare_max) {
-        struct buf copy = {0};
-        buf_append_slice(&copy, buf_slice(buf));
+    const size_t size = buf_size(buf);
+    if (size == 0) {
         buf_deinit(buf);
-        *buf = copy;
+    } else if (size <= 2 * (size_t)CURSOR_SMALL_BYTES && buf->capacity > size + spare_max) {
+        uint8_t *bytes = mem_alloc(size > HEAP_BYTES_MAX ? max_u64(size, MAPPED_BYTES) : size);
+        bytes = memcpy(mem_realloc(bytes, size), buf_slice(buf).bytes, size);
+        buf_deinit(buf);
+        *buf = (struct buf){.bytes = bytes, .tail = size, .capacity = size};
     } else if (buf->capacity > buf->tail + spare_max) {
         buf->bytes = mem_realloc(buf->bytes, buf->tail);
         buf->capacity = buf->tail;
@@ -92,6 +104,7 @@ void cursors_drop(struct cursors *cursors, struct cursor *cursor)
     cursors->entries[entry->position] = cursors->entries[--cursors->count];
     cursors->entries[entry->position]->position = entry->position;
     set_bytes(cursors, entry, 0);
+    cursors->in_use = cursors->in_use == entry ? NULL : cursors->in_use;
     cursor_deinit(cursor);
     mem_free(entry);
 }
@@ -100,6 +113,9 @@ void cursors_destroy(struct cursors *cursors)
 {
     if (cursors != NULL) {
         (void)cursors_expire(cursors, UINT64_MAX);
+        if (cursors->gauge.measure_free_bytes != NULL) {
+            mem_reclaim_set(NULL, NULL);
+        }
         mem_free(cursors);
     }
 }
@@ -149,14 +165,14 @@ void cursors_set_room(struct cursors *cursors, uint64_t bytes)
     cursors->room = bytes;
 }
 
-uint64_t cursors_spare_room(struct cursors *cursors, uint64_t node_bytes, uint64_t now_ms)
+uint64_t cursors_spare_room(struct cursors *cursors, uint64_t now_ms)
 {
     (void)cursors_expire(cursors, now_ms);
     uint64_t bytes_max = CURSORS_BYTES_MAX; /* which does not cover the keys of kept rows */
     for (uint32_t i = 0; i < cursors->count; i++) {
         bytes_max += cursors->entries[i]->cursor.row_keys.capacity;
     }
-    return minus_u64(min_u64(node_bytes, bytes_max), cursors->bytes);
+    return minus_u64(bytes_max, cursors->bytes);
 }
 
 static void unload_rows(struct cursors *cursors, struct entry *entry)
@@ -176,23 +192,82 @@ static void unload_rows(struct cursors *cursors, struct entry *entry)
     cursors_note_change(cursors, cursor);
 }
 
-/* The margin lets cursors keep their rows while the node's free memory only fluctuates. */
-void cursors_shrink(struct cursors *cursors, uint64_t node_bytes)
+static bool can_unload(const struct entry *entry)
 {
-    while (cursors->spare_bytes > 0 && cursors->bytes / 3 * 2 > node_bytes) {
-        struct entry *largest = NULL;
-        for (uint32_t i = 0; i < cursors->count; i++) {
-            struct entry *entry = cursors->entries[i];
-            if (buf_size(&entry->cursor.row_keys) > 0 &&
-                (largest == NULL || entry->bytes >= largest->bytes)) {
-                largest = entry;
-            }
+    return buf_size(&entry->cursor.row_keys) > 0;
+}
+
+static struct entry *choose_victim(const struct cursors *cursors)
+{
+    struct entry *victim = NULL;
+    for (uint32_t i = 0; i < cursors->count; i++) {
+        struct entry *entry = cursors->entries[i];
+        if (entry != cursors->in_use && (victim == NULL || (can_unload(entry) == can_unload(victim)
+                                                                ? entry->bytes >= victim->bytes
+                                                                : can_unload(entry)))) {
+            victim = entry;
         }
-        if (largest == NULL) {
-            return;
-        }
-        unload_rows(cursors, largest);
     }
+    return victim;
+}
+
+/* Cursors that are this small together cannot be the cause of a shortage. */
+static bool is_negligible(const struct cursors *cursors, uint64_t bytes)
+{
+    return bytes <= cursors->gauge.reserve_bytes / 4;
+}
+
+void cursors_give_way(struct cursors *cursors, uint64_t bytes)
+{
+    const uint64_t goal = minus_u64(cursors->bytes, bytes);
+    const uint64_t busy = cursors->in_use == NULL ? 0 : cursors->in_use->bytes;
+    while (cursors->bytes > goal && !is_negligible(cursors, cursors->bytes - busy)) {
+        struct entry *victim = choose_victim(cursors);
+        /* The heap of a large node would keep these pages. */
+        mem_discard(victim->cursor.rows.bytes, victim->cursor.rows.capacity);
+        if (can_unload(victim)) {
+            unload_rows(cursors, victim);
+        } else {
+            cursors_drop(cursors, &victim->cursor);
+        }
+    }
+}
+
+/* Returns the free memory, or UINT64_MAX if it does not matter for cursors of this total size. */
+static uint64_t measure(const struct cursors *cursors, uint64_t bytes)
+{
+    const struct memory_gauge *gauge = &cursors->gauge;
+    return gauge->measure_free_bytes == NULL || is_negligible(cursors, bytes)
+               ? UINT64_MAX
+               : gauge->measure_free_bytes(gauge->context);
+}
+
+static uint64_t reclaim(void *context, uint64_t size)
+{
+    struct cursors *cursors = context;
+    const uint64_t free_bytes = measure(cursors, cursors->bytes);
+    const uint64_t needed = size + cursors->gauge.reserve_bytes;
+    cursors_give_way(cursors, minus_u64(needed, free_bytes));
+    /* Cursors that were not measured may grow, so they are checked again soon. */
+    const uint64_t left = free_bytes == UINT64_MAX ? 0 : minus_u64(free_bytes, needed);
+    return max_u64(left / 2, cursors->gauge.reserve_bytes / 8);
+}
+
+void cursors_watch_memory(struct cursors *cursors, struct memory_gauge gauge)
+{
+    cursors->gauge = gauge;
+    mem_reclaim_set(reclaim, cursors);
+}
+
+/* A new cursor leaves more than the reserve, so that it does not have to give way at once. */
+static uint64_t admission_reserve(const struct cursors *cursors)
+{
+    return cursors->gauge.reserve_bytes / 4 * 5;
+}
+
+uint64_t cursors_free_bytes(const struct cursors *cursors)
+{
+    return minus_u64(measure(cursors, cursors->bytes), admission_reserve(cursors));
 }
 
 bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_owner owner,
@@ -211,6 +286,14 @@ bool cursors_add(struct cursors *cursors, struct cursor *cursor, struct cursor_o
                            "cursors with %" PRIu64 " bytes; delete unused ones, or sort or group "
                            "fewer rows",
                            CURSORS_MAX, bytes_max);
+    }
+    /* The new cursor already has its memory, and cursors with spare room would give way to it. */
+    if (!cursor->uses_spare_room &&
+        measure(cursors, cursors->bytes + bytes) <
+            minus_u64(admission_reserve(cursors), cursors->spare_bytes)) {
+        return search_fail(error,
+                           "Too many cursors allocated for index: this node has no free memory for "
+                           "another; delete unused ones, or give the node more memory");
     }
     do {
         cursor->id = 1 + prng_below(&cursors->prng, ID_MAX);
@@ -243,13 +326,21 @@ struct cursor *cursors_use(struct cursors *cursors, uint64_t id, struct cursor_o
         return NULL;
     }
     entry->due_ms = now_ms + entry->cursor.idle_ms;
+    cursors->in_use = entry;
     return &entry->cursor;
+}
+
+void cursors_end_use(struct cursors *cursors)
+{
+    cursors->in_use = NULL;
 }
 
 struct cursor_figures cursors_figures(const struct cursors *cursors, struct slice index)
 {
-    struct cursor_figures figures = {
-        .count = cursors->count, .capacity = CURSORS_MAX, .bytes = cursors->bytes};
+    struct cursor_figures figures = {.count = cursors->count,
+                                     .capacity = CURSORS_MAX,
+                                     .bytes = cursors->bytes,
+                                     .spare_bytes = cursors->spare_bytes};
     for (uint32_t i = 0; i < cursors->count && index.size > 0; i++) {
         figures.of_index += slice_equals(cursors->entries[i]->owner.index, index);
     }

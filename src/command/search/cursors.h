@@ -3,6 +3,9 @@
  * The client's node keeps them, bounded in number, in bytes and in idle time. It keeps all rows
  * of a large result only while it has spare room. Otherwise it keeps keys, and loads their rows
  * page by page (cursor_pages.h).
+ *
+ * Cursors use free memory, and give way when anything else needs it. Any allocation may therefore
+ * free the rows of a cursor, or drop it, unless cursors_use has returned that cursor last.
  */
 #ifndef QUORUM_COMMAND_SEARCH_CURSORS_H
 #define QUORUM_COMMAND_SEARCH_CURSORS_H
@@ -67,13 +70,25 @@ struct cursor_owner {
 /* The cursors without spare room may take this many bytes, or CURSORS_BYTES_MAX if that is more. */
 void cursors_set_room(struct cursors *cursors, uint64_t bytes);
 
-/* The bytes that a further cursor with uses_spare_room may take, if the node can spare this many
- * for all cursors. */
-uint64_t cursors_spare_room(struct cursors *cursors, uint64_t node_bytes, uint64_t now_ms);
+/* What CURSORS_BYTES_MAX leaves for the rows of a further cursor with uses_spare_room. */
+uint64_t cursors_spare_room(struct cursors *cursors, uint64_t now_ms);
 
-/* Makes the largest cursors with spare room free their rows, while all cursors take much more than
- * the node can spare. */
-void cursors_shrink(struct cursors *cursors, uint64_t node_bytes);
+struct memory_gauge {
+    uint64_t (*measure_free_bytes)(void *context); /* may be slow, and runs inside allocations */
+    void *context;
+    uint64_t reserve_bytes; /* stays free for other threads and for libraries */
+};
+
+/* Makes the cursors the reclaimer of the process (base/mem_reclaim.h), and checks the gauge. Call
+ * it periodically, because other processes take memory too. */
+void cursors_watch_memory(struct cursors *cursors, struct memory_gauge gauge);
+
+/* The bytes that can safely be allocated before a cursor has to give way. */
+uint64_t cursors_free_bytes(const struct cursors *cursors);
+
+/* Frees this many bytes if it can. It first frees rows that can be loaded again, and then drops
+ * cursors, the largest first. */
+void cursors_give_way(struct cursors *cursors, uint64_t bytes);
 
 /* Adds a cursor, gives it an ID, and takes ownership of its buffers. False: there is no room. */
 MUST_CHECK bool cursors_add(struct cursors *cursors, struct cursor *cursor,
@@ -83,7 +98,10 @@ MUST_CHECK bool cursors_add(struct cursors *cursors, struct cursor *cursor,
 struct cursor *cursors_use(struct cursors *cursors, uint64_t id, struct cursor_owner owner,
                            uint64_t now_ms);
 
-/* Finds a cursor of any owner. NULL: there is none. */
+/* Lets the cursor that cursors_use has returned give way again. */
+void cursors_end_use(struct cursors *cursors);
+
+/* Finds a cursor of any owner, which is valid until the next allocation. NULL: there is none. */
 const struct cursor *cursors_find(const struct cursors *cursors, uint64_t id);
 
 /* Call it after the buffers of such a cursor have changed. It frees what they no longer need. */
@@ -97,6 +115,7 @@ struct cursor_figures {
     uint64_t of_index;
     uint64_t capacity;
     uint64_t bytes;
+    uint64_t spare_bytes; /* the part of bytes in cursors with uses_spare_room */
 };
 
 /* The index's name may be empty. */

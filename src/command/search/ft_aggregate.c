@@ -241,17 +241,15 @@ static void refill(struct aggregate_result *result, struct cursor *cursor)
     move_bytes(&result->rows, &cursor->keys);
 }
 
-static uint64_t find_spare_room(const struct search_parts *parts)
-{
-    const struct search_host *host = &parts->site->host;
-    return cursors_spare_room(parts->cursors, host->find_query_room(host->context), parts->now_ms);
-}
-
-/* With part_bytes_max, the brief must be equal in every pass of the transaction. */
+/* With part_bytes_max, the brief must be equal in every pass of the transaction. Rows exist at
+ * least twice while they are loaded. */
 static void ask_for_all_rows(const struct search_parts *parts)
 {
     const uint64_t part_bytes_max = parts->inquiry->part_bytes_max;
-    const uint64_t room = part_bytes_max != 0 ? CURSORS_BYTES_MAX : find_spare_room(parts);
+    const uint64_t room = part_bytes_max != 0
+                              ? CURSORS_BYTES_MAX
+                              : min_u64(cursors_spare_room(parts->cursors, parts->now_ms),
+                                        cursors_free_bytes(parts->cursors) / 2);
     search_inquiry_ask(parts->inquiry,
                        &(struct search_brief){.task = ROUND_ROWS,
                                               .statistics = parts->brief.statistics,
@@ -281,7 +279,7 @@ static bool open_cursor(struct aggregate_result *result, struct cursor *cursor)
     }
     /* The reply may have paused, so only now is it certain how much room there is. */
     if (cursor->uses_spare_room && !page.is_last &&
-        buf_size(&cursor->rows) > find_spare_room(parts)) {
+        buf_size(&cursor->rows) > cursors_spare_room(parts->cursors, parts->now_ms)) {
         move_bytes(&cursor->rows, &result->rows); /* which is freed with pauses */
         ask_for_keys(parts);
         return true;

@@ -330,7 +330,7 @@ bool search_node_turn(struct search_node *node)
     search_jobs_run(node);
     if (find_cursors_due_ms(node) != UINT64_MAX) {
         (void)cursors_expire(node->cursors, search_site_now_ms(&node->site));
-        cursors_shrink(node->cursors, node->site.host.find_query_room(node->site.host.context));
+        cursors_end_use(node->cursors);
     }
     return node->has_completed || search_node_has_work(node);
 }

@@ -61,6 +61,9 @@ bool search_node_may_wait(const struct search_node *node, struct slice name,
 typedef void index_state_visitor(void *context, struct slice name, const struct index_state *state);
 void search_node_visit(const struct search_node *node, index_state_visitor *visit, void *context);
 
+/* The cursors of this node, which it owns. */
+struct cursors *search_node_cursors(struct search_node *node);
+
 /* ---- Jobs ----
  *
  * The handler of FT.SEARCH, FT.AGGREGATE and FT.INFO works for one slice. If that is not enough and

@@ -115,8 +115,6 @@ struct search_job {
 /* Finds an index by its name, after the indexes were made to match the catalog. */
 struct live_index *search_node_find(struct search_node *node, struct slice name);
 
-struct cursors *search_node_cursors(struct search_node *node);
-
 /* ---- search_node_job.c: one job ---- */
 
 /* Copies the context's arguments and the parts. NULL: there are too many jobs. */

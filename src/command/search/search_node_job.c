@@ -15,6 +15,7 @@ enum {
     JOBS_MAX = 16 * 1024, /* ERROR_TOO_MANY_JOBS names it */
     /* A query may take this much, whatever the others hold. */
     JOB_BYTES_MIN = 256 * 1024,
+    LARGE_JOB_BYTES = 2 * 1024 * 1024, /* a smaller query is not worth measuring the free memory */
     /* After a query of fewer steps than this, the paused ones get short slices for a while. */
     SHORT_JOB_STEPS = 100 * 1000,
     HURRIED_US = 100 * 1000,
@@ -297,14 +298,28 @@ static void begin_wait(struct search_job *job)
     live_index_touch(job->index);
 }
 
-void search_job_run(struct search_job *job, uint64_t end_us)
+static uint64_t find_bytes_max(const struct search_job *job)
 {
     struct search_node *node = job->node;
     /* Other queries may take the memory of an optional round, which then fails when it grows. */
     const uint64_t others =
         node->job_bytes - job->counted_bytes - (job->is_optional ? 0 : node->optional_bytes);
-    job->task.work.bytes_max =
-        max_u64(minus_u64(search_site_query_room(&node->site), others), JOB_BYTES_MIN);
+    const uint64_t room = minus_u64(search_site_query_room(&node->site), others);
+    const uint64_t held = job->task.work.bytes;
+    if (!job->is_optional && held <= LARGE_JOB_BYTES) {
+        return room;
+    }
+    /* An optional round takes nothing from cursors. Another query fails rather than ends one. */
+    const struct cursors *cursors = search_node_cursors(node);
+    const uint64_t more =
+        min_u64(cursors_free_bytes(cursors), INT64_MAX) +
+        (job->is_optional ? 0 : cursors_figures(cursors, slice_of(NULL, 0)).spare_bytes);
+    return more < minus_u64(room, held) ? held + more : room;
+}
+
+void search_job_run(struct search_job *job, uint64_t end_us)
+{
+    job->task.work.bytes_max = max_u64(find_bytes_max(job), JOB_BYTES_MIN);
     if (job->state == JOB_READY && !job->is_finishing && job->contents == NULL) {
         job->schema = job->index->schema;
         job->definition = buf_slice(&job->index->definition);

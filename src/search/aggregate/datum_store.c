@@ -87,14 +87,20 @@ static void free_in_pieces(void *block, size_t size, struct search_work *work)
     mem_free(block);
 }
 
+static uint64_t bytes_unused(const struct search_work *work)
+{
+    return work->bytes_max == 0 ? UINT64_MAX : minus_u64(work->bytes_max, work->bytes);
+}
+
 void *datum_block_grow(void *block, size_t size, size_t new_size, struct search_work *work)
 {
-    /* glibc maps every block of 32 MB, and grows it without copying. */
+    /* glibc maps every block of 32 MB, and grows it without copying. It maps smaller blocks too on
+     * a small node, which may have no room for a copy. */
     enum { MAPPED_BYTES = 32 * 1024 * 1024, PIECE_BYTES = 64 * 1024 };
     if (!search_reserve(work, new_size - size)) {
         return NULL;
     }
-    if (size <= PIECE_BYTES || size >= MAPPED_BYTES) {
+    if (size <= PIECE_BYTES || size >= MAPPED_BYTES || size > bytes_unused(work)) {
         return mem_realloc(block, new_size);
     }
     uint8_t *grown = mem_alloc(new_size);
@@ -115,7 +121,8 @@ void datum_block_free(void *block, size_t size, struct search_work *work)
 bool datum_make_room(struct buf *buf, size_t size, struct search_work *work)
 {
     if (!buf_has_room(buf, size)) {
-        const size_t capacity = buf->tail + size + max_u64(buf->tail / 2, CHUNK_BYTES_MIN);
+        const size_t spare = min_u64(buf->tail, minus_u64(bytes_unused(work), size)) / 2;
+        const size_t capacity = buf->tail + size + max_u64(spare, CHUNK_BYTES_MIN);
         uint8_t *bytes = datum_block_grow(buf->bytes, buf->capacity, capacity, work);
         if (bytes == NULL) {
             return false;

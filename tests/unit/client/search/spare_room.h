@@ -11,7 +11,7 @@
 static inline void use_up_spare_room(struct replica *replica)
 {
     struct cursors *cursors = search_node_cursors(replica_search(replica));
-    if (cursors_spare_room(cursors, UINT64_MAX, 0) > 0) {
+    if (cursors_spare_room(cursors, 0) > 0) {
         struct cursor cursor = {.command = {.bytes = mem_alloc(1), .capacity = CURSORS_BYTES_MAX},
                                 .idle_ms = INT64_MAX,
                                 .uses_spare_room = true};

@@ -407,8 +407,8 @@ UNIT_TEST(search_rounds, below_their_level_a_query_takes_one_round)
     forward_lab_close();
 }
 
-/* Returns a hash of all pages. The node has only node_bytes for cursors after the second one. */
-static uint64_t hash_pages(const char *steps, uint64_t node_bytes)
+/* Returns a hash of all pages. The cursors must free needed_bytes after the second one. */
+static uint64_t hash_pages(const char *steps, uint64_t needed_bytes)
 {
     struct cursors *cursors = search_node_cursors(replica_search(client->node->replica));
     const char *reply = ask("FT.AGGREGATE i %s WITHCURSOR COUNT %d", steps, PAGE_ROWS);
@@ -422,9 +422,10 @@ static uint64_t hash_pages(const char *steps, uint64_t node_bytes)
             return hash;
         }
         if (page == 2) {
-            cursors_shrink(cursors, node_bytes);
-            CU_ASSERT_EQUAL(cursors_figures(cursors, slice_of(NULL, 0)).bytes < BODY_BYTES,
-                            node_bytes == 0);
+            cursors_end_use(cursors);
+            cursors_give_way(cursors, needed_bytes);
+            CU_ASSERT_EQUAL(
+                cursors_figures(cursors, slice_of(NULL, 0)).bytes<BODY_BYTES, needed_bytes> 0);
         }
         reply = ask("FT.CURSOR READ i %" PRIu64, id);
     }
@@ -443,7 +444,7 @@ UNIT_TEST(search_rounds, a_cursor_that_frees_its_rows_returns_the_same_pages)
         cursors_drop_index(search_node_cursors(replica_search(client->node->replica)),
                            SLICE_LITERAL("none"));
         for (size_t i = 0; i < sizeof(queries) / sizeof(queries[0]); i++) {
-            CU_ASSERT_EQUAL(hash_pages(queries[i], UINT64_MAX), hash_pages(queries[i], 0));
+            CU_ASSERT_EQUAL(hash_pages(queries[i], 1), hash_pages(queries[i], 0));
         }
         close_shards();
     }

@@ -1,0 +1,22 @@
+/* mem_reclaim.h -- lets one owner of expendable memory free it before an allocation needs it. */
+#ifndef QUORUM_BASE_MEM_RECLAIM_H
+#define QUORUM_BASE_MEM_RECLAIM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Makes room for size bytes, and returns how many more may be allocated before its next call. It
+ * runs inside any allocation, except for its own. */
+typedef uint64_t mem_reclaimer(void *context, uint64_t size);
+
+/* Replaces the reclaimer of the process, and calls it with a size of 0. NULL removes it. */
+void mem_reclaim_set(mem_reclaimer *reclaim, void *context);
+
+/* Sets whether the allocations of the calling thread count; at first they do not. They may count
+ * only in the thread that is running the event loop. */
+void mem_reclaim_in_this_thread(bool is_on);
+
+/* An allocator calls this before it takes size further bytes. */
+void mem_reclaim_before(uint64_t size);
+
+#endif
