@@ -245,7 +245,7 @@ void run_give_up(struct run *run);
 bool run_fetch(struct run *run);
 /* As large_replies_take, and counts the bytes as memory of the client. */
 bool run_take_piece(struct run *run, struct large_replies *large, const struct call_answer *answer);
-/* Whether clients take so much memory that fetching and copying further pieces could evict one. */
+/* Whether fetching and copying further pieces could evict a client or a cursor. */
 bool run_is_near_eviction(const struct run *run);
 /* Frees the pieces that were taken. */
 void run_drop_pieces(struct run *run, struct large_replies *large);

@@ -2,6 +2,7 @@
 #include "client/forward/forward_internal.h"
 
 #include "client/client_memory.h"
+#include "command/search/search_node.h"
 #include "replica/resources/memory_guard.h"
 
 /* The call whose answer has a share's replies in this phase; NULL: there is none. */
@@ -38,6 +39,7 @@ bool run_is_near_eviction(const struct run *run)
     const uint64_t bytes = run->session->executor->clients_bytes;
     const uint64_t option = replica_options(run->replica)->clients_bytes_max;
     return bytes > memory_guard_clients_bytes_max(run->replica) / 2 ||
+           bytes > cursors_free_bytes(search_node_cursors(replica_search(run->replica))) ||
            (option != 0 && bytes > option - option / 8);
 }
 
