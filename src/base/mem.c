@@ -132,6 +132,15 @@ void *mem_extend(void *memory, size_t size, size_t new_size)
     return mapped;
 }
 
+/* The first request exceeds what such a heap keeps free at its end, so it gets a mapping. */
+void *mem_alloc_returnable(size_t size)
+{
+    enum { SMALL_BYTES_MAX = 32 * 1024, REQUEST_BYTES = MAPPED_BYTES_MIN / 4 * 5 };
+    mem_reclaim_before(size);
+    void *mapped = size > SMALL_BYTES_MAX ? malloc(REQUEST_BYTES) : NULL;
+    return check(realloc(mapped, max_u64(size, 1)), size);
+}
+
 void *mem_grow(void *memory, uint32_t count, uint32_t *capacity, size_t item_size)
 {
     ASSERT(count <= *capacity);

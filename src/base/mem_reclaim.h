@@ -3,6 +3,7 @@
 #define QUORUM_BASE_MEM_RECLAIM_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* Makes room for size bytes, and returns how many more may be allocated before its next call. It
@@ -18,5 +19,8 @@ void mem_reclaim_in_this_thread(bool is_on);
 
 /* An allocator calls this before it takes size further bytes. */
 void mem_reclaim_before(uint64_t size);
+
+/* As mem_alloc, but avoids growing the heap of a small node, whose holes do not count as free. */
+void *mem_alloc_returnable(size_t size) __attribute__((returns_nonnull));
 
 #endif

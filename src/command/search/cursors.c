@@ -12,13 +12,7 @@
 /* JavaScript clients read an ID as a double. */
 #define ID_MAX (UINT64_C(1) << 52)
 
-enum {
-    SPARE_BYTES = 4096,
-    /* A small node gives each block of MAPPED_BYTES its own mapping, which it keeps when it
-       shrinks. */
-    MAPPED_BYTES = 1024 * 1024,
-    HEAP_BYTES_MAX = 32 * 1024,
-};
+enum { SPARE_BYTES = 4096 };
 
 struct entry {
     struct cursor cursor;
@@ -58,16 +52,14 @@ void cursor_deinit(struct cursor *cursor)
     buf_deinit(&cursor->row_keys);
 }
 
-/* A large buffer only loses its unused end, because copying it would take long. A copy avoids the
- * heap, whose holes would not count as free memory. */
+/* A large buffer only loses its unused end, because copying it would take long. */
 static void trim(struct buf *buf, size_t spare_max)
 {
     const size_t size = buf_size(buf);
     if (size == 0) {
         buf_deinit(buf);
     } else if (size <= 2 * (size_t)CURSOR_SMALL_BYTES && buf->capacity > size + spare_max) {
-        uint8_t *bytes = mem_alloc(size > HEAP_BYTES_MAX ? max_u64(size, MAPPED_BYTES) : size);
-        bytes = memcpy(mem_realloc(bytes, size), buf_slice(buf).bytes, size);
+        uint8_t *bytes = memcpy(mem_alloc_returnable(size), buf_slice(buf).bytes, size);
         buf_deinit(buf);
         *buf = (struct buf){.bytes = bytes, .tail = size, .capacity = size};
     } else if (buf->capacity > buf->tail + spare_max) {
