@@ -554,10 +554,10 @@ UNIT_TEST(replica_snapshot_save, a_paced_snapshot_hurries_when_a_follower_waits_
     for (uint32_t key = 0; replica->save->phase == SAVE_IDLE; key++) {
         snapshot_lab_write(&client, key, key);
     }
-    lab_run_for(&lab, 2000);
+    lab_run_for(&lab, 1000);
     CU_ASSERT_EQUAL(replica->save->phase, SAVE_ENCODING);
     lab_network_heal(&lab.network);
-    lab_run_for(&lab, 2000);
+    lab_run_for(&lab, 1000);
     CU_ASSERT_EQUAL(replica->save->phase, SAVE_IDLE);
     close_all();
 }
