@@ -78,7 +78,7 @@ def test_no_limit_applies_while_the_data_fits_into_memory(new_cluster):
 
 @pytest.mark.parametrize("is_thorough", [False, pytest.param(True, marks=[pytest.mark.long, pytest.mark.timeout(900)])])
 def test_a_transaction_beyond_the_memory_changes_nothing(new_cluster, is_thorough):
-    cluster, keys = with_large_values(new_cluster, [3, 1, 1] if is_thorough else 1, f"--maxmemory={MEMORY_BYTES}")
+    cluster, keys = with_large_values(new_cluster, 3 if is_thorough else 1, f"--maxmemory={MEMORY_BYTES}")
     near, far, prefix = keys[0] + "near", cluster.key_in(0), keys[0][:-1]
     expiries = [("EXPIRE", key, 1000) for key in keys]
     script = ("EVAL", "for i = 0, 29 do redis.pcall('EXPIRE', ARGV[1] .. i, 1000) end", 1, near, prefix)

@@ -18,6 +18,7 @@ struct open_call {
     bool is_answered;
     bool is_lost;             /* a node has answered so, and the others were asked */
     uint64_t reported_number; /* by which a progress report names it */
+    uint64_t held_lock;       /* the number of the LOCK under which it runs, or 0 */
     uint64_t queued_ms;
     uint64_t budget_ms; /* the time that calls_send has given it */
     uint64_t first_deadline_ms;

@@ -123,6 +123,7 @@ static void queue_call(struct replica *replica, struct open_call *open, const st
     const struct call_origin origin = calls_origin(replica);
     bool is_own_finish = call->kind == CALL_FINISH && call_origin_equals(&call->subject, &origin);
     open->reported_number = is_own_finish ? call->lock : open->number;
+    open->held_lock = (call->flags & CALL_HOLDS_LOCK) != 0 ? call->lock : 0;
     open->first_deadline_ms = deadline_ms;
     open->deadline_ms = deadline_ms;
     open->queued_ms = replica->now_ms;
@@ -419,18 +420,25 @@ static void ask_all_nodes(struct replica *replica, struct open_call *open)
     open->deadline_ms = min_u64(open->deadline_ms, replica->now_ms + ASK_ALL_MS);
 }
 
+/* A report about a LOCK also covers the calls that run under that lock. */
+static bool is_reported(const struct open_call *open, const struct call_answer *report)
+{
+    return (open->is_read == report->is_read && open->reported_number == report->index) ||
+           (!report->is_read && open->held_lock == report->index);
+}
+
 static void take_progress(struct replica *replica, const struct window *window,
                           const struct call_answer *report)
 {
     uint64_t now_ms = replica->now_ms;
     for (uint64_t i = 0; i < window_size(window); i++) {
         struct open_call *open = *window_at(window, i);
-        if (open == NULL || !open->is_awaited || open->reported_number != report->index) {
+        if (open == NULL || !open->is_awaited || !is_reported(open, report)) {
             continue;
         }
         /* A read whose answer is lost runs again, which could extend the wait without end. */
-        if (!open->is_read || minus_u64(now_ms, report->took_us / 1000) <=
-                                  open->first_deadline_ms + open->to->lag_ms) {
+        if (!report->is_read || minus_u64(now_ms, report->took_us / 1000) <=
+                                    open->first_deadline_ms + open->to->lag_ms) {
             open->deadline_ms =
                 max_u64(open->deadline_ms, now_ms + replica->options.request_timeout_ms);
             open->waiting_ms = now_ms;
@@ -470,7 +478,8 @@ static void take_answer(struct replica *replica, struct call_link *link, struct 
     }
     const struct window *window = &link->windows[answer.is_read];
     if (answer.number == CALL_NUMBER_PROGRESS) {
-        take_progress(replica, window, &answer);
+        take_progress(replica, &link->windows[0], &answer);
+        take_progress(replica, &link->windows[1], &answer);
         return;
     }
     uint64_t *lowest = &link->lowest_answered[answer.is_read];

@@ -14,11 +14,13 @@
 #include "replica/members/replicas_up.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/quarantine/quarantine.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/shard/definitions.h"
+#include "replica/snapshot/snapshot.h"
 
 enum { AWAITED_MS = 1000, FORGET_MS = 60 * 1000, REFUSAL_BYTES = 512 };
 _Static_assert((int)DISK_REFUSAL_BYTES <= REFUSAL_BYTES &&
@@ -264,15 +266,37 @@ void call_serve_put_progress(struct replica *replica, const struct running_call 
     bytes_put_slice(message, buf_slice(report));
 }
 
+/* The values that a trial has touched must be saved before further entries are applied, so each
+ * round of a transaction can wait for a snapshot. A timeout would only repeat all those rounds. */
+static void report_saving(struct replica *replica, struct caller *caller)
+{
+    if (!cold_limit_holds_apply(replica) || replica->save->has_failed ||
+        replica->applied_index >= replica->commit_index ||
+        replica->stall->snapshot.waited_ms >= replica->options.request_timeout_ms / 2) {
+        return;
+    }
+    for (const struct call_record *record = NULL;
+         (record = call_table_next(&replica->calls->locks.table, record)) != NULL;) {
+        const struct lock *lock = (const struct lock *)record;
+        if (lock->granted_ms != 0 && !lock_is_shared(lock) &&
+            call_origin_equals(&record->name.origin, &caller->origin)) {
+            const struct running_call held = {.name = record->name, .since_ms = replica->now_ms};
+            call_serve_put_progress(replica, &held, &caller->message);
+        }
+    }
+}
+
 /* Tells the origin of a long call to keep waiting, unless the call is stuck. */
 static void report_progress(struct replica *replica, struct caller *caller)
 {
     const struct running_call *running = &replica->calls->running;
     if (!replica_is_cut_off(replica) && !replica->divergence->has_diverged) {
         call_read_report_queries(replica, &caller->origin, &caller->message);
+        report_saving(replica, caller);
     }
     if (running->name.number == 0 || !call_origin_equals(&running->name.origin, &caller->origin) ||
         caller->reported_pauses == replica->work->pauses || replica_is_cut_off(replica) ||
+        replica_row_waited_ms(replica) >= replica->options.request_timeout_ms ||
         keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS) {
         return;
     }

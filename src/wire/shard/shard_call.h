@@ -329,7 +329,8 @@ struct slice call_frame_take(struct slice *frames, struct call_answer *part);
  * one with CALL_SEARCHES, has a progress report for it: an answer with a number that no call has,
  * which older nodes decode and ignore. Its index is the number of the call, or for a FINISH that of
  * its LOCK, because recovery may have sent the copy that runs. is_read is that of the call, and
- * took_us is its time so far.
+ * took_us is its time so far. While entries wait for a snapshot of cold values, each granted
+ * exclusive lock of that origin gets a report too.
  */
 
 enum { CALL_NUMBER_PROGRESS = 0 };
