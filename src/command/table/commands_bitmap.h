@@ -9,6 +9,7 @@ COMMAND(BITCOUNT, "bitcount", READ, handle_bitcount, -2, 1, 1, 1, RD,
         .summary = "Counts the 1 bits in a string.")
 COMMAND(BITFIELD, "bitfield", WRITE, handle_bitfield, -2, 1, 1, 1, WR | OOM,
         .argument_steps = 15,
+        .may_amplify = true,
         .since = "3.2.0", .group = "bitmap", .complexity = "O(1) for each operation.",
         .categories = "bitmap", .key_specs = "RW/access/update/variable_flags@1",
         .syntax = "key@0 [GET (encoding_offset=encoding offset:integer)] [OVERFLOW "
@@ -43,6 +44,7 @@ COMMAND(GETBIT, "getbit", READ, handle_getbit, 3, 1, 1, 1, RD | FAST,
         .summary = "Reads one bit of a string.")
 COMMAND(SETBIT, "setbit", WRITE, handle_setbit, 4, 1, 1, 1, WR | OOM,
         .extent = EXTENT_REACH,
+        .may_amplify = true,
         .since = "2.2.0", .group = "bitmap",
         .complexity = "O(1), plus the bytes that the string grows by.",
         .categories = "bitmap", .key_specs = "RW/access/update@1",

@@ -148,6 +148,7 @@ COMMAND(RENAMENX, "renamenx", WRITE, handle_renamenx, 3, 1, 2, 1, WR | FAST,
         .summary = "Renames a key unless the new name exists.")
 COMMAND(RESTORE, "restore", WRITE, handle_restore, -4, 1, 1, 1, WR | OOM,
         .extent = EXTENT_PACKED,
+        .may_amplify = true,
         .since = "2.6.0", .group = "generic",
         .complexity = "O(N), N being the elements of the value and their bytes; O(N*log(N)) for "
                       "sorted sets.",

@@ -143,6 +143,7 @@ COMMAND(XREAD, "xread", READ, handle_xread, -4, 0, 0, 0, RD | BLOCKING | MOVABLE
                    "them.")
 COMMAND(XREADGROUP, "xreadgroup", WRITE, handle_xreadgroup, -7, 0, 0, 0, WR | BLOCKING | MOVABLE,
         .across = ACROSS_GROUP_READ, .argument_steps = 80, .extent = EXTENT_ENTRIES,
+        .may_amplify = true,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the entries read.",
         .categories = "stream", .key_specs = "RO/access@STREAMS+4:-1:1:2",
         .syntax = "(group_consumer=GROUP group consumer) [COUNT count:integer] "

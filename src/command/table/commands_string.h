@@ -150,6 +150,7 @@ COMMAND(SETNX, "setnx", WRITE, handle_setnx, 3, 1, 1, 1, WR | OOM | FAST,
         .summary = "Sets a string unless the key exists.")
 COMMAND(SETRANGE, "setrange", WRITE, handle_setrange, 4, 1, 1, 1, WR | OOM,
         .extent = EXTENT_REACH,
+        .may_amplify = true,
         .since = "2.2.0", .group = "string",
         .complexity = "O(N), N being the bytes written and the zeros before them.",
         .categories = "string", .key_specs = "RW/update@1",

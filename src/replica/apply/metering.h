@@ -67,7 +67,8 @@ void metering_limit_values(const struct replica *replica, struct meter *meter);
 /* The weight of the changed values that uses up the entry's fair share. */
 uint64_t metering_values_share(const struct replica *replica);
 
-/* Bytes by which the entry that is being applied may still grow the data; UINT64_MAX: no limit. */
+/* Bytes by which the entry that is being applied may still grow the data, without the memory that
+ * locks have reserved; UINT64_MAX: no limit. */
 uint64_t metering_entry_room(const struct replica *replica);
 
 /* Bytes by which admitted work may still grow the data under maxmemory, which it may exceed a

@@ -421,6 +421,11 @@ static void finish_share(struct replica *replica, struct applied_call *applied,
     run_share(replica, applied);
     applied->prng = entry_prng;
     lock_limits_leave(replica, lock, &share);
+    const struct call *call = &applied->entry.call;
+    if (call->retry.size > 0) {
+        const struct numbered_write write = write_of(call);
+        retries_keep(replica->keyspace, &write, call->token, call->reply);
+    }
 }
 
 static void apply_finish(struct replica *replica, struct applied_call *applied)

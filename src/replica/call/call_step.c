@@ -8,6 +8,7 @@
 #include "base/level.h"
 #include "replica/apply/metering.h"
 #include "replica/call/call_time.h"
+#include "replica/call/lock_limits.h"
 #include "replica/lend/lend_format.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
@@ -111,9 +112,13 @@ uint64_t call_step_run(struct replica *replica, const struct call_origin *origin
                                                     .since_ms = replica->now_ms,
                                                     .flags = call->flags};
     locks_enter(replica, lock);
-    const uint64_t steps = is_logged && call->token != 0
-                               ? lend_apply(replica, call->effects)
-                               : lend_try(replica, call->effects, is_logged, &answers);
+    const struct lend_cost cost =
+        is_logged && call->token != 0
+            ? (struct lend_cost){.steps = lend_apply(replica, call->effects)}
+            : lend_try(replica, call->effects, is_logged, &answers);
+    if (is_logged && lock_limits_reserve(replica, lock, cost.added_bytes)) {
+        locks_store(replica, lock);
+    }
     const size_t replies_size = buf_size(out);
     if (call->keys.size > 0 && !call_step_lend(replica, call, out)) {
         answer->outcome = CALL_TOO_LARGE;
@@ -126,5 +131,5 @@ uint64_t call_step_run(struct replica *replica, const struct call_origin *origin
         answer->replies = bytes_get_bytes(&reader, replies_size);
         answer->lent = bytes_get_bytes(&reader, bytes_left(&reader));
     }
-    return steps;
+    return cost.steps;
 }

@@ -4,14 +4,12 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "command/admin/cluster_options.h"
-#include "command/command_growth.h"
-#include "command/command_support.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_limits.h"
-#include "replica/apply/exec_entry.h"
 #include "replica/apply/metering.h"
-#include "replica/apply/run.h"
 #include "replica/call/calls_internal.h"
+#include "replica/lend/lend_shard.h"
+#include "replica/quarantine/quarantine.h"
 
 enum field {
     FIELD_CONDITIONS,
@@ -51,11 +49,13 @@ static void set_field(struct lock *lock, enum field field, uint64_t value)
     bytes_set_u64((uint8_t *)(uintptr_t)lock->call.receipt.bytes + field * sizeof(uint64_t), value);
 }
 
-/* The home's share runs in the entry that commits it, which a restore replays. */
+/* The home's share runs in the entry that commits it, which a restore replays. Its lock needs the
+ * fields only to reserve memory for the trials of a script. */
 static bool needs_limits(const struct replica *replica, const struct call *lock)
 {
     return keyspace_level(replica->keyspace) >= LEVEL_LIMITS_AT_LOCK &&
-           lock->shard != replica->shards->state.number && (lock->flags & CALL_ONLY_READS) == 0;
+           (lock->shard != replica->shards->state.number || (lock->flags & CALL_LENDS_KEYS) != 0) &&
+           (lock->flags & CALL_ONLY_READS) == 0;
 }
 
 /* ---- Deciding ---- */
@@ -79,57 +79,54 @@ uint64_t lock_limits_reserved_bytes(const struct lock *lock)
     return has_limits(lock) ? get_field(lock, FIELD_RESERVED_BYTES) : 0;
 }
 
-/* The share is one EXEC, or plain commands. */
-static uint64_t estimate_growth(struct keyspace *keyspace, struct slice share)
-{
-    struct command_arguments arguments = {0};
-    struct bytes_reader reader = bytes_reader_of(share);
-    uint64_t largest = share.size;
-    uint64_t sum = 0;
-    while (sum < COMMAND_GROWTH_UNKNOWN && bytes_left(&reader) > 0 &&
-           batch_get_command(&reader, &arguments) == RESULT_OK) {
-        const struct command *command = command_lookup_words(arguments.slices, arguments.count);
-        if (exec_is_entry(&arguments)) {
-            reader = bytes_reader_of(arguments.slices[2]);
-        } else if (command != NULL && command_level(command) <= keyspace_level(keyspace) &&
-                   command_accepts_count(command, arguments.count)) {
-            struct command_context context = run_context(command, &arguments, NULL, NULL);
-            context.keyspace = keyspace;
-            const uint64_t bytes = command_estimate_growth(&context, largest);
-            largest = max_u64(largest, bytes);
-            sum += bytes;
-        }
-    }
-    command_arguments_deinit(&arguments);
-    return sum;
-}
-
-/* Returns the room of an exclusive lock. */
-static uint64_t reserve(const struct replica *replica, struct lock *lock, uint64_t free_bytes)
+uint64_t lock_limits_reserved_by_others(const struct replica *replica)
 {
     const struct locks *locks = &replica->calls->locks;
-    const uint64_t room = max_u64(minus_u64(free_bytes, locks->reserved_bytes),
-                                  free_bytes / (locks->reserving_count + 1));
-    const uint64_t growth = estimate_growth(replica->keyspace, lock->call.effects);
-    set_field(lock, FIELD_RESERVED_BYTES, growth > UNRESERVED_BYTES ? min_u64(growth, room) : 0);
-    return room;
+    return locks->reserved_bytes -
+           (locks->holder == NULL ? 0 : lock_limits_reserved_bytes(locks->holder));
 }
 
-void lock_limits_decide(const struct replica *replica, struct lock *lock)
+bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t bytes)
+{
+    const uint64_t reserved = lock_limits_reserved_bytes(lock);
+    if (!has_limits(lock) || bytes <= max_u64(reserved, UNRESERVED_BYTES)) {
+        return false;
+    }
+    replica->calls->locks.reserved_bytes += bytes - reserved;
+    set_field(lock, FIELD_RESERVED_BYTES, bytes);
+    return true;
+}
+
+/* The trial counts as the running LOCK, so that the origin keeps waiting if it takes long. */
+static void measure_share(struct replica *replica, struct lock *lock)
+{
+    replica->calls->running =
+        (struct running_call){.name = lock->record.name, .since_ms = replica->now_ms};
+    locks_enter(replica, lock);
+    const struct lend_cost cost = lend_measure(replica, lock->call.effects);
+    locks_leave(replica);
+    replica->calls->running.name.number = 0;
+    metering_note_steps(replica, cost.steps);
+    (void)lock_limits_reserve(replica, lock, cost.added_bytes);
+}
+
+void lock_limits_decide(struct replica *replica, struct lock *lock)
 {
     if (!has_limits(lock)) {
         return;
     }
     const struct budgets *budgets = keyspace_budgets(replica->keyspace);
     const uint64_t room = metering_entry_room(replica);
-    const bool is_divided = room != UINT64_MAX && !lock_is_shared(lock);
     set_field(lock, FIELD_IS_OVERRUN, metering_is_overrun(replica));
-    set_field(lock, FIELD_ROOM_BYTES, is_divided ? reserve(replica, lock, room) : room);
+    set_field(lock, FIELD_ROOM_BYTES, room);
     set_field(lock, FIELD_STRING_BYTES_MAX, replica->metering->string_bytes_max);
     set_field(lock, FIELD_VALUES_RULE, replica->metering->values_rule);
     set_field(lock, FIELD_STEPS_MAX, budgets->steps_max);
     set_field(lock, FIELD_GROWTH_BYTES_MAX, budgets->growth_bytes_max);
     set_field(lock, FIELD_HAS_MAXDATA, budgets->data_bytes_max != 0);
+    if (room != UINT64_MAX && lock->call.effects.size > 0 && !replica->quarantine->is_skipping) {
+        measure_share(replica, lock);
+    }
 }
 
 /* ---- Running ---- */
@@ -169,8 +166,11 @@ bool lock_limits_enter(struct replica *replica, const struct lock *lock, struct 
     if (has_limits(lock)) {
         out->conditions = (uint32_t)get_field(lock, FIELD_CONDITIONS);
         out->has_other_budgets = use_budgets(replica->keyspace, lock);
-        metering->data_bytes_max = metering_data_bytes_max(
-            replica, get_field(lock, FIELD_ROOM_BYTES), get_field(lock, FIELD_IS_OVERRUN) != 0);
+        /* metering_entry_room deducts current reservations, which must not affect a share. */
+        uint64_t room = get_field(lock, FIELD_ROOM_BYTES);
+        room += room == UINT64_MAX ? 0 : lock_limits_reserved_by_others(replica);
+        metering->data_bytes_max =
+            metering_data_bytes_max(replica, room, get_field(lock, FIELD_IS_OVERRUN) != 0);
         metering->string_bytes_max = get_field(lock, FIELD_STRING_BYTES_MAX);
         metering->values_rule = get_field(lock, FIELD_VALUES_RULE);
     }

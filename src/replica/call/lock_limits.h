@@ -7,9 +7,10 @@
  * nothing, and its share runs without memory or disk limits, as it does in a restore.
  *
  * Many locks must not each use all free memory. The shared locks of one home run in a fixed order,
- * so a share's growth is deducted from the later ones. Exclusive locks run in any order, so one
- * whose commands may add much reserves that memory (command/command_growth.h). A later one gets the
- * rest. Estimates can be too high, so beside n reservations it gets at least 1/(n+1) of the memory.
+ * so a share's growth is deducted from the later ones. Exclusive locks run in any order, so they
+ * reserve the memory that a trial of their writes has added: at the grant, or in a script's rounds.
+ * No other write or lock gets reserved memory. Shared locks reserve nothing, because pipelines
+ * would run twice. So each home can exceed the limit by at most the memory that was free.
  *
  * The limits are stored in the field receipt of the CALL_LOCK, which lower levels ignore: a u64 for
  * each member of enum field in lock_limits.c.
@@ -28,8 +29,14 @@ struct slice lock_limits_attach(struct replica *replica, const struct call_entry
 /* 0 until the lock is granted. */
 uint64_t lock_limits_reserved_bytes(const struct lock *lock);
 
-/* Sets the limits of a lock that was just granted. The caller counts and stores the lock. */
-void lock_limits_decide(const struct replica *replica, struct lock *lock);
+/* The memory that all locks have reserved, except the one whose commands are running. */
+uint64_t lock_limits_reserved_by_others(const struct replica *replica);
+
+/* Raises the reservation of a granted lock. If it returns true, the caller stores the lock. */
+bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t bytes);
+
+/* Sets the limits of a lock that was just granted. This may pause. The caller stores the lock. */
+void lock_limits_decide(struct replica *replica, struct lock *lock);
 
 struct limited_share {
     uint32_t conditions; /* replace those of the FINISH entry */

@@ -265,18 +265,12 @@ static void unlink_claims(struct locks *locks, struct lock *lock)
     mem_free(lock->claims);
 }
 
-static void count_reservation(struct locks *locks, const struct lock *lock)
-{
-    locks->reserving_count += lock_limits_reserved_bytes(lock) != 0;
-    locks->reserved_bytes += lock_limits_reserved_bytes(lock);
-}
-
 static void link_lock(struct locks *locks, struct lock *lock)
 {
     link_claims(locks, lock);
     call_table_add(&locks->table, &lock->record);
     locks->granted_count += lock->granted_ms != 0;
-    count_reservation(locks, lock);
+    locks->reserved_bytes += lock_limits_reserved_bytes(lock);
     locks->claims_all_count += claims_all(&lock->call);
     locks->shared_counts[lock->call.shard] += lock_is_shared(lock);
 }
@@ -286,7 +280,6 @@ static void free_lock(struct locks *locks, struct lock *lock)
     unlink_claims(locks, lock);
     call_table_remove(&locks->table, &lock->record);
     locks->granted_count -= lock->granted_ms != 0;
-    locks->reserving_count -= lock_limits_reserved_bytes(lock) != 0;
     locks->reserved_bytes -= lock_limits_reserved_bytes(lock);
     locks->claims_all_count -= claims_all(&lock->call);
     locks->shared_counts[lock->call.shard] -= lock_is_shared(lock);
@@ -316,7 +309,6 @@ static bool grant_if_free(struct replica *replica, struct lock *lock)
     lock->held_since_ms = replica->now_ms;
     locks->granted_count++;
     lock_limits_decide(replica, lock);
-    count_reservation(locks, lock);
     return true;
 }
 

@@ -43,8 +43,7 @@ struct locks {
     uint64_t claims_all_count;
     uint64_t shared_counts[LIMIT_SHARDS]; /* by their home */
     uint64_t hiding_count;                /* of the locks that own hidden values */
-    uint64_t reserving_count;             /* of the locks that have reserved memory */
-    uint64_t reserved_bytes;
+    uint64_t reserved_bytes;              /* lock_limits.h */
     struct claim_table claims;
     struct recent_slots recent;
     const struct lock *holder; /* between locks_enter and locks_leave */

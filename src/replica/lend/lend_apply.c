@@ -7,7 +7,11 @@
 
 #include "base/level.h"
 #include "base/logger.h"
+#include "base/min_max.h"
+#include "command/command_modules.h"
 #include "command/command_search.h"
+#include "command/command_slots.h"
+#include "command/command_support.h"
 #include "command/command_undo.h"
 #include "command/meter.h"
 #include "command/search/catalog.h"
@@ -18,6 +22,7 @@
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/value.h"
+#include "replica/apply/exec_entry.h"
 #include "replica/apply/metering.h"
 #include "replica/apply/run.h"
 #include "replica/apply/work.h"
@@ -381,7 +386,7 @@ static bool follow_events(struct acting *acting, struct bytes_reader *reader)
     return true;
 }
 
-static uint64_t run_all(struct acting *acting, struct slice effects)
+static struct lend_cost run_all(struct acting *acting, struct slice effects)
 {
     struct replica *replica = acting->replica;
     const struct audience *audience = &replica->audience;
@@ -394,6 +399,7 @@ static uint64_t run_all(struct acting *acting, struct slice effects)
     }
     struct command_events unheard = {0};
     struct undo_section trial;
+    const uint64_t data_bytes = keyspace_data_bytes(replica->keyspace);
     acting->events = audience->begin_changes(audience->context);
     acting->events = acting->events == NULL ? &unheard : acting->events;
     if (acting->answers != NULL) {
@@ -403,6 +409,7 @@ static uint64_t run_all(struct acting *acting, struct slice effects)
         !reader.bad &&
         (changes.size == 0 || change_values(acting, ACTION_CHANGES, NULL, changes)) &&
         follow_events(acting, &reader);
+    const uint64_t added_bytes = minus_u64(keyspace_data_bytes(replica->keyspace), data_bytes);
     if (acting->answers != NULL) {
         command_undo_revert(&trial);
     }
@@ -413,21 +420,97 @@ static uint64_t run_all(struct acting *acting, struct slice effects)
     }
     command_arguments_deinit(&acting->arguments);
     buf_deinit(&acting->reply);
-    return acting->steps;
+    return (struct lend_cost){acting->steps, added_bytes};
 }
 
 uint64_t lend_apply(struct replica *replica, struct slice effects)
 {
     struct acting acting = {.replica = replica, .may_write = true};
-    return effects.size == 0 ? 0 : run_all(&acting, effects);
+    return effects.size == 0 ? 0 : run_all(&acting, effects).steps;
 }
 
-uint64_t lend_try(struct replica *replica, struct slice trial, bool is_logged,
-                  const struct reply *answers)
+struct lend_cost lend_try(struct replica *replica, struct slice trial, bool is_logged,
+                          const struct reply *answers)
 {
     struct acting acting = {.replica = replica, .may_write = is_logged, .answers = answers};
     if (!is_logged || metering_begin(replica, &acting.meter) == NULL) {
         replica_meter_read(replica, &acting.meter);
     }
-    return trial.size == 0 ? 0 : run_all(&acting, trial);
+    return trial.size == 0 ? (struct lend_cost){0} : run_all(&acting, trial);
+}
+
+/* ---- Measuring a share ---- */
+
+bool lend_needs_measuring(const struct command *command)
+{
+    return command->may_amplify ||
+           ((command->flags & COMMAND_FLAG_DENYOOM) != 0 &&
+            (command->across == ACROSS_LEND || command_module(command) != NULL));
+}
+
+/* Returns the next write to keys that it names itself, or NULL at the end of the share. */
+static const struct command *next_write(struct keyspace *keyspace, struct bytes_reader *share,
+                                        struct command_arguments *arguments)
+{
+    while (bytes_left(share) > 0 && batch_get_command(share, arguments) == RESULT_OK) {
+        const struct command *command = command_lookup_words(arguments->slices, arguments->count);
+        if (exec_is_entry(arguments)) {
+            *share = bytes_reader_of(arguments->slices[2]);
+        } else if (command != NULL && command->class == COMMAND_CLASS_WRITE &&
+                   command->handler != NULL && command_level(command) <= keyspace_level(keyspace) &&
+                   command_accepts_count(command, arguments->count) && command_has_keys(command) &&
+                   !command_uses_other_keys(command) && !ft_changes_catalog(command)) {
+            return command;
+        }
+    }
+    return NULL;
+}
+
+static struct lend_cost try_writes(struct replica *replica, struct slice share,
+                                   struct command_arguments *arguments)
+{
+    struct keyspace *keyspace = replica->keyspace;
+    const struct audience *audience = &replica->audience;
+    const uint64_t data_bytes = keyspace_data_bytes(keyspace);
+    struct bytes_reader reader = bytes_reader_of(share);
+    struct buf unread = {0};
+    struct undo_section trial;
+    struct meter meter;
+    meter_allow_for_size(metering_begin(replica, &meter), share.size);
+    command_undo_begin(&trial, keyspace, audience->begin_changes(audience->context));
+    for (const struct command *command;
+         !replica->work->is_ending &&
+         (command = next_write(keyspace, &reader, arguments)) != NULL;) {
+        struct reply reply = {
+            .out = &unread, .protocol = REPLY_RESP2, .bytes_max = UNREAD_BYTES_MAX};
+        struct applied_command part = {.run = run_context(command, arguments, &meter, &reply),
+                                       .index = replica->applied_index + 1,
+                                       .is_part = true,
+                                       .is_call = true};
+        part.run.keyspace = keyspace;
+        if (!command_slots_find_unserved(&part.run, &(uint32_t){0})) {
+            run_at(replica, &part, part.index, keyspace_clock(keyspace));
+        }
+        buf_clear(&unread);
+    }
+    const struct lend_cost cost = {meter.steps,
+                                   minus_u64(keyspace_data_bytes(keyspace), data_bytes)};
+    command_undo_revert_with_pauses(&trial, &meter);
+    audience->end_changes(audience->context);
+    buf_deinit(&unread);
+    return cost;
+}
+
+struct lend_cost lend_measure(struct replica *replica, struct slice share)
+{
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(share);
+    const struct command *command;
+    do {
+        command = next_write(replica->keyspace, &reader, &arguments);
+    } while (command != NULL && !lend_needs_measuring(command));
+    const struct lend_cost cost =
+        command == NULL ? (struct lend_cost){0} : try_writes(replica, share, &arguments);
+    command_arguments_deinit(&arguments);
+    return cost;
 }

@@ -205,8 +205,8 @@ struct call {
     struct slice watches;  /* replica/apply/watches.h; the call is refused if one has changed */
     struct slice keys;     /* struct call_key */
     struct slice commands; /* as batch_put_command writes them */
-    /* replica/lend/lend.h; applied before the commands. An exclusive LOCK with maxdata: the
-     * commands that will follow, which the shard only weighs (replica/apply/exec_values.h). */
+    /* replica/lend/lend.h; applied before the commands. An exclusive LOCK: the commands that will
+     * follow, if the shard has to weigh or measure them (exec_values.h, lock_limits.h). */
     struct slice effects;
     /* RUN: for each other shard of the transaction, a varint shard and a slice with its FINISH. */
     struct slice participants;

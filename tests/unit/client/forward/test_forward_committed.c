@@ -181,3 +181,73 @@ UNIT_TEST(forward_committed, large_transactions_do_not_each_get_all_free_memory)
         close_clients();
     }
 }
+
+UNIT_TEST(forward_committed, a_transaction_reserves_only_the_memory_that_it_adds)
+{
+    static const char *const small[][2] = {{"CMS.INITBYDIM", "10000 1"}, {"JSON.SET", "$..x 1"}};
+    for (uint32_t kind = 0; kind < sizeof(small) / sizeof(*small); kind++) {
+        open_clients();
+        shard_lab_expect(0, SET_MAXMEMORY, "+OK");
+        shard_lab_lose_calls(1u << CALL_RUN);
+        for (uint32_t i = 1; i < CLIENTS; i++) {
+            start_exclusive(i, small[kind][0], small[kind][1]);
+        }
+        shard_lab_run(20);
+        start_exclusive(0, "CMS.INITBYDIM", "1000000 1");
+        shard_lab_run(20);
+        heal_and_expect("EXISTS {c}0", ":1");
+        close_clients();
+    }
+}
+
+UNIT_TEST(forward_committed, other_writes_leave_reserved_memory_alone)
+{
+    static const char *const writes[] = {"SETRANGE c 40000000 x",
+                                         "EVAL redis.call('SETRANGE','c',40000000,'x') 1 c",
+                                         "EVAL redis.call('SETRANGE','c',40000000,'x') 2 a c",
+                                         "MULTI;INCR a;SETRANGE c 40000000 x;EXEC"};
+    open_clients();
+    shard_lab_expect(0, SET_MAXMEMORY, "+OK");
+    shard_lab_lose_calls(1u << CALL_FINISH);
+    start_exclusive(0, "SETRANGE", "40000000 x");
+    shard_lab_run(20);
+    for (uint32_t i = 0; i < sizeof(writes) / sizeof(*writes); i++) {
+        start(&clients[i + 1], writes[i]);
+    }
+    heal_and_expect("STRLEN {c}0;STRLEN c", ":40000001 :0");
+    close_clients();
+}
+
+/* The values are too large to be lent, so their shard tries the writes. */
+UNIT_TEST(forward_committed, scripts_across_shards_do_not_each_get_all_free_memory)
+{
+    for (uint32_t is_home = 0; is_home <= 1; is_home++) {
+        open_clients();
+        shard_lab_expect(0, SET_MAXMEMORY, "+OK");
+        forward_lab_expect(app, "SETRANGE {c}0 99999 x;SETRANGE {c}1 99999 x", ":100000 :100000");
+        shard_lab_lose_calls(1u << CALL_RUN);
+        for (uint32_t i = 0; i < 2; i++) {
+            char text[160];
+            (void)snprintf(text, sizeof(text),
+                           "EVAL redis.call('SETRANGE','{c}%u',40000000,'x') 2 {%c}%u {%c}%u", i,
+                           "bc"[is_home], i, "cb"[is_home], i);
+            start(&clients[i], text);
+        }
+        heal_and_expect("STRLEN {c}0;STRLEN {c}1", ":40000001 :100000");
+        close_clients();
+    }
+}
+
+UNIT_TEST(forward_committed, nobody_sees_the_trial_that_measures_a_share)
+{
+    open_clients();
+    shard_lab_expect(0, SET_MAXMEMORY, "+OK");
+    forward_lab_expect(&clients[1], "SET c x;WATCH c", "+OK +OK");
+    start(&clients[2], "BLPOP {c}list 0");
+    forward_lab_expect(app, "WATCH b;SET b 1;MULTI;INCR b;SETRANGE c 99999 x;RPUSH {c}list x;EXEC",
+                       "+OK +OK +OK +QUEUED +QUEUED +QUEUED *-1");
+    forward_lab_expect(&clients[1], "MULTI;INCR b;APPEND c y;SETBIT c 0 0;GET c;EXEC",
+                       "+OK +QUEUED +QUEUED +QUEUED +QUEUED *4 :2 :2 :0 $2 xy");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[2], 0), "");
+    close_clients();
+}
