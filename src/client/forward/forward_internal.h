@@ -202,7 +202,7 @@ void run_catalog_review(struct run *run);
 struct call run_call(const struct run *run, const struct share *share, enum call_kind kind);
 /* The first call to a shard, which checks whether its share can run. */
 struct call run_first_call(const struct run *run, const struct share *share, enum call_kind kind);
-/* Adds the number of a write that the home checks. */
+/* Adds the number of a write that run_number_share checks. */
 void run_add_number(const struct run *run, struct call *call);
 /* The next phase gets at least this part of the grace, however long the commands took. */
 void run_allow_time(struct run *run, uint32_t divisor);

@@ -12,6 +12,7 @@
  *
  * An origin has only two undecided joints until they are full. Runs that need a slow shard are
  * merged apart from the others. A write to one shard that meets a shared lock takes one too.
+ * A script's lock has the script's own shard as its home, so that it runs in the commit.
  * Numbered writes always take exclusive locks.
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_JOINT_H
@@ -44,7 +45,9 @@ struct joint {
     bool queues;
     uint32_t home;
     uint32_t awaited;
-    uint64_t definitions; /* for the decision: the oldest of its parts with CALL_IS_PERMITTED */
+    /* The oldest version of the users by which this node has checked a part with CALL_IS_PERMITTED,
+     * plus 1, or 0 if there is no such part. A home with newer users refuses the decision. */
+    uint64_t definitions;
     uint64_t begun_ms;
     uint64_t locked_ms;
     uint64_t deadline_ms;

@@ -73,6 +73,9 @@ static uint32_t choose_home(struct executor *executor)
 static uint32_t home_of(const struct run *run, uint32_t chosen)
 {
     const struct forward_tries *tries = &run->session->forwarding->tries;
+    if (run->needs_own_home) {
+        return run->shares[0]->shard;
+    }
     if (tries->has_home && shards_catalog(run->replica)->shards[tries->home].exists &&
         !calls_is_shard_down(run->replica, tries->home)) {
         return tries->home;

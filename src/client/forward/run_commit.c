@@ -5,9 +5,15 @@
 #include "client/forward/run_clock.h"
 #include "client/forward/run_lend.h"
 
+static bool stores_number(const struct run *run, const struct share *share)
+{
+    return run->has_number && share == run_number_share(run);
+}
+
 static bool has_work(const struct run *run, const struct share *share)
 {
-    return !run->is_read && buf_size(&share->commands) + buf_size(&share->effects) > 0;
+    return stores_number(run, share) ||
+           (!run->is_read && buf_size(&share->commands) + buf_size(&share->effects) > 0);
 }
 
 bool run_commit_lock_next(struct run *run)
@@ -68,6 +74,9 @@ static struct call finish_call_of(const struct run *run, const struct share *sha
     call.request = share->extensions;
     call.commands = buf_slice(&share->commands);
     call.effects = buf_slice(&share->effects);
+    if (stores_number(run, share)) {
+        run_add_number(run, &call);
+    }
     run_clock_add(run, share, &call);
     return call;
 }
@@ -120,7 +129,9 @@ void run_commit_decide(struct run *run)
     }
     call.participants = buf_slice(&participants);
     call.token = run->is_read ? 0 : run->token + 1;
-    run_add_number(run, &call);
+    if (stores_number(run, home)) {
+        run_add_number(run, &call);
+    }
     run_clock_add(run, home, &call);
     calls_give_up_when_down(run->decision);
     calls_send(run->replica, run->decision, &call, run->deadline_ms);

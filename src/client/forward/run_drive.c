@@ -34,13 +34,13 @@ static void conclude(struct run *run)
         run_end_item(run, REQUEST_RAN);
         return;
     }
-    struct share *home = run->shares[0];
-    struct call call = run_call(run, home, CALL_RUN);
-    call.claims = slice_of(buf_slice(&home->claims).bytes,
-                           (size_t)min_u64(buf_size(&home->claims), CLAIM_BYTES));
+    struct share *share = run_number_share(run);
+    struct call call = run_call(run, share, CALL_RUN);
+    call.claims = slice_of(buf_slice(&share->claims).bytes,
+                           (size_t)min_u64(buf_size(&share->claims), CLAIM_BYTES));
     run_add_number(run, &call);
     calls_close(run->decision);
-    run->decision = run_send(run, home->shard, &call);
+    run->decision = run_send(run, share->shard, &call);
     run_enter(run, PHASE_RECORD);
 }
 
@@ -84,7 +84,7 @@ static void complete(struct run *run)
         run_add_number(run, &call);
         if (call.reply.size > 0) {
             run_allow_time(run, 4);
-            run->keeping = run_send(run, run->shares[0]->shard, &call);
+            run->keeping = run_send(run, run_number_share(run)->shard, &call);
             run_enter(run, PHASE_KEEP);
             return;
         }
@@ -470,7 +470,7 @@ void run_note_answer(struct run *run)
         return;
     case PHASE_RECORD:
         if (calls_answer(run->decision)->outcome != CALL_DONE) {
-            run_end_by(run, calls_answer(run->decision), run->shares[0]->shard);
+            run_end_by(run, calls_answer(run->decision), run_number_share(run)->shard);
             return;
         }
         run->token = calls_answer(run->decision)->token;

@@ -2,6 +2,7 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "client/auth/acl_log.h"
 #include "client/auth/login.h"
 #include "client/forward/run_lend.h"
@@ -18,6 +19,7 @@
 struct survey {
     uint32_t place; /* of all keys */
     uint32_t home;
+    struct slice first_key;
     bool needs_lending;
     bool has_definitions;
     bool needs_first;
@@ -68,6 +70,7 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         struct slice key;
         command_slots_begin(&walk, part, arguments->slices, arguments->count);
         if (survey.home == PLACE_ANY && command_slots_next(&walk, &key)) {
+            survey.first_key = key;
             survey.home = calls_find_owner(run->replica, hash_slot(key));
         }
         survey.place = run_join_places(survey.place, place);
@@ -295,6 +298,32 @@ static uint32_t choose_home(const struct run *run, const struct forward_item *it
     return place < LIMIT_SHARDS ? place : is_lent ? PLACE_ANY : run_default_shard(run, item);
 }
 
+/* No lock protects users, functions, options or indexes, so they can change between a commit and
+ * its FINISH. Commands that use them therefore run in the commit, which makes shard 0 the home. A
+ * number stays with the first key, where every version looks for it. The lock on that key holds up
+ * a resent transaction until the FINISH has stored the number. */
+static void move_home_to_first(struct run *run, struct survey *survey)
+{
+    if (run->has_number && survey->home != SHARD_FIRST) {
+        if (!shards_are_at_level(run->replica, LEVEL_LIMITS_AT_LOCK)) {
+            return;
+        }
+        (void)run_share(run, SHARD_FIRST);
+        (void)run_claim(run, survey->first_key);
+        run->number_position = (uint8_t)(run->shares_count - 1);
+        survey->place = PLACE_SEVERAL;
+    }
+    survey->home = SHARD_FIRST;
+}
+
+/* Whether planning has checked every permission that a share needs. It cannot do that for scripts
+ * and index commands that the shard runs, because they find their keys only then. */
+static bool is_fully_checked(const struct run *run, const struct share *share)
+{
+    return (run_is_lent(run) || !run->planning.has_scripts) &&
+           !(run->planning.uses_catalog && share->shard == SHARD_FIRST);
+}
+
 void run_exec_plan(struct run *run, const struct forward_item *item,
                    const struct command_arguments *arguments)
 {
@@ -309,9 +338,8 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
     if (run->claims_all || survey.home == PLACE_ANY) {
         survey.home = choose_home(run, item, survey.place, is_lent);
     }
-    /* The definitions could change between the commit and a FINISH. A number fixes the home. */
-    if (survey.needs_first && item->number == 0 && !item->is_confined) {
-        survey.home = SHARD_FIRST;
+    if (survey.needs_first && !item->is_confined) {
+        move_home_to_first(run, &survey);
     }
     const bool is_spread = run_join_places(survey.place, survey.home) == PLACE_SEVERAL;
     if (survey.home != PLACE_ANY) {
@@ -332,10 +360,9 @@ void run_exec_plan(struct run *run, const struct forward_item *item,
     (void)add_watches(run, arguments->slices[1], NULL);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
-        /* Scripts and the commands for indexes check further permissions while they run. */
+        /* A participant runs after the commit, when a change of the user must not stop it. */
         if (wrap_share(run, share, arguments) && i > 0 && run->planning.needs_user &&
-            (run_is_lent(run) || !run->planning.has_scripts) &&
-            !(run->planning.uses_catalog && share->shard == SHARD_FIRST)) {
+            is_fully_checked(run, share)) {
             share->flags |= CALL_IS_PERMITTED;
         }
     }

@@ -39,7 +39,7 @@ static void add_whole(struct run *run, const struct cut_item *item, uint32_t cla
     share->flags |= item->has_script ? CALL_HAS_SCRIPT : 0;
     share->flags |= item->has_script && !run_locks_own_shard(run) ? CALL_MAY_ESCAPE : 0;
     share->flags |= command_needs_conditions(queued->command) ? CALL_HAS_SCRIPT : 0;
-    if (run->form == RUN_SHARED && !run->is_read) {
+    if (run->form == RUN_SHARED && !run->is_read && !run->needs_own_home) {
         share->flags |= CALL_IS_PERMITTED;
         run->checks_users = true;
     }
@@ -77,21 +77,22 @@ static void choose_form(struct run *run, const struct cut *cut)
     const struct forward_tries *tries = &run->session->forwarding->tries;
     bool is_spread = false;
     bool has_spanning = false;
-    bool needs_own_commit = false;
     run->is_read = true;
     for (const struct cut_item *item = cut->items; item < cut->items + cut->count; item++) {
         is_spread |= item->is_spread || (item->shard != cut->items[0].shard &&
                                          run->session->routing != FORWARD_UNORDERED);
         run->is_read &= item->is_read;
         has_spanning |= item->kind == ITEM_LENT;
-        needs_own_commit |= item->needs_own_commit;
+        run->needs_own_home |= item->needs_own_commit;
     }
     if (cut->is_lent) {
         run_lend_begin(run);
         run->lent.has_spanning = has_spanning;
         run->checks_users = true;
     }
-    run->may_share = cut->may_share && !cut->is_lent && !needs_own_commit;
+    /* A confined script needs any key of its shard, which a shared lock may forbid. */
+    run->may_share = cut->may_share && !cut->is_lent &&
+                     !(run->needs_own_home && (run_is_confined(run) || tries->was_deferred));
     /* A part of one command is no progress. */
     run->may_stop = !cut->is_lent && (run->is_read || !is_spread) &&
                     !(run->is_read && cut->count == 1 && cut->items[0].kind == ITEM_SPLIT);
@@ -99,7 +100,8 @@ static void choose_form(struct run *run, const struct cut *cut)
     if (run->may_share &&
         (tries->must_share || (is_spread && (!run->is_read || tries->must_queue)))) {
         run->form = RUN_SHARED;
-        run->may_stop &= run->is_read; /* a restore might stop at another command */
+        /* In a participant, a restore might stop at another command than the cluster. */
+        run->may_stop &= run->is_read || run->needs_own_home;
     }
 }
 

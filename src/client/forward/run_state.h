@@ -214,13 +214,15 @@ struct run {
     bool is_read;          /* the commands of its shares only read */
     bool may_stop;         /* its shares, because no other share has to run later commands */
     bool may_share;        /* another try of its commands could take shared locks */
+    bool needs_own_home;   /* its only shard must be the home: cut_item.needs_own_commit */
     bool has_rounds;       /* all shards that have reported are at feature level 5 */
     bool expects_rounds;   /* they are, or this node has yet to learn that of a new shard */
     bool queues;
     bool claims_all;
     bool checks_users; /* this node has checked permissions, and the shards do not */
     bool is_unmetered;
-    bool has_number; /* the home checks it; else the commands have theirs */
+    bool has_number;         /* run_number_share checks it; else the commands have theirs */
+    uint8_t number_position; /* of run_number_share */
     bool has_node_parts;
     bool has_reply; /* reply is known before the shares run */
     struct run_planning planning;
@@ -253,6 +255,13 @@ struct run {
     struct share *shares[LIMIT_SHARDS];
     uint8_t positions[LIMIT_SHARDS]; /* of each shard's share, plus 1 */
 };
+
+/* The share that checks and stores the number of a write. It is the home, unless definitions have
+ * made shard 0 the home instead. */
+static inline struct share *run_number_share(const struct run *run)
+{
+    return run->shares[run->number_position];
+}
 
 static inline bool run_is_lent(const struct run *run)
 {

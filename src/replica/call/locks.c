@@ -460,7 +460,10 @@ void locks_enter_at(struct replica *replica, const struct lock *lock, int64_t cl
     struct locks *locks = &replica->calls->locks;
     DEBUG_ASSERT(locks->holder == NULL && lock->granted_ms != 0);
     locks->holder = lock;
-    locks->is_confined = lock_is_shared(lock);
+    /* The home's share runs in the commit, so it may use free keys like any other command. */
+    locks->is_confined =
+        lock_is_shared(lock) &&
+        !(lock->is_transparent && keyspace_level(replica->keyspace) >= LEVEL_LIMITS_AT_LOCK);
     rewind_clock(replica, clock_ms);
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "lib/unit.h"
+#include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
 /* Admitted writes may exceed maxmemory by 64 MB. */
@@ -87,6 +88,48 @@ UNIT_TEST(forward_committed, a_transaction_changes_definitions_in_its_commit)
     CU_ASSERT_EQUAL(forward_lab_figures().decisions, 1);
     shard_lab_expect(0, "ACL DELUSER new", ":1");
     heal_and_expect("EXISTS c", ":1");
+    close_clients();
+}
+
+UNIT_TEST(forward_committed, a_numbered_transaction_changes_definitions_in_its_commit_and_runs_once)
+{
+    static const char *const writes[] = {
+        "MULTI;INCR c;ACL SETUSER new;EXEC",
+        "MULTI;EVAL return(redis.call('INCR','c')) 1 c;ACL SETUSER new;EXEC",
+        "MULTI;EVAL return(redis.call('INCR','c')) 1 a;ACL SETUSER new;EXEC"};
+    for (uint32_t i = 0; i < sizeof(writes) / sizeof(*writes); i++) {
+        open_clients();
+        forward_lab_expect(&clients[1], "CLIENT SESSION s", ":1");
+        shard_lab_lose_calls(1u << CALL_FINISH);
+        start(&clients[1], writes[i]);
+        CU_ASSERT_EQUAL(forward_lab_figures().decisions, 1);
+        shard_lab_expect(0, "ACL DELUSER new", ":1");
+        (void)forward_lab_ask(&clients[2], "CLIENT SESSION s 1");
+        start(&clients[2], writes[i]); /* The number is not stored yet. */
+        heal_and_expect("GET c;ACL DELUSER new", "$1 1 :0");
+        (void)forward_lab_ask(&clients[3], "CLIENT SESSION s 1");
+        forward_lab_expect(&clients[3], writes[i], "+OK +QUEUED +QUEUED *2 :1 +OK");
+        /* Earlier versions look for the number in the shard of the first key. */
+        (void)forward_lab_ask(&clients[4], "CLIENT SESSION s 1");
+        shard_lab_expect_by(&clients[4], i == 2 ? "INCR a" : "INCR c", "-REUSED");
+        heal_and_expect("GET c;ACL DELUSER new", "$1 1 :0");
+        close_clients();
+    }
+}
+
+UNIT_TEST(forward_committed, scripts_that_wait_for_a_write_across_shards_commit_together)
+{
+    open_clients();
+    forward_lab_lose_calls(0, 1u << CALL_FINISH);
+    start(app, "MSET b 1 c 1");
+    for (uint32_t i = 1; i < CLIENTS; i++) {
+        (void)forward_lab_say(&clients[i], "EVAL return(redis.call('INCR','c')) 1 c");
+    }
+    shard_lab_run(20);
+    const struct replica *shard = shard_lab_leader(1)->replica;
+    const uint64_t index = shard->applied_index;
+    heal_and_expect("GET c", "$2 41");
+    CU_ASSERT(shard->applied_index - index < 10);
     close_clients();
 }
 
