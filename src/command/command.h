@@ -171,7 +171,7 @@ struct command {
     uint32_t steps;
     uint32_t argument_steps;
     bool may_take_long; /* a read that can do much more work than its arguments and reply show */
-    bool may_amplify; /* a write that can add much more than its arguments: lend_needs_measuring */
+    bool may_amplify;   /* a write that can add much more than its arguments: lock_limits.h */
     enum pipeline_rule pipeline; /* of a node command */
     enum across across;
     enum merge merge; /* of ACROSS_SPLIT and ACROSS_ALL_SHARDS */

@@ -3,7 +3,7 @@
 
 #include "command/command_slots.h"
 #include "command/meter.h"
-#include "replica/lend/lend_shard.h"
+#include "replica/call/lock_limits.h"
 
 bool run_concerns_all_shards(const struct run *run, const struct command *command,
                              const struct command_arguments *arguments)
@@ -53,7 +53,7 @@ void run_claim_keys(struct run *run, struct share *share, const struct command *
                          &(struct call_key){.database = arguments->database, .name = key});
         }
     }
-    share->can_amplify |= lend_needs_measuring(command);
+    share->can_amplify |= lock_limits_must_measure(command);
     share->flags |= command_needs_conditions(command) ? CALL_HAS_SCRIPT : 0;
     if (is_wide && (run->is_pipeline || run->expects_rounds)) {
         share->flags |= run_locks_own_shard(run) ? CALL_CLAIMS_ALL : CALL_MAY_ESCAPE;

@@ -6,7 +6,6 @@
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "replica/apply/work.h"
-#include "replica/call/lock_limits.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
 #include "replica/resources/eviction.h"
@@ -142,8 +141,7 @@ uint64_t metering_values_share(const struct replica *replica)
 uint64_t metering_entry_room(const struct replica *replica)
 {
     uint64_t limit = replica->metering->data_bytes_max;
-    uint64_t used =
-        keyspace_data_bytes(replica->keyspace) + lock_limits_reserved_by_others(replica);
+    uint64_t used = keyspace_data_bytes(replica->keyspace) + replica->metering->reserved_bytes;
     return limit == 0 ? UINT64_MAX : limit > used ? limit - used : 0;
 }
 

@@ -48,6 +48,8 @@ struct metering {
     uint64_t unsaved_steps; /* work that a restart would repeat */
     uint64_t lent_bytes;    /* that commands across shards need now: replica/lend/lend_memory.c */
     uint64_t saved_index;   /* of the snapshot since which they are counted */
+    /* The memory that the locks of other transactions have reserved (call/lock_limits.h). */
+    uint64_t reserved_bytes;
 };
 
 /* Sets the limits in the header of the leader's next entry. */

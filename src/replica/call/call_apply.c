@@ -278,6 +278,14 @@ static struct numbered_write write_of(const struct call *call)
     return (struct numbered_write){call->retry, call->user, call->request};
 }
 
+static void keep_number(struct replica *replica, const struct call *call, uint64_t token)
+{
+    const struct numbered_write write = write_of(call);
+    if (write.number.size > 0) {
+        retries_keep(replica->keyspace, &write, token, call->reply);
+    }
+}
+
 static bool is_repeated(struct replica *replica, struct applied_call *applied)
 {
     struct applied_command command = {.run.reply = &applied->reply, .is_call = true};
@@ -349,9 +357,8 @@ static void commit(struct replica *replica, struct applied_call *applied)
                       &(struct decision){token, call->catalog, shares, is_shared});
         buf_deinit(&stamped);
     }
-    if (call->retry.size > 0 && !applied->answer.has_escaped) {
-        const struct numbered_write write = write_of(call);
-        retries_keep(replica->keyspace, &write, token, call->reply);
+    if (!applied->answer.has_escaped) {
+        keep_number(replica, call, token);
     }
 }
 
@@ -421,11 +428,7 @@ static void finish_share(struct replica *replica, struct applied_call *applied,
     run_share(replica, applied);
     applied->prng = entry_prng;
     lock_limits_leave(replica, lock, &share);
-    const struct call *call = &applied->entry.call;
-    if (call->retry.size > 0) {
-        const struct numbered_write write = write_of(call);
-        retries_keep(replica->keyspace, &write, call->token, call->reply);
-    }
+    keep_number(replica, &applied->entry.call, applied->entry.call.token);
 }
 
 static void apply_finish(struct replica *replica, struct applied_call *applied)
@@ -590,14 +593,4 @@ uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
     dispatch(replica, &applied, call_origins_use(replica, &applied.name, header->mark));
     buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
     return applied.steps;
-}
-
-void calls_end_entry(struct replica *replica)
-{
-    call_origins_store(replica);
-    replica->calls->entry_reply_bytes = 0;
-    if (replica->calls->has_new_token) {
-        replica->calls->has_new_token = false;
-        shard_store_token(replica);
-    }
 }

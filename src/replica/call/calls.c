@@ -167,3 +167,13 @@ uint64_t calls_applied_client(const struct replica *replica)
 {
     return replica->calls->applied_client;
 }
+
+void calls_end_entry(struct replica *replica)
+{
+    call_origins_store(replica);
+    replica->calls->entry_reply_bytes = 0;
+    if (replica->calls->has_new_token) {
+        replica->calls->has_new_token = false;
+        shard_store_token(replica);
+    }
+}

@@ -4,11 +4,19 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "command/admin/cluster_options.h"
+#include "command/command_modules.h"
+#include "command/command_slots.h"
+#include "command/command_support.h"
+#include "command/command_undo.h"
+#include "command/meter.h"
+#include "command/search/ft_define.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_limits.h"
+#include "replica/apply/exec_entry.h"
 #include "replica/apply/metering.h"
+#include "replica/apply/run.h"
+#include "replica/apply/work.h"
 #include "replica/call/calls_internal.h"
-#include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
 
 enum field {
@@ -31,6 +39,7 @@ enum {
     UNDEDUCTED_BYTES = 128 * 1024,
     /* Any transaction may add this much, whatever its room. */
     UNRESERVED_BYTES = 16 * 1024,
+    UNREAD_BYTES_MAX = 4096, /* of a reply in a trial */
 };
 
 static bool has_limits(const struct lock *lock)
@@ -58,6 +67,89 @@ static bool needs_limits(const struct replica *replica, const struct call *lock)
            (lock->flags & CALL_ONLY_READS) == 0;
 }
 
+/* ---- Measuring a share ---- */
+
+bool lock_limits_must_measure(const struct command *command)
+{
+    return command->may_amplify ||
+           ((command->flags & COMMAND_FLAG_DENYOOM) != 0 &&
+            (command->across == ACROSS_LEND || command_module(command) != NULL));
+}
+
+/* Returns the next write to keys that it names itself, or NULL at the end of the share. */
+static const struct command *next_write(struct keyspace *keyspace, struct bytes_reader *share,
+                                        struct command_arguments *arguments)
+{
+    while (bytes_left(share) > 0 && batch_get_command(share, arguments) == RESULT_OK) {
+        const struct command *command = command_lookup_words(arguments->slices, arguments->count);
+        if (exec_is_entry(arguments)) {
+            *share = bytes_reader_of(arguments->slices[2]);
+        } else if (command != NULL && command->class == COMMAND_CLASS_WRITE &&
+                   command->handler != NULL && command_level(command) <= keyspace_level(keyspace) &&
+                   command_accepts_count(command, arguments->count) && command_has_keys(command) &&
+                   !command_uses_other_keys(command) && !ft_changes_catalog(command)) {
+            return command;
+        }
+    }
+    return NULL;
+}
+
+/* Runs the writes of a share, undoes them, and returns the bytes that they had added. */
+static uint64_t try_writes(struct replica *replica, struct slice share,
+                           struct command_arguments *arguments)
+{
+    struct keyspace *keyspace = replica->keyspace;
+    const struct audience *audience = &replica->audience;
+    const uint64_t data_bytes = keyspace_data_bytes(keyspace);
+    struct bytes_reader reader = bytes_reader_of(share);
+    struct buf unread = {0};
+    struct undo_section trial;
+    struct meter meter;
+    struct prng prng;
+    prng_init(&prng, replica->applied_index);
+    meter_allow_for_size(metering_begin(replica, &meter), share.size);
+    command_undo_begin(&trial, keyspace, audience->begin_changes(audience->context));
+    for (const struct command *command;
+         !replica->work->is_ending &&
+         (command = next_write(keyspace, &reader, arguments)) != NULL;) {
+        struct reply reply = {
+            .out = &unread, .protocol = REPLY_RESP2, .bytes_max = UNREAD_BYTES_MAX};
+        struct applied_command part = {.run = run_context(command, arguments, &meter, &reply),
+                                       .index = replica->applied_index + 1,
+                                       .is_part = true,
+                                       .is_call = true};
+        part.run.keyspace = keyspace;
+        if (!command_slots_find_unserved(&part.run, &(uint32_t){0})) {
+            run_begin(replica, &part, &prng);
+            part.run.user = NULL; /* The origin has checked the permissions. */
+            keyspace_set_cause(keyspace, (uint16_t)command->id);
+            command_run(&part.run);
+            run_end(replica, &part);
+        }
+        buf_clear(&unread);
+    }
+    const uint64_t added_bytes = minus_u64(keyspace_data_bytes(keyspace), data_bytes);
+    command_undo_revert_with_pauses(&trial, &meter);
+    audience->end_changes(audience->context);
+    metering_note_steps(replica, meter.steps);
+    buf_deinit(&unread);
+    return added_bytes;
+}
+
+/* The share is one EXEC, or plain commands. */
+static uint64_t find_growth(struct replica *replica, struct slice share)
+{
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(share);
+    const struct command *command;
+    do {
+        command = next_write(replica->keyspace, &reader, &arguments);
+    } while (command != NULL && !lock_limits_must_measure(command));
+    const uint64_t bytes = command == NULL ? 0 : try_writes(replica, share, &arguments);
+    command_arguments_deinit(&arguments);
+    return bytes;
+}
+
 /* ---- Deciding ---- */
 
 struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry)
@@ -79,13 +171,6 @@ uint64_t lock_limits_reserved_bytes(const struct lock *lock)
     return has_limits(lock) ? get_field(lock, FIELD_RESERVED_BYTES) : 0;
 }
 
-uint64_t lock_limits_reserved_by_others(const struct replica *replica)
-{
-    const struct locks *locks = &replica->calls->locks;
-    return locks->reserved_bytes -
-           (locks->holder == NULL ? 0 : lock_limits_reserved_bytes(locks->holder));
-}
-
 bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t bytes)
 {
     const uint64_t reserved = lock_limits_reserved_bytes(lock);
@@ -103,11 +188,10 @@ static void measure_share(struct replica *replica, struct lock *lock)
     replica->calls->running =
         (struct running_call){.name = lock->record.name, .since_ms = replica->now_ms};
     locks_enter(replica, lock);
-    const struct lend_cost cost = lend_measure(replica, lock->call.effects);
+    const uint64_t bytes = find_growth(replica, lock->call.effects);
+    (void)lock_limits_reserve(replica, lock, bytes);
     locks_leave(replica);
     replica->calls->running.name.number = 0;
-    metering_note_steps(replica, cost.steps);
-    (void)lock_limits_reserve(replica, lock, cost.added_bytes);
 }
 
 void lock_limits_decide(struct replica *replica, struct lock *lock)
@@ -161,16 +245,14 @@ bool lock_limits_enter(struct replica *replica, const struct lock *lock, struct 
     prng_init(&out->prng, hash_mix(hash_mix(name->origin.node, name->origin.incarnation),
                                    hash_mix(replica->shards->state.number, name->number)));
     fair_share_begin_section(replica);
+    metering->reserved_bytes = 0; /* The grant has deducted them. locks_leave sets them again. */
     metering->data_bytes_max = metering->string_bytes_max = 0;
     metering->values_rule = VALUES_FIT;
     if (has_limits(lock)) {
         out->conditions = (uint32_t)get_field(lock, FIELD_CONDITIONS);
         out->has_other_budgets = use_budgets(replica->keyspace, lock);
-        /* metering_entry_room deducts current reservations, which must not affect a share. */
-        uint64_t room = get_field(lock, FIELD_ROOM_BYTES);
-        room += room == UINT64_MAX ? 0 : lock_limits_reserved_by_others(replica);
-        metering->data_bytes_max =
-            metering_data_bytes_max(replica, room, get_field(lock, FIELD_IS_OVERRUN) != 0);
+        metering->data_bytes_max = metering_data_bytes_max(
+            replica, get_field(lock, FIELD_ROOM_BYTES), get_field(lock, FIELD_IS_OVERRUN) != 0);
         metering->string_bytes_max = get_field(lock, FIELD_STRING_BYTES_MAX);
         metering->values_rule = get_field(lock, FIELD_VALUES_RULE);
     }

@@ -23,16 +23,20 @@
 #include "replica/write/fair_share.h"
 #include "wire/shard/call_entry.h"
 
+struct command;
+
+/* Whether a write can add much more data than its arguments have: one with may_amplify, or one that
+ * copies values or adds to a document or sketch. This is part of the replicated behaviour. */
+bool lock_limits_must_measure(const struct command *command);
+
 /* The encoded CALL_LOCK to store for an entry. It borrows from the entry or from call_scratch. */
 struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry);
 
 /* 0 until the lock is granted. */
 uint64_t lock_limits_reserved_bytes(const struct lock *lock);
 
-/* The memory that all locks have reserved, except the one whose commands are running. */
-uint64_t lock_limits_reserved_by_others(const struct replica *replica);
-
-/* Raises the reservation of a granted lock. If it returns true, the caller stores the lock. */
+/* Raises the reservation of the lock that is entered. If it returns true, the reservation has
+ * changed, and the caller stores the lock. */
 bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t bytes);
 
 /* Sets the limits of a lock that was just granted. This may pause. The caller stores the lock. */

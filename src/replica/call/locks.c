@@ -8,6 +8,7 @@
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/value.h"
+#include "replica/apply/metering.h"
 #include "replica/call/calls_internal.h"
 #include "replica/call/lock_limits.h"
 
@@ -223,6 +224,7 @@ bool calls_is_locked_shared(const struct replica *replica, struct slice key)
 static void put_in_force(struct replica *replica)
 {
     struct locks *locks = &replica->calls->locks;
+    replica->metering->reserved_bytes = locks->reserved_bytes;
     replica->has_locks = locks->granted_count > 0;
     keyspace_set_guard(replica->keyspace, replica->has_locks ? guard_key : NULL, locks);
 }
@@ -308,6 +310,7 @@ static bool grant_if_free(struct replica *replica, struct lock *lock)
     lock->granted_ms = clock_ms > 0 ? clock_ms : 1;
     lock->held_since_ms = replica->now_ms;
     locks->granted_count++;
+    replica->metering->reserved_bytes = locks->reserved_bytes;
     lock_limits_decide(replica, lock);
     return true;
 }
@@ -460,6 +463,7 @@ void locks_enter_at(struct replica *replica, const struct lock *lock, int64_t cl
     struct locks *locks = &replica->calls->locks;
     DEBUG_ASSERT(locks->holder == NULL && lock->granted_ms != 0);
     locks->holder = lock;
+    replica->metering->reserved_bytes = locks->reserved_bytes - lock_limits_reserved_bytes(lock);
     /* The home's share runs in the commit, so it may use free keys like any other command. */
     locks->is_confined =
         lock_is_shared(lock) &&
@@ -476,6 +480,7 @@ void locks_leave(struct replica *replica)
 {
     struct locks *locks = &replica->calls->locks;
     locks->holder = NULL;
+    replica->metering->reserved_bytes = locks->reserved_bytes;
     locks->is_confined = false;
     keyspace_set_clock(replica->keyspace, locks->clock_ms);
 }

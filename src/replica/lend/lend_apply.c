@@ -8,10 +8,7 @@
 #include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
-#include "command/command_modules.h"
 #include "command/command_search.h"
-#include "command/command_slots.h"
-#include "command/command_support.h"
 #include "command/command_undo.h"
 #include "command/meter.h"
 #include "command/search/catalog.h"
@@ -22,7 +19,6 @@
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/value.h"
-#include "replica/apply/exec_entry.h"
 #include "replica/apply/metering.h"
 #include "replica/apply/run.h"
 #include "replica/apply/work.h"
@@ -437,80 +433,4 @@ struct lend_cost lend_try(struct replica *replica, struct slice trial, bool is_l
         replica_meter_read(replica, &acting.meter);
     }
     return trial.size == 0 ? (struct lend_cost){0} : run_all(&acting, trial);
-}
-
-/* ---- Measuring a share ---- */
-
-bool lend_needs_measuring(const struct command *command)
-{
-    return command->may_amplify ||
-           ((command->flags & COMMAND_FLAG_DENYOOM) != 0 &&
-            (command->across == ACROSS_LEND || command_module(command) != NULL));
-}
-
-/* Returns the next write to keys that it names itself, or NULL at the end of the share. */
-static const struct command *next_write(struct keyspace *keyspace, struct bytes_reader *share,
-                                        struct command_arguments *arguments)
-{
-    while (bytes_left(share) > 0 && batch_get_command(share, arguments) == RESULT_OK) {
-        const struct command *command = command_lookup_words(arguments->slices, arguments->count);
-        if (exec_is_entry(arguments)) {
-            *share = bytes_reader_of(arguments->slices[2]);
-        } else if (command != NULL && command->class == COMMAND_CLASS_WRITE &&
-                   command->handler != NULL && command_level(command) <= keyspace_level(keyspace) &&
-                   command_accepts_count(command, arguments->count) && command_has_keys(command) &&
-                   !command_uses_other_keys(command) && !ft_changes_catalog(command)) {
-            return command;
-        }
-    }
-    return NULL;
-}
-
-static struct lend_cost try_writes(struct replica *replica, struct slice share,
-                                   struct command_arguments *arguments)
-{
-    struct keyspace *keyspace = replica->keyspace;
-    const struct audience *audience = &replica->audience;
-    const uint64_t data_bytes = keyspace_data_bytes(keyspace);
-    struct bytes_reader reader = bytes_reader_of(share);
-    struct buf unread = {0};
-    struct undo_section trial;
-    struct meter meter;
-    meter_allow_for_size(metering_begin(replica, &meter), share.size);
-    command_undo_begin(&trial, keyspace, audience->begin_changes(audience->context));
-    for (const struct command *command;
-         !replica->work->is_ending &&
-         (command = next_write(keyspace, &reader, arguments)) != NULL;) {
-        struct reply reply = {
-            .out = &unread, .protocol = REPLY_RESP2, .bytes_max = UNREAD_BYTES_MAX};
-        struct applied_command part = {.run = run_context(command, arguments, &meter, &reply),
-                                       .index = replica->applied_index + 1,
-                                       .is_part = true,
-                                       .is_call = true};
-        part.run.keyspace = keyspace;
-        if (!command_slots_find_unserved(&part.run, &(uint32_t){0})) {
-            run_at(replica, &part, part.index, keyspace_clock(keyspace));
-        }
-        buf_clear(&unread);
-    }
-    const struct lend_cost cost = {meter.steps,
-                                   minus_u64(keyspace_data_bytes(keyspace), data_bytes)};
-    command_undo_revert_with_pauses(&trial, &meter);
-    audience->end_changes(audience->context);
-    buf_deinit(&unread);
-    return cost;
-}
-
-struct lend_cost lend_measure(struct replica *replica, struct slice share)
-{
-    struct command_arguments arguments = {0};
-    struct bytes_reader reader = bytes_reader_of(share);
-    const struct command *command;
-    do {
-        command = next_write(replica->keyspace, &reader, &arguments);
-    } while (command != NULL && !lend_needs_measuring(command));
-    const struct lend_cost cost =
-        command == NULL ? (struct lend_cost){0} : try_writes(replica, share, &arguments);
-    command_arguments_deinit(&arguments);
-    return cost;
 }

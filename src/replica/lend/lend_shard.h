@@ -16,7 +16,6 @@
 #include "base/result.h"
 #include "wire/reply.h"
 
-struct command;
 struct keyspace;
 struct replica;
 
@@ -49,10 +48,6 @@ uint64_t lend_budget_bytes(const struct replica *replica);
  * bounded by that list and LEND_BYTES_MAX. False: they do not fit, and out is as it was. */
 MUST_CHECK bool lend_values(const struct lend_source *source, struct slice keys, struct buf *out);
 
-/* Whether a write can add much more data than its arguments have: one with may_amplify, or one that
- * copies values or adds to a document or sketch. This is part of the replicated behaviour. */
-bool lend_needs_measuring(const struct command *command);
-
 /* ---- The writes of these functions need locks_enter. ---- */
 
 struct lend_cost {
@@ -68,9 +63,5 @@ uint64_t lend_apply(struct replica *replica, struct slice effects);
  * budget. Outside of a log entry, it stops at the first write too. */
 struct lend_cost lend_try(struct replica *replica, struct slice trial, bool is_logged,
                           const struct reply *answers);
-
-/* Runs the writes of a share, which is one EXEC or plain commands, as part of a log entry, and
- * undoes them. It runs nothing unless one of them needs measuring. */
-struct lend_cost lend_measure(struct replica *replica, struct slice share);
 
 #endif
