@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdint.h>
 #include <string.h>
@@ -67,10 +68,23 @@ void worker_unlock(struct worker *worker)
     ASSERT(code == 0);
 }
 
+static _Thread_local bool thread_yields;
+
+void worker_note_written(size_t row_bytes)
+{
+    enum { YIELD_BYTES = 512 * 1024, ROW_COST_BYTES = 512 };
+    static _Thread_local size_t bytes;
+    if (thread_yields && (bytes += row_bytes + ROW_COST_BYTES) >= YIELD_BYTES) {
+        bytes = 0;
+        (void)sched_yield();
+    }
+}
+
 static void *run(void *context)
 {
     struct worker *worker = context;
     (void)pthread_setname_np(pthread_self(), worker->calls.name);
+    thread_yields = worker->calls.yields;
     if (worker->calls.niceness != 0) {
         (void)setpriority(PRIO_PROCESS, (id_t)gettid(), worker->calls.niceness);
     }

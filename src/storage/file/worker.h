@@ -27,6 +27,7 @@ struct worker_job {
 struct worker_calls {
     const char *name;   /* of the thread; at most 15 characters */
     int niceness;       /* of the thread, beside that of the process: what can wait gives way */
+    bool yields;        /* see worker_note_written */
     size_t stack_bytes; /* 0: the default. All of it counts against ulimit -d and -v. */
     /* Works a chain off; every job goes back by worker_hand_back. */
     void (*on_jobs)(struct worker_job *first, void *context);
@@ -77,6 +78,11 @@ bool worker_pause(struct worker *worker, unsigned milliseconds);
 
 /* As worker_pause, but a job also ends the wait. */
 void worker_rest(struct worker *worker, unsigned milliseconds);
+
+/* Counts a written row. In a worker that yields, this offers the CPU to other threads about once a
+ * millisecond. That replaces niceness for work that clients may have to wait for: a nice thread
+ * starves on a busy machine, and only a privileged process can raise its priority again. */
+void worker_note_written(size_t row_bytes);
 
 /* Waits until all that is queued was worked off, and ends the thread. */
 void worker_stop(struct worker *worker);

@@ -14,7 +14,8 @@ enum {
     MEMORY_BYTES_PER_FILE = 8 * 1024 * 1024,
     /* A merge of all files leaves this multiple of the slack to the writes that continue. */
     WRITES_FACTOR = 4,
-    /* A rewrite must free this part of what it writes, or the second part on a nearly full disk. */
+    /* Rewriting N bytes is worthwhile if it frees more than N / GAIN_DIVISOR bytes. On a nearly
+     * full disk, N / LOW_GAIN_DIVISOR bytes are enough to prune a file. */
     GAIN_DIVISOR = 4,
     LOW_GAIN_DIVISOR = 32,
     TRIFLE_DIVISOR = 64, /* of the slack: less is not worth any work */

@@ -301,12 +301,8 @@ enum result state_db_settle(const struct state_store_options *options)
 static enum result read_connected(struct state_db *db, int version_max)
 {
     static const struct sqlite_file_pragma untrusting[] = {
-        {"mmap_size", "0", "0"},
-        {"cell_size_check", "ON", "1"},
-        {"trusted_schema", "OFF", "0"},
-        /* Rows are read once, in order. Only the pages that lead to parts are read again. */
-        {"cache_size", "8", "8"}};
-    enum result result = RESULT_OK;
+        {"mmap_size", "0", "0"}, {"cell_size_check", "ON", "1"}, {"trusted_schema", "OFF", "0"}};
+    enum result result = state_db_size_cache(db, false);
     for (size_t i = 0; i < sizeof(untrusting) / sizeof(untrusting[0]); i++) {
         if (result == RESULT_OK) {
             result = sqlite_file_set_pragma(&db->file, &untrusting[i]);
@@ -381,17 +377,20 @@ enum result state_db_open_as_is(struct state_db *db, const char *path)
     return result == RESULT_OK ? read_connected(db, STATE_DB_FORMAT_VERSION) : result;
 }
 
-enum result state_db_shrink_cache(struct state_db *db)
+enum result state_db_size_cache(struct state_db *db, bool is_one_of_many)
 {
+    static const struct sqlite_file_pragma few_pages = {"cache_size", "8", "8"};
     static const struct sqlite_file_pragma pages_in_use = {"cache_size", "1", "1"};
-    if (db->layout == STATE_LAYOUT_PACKED) {
-        return RESULT_OK; /* its pages are small */
-    }
+    const bool may_shrink = is_one_of_many && db->layout != STATE_LAYOUT_PACKED;
     uint64_t has_parts = 0;
     const enum result result =
-        sqlite_file_read_number(&db->file, "SELECT EXISTS (SELECT 1 FROM parts)", &has_parts);
-    return result == RESULT_OK && has_parts == 0 ? sqlite_file_set_pragma(&db->file, &pages_in_use)
-                                                 : result;
+        may_shrink
+            ? sqlite_file_read_number(&db->file, "SELECT EXISTS (SELECT 1 FROM parts)", &has_parts)
+            : RESULT_OK;
+    return result == RESULT_OK
+               ? sqlite_file_set_pragma(&db->file,
+                                        may_shrink && has_parts == 0 ? &pages_in_use : &few_pages)
+               : result;
 }
 
 void state_db_close(struct state_db *db, bool is_clean)

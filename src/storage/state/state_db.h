@@ -134,9 +134,10 @@ MUST_CHECK enum result state_db_check_identity(struct state_db *db,
 MUST_CHECK enum result state_db_read_owner(struct state_db *db, char name[LIMIT_NODE_NAME_BYTES],
                                            uint64_t *id);
 
-/* For a file that is read from end to end beside many others: keeps only the pages in use, unless
- * values lie in parts, whose pages are looked up again and again. */
-MUST_CHECK enum result state_db_shrink_cache(struct state_db *db);
+/* Sizes the page cache for reading the rows once, in order. A file that is read beside many others
+ * keeps only the pages in use, unless its pages are small (packed) or are read repeatedly (parts).
+ */
+MUST_CHECK enum result state_db_size_cache(struct state_db *db, bool is_one_of_many);
 
 /* is_clean as in sqlite_file_close. */
 void state_db_close(struct state_db *db, bool is_clean);

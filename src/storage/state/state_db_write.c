@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "storage/file/worker.h"
 #include "storage/sqlite/gentle_vfs.h"
 #include "storage/state/state_db.h"
 
@@ -153,6 +154,7 @@ enum result state_db_add_row(struct state_db *db, const struct state_row *row)
         sqlite_file_bind_number(db->put, 8, db->packed_bytes);
         sqlite_file_bind_number(db->put, 9, row->value.size);
     }
+    worker_note_written(row->key.size + row->value.size);
     db->totals.rows_count++;
     db->totals.rows_sum += checksum;
     enum result result = sqlite_file_step(&db->file, db->put, "write a row to");

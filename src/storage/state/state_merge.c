@@ -195,7 +195,7 @@ static enum result begin(struct state_merge *merge, enum result result, struct s
 {
     for (uint32_t i = 0; i < merge->count && result == RESULT_OK; i++) {
         struct source *source = &merge->sources[i];
-        result = state_db_shrink_cache(&source->db);
+        result = state_db_size_cache(&source->db, true);
         if (result == RESULT_OK) {
             result = state_cursor_begin_lazy(&source->cursor, &source->db, &merge->value);
         }

@@ -65,7 +65,7 @@ enum result state_store_open(const struct state_store_options *options, struct s
     state_file_clean(options->directory);
     enum result result = state_jobs_open(store);
     struct worker_calls calls = {.name = "state-db",
-                                 .niceness = 10,
+                                 .yields = true,
                                  .on_jobs = state_jobs_run,
                                  .on_idle = state_jobs_tidy,
                                  .context = store};
