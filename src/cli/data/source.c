@@ -9,6 +9,7 @@
 
 #include "base/min_max.h"
 #include "base/rdb.h"
+#include "base/unmerged_backup.h"
 #include "cli/archive/archive_fetch.h"
 #include "cli/ctl_moment.h"
 #include "cli/ctl_scratch.h"
@@ -17,6 +18,7 @@
 #include "cli/data/source_download.h"
 #include "cli/data/source_series.h"
 #include "storage/offline/backup_file.h"
+#include "storage/state/state_bundle.h"
 
 /* ---- The request ---- */
 
@@ -128,7 +130,7 @@ static enum ctl_exit find_in_archive(struct source *source, const struct source_
     return answer;
 }
 
-enum file_format { FORMAT_OTHER, FORMAT_RDB, FORMAT_COMPRESSED, FORMAT_ENCRYPTED };
+enum file_format { FORMAT_OTHER, FORMAT_RDB, FORMAT_COMPRESSED, FORMAT_ENCRYPTED, FORMAT_UNMERGED };
 
 /* A download may be truncated within its magic. */
 static bool has_magic(const char *head, size_t size, const char *magic)
@@ -147,6 +149,7 @@ static enum file_format format_of(const char *path)
     return rdb_is_file(slice_of(head, size))              ? FORMAT_RDB
            : has_magic(head, size, STORE_ENCRYPTED_MAGIC) ? FORMAT_ENCRYPTED
            : has_magic(head, size, ARCHIVE_MAGIC)         ? FORMAT_COMPRESSED
+           : has_magic(head, size, UNMERGED_BACKUP_MAGIC) ? FORMAT_UNMERGED
                                                           : FORMAT_OTHER;
 }
 
@@ -173,10 +176,14 @@ static enum ctl_exit unpack_file(struct source *source, const struct source_requ
     if (format == FORMAT_OTHER) {
         return CTL_OK;
     }
-    return need_scratch(source, request)
-               ? source_download_unpack(source->input.path, source->name, request->place.key_file,
-                                        ctl_scratch_path("unpacked-backup", path))
-               : CTL_FAILED;
+    if (!need_scratch(source, request)) {
+        return CTL_FAILED;
+    }
+    (void)ctl_scratch_path("unpacked-backup", path);
+    return format == FORMAT_UNMERGED
+               ? ctl_data_exit(state_bundle_merge_backup(source->input.path, path))
+               : source_download_unpack(source->input.path, source->name, request->place.key_file,
+                                        path);
 }
 
 /* A damaged download is linked as it is, so that it fails only if it is chosen. */

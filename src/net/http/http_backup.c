@@ -2,12 +2,15 @@
  *
  * The request's session asks what quorumctl asks: a read, so that the node has all that was written
  * before; QUORUM BACKUP BEGIN; and READ, a piece whenever the client has taken the one before.
+ * A node without space for a merge sends its files as they are (base/unmerged_backup.h).
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/unmerged_backup.h"
 #include "net/http/http_internal.h"
 
 #define PIECE_BYTES "131072"
@@ -76,8 +79,17 @@ static uint64_t next_number(struct slice *rest)
     return (uint64_t)reply_take(rest).integer;
 }
 
+static void ask_to_begin(struct http_request *request, const char *step);
+
 static void on_begun(struct http_request *request, const struct reply_element *reply)
 {
+    const struct slice full = SLICE_LITERAL("ERR no disk space to merge");
+    const bool is_unmerged = slice_is_word(request->arguments[2], "unmerged");
+    if (reply->kind == REPLY_KIND_ERROR && !is_unmerged && reply->text.size >= full.size &&
+        memcmp(reply->text.bytes, full.bytes, full.size) == 0) {
+        ask_to_begin(request, "UNMERGED");
+        return;
+    }
     if (reply->kind == REPLY_KIND_ERROR) {
         http_command_answer_error(request, reply->text);
         return;
@@ -93,28 +105,37 @@ static void on_begun(struct http_request *request, const struct reply_element *r
     (void)snprintf(name, sizeof(name), "attachment; filename=\"quorum-%" PRIu64 ".db\"",
                    request->answered_index);
     http_reply_header(request, "Content-Disposition", name);
-    request->type = "application/vnd.sqlite3";
-    request->stream_bytes = download.bytes;
+    char text[UNMERGED_BACKUP_HEADER_BYTES + 1];
+    (void)snprintf(text, sizeof(text), UNMERGED_BACKUP_HEADER, (unsigned long long)download.bytes);
+    const struct slice header = slice_of_string(is_unmerged ? text : "");
+    request->type = is_unmerged ? "application/octet-stream" : "application/vnd.sqlite3";
+    request->stream_bytes = header.size + download.bytes;
     http_request_end_deferral(request);
     if (http_stream_begin(request, 200, &STREAM, NULL)) {
         request->stream_context = mem_alloc(sizeof(download));
         *(struct download *)request->stream_context = download;
+        http_stream_write(request, header);
         go_on(request);
     }
+}
+
+static void ask_to_begin(struct http_request *request, const char *step)
+{
+    buf_clear(session_output(request->session));
+    request->arguments[0] = SLICE_LITERAL("QUORUM");
+    request->arguments[1] = SLICE_LITERAL("BACKUP");
+    request->arguments[2] = slice_of_string(step);
+    request->arguments_count = 3;
+    request->is_taken = false;
+    request->on_reply = on_begun;
+    http_command_serve(request);
 }
 
 /* Whatever it was answered: a node that is cut off gives what it has. */
 static void on_read(struct http_request *request, const struct reply_element *reply)
 {
     (void)reply;
-    buf_clear(session_output(request->session));
-    request->arguments[0] = SLICE_LITERAL("QUORUM");
-    request->arguments[1] = SLICE_LITERAL("BACKUP");
-    request->arguments[2] = SLICE_LITERAL("BEGIN");
-    request->arguments_count = 3;
-    request->is_taken = false;
-    request->on_reply = on_begun;
-    http_command_serve(request);
+    ask_to_begin(request, "BEGIN");
 }
 
 void http_backup(struct http_request *request)

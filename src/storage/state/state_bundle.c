@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/unmerged_backup.h"
 #include "storage/file/file_copy.h"
 #include "storage/state/state_merge.h"
 
@@ -240,9 +242,8 @@ static void add_span(struct state_spans *spans, const char *path, struct still_s
     spans->items[spans->count++] = (struct state_span){path, span};
 }
 
-enum result state_bundle_find_spans(const char *path, struct state_spans *spans)
+static enum result find_spans_from(const char *path, uint64_t offset, struct state_spans *spans)
 {
-    uint64_t offset = 0;
     uint64_t bytes;
     uint8_t head[HEAD_BYTES];
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
@@ -261,6 +262,11 @@ enum result state_bundle_find_spans(const char *path, struct state_spans *spans)
         add_span(spans, path, (struct still_span){0, 0});
     }
     return result;
+}
+
+enum result state_bundle_find_spans(const char *path, struct state_spans *spans)
+{
+    return find_spans_from(path, 0, spans);
 }
 
 enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
@@ -319,6 +325,53 @@ enum result state_bundle_merge(const char *path, const char *whole_path, bool *i
     *is_merged = result == RESULT_OK && spans.count > 1;
     if (!*is_merged) {
         (void)state_file_remove(whole_path);
+    }
+    state_merge_close(merge);
+    mem_free(spans.items);
+    return result;
+}
+
+/* Whether the file has exactly the header of a backup with these spans. */
+static bool is_complete_backup(const char *path, const struct state_spans *spans)
+{
+    unsigned long long bytes = 0;
+    for (uint32_t i = 0; i < spans->count; i++) {
+        bytes += spans->items[i].span.bytes;
+    }
+    char expected[UNMERGED_BACKUP_HEADER_BYTES + 1];
+    uint8_t found[UNMERGED_BACKUP_HEADER_BYTES];
+    (void)snprintf(expected, sizeof(expected), UNMERGED_BACKUP_HEADER, bytes);
+    const int descriptor = open(path, O_RDONLY | O_CLOEXEC);
+    const bool is_read = descriptor >= 0 && file_read_at(descriptor, 0, found, sizeof(found));
+    if (descriptor >= 0) {
+        (void)close(descriptor);
+    }
+    return is_read && memcmp(found, expected, sizeof(found)) == 0 && bytes > 0 &&
+           file_bytes(path) == sizeof(found) + bytes;
+}
+
+enum result state_bundle_merge_backup(const char *name, const char *whole_path)
+{
+    char path[PATH_MAX];
+    struct state_spans spans = {.count = 0};
+    struct state_merge *merge = NULL;
+    enum result result = realpath(name, path) == NULL
+                             ? failed("open", name)
+                             : find_spans_from(path, UNMERGED_BACKUP_HEADER_BYTES, &spans);
+    if (result == RESULT_OK && !is_complete_backup(path, &spans)) {
+        logger_log(LOGGER_ERROR,
+                   "%s is truncated, damaged or of a later version; download it again, or use "
+                   "another backup",
+                   name);
+        result = RESULT_CORRUPT;
+    }
+    if (result == RESULT_OK) {
+        result =
+            state_merge_open_spans(spans.items, spans.count, STATE_MERGE_TOOL_DESCRIPTORS, &merge);
+    }
+    if (result == RESULT_OK) {
+        result = state_bundle_write_rows(merge, whole_path, file_bytes(path),
+                                         (struct state_progress){NULL, NULL});
     }
     state_merge_close(merge);
     mem_free(spans.items);

@@ -72,6 +72,10 @@ void state_bundle_close(struct state_bundle *bundle);
 MUST_CHECK enum result state_bundle_merge(const char *path, const char *whole_path,
                                           bool *is_merged);
 
+/* Makes an ordinary backup of the file of base/unmerged_backup.h. Failures are logged, and the
+ * caller then removes whole_path. */
+MUST_CHECK enum result state_bundle_merge_backup(const char *name, const char *whole_path);
+
 struct state_spans {
     struct state_span *items; /* the caller frees them */
     uint32_t count;
