@@ -6,7 +6,7 @@
 #include "base/logger.h"
 #include "base/min_max.h"
 #include "replica/members/health.h"
-#include "replica/resources/cold_limit.h"
+#include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/service.h"
 #include "replica/snapshot/snapshot.h"
@@ -27,28 +27,41 @@ static unsigned long long megabytes(uint64_t bytes)
     return (bytes + (1 << 20) - 1) >> 20;
 }
 
+/* While a merge runs, its output distorts the figures. */
+static bool is_settled(const struct server *server)
+{
+    return !server->state_space.is_busy && server->disk_space.free_bytes != UINT64_MAX;
+}
+
+static uint64_t find_spare_bytes(const struct server *server)
+{
+    return minus_u64(server->disk_space.free_bytes, server->config->disk_free_bytes_min);
+}
+
+static uint64_t find_shortfall_bytes(const struct server *server)
+{
+    const struct state_space *state = &server->state_space;
+    return minus_u64(DATA_COPIES * state->live_bytes,
+                     state->files_bytes + find_spare_bytes(server));
+}
+
 /* Reports a lack of space that merging does not end. */
 static void warn_of_shortfall(struct server *server)
 {
     const struct disk_space *disk = &server->disk_space;
     const struct state_space *state = &server->state_space;
-    if (state->is_busy || disk->free_bytes == UINT64_MAX) {
-        return;
-    }
-    const uint64_t spare_bytes = minus_u64(disk->free_bytes, server->config->disk_free_bytes_min);
-    server->disk_shortfall_bytes =
-        minus_u64(DATA_COPIES * state->live_bytes, state->files_bytes + spare_bytes);
     if (server->loop.now_ms < server->disk_warn_at_ms) {
         return;
     }
     if (disk->is_low) {
         server->disk_warn_at_ms = server->loop.now_ms + FULL_WARN_AGAIN_MS;
-        logger_log(
-            LOGGER_WARNING,
-            "disk: merging can free no more space in %s. To resume writes, add %llu MB to "
-            "the file system, or delete at least %llu MB of keys",
-            server->config->data, megabytes(disk->missing_bytes),
-            megabytes(state->lacking_bytes != 0 ? state->lacking_bytes : disk->missing_bytes));
+        logger_log(LOGGER_WARNING,
+                   "disk: merging can free no more space in %s. To resume writes, add %llu MB to "
+                   "the file system, or delete at least %llu MB of keys",
+                   server->config->data, megabytes(disk->missing_bytes),
+                   megabytes(max_u64(state->lacking_bytes != 0 ? state->lacking_bytes
+                                                               : disk->missing_bytes,
+                                     snapshot_space_missing_bytes(server->loop.replica))));
     } else if (server->disk_shortfall_bytes > 0) {
         server->disk_warn_at_ms = server->loop.now_ms + WARN_AGAIN_MS;
         logger_log(LOGGER_WARNING,
@@ -71,6 +84,20 @@ static void tell(const struct server *server)
                (unsigned long long)(server->config->disk_free_bytes_min >> 20));
 }
 
+/* The one place that decides whether the disk is low: by disk-free-min, or because a snapshot that
+ * the node cannot do without does not fit. */
+static void add_needs_of_snapshots(struct server *server)
+{
+    struct disk_space *disk = &server->disk_space;
+    /* With damaged-data stop, a node without state files would not start again. */
+    snapshot_space_note_disk(
+        server->loop.replica, disk->free_bytes,
+        server->config->damaged_data == CONFIG_STOP ? 0 : server->state_space.files_bytes);
+    const uint64_t bytes = disk_full_missing_bytes(server->loop.replica);
+    disk->is_low |= bytes > 0;
+    disk->missing_bytes = max_u64(disk->missing_bytes, bytes);
+}
+
 /* What is only kept of the log's past goes before anything is refused. */
 void server_disk_watch_room(struct server *server)
 {
@@ -80,13 +107,16 @@ void server_disk_watch_room(struct server *server)
     server->state_space = state_store_review_space(server->state);
     server_memory_fit_interval(server);
     server_archive_retain(server);
-    server->disk_space.is_low |= cold_limit_cannot_save(server->loop.replica);
+    add_needs_of_snapshots(server);
     if (log_store_keep(server->store, server->config->keep_log_days, server->disk_space.is_low)) {
         server->disk_space.is_low = was_low;
     }
     bool is_low = server->disk_space.is_low;
     if (is_low == was_low) {
-        warn_of_shortfall(server);
+        if (is_settled(server)) {
+            server->disk_shortfall_bytes = find_shortfall_bytes(server);
+            warn_of_shortfall(server);
+        }
         return;
     }
     server->disk_warn_at_ms = 0;
@@ -99,10 +129,11 @@ void server_disk_watch_room(struct server *server)
 void server_disk_watch_growth(struct server *server)
 {
     const struct snapshot_save *save = snapshot_save_state(server->loop.replica);
-    const uint64_t spare_bytes =
-        minus_u64(server->disk_space.free_bytes, server->config->disk_free_bytes_min);
     const uint64_t grown_bytes = save->log_bytes - server->disk_checked_log_bytes;
-    if (grown_bytes > max_u64(spare_bytes / CHECK_DIVISOR, CHECK_BYTES_MIN)) {
+    const bool has_new_need =
+        server->disk_space.missing_bytes == 0 && disk_full_missing_bytes(server->loop.replica) > 0;
+    if (has_new_need ||
+        grown_bytes > max_u64(find_spare_bytes(server) / CHECK_DIVISOR, CHECK_BYTES_MIN)) {
         server_disk_watch_room(server);
     }
 }
@@ -115,11 +146,15 @@ static bool is_leader_with_followers(const struct server *server)
            replica_configuration(server->loop.replica)->members_count > 1;
 }
 
-void server_disk_watch_speed(struct server *server)
+void server_disk_guard_files(struct server *server)
 {
     const bool has_state = !replica_is_state_missing(server->loop.replica);
     state_store_set_scrub(server->state, has_state ? server->config->scrub_seconds : 0);
     log_store_flush_end(server->store);
+}
+
+void server_disk_watch_speed(struct server *server)
+{
     uint64_t limit_ms = server->config->slow_disk_ms;
     struct log_store_stats stats;
     log_store_get_stats(server->store, &stats);

@@ -337,6 +337,7 @@ static void on_disk_due(evutil_socket_t descriptor, short what, void *context)
     (void)what;
     struct server *server = context;
     loop_wake(&server->loop);
+    server_disk_guard_files(server);
     server_disk_watch_speed(server);
     server_memory_watch(server);
     server_release_watch(server);

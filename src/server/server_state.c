@@ -53,6 +53,9 @@ static void carry_out(struct server *server, const struct replica_order *order)
     case REPLICA_ORDER_STATE_COMMIT:
         commit(server, order->meta);
         break;
+    case REPLICA_ORDER_STATE_DISCARD:
+        state_store_discard(state);
+        break;
     case REPLICA_ORDER_LOG_COMPACT:
         server_archive_retain(server);
         log_store_compact(server->store, order->index);

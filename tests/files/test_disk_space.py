@@ -5,6 +5,7 @@ import os
 import random
 import re
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 
@@ -15,8 +16,7 @@ MB = 1 << 20
 # With these, 50 MB take the place of the manual's 400 MB.
 SMALL = ["--snapshot-log-bytes=8mb", "--wal-max-bytes=512kb", "--disk-reserve=8mb", "--disk-free-min=8mb"]
 COLD = ["--maxmemory=64mb", "--maxdata=10gb"]
-# On a busy machine, a delayed write must not time out: the thread that merges has a low priority.
-PATIENT = ["--request-timeout=30000"]
+TIGHT = [*SMALL, "--disk-reserve=0", "--maxmemory=12mb", "--maxdata=10gb"]
 
 
 def long(*values):
@@ -130,7 +130,7 @@ def await_writes(cluster):
 ])
 def test_overwrites_never_fill_a_disk_of_the_recommended_size(build, tmp_path, sizes, name, megabytes, laps, options):
     kind = KINDS[name]
-    cluster = Cluster(build, len(sizes), sizes, options + PATIENT)
+    cluster = Cluster(build, len(sizes), sizes, options)
     for node in cluster.nodes:
         Disk(node, 5 * megabytes + (50 if SMALL[0] in options else 400))
     keys = list(range(len(sizes) * megabytes * MB // kind.size))
@@ -163,7 +163,7 @@ def test_overwrites_never_fill_a_disk_of_the_recommended_size(build, tmp_path, s
 ])
 def test_a_full_disk_serves_a_backup_and_recovers_after_deletions(build, tmp_path, sizes, name, megabytes, options):
     kind = KINDS[name]
-    cluster = Cluster(build, len(sizes), sizes, options + PATIENT)
+    cluster = Cluster(build, len(sizes), sizes, options)
     disks = [Disk(node, megabytes) for node in cluster.nodes]
     with cluster, cluster.client() as client:
         keys = fill(cluster, kind)
@@ -186,7 +186,7 @@ def test_a_full_disk_serves_a_backup_and_recovers_after_deletions(build, tmp_pat
 
 @pytest.mark.one_topology(1, "each node watches its own disk")
 def test_a_node_warns_early_and_names_the_missing_space(build):
-    cluster, kind = Cluster(build, options=SMALL + PATIENT), KINDS["medium"]
+    cluster, kind = Cluster(build, options=SMALL), KINDS["medium"]
     node = cluster.nodes[0]
     disk = Disk(node, 200)
     with cluster, cluster.client() as client:
@@ -232,3 +232,137 @@ def test_a_disk_that_version_0_5_has_filled_recovers_after_the_upgrade(build, si
             node.wait_ready()
         await_writes(cluster)
         assert_values(cluster.running(), kind, keys, 0)
+
+
+def store(node, kind, keys, lap=0):
+    with node.client() as client:
+        for batch in batches(kind, keys):
+            assert not errors_of(client, (kind.write(key, lap) for key in batch))
+
+
+@pytest.mark.one_topology(1, "the shards do not matter to threads")
+def test_the_thread_that_delayed_writes_wait_for_has_the_priority_of_the_node(new_cluster):
+    node = new_cluster(1).running()
+    node.ask("SAVE")
+    [thread] = [it for it in Path(f"/proc/{node.pid}/task").iterdir() if (it / "comm").read_text() == "state-db\n"]
+    assert os.getpriority(os.PRIO_PROCESS, int(thread.name)) == os.getpriority(os.PRIO_PROCESS, node.pid)
+
+
+@pytest.mark.one_topology(1, "a sharded cluster has no download")
+def test_a_full_disk_serves_a_download(build, tmp_path):
+    cluster, kind, path = Cluster(build, options=SMALL), KINDS["medium"], tmp_path / "backup.db"
+    node = cluster.nodes[0]
+    disk = Disk(node, 100)
+    with cluster:
+        for keys in range(400), range(400, 800):
+            store(node, kind, keys)
+            node.ask("SAVE")
+        disk.fill(MB)
+        content = node.open("/backup").read()
+    assert not content.startswith(b"SQLite")  # Other programs would read only the oldest file.
+    path.write_bytes(content)
+    assert quorumctl(build, "verify", path).returncode == 0
+    assert_restores(cluster, path, kind, range(800))
+    last = content.rindex(b"SQLite format 3")
+    for damaged in content[:10], content[:last], content[:-1], content[:last] + b"?" + content[last + 1:]:
+        path.write_bytes(damaged)
+        assert quorumctl(build, "verify", path).returncode == 1
+
+
+def test_below_level_7_a_full_disk_refuses_changes_of_cold_values(build, shards):
+    cluster = Cluster(build, shards, 1, [*TIGHT, "--max-feature-level=6"])
+    node, kind = cluster.nodes[0], KINDS["medium"]
+    disk = Disk(node, 200)
+    with cluster, cluster.client(2) as client:
+        tag, far = cluster.key_in(0), cluster.key_in(2, "far")
+        keys = [f"{{{tag}}}{i}" for i in range(2000)]
+        for batch in batches(kind, keys):
+            assert not errors_of(client, (("SET", key, kind.noise) for key in batch))
+        client.ask("SET", tag, 1)
+        node.ask("SAVE")
+        disk.fill(4 * MB)
+        wait_until("the disk is low", lambda: is_low(node))
+        for command in ("EXPIRE", keys[0], 1000), ("GETEX", keys[0], "EX", 1000), ("RENAME", keys[0], tag):
+            assert client.text(*command).startswith("DISKFULL") and node.text(*command).startswith("DISKFULL")
+        assert "DISKFULL" in client.pipeline([("MULTI",), ("DEL", tag), ("EXPIRE", keys[0], 1000), ("EXEC",)])[-1]
+        assert client.pipeline([("EXPIRE", tag, 1000), ("DEL", far, keys.pop())]) == [1, 1]
+        assert client.ask("EVAL", "return redis.call('DEL', KEYS[1])", 1, keys.pop()) == 1
+
+        # Nobody knows beforehand what a script changes, so scripts run until the memory is used up.
+        def is_refused(key):
+            if disk.free_bytes() > 2 * MB:  # Pruning has freed the space of the old values.
+                disk.fill(2 * MB)
+            return client.text("EVAL", "redis.call('EXPIRE', ARGV[1], 1000)", 1, tag, key).startswith("DISKFULL")
+        wait_until("scripts are refused", lambda: any(map(is_refused, keys)))
+        assert client.ask("DEL", *keys) == len(keys)
+        (disk.path / "filler").unlink()
+        await_writes(cluster)
+
+
+@pytest.mark.long
+@pytest.mark.one_topology(1, "the shards do not matter to a follower")
+@pytest.mark.parametrize("was_down", [False, True])
+def test_deletions_bring_back_a_follower_with_a_full_disk(build, was_down):
+    cluster, kind = Cluster(build, 1, 3, SMALL if was_down else TIGHT), KINDS["medium"]
+    follower = cluster.nodes[2]
+    disk = Disk(follower, 200)
+    with cluster:
+        store(cluster.leader(), kind, range(4000))
+        follower.ask("DBSIZE")
+        follower.ask("SAVE")
+        disk.fill(3 * MB)
+        eventually("another node leads", lambda: is_low(follower) and cluster.leader() is not follower)
+        leader = cluster.leader()
+        if was_down:
+            follower.stop()
+        store(leader, kind, range(4000, 11000))
+        if was_down:
+            follower.start()
+        follower.wait_for_log("has no disk space for the snapshot")
+        assert re.match(r"DISKFULL .* add [1-9]\d* MB .* through another node", follower.text("DEL", "x"))
+        wait_until("INFO has the amount", lambda: int(follower.info()["disk_missing_bytes"]) > MB)
+        assert "deletes its state files" not in follower.log()
+        if disk.free_bytes() > 4 * MB:  # The restart has freed spare log files.
+            disk.fill(3 * MB)
+            wait_until("the follower sees it", lambda: int(follower.info()["disk_free_bytes"]) < 4 * MB)
+        leader.ask("DEL", *range(9500))
+        follower.wait_for_log("deletes its state files")
+        if was_down:
+            wait_until("the files are gone", lambda: not (disk.path / "state.db").exists()
+                       or "installed the snapshot" in follower.log())
+            follower.kill()
+            follower.restart()
+        await_writes(cluster)
+        eventually("the follower takes writes", lambda: follower.ask("SET", "x", 1))
+        assert_values(follower, kind, range(9500, 11000), 0)
+        assert "add 0 MB" not in follower.log() and not list(disk.path.glob("damaged*"))
+
+
+@pytest.mark.long
+@pytest.mark.one_topology(1, "each node reads its own files")
+@pytest.mark.parametrize(("name", "options"), [("medium", SMALL + COLD), ("large-hashes", SMALL)])
+def test_version_0_5_reads_and_merges_pruned_files(build, tmp_path, name, options):
+    old = released_build("680aa60e") or pytest.skip("the release is not in this clone's history")
+    cluster, kind = Cluster(build, options=[*options, "--max-feature-level=6"]), KINDS[name]
+    node = cluster.nodes[0]
+    disk = Disk(node, 400)
+    filler = disk.fill(100 * MB)
+    with cluster:
+        keys = fill(cluster, kind)
+        node.ask("DEL", *keys[::3])
+        del keys[::3]
+        await_writes(cluster)
+        node.stop()
+        # A pruned file has a user_version in its SQLite header.
+        assert any(it.read_bytes()[60:64] != bytes(4) for it in disk.path.glob("state.db*"))
+        filler.unlink()
+        for lap, version in enumerate([old, build, old, build]):
+            node.binary, cluster.build = version / "quorum", version
+            node.restart()
+            assert node.ask("DBSIZE") == len(keys) + 1
+            assert_values(node, kind, keys[:5], lap)
+            assert_values(node, kind, keys[5:], 0)
+            store(node, kind, keys[:5], lap + 1)
+            node.ask("SAVE")
+            if lap == 2:  # The backup merges all files.
+                back_up(cluster, tmp_path / "backup.db")

@@ -214,6 +214,7 @@ void lab_start(struct lab_node *node)
     node->disk.incarnation += draw_incarnation_step(node);
     node->replica = create_replica(node, node->disk.incarnation, commit_index);
     snapshot_save_set_resources(node->replica, (struct schedule_resources){UINT32_MAX, UINT32_MAX});
+    snapshot_space_note_disk(node->replica, UINT32_MAX, 0);
     if (node->disk.was_wiped && node->disk.known.members_count == 0) {
         replica_on_cluster_found(node->replica);
     }

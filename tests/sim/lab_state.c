@@ -296,6 +296,7 @@ static struct outcome carry_out(struct lab_node *node, const struct lab_operatio
     case REPLICA_ORDER_RECEIVE_INSTALL:
         outcome.result = install(node);
         break;
+    case REPLICA_ORDER_STATE_DISCARD: /* The lab reports no files that may be deleted. */
     case REPLICA_ORDER_RECEIVE_LOAD:
     case REPLICA_ORDER_LOG_COMPACT:
     case REPLICA_ORDER_LOG_READ:
@@ -365,6 +366,7 @@ static void tell(struct lab_node *node, const struct lab_operation *operation,
         break;
     case REPLICA_ORDER_STATE_BEGIN:
     case REPLICA_ORDER_STATE_PUT:
+    case REPLICA_ORDER_STATE_DISCARD:
     case REPLICA_ORDER_LOG_COMPACT:
     case REPLICA_ORDER_COPY_DROP:
     case REPLICA_ORDER_COPY_HOLD:

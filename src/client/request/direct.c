@@ -15,6 +15,7 @@
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
 #include "command/command_search.h"
+#include "command/command_values.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/eviction.h"
@@ -86,6 +87,12 @@ static bool admits_write(struct session *session, const struct admitted *write,
     if (disk_full_refuses(replica, command->id == COMMAND_EXEC ? 0 : write->flags, refusal) ||
         eviction_refuses(replica, command, write->flags, refusal)) {
         return end(result, executor_refuse(session, command, refusal));
+    }
+    if (command->id == COMMAND_EXEC
+            ? disk_full_refuses_changes(replica, buf_slice(&session->transaction->commands))
+            : disk_full_refuses_change(replica, session->database, write->arguments,
+                                       write->arguments_count)) {
+        return end(result, executor_refuse(session, command, command_values_error(METER_NO_DISK)));
     }
     if (disk_stall_effect(replica) != STALL_NONE) {
         return end(result, executor_refuse(session, command, refusal_find_reason(replica)));

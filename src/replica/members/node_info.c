@@ -1,6 +1,7 @@
 /* node_info.c -- see node_info.h. */
 #include "replica/members/node_info.h"
 
+#include "base/min_max.h"
 #include "replica/replica_internal.h"
 #include "replica/time/round_trips.h"
 
@@ -13,6 +14,10 @@ void announce_to(struct replica *replica, uint64_t peer)
     message.node_info = replica->self_info;
     message.node_info.told_more = true;
     message.node_info.wall_ms = replica->wall_ms;
+    message.node_info.state_index =
+        replica->is_state_missing
+            ? 0
+            : min_u64(replica->applied_index, replica->status.persisted_index);
     round_trips_stamp(replica, peer, &message.node_info.echo);
     outbox_add_message(&replica->outbox, &message);
 }

@@ -211,7 +211,9 @@ bool cold_limit_is_exceeded(const struct replica *replica)
 
 bool cold_limit_cannot_save(const struct replica *replica)
 {
-    return replica->save->has_failed && replica->cold->is_needed && cold_limit_is_exceeded(replica);
+    /* A snapshot waits for the log, so it neither ends nor fails while the log has no space. */
+    return (replica->save->has_failed || replica->health.is_disk_full) &&
+           replica->cold->is_needed && cold_limit_is_exceeded(replica);
 }
 
 bool cold_limit_keeps_values(const struct replica *replica)
@@ -220,8 +222,7 @@ bool cold_limit_keeps_values(const struct replica *replica)
         return false;
     }
     const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
-    return (leader != NULL && leader->is_disk_low) || cold_limit_cannot_save(replica) ||
-           node_info_most_disks_are_low(replica);
+    return (leader != NULL && leader->is_disk_low) || node_info_most_disks_are_low(replica);
 }
 
 /* If most disks are full, the leader lets no more values change, and the deletions that free the

@@ -7,7 +7,7 @@
  *
  * Unsaved values are never pinned, because evicting other keys would not free them. A leader that
  * lacks disk space lets no more values change (apply/metering.h). A follower that lacks it stops
- * applying entries until a snapshot succeeds.
+ * applying entries until a snapshot succeeds, or the leader's fits (snapshot/snapshot_space.h).
  *
  * After maxdata was set to 0, the cold values are loaded in the background if they fit.
  */

@@ -8,30 +8,67 @@
 
 #include <stdio.h>
 
+#include "base/level.h"
 #include "base/logger.h"
+#include "base/min_max.h"
+#include "command/command_support.h"
+#include "command/command_values.h"
+#include "replica/apply/exec_entry.h"
 #include "replica/members/leader_priority.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
+#include "replica/snapshot/snapshot.h"
 #include "replica/step.h"
 
 enum {
     HAND_OVER_AGAIN_MS = 3000,
+    MEGABYTE = 1024 * 1024,
 };
 
 static bool lacks_space(const struct replica *replica, uint64_t id)
 {
-    if (id == replica->self) {
-        return replica->self_info.is_disk_low || cold_limit_cannot_save(replica);
-    }
     const struct peer_node_info *info = replica_peer_info(replica, id);
     return info != NULL && info->is_disk_low;
 }
 
+uint64_t disk_full_missing_bytes(const struct replica *replica)
+{
+    const uint64_t fetch_bytes = snapshot_space_missing_bytes(replica);
+    if (!cold_limit_cannot_save(replica)) {
+        return fetch_bytes;
+    }
+    /* The snapshot has failed, so some space is missing even if this estimate fits. */
+    const uint64_t save_bytes = minus_u64(keyspace_cold_figures(replica->keyspace).unsaved_bytes,
+                                          replica->receive->space.free_bytes);
+    return max_u64(fetch_bytes, save_bytes + MEGABYTE);
+}
+
+/* Whether this node applies no entries for lack of space. If so, text is an error with that code.
+ */
+static bool has_stopped(const struct replica *replica, const char *code,
+                        char text[DISK_REFUSAL_BYTES])
+{
+    if (!cold_limit_awaits_space(replica) && snapshot_space_missing_bytes(replica) == 0) {
+        return false;
+    }
+    (void)snprintf(text, DISK_REFUSAL_BYTES,
+                   "%s the disk of this node, %s, has no space for a snapshot, so the node has "
+                   "stopped applying writes; nothing was done: add %llu MB there, or delete keys "
+                   "through another node",
+                   code, replica_node_name(replica, replica->self),
+                   (unsigned long long)(disk_full_missing_bytes(replica) + MEGABYTE - 1) /
+                       MEGABYTE);
+    return true;
+}
+
 bool disk_full_refuses(const struct replica *replica, uint32_t flags, char text[DISK_REFUSAL_BYTES])
 {
-    if ((flags & COMMAND_FLAG_DENYOOM) == 0) { /* a node that applies nothing gets no result */
-        return cold_limit_awaits_space(replica) && disk_full_holds_reads(replica, text);
+    if (has_stopped(replica, "DISKFULL", text)) {
+        return true;
+    }
+    if ((flags & COMMAND_FLAG_DENYOOM) == 0) {
+        return false;
     }
     uint64_t leader = replica->status.leader;
     uint64_t low = lacks_space(replica, replica->self) ? replica->self : leader;
@@ -49,12 +86,60 @@ bool disk_full_refuses(const struct replica *replica, uint32_t flags, char text[
     return true;
 }
 
+static bool guards_values(const struct replica *replica)
+{
+    return cold_limit_keeps_values(replica) &&
+           keyspace_level(replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS;
+}
+
+bool disk_full_refuses_change(const struct replica *replica, uint32_t database,
+                              const struct slice *arguments, uint32_t count)
+{
+    const struct command *command =
+        guards_values(replica) ? command_lookup_words(arguments, count) : NULL;
+    /* disk_full_refuses decides about commands that add data, and lets a node undo its pops. */
+    if (command == NULL || (command->flags & COMMAND_FLAG_DENYOOM) != 0 ||
+        command->class != COMMAND_CLASS_WRITE || database >= LIMIT_DATABASES ||
+        !command_accepts_count(command, count)) {
+        return false;
+    }
+    const struct command_context context = {.keyspace = replica->keyspace,
+                                            .command = command,
+                                            .database = database,
+                                            .arguments = arguments,
+                                            .arguments_count = count};
+    return command_runs_script(command) ? cold_limit_cannot_save(replica)
+                                        : command_changes_droppable(&context);
+}
+
+static bool refuses_any(const struct replica *replica, struct slice commands, bool is_nested)
+{
+    struct command_arguments next = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    bool refuses = false;
+    while (!refuses && bytes_left(&reader) > 0 && batch_get_command(&reader, &next) == RESULT_OK) {
+        refuses = !is_nested && exec_is_entry(&next)
+                      ? refuses_any(replica, next.slices[2], true)
+                      : disk_full_refuses_change(replica, next.database, next.slices, next.count);
+    }
+    command_arguments_deinit(&next);
+    return refuses;
+}
+
+bool disk_full_refuses_changes(const struct replica *replica, struct slice commands)
+{
+    return guards_values(replica) && (commands.size == 0 ? cold_limit_cannot_save(replica)
+                                                         : refuses_any(replica, commands, false));
+}
+
 bool disk_full_holds_reads(const struct replica *replica, char text[DISK_REFUSAL_BYTES])
 {
     const struct raft_status *status = &replica->status;
-    if (!cold_limit_awaits_space(replica) &&
-        (!replica->self_info.is_disk_low || status->leader == RAFT_ID_NONE ||
-         status->leader == replica->self || status->last_index == status->persisted_index)) {
+    if (has_stopped(replica, "CLUSTERDOWN", text)) {
+        return true;
+    }
+    if (!replica->self_info.is_disk_low || status->leader == RAFT_ID_NONE ||
+        status->leader == replica->self || status->last_index == status->persisted_index) {
         return false;
     }
     (void)snprintf(text, DISK_REFUSAL_BYTES,
@@ -71,6 +156,7 @@ void replica_set_disk_state(struct replica *replica, enum replica_disk_state sta
         return;
     }
     replica->self_info.is_disk_low = is_low;
+    replica->receive->space.low_since_ms = replica->now_ms;
     replica->hand_over_at_ms = replica->now_ms;
     replica->role_changed = true; /* what /status says */
     logger_log(is_low ? LOGGER_WARNING : LOGGER_NOTICE, "%s",

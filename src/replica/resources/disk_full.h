@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/slice.h"
+
 struct command;
 struct replica;
 
@@ -14,6 +16,18 @@ enum { DISK_REFUSAL_BYTES = 512 };
 /* Whether a command has to be refused, and then why, as the text of an error reply. */
 bool disk_full_refuses(const struct replica *replica, uint32_t flags,
                        char text[DISK_REFUSAL_BYTES]);
+
+/* Below LEVEL_WHOLE_TRANSACTIONS, applying an entry ignores the rule of the disk
+ * (command/command_values.h). These check it beforehand, for one command or for those of a batch.
+ * An empty batch stands for unknown writes. Those and scripts may only be deleting keys, so they
+ * are refused only once unsaved values have used up their memory. */
+bool disk_full_refuses_change(const struct replica *replica, uint32_t database,
+                              const struct slice *arguments, uint32_t count);
+bool disk_full_refuses_changes(const struct replica *replica, struct slice commands);
+
+/* The space that must become free for a snapshot without which this node cannot continue; 0: none.
+ * The host then reports the disk as low. */
+uint64_t disk_full_missing_bytes(const struct replica *replica);
 
 /* Whether reads wait because this node's disk is full: it follows a leader, but does not get what
  * they have to see. Then text is the error reply of one that waited for too long. */

@@ -131,7 +131,8 @@ void log_debt_turn(struct replica *replica)
     bool is_disk_behind =
         is_much_waiting && replica->status.persisted_index < replica->applied_index;
     debt->holds_writes = is_disk_behind || (bytes > budget && is_saving(replica));
-    debt->holds_appends = debt->holds_writes || (is_much_waiting && is_working_off(replica));
+    debt->holds_appends = debt->holds_writes || (is_much_waiting && is_working_off(replica)) ||
+                          snapshot_space_holds_appends(replica);
 }
 
 bool log_debt_wants_space(const struct replica *replica)

@@ -13,6 +13,7 @@
 #include "replica/replica.h"
 #include "replica/snapshot/replicated_state.h"
 #include "replica/snapshot/snapshot_schedule.h"
+#include "replica/snapshot/snapshot_space.h"
 
 /* ---- Restoring: restore.c ---- */
 
@@ -189,6 +190,10 @@ struct snapshot_receiver {
     uint64_t wanted_ms; /* when it said last that its state is gone; 0: it did not */
     bool is_behind;     /* it needs entries that are compacted */
     bool is_away;       /* it was fetching, and is not heard any more */
+    /* If its disk is low: the index and the data size of the last copy that was made for it. */
+    uint64_t renewed_index;
+    uint64_t renewed_bytes;
+    uint64_t resume_ms; /* no copy is made for it before this time */
     /* Of the copy that there is: */
     uint64_t offered_ms;   /* 0: never */
     uint64_t asked_ms;     /* 0: never */
@@ -236,7 +241,7 @@ struct snapshot_send {
     enum copy_phase phase;
     struct peer_snapshot snapshot; /* the copy, when it is ready */
     bool is_whole;                 /* it is known to be one file, as others than members need it */
-    bool has_failed_member;        /* who fetched it could not use it: the next one is whole */
+    bool wants_merge;              /* a member could not use the copy, so the next is merged */
     uint64_t asked_ms;             /* when a piece of it was asked for last, or it was made */
     uint64_t needed_ms;            /* when somebody needed it last */
     uint64_t failures;             /* of making a copy, since the start */
@@ -345,6 +350,7 @@ struct snapshot_receive {
     uint64_t reported_ms;    /* when the progress was last logged */
     uint64_t installs;       /* since the start, as is the next */
     uint64_t resumptions;    /* of transfers that had broken off */
+    struct snapshot_space space;
 };
 
 void snapshot_receive_deinit(struct replica *replica);
@@ -369,6 +375,9 @@ void snapshot_receive_link_changed(struct replica *replica, uint64_t peer);
 bool snapshot_receive_is_of_use(const struct replica *replica, uint64_t index);
 void snapshot_receive_give_up(struct replica *replica, const char *reason);
 void snapshot_install_turn(struct replica *replica);
+/* Frees the data, so that the node has no state until it installs a snapshot. The log names the
+ * resource that is short. False: a command is still at work on the data. */
+bool snapshot_install_drop_data(struct replica *replica, const char *resource);
 
 void snapshot_receive_turn(struct replica *replica);
 uint64_t snapshot_receive_deadline_ms(const struct replica *replica);

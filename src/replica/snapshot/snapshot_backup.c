@@ -1,4 +1,5 @@
-/* snapshot_backup.c -- the progress of the client that reads a backup: see snapshot.h. */
+/* snapshot_backup.c -- the progress of the clients that read a backup or an export: see snapshot.h.
+ */
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
 
@@ -33,4 +34,19 @@ int64_t snapshot_send_last_backup_ms(const struct replica *replica)
 struct backup *snapshot_send_backup(struct replica *replica)
 {
     return &replica->send->backup;
+}
+
+void snapshot_send_export(struct replica *replica, uint64_t index)
+{
+    replica->send->export_index = index;
+}
+
+void snapshot_send_export_failed(struct replica *replica)
+{
+    replica->send->has_failed_export = true;
+}
+
+void snapshot_send_deinit(struct replica *replica)
+{
+    buf_deinit(&replica->send->backup.bytes);
 }

@@ -39,6 +39,7 @@ void replica_on_received_verified(struct replica *replica, enum result result,
         result = replica_restore_begin(meta, &receive->restore);
     }
     if (result != RESULT_OK) {
+        receive->space.overruns += result == RESULT_FULL;
         snapshot_receive_give_up(replica, result_text(result));
         return;
     }
@@ -67,12 +68,19 @@ static void give_up_waiting_script(struct replica *replica)
     }
 }
 
-static void drop_data(struct replica *replica)
+bool snapshot_install_drop_data(struct replica *replica, const char *resource)
 {
+    give_up_waiting_script(replica);
+    if (replica_is_paused(replica)) {
+        return false;
+    }
+    if (replica->is_data_dropped) {
+        return true;
+    }
     logger_log(LOGGER_NOTICE,
-               "there is no memory for two states: this node frees its data, and serves no clients "
-               "until it has loaded the snapshot at index %" PRIu64,
-               replica->receive->snapshot.index);
+               "there is no %s for two states: this node frees its data, and serves no clients "
+               "until it has loaded the snapshot",
+               resource);
     if (!replica->is_state_missing) {
         replica->receive->dropped_index = replica->applied_index;
     }
@@ -84,6 +92,7 @@ static void drop_data(struct replica *replica)
     loads_attach(replica);
     /* The change feed reads the present value of each key that it reports. */
     change_log_restart(&replica->changes, replica->applied_index + 1);
+    return true;
 }
 
 /* All old data goes first: memory that is only partly freed may not suit the new values. */
@@ -95,14 +104,8 @@ static void make_room(struct replica *replica)
         snapshot_receive_give_up(replica, "this node has caught up from the Raft log instead");
         return;
     }
-    give_up_waiting_script(replica);
-    if (replica_is_paused(replica)) {
-        return;
-    }
-    if (!replica->is_data_dropped) {
-        drop_data(replica);
-    }
-    if (!keyspace_do_housekeeping(replica->keyspace) &&
+    if (snapshot_install_drop_data(replica, "memory") &&
+        !keyspace_do_housekeeping(replica->keyspace) &&
         search_node_freeing_bytes(replica->search) == 0) {
         receive->awaits_room = false;
         orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
@@ -218,6 +221,7 @@ void replica_on_received_installed(struct replica *replica, enum result result)
     ASSERT(replica->is_in_turn);
     ASSERT(receive->phase == RECEIVE_INSTALLING);
     if (result != RESULT_OK) {
+        receive->space.overruns += result == RESULT_FULL;
         snapshot_save_abandon(replica);
         snapshot_receive_give_up(replica, result_text(result));
         return;
@@ -226,6 +230,7 @@ void replica_on_received_installed(struct replica *replica, enum result result)
     receive->restore = NULL;
     receive->phase = RECEIVE_NONE;
     receive->installs++;
+    receive->space.overruns = 0;
     replica->is_state_missing = false;
     give_up_own_batches(replica, &restore->state.sequences);
     replica->is_data_dropped = false;

@@ -21,6 +21,7 @@
  *                    RECEIVE_LOAD: its rows, bit by bit         -> replica_on_received_rows
  *                    RECEIVE_INSTALL: in the place of state.db  -> replica_on_received_installed
  *                    RECEIVE_DROP: removed
+ *                    STATE_DISCARD: deletes the state files (snapshot_space.h)
  *
  * The copy and what was received may be there again when the node starts anew: struct
  * replica_transfers says so, and the replica goes on with them or has them dropped.
@@ -64,6 +65,7 @@ enum replica_order_type {
     REPLICA_ORDER_STATE_BEGIN = 1,
     REPLICA_ORDER_STATE_PUT,
     REPLICA_ORDER_STATE_COMMIT,
+    REPLICA_ORDER_STATE_DISCARD,
     REPLICA_ORDER_LOG_COMPACT,
     REPLICA_ORDER_LOG_READ,
     REPLICA_ORDER_COPY_MAKE,
@@ -99,8 +101,9 @@ struct replica_order {
             uint32_t bytes;
             bool is_held; /* from the copy of the last COPY_HOLD */
         } read;           /* COPY_READ */
-        /* STATE_BEGIN: all rows follow. COPY_MAKE: one file; else those that there are, which only
-         * members take. */
+        /* STATE_BEGIN: the snapshot has all rows, and not only the changed ones.
+         * COPY_MAKE: the state files are first merged into one. If this is false, the copy is a
+         * bundle of the existing files, which its receiver has to merge. */
         bool is_whole;
         struct slice bytes;            /* RECEIVE_WRITE */
         struct peer_snapshot snapshot; /* RECEIVE_BEGIN; RECEIVE_VERIFY: what it must be */

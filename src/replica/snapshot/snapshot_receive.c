@@ -19,6 +19,7 @@
  * A node that has no memory for two states frees its databases before it loads the verified file,
  * and counts as one without a state from then on. Its files do not change before INSTALLING. So
  * after a crash it starts from its old state, and after a failure it asks for another snapshot.
+ * A node without disk space for two states also deletes its files: see snapshot_space.h.
  *
  * The replies of this node's own writes that the snapshot covers are lost: their clients are told
  * that the outcome is not known, while the old state is still there for the reads between them.
@@ -29,6 +30,7 @@
 #include "base/logger.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/round_trips.h"
 
@@ -96,10 +98,23 @@ bool snapshot_receive_is_wanted(const struct replica *replica)
     return replica->receive->wanted_index > replica->applied_index;
 }
 
+/* A follower that cannot save its values reaches later deletions only through a snapshot. */
+static bool is_stopped_by_disk(const struct replica *replica)
+{
+    return cold_limit_awaits_space(replica) && replica->status.role != RAFT_LEADER;
+}
+
+static bool asks_for_snapshot(const struct replica *replica)
+{
+    return replica->is_state_missing || snapshot_receive_is_wanted(replica) ||
+           is_stopped_by_disk(replica);
+}
+
 /* The state on disk must not go back behind what the node had before it dropped its data. */
 static uint64_t least_index(const struct replica *replica)
 {
-    uint64_t index = replica->receive->dropped_index;
+    uint64_t index =
+        is_stopped_by_disk(replica) ? replica->applied_index + 1 : replica->receive->dropped_index;
     return index > replica->receive->wanted_index ? index : replica->receive->wanted_index;
 }
 
@@ -156,6 +171,9 @@ void snapshot_receive_link_changed(struct replica *replica, uint64_t peer)
 static void begin(struct replica *replica, uint64_t from, const struct peer_snapshot *snapshot)
 {
     struct snapshot_receive *receive = replica->receive;
+    if (!snapshot_space_accepts(replica, from, snapshot)) {
+        return;
+    }
     logger_log(LOGGER_NOTICE,
                "fetching the snapshot at index %" PRIu64 " (%" PRIu64 " bytes) from %s",
                snapshot->index, snapshot->bytes, replica_node_name(replica, from));
@@ -375,7 +393,7 @@ void snapshot_receive_turn(struct replica *replica)
 {
     struct snapshot_receive *receive = replica->receive;
     report_progress(replica);
-    if (replica->is_state_missing || snapshot_receive_is_wanted(replica)) {
+    if (asks_for_snapshot(replica)) {
         say_state_is_missing(replica);
     }
     snapshot_install_turn(replica);
@@ -400,6 +418,5 @@ uint64_t snapshot_receive_deadline_ms(const struct replica *replica)
     if (receive->awaits_room) {
         return replica->now_ms + 1;
     }
-    bool asks = replica->is_state_missing || snapshot_receive_is_wanted(replica);
-    return asks ? receive->wanted_ms + WANTED_MS : UINT64_MAX;
+    return asks_for_snapshot(replica) ? receive->wanted_ms + WANTED_MS : UINT64_MAX;
 }

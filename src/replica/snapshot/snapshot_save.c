@@ -282,6 +282,9 @@ static bool save_is_due(struct replica *replica)
         !keyspace_snapshot_may_begin(replica->keyspace) || skips_are_ahead(replica)) {
         return false;
     }
+    if (save->has_failed && snapshot_receive_is_advancing(replica)) {
+        return false; /* Another try would take the space that the fetched snapshot needs. */
+    }
     /* Each snapshot would write a string again that is arriving in pieces. */
     const bool waits = save->log_bytes - save->saved_log_bytes < 2 * (uint64_t)LIMIT_BULK_BYTES &&
                        calls_are_hiding_string(replica);

@@ -25,6 +25,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
@@ -186,17 +187,20 @@ static bool needs_whole(const struct replica *replica)
         return false;
     }
     return (send->backup.client != 0 && !send->backup.is_held) || send->export_index != 0 ||
-           send->has_failed_member || keyspace_level(replica->keyspace) < LEVEL_STATE_BUNDLES;
+           send->wants_merge || keyspace_level(replica->keyspace) < LEVEL_STATE_BUNDLES;
+}
+
+static bool is_in_use(const struct replica *replica)
+{
+    return !is_useless(replica) && replica->now_ms < replica->send->asked_ms + ASKED_LATELY_MS;
 }
 
 /* Makes a copy of index or later; it takes a snapshot first when the newest one is older. */
 static void make_copy(struct replica *replica, uint64_t index)
 {
     struct snapshot_send *send = replica->send;
-    bool is_in_use = send->phase == COPY_READY && !is_useless(replica) &&
-                     replica->now_ms < send->asked_ms + ASKED_LATELY_MS;
     send->is_awaited = true;
-    if (send->phase == COPY_MAKING || is_in_use || replica->now_ms < send->retry_at_ms) {
+    if (send->phase == COPY_MAKING || is_in_use(replica) || replica->now_ms < send->retry_at_ms) {
         return;
     }
     if (replica->save->index < index || replica->save->index == 0) {
@@ -274,6 +278,7 @@ void replica_on_copy_made(struct replica *replica, enum result result,
     if (result != RESULT_OK) {
         logger_log(LOGGER_WARNING, "the snapshot could not be copied: %s", result_text(result));
         send->phase = COPY_NONE;
+        send->wants_merge &= result != RESULT_FULL; /* A bundle is better than no copy. */
         if (result != RESULT_FULL || !do_without_merge(replica)) {
             copy_failed(replica);
         }
@@ -284,7 +289,7 @@ void replica_on_copy_made(struct replica *replica, enum result result,
                snapshot->index, snapshot->bytes);
     send->snapshot = *snapshot;
     send->phase = COPY_READY;
-    send->has_failed_member = false;
+    send->wants_merge = false;
     forget_asked(send);
     send->asked_ms = replica->now_ms - ASKED_LATELY_MS;
     send->needed_ms = replica->now_ms;
@@ -369,7 +374,7 @@ void snapshot_send_asked(struct replica *replica, uint64_t from,
     if (receiver != NULL) {
         receiver->asked_ms = replica->now_ms;
         if (ask->offset == 0 && begins_again(replica, receiver)) {
-            send->has_failed_member = true;
+            send->wants_merge = true;
             drop_copy(replica);
             send_piece(replica, from, &ask->snapshot, 0, slice_of(NULL, 0));
             return;
@@ -451,12 +456,20 @@ static void serve_receivers(struct replica *replica)
     struct snapshot_send *send = replica->send;
     for (uint32_t i = 0; i < send->receivers_count; i++) {
         struct snapshot_receiver *receiver = &send->receivers[i];
+        if (send->phase != COPY_MAKING && !is_in_use(replica) &&
+            snapshot_space_renews_copy(replica, receiver)) {
+            send->wants_merge = !replica->self_info.is_disk_low;
+            if (send->phase == COPY_READY) {
+                drop_copy(replica);
+            }
+        }
         if (serves(replica, receiver)) {
             send->needed_ms = replica->now_ms;
             offer(replica, receiver);
-        } else if (!receiver->is_away) {
+        } else if (!receiver->is_away && replica->now_ms >= receiver->resume_ms) {
             uint64_t log_index = replica->status.first_index - 1;
-            make_copy(replica, receiver->index > log_index ? receiver->index : log_index);
+            make_copy(replica,
+                      max_u64(max_u64(receiver->index, receiver->renewed_index), log_index));
         }
     }
 }
@@ -487,16 +500,6 @@ static void serve_backup(struct replica *replica)
     if (!backup->is_held) {
         send->needed_ms = replica->now_ms;
     }
-}
-
-void snapshot_send_export(struct replica *replica, uint64_t index)
-{
-    replica->send->export_index = index;
-}
-
-void snapshot_send_export_failed(struct replica *replica)
-{
-    replica->send->has_failed_export = true;
 }
 
 static void serve_export(struct replica *replica)
@@ -575,11 +578,6 @@ uint64_t snapshot_send_bytes_under_way(const struct replica *replica)
 uint64_t snapshot_send_log_needed_from(const struct replica *replica)
 {
     return is_needed(replica) ? replica->send->snapshot.index : UINT64_MAX;
-}
-
-void snapshot_send_deinit(struct replica *replica)
-{
-    buf_deinit(&replica->send->backup.bytes);
 }
 
 const struct peer_snapshot *snapshot_send_copy(const struct replica *replica)

@@ -393,3 +393,14 @@ enum result state_files_remove_stale(struct state_files *files)
     files->stale_count = 0;
     return result == RESULT_OK ? data_dir_sync(files->directory) : result;
 }
+
+enum result state_files_discard(struct state_files *files)
+{
+    state_files_begin_change(files);
+    state_files_start_over(files);
+    files->parts[0].bytes = 0;
+    files->is_damaged = true;
+    state_files_end_change(files);
+    const enum result result = state_files_remove_stale(files);
+    return result == RESULT_OK ? remove_part(files, &files->parts[0]) : result;
+}

@@ -101,4 +101,8 @@ typedef enum result state_files_on_name(const char *name, void *context);
 MUST_CHECK enum result state_files_each(const char *directory, state_files_on_name *on_name,
                                         void *context);
 
+/* Deletes all files, and sets is_damaged. The newest go first, so that a crash leaves an older
+ * state. */
+MUST_CHECK enum result state_files_discard(struct state_files *files);
+
 #endif

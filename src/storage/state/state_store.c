@@ -212,6 +212,11 @@ void state_store_visit(struct state_store *store, bool merges, state_store_visit
                .kind = JOB_VISIT, .merges = merges, .visit = visit, .visit_context = context});
 }
 
+void state_store_discard(struct state_store *store)
+{
+    submit(store, (struct state_job){.kind = JOB_DISCARD});
+}
+
 void state_store_install(struct state_store *store, const char *path)
 {
     submit(store, (struct state_job){.kind = JOB_INSTALL, .path = mem_copy_string(path)});

@@ -92,6 +92,9 @@ typedef void state_store_visitor(const struct state_files *files, void *context)
 void state_store_visit(struct state_store *store, bool merges, state_store_visitor *visit,
                        void *context);
 
+/* Deletes all state files. The store then counts as damaged until state_store_install. */
+void state_store_discard(struct state_store *store);
+
 /* Puts a verified state file in the place of state.db, in the thread, and goes on with it: gives up
  * what was begun, closes, state_file_install, opens. The outcome comes with state_store_completed;
  * a failure before the rename leaves the old file in use. */

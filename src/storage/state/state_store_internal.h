@@ -21,6 +21,7 @@ enum state_job_kind {
     JOB_COMMIT,
     JOB_COPY,
     JOB_VISIT,
+    JOB_DISCARD,
     JOB_INSTALL
 };
 

@@ -310,6 +310,22 @@ void state_jobs_close(struct state_store *store)
     state_files_close(&store->files);
 }
 
+/* The membership keeps the log usable after a restart. The full disk may have prevented its last
+ * update. */
+static void discard(struct state_store *store)
+{
+    give_up(store);
+    store->files.is_damaged = true;
+    state_readers_finish(store);
+    state_tidy_stop(&store->tidy);
+    state_scrub_stop(&store->scrub);
+    if (state_files_discard(&store->files) != RESULT_OK || update_members(store) != RESULT_OK) {
+        storage_fatal("delete the state in", store->directory, "see the previous message",
+                      "check the disk and the kernel's messages (dmesg) before starting again");
+    }
+    publish_space(store);
+}
+
 /* Which of the two states is in use after a failed rename or flush of the directory, only reading
  * it again can tell. */
 static void install(struct state_store *store, const struct state_job *job)
@@ -360,6 +376,9 @@ static void run_job(struct state_store *store, struct state_job *job)
     case JOB_VISIT:
         state_readers_add(store, job);
         return;
+    case JOB_DISCARD:
+        discard(store);
+        break;
     case JOB_INSTALL:
         install(store, job);
         break;
@@ -404,6 +423,7 @@ static bool tidy_some(struct state_store *store)
         return true;
     }
     if (awaits_rewrite(store)) {
+        publish_space(store);
         return false;
     }
     bool goes_on = state_tidy_step(&store->tidy);

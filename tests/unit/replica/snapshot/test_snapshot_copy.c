@@ -295,3 +295,17 @@ UNIT_TEST(replica_snapshot_copy, a_copy_from_before_the_start_is_kept_only_with_
     CU_ASSERT_EQUAL(lone_take_orders(REPLICA_ORDER_COPY_DROP), 0);
     lone_close();
 }
+
+UNIT_TEST(replica_snapshot_copy, a_full_leader_withdraws_a_copy_that_a_full_member_does_not_fetch)
+{
+    open_with_copy();
+    lone_receive_info(2, (struct peer_node_info){.is_disk_low = true});
+    replica_set_disk_state(lone, REPLICA_DISK_LOW);
+    CU_ASSERT_EQUAL(offers_after(7999), 1);
+    CU_ASSERT_EQUAL(orders_after(1, REPLICA_ORDER_COPY_DROP), 1);
+    lone_pass(19999);
+    want(2);
+    CU_ASSERT_EQUAL(orders_after(0, REPLICA_ORDER_COPY_MAKE), 0);
+    CU_ASSERT_EQUAL(orders_after(1, REPLICA_ORDER_COPY_MAKE), 1);
+    lone_close();
+}

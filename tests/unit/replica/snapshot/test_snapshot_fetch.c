@@ -193,3 +193,47 @@ UNIT_TEST(replica_snapshot_fetch, more_pieces_are_requested_from_a_distant_sourc
         lone_close();
     }
 }
+
+static uint32_t count_discards(struct peer_node_info third)
+{
+    lone_receive_info(2, (struct peer_node_info){.state_index = INDEX});
+    lone_receive_info(3, third);
+    snapshot_receive_offer(lone, 2, &snapshot);
+    return lone_take_orders(REPLICA_ORDER_STATE_DISCARD);
+}
+
+UNIT_TEST(replica_snapshot_fetch, state_files_make_way_only_while_a_majority_can_replace_them)
+{
+    enum { NEEDED = BYTES + (2 << 20) };
+    const struct peer_node_info sound = {.state_index = INDEX};
+    lone_open(3);
+    lone_follow(2);
+    snapshot_space_note_disk(lone, 100, NEEDED - 100);
+    lone_receive_info(2, sound);
+    for (uint32_t i = 0; i < 2; i++) {
+        CU_ASSERT_TRUE(takes(2, snapshot));
+        lone->receive->phase = RECEIVE_VERIFYING;
+        replica_on_received_verified(lone, RESULT_FULL, NULL);
+    }
+    CU_ASSERT_FALSE(takes(2, snapshot));
+    CU_ASSERT_EQUAL(snapshot_space_missing_bytes(lone), NEEDED - 100);
+    lone_pass(2000);
+    CU_ASSERT_EQUAL(count_discards(sound), 0);
+    replica_set_disk_state(lone, REPLICA_DISK_LOW);
+    lone_pass(1999);
+    CU_ASSERT_EQUAL(count_discards(sound), 0);
+    lone_pass(1);
+    CU_ASSERT_EQUAL(count_discards((struct peer_node_info){.state_index = 0}), 0);
+    CU_ASSERT_EQUAL(
+        count_discards((struct peer_node_info){.state_index = INDEX, .is_disk_low = true}), 0);
+    snapshot_space_note_disk(lone, 93, NEEDED - 100);
+    CU_ASSERT_EQUAL(count_discards(sound), 0);
+    CU_ASSERT_EQUAL(snapshot_space_missing_bytes(lone), 7);
+    snapshot_space_note_disk(lone, 100, NEEDED - 100);
+    CU_ASSERT_EQUAL(count_discards(sound), 1);
+    CU_ASSERT_TRUE(lone->is_state_missing);
+    CU_ASSERT_FALSE(takes(2, snapshot));
+    snapshot_space_note_disk(lone, NEEDED, 0);
+    CU_ASSERT_TRUE(takes(2, snapshot));
+    lone_close();
+}
