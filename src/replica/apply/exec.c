@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/level.h"
+#include "base/min_max.h"
 #include "base/prng.h"
 #include "command/acl/acl_users.h"
 #include "command/command_support.h"
@@ -11,6 +12,7 @@
 #include "command/command_values.h"
 #include "command/meter.h"
 #include "command/search/ft_define.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "replica/apply/exec_values.h"
 #include "replica/apply/exec_weight.h"
 #include "replica/apply/metering.h"
@@ -53,6 +55,7 @@ bool exec_may_wait(const struct replica *replica, const struct command *command)
 /* A dry run changes these copies of the state that the journal does not cover. */
 struct dry_run {
     struct replica *replica;
+    exec_filter *selects; /* NULL: all commands */
     struct meter writes;
     struct meter reads;
     struct prng prng;
@@ -113,14 +116,15 @@ static const char *dry_run_part(struct dry_run *dry, const struct applied_comman
     const struct command *command = exec_values_find_command(replica->keyspace, arguments);
     struct applied_command part = run_make_part(whole, command, arguments, &dry->writes);
     struct command_context *run = &part.run;
-    if (command == NULL || is_skipped(replica, run)) {
+    run->keyspace = replica->keyspace;
+    if (command == NULL || is_skipped(replica, run) || replica->work->is_ending ||
+        (dry->selects != NULL && !dry->selects(run))) {
         return NULL;
     }
     struct reply reply = {
         .out = &dry->reply, .protocol = REPLY_RESP2, .bytes_max = REPLY_BYTES_MAX};
     buf_clear(&dry->reply);
     run->reply = &reply;
-    run->keyspace = replica->keyspace;
     const bool is_read = command->class == COMMAND_CLASS_READ && !command_runs_script(command);
     if (is_read) {
         (void)prng_next(&dry->prng);
@@ -146,11 +150,13 @@ static const char *dry_run_part(struct dry_run *dry, const struct applied_comman
     return run_unseen(dry, &part);
 }
 
-/* Returns the error for the transaction, or NULL, and adds its work to *steps. */
-static const char *dry_run(struct replica *replica, const struct applied_command *whole,
-                           struct slice commands, const struct prng *prng, uint64_t *steps)
+static struct exec_trial dry_run(struct replica *replica, const struct applied_command *whole,
+                                 struct slice commands, const struct prng *prng,
+                                 exec_filter *selects)
 {
+    const uint64_t data_bytes = keyspace_data_bytes(replica->keyspace);
     struct dry_run dry = {.replica = replica,
+                          .selects = selects,
                           .prng = *prng,
                           .clock = replica->script_clock,
                           .has_user = whole->run.user != NULL};
@@ -167,6 +173,7 @@ static const char *dry_run(struct replica *replica, const struct applied_command
            batch_get_command(&reader, &arguments) == RESULT_OK) {
         error = dry_run_part(&dry, whole, &arguments);
     }
+    const uint64_t added_bytes = minus_u64(keyspace_data_bytes(replica->keyspace), data_bytes);
     command_undo_revert_with_pauses(&undo, &dry.writes);
     if (trace != NULL) {
         buf_truncate(trace, trace_size);
@@ -174,12 +181,13 @@ static const char *dry_run(struct replica *replica, const struct applied_command
     command_arguments_deinit(&arguments);
     acl_users_deinit(&dry.users);
     buf_deinit(&dry.reply);
-    *steps += dry.writes.steps + dry.reads.steps;
     /* A node that is stopping has cut the run short, and must not report that as a refusal. */
-    return replica->work->is_ending ? NULL : error;
+    return (struct exec_trial){.error = replica->work->is_ending ? NULL : error,
+                               .steps = dry.writes.steps + dry.reads.steps,
+                               .added_bytes = added_bytes};
 }
 
-const char *exec_dry_run_share(struct replica *replica, struct slice commands)
+struct exec_trial exec_dry_run(struct replica *replica, struct slice commands, exec_filter *selects)
 {
     const struct audience *audience = &replica->audience;
     const struct applied_command whole = {
@@ -188,19 +196,24 @@ const char *exec_dry_run_share(struct replica *replica, struct slice commands)
         .is_call = true};
     struct prng prng;
     prng_init(&prng, whole.index);
+    const struct exec_trial trial = dry_run(replica, &whole, commands, &prng, selects);
+    audience->end_changes(audience->context);
+    metering_note_steps(replica, trial.steps);
+    return trial;
+}
+
+const char *exec_dry_run_share(struct replica *replica, struct slice commands)
+{
     struct command_arguments arguments = {0};
     struct bytes_reader reader = bytes_reader_of(commands);
     const char *error = NULL;
-    uint64_t steps = 0;
     while (error == NULL && bytes_left(&reader) > 0 &&
            batch_get_command(&reader, &arguments) == RESULT_OK) {
         if (exec_is_entry(&arguments)) {
-            error = dry_run(replica, &whole, arguments.slices[2], &prng, &steps);
+            error = exec_dry_run(replica, arguments.slices[2], NULL).error;
         }
     }
-    audience->end_changes(audience->context);
     command_arguments_deinit(&arguments);
-    metering_note_steps(replica, steps);
     return error;
 }
 
@@ -282,12 +295,12 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
     struct reply *reply = whole->run.reply;
     const struct exec_values values =
         whole->run.meter == NULL ? (struct exec_values){0} : weigh(replica, commands);
-    uint64_t dry_steps = 0;
-    const char *refusal =
-        values.needs_dry_run ? dry_run(replica, whole, commands, prng, &dry_steps) : NULL;
-    if (refusal != NULL) {
-        command_charge(&whole->run, dry_steps);
-        refuse(reply, refusal);
+    const struct exec_trial trial = values.needs_dry_run
+                                        ? dry_run(replica, whole, commands, prng, NULL)
+                                        : (struct exec_trial){0};
+    if (trial.error != NULL) {
+        command_charge(&whole->run, trial.steps);
+        refuse(reply, trial.error);
         return;
     }
     /* Where the reply may be kept, every node has to make as much of it. */
@@ -312,5 +325,5 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
         }
     }
     run_commands(replica, whole, prng, read_meter, may_be_refused);
-    command_charge(&whole->run, dry_steps); /* last, so that the commands had their whole budget */
+    command_charge(&whole->run, trial.steps); /* last, so that the commands have the full budget */
 }

@@ -7,15 +7,13 @@
 #include "command/command_modules.h"
 #include "command/command_slots.h"
 #include "command/command_support.h"
-#include "command/command_undo.h"
-#include "command/meter.h"
 #include "command/search/ft_define.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_limits.h"
+#include "replica/apply/exec.h"
 #include "replica/apply/exec_entry.h"
+#include "replica/apply/exec_values.h"
 #include "replica/apply/metering.h"
-#include "replica/apply/run.h"
-#include "replica/apply/work.h"
 #include "replica/call/calls_internal.h"
 #include "replica/quarantine/quarantine.h"
 
@@ -39,7 +37,6 @@ enum {
     UNDEDUCTED_BYTES = 128 * 1024,
     /* Any transaction may add this much, whatever its room. */
     UNRESERVED_BYTES = 16 * 1024,
-    UNREAD_BYTES_MAX = 4096, /* of a reply in a trial */
 };
 
 static bool has_limits(const struct lock *lock)
@@ -76,64 +73,12 @@ bool lock_limits_must_measure(const struct command *command)
             (command->across == ACROSS_LEND || command_module(command) != NULL));
 }
 
-/* Returns the next write to keys that it names itself, or NULL at the end of the share. */
-static const struct command *next_write(struct keyspace *keyspace, struct bytes_reader *share,
-                                        struct command_arguments *arguments)
+static bool writes_own_keys(const struct command_context *context)
 {
-    while (bytes_left(share) > 0 && batch_get_command(share, arguments) == RESULT_OK) {
-        const struct command *command = command_lookup_words(arguments->slices, arguments->count);
-        if (exec_is_entry(arguments)) {
-            *share = bytes_reader_of(arguments->slices[2]);
-        } else if (command != NULL && command->class == COMMAND_CLASS_WRITE &&
-                   command->handler != NULL && command_level(command) <= keyspace_level(keyspace) &&
-                   command_accepts_count(command, arguments->count) && command_has_keys(command) &&
-                   !command_uses_other_keys(command) && !ft_changes_catalog(command)) {
-            return command;
-        }
-    }
-    return NULL;
-}
-
-/* Runs the writes of a share, undoes them, and returns the bytes that they had added. */
-static uint64_t try_writes(struct replica *replica, struct slice share,
-                           struct command_arguments *arguments)
-{
-    struct keyspace *keyspace = replica->keyspace;
-    const struct audience *audience = &replica->audience;
-    const uint64_t data_bytes = keyspace_data_bytes(keyspace);
-    struct bytes_reader reader = bytes_reader_of(share);
-    struct buf unread = {0};
-    struct undo_section trial;
-    struct meter meter;
-    struct prng prng;
-    prng_init(&prng, replica->applied_index);
-    meter_allow_for_size(metering_begin(replica, &meter), share.size);
-    command_undo_begin(&trial, keyspace, audience->begin_changes(audience->context));
-    for (const struct command *command;
-         !replica->work->is_ending &&
-         (command = next_write(keyspace, &reader, arguments)) != NULL;) {
-        struct reply reply = {
-            .out = &unread, .protocol = REPLY_RESP2, .bytes_max = UNREAD_BYTES_MAX};
-        struct applied_command part = {.run = run_context(command, arguments, &meter, &reply),
-                                       .index = replica->applied_index + 1,
-                                       .is_part = true,
-                                       .is_call = true};
-        part.run.keyspace = keyspace;
-        if (!command_slots_find_unserved(&part.run, &(uint32_t){0})) {
-            run_begin(replica, &part, &prng);
-            part.run.user = NULL; /* The origin has checked the permissions. */
-            keyspace_set_cause(keyspace, (uint16_t)command->id);
-            command_run(&part.run);
-            run_end(replica, &part);
-        }
-        buf_clear(&unread);
-    }
-    const uint64_t added_bytes = minus_u64(keyspace_data_bytes(keyspace), data_bytes);
-    command_undo_revert_with_pauses(&trial, &meter);
-    audience->end_changes(audience->context);
-    metering_note_steps(replica, meter.steps);
-    buf_deinit(&unread);
-    return added_bytes;
+    const struct command *command = context->command;
+    return command->class == COMMAND_CLASS_WRITE && command_has_keys(command) &&
+           !command_uses_other_keys(command) && !ft_changes_catalog(command) &&
+           !command_slots_find_unserved(context, &(uint32_t){0});
 }
 
 /* The share is one EXEC, or plain commands. */
@@ -141,13 +86,19 @@ static uint64_t find_growth(struct replica *replica, struct slice share)
 {
     struct command_arguments arguments = {0};
     struct bytes_reader reader = bytes_reader_of(share);
-    const struct command *command;
-    do {
-        command = next_write(replica->keyspace, &reader, &arguments);
-    } while (command != NULL && !lock_limits_must_measure(command));
-    const uint64_t bytes = command == NULL ? 0 : try_writes(replica, share, &arguments);
+    bool must_measure = false;
+    while (!must_measure && bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &arguments) == RESULT_OK) {
+        if (exec_is_entry(&arguments)) {
+            share = arguments.slices[2];
+            reader = bytes_reader_of(share);
+            continue;
+        }
+        const struct command *command = exec_values_find_command(replica->keyspace, &arguments);
+        must_measure = command != NULL && lock_limits_must_measure(command);
+    }
     command_arguments_deinit(&arguments);
-    return bytes;
+    return must_measure ? exec_dry_run(replica, share, writes_own_keys).added_bytes : 0;
 }
 
 /* ---- Deciding ---- */
