@@ -339,6 +339,28 @@ def test_deletions_bring_back_a_follower_with_a_full_disk(build, was_down):
 
 
 @pytest.mark.long
+@pytest.mark.one_topology(1, "the shards do not matter to a follower")
+@pytest.mark.parametrize("free_megabytes", [0, 7])
+def test_deletions_bring_back_a_full_follower_within_reach_of_the_log(build, free_megabytes):
+    cluster, kind = Cluster(build, 1, 3, [*SMALL, "--disk-reserve=0"]), KINDS["medium"]
+    follower = cluster.nodes[2]
+    disk = Disk(follower, 300)
+    with cluster:
+        store(cluster.leader(), kind, range(9000))
+        follower.ask("DBSIZE")
+        follower.ask("SAVE")
+        disk.fill(7 * MB)
+        eventually("another node leads", lambda: is_low(follower) and cluster.leader() is not follower)
+        follower.restart()  # This frees the spare log files.
+        disk.fill(free_megabytes * MB)
+        store(cluster.leader(), kind, range(9000, 9700))
+        cluster.leader().ask("DEL", *range(7500))
+        await_writes(cluster)
+        eventually("the follower takes writes", lambda: follower.ask("SET", "x", 1))
+        assert_values(follower, kind, range(7500, 9700), 0)
+
+
+@pytest.mark.long
 @pytest.mark.one_topology(1, "each node reads its own files")
 @pytest.mark.parametrize(("name", "options"), [("medium", SMALL + COLD), ("large-hashes", SMALL)])
 def test_version_0_5_reads_and_merges_pruned_files(build, tmp_path, name, options):

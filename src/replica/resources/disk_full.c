@@ -52,13 +52,13 @@ static bool has_stopped(const struct replica *replica, const char *code,
     if (!cold_limit_awaits_space(replica) && snapshot_space_missing_bytes(replica) == 0) {
         return false;
     }
-    (void)snprintf(text, DISK_REFUSAL_BYTES,
-                   "%s the disk of this node, %s, has no space for a snapshot, so the node has "
-                   "stopped applying writes; nothing was done: add %llu MB there, or delete keys "
-                   "through another node",
-                   code, replica_node_name(replica, replica->self),
-                   (unsigned long long)(disk_full_missing_bytes(replica) + MEGABYTE - 1) /
-                       MEGABYTE);
+    (void)snprintf(
+        text, DISK_REFUSAL_BYTES,
+        "%s the disk of this node, %s, has no space for a snapshot, so the node has "
+        "stopped applying writes. The command was not run; add %llu MB there, or delete keys "
+        "through another node",
+        code, replica_node_name(replica, replica->self),
+        (unsigned long long)(disk_full_missing_bytes(replica) + MEGABYTE - 1) / MEGABYTE);
     return true;
 }
 
@@ -156,7 +156,7 @@ void replica_set_disk_state(struct replica *replica, enum replica_disk_state sta
         return;
     }
     replica->self_info.is_disk_low = is_low;
-    replica->receive->space.low_since_ms = replica->now_ms;
+    replica->receive->space.low_since_us = replica_monotonic_us(replica);
     replica->hand_over_at_ms = replica->now_ms;
     replica->role_changed = true; /* what /status says */
     logger_log(is_low ? LOGGER_WARNING : LOGGER_NOTICE, "%s",

@@ -30,7 +30,6 @@
 #include "base/logger.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
-#include "replica/resources/cold_limit.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/round_trips.h"
 
@@ -98,23 +97,17 @@ bool snapshot_receive_is_wanted(const struct replica *replica)
     return replica->receive->wanted_index > replica->applied_index;
 }
 
-/* A follower that cannot save its values reaches later deletions only through a snapshot. */
-static bool is_stopped_by_disk(const struct replica *replica)
-{
-    return cold_limit_awaits_space(replica) && replica->status.role != RAFT_LEADER;
-}
-
 static bool asks_for_snapshot(const struct replica *replica)
 {
     return replica->is_state_missing || snapshot_receive_is_wanted(replica) ||
-           is_stopped_by_disk(replica);
+           snapshot_space_has_stopped(replica);
 }
 
 /* The state on disk must not go back behind what the node had before it dropped its data. */
 static uint64_t least_index(const struct replica *replica)
 {
-    uint64_t index =
-        is_stopped_by_disk(replica) ? replica->applied_index + 1 : replica->receive->dropped_index;
+    uint64_t index = snapshot_space_has_stopped(replica) ? replica->applied_index + 1
+                                                         : replica->receive->dropped_index;
     return index > replica->receive->wanted_index ? index : replica->receive->wanted_index;
 }
 
@@ -393,6 +386,7 @@ void snapshot_receive_turn(struct replica *replica)
 {
     struct snapshot_receive *receive = replica->receive;
     report_progress(replica);
+    snapshot_space_turn(replica);
     if (asks_for_snapshot(replica)) {
         say_state_is_missing(replica);
     }

@@ -15,8 +15,8 @@ enum {
     /* A file system that compresses may hold more than it reports as free. A follower therefore
      * tries the leader's files, and then the merged copy, before it trusts the measurement. */
     OVERRUNS_MAX = 2,
-    LOG_COPIES = 2, /* a large write stays in the WAL after its checkpoint */
-    MESSAGE_DELAY_MS = 2000,
+    LOG_COPIES = 2,       /* a large write stays in the WAL after its checkpoint */
+    STUCK_MS = 10 * 1000, /* the reserve and pruning get this long to free space */
     UNUSED_MS = 10 * 1000,
     WITHDRAWN_MS = 20 * 1000,
     SHRUNK_DIVISOR = 32, /* a new merge is worthwhile once 1/32 of the data is gone */
@@ -28,8 +28,9 @@ void snapshot_space_note_disk(struct replica *replica, uint64_t free_bytes, uint
     replica->receive->space.files_bytes = files_bytes;
 }
 
-/* Counts only the reports that have arrived since since_ms. */
-static bool majority_has_state(const struct replica *replica, uint64_t since_ms)
+/* Counts only the reports that echo a message which this node sent at since_us or later. An echo of
+ * a future time is from before this machine restarted. */
+static bool majority_has_state(const struct replica *replica, uint64_t since_us)
 {
     const struct raft_configuration *configuration = replica_configuration(replica);
     const uint64_t index = max_u64(replica->status.first_index - 1, 1);
@@ -41,19 +42,18 @@ static bool majority_has_state(const struct replica *replica, uint64_t since_ms)
         voters += member->role == RAFT_VOTER;
         holders += member->role == RAFT_VOTER && member->id != replica->self && info != NULL &&
                    !info->is_disk_low && info->state_index >= index &&
-                   replica_is_heard(replica, member->id) &&
-                   replica->now_ms - replica_silent_ms(replica, member->id) >= since_ms;
+                   replica_is_heard(replica, member->id) && info->echo.echoed_us >= since_us &&
+                   info->echo.echoed_us <= replica_monotonic_us(replica);
     }
     return holders > voters / 2;
 }
 
-/* Two followers must not rely on each other. Each first announces its low disk, and then waits for
- * reports that were sent after that. */
+/* Two followers must not both delete their files, each counting on the other's state. Each first
+ * announces its low disk, and counts only reports that were sent after that. */
 static void discard_files(struct replica *replica)
 {
     struct snapshot_space *space = &replica->receive->space;
-    if (!replica->self_info.is_disk_low ||
-        !majority_has_state(replica, space->low_since_ms + MESSAGE_DELAY_MS) ||
+    if (!replica->self_info.is_disk_low || !majority_has_state(replica, space->low_since_us) ||
         !snapshot_install_drop_data(replica, "disk space")) {
         return;
     }
@@ -77,6 +77,39 @@ static uint64_t unwritten_log_bytes(const struct replica *replica)
     return LOG_COPIES * bytes;
 }
 
+static bool is_stuck(const struct replica *replica)
+{
+    return (replica->health.is_disk_full || replica->save->has_failed) &&
+           replica->self_info.is_disk_low && replica->status.role == RAFT_FOLLOWER &&
+           !replica->is_state_missing &&
+           replica->now_ms >= replica->receive->space.low_since_us / 1000 + STUCK_MS;
+}
+
+bool snapshot_space_has_stopped(const struct replica *replica)
+{
+    if (replica->health.is_disk_full && is_stuck(replica)) {
+        const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
+        if (leader != NULL && leader->state_index > replica->status.last_index) {
+            return true;
+        }
+    }
+    return cold_limit_awaits_space(replica) && replica->status.role != RAFT_LEADER;
+}
+
+/* Deleting the files interrupts reads, so the estimate of the snapshot is generous. */
+void snapshot_space_turn(struct replica *replica)
+{
+    const struct snapshot_space *space = &replica->receive->space;
+    if (!is_stuck(replica) || snapshot_space_has_stopped(replica) ||
+        replica->receive->phase != RECEIVE_NONE || replica->applied_index < replica->commit_index) {
+        return;
+    }
+    const uint64_t bytes = keyspace_data_bytes(replica->keyspace) / 2 * 3 + MARGIN_BYTES;
+    if (bytes < space->files_bytes && bytes + unwritten_log_bytes(replica) < space->files_bytes) {
+        discard_files(replica);
+    }
+}
+
 bool snapshot_space_holds_appends(const struct replica *replica)
 {
     if (replica->is_state_missing) {
@@ -97,7 +130,7 @@ bool snapshot_space_accepts(struct replica *replica, uint64_t from,
     const struct peer_node_info *sender = replica_peer_info(replica, from);
     /* Version 0.5.0 makes a new copy only after a transfer has failed. */
     const bool may_try =
-        !cold_limit_awaits_space(replica) &&
+        !snapshot_space_has_stopped(replica) &&
         (space->overruns < OVERRUNS_MAX || sender == NULL || sender->state_index == 0);
     if (needed_bytes <= free_bytes || may_try) {
         space->declined_index = 0;

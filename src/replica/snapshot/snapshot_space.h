@@ -22,7 +22,7 @@ struct snapshot_receiver;
 struct snapshot_space {
     uint64_t free_bytes;
     uint64_t files_bytes;    /* of the state files; 0: they may not be deleted */
-    uint64_t low_since_ms;   /* when this node announced that its disk is low */
+    uint64_t low_since_us;   /* when this node announced that its disk is low */
     uint64_t declined_index; /* of the last offer, if it did not fit; else 0 */
     uint64_t needed_bytes;   /* for that offer */
     uint32_t overruns;       /* transfers that have run out of space since the last install */
@@ -35,6 +35,14 @@ void snapshot_space_note_disk(struct replica *replica, uint64_t free_bytes, uint
  * deletion of its state files, so that the repeated offer will fit. */
 bool snapshot_space_accepts(struct replica *replica, uint64_t from,
                             const struct peer_snapshot *snapshot);
+
+/* Whether a follower has no space to store or to apply further entries, and therefore reaches later
+ * deletions only through a snapshot. */
+bool snapshot_space_has_stopped(const struct replica *replica);
+
+/* Deletes the state files of an up-to-date follower that can write nothing, once its data is much
+ * smaller than they are. */
+void snapshot_space_turn(struct replica *replica);
 
 /* Whether a follower ignores new entries, because they would take the snapshot's space. */
 bool snapshot_space_holds_appends(const struct replica *replica);

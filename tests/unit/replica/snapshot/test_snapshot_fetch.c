@@ -196,7 +196,9 @@ UNIT_TEST(replica_snapshot_fetch, more_pieces_are_requested_from_a_distant_sourc
 
 static uint32_t count_discards(struct peer_node_info third)
 {
-    lone_receive_info(2, (struct peer_node_info){.state_index = INDEX});
+    const struct peer_echo fresh = {.echoed_us = replica_monotonic_us(lone)};
+    third.echo = third.echo.echoed_us == 0 ? fresh : third.echo;
+    lone_receive_info(2, (struct peer_node_info){.state_index = INDEX, .echo = fresh});
     lone_receive_info(3, third);
     snapshot_receive_offer(lone, 2, &snapshot);
     return lone_take_orders(REPLICA_ORDER_STATE_DISCARD);
@@ -220,9 +222,10 @@ UNIT_TEST(replica_snapshot_fetch, state_files_make_way_only_while_a_majority_can
     lone_pass(2000);
     CU_ASSERT_EQUAL(count_discards(sound), 0);
     replica_set_disk_state(lone, REPLICA_DISK_LOW);
-    lone_pass(1999);
-    CU_ASSERT_EQUAL(count_discards(sound), 0);
-    lone_pass(1);
+    struct peer_node_info delayed = sound;
+    delayed.echo.echoed_us = replica_monotonic_us(lone) - 1;
+    lone_pass(3000);
+    CU_ASSERT_EQUAL(count_discards(delayed), 0);
     CU_ASSERT_EQUAL(count_discards((struct peer_node_info){.state_index = 0}), 0);
     CU_ASSERT_EQUAL(
         count_discards((struct peer_node_info){.state_index = INDEX, .is_disk_low = true}), 0);
