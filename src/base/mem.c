@@ -132,7 +132,8 @@ void *mem_extend(void *memory, size_t size, size_t new_size)
     return mapped;
 }
 
-/* The first request exceeds what such a heap keeps free at its end, so it gets a mapping. */
+/* REQUEST_BYTES exceeds a small node's M_TRIM_THRESHOLD, so the top of the heap cannot supply it
+ * and malloc uses mmap. realloc then resizes that mapping. */
 void *mem_alloc_returnable(size_t size)
 {
     enum { SMALL_BYTES_MAX = 32 * 1024, REQUEST_BYTES = MAPPED_BYTES_MIN / 4 * 5 };

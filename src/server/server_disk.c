@@ -84,8 +84,8 @@ static void tell(const struct server *server)
                (unsigned long long)(server->config->disk_free_bytes_min >> 20));
 }
 
-/* The one place that decides whether the disk is low: by disk-free-min, or because a snapshot that
- * the node cannot do without does not fit. */
+/* Reports the disk's space to the replica. Also marks the disk as low, regardless of disk-free-min,
+ * if a snapshot that the node needs in order to continue does not fit. */
 static void add_needs_of_snapshots(struct server *server)
 {
     struct disk_space *disk = &server->disk_space;

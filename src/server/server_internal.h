@@ -237,7 +237,7 @@ void server_disk_watch_room(struct server *server);
 /* Once a turn, because heavy writes can fill a disk between two ticks. */
 void server_disk_watch_growth(struct server *server);
 void server_disk_watch_speed(struct server *server);
-/* Keeps up what detects damage: flushes log-end, and lets the scrub run while there is a state. */
+/* Flushes the file log-end, and enables the scrub unless the node's state is missing. */
 void server_disk_guard_files(struct server *server);
 
 /* server_founding.c: whether a node without data bootstraps a cluster with its peers, or joins

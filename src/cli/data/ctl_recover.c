@@ -78,7 +78,7 @@ static void put_loss(const struct ctl_data *data, struct buf *out)
     if (index == 0) {
         buf_append_format(out,
                           "This directory has no data. If its node was damaged, the data is in "
-                          "its folder damaged-TIME.\n");
+                          "the subdirectory damaged-TIME.\n");
     }
     if (index > committed) {
         buf_append_format(out,
@@ -273,8 +273,8 @@ const struct ctl_command ctl_command_recover = {
             "transaction across shards, the other shards keep their parts of it.\n\n"
             "  -y, --yes    do not ask for confirmation\n"
             "  -f, --force  recover even if the node is already the only voter, or its data\n"
-            "               is marked as diverged from the majority's. Of a damaged log, keep\n"
-            "               the entries before the damage\n",
+            "               is marked as diverged from the majority's. If the Raft log is\n"
+            "               damaged, keep the entries before the damage\n",
     .exits = "0 success; 1 not confirmed, nothing to recover, or DIR is damaged\n"
              "(the message names the row), and nothing was changed; 2 invalid command line;\n"
              "3 a node is running on DIR; 4 a file cannot be read or written.",

@@ -100,7 +100,7 @@ When all machines are installed, run:
 
     quorumctl rebalance --wait-for-shards $SHARDS_COUNT && quorumctl import $kept/keys.rdb
 
-If the node does not start, 'journalctl -u $1' names the cause. If it needs a password, export REDISCLI_AUTH for the first step.
+If the node does not start, 'journalctl -u $1' names the cause. If the node needs a password, export REDISCLI_AUTH for the first step.
 If you do not need the data, leave out the lines with quorumctl. See docs/production.md."
 }
 

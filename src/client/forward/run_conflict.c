@@ -30,7 +30,8 @@ static void follow_direct(const struct run *run, struct forward_tries *tries)
     if (has_met_shared(run) && !run->may_share) {
         tries->must_queue = true;
     } else if (has_met_shared(run) && run->needs_own_home) {
-        /* It cannot join that lock, but shares the next one with the others that are waiting. */
+        /* The run cannot join the lock that it met. It queues for a new shared lock, together with
+         * the other waiting runs. */
         tries->must_queue = tries->must_share = true;
     } else if (has_met_shared(run) && (run->reported.met.bits & CALL_MET_JOINERS) == 0 &&
                adopt_home(run, tries)) {

@@ -299,9 +299,10 @@ static uint32_t choose_home(const struct run *run, const struct forward_item *it
 }
 
 /* No lock protects users, functions, options or indexes, so they can change between a commit and
- * its FINISH. Commands that use them therefore run in the commit, which makes shard 0 the home. A
- * number stays with the first key, where every version looks for it. The lock on that key holds up
- * a resent transaction until the FINISH has stored the number. */
+ * its FINISH. Commands that use them therefore run in the commit, which makes shard 0 the home. The
+ * first key's shard still stores the number of a numbered write, because nodes of every version
+ * look there. The lock on that key blocks a resent transaction until FINISH has stored the
+ * number. */
 static void move_home_to_first(struct run *run, struct survey *survey)
 {
     if (run->has_number && survey->home != SHARD_FIRST) {

@@ -100,7 +100,8 @@ static void choose_form(struct run *run, const struct cut *cut)
     if (run->may_share &&
         (tries->must_share || (is_spread && (!run->is_read || tries->must_queue)))) {
         run->form = RUN_SHARED;
-        /* In a participant, a restore might stop at another command than the cluster. */
+        /* Only the home may stop a share of writes early. In a participant, a restore might stop at
+         * a different command than the cluster did. */
         run->may_stop &= run->is_read || run->needs_own_home;
     }
 }

@@ -4,8 +4,9 @@
  * of a large result only while it has spare room. Otherwise it keeps keys, and loads their rows
  * page by page (cursor_pages.h).
  *
- * Cursors use free memory, and give way when anything else needs it. Any allocation may therefore
- * free the rows of a cursor, or drop it, unless cursors_use has returned that cursor last.
+ * Cursors use free memory, and are evicted when anything else needs it. Any allocation in the
+ * event loop may therefore free the rows of a cursor, or drop the cursor. Only the cursor that
+ * cursors_use returned last is exempt, until cursors_end_use.
  */
 #ifndef QUORUM_COMMAND_SEARCH_CURSORS_H
 #define QUORUM_COMMAND_SEARCH_CURSORS_H

@@ -309,7 +309,8 @@ static uint64_t find_bytes_max(const struct search_job *job)
     if (!job->is_optional && held <= LARGE_JOB_BYTES) {
         return room;
     }
-    /* An optional round takes nothing from cursors. Another query fails rather than ends one. */
+    /* An optional round takes no memory from cursors. Any other query may take the memory of rows
+     * that can be loaded again, but fails if it would need a cursor to be dropped. */
     const struct cursors *cursors = search_node_cursors(node);
     const uint64_t more =
         min_u64(cursors_free_bytes(cursors), INT64_MAX) +

@@ -62,7 +62,7 @@ static struct cursor *find_cursor(struct command_context *context)
     if (cursor == NULL) {
         reply_error_format(context->reply,
                            "Cursor not found, id: %" PRIu64
-                           ". It has ended, expired or lost its memory, or belongs "
+                           ". It has ended, expired or been evicted, or belongs "
                            "to another node, index or user; run FT.AGGREGATE again",
                            id);
     }

@@ -131,7 +131,7 @@ static void ask_to_begin(struct http_request *request, const char *step)
     http_command_serve(request);
 }
 
-/* Whatever it was answered: a node that is cut off gives what it has. */
+/* The backup begins even if the read failed, so a partitioned node sends the data that it has. */
 static void on_read(struct http_request *request, const struct reply_element *reply)
 {
     (void)reply;

@@ -76,8 +76,8 @@ static bool is_skipped(const struct replica *replica, const struct command_conte
             !ft_drop_deletes(command, run->arguments, run->arguments_count));
 }
 
-/* The part poses as one of a call, which this node neither counts nor shows to monitors. SCRIPT
- * KILL can still stop it. */
+/* Runs one command of a dry run as if a call had sent it. The command appears neither in this
+ * node's statistics nor in MONITOR. SCRIPT KILL can still stop it. */
 static const char *run_unseen(struct dry_run *dry, struct applied_command *part)
 {
     struct replica *replica = dry->replica;

@@ -144,7 +144,8 @@ static inline __attribute__((always_inline)) void run_handler(struct replica *re
     ASSERT(buf_size(run->reply->out) > before); /* every data command replies */
 }
 
-/* A node puts back what it has popped for a client that left, even on a full disk. */
+/* A node's own writes that add data may change values even on a full disk. The node uses them to
+ * push back elements that it popped for a client that has disconnected. */
 static void exempt_own_write(const struct replica *replica, const struct command_context *run)
 {
     if (run->meter != NULL && run->meter->keeps_values && run_find_user(replica) == NULL &&

@@ -35,8 +35,8 @@ struct slice lock_limits_attach(struct replica *replica, const struct call_entry
 /* 0 until the lock is granted. */
 uint64_t lock_limits_reserved_bytes(const struct lock *lock);
 
-/* Raises the reservation of the lock that is entered. If it returns true, the reservation has
- * changed, and the caller stores the lock. */
+/* Raises the lock's reserved memory to bytes, unless that amount is small. Call it after
+ * locks_enter. If it returns true, the reservation has changed, and the caller stores the lock. */
 bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t bytes);
 
 /* Sets the limits of a lock that was just granted. This may pause. The caller stores the lock. */

@@ -17,10 +17,10 @@ enum { DISK_REFUSAL_BYTES = 512 };
 bool disk_full_refuses(const struct replica *replica, uint32_t flags,
                        char text[DISK_REFUSAL_BYTES]);
 
-/* Below LEVEL_WHOLE_TRANSACTIONS, applying an entry ignores the rule of the disk
- * (command/command_values.h). These check it beforehand, for one command or for those of a batch.
- * An empty batch stands for unknown writes. Those and scripts may only be deleting keys, so they
- * are refused only once unsaved values have used up their memory. */
+/* Below LEVEL_WHOLE_TRANSACTIONS, applying an entry ignores the disk rule of
+ * command/command_values.h. These functions check it beforehand, for one command or a batch. An
+ * empty batch stands for unknown writes. Unknown writes and scripts might do nothing but delete
+ * keys, so they are refused only once unsaved values exceed their memory limit. */
 bool disk_full_refuses_change(const struct replica *replica, uint32_t database,
                               const struct slice *arguments, uint32_t count);
 bool disk_full_refuses_changes(const struct replica *replica, struct slice commands);

@@ -205,7 +205,7 @@ static void consider_copy(struct finding *finding, const struct state_meta *copy
     }
 }
 
-/* The lost part may have added the other members. */
+/* Reads the files members and log-members, because lost log entries may have added members. */
 static void ask_copies(const char *directory, struct finding *finding)
 {
     struct state_meta copy;

@@ -310,8 +310,8 @@ void state_jobs_close(struct state_store *store)
     state_files_close(&store->files);
 }
 
-/* The membership keeps the log usable after a restart. The full disk may have prevented its last
- * update. */
+/* Deletes the state files. It then updates the file members, which keeps the log usable after a
+ * restart, because the full disk may have prevented that file's last update. */
 static void discard(struct state_store *store)
 {
     give_up(store);

@@ -210,9 +210,9 @@ struct call {
     struct slice effects;
     /* RUN: for each other shard of the transaction, a varint shard and a slice with its FINISH. */
     struct slice participants;
-    /* Of a numbered write whose commands lack the number: RUN, KEEP, and a home LOCK that lends.
-     * From LEVEL_LIMITS_AT_LOCK on, a participant may check it at the LOCK and store it at the
-     * FINISH. */
+    /* The number of a numbered write whose commands do not carry it. It is set in RUN, KEEP, and a
+     * home's LOCK that lends values. From LEVEL_LIMITS_AT_LOCK on, a participant may check it at
+     * the LOCK and store it at the FINISH. */
     struct slice retry; /* as command_number_put writes it */
     struct slice user;
     /* To be stored; without bytes: it is not known yet. LOCK: a slice for each of a few keys, so
