@@ -32,7 +32,7 @@ def build_image(package: Path) -> None:
     base = subprocess.check_output(["bash", "-c", ". tests/lib/debian_image.sh && debian_base_image >&2 && echo $base_image"],
                                    cwd=ROOT, text=True).strip()
     needs = subprocess.check_output(["dpkg-deb", "--field", package, "Depends"], text=True)
-    libraries = " ".join(need.split()[0] for need in needs.split(","))
+    libraries = " ".join(need.split()[0] for need in needs.split(",")) + " libutf8proc2"  # Version 0.5.0 needs it.
     docker("build", "-q", "-t", IMAGE, "-", text=RECIPE.format(base=base, libraries=libraries))
 
 

@@ -139,7 +139,7 @@ def test_the_page(build, package, shards):
 
         operator.follow("When all machines", 0)
         for host in HOSTS:
-            machines.run(host, f"""echo 'data "/var/lib/quorum/other disk"' | sudo tee -a /etc/quorum/{shards - 1}.conf""")
+            machines.run(host, f"""echo 'data "/var/lib/quorum/{shards - 1}/other disk"' | sudo tee -a /etc/quorum/{shards - 1}.conf""")
         operator.follow("When all machines", 1)
         operator.await_health()
         operator.expect_data()
