@@ -189,3 +189,19 @@ def test_a_follower_with_a_full_disk_stays_within_its_memory_and_catches_up(new_
     (disk / "filler").unlink()
     assert eventually("the follower has caught up", lambda: follower.ask("TTL", keys[-1])) > 0
     assert follower.ask("DBSIZE") == len(keys) - 1
+
+
+def test_maxdata_refuses_no_pinned_data_that_fits_without_it(new_cluster):
+    cluster = new_cluster(1, ["--maxmemory=4mb", "--debug-value-memory=0"])
+    tag = cluster.key_in(2)
+    with cluster.client() as client:
+        def fill() -> int:
+            client.ask("FLUSHALL")
+            count = 0
+            while client.pipeline(("SET", f"{{{tag}}}{count + i}", "v" * 150) for i in range(200))[-1] == b"OK":
+                count += 200
+            return count
+
+        without = fill()
+        client.ask("CONFIG", "SET", "maxdata", "1gb")
+        assert without > 10000 and 0.95 * without < fill() < 1.05 * without

@@ -64,16 +64,26 @@ static uint64_t whole_bytes(const struct replica *replica)
            (keyspace_has_stubs(keyspace) ? keyspace_cold_figures(keyspace).cold_bytes : 0);
 }
 
+/* Values need no more memory than their size, so whatever fits without maxdata fits with it. */
+static bool reserves_for_values(const struct replica *replica, uint64_t index_bytes)
+{
+    return cold_limit_maxdata(replica) != 0 &&
+           (keyspace_level(replica->keyspace) < LEVEL_DATA_SIZES ||
+            with_values(pinned_key_bytes(replica) + index_bytes) <
+                whole_bytes(replica) + index_bytes);
+}
+
 uint64_t cold_limit_held_bytes(const struct replica *replica, uint64_t index_bytes)
 {
-    return cold_limit_maxdata(replica) != 0 ? with_values(pinned_key_bytes(replica) + index_bytes)
-                                            : whole_bytes(replica) + index_bytes;
+    return reserves_for_values(replica, index_bytes)
+               ? with_values(pinned_key_bytes(replica) + index_bytes)
+               : whole_bytes(replica) + index_bytes;
 }
 
 uint64_t cold_limit_item_bytes(const struct replica *replica, const struct item *item,
                                uint64_t index_bytes)
 {
-    if (cold_limit_maxdata(replica) != 0) {
+    if (reserves_for_values(replica, memory_guard_of(replica)->index_bytes)) {
         return with_values(keyspace_item_pinned_bytes(item) + index_bytes);
     }
     return keyspace_item_memory(item) + index_bytes + keyspace_item_dropped_bytes(item);
@@ -118,8 +128,8 @@ const char *cold_limit_explain_full(const struct replica *replica)
     if (cold_limit_maxdata(replica) == 0) {
         return "";
     }
-    return " Keys, indexes and values that must stay in memory take three "
-           "quarters of it: delete keys, or raise maxmemory";
+    return " Keys, indexes and values that must stay in memory take at least "
+           "three quarters of it: delete keys, or raise maxmemory";
 }
 
 bool cold_limit_is_on(const struct replica *replica)

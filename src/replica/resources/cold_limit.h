@@ -37,7 +37,8 @@ uint64_t cold_limit_maxdata(const struct replica *replica);
 uint64_t cold_limit_data_bytes(const struct replica *replica);
 
 /* What the keys count for against the limits of memory, and what one of them adds to that. With
- * maxdata it is four thirds of the pinned memory, so that the limits apply at three quarters. */
+ * maxdata it is four thirds of the pinned memory, so that the limits apply at three quarters, or
+ * the size of all data if that is less. */
 uint64_t cold_limit_held_bytes(const struct replica *replica, uint64_t index_bytes);
 uint64_t cold_limit_item_bytes(const struct replica *replica, const struct item *item,
                                uint64_t index_bytes);
