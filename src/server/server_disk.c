@@ -3,8 +3,11 @@
  * What is refused then is the replica's part: it is told here. A leader hands leadership over when
  * its disk keeps the others waiting; slow_disk.h says how often.
  */
+#include <stdio.h>
+
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "replica/members/health.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
@@ -55,13 +58,19 @@ static void warn_of_shortfall(struct server *server)
     }
     if (disk->is_low) {
         server->disk_warn_at_ms = server->loop.now_ms + FULL_WARN_AGAIN_MS;
+        const uint64_t keys_bytes =
+            max_u64(state->lacking_bytes != 0 ? state->lacking_bytes : disk->missing_bytes,
+                    snapshot_space_missing_bytes(server->loop.replica));
+        char other[64] = "";
+        if (keys_bytes <= state->files_bytes ||
+            snapshot_space_missing_bytes(server->loop.replica) > 0) {
+            (void)snprintf(other, sizeof(other), ", or delete at least %llu MB of keys",
+                           megabytes(keys_bytes));
+        }
         logger_log(LOGGER_WARNING,
                    "disk: merging can free no more space in %s. To resume writes, add %llu MB to "
-                   "the file system, or delete at least %llu MB of keys",
-                   server->config->data, megabytes(disk->missing_bytes),
-                   megabytes(max_u64(state->lacking_bytes != 0 ? state->lacking_bytes
-                                                               : disk->missing_bytes,
-                                     snapshot_space_missing_bytes(server->loop.replica))));
+                   "the file system%s",
+                   server->config->data, megabytes(disk->missing_bytes), other);
     } else if (server->disk_shortfall_bytes > 0) {
         server->disk_warn_at_ms = server->loop.now_ms + WARN_AGAIN_MS;
         logger_log(LOGGER_WARNING,
@@ -96,6 +105,27 @@ static void add_needs_of_snapshots(struct server *server)
     const uint64_t bytes = disk_full_missing_bytes(server->loop.replica);
     disk->is_low |= bytes > 0;
     disk->missing_bytes = max_u64(disk->missing_bytes, bytes);
+    if (disk->is_low && snapshot_save_state(server->loop.replica)->has_failed) {
+        /* The log keeps growing until a snapshot fits. */
+        const struct keyspace *keyspace = replica_keyspace(server->loop.replica);
+        disk->missing_bytes += minus_u64(keyspace_cold_figures(keyspace).unsaved_bytes, bytes);
+    }
+}
+
+/* If other programs have filled the disk, commands are admitted until they have logged a part of
+ * the rest. */
+static void protect_last_space(struct server *server, bool was_low)
+{
+    enum { LOGGED_DIVISOR = 4 };
+    const struct disk_space *disk = &server->disk_space;
+    if (!was_low || !disk->is_low) {
+        server->disk_ample_log_bytes = server->disk_checked_log_bytes;
+    }
+    const uint64_t logged_bytes =
+        minus_u64(server->disk_checked_log_bytes, server->disk_ample_log_bytes);
+    disk_full_set_critical(server->loop.replica,
+                           disk->left_bytes < disk->margin_bytes / 2 &&
+                               logged_bytes > disk->left_bytes / LOGGED_DIVISOR);
 }
 
 /* What is only kept of the log's past goes before anything is refused. */
@@ -111,6 +141,7 @@ void server_disk_watch_room(struct server *server)
     if (log_store_keep(server->store, server->config->keep_log_days, server->disk_space.is_low)) {
         server->disk_space.is_low = was_low;
     }
+    protect_last_space(server, was_low);
     bool is_low = server->disk_space.is_low;
     if (is_low == was_low) {
         if (is_settled(server)) {

@@ -74,6 +74,7 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         peer_body_put_flag(out, info->access.needs_certificate);
         bytes_put_u64(out, info->words_fingerprint);
         bytes_put_u64(out, info->state_index);
+        bytes_put_u64(out, info->is_disk_critical);
     }
 }
 
@@ -142,6 +143,7 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
     if (bytes_left(reader) > 0) { /* Version 0.5.0 ends here. */
         out->words_fingerprint = (uint32_t)bytes_get_u64(reader);
         out->state_index = bytes_get_u64(reader);
+        out->is_disk_critical = bytes_get_u64(reader) != 0;
     }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }
@@ -173,6 +175,7 @@ bool peer_body_get_node_info(struct bytes_reader *reader, struct peer_node_info 
     out->candidacy = (struct peer_candidacy){0};
     out->words_fingerprint = 0;
     out->state_index = 0;
+    out->is_disk_critical = false;
     if (bytes_left(reader) > 0) {
         get_more_info(reader, out);
     }

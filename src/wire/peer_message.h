@@ -115,6 +115,7 @@ struct peer_node_info {
     struct peer_candidacy candidacy;
     uint32_t words_fingerprint; /* search/words/fingerprint.h; 0: it is not reported */
     uint64_t state_index; /* its files can rebuild the state up to here; 0: none, or not reported */
+    bool is_disk_critical; /* replica/resources/disk_full.h */
 };
 
 /* A snapshot is told from any other by all four together. */

@@ -269,6 +269,31 @@ def test_a_full_disk_serves_a_download(build, tmp_path):
         assert quorumctl(build, "verify", path).returncode == 1
 
 
+@pytest.mark.parametrize("size", [1, long(3)])
+def test_scripts_and_messages_leave_the_last_space_to_deletions(build, shards, size):
+    cluster, value = Cluster(build, shards, [size] + [1] * (shards - 1), SMALL), KINDS["medium"].noise
+    for node in cluster.shards[0]:
+        Disk(node, 70)
+    script = "for _, key in ipairs(KEYS) do redis.call('DEL', key) redis.call('SET', key, ARGV[1]) end"
+    with cluster, cluster.client(2) as client:
+        tag, far, keys = cluster.key_in(0), cluster.key_in(2, "far"), []
+
+        def is_refused():
+            keys.extend(f"{{{tag}}}{i}" for i in range(len(keys), len(keys) + 30))
+            errors = errors_of(client, (("EVAL", script, 1, key, value) for key in keys[-30:]))
+            assert all(error.startswith("DISKFULL") for error in errors), errors[0]
+            return errors
+        while not is_refused():
+            pass
+        for command in ("EVAL", script, 2, far, tag, value), ("SPUBLISH", tag, value), ("PUBLISH", tag, value):
+            for _ in range(50):  # This is more than the space that is left.
+                assert all(error.startswith("DISKFULL") for error in errors_of(client, [command] * 30))
+                is_refused()
+        assert client.ask("DEL", far, *keys) > 2000
+        await_writes(cluster)
+        assert not is_refused()
+
+
 def test_below_level_7_a_full_disk_refuses_changes_of_cold_values(build, shards):
     cluster = Cluster(build, shards, 1, [*TIGHT, "--max-feature-level=6"])
     node, kind = cluster.nodes[0], KINDS["medium"]

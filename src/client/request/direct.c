@@ -15,7 +15,6 @@
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
 #include "command/command_search.h"
-#include "command/command_values.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/eviction.h"
@@ -88,11 +87,13 @@ static bool admits_write(struct session *session, const struct admitted *write,
         eviction_refuses(replica, command, write->flags, refusal)) {
         return end(result, executor_refuse(session, command, refusal));
     }
-    if (command->id == COMMAND_EXEC
-            ? disk_full_refuses_changes(replica, buf_slice(&session->transaction->commands))
-            : disk_full_refuses_change(replica, session->database, write->arguments,
-                                       write->arguments_count)) {
-        return end(result, executor_refuse(session, command, command_values_error(METER_NO_DISK)));
+    const char *error =
+        command->id == COMMAND_EXEC
+            ? disk_full_check_batch(replica, buf_slice(&session->transaction->commands))
+            : disk_full_check_command(replica, session->database, write->arguments,
+                                      write->arguments_count);
+    if (error != NULL) {
+        return end(result, executor_refuse(session, command, error));
     }
     if (disk_stall_effect(replica) != STALL_NONE) {
         return end(result, executor_refuse(session, command, refusal_find_reason(replica)));

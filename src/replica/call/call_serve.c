@@ -9,7 +9,6 @@
 
 #include "base/level.h"
 #include "base/mem.h"
-#include "command/command_values.h"
 #include "replica/apply/work.h"
 #include "replica/call/number_set.h"
 #include "replica/members/replicas_up.h"
@@ -334,12 +333,8 @@ static const char *find_refusal(struct replica *replica, const struct call *call
         eviction_refuses(replica, any, call->command_flags, text)) {
         return text;
     }
-    const struct slice commands = call->kind == CALL_LOCK ? call->effects : call->commands;
-    if ((commands.size > 0 || (call->command_flags & COMMAND_FLAG_WRITE) != 0) &&
-        disk_full_refuses_changes(replica, commands)) {
-        return command_values_error(METER_NO_DISK);
-    }
-    const char *error = replicas_up_find_refusal(replica, any, call->command_flags);
+    const char *error = disk_full_check_call(replica, call);
+    error = error == NULL ? replicas_up_find_refusal(replica, any, call->command_flags) : error;
     if (error == NULL && replica->calls->sender_lacks_password) {
         error = definitions_find_password_refusal(replica, call->commands);
     }

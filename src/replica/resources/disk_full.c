@@ -7,10 +7,13 @@
 #include "replica/resources/disk_full.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "command/command_modules.h"
+#include "command/command_slots.h"
 #include "command/command_support.h"
 #include "command/command_values.h"
 #include "replica/apply/exec_entry.h"
@@ -20,6 +23,11 @@
 #include "replica/resources/cold_limit.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/step.h"
+#include "wire/shard/shard_call.h"
+
+#define ERROR_CRITICAL                                                                             \
+    "DISKFULL the last disk space is reserved for deletions, so the command was not run; enlarge " \
+    "the disks, or delete keys with DEL, outside of scripts"
 
 enum {
     HAND_OVER_AGAIN_MS = 3000,
@@ -92,44 +100,97 @@ static bool guards_values(const struct replica *replica)
            keyspace_level(replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS;
 }
 
-bool disk_full_refuses_change(const struct replica *replica, uint32_t database,
-                              const struct slice *arguments, uint32_t count)
+/* A majority with free space continues without the critical node. */
+static bool admits_only_deletions(const struct replica *replica)
 {
+    bool is_any = replica->self_info.is_disk_critical;
+    for (uint32_t i = 0; i < replica->peers_count; i++) {
+        is_any |= replica->peers[i].info.is_disk_critical;
+    }
+    return is_any && node_info_most_disks_are_low(replica);
+}
+
+/* Commands without keys are flushes and administration. The commands of modules have no mark for
+ * deletions, but disk_full_refuses stops all their other writes. */
+static bool may_use_last_space(const struct command *command)
+{
+    return !command_runs_script(command) && (command->flags & COMMAND_FLAG_PUBSUB) == 0 &&
+           (!command_has_keys(command) || command_module(command) != NULL ||
+            (command->key_specs != NULL && strstr(command->key_specs, "/delete") != NULL));
+}
+
+const char *disk_full_check_command(const struct replica *replica, uint32_t database,
+                                    const struct slice *arguments, uint32_t count)
+{
+    const bool is_critical = admits_only_deletions(replica);
     const struct command *command =
-        guards_values(replica) ? command_lookup_words(arguments, count) : NULL;
+        is_critical || guards_values(replica) ? command_lookup_words(arguments, count) : NULL;
     /* disk_full_refuses decides about commands that add data, and lets a node undo its pops. */
     if (command == NULL || (command->flags & COMMAND_FLAG_DENYOOM) != 0 ||
         command->class != COMMAND_CLASS_WRITE || database >= LIMIT_DATABASES ||
         !command_accepts_count(command, count)) {
-        return false;
+        return NULL;
+    }
+    if (is_critical && !may_use_last_space(command)) {
+        return ERROR_CRITICAL;
     }
     const struct command_context context = {.keyspace = replica->keyspace,
                                             .command = command,
                                             .database = database,
                                             .arguments = arguments,
                                             .arguments_count = count};
-    return command_runs_script(command) ? cold_limit_cannot_save(replica)
-                                        : command_changes_droppable(&context);
+    const bool refuses = guards_values(replica) &&
+                         (command_runs_script(command) ? cold_limit_cannot_save(replica)
+                                                       : command_changes_droppable(&context));
+    return refuses ? command_values_error(METER_NO_DISK) : NULL;
 }
 
-static bool refuses_any(const struct replica *replica, struct slice commands, bool is_nested)
+static const char *check_each(const struct replica *replica, struct slice commands, bool is_nested)
 {
     struct command_arguments next = {0};
     struct bytes_reader reader = bytes_reader_of(commands);
-    bool refuses = false;
-    while (!refuses && bytes_left(&reader) > 0 && batch_get_command(&reader, &next) == RESULT_OK) {
-        refuses = !is_nested && exec_is_entry(&next)
-                      ? refuses_any(replica, next.slices[2], true)
-                      : disk_full_refuses_change(replica, next.database, next.slices, next.count);
+    const char *error = NULL;
+    while (error == NULL && bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &next) == RESULT_OK) {
+        error = !is_nested && exec_is_entry(&next)
+                    ? check_each(replica, next.slices[2], true)
+                    : disk_full_check_command(replica, next.database, next.slices, next.count);
     }
     command_arguments_deinit(&next);
-    return refuses;
+    return error;
 }
 
-bool disk_full_refuses_changes(const struct replica *replica, struct slice commands)
+const char *disk_full_check_batch(const struct replica *replica, struct slice commands)
 {
-    return guards_values(replica) && (commands.size == 0 ? cold_limit_cannot_save(replica)
-                                                         : refuses_any(replica, commands, false));
+    return guards_values(replica) || admits_only_deletions(replica)
+               ? check_each(replica, commands, false)
+               : NULL;
+}
+
+const char *disk_full_check_call(const struct replica *replica, const struct call *call)
+{
+    const bool is_exclusive = call->kind == CALL_LOCK && (call->flags & CALL_IS_SHARED) == 0;
+    const struct slice commands = is_exclusive ? call->effects : call->commands;
+    if (commands.size > 0) {
+        return disk_full_check_batch(replica, commands);
+    }
+    if (is_exclusive && (call->flags & CALL_ONLY_READS) == 0 &&
+        (call->flags & (CALL_LENDS_KEYS | CALL_HAS_SCRIPT)) != 0 &&
+        admits_only_deletions(replica)) {
+        return ERROR_CRITICAL;
+    }
+    return (call->command_flags & COMMAND_FLAG_WRITE) != 0 && guards_values(replica) &&
+                   cold_limit_cannot_save(replica)
+               ? command_values_error(METER_NO_DISK)
+               : NULL;
+}
+
+void disk_full_set_critical(struct replica *replica, bool is_critical)
+{
+    if (is_critical != replica->self_info.is_disk_critical) {
+        replica->self_info.is_disk_critical = is_critical;
+        announce_to_all(replica);
+    }
 }
 
 bool disk_full_holds_reads(const struct replica *replica, char text[DISK_REFUSAL_BYTES])

@@ -8,6 +8,7 @@
 
 #include "base/slice.h"
 
+struct call;
 struct command;
 struct replica;
 
@@ -17,13 +18,20 @@ enum { DISK_REFUSAL_BYTES = 512 };
 bool disk_full_refuses(const struct replica *replica, uint32_t flags,
                        char text[DISK_REFUSAL_BYTES]);
 
-/* Below LEVEL_WHOLE_TRANSACTIONS, applying an entry ignores the disk rule of
- * command/command_values.h. These functions check it beforehand, for one command or a batch. An
- * empty batch stands for unknown writes. Unknown writes and scripts might do nothing but delete
- * keys, so they are refused only once unsaved values exceed their memory limit. */
-bool disk_full_refuses_change(const struct replica *replica, uint32_t database,
-                              const struct slice *arguments, uint32_t count);
-bool disk_full_refuses_changes(const struct replica *replica, struct slice commands);
+/* A low disk becomes critical when the commands that are still admitted, such as scripts and
+ * PUBLISH, are about to use up the space that deletions need. */
+void disk_full_set_critical(struct replica *replica, bool is_critical);
+
+/* These return the error for commands that disk_full_refuses admits, or NULL. While most disks are
+ * low and one is critical, they refuse all but deletions and administration.
+ *
+ * Below LEVEL_WHOLE_TRANSACTIONS, they also check the disk rule of command/command_values.h, which
+ * applying ignores at those levels. Scripts and unknown writes might only delete keys, so that rule
+ * refuses them only once unsaved values exceed their memory limit. */
+const char *disk_full_check_command(const struct replica *replica, uint32_t database,
+                                    const struct slice *arguments, uint32_t count);
+const char *disk_full_check_batch(const struct replica *replica, struct slice commands);
+const char *disk_full_check_call(const struct replica *replica, const struct call *call);
 
 /* The space that must become free for a snapshot without which this node cannot continue; 0: none.
  * The host then reports the disk as low. */

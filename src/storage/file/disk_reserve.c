@@ -232,6 +232,9 @@ void disk_reserve_check(struct disk_reserve *reserve, struct disk_space *out)
         .free_bytes = is_known ? free_bytes : UINT64_MAX,
         .total_bytes = total_bytes,
         .missing_bytes = reserve->is_low ? minus_u64(enough_bytes(reserve), free_bytes) : 0,
+        .left_bytes = free_bytes + reserve->borrowed_bytes +
+                      (reserve->has_reserve ? reserve->reserve_bytes : 0),
+        .margin_bytes = least + reserve->reserve_bytes,
         .has_reserve = reserve->has_reserve,
         .is_low = reserve->is_low};
     unlock(reserve);

@@ -53,6 +53,8 @@ struct disk_space {
     uint64_t free_bytes;    /* available to this process, the reserve not counted */
     uint64_t total_bytes;   /* 0: not known */
     uint64_t missing_bytes; /* is_low ends when this much more is free */
+    uint64_t left_bytes;    /* the free space, the reserve, and what is borrowed */
+    uint64_t margin_bytes;  /* the threshold plus the size of the reserve */
     bool has_reserve;
     bool is_low; /* stays until there is a quarter more than the threshold free, and the reserve */
 };

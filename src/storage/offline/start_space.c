@@ -67,4 +67,10 @@ void start_space_free(const struct state_store_options *options, uint64_t wanted
         state_tidy_stop(&tidy);
     }
     state_files_close(&files);
+    if (is_short(options, wanted_bytes)) {
+        logger_log(LOGGER_WARNING,
+                   "nothing more can be freed in %s; if the node does not start, add %llu MB to "
+                   "that file system",
+                   options->directory, (unsigned long long)(wanted_bytes >> 20) + 1);
+    }
 }
