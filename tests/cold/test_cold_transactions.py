@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cold_data import MEMORY_BYTES, await_cold
+from cold_data import MEMORY_BYTES, TIERED, await_cold
 from lib.cluster import Error, eventually
 from test_cold_limits import MB, transact, with_large_values
 
@@ -17,6 +17,17 @@ INDEX = ("FT.CREATE", "index", "PREFIX", 1, "document:", "SCHEMA", "field", "TAG
 @pytest.fixture
 def large(new_cluster):
     return with_large_values(new_cluster, 1, f"--maxmemory={MEMORY_BYTES}")
+
+
+def read_peak(node) -> int:
+    return int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text())[1]) * 1024
+
+
+def reset_peak_when_cold(node) -> int:
+    node.ask("SAVE")
+    await_cold([node])
+    Path(f"/proc/{node.pid}/clear_refs").write_text("5")
+    return read_peak(node)
 
 
 def test_definitions_and_node_commands_share_the_outcome_of_their_transaction(large):
@@ -93,16 +104,25 @@ def test_a_script_does_not_hold_the_cold_values_that_it_has_read_and_removed(lar
     node = cluster.shards[-1][0]
     script = f"for _, key in ipairs(KEYS) do redis.call('GETRANGE', key, 0, 0) {removal} end while ARGV[1] do end"
 
-    def read_peak() -> int:
-        return int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text())[1]) * 1024
-
     cluster.running().ask("CONFIG", "SET", "command-max-steps", 2_000_000)
-    node.ask("SAVE")
-    await_cold([node])
-    Path(f"/proc/{node.pid}/clear_refs").write_text("5")  # resets the peak
-    before = read_peak()
+    before = reset_peak_when_cold(node)
     assert "undone" in node.text("EVAL", script, 30, *keys, "endless")
-    assert read_peak() - before < 15 * MB
+    assert read_peak(node) - before < 15 * MB
     assert all(node.ask("GET", key) == b"v" * MB for key in keys)
     assert node.ask("EVAL", script, 30, *keys) is None
     assert all(node.ask("STRLEN", key) <= 1 for key in keys)
+
+
+@pytest.mark.parametrize("copies", [False, True])
+def test_a_transaction_does_not_hold_the_cold_values_that_it_has_copied_or_removed(new_cluster, copies):
+    cluster = new_cluster(1, TIERED)
+    node, tag = cluster.shards[-1][0], cluster.key_in(2)
+    keys = [f"{{{tag}}}{i}" for i in range(400)]
+    with node.client() as client:
+        for key in keys:
+            client.ask("HSET", key, "field", b"v" * 100_000)
+        before = reset_peak_when_cold(node)
+        commands = [command for key in keys for command in
+                    [("HEXISTS", key, "field"), ("COPY", key, tag, "REPLACE") if copies else ("DEL", key)]]
+        assert transact(client, commands) == [1] * 800
+    assert read_peak(node) - before < 15 * MB

@@ -214,6 +214,7 @@ uint64_t keyspace_altered_bytes(const struct keyspace *keyspace)
 void cold_begin_entry(struct keyspace *keyspace)
 {
     struct cold_state *cold = &keyspace->cold;
+    cold->gained_bytes = 0;
     if (cold->altered_bytes > 0) {
         cold->altered_bytes = 0;
         memset(cold->altered, 0, sizeof(cold->altered));
@@ -288,6 +289,7 @@ static enum result install(struct keyspace *keyspace, struct database *database,
     (void)pause_enter(scope);
     item_set_flag(stub, ITEM_IS_NEW, true);
     keyspace->cold.loaded_bytes += item_value_memory(stub);
+    keyspace->cold.gained_bytes += item_value_memory(stub);
     keyspace->cold.loads++;
     keyspace->cold.idle_rounds = 0;
     return is_filled ? RESULT_OK : RESULT_CORRUPT;

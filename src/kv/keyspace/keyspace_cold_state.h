@@ -20,6 +20,7 @@ struct cold_state {
     uint64_t unsaved_bytes; /* changed since the last snapshot began */
     uint64_t saving_bytes;  /* changed before that, while it runs */
     uint64_t loaded_bytes;  /* since the last sweep */
+    uint64_t gained_bytes;  /* loaded minus dropped, since the last entry began */
     uint64_t arrivals;
     uint64_t coolings;
     uint64_t lookups;

@@ -37,6 +37,7 @@ void keyspace_limit_values(struct keyspace *keyspace, uint64_t bytes_max, int64_
 
 static void drop(struct keyspace *keyspace, struct database *database, struct item *item)
 {
+    keyspace->cold.gained_bytes = minus_u64(keyspace->cold.gained_bytes, item_value_memory(item));
     keyspace_uncount_item(keyspace, database, item);
     item_make_stub(item);
     keyspace_count_item(keyspace, database, item);
@@ -154,7 +155,10 @@ static bool is_over_limit(const struct keyspace *keyspace)
         return false;
     }
     const struct cold_figures figures = keyspace_cold_figures(keyspace);
-    const uint64_t held = figures.unsaved_bytes + cold->bytes_max / KEPT_DIVISOR;
+    /* unsaved_bytes still counts values that were removed again, and no snapshot corrects it during
+     * an entry. It must not keep the sweep from dropping what a long entry loads. */
+    const uint64_t kept = cold->bytes_max / KEPT_DIVISOR;
+    const uint64_t held = cold->gained_bytes > 2 * kept ? 0 : figures.unsaved_bytes + kept;
     return figures.loose_bytes > (cold->bytes_max == 0 ? 0 : max_u64(cold->bytes_max, held));
 }
 
@@ -168,6 +172,16 @@ bool keyspace_drop_some(struct keyspace *keyspace)
     return true;
 }
 
+/* Housekeeping does not run during an entry, which may remove each value that it has loaded. */
+static void free_removed(struct keyspace *keyspace, uint64_t bytes)
+{
+    struct garbage *garbage = &keyspace->garbage;
+    const uint64_t goal = minus_u64(garbage->block_bytes + garbage->container_bytes, bytes);
+    while (garbage->block_bytes + garbage->container_bytes > goal &&
+           garbage_free_some(garbage, &keyspace->item_bytes)) {
+    }
+}
+
 void keyspace_make_room(struct keyspace *keyspace)
 {
     const struct cold_state *cold = &keyspace->cold;
@@ -176,6 +190,7 @@ void keyspace_make_room(struct keyspace *keyspace)
         return;
     }
     /* Twice what was loaded, so that an excess shrinks, but in a bounded time. */
+    free_removed(keyspace, 2 * cold->loaded_bytes);
     const uint64_t goal =
         minus_u64(keyspace_cold_figures(keyspace).loose_bytes, 2 * cold->loaded_bytes);
     for (uint32_t i = 0; i < 4 * LIMIT_DATABASES && keyspace_drop_some(keyspace) &&
