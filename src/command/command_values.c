@@ -184,6 +184,10 @@ const char *command_values_error(enum meter_refusal refusal)
         return "DISKFULL with maxdata, a changed value needs disk space, and too little is free. "
                "Nothing was changed: free up space, or delete keys";
     }
+    if (refusal == METER_NO_GROWTH) {
+        return "OOM the added data exceeds command-max-growth. Nothing was changed: write in "
+               "parts, or raise that option";
+    }
     return refusal == METER_NO_STEPS
                ? "ERR with maxdata, the undeclared keys of a script or SORT exceed "
                  "command-max-steps. Nothing was changed: declare them, or raise that option"

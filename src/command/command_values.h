@@ -42,6 +42,13 @@ bool command_changes_droppable(const struct command_context *context);
  * command_want_values does. */
 uint64_t command_weigh_values(const struct command_context *context, struct buf *changed);
 
+/* Whether a command was refused for the memory that it needs or the data that it adds. With
+ * maxdata, that undoes its transaction too. A script may catch the error and continue. */
+static inline bool command_lacked_room(enum meter_refusal refusal)
+{
+    return refusal == METER_NO_MEMORY || refusal == METER_NO_GROWTH;
+}
+
 /* The error for a whole script or transaction that a rule has refused. */
 const char *command_values_error(enum meter_refusal refusal);
 

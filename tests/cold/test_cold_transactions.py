@@ -126,3 +126,23 @@ def test_a_transaction_does_not_hold_the_cold_values_that_it_has_copied_or_remov
                     [("HEXISTS", key, "field"), ("COPY", key, tag, "REPLACE") if copies else ("DEL", key)]]
         assert transact(client, commands) == [1] * 800
     assert read_peak(node) - before < 15 * MB
+
+
+@pytest.mark.parametrize("limit", ["--command-max-growth=4mb", pytest.param(TIERED[0], marks=pytest.mark.long)])
+def test_a_transaction_that_adds_too_much_changes_nothing(new_cluster, limit):
+    cluster = new_cluster(1, ["--maxdata=1gb", "--request-timeout=30000", limit])
+    source, far = cluster.key_in(2), cluster.key_in(0)
+    near = f"{{{source}}}"
+    copies = [("COPY", source, f"{near}{i}") for i in range(100)]
+    script = ("EVAL", "for i = 1, 100 do redis.call('COPY', KEYS[1], KEYS[2] .. i) end", 2, source, near)
+    with cluster.client() as client:
+        client.ask("SET", source, b"v" * MB)
+        for commands in (copies, [("INCR", far), *copies], [*copies, ("INCR", far)], [("INCR", near), script],
+                         [("CLIENT", "SETNAME", "changed"), *copies]):
+            for watches in False, True:
+                if watches:
+                    client.ask("WATCH", source)
+                reply = transact(client, commands)
+                assert isinstance(reply, Error) and "OOM" in reply, (commands[0], watches)
+                assert client.pipeline([("DBSIZE",), ("CLIENT", "GETNAME")]) == [1, None]
+        assert transact(client, [("INCR", far), *copies[:2]]) == [1] * 3

@@ -362,7 +362,8 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     }
     if (inner.has_escaped) { /* SORT */
         stop(running, SCRIPT_KEY_IS_HELD);
-    } else if (running->meter.values_refusal != METER_ALLOWS) {
+    } else if (running->meter.values_refusal != METER_ALLOWS &&
+               !command_lacked_room(running->meter.values_refusal)) {
         running->stop = command_values_error(running->meter.values_refusal);
         running->context->meter->values_refusal = running->meter.values_refusal;
         script_engine_stop(inner.scripts);
@@ -453,6 +454,9 @@ static void end_journal(struct running *running, bool has_ended, size_t reply_st
         can_undo(context) && script_engine_has_written(context->scripts) &&
         (!has_ended || (running->was_refused && has_failed) ||
          script_lacked_memory(context->scripts) || script_was_killed(context->scripts));
+    if (running->was_refused && has_failed && command_lacked_room(running->meter.values_refusal)) {
+        context->meter->values_refusal = running->meter.values_refusal;
+    }
     if (running->is_journaled && context->was_undone) {
         command_undo_revert_with_pauses(&running->undo, &running->meter);
     } else if (running->is_journaled) {

@@ -202,19 +202,21 @@ struct exec_trial exec_dry_run(struct replica *replica, struct slice commands, e
     return trial;
 }
 
-const char *exec_dry_run_share(struct replica *replica, struct slice commands)
+struct exec_trial exec_dry_run_share(struct replica *replica, struct slice commands)
 {
     struct command_arguments arguments = {0};
     struct bytes_reader reader = bytes_reader_of(commands);
-    const char *error = NULL;
-    while (error == NULL && bytes_left(&reader) > 0 &&
+    struct exec_trial all = {0};
+    while (all.error == NULL && bytes_left(&reader) > 0 &&
            batch_get_command(&reader, &arguments) == RESULT_OK) {
         if (exec_is_entry(&arguments)) {
-            error = exec_dry_run(replica, arguments.slices[2], NULL).error;
+            const struct exec_trial trial = exec_dry_run(replica, arguments.slices[2], NULL);
+            all.error = trial.error;
+            all.added_bytes += trial.added_bytes;
         }
     }
     command_arguments_deinit(&arguments);
-    return error;
+    return all;
 }
 
 /* ---- Running ---- */
@@ -324,6 +326,7 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
             whole->run.meter->values_bytes_max = 0;
         }
     }
-    run_commands(replica, whole, prng, read_meter, may_be_refused);
+    run_commands(replica, whole, prng, read_meter,
+                 may_be_refused || (values.may_amplify && !values.needs_dry_run));
     command_charge(&whole->run, trial.steps); /* last, so that the commands have the full budget */
 }

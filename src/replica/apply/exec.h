@@ -40,7 +40,7 @@ struct exec_trial exec_dry_run(struct replica *replica, struct slice commands,
                                exec_filter *selects);
 
 /* Makes a dry run of each transaction among the commands of a call that has not
- * begun. Returns the first error, or NULL. */
-const char *exec_dry_run_share(struct replica *replica, struct slice commands);
+ * begun. Returns the first error and the sum of the added bytes. */
+struct exec_trial exec_dry_run_share(struct replica *replica, struct slice commands);
 
 #endif

@@ -10,8 +10,10 @@
 #include "command/command_slots.h"
 #include "command/command_support.h"
 #include "command/command_values.h"
+#include "kv/keyspace/keyspace_limits.h"
 #include "replica/apply/exec_entry.h"
 #include "replica/apply/metering.h"
+#include "replica/call/lock_limits.h"
 #include "replica/replica_internal.h"
 
 struct tally {
@@ -20,6 +22,7 @@ struct tally {
     struct buf changed;    /* pointers to items, with repeats */
     uint64_t read_bytes;   /* the most that one read uses */
     uint64_t source_bytes; /* the most that one write uses without changing it */
+    bool may_amplify;
     bool may_have_swapped;
     bool uses_other_keys;
     bool reads_by_pattern;
@@ -66,7 +69,8 @@ static void add_command(struct tally *tally, const struct command_arguments *arg
     tally->reads_by_pattern |= exec_values_reads_by_pattern(command, arguments);
     tally->is_irreversible |= is_irreversible(command);
     tally->may_have_swapped |= command->id == COMMAND_SWAPDB || command_runs_script(command);
-    if (command_runs_script(command)) {
+    tally->may_amplify |= lock_limits_must_measure(command) || command_runs_script(command);
+    if (command_runs_script(command) || tally->meter->values_bytes_max == 0) {
         return;
     }
     struct command_context context = {.keyspace = tally->keyspace,
@@ -126,7 +130,9 @@ bool exec_values_fit(const struct meter *meter, uint64_t bytes)
 
 struct exec_values exec_values_weigh(const struct replica *replica, struct slice commands)
 {
-    if (replica->metering->values_rule == VALUES_FIT ||
+    const bool are_limited = replica->metering->values_rule != VALUES_FIT;
+    const bool has_maxdata = keyspace_budgets(replica->keyspace)->data_bytes_max != 0;
+    if ((!are_limited && !has_maxdata) ||
         keyspace_level(replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS) {
         return (struct exec_values){0};
     }
@@ -134,7 +140,8 @@ struct exec_values exec_values_weigh(const struct replica *replica, struct slice
     struct tally tally = {.keyspace = replica->keyspace, .meter = &meter};
     metering_limit_values(replica, &meter);
     add_commands(&tally, commands, false);
-    struct exec_values values = {.are_limited = true,
+    struct exec_values values = {.are_limited = are_limited,
+                                 .may_amplify = has_maxdata && tally.may_amplify,
                                  .uses_other_keys = tally.uses_other_keys,
                                  .changed_bytes = weigh_changed(&tally)};
     buf_deinit(&tally.changed);
@@ -145,8 +152,9 @@ struct exec_values exec_values_weigh(const struct replica *replica, struct slice
         values.refusal = METER_MANY_VALUES;
     }
     values.needs_dry_run =
-        tally.reads_by_pattern || !exec_values_fit(&meter, tally.read_bytes) ||
-        (tally.is_irreversible && (values.refusal != METER_ALLOWS || values.uses_other_keys));
+        (are_limited && tally.reads_by_pattern) || !exec_values_fit(&meter, tally.read_bytes) ||
+        (tally.is_irreversible &&
+         (values.refusal != METER_ALLOWS || values.uses_other_keys || values.may_amplify));
     return values;
 }
 

@@ -7,6 +7,9 @@
  * The journal cannot undo definitions, node commands or the shares of other shards, and only the
  * client's node would notice a refused read. These transactions get a dry run on every node, which
  * no client sees and which is always undone. If it passes, they run again without the rules.
+ *
+ * With maxdata, a transaction that may add much more data than its arguments is checked in the same
+ * ways, even while all data fits into memory.
  */
 #ifndef QUORUM_REPLICA_APPLY_EXEC_VALUES_H
 #define QUORUM_REPLICA_APPLY_EXEC_VALUES_H
@@ -16,10 +19,11 @@
 struct command_arguments;
 struct replica;
 
-/* Equal on all nodes. All zero if the rules do not apply, and below LEVEL_WHOLE_TRANSACTIONS. */
+/* Equal on all nodes. All zero without maxdata, and below LEVEL_WHOLE_TRANSACTIONS. */
 struct exec_values {
     bool are_limited;
     bool uses_other_keys;
+    bool may_amplify; /* a command may be refused for the data that it adds */
     bool needs_dry_run;
     enum meter_refusal refusal; /* if every command changed all the values that it may */
     uint64_t changed_bytes;

@@ -79,34 +79,54 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
     return !meets_lock(replica, call, answer) || refuse(answer, CALL_LOCKED);
 }
 
+/* Tells the origin to send the pipeline again in parts. */
+static bool divide_pipeline(struct call_answer *answer)
+{
+    answer->is_over_budget = true;
+    return refuse(answer, CALL_LATER);
+}
+
 bool call_gate_admits_values(struct replica *replica, const struct call *call,
                              struct call_answer *answer, struct reply *reply)
 {
     const bool is_lock = call->kind == CALL_LOCK;
-    if (!is_lock && ((call->flags & CALL_HOLDS_LOCK) != 0 ||
-                     (call->participants.size == 0 && (call->flags & CALL_IS_UNMETERED) == 0))) {
+    const bool holds_lock = !is_lock && (call->flags & CALL_HOLDS_LOCK) != 0;
+    if (!is_lock && call->participants.size == 0 &&
+        (holds_lock || (call->flags & CALL_IS_UNMETERED) == 0)) {
         return true;
     }
     const struct slice commands =
         is_lock && (call->flags & CALL_IS_SHARED) == 0 ? call->effects : call->commands;
     const struct exec_values values = exec_values_weigh(replica, commands);
-    if ((call->flags & CALL_IS_WEIGHED) != 0 &&
+    const bool must_measure =
+        values.may_amplify && !values.uses_other_keys && !replica->quarantine->is_skipping;
+    /* The home's lock has checked the values, but has reserved no memory. */
+    if (holds_lock && (!must_measure || call->effects.size > 0)) {
+        return true;
+    }
+    const bool is_weighed = !holds_lock && (call->flags & CALL_IS_WEIGHED) != 0;
+    if (is_weighed &&
         (values.refusal != METER_ALLOWS || values.changed_bytes > metering_values_share(replica))) {
-        answer->is_over_budget = true; /* the origin divides the pipeline */
-        return refuse(answer, CALL_LATER);
+        return divide_pipeline(answer);
     }
     /* A transaction with a script or SORT is checked when it runs. */
-    if (values.refusal == METER_ALLOWS ||
+    if ((values.refusal == METER_ALLOWS && !must_measure) ||
         (values.refusal == METER_MANY_VALUES && values.uses_other_keys)) {
         return true;
     }
-    const char *error = values.refusal == METER_NO_DISK || replica->quarantine->is_skipping
-                            ? command_values_error(values.refusal)
-                            : exec_dry_run_share(replica, commands);
-    if (error == NULL) {
+    const struct exec_trial trial =
+        values.refusal == METER_NO_DISK || replica->quarantine->is_skipping
+            ? (struct exec_trial){.error = command_values_error(values.refusal)}
+            : exec_dry_run_share(replica, commands);
+    if (is_weighed &&
+        (trial.error != NULL ||
+         trial.added_bytes > min_u64(WEIGHT_BYTES_MAX, metering_entry_room(replica)))) {
+        return divide_pipeline(answer);
+    }
+    if (trial.error == NULL) {
         return true;
     }
-    reply_error(reply, error);
+    reply_error(reply, trial.error);
     return refuse(answer, CALL_REFUSED);
 }
 
