@@ -1,6 +1,7 @@
 """test_cold_transactions.py -- with maxdata, a transaction runs whole or not at all, whatever its commands are."""
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -146,3 +147,17 @@ def test_a_transaction_that_adds_too_much_changes_nothing(new_cluster, limit):
                 assert isinstance(reply, Error) and "OOM" in reply, (commands[0], watches)
                 assert client.pipeline([("DBSIZE",), ("CLIENT", "GETNAME")]) == [1, None]
         assert transact(client, [("INCR", far), *copies[:2]]) == [1] * 3
+
+
+@pytest.mark.long
+def test_concurrent_transactions_do_not_count_on_the_same_memory(large):
+    cluster, keys = large
+    far = cluster.key_in(0)
+
+    def copy(number: int):
+        with cluster.nodes[number % len(cluster.nodes)].client() as client:
+            return transact(client, [("INCR", f"{{{far}}}{number}"),
+                                     *(("COPY", keys[number], f"{keys[number]}.{i}") for i in range(30))])
+
+    with ThreadPoolExecutor(9) as pool:
+        assert all(isinstance(reply, Error) or reply == [1] * 31 for reply in pool.map(copy, range(9)))

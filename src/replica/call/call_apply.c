@@ -344,7 +344,8 @@ static void commit(struct replica *replica, struct applied_call *applied)
         return;
     }
     if ((replica->quarantine->is_skipping && refuse_skipped(replica, applied)) ||
-        !call_gate_admits_values(replica, call, &applied->answer, &applied->reply)) {
+        !call_gate_admits_values(replica, call, &applied->answer, &applied->reply,
+                                 &(uint64_t){0})) {
         return;
     }
     run_share(replica, applied);
@@ -511,6 +512,7 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
         }
         return;
     }
+    uint64_t added_bytes = 0;
     if (applied->entry.refusal.size > 0) {
         applied->answer.outcome = CALL_REFUSED;
         reply_error_format(&applied->reply, "%.*s", (int)applied->entry.refusal.size,
@@ -529,8 +531,10 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
         }
         applied->answer.outcome = CALL_ABORTED;
     } else if (call_gate_admits(replica, call, &applied->answer) &&
-               call_gate_admits_values(replica, call, &applied->answer, &applied->reply)) {
-        locks_add(replica, &applied->name, lock_limits_attach(replica, &applied->entry));
+               call_gate_admits_values(replica, call, &applied->answer, &applied->reply,
+                                       &added_bytes)) {
+        locks_add(replica, &applied->name,
+                  lock_limits_attach(replica, &applied->entry, added_bytes));
         return;
     }
     keep_answer(replica, applied, &applied->name);

@@ -87,7 +87,7 @@ static bool divide_pipeline(struct call_answer *answer)
 }
 
 bool call_gate_admits_values(struct replica *replica, const struct call *call,
-                             struct call_answer *answer, struct reply *reply)
+                             struct call_answer *answer, struct reply *reply, uint64_t *added_bytes)
 {
     const bool is_lock = call->kind == CALL_LOCK;
     const bool holds_lock = !is_lock && (call->flags & CALL_HOLDS_LOCK) != 0;
@@ -95,8 +95,10 @@ bool call_gate_admits_values(struct replica *replica, const struct call *call,
         (holds_lock || (call->flags & CALL_IS_UNMETERED) == 0)) {
         return true;
     }
+    const struct lock *holder = replica->calls->locks.holder;
+    const struct call *share = holds_lock && lock_is_shared(holder) ? &holder->call : call;
     const struct slice commands =
-        is_lock && (call->flags & CALL_IS_SHARED) == 0 ? call->effects : call->commands;
+        is_lock && (call->flags & CALL_IS_SHARED) == 0 ? call->effects : share->commands;
     const struct exec_values values = exec_values_weigh(replica, commands);
     const bool must_measure =
         values.may_amplify && !values.uses_other_keys && !replica->quarantine->is_skipping;
@@ -104,7 +106,7 @@ bool call_gate_admits_values(struct replica *replica, const struct call *call,
     if (holds_lock && (!must_measure || call->effects.size > 0)) {
         return true;
     }
-    const bool is_weighed = !holds_lock && (call->flags & CALL_IS_WEIGHED) != 0;
+    const bool is_weighed = (share->flags & CALL_IS_WEIGHED) != 0;
     if (is_weighed &&
         (values.refusal != METER_ALLOWS || values.changed_bytes > metering_values_share(replica))) {
         return divide_pipeline(answer);
@@ -124,6 +126,7 @@ bool call_gate_admits_values(struct replica *replica, const struct call *call,
         return divide_pipeline(answer);
     }
     if (trial.error == NULL) {
+        *added_bytes = trial.added_bytes;
         return true;
     }
     reply_error(reply, trial.error);

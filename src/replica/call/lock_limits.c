@@ -103,7 +103,8 @@ static uint64_t find_growth(struct replica *replica, struct slice share)
 
 /* ---- Deciding ---- */
 
-struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry)
+struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry,
+                                uint64_t added_bytes)
 {
     if (!needs_limits(replica, &entry->call)) {
         return entry->bytes;
@@ -112,6 +113,8 @@ struct slice lock_limits_attach(struct replica *replica, const struct call_entry
     struct buf *out = call_scratch(replica);
     struct call call = entry->call;
     bytes_set_u64(limits + FIELD_CONDITIONS * sizeof(uint64_t), entry->conditions);
+    bytes_set_u64(limits + FIELD_RESERVED_BYTES * sizeof(uint64_t),
+                  added_bytes > UNRESERVED_BYTES ? added_bytes : 0);
     call.receipt = slice_of(limits, sizeof(limits));
     call_encode(&call, out);
     return buf_slice(out);
@@ -151,7 +154,10 @@ void lock_limits_decide(struct replica *replica, struct lock *lock)
         return;
     }
     const struct budgets *budgets = keyspace_budgets(replica->keyspace);
-    const uint64_t room = metering_entry_room(replica);
+    const uint64_t unreserved = metering_entry_room(replica);
+    const uint64_t own = lock_limits_reserved_bytes(lock);
+    /* A command may ask for more room than it uses in the end. */
+    const uint64_t room = unreserved == UINT64_MAX ? unreserved : own + max_u64(unreserved, own);
     set_field(lock, FIELD_IS_OVERRUN, metering_is_overrun(replica));
     set_field(lock, FIELD_ROOM_BYTES, room);
     set_field(lock, FIELD_STRING_BYTES_MAX, replica->metering->string_bytes_max);
@@ -218,7 +224,8 @@ static void deduct_from_later(struct replica *replica, const struct lock *lock, 
         if (other != lock && lock_is_shared(other) && other->call.shard == lock->call.shard &&
             has_limits(other) && get_field(other, FIELD_ROOM_BYTES) != UINT64_MAX) {
             set_field(other, FIELD_ROOM_BYTES,
-                      minus_u64(get_field(other, FIELD_ROOM_BYTES), bytes));
+                      max_u64(minus_u64(get_field(other, FIELD_ROOM_BYTES), bytes),
+                              2 * lock_limits_reserved_bytes(other)));
             locks_store(replica, other);
         }
     }
@@ -227,8 +234,8 @@ static void deduct_from_later(struct replica *replica, const struct lock *lock, 
 void lock_limits_leave(struct replica *replica, const struct lock *lock,
                        const struct limited_share *share)
 {
-    const uint64_t growth =
-        minus_u64(keyspace_data_bytes(replica->keyspace), share->data_bytes_begin);
+    const uint64_t growth = minus_u64(keyspace_data_bytes(replica->keyspace),
+                                      share->data_bytes_begin + lock_limits_reserved_bytes(lock));
     replica->metering->data_bytes_max = share->entry_data_bytes_max;
     replica->metering->string_bytes_max = share->entry_string_bytes_max;
     replica->metering->values_rule = share->entry_values_rule;

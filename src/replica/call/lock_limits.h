@@ -12,6 +12,9 @@
  * No other write or lock gets reserved memory. Shared locks reserve nothing, because pipelines
  * would run twice. So each home can exceed the limit by at most the memory that was free.
  *
+ * With maxdata, a transaction must not fail in part. Any lock therefore reserves what the dry run
+ * at its admission has added (call_gate_admits_values), and only further growth is deducted.
+ *
  * The limits are stored in the field receipt of the CALL_LOCK, which lower levels ignore: a u64 for
  * each member of enum field in lock_limits.c.
  */
@@ -29,10 +32,11 @@ struct command;
  * copies values or adds to a document or sketch. This is part of the replicated behaviour. */
 bool lock_limits_must_measure(const struct command *command);
 
-/* The encoded CALL_LOCK to store for an entry. It borrows from the entry or from call_scratch. */
-struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry);
+/* The encoded CALL_LOCK to store for an entry, which reserves added_bytes. It borrows from the
+ * entry or from call_scratch. */
+struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry,
+                                uint64_t added_bytes);
 
-/* 0 until the lock is granted. */
 uint64_t lock_limits_reserved_bytes(const struct lock *lock);
 
 /* Raises the lock's reserved memory to bytes, unless that amount is small. Call it after
