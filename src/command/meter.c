@@ -62,6 +62,7 @@ void meter_init(struct meter *meter, const struct keyspace *keyspace, const stru
                             .data_bytes_begin = keyspace_data_bytes(keyspace),
                             .unpacked_bytes_begin = keyspace_unpacked_bytes(keyspace),
                             .altered_bytes_begin = keyspace_altered_bytes(keyspace),
+                            .released_bytes_begin = keyspace_released_bytes(keyspace),
                             .free_bytes = FREE_BYTES,
                             .host = host,
                             .host_context = host_context};
@@ -182,6 +183,21 @@ void command_pause_for_indexes(const struct command_context *context)
 
 /* ---- Memory ---- */
 
+/* Removing a cold value frees no memory, so such values make only limited room for new ones. */
+static bool has_room_beside_released(const struct command_context *context, uint64_t bytes)
+{
+    const struct meter *meter = context->meter;
+    const struct keyspace *keyspace = context->keyspace;
+    if (meter->values_bytes_max == 0 || keyspace_level(keyspace) < LEVEL_WHOLE_TRANSACTIONS) {
+        return true;
+    }
+    const uint64_t excess = minus_u64(keyspace_released_bytes(keyspace),
+                                      meter->released_bytes_begin + meter->values_bytes_max);
+    return excess == 0 ||
+           keyspace_data_bytes(keyspace) + bytes + excess <= meter->data_bytes_begin ||
+           bytes + excess <= meter->host->find_room(meter->host_context);
+}
+
 bool command_may_grow(const struct command_context *context, uint64_t bytes)
 {
     struct meter *meter = context->meter;
@@ -197,6 +213,9 @@ bool command_may_grow(const struct command_context *context, uint64_t bytes)
         if (bytes > meter->host->find_room(meter->host_context)) {
             return meter_refuse(meter, METER_NO_MEMORY);
         }
+    }
+    if (!has_room_beside_released(context, bytes)) {
+        return meter_refuse(meter, METER_NO_MEMORY);
     }
     keyspace_reclaim(context->keyspace, bytes);
     return true;

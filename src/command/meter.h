@@ -75,6 +75,7 @@ struct meter {
     uint32_t key_uses;
     uint64_t values_bytes_max;
     uint64_t altered_bytes_begin;
+    uint64_t released_bytes_begin;
     uint64_t held_bytes;
     struct used_keys *used_keys;
     struct script_engine *script; /* that pays for the steps; NULL outside of scripts */

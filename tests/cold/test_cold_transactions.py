@@ -161,3 +161,19 @@ def test_concurrent_transactions_do_not_count_on_the_same_memory(large):
 
     with ThreadPoolExecutor(9) as pool:
         assert all(isinstance(reply, Error) or reply == [1] * 31 for reply in pool.map(copy, range(9)))
+
+
+@pytest.mark.long
+def test_removed_cold_values_make_little_room_for_new_ones(large):
+    cluster, (source, *_) = large
+    keys = [f"{source}.{i}" for i in range(250)]
+    with cluster.client() as client:
+        for key in keys:
+            eventually("the value is stored", lambda key=key: client.ask("SETRANGE", key, MB - 1, "x"))
+        for commands in ([("COPY", source, key, "REPLACE") for key in keys],
+                         [("DEL", *keys), *(("COPY", source, key) for key in keys)],
+                         [("FLUSHALL",), *(("SETRANGE", key, MB - 1, "v") for key in keys)]):
+            reply = transact(client, commands)
+            assert isinstance(reply, Error) and "OOM" in reply
+            assert client.ask("GETRANGE", keys[0], -1, -1) == b"x"
+        assert transact(client, [("DEL", *keys), ("COPY", source, keys[0])]) == [250, 1]

@@ -211,6 +211,20 @@ uint64_t keyspace_altered_bytes(const struct keyspace *keyspace)
     return keyspace->cold.altered_bytes;
 }
 
+uint64_t keyspace_released_bytes(const struct keyspace *keyspace)
+{
+    return keyspace->cold.released_bytes;
+}
+
+void cold_note_released(struct keyspace *keyspace, const struct spot *spot)
+{
+    const struct item *item = *spot->link;
+    if (keyspace->budgets.data_bytes_max != 0 && spot->number < LIMIT_DATABASES &&
+        item->modified_index < keyspace->window.applied_index) {
+        keyspace->cold.released_bytes += keyspace_item_weight(keyspace, item);
+    }
+}
+
 void cold_begin_entry(struct keyspace *keyspace)
 {
     struct cold_state *cold = &keyspace->cold;

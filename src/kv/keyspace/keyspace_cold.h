@@ -141,4 +141,8 @@ uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item
  * snapshot has them. It is equal on all nodes, and only counted while maxdata is set. */
 uint64_t keyspace_altered_bytes(const struct keyspace *keyspace);
 
+/* A counter of the data whose removal may have freed no memory, because it may have been cold. Only
+ * differences within an entry are equal on all nodes, and only while maxdata is set. */
+uint64_t keyspace_released_bytes(const struct keyspace *keyspace);
+
 #endif

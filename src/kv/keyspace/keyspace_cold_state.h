@@ -26,6 +26,7 @@ struct cold_state {
     uint64_t lookups;
     uint64_t drops;
     uint64_t loads;
+    uint64_t released_bytes;
     /* The sweep. */
     uint32_t database;
     uint64_t position;
@@ -45,6 +46,9 @@ void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint6
 
 /* The value at the spot is about to be changed or moved: loads it, and counts it as altered. */
 void cold_begin_change(struct keyspace *keyspace, const struct spot *spot);
+
+/* The value at the spot is about to be deleted or overwritten. */
+void cold_note_released(struct keyspace *keyspace, const struct spot *spot);
 
 /* Whether the value at the spot is in memory, and could be dropped now. */
 bool cold_may_drop(struct keyspace *keyspace, const struct spot *spot);

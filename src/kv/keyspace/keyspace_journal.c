@@ -113,6 +113,7 @@ void keyspace_journal_begin(struct keyspace *keyspace, struct journal_mark *mark
     list_init(&section->keys);
     section->state_hash = keyspace->state_hash;
     section->unpacked_bytes = keyspace->unpacked_bytes;
+    section->released_bytes = keyspace->cold.released_bytes;
     section->field_changes = keyspace->field_changes;
     section->removals_index = keyspace->removals.changed_index;
     section->stats = keyspace->stats;
@@ -194,6 +195,7 @@ void keyspace_journal_undo(struct keyspace *keyspace, const struct journal_mark 
     restore_removals(keyspace, section);
     keyspace->state_hash = section->state_hash;
     keyspace->unpacked_bytes = section->unpacked_bytes;
+    keyspace->cold.released_bytes = section->released_bytes;
     keyspace->field_changes = section->field_changes;
     keyspace->retries = section->retries;
     keyspace->stats.mutations = section->stats.mutations;

@@ -46,6 +46,7 @@ struct journal_section {
     /* As they were at its beginning. */
     uint64_t state_hash;
     uint64_t unpacked_bytes;
+    uint64_t released_bytes;
     uint64_t field_changes;
     uint64_t removals_index;
     struct keyspace_stats stats;

@@ -79,6 +79,7 @@ void keyspace_put(struct keyspace *keyspace, const struct spot *spot, struct ite
     if (spot->link == NULL) {
         keyspace_attach(keyspace, spot, item, expiry_ms);
     } else {
+        cold_note_released(keyspace, spot);
         supplant(keyspace, spot, item, expiry_ms);
         if (item->is_volatile && item_volatile(item)->expiry_ms != expiry_ms) {
             expiry_heap_change(&spot->database->expiries, item, expiry_ms);
@@ -99,6 +100,7 @@ static void store(struct keyspace *keyspace, struct spot *spot, const struct val
     }
     struct item *item = *spot->link;
     uint64_t bytes_before = item_data_bytes(item);
+    cold_note_released(keyspace, spot);
     bool is_free = keyspace->section == NULL || journal_allows_overwrite(keyspace, spot);
     if (is_free && item->is_volatile == is_volatile && item_overwrite(item, value)) {
         keyspace_resize_data(keyspace, spot->database, bytes_before, item_data_bytes(item));
@@ -245,6 +247,7 @@ bool keyspace_delete(struct keyspace *keyspace, uint32_t database, struct slice 
     }
     struct mutation mutation = {.kind = MUTATION_DELETE, .database = database, .key = key};
     keyspace_note(keyspace, &mutation);
+    cold_note_released(keyspace, &spot);
     keyspace_discard(keyspace, &spot);
     return true;
 }
@@ -335,6 +338,9 @@ void keyspace_flush(struct keyspace *keyspace, uint32_t database)
     struct mutation mutation = {.kind = MUTATION_FLUSH, .database = database};
     keyspace_note(keyspace, &mutation);
     keyspace_note_flushing(keyspace, database);
+    if (keyspace->budgets.data_bytes_max != 0) {
+        keyspace->cold.released_bytes += keyspace->databases[database].data_bytes;
+    }
     if (keyspace->section != NULL) {
         journal_flush(keyspace, database);
     } else {

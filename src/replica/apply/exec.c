@@ -319,14 +319,14 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
         meter_allow_for_size(read_meter, commands.size);
     }
     const bool may_be_refused =
-        !values.needs_dry_run && (values.refusal != METER_ALLOWS || values.uses_other_keys);
+        !values.needs_dry_run &&
+        (values.refusal != METER_ALLOWS || values.uses_other_keys || values.may_amplify);
     if (values.are_limited) { /* no rule may stop a command unless all of them can be undone */
         reads.values_bytes_max = 0;
         if (!may_be_refused) {
             whole->run.meter->values_bytes_max = 0;
         }
     }
-    run_commands(replica, whole, prng, read_meter,
-                 may_be_refused || (values.may_amplify && !values.needs_dry_run));
+    run_commands(replica, whole, prng, read_meter, may_be_refused);
     command_charge(&whole->run, trial.steps); /* last, so that the commands have the full budget */
 }
