@@ -203,6 +203,14 @@ static bool refuse(const struct command_context *context, enum meter_refusal ref
     return meter_refuse(context->meter, refusal);
 }
 
+void command_note_refusal(const struct command_context *context, enum meter_refusal refusal)
+{
+    if (command_lacked_room(refusal) && keyspace_budgets(context->keyspace)->data_bytes_max != 0 &&
+        keyspace_level(context->keyspace) >= LEVEL_WHOLE_TRANSACTIONS) {
+        context->meter->values_refusal = refusal;
+    }
+}
+
 static bool is_limited(const struct command_context *context)
 {
     return context->meter != NULL && context->meter->values_bytes_max != 0 &&

@@ -49,6 +49,9 @@ static inline bool command_lacked_room(enum meter_refusal refusal)
     return refusal == METER_NO_MEMORY || refusal == METER_NO_GROWTH;
 }
 
+/* Records such a refusal in meter.values_refusal, if it has to undo the transaction. */
+void command_note_refusal(const struct command_context *context, enum meter_refusal refusal);
+
 /* The error for a whole script or transaction that a rule has refused. */
 const char *command_values_error(enum meter_refusal refusal);
 

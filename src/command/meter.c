@@ -491,11 +491,7 @@ void command_run(struct command_context *context)
     if (meter->refusal != METER_ALLOWS) {
         buf_truncate(reply->out, begin);
         reply_refusal(context, meter->refusal);
-        if (command_lacked_room(meter->refusal) &&
-            keyspace_budgets(context->keyspace)->data_bytes_max != 0 &&
-            keyspace_level(context->keyspace) >= LEVEL_WHOLE_TRANSACTIONS) {
-            meter->values_refusal = meter->refusal;
-        }
+        command_note_refusal(context, meter->refusal);
         meter->refusal = METER_ALLOWS;
         meter->has_refused = true;
     }

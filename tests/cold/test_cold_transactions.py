@@ -139,6 +139,7 @@ def test_a_transaction_that_adds_too_much_changes_nothing(new_cluster, limit):
     with cluster.client() as client:
         client.ask("SET", source, b"v" * MB)
         for commands in (copies, [("INCR", far), *copies], [*copies, ("INCR", far)], [("INCR", near), script],
+                         [("INCR", far), script], [("COPY", source, far), *copies],
                          [("CLIENT", "SETNAME", "changed"), *copies]):
             for watches in False, True:
                 if watches:

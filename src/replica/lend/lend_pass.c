@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "command/acl/acl_user.h"
 #include "command/command_search.h"
+#include "command/command_values.h"
 #include "command/scripting/function_store.h"
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_cost.h"
@@ -246,6 +247,9 @@ bool lend_run(struct lend_scratch *scratch, struct command_context *context, enu
         context->needs_renewal = run.needs_renewal;
         context->miss = run.miss;
         context->repeats_error = run.repeats_error;
+    }
+    if (command_lacked_room(scratch->meter.values_refusal)) {
+        lend_refuse(scratch, command_values_error(scratch->meter.values_refusal));
     }
     scratch->memory.replies += minus_u64(buf_size(context->reply->out), reply_start);
     if (!scratch->is_stopped) {

@@ -221,6 +221,11 @@ static bool take_answer(const struct command_context *run, const struct lend_ans
     command_charge(run, answer->steps);
     if (is_refused && run->meter != NULL) {
         run->meter->has_refused = true;
+        if (reply_is_error(answer->bytes, "OOM the added data")) {
+            command_note_refusal(run, METER_NO_GROWTH);
+        } else if (reply_is_error(answer->bytes, "OOM command")) {
+            command_note_refusal(run, METER_NO_MEMORY);
+        }
     }
     return !is_refused;
 }
