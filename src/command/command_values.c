@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "base/mem.h"
 #include "command/command_keys.h"
+#include "command/command_modules.h"
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"
@@ -201,6 +202,13 @@ static bool refuse(const struct command_context *context, enum meter_refusal ref
         context->meter->values_refusal = refusal;
     }
     return meter_refuse(context->meter, refusal);
+}
+
+bool command_may_amplify(const struct command *command)
+{
+    return command->may_amplify ||
+           ((command->flags & COMMAND_FLAG_DENYOOM) != 0 &&
+            (command->across == ACROSS_LEND || command_module(command) != NULL));
 }
 
 void command_note_refusal(const struct command_context *context, enum meter_refusal refusal)

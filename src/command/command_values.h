@@ -42,6 +42,10 @@ bool command_changes_droppable(const struct command_context *context);
  * command_want_values does. */
 uint64_t command_weigh_values(const struct command_context *context, struct buf *changed);
 
+/* Whether a write can add much more data than its arguments have: one with may_amplify, or one that
+ * copies values or adds to a document or sketch. This is part of the replicated behaviour. */
+bool command_may_amplify(const struct command *command);
+
 /* Whether a command was refused for the memory that it needs or the data that it adds. With
  * maxdata, that undoes its transaction too. A script may catch the error and continue. */
 static inline bool command_lacked_room(enum meter_refusal refusal)

@@ -2,8 +2,8 @@
 #include "client/forward/forward_internal.h"
 
 #include "command/command_slots.h"
+#include "command/command_values.h"
 #include "command/meter.h"
-#include "replica/call/lock_limits.h"
 
 bool run_concerns_all_shards(const struct run *run, const struct command *command,
                              const struct command_arguments *arguments)
@@ -53,7 +53,7 @@ void run_claim_keys(struct run *run, struct share *share, const struct command *
                          &(struct call_key){.database = arguments->database, .name = key});
         }
     }
-    share->can_amplify |= lock_limits_must_measure(command);
+    share->can_amplify |= command_may_amplify(command);
     share->flags |= command_needs_conditions(command) ? CALL_HAS_SCRIPT : 0;
     if (is_wide && (run->is_pipeline || run->expects_rounds)) {
         share->flags |= run_locks_own_shard(run) ? CALL_CLAIMS_ALL : CALL_MAY_ESCAPE;

@@ -22,7 +22,7 @@ struct share {
     uint32_t extensions;          /* of its lock: call.request */
     enum reply_protocol protocol; /* of the reply to the newest one */
     bool is_stepping;             /* the present round has a call for it: its LOCK, or else call */
-    bool can_amplify;             /* lock_limits_must_measure holds for one of its commands */
+    bool can_amplify;             /* command_may_amplify holds for one of its commands */
     bool has_left; /* the shard was removed meanwhile, and its replies are not needed */
     struct buf claims;
     struct buf watches;

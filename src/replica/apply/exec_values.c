@@ -13,7 +13,6 @@
 #include "kv/keyspace/keyspace_limits.h"
 #include "replica/apply/exec_entry.h"
 #include "replica/apply/metering.h"
-#include "replica/call/lock_limits.h"
 #include "replica/replica_internal.h"
 
 struct tally {
@@ -69,7 +68,7 @@ static void add_command(struct tally *tally, const struct command_arguments *arg
     tally->reads_by_pattern |= exec_values_reads_by_pattern(command, arguments);
     tally->is_irreversible |= is_irreversible(command);
     tally->may_have_swapped |= command->id == COMMAND_SWAPDB || command_runs_script(command);
-    tally->may_amplify |= lock_limits_must_measure(command) || command_runs_script(command);
+    tally->may_amplify |= command_may_amplify(command) || command_runs_script(command);
     if (command_runs_script(command) || tally->meter->values_bytes_max == 0) {
         return;
     }

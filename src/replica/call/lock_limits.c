@@ -4,9 +4,9 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "command/admin/cluster_options.h"
-#include "command/command_modules.h"
 #include "command/command_slots.h"
 #include "command/command_support.h"
+#include "command/command_values.h"
 #include "command/search/ft_define.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_limits.h"
@@ -66,13 +66,6 @@ static bool needs_limits(const struct replica *replica, const struct call *lock)
 
 /* ---- Measuring a share ---- */
 
-bool lock_limits_must_measure(const struct command *command)
-{
-    return command->may_amplify ||
-           ((command->flags & COMMAND_FLAG_DENYOOM) != 0 &&
-            (command->across == ACROSS_LEND || command_module(command) != NULL));
-}
-
 static bool writes_own_keys(const struct command_context *context)
 {
     const struct command *command = context->command;
@@ -95,7 +88,7 @@ static uint64_t find_growth(struct replica *replica, struct slice share)
             continue;
         }
         const struct command *command = exec_values_find_command(replica->keyspace, &arguments);
-        must_measure = command != NULL && lock_limits_must_measure(command);
+        must_measure = command != NULL && command_may_amplify(command);
     }
     command_arguments_deinit(&arguments);
     return must_measure ? exec_dry_run(replica, share, writes_own_keys).added_bytes : 0;

@@ -26,12 +26,6 @@
 #include "replica/write/fair_share.h"
 #include "wire/shard/call_entry.h"
 
-struct command;
-
-/* Whether a write can add much more data than its arguments have: one with may_amplify, or one that
- * copies values or adds to a document or sketch. This is part of the replicated behaviour. */
-bool lock_limits_must_measure(const struct command *command);
-
 /* The encoded CALL_LOCK to store for an entry, which reserves added_bytes. It borrows from the
  * entry or from call_scratch. */
 struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry,
