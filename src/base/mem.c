@@ -30,12 +30,12 @@ static struct {
     uint64_t bytes_left;
 } reclaimer;
 
-static void call_reclaimer(uint64_t size)
+static void call_reclaimer(uint64_t size, bool is_settled)
 {
     reclaimer.bytes_left = UINT64_MAX; /* so that its own allocations do not call it */
     if (reclaimer.reclaim != NULL) {
         const int error = errno;
-        reclaimer.bytes_left = reclaimer.reclaim(reclaimer.context, size);
+        reclaimer.bytes_left = reclaimer.reclaim(reclaimer.context, size, is_settled);
         errno = error;
     }
 }
@@ -44,7 +44,7 @@ void mem_reclaim_set(mem_reclaimer *reclaim, void *context)
 {
     reclaimer.reclaim = reclaim;
     reclaimer.context = context;
-    call_reclaimer(0);
+    call_reclaimer(0, false);
 }
 
 void mem_reclaim_in_this_thread(bool is_on)
@@ -56,7 +56,15 @@ void mem_reclaim_before(uint64_t size)
 {
     if (is_reclaiming_thread &&
         __builtin_sub_overflow(reclaimer.bytes_left, size, &reclaimer.bytes_left)) {
-        call_reclaimer(size);
+        call_reclaimer(size, false);
+    }
+}
+
+void mem_reclaim_ahead(uint64_t size)
+{
+    if (is_reclaiming_thread &&
+        __builtin_sub_overflow(reclaimer.bytes_left, size, &reclaimer.bytes_left)) {
+        call_reclaimer(size, true);
     }
 }
 

@@ -7,8 +7,8 @@
 #include <stdint.h>
 
 /* Makes room for size bytes, and returns how many more may be allocated before its next call. It
- * runs inside any allocation, except for its own. */
-typedef uint64_t mem_reclaimer(void *context, uint64_t size);
+ * runs inside any allocation, except for its own. is_settled is true in mem_reclaim_ahead. */
+typedef uint64_t mem_reclaimer(void *context, uint64_t size, bool is_settled);
 
 /* Replaces the reclaimer of the process, and calls it with a size of 0. NULL removes it. */
 void mem_reclaim_set(mem_reclaimer *reclaim, void *context);
@@ -19,6 +19,10 @@ void mem_reclaim_in_this_thread(bool is_on);
 
 /* An allocator calls this before it takes size further bytes. */
 void mem_reclaim_before(uint64_t size);
+
+/* Makes room for size bytes that will be needed soon. The caller must not be inside an operation on
+ * the keyspace or an index, because paused queries may end here. */
+void mem_reclaim_ahead(uint64_t size);
 
 /* As mem_alloc, but avoids growing the heap of a small node, whose holes do not count as free. */
 void *mem_alloc_returnable(size_t size) __attribute__((returns_nonnull));

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/mem_reclaim.h"
 #include "net/connection_internal.h"
 #include "net/descriptor_ranges.h"
 
@@ -138,6 +139,9 @@ struct socket_transfer connection_place(struct connection *connection, uint8_t *
     size_t kept = buf_size(input);
     size_t size = connection->protocol->room(connection);
     ASSERT(size > 0);
+    if (kept > INPUT_BYTES_LARGE && input->capacity - input->tail < size) {
+        mem_reclaim_ahead(3 * kept); /* a complete write is copied several times in one turn */
+    }
     if (kept > KEPT_BYTES_LITTLE || input->capacity - input->tail >= size) {
         /* One message that fills the buffer may be near its end; a stream of them goes on. */
         uint8_t *room =

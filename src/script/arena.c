@@ -98,7 +98,7 @@ static void map(struct arena *arena, size_t mapped)
     if (mapped > arena->mapped) {
         uint8_t *end = begin + arena->mapped;
         const size_t more = mapped - arena->mapped;
-        mem_reclaim_before(more);
+        mem_reclaim_ahead(more);
         if (arena->is_reserved ? mprotect(end, more, PROT_READ | PROT_WRITE) != 0
                                : !map_at(end, more)) {
             stop_without_memory(mapped);

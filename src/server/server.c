@@ -13,6 +13,7 @@
 
 #include "base/level.h"
 #include "base/logger.h"
+#include "base/mem_reclaim.h"
 #include "base/node_id.h"
 #include "base/version.h"
 #include "replica/settings/settings.h"
@@ -332,6 +333,7 @@ static void stop(struct server *server)
         peer_net_close(server->peers);
     }
     if (server->loop.replica != NULL) {
+        mem_reclaim_set(NULL, NULL); /* the reclaimer uses the executor */
         executor_destroy(executor_of(server->loop.replica));
     }
     audit_file_destroy(server->audit);

@@ -8,6 +8,7 @@
 #include "base/min_max.h"
 #include "base/queue_memory.h"
 #include "base/slab.h"
+#include "client/forward/forward.h"
 #include "command/search/search_node.h"
 #include "replica/service.h"
 #include "replica/snapshot/snapshot.h"
@@ -149,6 +150,24 @@ static uint64_t measure_free_bytes(void *context)
                      2 * memory_guard_of(server->loop.replica)->longest_string_bytes);
 }
 
+static uint64_t find_reserve(const struct server *server)
+{
+    return min_u64(server->memory.usable_bytes / CURSOR_RESERVE_DIVISOR, CURSOR_RESERVE_BYTES_MAX);
+}
+
+static bool end_query(void *context, bool is_settled)
+{
+    const struct server *server = context;
+    struct replica *replica = server->loop.replica;
+    const struct memory_shortage shortage = {
+        .spared_bytes = find_reserve(server) / 4,
+        .counts_stacks = server->memory.source == PEER_MEMORY_RLIMIT_DATA ||
+                         server->memory.source == PEER_MEMORY_RLIMIT_AS,
+        .is_settled = is_settled && !replica_is_paused(replica)};
+    return forward_drop_query_parts(executor_of(replica), shortage.spared_bytes) ||
+           search_node_end_query(replica_search(replica), shortage);
+}
+
 void server_memory_watch(struct server *server)
 {
     if (measure(server)) {
@@ -157,9 +176,10 @@ void server_memory_watch(struct server *server)
     trim_if_short(server);
     if (server->memory.limit_bytes != 0) {
         memory_guard_measured(server->loop.replica, &server->memory);
-        const uint64_t reserve =
-            min_u64(server->memory.usable_bytes / CURSOR_RESERVE_DIVISOR, CURSOR_RESERVE_BYTES_MAX);
-        cursors_watch_memory(search_node_cursors(replica_search(server->loop.replica)),
-                             (struct memory_gauge){measure_free_bytes, server, reserve});
+        struct search_node *search = replica_search(server->loop.replica);
+        cursors_watch_memory(
+            search_node_cursors(search),
+            (struct memory_gauge){measure_free_bytes, server, find_reserve(server),
+                                  search_node_bytes(search) > 0 ? end_query : NULL});
     }
 }

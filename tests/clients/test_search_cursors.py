@@ -1,5 +1,6 @@
 """test_search_cursors.py -- a large cursor shows one instant if its node has room, and otherwise still works."""
 
+import contextlib
 import json
 from concurrent.futures import ThreadPoolExecutor
 
@@ -146,6 +147,40 @@ def test_cursors_give_way_to_one_large_command(new_cluster, need):
         assert len(bank.client.ask(*bank.query)) == 901
     bank.client.ask("SAVE")
     assert all(bank.balances(reply) == {0} for reply in replies)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("need", ["write", "script"])
+def test_running_queries_give_way_to_large_commands(new_cluster, shards, need):
+    cluster = limit_memory(new_cluster(1, OPTIONS))
+    bank = Bank(cluster, 2000 * shards)
+    script = "local t = {} for i = 1, 50 do t[i] = ARGV[1]:rep(100) .. i end return #t"
+
+    def run_large(number):
+        for turn in range(15):
+            # A node may close its largest clients.
+            with cluster.client(1) as client, contextlib.suppress(ConnectionError):
+                if need == "script":
+                    assert client.ask("EVAL", script, 0, NOTES) == 50
+                else:
+                    key = f"large:{number}:{turn}"
+                    client.pipeline([("SET", key, NOTES * 1000), ("DEL", key)])
+
+    def query(steps):
+        while not all(command.done() for command in commands):
+            with cluster.client(1) as client, contextlib.suppress(ConnectionError):
+                reply = bank.open(steps, "pipeline", client)
+                if isinstance(reply, Error):
+                    assert str(reply).startswith(("OOM", "Too many cursors", "TRYAGAIN"))
+                else:
+                    client.pipeline([("FT.CURSOR", "DEL", "accounts", reply[1])])
+
+    with ThreadPoolExecutor(33) as pool:
+        commands = [pool.submit(run_large, i) for i in range(3 if need == "write" else 1)]
+        list(pool.map(query, ["", "LIMIT 0 600", "GROUPBY 3 @__key @balance @notes"] * 10))
+    for command in commands:
+        command.result()
+    assert bank.balances(bank.open()) == {0}
 
 
 @pytest.mark.long

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/mem.h"
+#include "base/mem_reclaim.h"
 #include "client/auth/acl_log.h"
 #include "client/auth/identity.h"
 #include "client/scripting/resting.h"
@@ -200,7 +201,8 @@ static void ask(struct run *run, uint32_t count, bool may_skip)
     run_allow_time(run, 4);
     for (uint32_t shard = 0; is_needed && shard < LIMIT_SHARDS; shard++) {
         if (catalog->shards[shard].exists) {
-            round->shards[round->shards_count++].call = run_send(run, shard, &call);
+            round->shards[round->shards_count].call = run_send(run, shard, &call);
+            round->shards_count++; /* only now, because an allocation may look at the calls */
         }
     }
     buf_deinit(&commands);
@@ -230,6 +232,59 @@ void run_search_send(struct run *run)
     ask(run, round->count, answers_items(run));
 }
 
+/* Whether its parts have all arrived with the first answer. */
+static bool has_small_parts(const struct searched_shard *shard)
+{
+    return calls_is_taken(shard->call) && calls_answer(shard->call)->whole_size == 0;
+}
+
+static uint64_t count_fetched_bytes(const struct search_round *round)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < round->shards_count; i++) {
+        const struct searched_shard *shard = &round->shards[i];
+        bytes += has_small_parts(shard) ? calls_answer(shard->call)->replies.size
+                                        : buf_size(&shard->large.bytes);
+    }
+    return bytes;
+}
+
+static void free_parts(struct run *run)
+{
+    for (uint32_t i = 0; i < run->search->shards_count; i++) {
+        struct searched_shard *shard = &run->search->shards[i];
+        run_drop_pieces(run, &shard->large);
+        shard->parts = slice_of(NULL, 0);
+        if (has_small_parts(shard)) {
+            calls_drop_replies(shard->call);
+        }
+    }
+}
+
+bool forward_drop_query_parts(struct executor *executor, uint64_t spared_bytes)
+{
+    const struct list *sessions = &executor->forwarder->sessions;
+    struct run *largest = NULL;
+    uint64_t total = 0;
+    for (struct list *link = sessions->next; link != sessions; link = link->next) {
+        struct run *run = LIST_MEMBER(link, struct forwarding, link)->run;
+        if (run != NULL && run->search != NULL && run->phase == PHASE_SEARCH &&
+            !run->search->is_appending) {
+            const uint64_t bytes = count_fetched_bytes(run->search);
+            total += bytes;
+            if (largest == NULL || bytes > count_fetched_bytes(largest->search)) {
+                largest = run;
+            }
+        }
+    }
+    if (largest == NULL || total <= spared_bytes) {
+        return false;
+    }
+    largest->search->drops_parts = true;
+    free_parts(largest);
+    return true;
+}
+
 /* No shard waits for another, because it would drop its parts meanwhile. */
 static void fetch_pieces(struct run *run)
 {
@@ -239,7 +294,11 @@ static void fetch_pieces(struct run *run)
         if (!calls_is_taken(shard->call) || calls_answer(shard->call)->whole_size == 0) {
             continue;
         }
+        mem_reclaim_ahead(CALL_PIECE_BYTES + shard->large.bytes.capacity / 4);
+        round->is_appending = true;
         const bool has_more = run_take_piece(run, &shard->large, calls_answer(shard->call));
+        calls_drop_replies(shard->call);
+        round->is_appending = false;
         struct call fetch =
             large_replies_question(&shard->large, calls_number(shard->call), CALL_READ);
         round->drops_parts |= search_inquiry_is_optional(&round->inquiries[round->first]) &&
@@ -284,7 +343,7 @@ static void take_answers(struct run *run)
     for (uint32_t i = 0; i < run->search->shards_count; i++) {
         struct searched_shard *shard = &run->search->shards[i];
         const struct call_answer *answer = calls_answer(shard->call);
-        const bool is_lost = has_lost_parts(shard);
+        const bool is_lost = has_lost_parts(shard) && !run->search->drops_parts;
         /* A lock that does not end is probably waiting for the shard that has failed. */
         if (answer->outcome != CALL_DONE && run->refusal == CALL_LOCKED) {
             run->refusal = CALL_DONE;
@@ -293,6 +352,9 @@ static void take_answers(struct run *run)
             run_refuse(run, is_lost ? CALL_LOST : answer->outcome, calls_shard(shard->call));
         }
         shard->parts = shard->large.is_whole ? buf_slice(&shard->large.bytes) : answer->replies;
+        if (run->search->drops_parts) { /* later questions lack parts, and get another round */
+            shard->parts = slice_of_string("-" SEARCH_ERROR_GAVE_WAY "\r\n");
+        }
         run->token = max_u64(run->token, answer->token);
     }
 }
@@ -358,14 +420,15 @@ static enum merging merge_parts(struct run *run, struct command_context *context
     if (round->position >= round->asked_end) {
         return MERGING_LACKS_PART;
     }
-    for (uint32_t i = 0; i < round->shards_count; i++) {
+    const uint32_t count = round->job == NULL ? round->shards_count : 0; /* a job has copies */
+    for (uint32_t i = 0; i < count; i++) {
         struct slice rest = round->shards[i].parts;
         parts[i] = reply_take_whole(&rest);
         if (parts[i].size == 0) {
             return MERGING_LACKS_PART;
         }
     }
-    for (uint32_t i = 0; i < round->shards_count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         if (i > 0 && lacks_definition(parts[i])) {
             reply_error(context->reply, ERROR_DEFINITION_IS_LATE);
             return replica_now_ms(run->replica) < run_deadline_ms(run) ? MERGING_IS_REFUSED
@@ -381,14 +444,14 @@ static enum merging merge_parts(struct run *run, struct command_context *context
         }
         parts[i] = reply_take(&parts[i]).text;
     }
-    if (!cover_each_slot_once((struct text_list){parts, round->shards_count})) {
+    if (round->job == NULL && !cover_each_slot_once((struct text_list){parts, count})) {
         run_refuse(run, CALL_MOVED, SHARD_FIRST);
         return MERGING_IS_REFUSED;
     }
     replica_prepare_read(run->replica, context);
     context->user = login_user(run->session);
     context->job = &round->job;
-    search_merge(context, (struct text_list){parts, round->shards_count}, inquiry);
+    search_merge(context, (struct text_list){parts, count}, inquiry);
     if (round->job != NULL) {
         return MERGING_WAITS;
     }
@@ -536,6 +599,9 @@ static enum search_progress merge_all(struct run *run)
         const bool shares_round = is_ahead || has_statistics(round);
         const enum merging merging = (is_ahead ? look_ahead : make_reply)(run, &question);
         if (merging == MERGING_WAITS) {
+            if (!shares_round && round->position + 1 == round->asked_end) {
+                free_parts(run);
+            }
             return SEARCH_WAITS;
         }
         if (merging == MERGING_ASKS_AGAIN && !shares_round) {
@@ -572,6 +638,7 @@ enum search_progress run_search_advance(struct run *run)
         if (run->awaited > 0) {
             return SEARCH_WAITS;
         }
+        mem_reclaim_ahead(count_fetched_bytes(run->search)); /* the merge copies the parts */
         run_enter(run, PHASE_MERGE);
         if (gives_up_parts(run) && fall_back(&run->search->inquiries[run->search->first])) {
             return ask_again(run, 1);

@@ -28,7 +28,8 @@ struct search_round {
     struct search_job *job; /* that merges those parts */
     struct buf reply;
     bool has_merged;
-    bool drops_parts;  /* of an optional round, because this node has no room for them */
+    bool is_appending; /* to its parts, so they cannot be freed now */
+    bool drops_parts;  /* because this node has no room for them */
     size_t item;       /* of the first question, if the questions are items */
     uint64_t since_us; /* when that item's time began */
     uint32_t shards_count;

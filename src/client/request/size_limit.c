@@ -2,8 +2,10 @@
 #include "client/request/size_limit.h"
 
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/transaction.h"
 #include "command/command_size.h"
+#include "command/search/search_node.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/time/write_time.h"
 
@@ -61,6 +63,28 @@ static inline const char *find_string_refusal(const struct session *session,
         &context, session->requests_count > 0 ? replica_unanswered_bytes(replica) : 0);
 }
 
+/* Queries and their replies can use up the free memory between two measurements of the guard. */
+static const char *find_shortage(const struct executor *executor, uint64_t bytes)
+{
+    enum { MEASURED_BYTES_MIN = 2 * 1024 * 1024, COPIES = 4, QUEUED_COPIES = 2 };
+    if (bytes < MEASURED_BYTES_MIN) {
+        return NULL;
+    }
+    uint64_t needed = COPIES * bytes;
+    const struct list *sessions = &executor->forwarder->sessions;
+    for (struct list *link = sessions->next; link != sessions; link = link->next) {
+        const struct forwarding *other = LIST_MEMBER(link, struct forwarding, link);
+        needed += other->run == NULL ? QUEUED_COPIES * buf_size(&other->items) : 0;
+    }
+    struct cursors *cursors = search_node_cursors(replica_search(executor->replica));
+    /* A write may use the room that queries leave for two copies of the longest string. */
+    return cursors_make_room(cursors, needed) >
+                   2 * memory_guard_of(executor->replica)->longest_string_bytes
+               ? "OOM this node has too little free memory for such a large write now: try again, "
+                 "or give the node more memory"
+               : NULL;
+}
+
 const char *size_limit_find_refusal(const struct session *session, const struct command *command,
                                     const struct slice *arguments, uint32_t arguments_count)
 {
@@ -84,6 +108,9 @@ const char *size_limit_find_refusal(const struct session *session, const struct 
     const char *lack_of_memory = memory_guard_find_size_refusal(replica, bytes);
     if (lack_of_memory == NULL && stores_when_full(command, arguments, bytes)) {
         lack_of_memory = memory_guard_find_overrun_refusal(replica);
+    }
+    if (lack_of_memory == NULL) {
+        lack_of_memory = find_shortage(executor, bytes);
     }
     if (lack_of_memory != NULL) {
         return lack_of_memory;

@@ -64,6 +64,20 @@ void search_node_visit(const struct search_node *node, index_state_visitor *visi
 /* The cursors of this node, which it owns. */
 struct cursors *search_node_cursors(struct search_node *node);
 
+#define SEARCH_ERROR_GAVE_WAY                                                                      \
+    "OOM the query was stopped because this node is running out of memory: send fewer large "      \
+    "queries at once, or give the node more memory"
+
+struct memory_shortage {
+    uint64_t spared_bytes; /* queries that are this small together continue */
+    bool counts_stacks;    /* the limit also covers pages that were never touched */
+    bool is_settled;       /* no operation on the keyspace or an index is under way */
+};
+
+/* Makes the largest running query fail, and returns whether it has already freed its memory. That
+ * needs is_settled; otherwise the query fails when it continues. May run inside an allocation. */
+bool search_node_end_query(struct search_node *node, struct memory_shortage shortage);
+
 /* ---- Jobs ----
  *
  * The handler of FT.SEARCH, FT.AGGREGATE and FT.INFO works for one slice. If that is not enough and

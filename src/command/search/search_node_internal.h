@@ -73,6 +73,7 @@ struct search_job {
     enum job_interruption interruption;
     bool is_finishing;        /* the second stage; the first one collects the part */
     bool is_optional;         /* its round is optional (search_inquiry.h) */
+    bool must_give_way;       /* see search_node_end_query */
     uint32_t failed_attempts; /* to end without a pause, while too many other jobs were paused */
     struct value_wait wait;   /* in search_run_load */
     uint32_t wanted_hits;     /* by search_run_look_ahead */

@@ -56,6 +56,7 @@ static void look(struct search_work *work)
     }
     const uint64_t now_us = search_site_now_us(job->task.site);
     if (!search_job_is_in_time(job, now_us / 1000) ||
+        (job->must_give_way && !search_fail(&job->error, SEARCH_ERROR_GAVE_WAY)) ||
         ((job->caller == NULL || job->is_optional) && !is_within_steps(job)) ||
         (job->caller != NULL && !pay_caller(job))) {
         work->is_stopped = true;
@@ -227,6 +228,7 @@ static void end_stage(struct search_job *job)
         live_index_touch(job->index);
     }
     job->task.work.bytes = 0;
+    job->must_give_way = false;
     job->state = JOB_DONE;
 }
 

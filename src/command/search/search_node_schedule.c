@@ -1,4 +1,5 @@
 /* search_node_schedule.c -- decides which queries run, and ends their waits. */
+#include "base/mem_reclaim.h"
 #include "base/min_max.h"
 #include "command/search/search_node_internal.h"
 
@@ -10,6 +11,7 @@ enum {
     ATTEMPTS_MAX = 3,
     ATTEMPT_STEPS_MAX = 100 * 1000,
     HURRIED_SLICE_US_MIN = 50,
+    SLICE_BYTES = 1024 * 1024, /* about what queries allocate in one slice */
 };
 
 /* The job after a link of the node's list, or NULL. */
@@ -87,6 +89,42 @@ void search_jobs_abandon(struct search_node *node, const struct live_index *inde
             node->has_completed = true;
         }
     }
+}
+
+static uint64_t count_expendable_bytes(const struct search_job *job,
+                                       struct memory_shortage shortage)
+{
+    if (shortage.is_settled ? job->caller != NULL : job->must_give_way) {
+        return 0;
+    }
+    if (job->state == JOB_RUNNING) {
+        return job->task.work.bytes + (shortage.counts_stacks ? SEARCH_STACK_BYTES : 0);
+    }
+    /* A complete part may wait for long until its shard can send it. */
+    return shortage.is_settled && job->slots != NULL ? job->part.capacity : 0;
+}
+
+bool search_node_end_query(struct search_node *node, struct memory_shortage shortage)
+{
+    struct search_job *largest = NULL;
+    uint64_t bytes = 0;
+    search_jobs_for_each (job, node) {
+        const uint64_t own = count_expendable_bytes(job, shortage);
+        bytes += own;
+        if (largest == NULL || own > count_expendable_bytes(largest, shortage)) {
+            largest = job;
+        }
+    }
+    if (largest == NULL || bytes <= shortage.spared_bytes) {
+        return false;
+    }
+    largest->must_give_way = true;
+    if (shortage.is_settled) {
+        search_job_stop(largest);
+        (void)search_fail(&largest->error, SEARCH_ERROR_GAVE_WAY);
+        node->has_completed = true;
+    }
+    return shortage.is_settled;
 }
 
 /* When a job that is ready or waiting stops waiting. */
@@ -179,6 +217,9 @@ static void run_all(struct search_node *node, enum job_state state)
 /* Most queries are short, so those that have not begun do not queue up with the long ones. */
 void search_jobs_run(struct search_node *node)
 {
+    if (node->paused_count > 0) {
+        mem_reclaim_ahead(SLICE_BYTES);
+    }
     run_all(node, JOB_RUNNING);
     if (node->paused_count > 0) {
         node->paused_at_us = search_site_now_us(&node->site);

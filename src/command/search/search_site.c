@@ -6,8 +6,6 @@
 #include "kv/keyspace/keyspace_limits.h"
 
 enum {
-    /* JSON documents and queries nest at most 128 deep. Untouched pages take no memory. */
-    STACK_BYTES = 1024 * 1024,
     QUERY_BYTES_MIN = 32 * 1024 * 1024,
     COLD_QUERY_BYTES_MIN = 2 * COLD_VALUE_BYTES_MAX,
 };
@@ -40,7 +38,7 @@ bool search_task_run(struct search_task *task, uint64_t end_us)
         is_paused = fiber_resume(task->fiber);
     } else {
         task->fiber = site->idle_count > 0 ? site->idle_fibers[--site->idle_count]
-                                           : fiber_create(STACK_BYTES);
+                                           : fiber_create(SEARCH_STACK_BYTES);
         is_paused = fiber_run(task->fiber, task->function, task->work.context);
     }
     if (is_paused) {

@@ -27,6 +27,8 @@ enum {
     SEARCH_SLICE_STEPS = 1000 * 1000,
     SEARCH_LOOK_STEPS = 10 * 1000, /* between two readings of the clock */
     SEARCH_IDLE_FIBERS_MAX = 4,
+    /* JSON documents and queries nest at most 128 deep. Untouched pages take no memory. */
+    SEARCH_STACK_BYTES = 1024 * 1024,
 };
 
 struct search_site {

@@ -178,6 +178,18 @@ struct clock_offset calls_clock_offset(const struct open_call *open)
     return open->offset;
 }
 
+void calls_drop_replies(struct open_call *open)
+{
+    struct buf trace = {0};
+    buf_append_slice(&trace, open->answer.trace);
+    buf_deinit(&open->bytes);
+    open->bytes = trace;
+    open->answer = (struct call_answer){.outcome = open->answer.outcome,
+                                        .token = open->answer.token,
+                                        .whole_size = open->answer.whole_size,
+                                        .trace = buf_slice(&trace)};
+}
+
 bool calls_is_taken(const struct open_call *open)
 {
     return open->is_answered && list_is_empty(&open->link);

@@ -160,6 +160,7 @@ static void send_message(struct replica *replica, struct call_link *link)
         return;
     }
     shard_send_begin_flow(replica, SHARD_MESSAGE_CALLS, link->shard, body, &flow);
+    buf_clear_and_shrink(&replica->calls->message, CALL_KEEP_BYTES); /* before the next copy */
     shard_send_to(replica, link->address);
     link->asked_ms = link->asked_ms == 0 ? replica->now_ms : link->asked_ms;
     link->asked_bytes += body.size;

@@ -116,6 +116,9 @@ void calls_resume(struct replica *replica, struct open_call *open);
 /* NULL until it is answered. Borrowed until calls_close. */
 const struct call_answer *calls_answer(const struct open_call *open);
 
+/* Frees the answer to a read, except for its outcome, token, whole_size and trace. */
+void calls_drop_replies(struct open_call *open);
+
 /* What the clock_ms of its answer shows, together with those of recent locks. */
 struct clock_offset calls_clock_offset(const struct open_call *open);
 

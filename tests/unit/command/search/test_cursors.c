@@ -71,7 +71,7 @@ static uint64_t measure_free_bytes(void *cursors)
 UNIT_TEST(cursors, take_free_memory_and_give_way_to_an_allocation)
 {
     struct cursors *cursors = cursors_create(1);
-    cursors_watch_memory(cursors, (struct memory_gauge){measure_free_bytes, cursors, 2 * MB});
+    cursors_watch_memory(cursors, (struct memory_gauge){measure_free_bytes, cursors, 2 * MB, NULL});
     const uint64_t small = add(cursors, OWNER("a", ""), MB, 0);
     const uint64_t medium = add(cursors, OWNER("a", ""), 3 * MB, 0);
     const uint64_t large = add(cursors, OWNER("a", ""), 5 * MB + MB / 2, 0);
