@@ -10,6 +10,7 @@
 
 enum {
     BUF_CAPACITY_MIN = 64,
+    BUF_TAIL_BYTES = 4096,
     /* From here on memory grows where it is: the system moves pages, and there are never two
        copies. */
     BUF_LARGE_BYTES = 1024 * 1024,
@@ -40,7 +41,8 @@ static uint8_t *make_room(struct buf *buf, size_t size, size_t growth)
     }
     size_t capacity = buf->capacity < BUF_CAPACITY_MIN ? BUF_CAPACITY_MIN : buf->capacity + growth;
     if (capacity < used + size) {
-        capacity = used + size; /* one large piece: no more than it needs */
+        /* One large piece gets little more than it needs, but a short tail must not double it. */
+        capacity = used + size + (size / 4 > BUF_LARGE_BYTES ? BUF_TAIL_BYTES : 0);
     }
     if (buf->capacity >= BUF_LARGE_BYTES) {
         memmove(buf->bytes, buf->bytes + buf->head, used);

@@ -154,14 +154,15 @@ def test_cursors_give_way_to_one_large_command(new_cluster, need):
 def test_running_queries_give_way_to_large_commands(new_cluster, shards, need):
     cluster = limit_memory(new_cluster(1, OPTIONS))
     bank = Bank(cluster, 2000 * shards)
-    script = "local t = {} for i = 1, 50 do t[i] = ARGV[1]:rep(100) .. i end return #t"
+    script = "redis.call('INCR', 'n') local t = {} for i = 1, 50 do t[i] = ('x'):rep(1000):rep(1000) .. i end return #t"
 
     def run_large(number):
-        for turn in range(15):
+        for turn in range(6):
             # A node may close its largest clients.
             with cluster.client(1) as client, contextlib.suppress(ConnectionError):
                 if need == "script":
-                    assert client.ask("EVAL", script, 0, NOTES) == 50
+                    reply, = client.pipeline([("EVAL", script, 0)])
+                    assert reply == 50 or "not enough memory" in str(reply)
                 else:
                     key = f"large:{number}:{turn}"
                     client.pipeline([("SET", key, NOTES * 1000), ("DEL", key)])

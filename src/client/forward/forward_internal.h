@@ -14,6 +14,9 @@ void run_destroy(struct run *run);
 void run_end_search(struct run *run);
 /* Closes only the calls of that round, so that it can ask the shards again. */
 void run_end_search_calls(struct run *run);
+/* Takes the pieces of that round's parts that have arrived, and asks for the next ones. */
+void run_fetch_parts(struct run *run);
+void run_free_parts(struct run *run);
 void run_free_spares(struct forwarder *forwarder);
 void run_enter(struct run *run, enum run_phase phase);
 
@@ -243,12 +246,6 @@ void run_give_up(struct run *run);
 /* Asks for the next pieces of large replies. No shard waits for another, because it would drop its
  * replies meanwhile. False: the run awaits no call at all. */
 bool run_fetch(struct run *run);
-/* As large_replies_take, and counts the bytes as memory of the client. */
-bool run_take_piece(struct run *run, struct large_replies *large, const struct call_answer *answer);
-/* Whether fetching and copying further pieces could evict a client or a cursor. */
-bool run_is_near_eviction(const struct run *run);
-/* Frees the pieces that were taken. */
-void run_drop_pieces(struct run *run, struct large_replies *large);
 /* The items have their replies. Frees the other copies, here and on the shards. */
 void run_release_replies(struct run *run);
 

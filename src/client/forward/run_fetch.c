@@ -1,6 +1,7 @@
 /* run_fetch.c -- fetches large replies from their shards, piece by piece. */
 #include "client/forward/forward_internal.h"
 
+#include "base/mem_reclaim.h"
 #include "client/client_memory.h"
 #include "command/search/search_node.h"
 #include "replica/resources/memory_guard.h"
@@ -25,7 +26,9 @@ static const struct open_call *find_source(const struct run *run, uint32_t posit
     return is_first ? share->first : NULL;
 }
 
-bool run_take_piece(struct run *run, struct large_replies *large, const struct call_answer *answer)
+/* As large_replies_take, and counts the bytes as memory of the client. */
+static bool run_take_piece(struct run *run, struct large_replies *large,
+                           const struct call_answer *answer)
 {
     const size_t capacity = large->bytes.capacity;
     const bool has_more = large_replies_take(large, answer);
@@ -34,7 +37,8 @@ bool run_take_piece(struct run *run, struct large_replies *large, const struct c
     return has_more;
 }
 
-bool run_is_near_eviction(const struct run *run)
+/* Whether fetching and copying further pieces could evict a client or a cursor. */
+static bool run_is_near_eviction(const struct run *run)
 {
     const uint64_t bytes = run->session->executor->clients_bytes;
     const uint64_t option = replica_options(run->replica)->clients_bytes_max;
@@ -43,7 +47,8 @@ bool run_is_near_eviction(const struct run *run)
            (option != 0 && bytes > option - option / 8);
 }
 
-void run_drop_pieces(struct run *run, struct large_replies *large)
+/* Frees the pieces that were taken. */
+static void run_drop_pieces(struct run *run, struct large_replies *large)
 {
     run->session->forwarding->fetched_bytes -= large->bytes.capacity;
     buf_deinit(&large->bytes);
@@ -109,4 +114,91 @@ void run_release_replies(struct run *run)
         }
     }
     run->session->forwarding->fetched_bytes = 0;
+}
+
+/* ---- The parts of queries ---- */
+
+/* Whether its parts have all arrived with the first answer. */
+static bool has_small_parts(const struct searched_shard *shard)
+{
+    return calls_is_taken(shard->call) && calls_answer(shard->call)->whole_size == 0;
+}
+
+static uint64_t count_fetched_bytes(const struct search_round *round)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < round->shards_count; i++) {
+        const struct searched_shard *shard = &round->shards[i];
+        bytes += has_small_parts(shard) ? calls_answer(shard->call)->replies.size
+                                        : buf_size(&shard->large.bytes);
+    }
+    return bytes;
+}
+
+void run_free_parts(struct run *run)
+{
+    for (uint32_t i = 0; i < run->search->shards_count; i++) {
+        struct searched_shard *shard = &run->search->shards[i];
+        run_drop_pieces(run, &shard->large);
+        shard->parts = slice_of(NULL, 0);
+        if (has_small_parts(shard)) {
+            calls_drop_replies(shard->call);
+        }
+    }
+}
+
+bool forward_drop_query_parts(struct executor *executor, uint64_t spared_bytes)
+{
+    const struct list *sessions = &executor->forwarder->sessions;
+    struct run *largest = NULL;
+    uint64_t total = 0;
+    for (struct list *link = sessions->next; link != sessions; link = link->next) {
+        struct run *run = LIST_MEMBER(link, struct forwarding, link)->run;
+        if (run != NULL && run->search != NULL && run->phase == PHASE_SEARCH &&
+            !run->search->is_appending) {
+            const uint64_t bytes = count_fetched_bytes(run->search);
+            total += bytes;
+            if (largest == NULL || bytes > count_fetched_bytes(largest->search)) {
+                largest = run;
+            }
+        }
+    }
+    if (largest == NULL || total <= spared_bytes) {
+        return false;
+    }
+    largest->search->drops_parts = true;
+    run_free_parts(largest);
+    return true;
+}
+
+/* No shard waits for another, because it would drop its parts meanwhile. */
+void run_fetch_parts(struct run *run)
+{
+    struct search_round *round = run->search;
+    for (uint32_t i = 0; i < round->shards_count; i++) {
+        struct searched_shard *shard = &round->shards[i];
+        if (!calls_is_taken(shard->call) || calls_answer(shard->call)->whole_size == 0) {
+            continue;
+        }
+        mem_reclaim_ahead(CALL_PIECE_BYTES + shard->large.bytes.capacity / 4);
+        round->is_appending = true;
+        const bool has_more = run_take_piece(run, &shard->large, calls_answer(shard->call));
+        calls_drop_replies(shard->call);
+        round->is_appending = false;
+        struct call fetch =
+            large_replies_question(&shard->large, calls_number(shard->call), CALL_READ);
+        round->drops_parts |= search_inquiry_is_optional(&round->inquiries[round->first]) &&
+                              run_is_near_eviction(run);
+        if (round->drops_parts) {
+            run_drop_pieces(run, &shard->large);
+            fetch.token = calls_answer(shard->call)->whole_size; /* the shard then frees its part */
+        }
+        if (has_more) {
+            large_replies_ask(run->replica, &shard->large, calls_shard(shard->call), &fetch, run);
+            run->awaited++;
+        }
+    }
+    if (run->awaited == 0) {
+        mem_reclaim_ahead(count_fetched_bytes(run->search)); /* the merge copies the parts */
+    }
 }

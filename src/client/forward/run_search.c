@@ -4,7 +4,6 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/mem.h"
-#include "base/mem_reclaim.h"
 #include "client/auth/acl_log.h"
 #include "client/auth/identity.h"
 #include "client/scripting/resting.h"
@@ -230,88 +229,6 @@ void run_search_send(struct run *run)
         round->inquiries[i].begun_us = round->since_us;
     }
     ask(run, round->count, answers_items(run));
-}
-
-/* Whether its parts have all arrived with the first answer. */
-static bool has_small_parts(const struct searched_shard *shard)
-{
-    return calls_is_taken(shard->call) && calls_answer(shard->call)->whole_size == 0;
-}
-
-static uint64_t count_fetched_bytes(const struct search_round *round)
-{
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; i < round->shards_count; i++) {
-        const struct searched_shard *shard = &round->shards[i];
-        bytes += has_small_parts(shard) ? calls_answer(shard->call)->replies.size
-                                        : buf_size(&shard->large.bytes);
-    }
-    return bytes;
-}
-
-static void free_parts(struct run *run)
-{
-    for (uint32_t i = 0; i < run->search->shards_count; i++) {
-        struct searched_shard *shard = &run->search->shards[i];
-        run_drop_pieces(run, &shard->large);
-        shard->parts = slice_of(NULL, 0);
-        if (has_small_parts(shard)) {
-            calls_drop_replies(shard->call);
-        }
-    }
-}
-
-bool forward_drop_query_parts(struct executor *executor, uint64_t spared_bytes)
-{
-    const struct list *sessions = &executor->forwarder->sessions;
-    struct run *largest = NULL;
-    uint64_t total = 0;
-    for (struct list *link = sessions->next; link != sessions; link = link->next) {
-        struct run *run = LIST_MEMBER(link, struct forwarding, link)->run;
-        if (run != NULL && run->search != NULL && run->phase == PHASE_SEARCH &&
-            !run->search->is_appending) {
-            const uint64_t bytes = count_fetched_bytes(run->search);
-            total += bytes;
-            if (largest == NULL || bytes > count_fetched_bytes(largest->search)) {
-                largest = run;
-            }
-        }
-    }
-    if (largest == NULL || total <= spared_bytes) {
-        return false;
-    }
-    largest->search->drops_parts = true;
-    free_parts(largest);
-    return true;
-}
-
-/* No shard waits for another, because it would drop its parts meanwhile. */
-static void fetch_pieces(struct run *run)
-{
-    struct search_round *round = run->search;
-    for (uint32_t i = 0; i < round->shards_count; i++) {
-        struct searched_shard *shard = &round->shards[i];
-        if (!calls_is_taken(shard->call) || calls_answer(shard->call)->whole_size == 0) {
-            continue;
-        }
-        mem_reclaim_ahead(CALL_PIECE_BYTES + shard->large.bytes.capacity / 4);
-        round->is_appending = true;
-        const bool has_more = run_take_piece(run, &shard->large, calls_answer(shard->call));
-        calls_drop_replies(shard->call);
-        round->is_appending = false;
-        struct call fetch =
-            large_replies_question(&shard->large, calls_number(shard->call), CALL_READ);
-        round->drops_parts |= search_inquiry_is_optional(&round->inquiries[round->first]) &&
-                              run_is_near_eviction(run);
-        if (round->drops_parts) {
-            run_drop_pieces(run, &shard->large);
-            fetch.token = calls_answer(shard->call)->whole_size; /* the shard then frees its part */
-        }
-        if (has_more) {
-            large_replies_ask(run->replica, &shard->large, calls_shard(shard->call), &fetch, run);
-            run->awaited++;
-        }
-    }
 }
 
 static bool has_lost_parts(const struct searched_shard *shard)
@@ -600,7 +517,7 @@ static enum search_progress merge_all(struct run *run)
         const enum merging merging = (is_ahead ? look_ahead : make_reply)(run, &question);
         if (merging == MERGING_WAITS) {
             if (!shares_round && round->position + 1 == round->asked_end) {
-                free_parts(run);
+                run_free_parts(run);
             }
             return SEARCH_WAITS;
         }
@@ -634,11 +551,10 @@ static enum search_progress merge_all(struct run *run)
 enum search_progress run_search_advance(struct run *run)
 {
     if (run->phase == PHASE_SEARCH) {
-        fetch_pieces(run);
+        run_fetch_parts(run);
         if (run->awaited > 0) {
             return SEARCH_WAITS;
         }
-        mem_reclaim_ahead(count_fetched_bytes(run->search)); /* the merge copies the parts */
         run_enter(run, PHASE_MERGE);
         if (gives_up_parts(run) && fall_back(&run->search->inquiries[run->search->first])) {
             return ask_again(run, 1);
