@@ -71,11 +71,17 @@ static const char *find_shortage(const struct executor *executor, uint64_t bytes
         return NULL;
     }
     uint64_t needed = COPIES * bytes;
+    uint64_t forwarded = bytes;
+    bool has_queries = false;
     const struct list *sessions = &executor->forwarder->sessions;
     for (struct list *link = sessions->next; link != sessions; link = link->next) {
         const struct forwarding *other = LIST_MEMBER(link, struct forwarding, link);
         needed += other->run == NULL ? QUEUED_COPIES * buf_size(&other->items) : 0;
+        forwarded += buf_size(&other->items);
+        has_queries |= buf_size(&other->searches.wanted) > 0;
     }
+    /* Parts continue to arrive while the writes are copied to their links. */
+    needed += has_queries ? QUEUED_COPIES * forwarded : 0;
     struct cursors *cursors = search_node_cursors(replica_search(executor->replica));
     /* A write may use the room that queries leave for two copies of the longest string. */
     return cursors_make_room(cursors, needed) >
