@@ -118,6 +118,9 @@ node_command node_bgsave, node_debug_reload, node_lastsave, node_quorum_backup, 
 /* Goes on with DEBUG RELOAD. progress is 0 at first. True: it is over, and has replied. */
 bool node_reload_step(struct replica *replica, uint64_t *progress, struct reply *reply);
 
+#define ERROR_LOG_FULL                                                                             \
+    "ERR the snapshot could not be written because the disk is full. Free up space on this node, " \
+    "or use another node"
 #define ERROR_SAVE_FAILED "ERR the snapshot could not be written; see the node's log"
 #define ERROR_BACKUP_LOST                                                                          \
     "ERR the snapshot for this backup is no longer available. Start the backup again"
@@ -131,6 +134,7 @@ node_command node_archive_step;
 /* node_archive_read.c: LOG and FILES. arguments are the one or two after LOG. */
 enum execute_result node_archive_log(struct session *session, const struct slice *arguments,
                                      uint32_t arguments_count);
+enum execute_result node_archive_saved_files(struct session *session);
 enum execute_result node_archive_pin(struct session *session);
 enum execute_result node_archive_files(struct session *session, bool merges);
 /* READ. False: the session holds no files, and nothing was replied. */

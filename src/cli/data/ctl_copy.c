@@ -3,6 +3,7 @@
  * The node makes a consistent copy of its state (QUORUM BACKUP BEGIN), which is read piece by piece
  * (READ) and given up (END). The leaders of several shards first agree on a cut (ctl_cut.h).
  * A node with a full disk sends unmerged files instead, which are merged in a temporary directory.
+ * If it cannot even save a snapshot, it sends its last one, and the log after it is replayed there.
  */
 #include "cli/data/ctl_copy.h"
 
@@ -24,6 +25,7 @@
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_parts.h"
+#include "cli/data/live_log.h"
 #include "storage/file/data_dir.h"
 #include "storage/state/state_bundle.h"
 
@@ -83,14 +85,18 @@ static redisReply *ask_to_begin(struct ctl_copy *copy, char error[CTL_ERROR_BYTE
     }
     static const char *unmerged[] = {"QUORUM", "BACKUP", "UNMERGED"};
     copy->is_unmerged = reply == NULL && begins(error, "ERR no disk space to merge");
-    return copy->is_unmerged ? ctl_call(copy->context, BEGIN_SECONDS, 3, unmerged, error) : reply;
+    reply = copy->is_unmerged ? ctl_call(copy->context, BEGIN_SECONDS, 3, unmerged, error) : reply;
+    copy->is_unsaved =
+        reply == NULL && begins(error, "ERR the snapshot could not be written for lack of disk");
+    copy->is_unmerged |= copy->is_unsaved;
+    return reply;
 }
 
 /* Takes the reply to BEGIN, or NULL and its error. */
 static enum ctl_exit take_begun(struct ctl_copy *copy, redisReply *reply, const char *error)
 {
     if (reply == NULL) {
-        return ctl_complain(copy->target, error);
+        return copy->is_unsaved ? CTL_OK : ctl_complain(copy->target, error);
     }
     bool is_read = ctl_reply_number(reply, "index", &copy->index) &&
                    ctl_reply_number(reply, "term", &copy->term) &&
@@ -141,7 +147,7 @@ static enum ctl_exit begin_shards(struct ctl_copy *copy, uint64_t excluded)
         if (answer == CTL_OK) {
             answer = take_begun(part, ask_to_begin(part, error), error);
         }
-        if (answer == CTL_OK && part->index != shard->index) {
+        if (answer == CTL_OK && !part->is_unsaved && part->index != shard->index) {
             answer =
                 ctl_complain(part->target, "the node gave up its part of the backup; try again");
         }
@@ -362,6 +368,36 @@ static void on_merged_some(void *writing, uint64_t bytes)
     remind_shards(writing);
 }
 
+static enum result merge_fetched(const struct ctl_copy *copy, struct writing *writing,
+                                 const char *merged)
+{
+    struct state_merge *merge = NULL;
+    enum result result = state_bundle_open_rows(&writing->name, 1, &merge);
+    if (result == RESULT_OK) {
+        result = state_bundle_write_rows(merge, merged, copy->bytes,
+                                         (struct state_progress){on_merged_some, writing});
+    }
+    state_merge_close(merge);
+    return result;
+}
+
+static enum result replay_fetched(struct ctl_copy *copy, struct writing *writing,
+                                  const char *merged)
+{
+    const struct ctl_copy_shards *shards = writing->whole->shards;
+    const struct shard_replay replay = {
+        .snapshot_path = writing->name,
+        .last_index = shards == NULL ? 0 : shards->cut.shards[copy - shards->copies].index,
+        .on_progress = on_merged_some,
+        .context = writing};
+    if (shards != NULL && copy->index > replay.last_index) {
+        (void)ctl_complain(copy->target,
+                           "the node has saved a newer snapshot meanwhile; try again");
+        return RESULT_CONFLICT;
+    }
+    return live_log_replay(copy, replay, merged);
+}
+
 static enum ctl_exit fetch_and_merge(struct ctl_copy *whole, struct ctl_copy *copy,
                                      const char *fetched, const char *merged)
 {
@@ -376,13 +412,8 @@ static enum ctl_exit fetch_and_merge(struct ctl_copy *whole, struct ctl_copy *co
     if (answer != CTL_OK) {
         return answer;
     }
-    struct state_merge *merge = NULL;
-    enum result result = state_bundle_open_rows(&fetched, 1, &merge);
-    if (result == RESULT_OK) {
-        result = state_bundle_write_rows(merge, merged, copy->bytes,
-                                         (struct state_progress){on_merged_some, &writing});
-    }
-    state_merge_close(merge);
+    enum result result = copy->is_unsaved ? replay_fetched(copy, &writing, merged)
+                                          : merge_fetched(copy, &writing, merged);
     result = result == RESULT_OK ? state_file_hash(merged, &copy->bytes, &copy->hash) : result;
     if (result == RESULT_OK && (copy->merged = fopen(merged, "rbe")) == NULL) {
         return failed("open", merged);
@@ -390,10 +421,20 @@ static enum ctl_exit fetch_and_merge(struct ctl_copy *whole, struct ctl_copy *co
     return ctl_data_exit(result);
 }
 
+/* This comes just before the reading, because a full node soon closes files that nobody reads. */
+static enum ctl_exit open_saved(struct ctl_copy *copy)
+{
+    static const char *words[] = {"QUORUM", "BACKUP", "SAVED-FILES"};
+    char error[CTL_ERROR_BYTES];
+    redisReply *reply = ctl_call(copy->context, BEGIN_SECONDS, 3, words, error);
+    return reply == NULL ? ctl_complain(copy->target, error) : take_begun(copy, reply, error);
+}
+
 static enum ctl_exit merge_here(struct ctl_copy *whole, struct ctl_copy *copy)
 {
-    if (!copy->is_unmerged) {
-        return CTL_OK;
+    const enum ctl_exit opened = copy->is_unsaved ? open_saved(copy) : CTL_OK;
+    if (opened != CTL_OK || !copy->is_unmerged) {
+        return opened;
     }
     const bool had_scratch = ctl_scratch_exists();
     if (!had_scratch && !ctl_scratch_create(NULL, NULL)) {

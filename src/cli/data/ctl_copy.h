@@ -18,6 +18,7 @@ struct ctl_copy {
     uint64_t bytes;
     uint64_t hash;
     bool is_unmerged; /* the node has no space for a merge, and sends its files as they are */
+    bool is_unsaved;  /* the files are of an older snapshot, so the log is replayed onto them */
     FILE *merged;     /* the nameless file that was merged here; bytes and hash then describe it */
     /* Of a sharded cluster, whose file is a storage/offline/backup_set.h. The index is then the sum
      * of the shards' indexes, and there is no context and no term. */

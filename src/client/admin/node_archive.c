@@ -110,6 +110,9 @@ enum execute_result node_archive_step(struct session *session, const struct slic
     if (arguments_count == 1 && slice_is_word(arguments[0], "merged-files")) {
         return node_archive_files(session, true);
     }
+    if (arguments_count == 1 && slice_is_word(arguments[0], "saved-files")) {
+        return node_archive_saved_files(session);
+    }
     if (arguments_count == 6 && slice_is_word(arguments[0], "archived")) {
         return take_report(session, arguments + 1);
     }

@@ -1,6 +1,6 @@
 /* node_archive_read.c -- the steps of QUORUM BACKUP by which an archiver reads any node: LOG,
- * PIN, FILES, MERGED-FILES, and READ after the last two. They do not use the node's one ordinary
- * backup (node_snapshot.c). */
+ * PIN, FILES, MERGED-FILES, SAVED-FILES, and READ after the last three. They do not use the node's
+ * one ordinary backup (node_snapshot.c). */
 #include <stdio.h>
 
 #include "base/hash.h"
@@ -213,6 +213,9 @@ static enum execute_result fail_files(struct session *session, const char *error
 static enum execute_result open_files(struct session *session, bool merges)
 {
     const struct replica_host *host = replica_host(session->executor->replica);
+    if (snapshot_space_blocks_save(session->executor->replica)) { /* Readers wait for that save. */
+        return fail_files(session, ERROR_LOG_FULL);
+    }
     struct archive_files files;
     enum result result =
         host->archive == NULL
@@ -281,8 +284,24 @@ enum execute_result node_archive_files(struct session *session, bool merges)
     if (save->failures != session->wait.snapshot.failures) {
         return fail_files(session, ERROR_SAVE_FAILED);
     }
+    if (snapshot_space_blocks_save(replica)) {
+        return fail_files(session, ERROR_LOG_FULL);
+    }
     snapshot_save_request(replica);
     return EXECUTE_STALLED;
+}
+
+enum execute_result node_archive_saved_files(struct session *session)
+{
+    struct replica *replica = session->executor->replica;
+    if (replica_is_state_missing(replica) || snapshot_save_state(replica)->index == 0) {
+        return fail_files(session, "ERR this node has no saved snapshot. If its disk is full, free "
+                                   "up space there, or use another node");
+    }
+    if (session_wait_begin(session, WAIT_SNAPSHOT, WAIT_NO_DEADLINE)) {
+        node_backup_leave(session);
+    }
+    return open_files(session, false);
 }
 
 bool node_archive_read(struct session *session, uint64_t offset, uint32_t bytes,

@@ -27,6 +27,9 @@ enum {
 #define ERROR_NO_SPACE_TO_MERGE                                                                    \
     "ERR no disk space to merge the snapshot on this node. Run quorumctl backup FILE, with a "     \
     "quorumctl of the node's version, which needs no space there"
+#define ERROR_NO_SPACE_TO_SAVE                                                                     \
+    "ERR the snapshot could not be written for lack of disk space. Free up space, use another "    \
+    "node, or run quorumctl backup FILE, with a quorumctl of the node's version"
 
 static enum execute_result fail(struct session *session, const char *error)
 {
@@ -85,6 +88,9 @@ enum execute_result node_save(struct session *session, const struct slice *argum
     }
     if (save->failures != session->wait.snapshot.failures) {
         return fail(session, ERROR_SAVE_FAILED);
+    }
+    if (snapshot_space_blocks_save(replica)) {
+        return fail(session, ERROR_LOG_FULL);
     }
     snapshot_save_request(replica);
     return EXECUTE_STALLED;
@@ -193,6 +199,24 @@ static enum execute_result fail_backup(struct session *session, const char *erro
     return fail(session, error);
 }
 
+static enum execute_result fail_to_begin(struct session *session, const char *other_error)
+{
+    struct replica *replica = session->executor->replica;
+    if (snapshot_space_blocks_save(replica)) {
+        return fail_backup(session, ERROR_LOG_FULL);
+    }
+    const bool lacks_space =
+        snapshot_save_state(replica)->has_failed || snapshot_send_backup(replica)->is_unmerged;
+    return fail_backup(session, lacks_space ? ERROR_NO_SPACE_TO_SAVE : other_error);
+}
+
+static bool has_copy_failed(const struct session *session)
+{
+    struct replica *replica = session->executor->replica;
+    return session->wait.snapshot.failures != snapshot_send_failures(replica) ||
+           snapshot_space_blocks_save(replica);
+}
+
 static void reply_snapshot(struct reply *reply, const struct peer_snapshot *snapshot)
 {
     char hash[32];
@@ -279,12 +303,13 @@ static enum execute_result begin_at_cut(struct session *session, bool takes_unme
         reply_snapshot(&session->reply, &backup->snapshot);
         return EXECUTE_TAKEN;
     }
-    if (session->wait.snapshot.failures != snapshot_send_failures(replica)) {
-        return fail_backup(session, ERROR_SAVE_FAILED);
+    if (has_copy_failed(session)) {
+        return fail_to_begin(session, ERROR_SAVE_FAILED);
     }
     if (shard_cut_phase(replica) != CUT_FIXED) {
-        return fail_backup(session, "TRYAGAIN the node has no snapshot of the held state; see its "
-                                    "log, and start the backup again");
+        return fail_to_begin(session,
+                             "TRYAGAIN the node has no snapshot of the held state; see its "
+                             "log, and start the backup again");
     }
     return EXECUTE_STALLED;
 }
@@ -322,6 +347,9 @@ static enum execute_result backup_begin(struct session *session, bool takes_unme
         backup->index = replica_applied_index(replica);
         backup->is_unmerged =
             takes_unmerged && keyspace_level(replica_keyspace(replica)) >= LEVEL_STATE_BUNDLES;
+        if (snapshot_save_state(replica)->has_failed) { /* The next try may be a minute away. */
+            snapshot_save_request_now(replica);
+        }
         session->wait.snapshot.failures = snapshot_send_failures(replica);
     }
     backup->used_ms = replica_now_ms(replica);
@@ -335,8 +363,8 @@ static enum execute_result backup_begin(struct session *session, bool takes_unme
         reply_snapshot(&session->reply, &backup->snapshot);
         return EXECUTE_TAKEN;
     }
-    if (session->wait.snapshot.failures != snapshot_send_failures(replica)) {
-        return fail_backup(session, ERROR_SAVE_FAILED);
+    if (has_copy_failed(session)) {
+        return fail_to_begin(session, ERROR_SAVE_FAILED);
     }
     return EXECUTE_STALLED;
 }

@@ -207,7 +207,7 @@ SUBCOMMAND(QUORUM_BACKUP, "quorum", "backup", NODE, ON_NODE(node_quorum_backup),
                   "(log=LOG index:integer [offset:integer])|(archived=ARCHIVED "
                   "archive:integer archiver:integer index:integer point:integer "
                   "point-ms:integer)|(release=RELEASE archive:integer archiver:integer)|MARK|"
-                  "MARK-SET|FORGET|UNMERGED)",
+                  "MARK-SET|FORGET|UNMERGED|SAVED-FILES)",
         .summary = "Reads a snapshot or the Raft log of this node, for a backup or an archive.")
 SUBCOMMAND(QUORUM_CANCEL_MOVE, "quorum", "cancel-move", NODE, ON_NODE(node_quorum_cancel_move), 3,
         0, 0, 0, ADMIN | NOSCRIPT | STALE,

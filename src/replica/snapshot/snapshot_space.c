@@ -77,12 +77,24 @@ static uint64_t unwritten_log_bytes(const struct replica *replica)
     return LOG_COPIES * bytes;
 }
 
+static bool stays_low(const struct replica *replica)
+{
+    return replica->self_info.is_disk_low &&
+           replica->now_ms >= replica->receive->space.low_since_us / 1000 + STUCK_MS;
+}
+
+bool snapshot_space_blocks_save(const struct replica *replica)
+{
+    return replica->health.is_disk_full && stays_low(replica) &&
+           replica->save->phase != SAVE_IDLE &&
+           replica->status.persisted_index < replica->save->meta.index;
+}
+
 static bool is_stuck(const struct replica *replica)
 {
     return (replica->health.is_disk_full || replica->save->has_failed) &&
-           replica->self_info.is_disk_low && replica->status.role == RAFT_FOLLOWER &&
-           !replica->is_state_missing &&
-           replica->now_ms >= replica->receive->space.low_since_us / 1000 + STUCK_MS;
+           replica->status.role == RAFT_FOLLOWER && !replica->is_state_missing &&
+           stays_low(replica);
 }
 
 bool snapshot_space_has_stopped(const struct replica *replica)

@@ -54,4 +54,7 @@ uint64_t snapshot_space_missing_bytes(const struct replica *replica);
  * in the receiver which state the next copy must have, or when it may be made. */
 bool snapshot_space_renews_copy(const struct replica *replica, struct snapshot_receiver *receiver);
 
+/* Whether the running snapshot waits for log entries that the full disk cannot store. */
+bool snapshot_space_blocks_save(const struct replica *replica);
+
 #endif
