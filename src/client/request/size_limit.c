@@ -80,6 +80,9 @@ static const char *find_shortage(const struct executor *executor, uint64_t bytes
         forwarded += buf_size(&other->items);
         has_queries |= buf_size(&other->searches.wanted) > 0;
     }
+    if (!has_queries && !search_node_has_work(replica_search(executor->replica))) {
+        return NULL;
+    }
     /* Parts continue to arrive while the writes are copied to their links. */
     needed += has_queries ? QUEUED_COPIES * forwarded : 0;
     struct cursors *cursors = search_node_cursors(replica_search(executor->replica));

@@ -61,8 +61,7 @@ static struct cursor *find_cursor(struct command_context *context)
     struct cursor *cursor = look_up(context);
     if (cursor == NULL) {
         reply_error_format(context->reply,
-                           "Cursor not found, id: %" PRIu64
-                           ". It has ended, expired or been evicted, or belongs "
+                           "Cursor not found, id: %" PRIu64 ". It has ended or expired, or belongs "
                            "to another node, index or user; run FT.AGGREGATE again",
                            id);
     }
