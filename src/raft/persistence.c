@@ -173,6 +173,8 @@ void raft_persist_collect(struct raft *raft, struct raft_persist *out)
         out->entries = borrow_entries(raft, persistence->next_index);
         out->entries_count = (uint32_t)(last_index + 1 - persistence->next_index);
     }
+    /* Storage notices a lost truncation only by the entries that came with it. */
+    DEBUG_ASSERT(out->truncate_from == 0 || out->entries_count > 0);
     if (hard_state_dirty) {
         persistence->hard_state_id = persistence->last_id;
         persistence->hard_state = raft->hard_state;

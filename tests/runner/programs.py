@@ -174,11 +174,13 @@ def _searches() -> Iterator[Program]:
     yield _simulation("long-asan", 300, Tier.LONG, "asan")
     settings = {"sim": "", "sim-shards": shards, "sim-leases": "CLOCKS=wild", "sim-cold": "COLD=1",
                 "sim-cold-shards": f"COLD=1 {shards}"}
-    for kind, seed in re.findall(r"^(sim\S*) (\d+)", (ROOT / "tests/sim/regressions.txt").read_text(),
-                                 re.MULTILINE):
+    regressions = (ROOT / "tests/sim/regressions.txt").read_text()
+    for kind, seed in re.findall(r"^(sim(?!-storage)\S*) (\d+)", regressions, re.MULTILINE):
         yield _computed(f"sim/regression/{kind}-{seed}", f"SEED={seed} SEEDS=1 {settings[kind]} $BUILD/simulator",
                         needs="$BUILD/simulator", mode="sim")
     storage = "$BUILD/sim-storage"
+    for seed in re.findall(r"^sim-storage (\d+)", regressions, re.MULTILINE):
+        yield Program(f"sim/regression/sim-storage-{seed}", f"{storage} --seed {seed} --seeds 1 --exhaustive 0", needs=storage)
     yield Program("sim/storage-quick", f"{storage} --seed 1 --seeds 20 --exhaustive 0", Tier.CHECK, needs=storage)
     yield Program("sim/storage", f"{storage} --seed 1 --seeds 250 --exhaustive 71 --floors", Tier.LONG,
                   needs=storage)

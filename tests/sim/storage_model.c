@@ -58,6 +58,9 @@ static void draw_entries(struct model *model, struct prng *prng, struct model_un
     if (last + unit->entries_count >= MODEL_INDEX_MAX) {
         unit->entries_count = 0;
     }
+    if (unit->persist.truncate_from != 0 && unit->entries_count == 0) {
+        unit->entries_count = 1; /* Raft truncates only to replace an entry. */
+    }
     for (uint32_t i = 0; i < unit->entries_count; i++) {
         bool is_configuration = prng_below(prng, 16) == 0;
         unit->entries[i] = (struct model_entry){

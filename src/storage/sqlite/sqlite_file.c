@@ -111,6 +111,13 @@ static int errno_behind(sqlite3 *connection)
     return code != 0 ? code : sqlite3_system_errno(connection);
 }
 
+/* SQLite has only its generic code for a damaged header or a damaged name in the schema. */
+static bool blames_schema(const char *message)
+{
+    return strstr(message, "no such ") != NULL || strstr(message, "has no column") != NULL ||
+           strstr(message, "unsupported file format") != NULL;
+}
+
 enum result sqlite_file_failed(struct sqlite_file *file, const char *what)
 {
     int extended = sqlite3_extended_errcode(file->connection);
@@ -118,6 +125,9 @@ enum result sqlite_file_failed(struct sqlite_file *file, const char *what)
     int system = errno_behind(file->connection);
     if (extended == SQLITE_IOERR_SHORT_READ) {
         code = SQLITE_CORRUPT; /* The file was cut: some versions of SQLite say only this of it. */
+    }
+    if (code == SQLITE_ERROR && blames_schema(sqlite3_errmsg(file->connection))) {
+        code = SQLITE_CORRUPT;
     }
     if (code == SQLITE_CORRUPT && system == EIO) {
         code = SQLITE_IOERR; /* A page that cannot be read is the disk's fault, not the data's. */

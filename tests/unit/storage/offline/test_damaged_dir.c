@@ -230,6 +230,19 @@ UNIT_TEST(damaged_dir, refuses_when_the_cluster_is_not_known_or_another_nodes)
     state_fixture_deinit(&fixture);
 }
 
+UNIT_TEST(damaged_dir, a_damaged_schema_or_header_counts_as_damage)
+{
+    enum { SCHEMA_FORMAT_OFFSET = 47 };
+    struct state_fixture fixture;
+    prepare(&fixture);
+    add_snapshot(&fixture);
+    fixture_sql(&fixture.base, "ALTER TABLE log RENAME COLUMN chain TO chaim");
+    CU_ASSERT_EQUAL(fixture_open(&fixture.base), RESULT_CORRUPT);
+    fixture_flip_byte(&fixture.base, "state.db", SCHEMA_FORMAT_OFFSET);
+    CU_ASSERT_EQUAL(state_fixture_open(&fixture), RESULT_CORRUPT);
+    state_fixture_deinit(&fixture);
+}
+
 UNIT_TEST(damaged_dir, a_mark_stays_until_it_is_cleared)
 {
     struct fixture fixture;
