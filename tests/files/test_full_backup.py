@@ -4,7 +4,7 @@ from urllib.error import HTTPError
 
 import pytest
 
-from files.test_disk_space import KINDS, MB, SMALL, assert_values, back_up, errors_of, is_low, long, store
+from files.test_disk_space import COLD, KINDS, MB, SMALL, assert_values, back_up, errors_of, is_low, long, store
 from lib.cluster import Cluster, eventually, quorumctl
 from lib.disks import Disk
 
@@ -13,14 +13,15 @@ KIND = KINDS["medium"]
 EXPIRY = 4_000_000_000
 
 
-@pytest.mark.parametrize("options", [[], long(["--maxmemory=64mb", "--maxdata=10gb"])])
-def test_a_backup_has_the_changes_that_a_node_cannot_save(build, shards, tmp_path, options):
+@pytest.mark.parametrize(("options", "has_saved"), [([], True), long([], False), long(COLD, True), long(COLD, False)])
+def test_a_backup_has_the_changes_that_a_node_cannot_save(build, shards, tmp_path, options, has_saved):
     cluster, path, keys = Cluster(build, shards, 1, OPTIONS + options), tmp_path / "backup.db", range(300)
     node = cluster.nodes[0]
     disk = Disk(node, 100)
     with cluster, cluster.client() as client:
         store(node, KIND, keys)
-        node.ask("SAVE")
+        if has_saved:
+            node.ask("SAVE")
         large = cluster.key_in(0, "large")
         client.ask("SET", large, KINDS["large"].noise)  # This entry takes several replies.
         assert not errors_of(client, (("EXPIREAT", key, EXPIRY + key) for key in keys))

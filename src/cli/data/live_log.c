@@ -112,6 +112,7 @@ enum result live_log_replay(struct ctl_copy *copy, struct shard_replay replay, c
             log.commit_index; /* Later entries can decide the outcome of earlier ones. */
         replay.last_index = replay.last_index == 0 ? log.applied_index : replay.last_index;
         replay.log = (struct replay_log){&log, next_entry, rewind_log};
+        replay.may_be_empty = true;
         copy->index = replay.last_index;
         (void)fprintf(
             stderr,

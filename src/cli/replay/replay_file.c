@@ -47,8 +47,8 @@ enum result replay_file_open(const struct shard_replay *source, struct state_mer
 {
     *out = NULL;
     enum result result = state_bundle_open_rows(&source->snapshot_path, 1, out);
-    if (result == RESULT_OK &&
-        (state_merge_built_on(*out) != NULL || state_merge_meta(*out)->index == 0)) {
+    if (result == RESULT_OK && (state_merge_built_on(*out) != NULL ||
+                                (state_merge_meta(*out)->index == 0 && !source->may_be_empty))) {
         logger_log(LOGGER_ERROR, "%s is not a whole snapshot; use another one",
                    source->snapshot_path);
         return RESULT_INVALID;
@@ -170,6 +170,12 @@ enum result replay_file_load(struct replay_file *file, struct replica_restore **
     file->reader = state_reader_create(NULL, 0);
     file->snapshot.count = 0;
     enum result result = replay_file_open(file->source, &merge);
+    if (result == RESULT_OK &&
+        state_merge_meta(merge)->index == 0) { /* The node has never saved. */
+        state_merge_close(merge);
+        *out = NULL;
+        return state_bundle_find_spans(file->source->snapshot_path, &file->snapshot);
+    }
     if (result == RESULT_OK) {
         struct replica_state_meta meta;
         STATE_META_CONVERT(&meta, state_merge_meta(merge));

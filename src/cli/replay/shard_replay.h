@@ -34,6 +34,7 @@ struct shard_replay {
      * written since the last call. It may be NULL. */
     void (*on_progress)(void *context, uint64_t bytes);
     void *context;
+    bool may_be_empty; /* the snapshot may be that of a node that has never saved */
 };
 
 /* Writes the shard's state after last_index as one whole state file, with its locks and records.

@@ -294,7 +294,7 @@ enum execute_result node_archive_files(struct session *session, bool merges)
 enum execute_result node_archive_saved_files(struct session *session)
 {
     struct replica *replica = session->executor->replica;
-    if (replica_is_state_missing(replica) || snapshot_save_state(replica)->index == 0) {
+    if (replica_is_state_missing(replica)) {
         return fail_files(session, "ERR this node has no saved snapshot. If its disk is full, free "
                                    "up space there, or use another node");
     }

@@ -80,6 +80,12 @@ void replay_allow_cold(struct replica_restore *restore)
     replica_restore_allow_cold(restore, VALUES_BYTES_MIN);
 }
 
+static const struct replica_state_meta *meta_of(const struct replica_restore *restore)
+{
+    static const struct replica_state_meta empty;
+    return restore == NULL ? &empty : &restore->meta;
+}
+
 static enum result create(const struct replay_input *input, struct replica_restore *restore,
                           struct replay **out)
 {
@@ -90,10 +96,10 @@ static enum result create(const struct replay_input *input, struct replica_resto
     replay->host.read_row = input->store.read_row == NULL ? NULL : read_row;
     const struct replica_start start = {.raft = {.id = SELF_ID,
                                                  .disk_id = 1,
-                                                 .hard_state.term = restore->meta.term,
-                                                 .configuration = restore->meta.configuration,
-                                                 .snapshot_index = restore->meta.index,
-                                                 .snapshot_term = restore->meta.term},
+                                                 .hard_state.term = meta_of(restore)->term,
+                                                 .configuration = meta_of(restore)->configuration,
+                                                 .snapshot_index = meta_of(restore)->index,
+                                                 .snapshot_term = meta_of(restore)->term},
                                         .incarnation = 1,
                                         .host = &replay->host,
                                         .restore = restore,
@@ -101,7 +107,7 @@ static enum result create(const struct replay_input *input, struct replica_resto
     const enum result result = replica_create(&start, NOW_MS, 0, &replay->replica);
     if (result != RESULT_OK) {
         logger_log(LOGGER_ERROR, "the snapshot at index %" PRIu64 " is malformed; " REMEDY_DAMAGE,
-                   restore->meta.index);
+                   meta_of(restore)->index);
         replica_restore_destroy(restore);
         mem_free(replay);
         return result;
@@ -413,19 +419,20 @@ static enum result begin(struct attempt *attempt)
     const struct replay_input *input = attempt->input;
     struct replica_restore *restore = NULL;
     enum result result = input->begin(input->context, &restore);
-    if (result == RESULT_OK && restore->meta.index > input->last_index) {
+    if (result == RESULT_OK && meta_of(restore)->index > input->last_index) {
         logger_log(LOGGER_ERROR,
                    "the snapshot at index %" PRIu64 " is newer than entry %" PRIu64
                    "; use an older snapshot, or restore a later point",
-                   restore->meta.index, input->last_index);
+                   meta_of(restore)->index, input->last_index);
         result = RESULT_INVALID;
     }
     if (result != RESULT_OK) {
         replica_restore_destroy(restore);
         return result;
     }
-    attempt->snapshot_index = attempt->read_index = attempt->decided_index = restore->meta.index;
-    attempt->read_term = restore->meta.term;
+    attempt->snapshot_index = attempt->read_index = attempt->decided_index =
+        meta_of(restore)->index;
+    attempt->read_term = meta_of(restore)->term;
     return create(input, restore, &attempt->replay);
 }
 

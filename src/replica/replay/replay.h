@@ -33,7 +33,8 @@ struct replay_store {
 struct replay_input {
     void *context;
     /* Loads the snapshot, and positions the log at the entry after it. It may be called again. The
-     * replay takes over *out, also after a failure. */
+     * replay takes over *out, also after a failure. NULL is the empty state before the first entry.
+     */
     enum result (*begin)(void *context, struct replica_restore **out);
     /* The caller of next releases the payload. RESULT_CLOSED: there are no more entries. */
     enum result (*next)(void *context, struct raft_entry *out);
