@@ -50,8 +50,9 @@ struct sim_delays {
 
 struct sim_sickness {
     bool is_cut;
-    uint32_t sites;    /* a bit for each end of the cut, or for the site whose disks hang */
-    uint64_t known_ms; /* by when all nodes can know of the fault */
+    uint32_t sites;        /* a bit for each end of the cut, or for the site whose disks hang */
+    uint64_t known_ms;     /* by when all nodes can know of the fault */
+    uint64_t commit_index; /* of the hung shard */
     uint64_t until_ms;
     uint64_t commits; /* SIM_COMMITS at the last look */
     uint32_t members; /* a bit for each site that was a shard at the beginning */

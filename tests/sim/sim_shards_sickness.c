@@ -85,6 +85,7 @@ bool sim_sickness_begin(struct sim_world *world)
     sickness->commits = world->counts[SIM_COMMITS];
     sickness->members = members;
     sickness->newcomers_count = 0;
+    sickness->commit_index = 0;
     (sickness->is_cut ? cut_pair : hang_majority)(world, members);
     return true;
 }
@@ -239,7 +240,10 @@ bool sim_sickness_goes_on(struct sim_world *world)
     for (uint32_t i = 0; i < world->labs.count; i++) {
         struct lab_node *leader = lab_leader(world->labs.labs[i]);
         if (!sickness->is_cut && (sickness->sites >> i & 1) != 0) {
-            if (has_idle_disks(world->labs.labs[i])) {
+            /* A spared disk can complete a majority for entries from before the hang. */
+            const uint64_t commit_index = leader == NULL ? 0 : leader->replica->commit_index;
+            if (has_idle_disks(world->labs.labs[i]) || commit_index > sickness->commit_index) {
+                sickness->commit_index = max_u64(sickness->commit_index, commit_index);
                 sickness->known_ms = sim->lab.now_ms + sim->request_timeout_ms + REPORT_MS;
             }
         } else if (leader != NULL && (members >> i & 1) != 0) {
