@@ -103,6 +103,31 @@ def test_every_file_with_every_kind_of_damage(new_cluster, shards, has_snapshots
             outage.survives(name, kind)
 
 
+@pytest.mark.long
+@one_shard
+def test_a_damaged_node_does_not_vote_for_one_that_never_recorded_its_disk(new_cluster):
+    leader, stale, victim = nodes = new_cluster(3, ["--request-timeout=2000", "--disk-reserve=1mb"]).nodes
+    for node in nodes:
+        node.kill()
+        shutil.rmtree(node.data)
+    leader.start()
+    stale.restart()
+    leader.wait_ready()
+    stale.kill()
+    victim.restart()
+    eventually("two nodes have the key", lambda: leader.ask("SET", "key", VALUE))
+    leader.kill()
+    victim.kill()
+    damage(victim.data / "raft.db-wal", "emptied")
+    victim.start()
+    victim.wait_for_log(STARTS_EMPTY)
+    stale.start()
+    for _ in range(2):
+        assert eventually("the node answers", lambda: stale.text("DBSIZE")).startswith(("CLUSTERDOWN", "LOADING"))
+    leader.restart()
+    assert eventually("the cluster serves", lambda: stale.ask("GET", "key")) == VALUE
+
+
 @one_shard
 def test_a_single_node_names_its_loss_and_recover_accepts_it(new_cluster):
     cluster = new_cluster()

@@ -328,6 +328,19 @@ UNIT_TEST(raft_disks, blank_node_of_a_named_cluster_waits_for_a_leader)
     cluster_deinit(&cluster);
 }
 
+UNIT_TEST(raft_disks, empty_node_on_another_disk_than_the_recorded_one_grants_no_vote)
+{
+    const struct raft_vote stale = {.last_log_index = 1, .last_log_term = 1};
+    struct cluster cluster;
+    cluster_init(&cluster, 3, 0, 22);
+    cluster_wipe(&cluster, 1);
+    cluster_start(&cluster, 1);
+    cluster_run(&cluster, 3000);
+    (void)letter_vote(&cluster, 2, 1, 2, stale);
+    CU_ASSERT_EQUAL(letter_vote_reply(&cluster), 0);
+    cluster_deinit(&cluster);
+}
+
 UNIT_TEST(raft_disks, node_that_is_told_of_its_cluster_stops_campaigning)
 {
     struct cluster cluster;
