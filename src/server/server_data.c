@@ -390,6 +390,13 @@ static bool start_empty(struct server *server, struct server_data *data)
     }
     struct log_store_options options = log_options(server, false);
     enum result result = damaged_dir_recover(&options, &server->bootstrap);
+    /* Without a recorded disk, the empty node would vote as the same member. */
+    for (uint32_t i = 0; result == RESULT_OK && i < server->bootstrap.members_count; i++) {
+        struct raft_member *member = &server->bootstrap.members[i];
+        if (member->id == server->self_id && member->disk_id == 0) {
+            member->disk_id = UINT64_MAX;
+        }
+    }
     if (!(result == RESULT_NOT_FOUND ? rejoin(server) : result == RESULT_OK) ||
         data_dir_clear_mark(server->config->data, DATA_DIR_DIVERGED) != RESULT_OK) {
         return false;

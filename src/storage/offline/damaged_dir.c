@@ -423,13 +423,6 @@ enum result damaged_dir_recover(const struct log_store_options *options,
     result = set_aside(options->directory, &finding);
     if (result == RESULT_OK) {
         *bootstrap = finding.configuration;
-        /* Without a recorded disk, the empty node would vote as the same member. */
-        for (uint32_t i = 0; i < bootstrap->members_count; i++) {
-            struct raft_member *member = &bootstrap->members[i];
-            if (member->id == options->node_id && member->disk_id == 0) {
-                member->disk_id = UINT64_MAX;
-            }
-        }
     }
     return result;
 }
