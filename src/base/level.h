@@ -196,6 +196,8 @@ enum {
     LEVEL_EXACT_SUBNORMALS = 7,
     /* A shard stops collecting a cursor's rows at the size that the query's origin has room for. */
     LEVEL_BOUNDED_CURSORS = 7,
+    /* A peer accepts a REMEMBERED frame that names a disk without an acknowledgement. */
+    LEVEL_REMEMBERED_DISKS = 7,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 7,

@@ -214,19 +214,10 @@ static bool founds_nothing(const struct raft *raft)
     return (raft->waits_for_leader || raft->holds_founding) && raft_log_last_index(&raft->log) == 0;
 }
 
-/* Candidates ignore the vote of a replaced disk, but a stale one may never have recorded the old.
- */
-static bool is_empty_replacement(const struct raft *raft)
-{
-    const struct raft_member *self = raft_configuration_find(&raft->membership.latest, raft->id);
-    return raft_is_waiting(raft) && self != NULL && self->disk_id != 0 &&
-           self->disk_id != raft->disk_id;
-}
-
 /* A disk that went back promises nothing; nor does one before it is known whether it did. */
 static bool may_vote(const struct raft *raft)
 {
-    return !raft_has_lost(raft) && !raft_withholds_votes(raft) && !is_empty_replacement(raft);
+    return !raft_has_lost(raft) && !raft_withholds_votes(raft) && !raft_is_replacing(raft);
 }
 
 /* Thesis 4.2.2: "A server that is not part of its own latest configuration should still start new

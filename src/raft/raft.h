@@ -277,7 +277,7 @@ struct raft_snapshot {
  * disk that was put back to an earlier state is known by it only. So whenever a link to a peer
  * comes up, raft_get_memory goes to it as the first thing, and in there as RAFT_EVENT_REMEMBERED.
  * A node that finds that it has lost what it acknowledged neither campaigns nor votes until it has
- * everything again.
+ * everything again. Without an acknowledgement, disk_id is the one in the configuration, if any.
  */
 struct raft_memory {
     uint64_t disk_id; /* the peer's */
@@ -404,8 +404,8 @@ struct raft_start {
     const struct raft_entry *entries; /* contiguous from snapshot_index + 1, durable; retained */
     uint64_t entries_count;
     uint64_t commit_index; /* known committed at least; 0 or snapshot_index when nothing is known */
-    /* A node that has a term or a log, and other voters beside it, neither campaigns nor votes
-     * before each of these was heard with RAFT_EVENT_REMEMBERED; but so long at most. 0: at once */
+    /* A node of an existing cluster neither campaigns nor votes until it has RAFT_EVENT_REMEMBERED
+     * from every other voter, or this time has passed. */
     uint32_t withhold_ms;
     /* The election_ms_min of the start before, for which it may have promised silence: so long this
      * node neither votes nor campaigns now. */

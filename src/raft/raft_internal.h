@@ -305,6 +305,7 @@ struct raft {
     uint64_t start_index;
     uint64_t first_acked_term; /* since the start; 0: none yet */
     struct raft_memory lost;   /* what the disk once had beyond that; all 0: nothing */
+    bool had_other_disk;       /* a peer or the configuration has named another disk */
     uint64_t withhold_until_ms;
     uint64_t heard[RAFT_PEERS_MAX]; /* peers that said what they remember */
     uint32_t heard_count;
@@ -558,6 +559,8 @@ void raft_remember_all(struct raft *raft);
 void raft_handle_remembered(struct raft *raft, uint64_t peer, const struct raft_memory *memory);
 /* What this disk acknowledged is not all here again. */
 bool raft_has_lost(const struct raft *raft);
+/* Whether a stale candidate could take this node's vote for that of a former disk. */
+bool raft_is_replacing(const struct raft *raft);
 /* Just started: may yet hear that it has lost something. */
 bool raft_withholds_votes(const struct raft *raft);
 

@@ -19,8 +19,13 @@
  * term in question and no less far, or of a later term: the log of a later leader has everything
  * that was committed before (Leader Completeness), and so has one that matches it.
  *
- * To be told in time, a node with a disk that is not blank withholds its votes after a start until
- * it has heard from every other voter, or for so long as raft_start says.
+ * A candidate ignores the vote of a replaced disk, unless its log is older than the record of the
+ * former disk. So peers also report the disk that they have recorded. A node that learns of a
+ * former disk does not vote until its own log has that record, and then refuses such candidates as
+ * stale.
+ *
+ * To receive these reports in time, a node of an existing cluster withholds its votes after a start
+ * until every other voter has reported, but at most for the withhold_ms of struct raft_start.
  */
 #include "raft/raft_internal.h"
 
@@ -99,6 +104,10 @@ struct raft_memory raft_get_memory(const struct raft *raft, uint64_t peer)
             memory = furthest(memory, &raft->peers[i], raft->hard_state.term);
         }
     }
+    const struct raft_member *member = raft_configuration_find(&raft->membership.latest, peer);
+    if (memory.disk_id == 0 && member != NULL) {
+        memory.disk_id = member->disk_id;
+    }
     return memory;
 }
 
@@ -108,6 +117,21 @@ bool raft_has_lost(const struct raft *raft)
 {
     return is_further(&raft->lost, raft_log_term_at(&raft->log, raft->commit_index),
                       raft->commit_index);
+}
+
+bool raft_is_replacing(const struct raft *raft)
+{
+    const struct raft_member *self = raft_configuration_find(&raft->membership.latest, raft->id);
+    bool is_empty = raft_log_last_index(&raft->log) == 0;
+    if (self == NULL) {
+        return is_empty; /* A new member becomes a voter only after it has entries. */
+    }
+    return raft->had_other_disk && (is_empty || (self->role == RAFT_VOTER && self->disk_id == 0));
+}
+
+static void note_disk(struct raft *raft, uint64_t disk_id)
+{
+    raft->had_other_disk |= disk_id != 0 && disk_id != raft->disk_id;
 }
 
 static bool was_heard(const struct raft *raft, uint64_t peer)
@@ -122,7 +146,8 @@ static bool was_heard(const struct raft *raft, uint64_t peer)
 
 bool raft_withholds_votes(const struct raft *raft)
 {
-    if (raft->now_ms >= raft->withhold_until_ms) {
+    bool is_new = raft->start_term == 0 && raft->start_index == 0 && !raft_is_waiting(raft);
+    if (is_new || raft->now_ms >= raft->withhold_until_ms) {
         return false;
     }
     const struct raft_configuration *configuration = &raft->membership.latest;
@@ -139,15 +164,19 @@ void raft_remember_start(struct raft *raft, uint32_t withhold_ms)
 {
     raft->start_term = raft->hard_state.term;
     raft->start_index = raft_log_last_index(&raft->log);
-    if (raft->start_term > 0 || raft->start_index > 0) {
-        raft->withhold_until_ms = raft->now_ms + withhold_ms;
-    }
+    raft->withhold_until_ms = raft->now_ms + withhold_ms;
+    const struct raft_member *self = raft_configuration_find(&raft->membership.latest, raft->id);
+    note_disk(raft, self == NULL ? 0 : self->disk_id);
 }
 
 void raft_handle_remembered(struct raft *raft, uint64_t peer, const struct raft_memory *memory)
 {
     if (!was_heard(raft, peer) && raft->heard_count < RAFT_PEERS_MAX) {
         raft->heard[raft->heard_count++] = peer;
+    }
+    note_disk(raft, memory->disk_id);
+    if (raft_is_replacing(raft) && raft->role != RAFT_FOLLOWER) {
+        raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
     }
     bool is_of_before = raft->first_acked_term == 0 || memory->term < raft->first_acked_term;
     if (memory->disk_id != raft->disk_id || !is_of_before ||

@@ -195,18 +195,21 @@ void replica_on_persisted(struct replica *replica, uint64_t persist_id)
 }
 
 /* Also when it remembers nothing: the peer may be waiting to hear of it. */
-static void tell_memory(struct replica *replica, uint64_t peer)
+static void tell_memory(struct replica *replica, uint64_t peer, uint32_t level)
 {
     struct peer_message message = {
         .type = PEER_MESSAGE_REMEMBERED, .from = replica->self, .to = peer};
     message.remembered = raft_get_memory(replica->raft, peer);
+    if (message.remembered.term == 0 && level < LEVEL_REMEMBERED_DISKS) {
+        message.remembered.disk_id = 0;
+    }
     outbox_add_message(&replica->outbox, &message);
 }
 
 void replica_on_peer_connected(struct replica *replica, uint64_t peer, uint32_t level)
 {
     settings_note_peer(replica, peer, level);
-    tell_memory(replica, peer);
+    tell_memory(replica, peer, level);
     if (peer == replica->status.leader) {
         forward_resend_at(replica, replica->now_ms);
     }

@@ -218,8 +218,9 @@ bool peer_body_get_remembered(struct bytes_reader *reader, struct raft_memory *o
     out->disk_id = bytes_get_u64(reader);
     out->term = bytes_get_u64(reader);
     out->index = bytes_get_u64(reader);
-    bool is_memory = out->disk_id != 0;
-    return !reader->bad && (out->term != 0) == is_memory && (out->index != 0) == is_memory;
+    bool is_acknowledged = out->term != 0;
+    return !reader->bad && (out->index != 0) == is_acknowledged &&
+           (out->disk_id != 0 || !is_acknowledged);
 }
 
 void peer_body_put_script_kill(struct buf *out, const struct peer_script_kill *kill)

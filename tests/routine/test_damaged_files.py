@@ -105,7 +105,8 @@ def test_every_file_with_every_kind_of_damage(new_cluster, shards, has_snapshots
 
 @pytest.mark.long
 @one_shard
-def test_a_damaged_node_does_not_vote_for_one_that_never_recorded_its_disk(new_cluster):
+@pytest.mark.parametrize("loss", ["its last entries", "its cluster ID", "all files"])
+def test_a_damaged_node_does_not_vote_for_one_that_never_recorded_its_disk(new_cluster, loss):
     leader, stale, victim = nodes = new_cluster(3, ["--request-timeout=2000", "--disk-reserve=1mb"]).nodes
     for node in nodes:
         node.kill()
@@ -118,9 +119,14 @@ def test_a_damaged_node_does_not_vote_for_one_that_never_recorded_its_disk(new_c
     eventually("two nodes have the key", lambda: leader.ask("SET", "key", VALUE))
     leader.kill()
     victim.kill()
-    damage(victim.data / "raft.db-wal", "emptied")
-    victim.start()
-    victim.wait_for_log(STARTS_EMPTY)
+    if loss == "all files":
+        shutil.rmtree(victim.data)
+        victim.start(f"--join=127.0.0.1:{stale.raft}")
+    else:
+        for path in victim.data.glob("raft.db-wal" if loss == "its last entries" else "*"):
+            damage(path, "emptied" if loss == "its last entries" else "zeroed")
+        victim.start()
+        victim.wait_for_log(STARTS_EMPTY)
     stale.start()
     for _ in range(2):
         assert eventually("the node answers", lambda: stale.text("DBSIZE")).startswith(("CLUSTERDOWN", "LOADING"))

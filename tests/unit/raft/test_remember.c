@@ -255,3 +255,62 @@ UNIT_TEST(raft_remember, blank_nodes_and_single_ones_withhold_nothing)
     CU_ASSERT_EQUAL(cluster_status(&cluster, 1).term, 2);
     cluster_deinit(&cluster);
 }
+
+/* Starts node 1 without data, as a member of an existing cluster whose disks it does not know. */
+static void start_wiped(struct cluster *cluster, uint32_t withhold_ms)
+{
+    cluster_init(cluster, 3, 0, 1);
+    cluster_forget_disks(cluster);
+    cluster->withhold_ms = withhold_ms;
+    cluster_start(cluster, 1);
+    raft_wait_for_leader(cluster->nodes[1].raft);
+    /* Without a term, the node would refuse pre-votes silently. */
+    (void)letter_vote(cluster, 2, 1, 1, (struct raft_vote){0});
+    CU_ASSERT_EQUAL(letter_vote_reply(cluster), 0);
+}
+
+UNIT_TEST(raft_remember, a_wiped_node_does_not_vote_once_a_peer_reports_its_former_disk)
+{
+    struct cluster cluster;
+    start_wiped(&cluster, 0);
+    CU_ASSERT_TRUE(votes(&cluster));
+    tell(&cluster, 2, (struct raft_memory){.disk_id = 99});
+    CU_ASSERT_FALSE(votes(&cluster));
+    /* The first entries of the log are older than the record of that disk. */
+    (void)letter_append(&cluster, 2, 1,
+                        (struct letter_append){.term = 9, .terms = {1}, .count = 1});
+    CU_ASSERT_FALSE(campaigns(&cluster));
+    CU_ASSERT_FALSE(votes(&cluster));
+    cluster_deinit(&cluster);
+}
+
+UNIT_TEST(raft_remember, an_empty_node_of_an_existing_cluster_waits_for_the_reports_of_its_peers)
+{
+    struct cluster cluster;
+    start_wiped(&cluster, 1000);
+    tell(&cluster, 3, (struct raft_memory){0});
+    CU_ASSERT_FALSE(votes(&cluster));
+    tell(&cluster, 2, (struct raft_memory){0});
+    CU_ASSERT_TRUE(votes(&cluster));
+    cluster_deinit(&cluster);
+}
+
+UNIT_TEST(raft_remember, an_empty_node_that_joins_does_not_vote)
+{
+    struct cluster cluster;
+    start_wiped(&cluster, 0);
+    raft_forget_founders(cluster.nodes[1].raft);
+    CU_ASSERT_FALSE(votes(&cluster));
+    cluster_deinit(&cluster);
+}
+
+UNIT_TEST(raft_remember, a_node_that_has_not_led_reports_the_recorded_disk)
+{
+    struct cluster cluster;
+    cluster_init(&cluster, 3, 0, 1);
+    cluster_start(&cluster, 1);
+    struct raft_memory memory = raft_get_memory(cluster.nodes[1].raft, 2);
+    CU_ASSERT_EQUAL(memory.disk_id, cluster.nodes[2].disk_id);
+    CU_ASSERT_EQUAL(memory.term, 0);
+    cluster_deinit(&cluster);
+}

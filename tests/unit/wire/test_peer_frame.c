@@ -384,7 +384,7 @@ static bool memory_is_taken(struct raft_memory memory)
     return is_taken;
 }
 
-/* A whole memory, or none. */
+/* An acknowledgement needs all three fields. A disk may be named without one. */
 UNIT_TEST(peer_frame, memory_is_whole_or_none)
 {
     CU_ASSERT_TRUE(memory_is_taken((struct raft_memory){UINT64_MAX, 7, 70}));
@@ -392,7 +392,7 @@ UNIT_TEST(peer_frame, memory_is_whole_or_none)
     CU_ASSERT_FALSE(memory_is_taken((struct raft_memory){0, 7, 70}));
     CU_ASSERT_FALSE(memory_is_taken((struct raft_memory){55, 0, 70}));
     CU_ASSERT_FALSE(memory_is_taken((struct raft_memory){55, 7, 0}));
-    CU_ASSERT_FALSE(memory_is_taken((struct raft_memory){55, 0, 0}));
+    CU_ASSERT_TRUE(memory_is_taken((struct raft_memory){55, 0, 0}));
 }
 
 UNIT_TEST(peer_frame, header_layout_is_as_documented)
