@@ -147,6 +147,18 @@ static void check_owners(void)
     }
 }
 
+static void note_lost_decisions(void)
+{
+    replace_writers_note_decisions(&run.writers);
+    for (uint32_t i = 0; run.replace.stage == REPLACE_FENCES && i < run.shards_count; i++) {
+        struct site *site = &run.sites[i];
+        const struct lab_node *leader = site == run.lost ? NULL : lab_leader(&site->lab);
+        if (leader != NULL && leader->replica->applied_index == site->seen_index) {
+            replace_writers_note_undecided(&run.writers, leader->replica, &run.replace);
+        }
+    }
+}
+
 static void ask_for_move(void)
 {
     char words[64];
@@ -187,6 +199,7 @@ static void let_run(uint64_t ms)
         const uint64_t taken_ms = step_ms < left_ms ? step_ms : left_ms;
         lab_run_for(first_lab(), taken_ms);
         check_owners();
+        note_lost_decisions();
         crash_and_restart(taken_ms);
         struct lab_node *node = run.idle_ms_max == 0 ? NULL : draw_member();
         if (node != NULL) {
@@ -427,7 +440,7 @@ static void check_writes(uint64_t replaced_ms)
                                      replaced_ms, was_lost ? UINT64_MAX : run.lost_had_ms[tag]};
     }
     replace_writers_check(&run.writers, lab_leader(run.replace.group), promises,
-                          run.source == SOURCE_LAST);
+                          run.source == SOURCE_LAST, plan->transactions.undecided);
     if (run.source == SOURCE_LAST && slot_set_count(&plan->empty_slots) > 0) {
         lab_fail(first_lab(), "the lost shard's last state lacks some of its slots");
     }

@@ -10,12 +10,17 @@
  * applied twice, or after a refusal, and no two shards serve one slot. The shares of a transaction
  * run at one time.
  *
+ * The reference of QUORUM REPLACE-SHARD makes one exception. A survivor loses its share of a
+ * transaction with exclusive locks if it still holds the lock at the fence, and the saved data
+ * lacks the lost shard's decision. The replacement must report that.
+ *
  *     sim_replace.c           the run, its faults, and the checks of slots and locks
  *     sim_replace_writers.c   the clients, and the check of their writes
  */
 #ifndef QUORUM_TESTS_SIM_SIM_REPLACE_H
 #define QUORUM_TESTS_SIM_SIM_REPLACE_H
 
+#include "replica/call/call_rows.h"
 #include "sim/lab_replace.h"
 #include "sim/sim_run.h"
 
@@ -33,6 +38,10 @@ struct replace_write {
     enum { WRITE_UNKNOWN, WRITE_DONE, WRITE_REFUSED } outcome;
     uint64_t sent_ms;
     uint64_t answered_ms;
+    /* The decision with exclusive locks that has committed it, if it was seen to await a FINISH. */
+    struct call_name decision;
+    uint32_t home;
+    uint32_t undecided_tags; /* a bit for each list that the exception above covers */
 };
 
 struct replace_writer {
@@ -59,13 +68,20 @@ struct replace_promise {
 
 uint32_t replace_tag_slot(uint32_t tag);
 void replace_writers_note_clock(struct replace_writers *writers, const struct replica *replica);
+/* Records the decisions of the writes that await a FINISH now. */
+void replace_writers_note_decisions(struct replace_writers *writers);
+/* Records the shares whose locks in a survivor wait for a decision that is lost. */
+void replace_writers_note_undecided(struct replace_writers *writers, const struct replica *survivor,
+                                    const struct lab_replace *replace);
 /* Lets an idle writer send a write, to this node if it has no connection. */
 void replace_writers_act(struct replace_writers *writers, struct lab_node *node);
 void replace_writers_leave(struct replace_writers *writers, const struct lab *lab);
 bool replace_writers_are_idle(const struct replace_writers *writers);
-/* Reads all lists through the node. is_whole: no transaction may be half done. */
+/* Reads all lists through the node. is_whole: no transaction may be half done.
+ * undecided_count: how many lost decisions the replacement has reported. */
 void replace_writers_check(const struct replace_writers *writers, struct lab_node *node,
-                           const struct replace_promise promises[REPLACE_TAGS], bool is_whole);
+                           const struct replace_promise promises[REPLACE_TAGS], bool is_whole,
+                           uint64_t undecided_count);
 void replace_writers_deinit(struct replace_writers *writers);
 
 #endif

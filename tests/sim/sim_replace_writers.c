@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "client/forward/forward_internal.h"
+#include "replica/call/calls_internal.h"
 #include "replica/replica_internal.h"
 
 #define TTL "999999999"
@@ -18,10 +20,15 @@ enum {
     ROUNDING_MS = 2,
 };
 
-uint32_t replace_tag_slot(uint32_t tag)
+static uint32_t claim_of_tag(uint32_t tag)
 {
     const char name[] = {'t', (char)('0' + tag)};
-    return hash_slot(slice_of(name, sizeof(name)));
+    return claim_of_key(slice_of(name, sizeof(name)));
+}
+
+uint32_t replace_tag_slot(uint32_t tag)
+{
+    return claim_slot(claim_of_tag(tag));
 }
 
 static bool begins(struct slice reply, const char *text)
@@ -166,6 +173,55 @@ void replace_writers_deinit(struct replace_writers *writers)
     mem_free(writers->writes);
 }
 
+/* ---- Lost decisions ---- */
+
+void replace_writers_note_decisions(struct replace_writers *writers)
+{
+    for (uint32_t i = 0; i < REPLACE_WRITERS; i++) {
+        const struct session *session = writers->writers[i].client.session;
+        const struct run *run =
+            session == NULL || session->forwarding == NULL ? NULL : session->forwarding->run;
+        if (run != NULL && run->phase == PHASE_GUEST && run->lent.passed_count > 0) {
+            run = run->lent.group.host;
+        }
+        if (run != NULL && run->form == RUN_LOCKED && run->phase == PHASE_FINISH) {
+            struct replace_write *write = &writers->writes[writers->writers[i].write];
+            write->decision = (struct call_name){run->origin, calls_number(run->decision)};
+            write->home = run->shares[0]->shard;
+        }
+    }
+}
+
+static bool awaits_lost_decision(const struct lock *lock, const struct replace_write *write,
+                                 const struct lab_replace *replace)
+{
+    if (write->home != replace->shard || lock->call.shard != replace->shard ||
+        lock->call.decision != write->decision.number ||
+        !call_origin_equals(&lock->record.name.origin, &write->decision.origin)) {
+        return false;
+    }
+    uint8_t key[CALL_ROW_KEY_BYTES];
+    struct state_row row = {.slot = STATE_ROW_LIBRARY_SLOT,
+                            .key = call_row_key(CALL_ROW_DECISION, &write->decision, key)};
+    return replace->saved == NULL || !lab_image_find(&replace->saved->image, &row);
+}
+
+void replace_writers_note_undecided(struct replace_writers *writers, const struct replica *survivor,
+                                    const struct lab_replace *replace)
+{
+    for (const struct call_record *record = NULL;
+         (record = call_table_next(&survivor->calls->locks.table, record)) != NULL;) {
+        const struct lock *lock = (const struct lock *)record;
+        for (uint32_t i = 0; i < writers->count; i++) {
+            struct replace_write *write = &writers->writes[i];
+            for (uint32_t n = 0; n < 2 && awaits_lost_decision(lock, write, replace); n++) {
+                const bool is_locked = locks_include(survivor, lock, claim_of_tag(write->tags[n]));
+                write->undecided_tags |= (uint32_t)is_locked << write->tags[n];
+            }
+        }
+    }
+}
+
 /* ---- In the end ---- */
 
 /* Sets the tag's bit for each write in its list. */
@@ -195,7 +251,8 @@ static void read_list(const struct replace_writers *writers, struct lab_client *
 }
 
 void replace_writers_check(const struct replace_writers *writers, struct lab_node *node,
-                           const struct replace_promise promises[REPLACE_TAGS], bool is_whole)
+                           const struct replace_promise promises[REPLACE_TAGS], bool is_whole,
+                           uint64_t undecided_count)
 {
     struct lab_client reader = {.is_plain = true};
     uint8_t *found = mem_alloc_zeroed(writers->count + 1, 1);
@@ -216,6 +273,9 @@ void replace_writers_check(const struct replace_writers *writers, struct lab_nod
                 write->sent_ms > promise->sent_after_ms) {
                 needed |= 1u << write->tags[n];
             }
+        }
+        if (!is_whole && undecided_count > 0) {
+            needed &= ~write->undecided_tags;
         }
         const uint32_t allowed = write->outcome == WRITE_REFUSED ? 0 : all;
         if ((needed & ~(uint32_t)found[i]) != 0 || (found[i] & ~allowed) != 0) {

@@ -1,11 +1,14 @@
-/* test_shard_replace_shares.c -- shares whose lock or limits have changed after the saved state.
+/* test_shard_replace_shares.c -- shares whose lock, limits or decision the saved state lacks.
  *
- * Shard 0 has the key b, and is the home. Shard 1 has the key a, and is lost.
+ * Shard 0 has the key b, and is the home unless a test says otherwise. Shard 1 has the key a, and
+ * is lost.
  */
 #include <string.h>
 
+#include "lib/set_option.h"
 #include "lib/unit.h"
 #include "replica/call/calls.h"
+#include "replica/replica_internal.h"
 #include "sim/lab_replace.h"
 #include "unit/replica/shard_lab.h"
 
@@ -67,7 +70,7 @@ static void lose(void)
     replace.group = add_site(shard_lab_leader(2));
 }
 
-/* The home has committed in every test. */
+/* Expects that shard 0 has committed. */
 static void expect_replacement(struct replace_transactions counts)
 {
     CU_ASSERT(lab_replace_run(&replace));
@@ -151,4 +154,27 @@ UNIT_TEST(shard_replace_shares, nor_does_it_run_if_the_transaction_commits_after
     lose();
     replace.survives = commits_before_fence;
     expect_outcome((struct replace_transactions){.unrecorded = 1}, false);
+}
+
+/* Shard 1 is the home. A script's reply is known at the commit, and is sent if FINISH times out. */
+UNIT_TEST(shard_replace_shares, an_acknowledged_share_that_has_not_run_depends_on_its_decision)
+{
+    for (uint32_t has_decision = 0; has_decision <= 1; has_decision++) {
+        open_shards();
+        CU_ASSERT_FATAL(has_decision || lab_saved_take(replace.lost, NULL, &saved));
+        SET_OPTION(shard_lab_leader(2)->replica, request_timeout_ms, 2000);
+        lab_client_say(&client,
+                       "EVAL return(redis.call('MSET','a',2,'b',2,'{a}x','x')) 3 a b {a}x");
+        run_until(CALL_FINISH);
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 0), "");
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 4000), "+OK\r\n");
+        CU_ASSERT_FATAL(!has_decision || lab_saved_take(replace.lost, NULL, &saved));
+        lose();
+        shard_lab.filter = NULL;
+        CU_ASSERT(lab_replace_run(&replace));
+        CU_ASSERT_EQUAL(replace.plan.transactions.finished, has_decision);
+        CU_ASSERT_EQUAL(replace.plan.transactions.undecided, !has_decision);
+        shard_lab_expect_by(&client, "GET b", has_decision ? "$1\r\n2" : "$1\r\n1");
+        expect_share_and_close(has_decision);
+    }
 }
