@@ -380,6 +380,10 @@ static void replace_shard(void)
     let_run(below(4000));
     for (uint32_t runs = 1; !lab_replace_run(&run.replace) && is_well(); runs++) {
         run.counts[SIM_REPLACE_RERUNS]++;
+        /* A survivor has to run for SHARD_SILENT_MS_MAX to confirm the loss. */
+        if (strstr(run.replace.error, "has not run long enough") != NULL) {
+            run.crash_one_in *= 2;
+        }
         if (runs == RUNS_MAX) {
             lab_fail(first_lab(), "shard %u cannot be replaced: %s", run.replace.shard,
                      run.replace.error);

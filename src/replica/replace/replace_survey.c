@@ -372,9 +372,15 @@ static bool await_silence(struct replace *replace)
                 return false;
             }
             if (replace->survivors[i]->silent_ms <
-                    minus_u64(waited_ms - waited_ms / 8, UNDER_WAY_MS) ||
-                waited_ms > WAIT_MS_MAX) {
+                minus_u64(waited_ms - waited_ms / 8, UNDER_WAY_MS)) {
                 return replace_fail(replace, REPLACE_NOT_LOST, replace->shard);
+            }
+            if (waited_ms > WAIT_MS_MAX && may_have_leader(replace, replace->survivors[i])) {
+                return replace_fail(
+                    replace,
+                    "the leader of shard %u has not run long enough to confirm that shard %u is "
+                    "lost. Run the command again once its nodes have stopped restarting",
+                    i, replace->shard);
             }
         }
     }
