@@ -64,7 +64,7 @@ def test_writes_to_cold_values_are_kept_by_every_node(new_cluster):
 
 
 def format_of(path: Path) -> int:
-    with contextlib.closing(sqlite3.connect(f"file:{path}?immutable=1", uri=True)) as db:
+    with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro&immutable=1", uri=True)) as db:
         return db.execute("SELECT format_version FROM identity").fetchone()[0]
 
 
@@ -74,7 +74,9 @@ def test_files_are_packed_once_there_is_maxdata_and_stay_so_in_a_restore(new_clu
     fill(cluster)
     node = cluster.running()
     node.ask("SAVE")
-    assert {format_of(path) for path in node.data.glob("state.db*")} == {2}
+    formats = wait_until("no merge removes a listed file", lambda: set(map(format_of, node.data.glob("state.db*"))),
+                         ignore=sqlite3.OperationalError)
+    assert formats == {2}
     node.ask("CONFIG", "SET", "maxdata", "1gb", "maxmemory", MEMORY_BYTES)
     node.ask("SAVE")
     eventually("the files are merged", lambda: format_of(node.data / "state.db") == 4)
@@ -254,7 +256,7 @@ def test_the_script_debugger_reads_cold_values(new_cluster):
 def damage_a_row(node: Node) -> int:
     """Flips bits of one saved value, and returns the number of its key."""
     for path in node.data.glob("state.db*"):
-        with sqlite3.connect(f"file:{path}?immutable=1", uri=True) as db:
+        with sqlite3.connect(f"file:{path}?mode=ro&immutable=1", uri=True) as db:
             keys = db.execute("SELECT key FROM rows WHERE slot < 16 ORDER BY modified LIMIT 1").fetchall()
         if keys:
             number = int(keys[0][0].removeprefix(b"key:"))
