@@ -24,6 +24,15 @@ void mem_reclaim_before(uint64_t size);
  * the keyspace or an index, because paused queries may end here. */
 void mem_reclaim_ahead(uint64_t size);
 
+/* As mem_reclaim_ahead, before a step that copies a write. Small writes fit into the reserve. */
+static inline void mem_reclaim_for_copies(uint64_t size, uint32_t copies)
+{
+    enum { LARGE_BYTES = 1024 * 1024 };
+    if (size >= LARGE_BYTES) {
+        mem_reclaim_ahead(size * copies);
+    }
+}
+
 /* As mem_alloc, but avoids growing the heap of a small node, whose holes do not count as free. */
 void *mem_alloc_returnable(size_t size) __attribute__((returns_nonnull));
 

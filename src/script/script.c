@@ -246,6 +246,13 @@ void script_engine_destroy(struct script_engine *engine)
     mem_free(engine);
 }
 
+size_t script_engine_running_bytes(const struct script_engine *engine)
+{
+    return engine != NULL && engine->is_running && engine->budget.is_large
+               ? arena_used_bytes(engine->budget.arena)
+               : 0;
+}
+
 size_t script_engine_memory(const struct script_engine *engine)
 {
     bool is_open = engine != NULL && engine->world != NULL;

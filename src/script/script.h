@@ -91,6 +91,8 @@ MUST_CHECK bool script_engine_open(struct script_engine *engine);
 
 /* Bytes that it takes itself: 0 until the first script, and for NULL. */
 size_t script_engine_memory(const struct script_engine *engine);
+/* The memory that the running script frees when it ends. */
+size_t script_engine_running_bytes(const struct script_engine *engine);
 
 /* How many steps the next script may well take: what the longest took lately. */
 uint64_t script_engine_expected_steps(const struct script_engine *engine);

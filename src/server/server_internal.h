@@ -220,6 +220,12 @@ void server_memory_fit_options(const struct server *server, struct replica_optio
 /* Reports to the replica how much memory and disk space a longer snapshot interval may use. */
 void server_memory_fit_interval(struct server *server);
 
+/* server_reclaim.c: makes cursors and queries free their memory before the node runs out. Call
+ * server_reclaim_watch periodically, because other processes take memory too. */
+void server_reclaim_watch(struct server *server);
+/* The memory that queries would free for a write or script, besides search_node_bytes. */
+uint64_t server_reclaim_query_bytes(const struct server *server);
+
 /* server_release.c: returns the memory of deleted data to the system. server_release_watch decides
  * a few times a second what to do. server_release_turn does a little of it at the end of each turn,
  * and returns when it needs the next one, or UINT64_MAX. */

@@ -8,7 +8,6 @@
 #include "base/min_max.h"
 #include "base/queue_memory.h"
 #include "base/slab.h"
-#include "client/forward/forward.h"
 #include "command/search/search_node.h"
 #include "replica/service.h"
 #include "replica/snapshot/snapshot.h"
@@ -25,8 +24,7 @@ enum {
     MB = 1024 * 1024,
     SMALL_NODE_BYTES = 1024 * MB,
     AMPLE_NODE_BYTES = 2000 * MB,
-    CURSOR_RESERVE_DIVISOR = 16,
-    CURSOR_RESERVE_BYTES_MAX = 64 * MB,
+    QUERY_BLOCK_BYTES = 64 * 1024,
     TRIM_INTERVAL_MS = 10000,
     /* A small node with less than an eighth free cannot wait for long. */
     URGENT_TRIM_INTERVAL_MS = 1000,
@@ -62,6 +60,12 @@ void server_memory_tune_heap(struct server *server, bool is_returning)
         server->memory.limit_bytes != 0 ? server->memory.usable_bytes : UINT64_MAX;
     bool keeps_pages = !is_returning && usable_bytes >= AMPLE_NODE_BYTES;
     int mapped_bytes = keeps_pages ? 32 * MB : usable_bytes < SMALL_NODE_BYTES ? MB : 4 * MB;
+    /* Such a limit also counts the holes that ended queries would leave in the heap. */
+    if (usable_bytes < SMALL_NODE_BYTES && memory_limit_counts_addresses(&server->memory) &&
+        server->loop.replica != NULL &&
+        search_node_indexes_count(replica_search(server->loop.replica)) > 0) {
+        mapped_bytes = QUERY_BLOCK_BYTES;
+    }
     if (mapped_bytes != server->release.mapped_block_bytes) {
         server->release.mapped_block_bytes = mapped_bytes;
         (void)mallopt(M_MMAP_THRESHOLD, mapped_bytes);
@@ -139,35 +143,6 @@ static void trim_if_short(struct server *server)
     }
 }
 
-/* The threads that save snapshots copy long strings, and cannot make cursors give way. */
-static uint64_t measure_free_bytes(void *context)
-{
-    const struct server *server = context;
-    const struct memory_limit_sources sources = memory_limit_own_sources();
-    struct memory_measurement now;
-    return minus_u64(memory_limit_measure(&sources, &now) ? now.free_bytes
-                                                          : server->memory.free_bytes,
-                     2 * memory_guard_of(server->loop.replica)->longest_string_bytes);
-}
-
-static uint64_t find_reserve(const struct server *server)
-{
-    return min_u64(server->memory.usable_bytes / CURSOR_RESERVE_DIVISOR, CURSOR_RESERVE_BYTES_MAX);
-}
-
-static bool end_query(void *context, bool is_settled)
-{
-    const struct server *server = context;
-    struct replica *replica = server->loop.replica;
-    const struct memory_shortage shortage = {
-        .spared_bytes = find_reserve(server) / 4,
-        .counts_stacks = server->memory.source == PEER_MEMORY_RLIMIT_DATA ||
-                         server->memory.source == PEER_MEMORY_RLIMIT_AS,
-        .is_settled = is_settled && !replica_is_paused(replica)};
-    return forward_drop_query_parts(executor_of(replica), shortage.spared_bytes) ||
-           search_node_end_query(replica_search(replica), shortage);
-}
-
 void server_memory_watch(struct server *server)
 {
     if (measure(server)) {
@@ -175,11 +150,9 @@ void server_memory_watch(struct server *server)
     }
     trim_if_short(server);
     if (server->memory.limit_bytes != 0) {
-        memory_guard_measured(server->loop.replica, &server->memory);
-        struct search_node *search = replica_search(server->loop.replica);
-        cursors_watch_memory(
-            search_node_cursors(search),
-            (struct memory_gauge){measure_free_bytes, server, find_reserve(server),
-                                  search_node_bytes(search) > 0 ? end_query : NULL});
+        struct memory_measurement memory = server->memory;
+        memory.free_bytes += server_reclaim_query_bytes(server);
+        memory_guard_measured(server->loop.replica, &memory);
+        server_reclaim_watch(server);
     }
 }

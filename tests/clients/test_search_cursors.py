@@ -155,17 +155,17 @@ def test_running_queries_give_way_to_large_commands(new_cluster, shards, need):
     cluster = limit_memory(new_cluster(1, OPTIONS))
     bank = Bank(cluster, 2000 * shards)
     script = "redis.call('INCR', 'n') local t = {} for i = 1, 50 do t[i] = ('x'):rep(1000):rep(1000) .. i end return #t"
+    written = []
 
     def run_large(number):
         for turn in range(6):
-            # A node may close its largest clients.
-            with cluster.client(1) as client, contextlib.suppress(ConnectionError):
+            with cluster.client(1) as client:
                 if need == "script":
-                    reply, = client.pipeline([("EVAL", script, 0)])
-                    assert reply == 50 or "not enough memory" in str(reply)
-                else:
-                    key = f"large:{number}:{turn}"
-                    client.pipeline([("SET", key, NOTES * 1000), ("DEL", key)])
+                    assert client.ask("EVAL", script, 0) == 50
+                    continue
+                key = f"large:{number}:{turn}"
+                with contextlib.suppress(ConnectionError):  # A node may close its largest clients.
+                    written.append(client.pipeline([("SET", key, NOTES * 1000), ("DEL", key)])[0])
 
     def query(steps):
         while not all(command.done() for command in commands):
@@ -181,6 +181,9 @@ def test_running_queries_give_way_to_large_commands(new_cluster, shards, need):
         list(pool.map(query, ["", "LIMIT 0 600", "GROUPBY 3 @__key @balance @notes"] * 10))
     for command in commands:
         command.result()
+    # The other large values count as data, which limits the size of one write.
+    assert all(reply == b"OK" or "bytes now. Write in parts" in str(reply) for reply in written)
+    assert b"OK" in written if need == "write" else bank.client.ask("GET", "n") == b"6"
     assert bank.balances(bank.open()) == {0}
 
 

@@ -272,6 +272,8 @@ void forward_cancel_queries(struct session *session);
 /* Frees the parts of the query that has fetched the most, which then fails or loads its rows page
  * by page. False: all parts together have at most spared_bytes. May run inside an allocation. */
 bool forward_drop_query_parts(struct executor *executor, uint64_t spared_bytes);
+/* The size of all parts that forward_drop_query_parts can free. */
+uint64_t forward_query_parts_bytes(const struct executor *executor);
 /* Gives the command and the arguments of the query whose reply comes next. False: there is none. */
 bool forward_describe_query(struct session *session, struct command_context *out);
 

@@ -147,22 +147,36 @@ void run_free_parts(struct run *run)
     }
 }
 
-bool forward_drop_query_parts(struct executor *executor, uint64_t spared_bytes)
+/* Returns the query that has fetched the most, or NULL. Adds the bytes of all queries to total. */
+static struct run *find_largest_query(const struct executor *executor, uint64_t *total)
 {
     const struct list *sessions = &executor->forwarder->sessions;
     struct run *largest = NULL;
-    uint64_t total = 0;
     for (struct list *link = sessions->next; link != sessions; link = link->next) {
         struct run *run = LIST_MEMBER(link, struct forwarding, link)->run;
         if (run != NULL && run->search != NULL && run->phase == PHASE_SEARCH &&
             !run->search->is_appending) {
             const uint64_t bytes = count_fetched_bytes(run->search);
-            total += bytes;
+            *total += bytes;
             if (largest == NULL || bytes > count_fetched_bytes(largest->search)) {
                 largest = run;
             }
         }
     }
+    return largest;
+}
+
+uint64_t forward_query_parts_bytes(const struct executor *executor)
+{
+    uint64_t total = 0;
+    (void)find_largest_query(executor, &total);
+    return total;
+}
+
+bool forward_drop_query_parts(struct executor *executor, uint64_t spared_bytes)
+{
+    uint64_t total = 0;
+    struct run *largest = find_largest_query(executor, &total);
     if (largest == NULL || total <= spared_bytes) {
         return false;
     }

@@ -1,11 +1,10 @@
 /* size_limit.c -- see size_limit.h. */
 #include "client/request/size_limit.h"
 
+#include "base/mem_reclaim.h"
 #include "client/executor_internal.h"
-#include "client/forward/forward.h"
 #include "client/transaction.h"
 #include "command/command_size.h"
-#include "command/search/search_node.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/time/write_time.h"
 
@@ -63,37 +62,6 @@ static inline const char *find_string_refusal(const struct session *session,
         &context, session->requests_count > 0 ? replica_unanswered_bytes(replica) : 0);
 }
 
-/* Queries and their replies can use up the free memory between two measurements of the guard. */
-static const char *find_shortage(const struct executor *executor, uint64_t bytes)
-{
-    enum { MEASURED_BYTES_MIN = 2 * 1024 * 1024, COPIES = 4, QUEUED_COPIES = 2 };
-    if (bytes < MEASURED_BYTES_MIN) {
-        return NULL;
-    }
-    uint64_t needed = COPIES * bytes;
-    uint64_t forwarded = bytes;
-    bool has_queries = false;
-    const struct list *sessions = &executor->forwarder->sessions;
-    for (struct list *link = sessions->next; link != sessions; link = link->next) {
-        const struct forwarding *other = LIST_MEMBER(link, struct forwarding, link);
-        needed += other->run == NULL ? QUEUED_COPIES * buf_size(&other->items) : 0;
-        forwarded += buf_size(&other->items);
-        has_queries |= buf_size(&other->searches.wanted) > 0;
-    }
-    if (!has_queries && !search_node_has_work(replica_search(executor->replica))) {
-        return NULL;
-    }
-    /* Parts continue to arrive while the writes are copied to their links. */
-    needed += has_queries ? QUEUED_COPIES * forwarded : 0;
-    struct cursors *cursors = search_node_cursors(replica_search(executor->replica));
-    /* A write may use the room that queries leave for two copies of the longest string. */
-    return cursors_make_room(cursors, needed) >
-                   2 * memory_guard_of(executor->replica)->longest_string_bytes
-               ? "OOM this node has too little free memory for such a large write now: try again, "
-                 "or give the node more memory"
-               : NULL;
-}
-
 const char *size_limit_find_refusal(const struct session *session, const struct command *command,
                                     const struct slice *arguments, uint32_t arguments_count)
 {
@@ -118,9 +86,6 @@ const char *size_limit_find_refusal(const struct session *session, const struct 
     if (lack_of_memory == NULL && stores_when_full(command, arguments, bytes)) {
         lack_of_memory = memory_guard_find_overrun_refusal(replica);
     }
-    if (lack_of_memory == NULL) {
-        lack_of_memory = find_shortage(executor, bytes);
-    }
     if (lack_of_memory != NULL) {
         return lack_of_memory;
     }
@@ -131,5 +96,6 @@ const char *size_limit_find_refusal(const struct session *session, const struct 
                                               memory_guard_string_bytes_max(replica)) != NULL) {
         return memory_guard_refuse_string(replica);
     }
+    mem_reclaim_for_copies(reason == NULL ? bytes : 0, 1); /* in a batch or a queue */
     return reason;
 }

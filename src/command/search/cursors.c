@@ -105,9 +105,6 @@ void cursors_destroy(struct cursors *cursors)
 {
     if (cursors != NULL) {
         (void)cursors_expire(cursors, UINT64_MAX);
-        if (cursors->gauge.measure_free_bytes != NULL) {
-            mem_reclaim_set(NULL, NULL);
-        }
         mem_free(cursors);
     }
 }
@@ -234,37 +231,9 @@ static uint64_t measure(const struct cursors *cursors, uint64_t bytes)
                : gauge->measure_free_bytes(gauge->context);
 }
 
-/* Queries give way after the rows that can be loaded again, and before any cursor is dropped. */
-static uint64_t reclaim(void *context, uint64_t size, bool is_settled)
-{
-    struct cursors *cursors = context;
-    const struct memory_gauge *gauge = &cursors->gauge;
-    uint64_t free_bytes = measure(cursors, gauge->end_query != NULL ? UINT64_MAX : cursors->bytes);
-    const uint64_t needed = size + cursors->gauge.reserve_bytes;
-    while (gauge->end_query != NULL && minus_u64(needed, free_bytes) > cursors->spare_bytes &&
-           gauge->end_query(gauge->context, is_settled)) {
-        free_bytes = gauge->measure_free_bytes(gauge->context);
-    }
-    cursors_give_way(cursors, minus_u64(needed, free_bytes));
-    /* Cursors that were not measured may grow, so they are checked again soon. */
-    const uint64_t left = free_bytes == UINT64_MAX ? 0 : minus_u64(free_bytes, needed);
-    return max_u64(left / 2, cursors->gauge.reserve_bytes / 8);
-}
-
-void cursors_watch_memory(struct cursors *cursors, struct memory_gauge gauge)
+void cursors_set_gauge(struct cursors *cursors, struct memory_gauge gauge)
 {
     cursors->gauge = gauge;
-    mem_reclaim_set(reclaim, cursors);
-}
-
-uint64_t cursors_make_room(struct cursors *cursors, uint64_t bytes)
-{
-    if (cursors->gauge.end_query == NULL) {
-        return 0;
-    }
-    mem_reclaim_ahead(bytes);
-    return minus_u64(bytes + cursors->gauge.reserve_bytes,
-                     measure(cursors, UINT64_MAX) + cursors->bytes);
 }
 
 /* A new cursor leaves more than the reserve, so that it does not have to give way at once. */

@@ -78,20 +78,12 @@ struct memory_gauge {
     uint64_t (*measure_free_bytes)(void *context); /* may be slow, and runs inside allocations */
     void *context;
     uint64_t reserve_bytes; /* stays free for other threads and for libraries */
-    /* Makes one query fail, and returns whether that has freed memory. May be NULL. */
-    bool (*end_query)(void *context, bool is_settled);
 };
 
-/* Makes the cursors the reclaimer of the process (base/mem_reclaim.h), and checks the gauge. Call
- * it periodically, because other processes take memory too. */
-void cursors_watch_memory(struct cursors *cursors, struct memory_gauge gauge);
+void cursors_set_gauge(struct cursors *cursors, struct memory_gauge gauge);
 
 /* The bytes that can safely be allocated before a cursor has to give way. */
 uint64_t cursors_free_bytes(const struct cursors *cursors);
-
-/* Calls mem_reclaim_ahead, and returns how many of these bytes are still missing. Returns 0 on a
- * node without indexes. */
-uint64_t cursors_make_room(struct cursors *cursors, uint64_t bytes);
 
 /* Frees this many bytes if it can. It first frees rows that can be loaded again, and then drops
  * cursors, the largest first. */

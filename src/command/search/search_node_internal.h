@@ -83,8 +83,9 @@ struct search_job {
     struct text_list arguments;
     struct text_list parts;
     struct slice user;
-    void *texts; /* the memory of these three */
-    uint64_t text_bytes;
+    void *texts;         /* holds the arguments and the user */
+    void *part_texts;    /* holds the parts */
+    uint64_t text_bytes; /* of texts and part_texts */
     struct search_inquiry inquiry;
     uint64_t applied_index; /* when it was created */
     struct buf part;
@@ -153,6 +154,8 @@ void search_job_restart(struct search_job *job);
 
 /* Discards its work. It is then done, and its error is the caller's to set. */
 void search_job_stop(struct search_job *job);
+/* Frees the copies of the parts of a merge that has failed. */
+void search_job_free_parts(struct search_job *job);
 
 /* Sets the error of a job that cannot wait for its index any longer. */
 void search_job_explain_wait(struct search_job *job);

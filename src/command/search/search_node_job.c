@@ -390,13 +390,27 @@ static void keep_texts(struct search_job *job, const struct command_context *con
     const struct text_list arguments = {context->arguments + 2, context->arguments_count - 2};
     const struct slice name = context->user == NULL ? slice_of(NULL, 0) : context->user->name;
     const struct text_list user = {&name, 1};
-    job->text_bytes =
-        count_text_bytes(arguments) + count_text_bytes(parts) + count_text_bytes(user);
+    job->text_bytes = count_text_bytes(arguments) + count_text_bytes(user);
     job->texts = mem_alloc(job->text_bytes);
     struct text_room room = {job->texts, (uint8_t *)job->texts + job->text_bytes};
     job->arguments = copy_texts(&room, arguments);
-    job->parts = copy_texts(&room, parts);
     job->user = copy_texts(&room, user).items[0];
+    if (parts.count > 0) {
+        const uint64_t bytes = count_text_bytes(parts);
+        job->part_texts = mem_alloc(bytes);
+        room = (struct text_room){job->part_texts, (uint8_t *)job->part_texts + bytes};
+        job->parts = copy_texts(&room, parts);
+        job->text_bytes += bytes;
+    }
+}
+
+void search_job_free_parts(struct search_job *job)
+{
+    job->text_bytes -= count_text_bytes(job->parts);
+    job->parts = (struct text_list){NULL, 0};
+    mem_free(job->part_texts);
+    job->part_texts = NULL;
+    count_bytes(job);
 }
 
 /* A merge has no meter, and gets a whole budget. */
@@ -480,5 +494,6 @@ void search_job_end(struct search_job *job)
     search_inquiry_deinit(&job->inquiry);
     mem_free(job->slots);
     mem_free(job->texts);
+    mem_free(job->part_texts);
     mem_free(job);
 }

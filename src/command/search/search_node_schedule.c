@@ -91,6 +91,11 @@ void search_jobs_abandon(struct search_node *node, const struct live_index *inde
     }
 }
 
+uint64_t search_node_stack_bytes(const struct search_node *node)
+{
+    return (uint64_t)node->paused_count * SEARCH_STACK_BYTES;
+}
+
 static uint64_t count_expendable_bytes(const struct search_job *job,
                                        struct memory_shortage shortage)
 {
@@ -98,7 +103,8 @@ static uint64_t count_expendable_bytes(const struct search_job *job,
         return 0;
     }
     if (job->state == JOB_RUNNING) {
-        return job->task.work.bytes + (shortage.counts_stacks ? SEARCH_STACK_BYTES : 0);
+        return job->task.work.bytes + job->text_bytes +
+               (shortage.counts_stacks ? SEARCH_STACK_BYTES : 0);
     }
     /* A complete part may wait for long until its shard can send it. */
     return shortage.is_settled && job->slots != NULL ? job->part.capacity : 0;
@@ -121,6 +127,7 @@ bool search_node_end_query(struct search_node *node, struct memory_shortage shor
     largest->must_give_way = true;
     if (shortage.is_settled) {
         search_job_stop(largest);
+        search_job_free_parts(largest);
         (void)search_fail(&largest->error, SEARCH_ERROR_GAVE_WAY);
         node->has_completed = true;
     }

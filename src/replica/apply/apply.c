@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/logger.h"
+#include "base/mem_reclaim.h"
 #include "command/acl/acl_users.h"
 #include "command/meter.h"
 #include "command/search/search_node.h"
@@ -382,6 +383,8 @@ void apply_entry(struct replica *replica, const struct raft_entry *borrowed)
     case RAFT_ENTRY_NOOP:
         break;
     case RAFT_ENTRY_COMMAND:
+        /* The value, and the two copies that a snapshot makes of it. */
+        mem_reclaim_for_copies(entry->payload->size, 3);
         (void)keyspace_allow_waits(replica->keyspace, true);
         apply_payload(replica, entry);
         (void)keyspace_allow_waits(replica->keyspace, false);

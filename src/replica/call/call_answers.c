@@ -28,6 +28,7 @@ struct kept_answer {
     uint64_t number;
     enum call_kind kind;
     bool is_in_pieces;
+    bool is_query;
     uint64_t used_ms;
     uint64_t hash; /* of large; 0: it is not computed yet */
     struct buf large;
@@ -300,6 +301,37 @@ void call_answers_keep(struct replica *replica, const struct call_name *name, en
     list_push_back(&origin->answers, &kept->origin_link);
     answers->bytes += bytes_of(kept);
     keep_within_budget(replica);
+}
+
+/* ---- The parts of queries ---- */
+
+void call_answers_note_query(struct replica *replica, const struct call_name *name)
+{
+    find(&replica->calls->answers, name, CALL_READ)->is_query = true;
+}
+
+uint64_t call_answers_query_bytes(const struct replica *replica)
+{
+    const struct list *sending = &replica->calls->answers.sending;
+    uint64_t bytes = 0;
+    for (struct list *link = sending->next; link != sending; link = link->next) {
+        const struct kept_answer *kept = LIST_MEMBER(link, struct kept_answer, sending_link);
+        bytes += kept->is_query ? bytes_of(kept) : 0;
+    }
+    return bytes;
+}
+
+bool call_answers_drop_query(struct replica *replica)
+{
+    struct call_answers *answers = &replica->calls->answers;
+    for (struct list *link = answers->sending.next; link != &answers->sending; link = link->next) {
+        struct kept_answer *kept = LIST_MEMBER(link, struct kept_answer, sending_link);
+        if (kept->is_query) {
+            (void)drop(answers, kept);
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- Sending ---- */

@@ -41,6 +41,13 @@ uint64_t call_answers_bytes_max(const struct replica *replica, const struct call
 void call_answers_keep(struct replica *replica, const struct call_name *name, enum call_kind kind,
                        const struct call_answer *answer, bool is_bounded);
 
+/* Marks the answer to a READ that was just kept as the part of a query. */
+void call_answers_note_query(struct replica *replica, const struct call_name *name);
+/* The size of the parts of queries that wait to be fetched. */
+uint64_t call_answers_query_bytes(const struct replica *replica);
+/* Frees the part of one query, whose origin then asks again. False: there is none. */
+bool call_answers_drop_query(struct replica *replica);
+
 /* Returns an answer that is about to be sent, borrowed until the next change. False: it is not
  * kept. */
 MUST_CHECK bool call_answers_find(struct replica *replica, const struct call_name *name,

@@ -262,6 +262,9 @@ static void give_answer(struct replica *replica, const struct waiting_read *read
         call_answers_keep(replica, &name, read->call.kind, answer, true);
         bool is_kept = call_answers_find(replica, &name, read->call.kind, answer);
         ASSERT(is_kept);
+        if (read->call.kind == CALL_READ && read->query != NULL) {
+            call_answers_note_query(replica, &name);
+        }
     }
     call_serve_answer(replica, &read->origin, answer);
     buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);

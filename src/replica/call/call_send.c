@@ -12,6 +12,7 @@
 
 #include <stdio.h>
 
+#include "base/mem_reclaim.h"
 #include "base/min_max.h"
 
 enum {
@@ -157,6 +158,7 @@ static void send_message(struct replica *replica, struct call_link *link)
                                                             .flow = flow,
                                                             .from = link->shard,
                                                             .body = body});
+        buf_clear_and_shrink(&replica->calls->message, CALL_KEEP_BYTES);
         return;
     }
     shard_send_begin_flow(replica, SHARD_MESSAGE_CALLS, link->shard, body, &flow);
@@ -208,6 +210,7 @@ static void put_call(struct replica *replica, struct call_link *link, struct buf
     open->sendings++;
     open->message = link->sent;
     open->waiting_ms = replica->now_ms;
+    mem_reclaim_for_copies(buf_size(&open->bytes), 2); /* the message and its next copy */
     bytes_put_slice(message, buf_slice(&open->bytes));
 }
 

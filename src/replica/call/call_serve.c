@@ -9,6 +9,7 @@
 
 #include "base/level.h"
 #include "base/mem.h"
+#include "base/mem_reclaim.h"
 #include "replica/apply/work.h"
 #include "replica/call/number_set.h"
 #include "replica/members/replicas_up.h"
@@ -368,6 +369,7 @@ static void propose(struct replica *replica, const struct call_header *header,
         lock.watches = lock.keys = lock.commands = slice_of(NULL, 0);
         call_encode(&lock, out);
     }
+    mem_reclaim_for_copies(bytes.size, 1); /* in a batch */
     struct slice all = buf_slice(out);
     const struct slice arguments[] = {
         CALL_ENTRY_NAME, slice_of(all.bytes, header_size),

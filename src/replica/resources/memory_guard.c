@@ -14,6 +14,7 @@
 #include "replica/resources/cold_limit.h"
 #include "replica/resources/eviction.h"
 #include "replica/snapshot/snapshot.h"
+#include "script/script.h"
 
 /* Clients recognise the error by this beginning, which is Redis's. */
 #define ERROR_OOM "OOM command not allowed when used memory > 'maxmemory'."
@@ -144,7 +145,7 @@ static uint64_t available_bytes(const struct replica *replica,
     uint64_t held = keyspace_has_garbage(keyspace) && !keyspace_snapshot_holds_flushed(keyspace)
                         ? held_bytes(keyspace)
                         : keyspace_lasting_bytes(keyspace);
-    held += search_node_bytes(replica->search);
+    held += search_node_bytes(replica->search) + script_engine_running_bytes(replica->scripts);
     if (replica->receive->restore != NULL) {
         held += held_bytes(replica_restore_keyspace(replica->receive->restore));
     }

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/mem_reclaim.h"
 #include "replica/apply/metering.h"
 #include "replica/apply/script_permit.h"
 #include "replica/quarantine/divergence.h"
@@ -52,6 +53,7 @@ static void put_batch(struct replica *replica, struct assembly *assembly,
                       const struct batch_header *header, struct slice commands,
                       uint64_t arguments_count)
 {
+    mem_reclaim_for_copies(commands.size, 2); /* in the assembly and in the entry */
     batch_put_header(&replica->assembly, header);
     buf_append_slice(&replica->assembly, commands);
     assembly->batches_count++;

@@ -2,7 +2,6 @@
 #include "command/search/cursors.h"
 
 #include "base/mem.h"
-#include "base/mem_reclaim.h"
 #include "lib/unit.h"
 
 #define OWNER(index, user) ((struct cursor_owner){SLICE_LITERAL(index), SLICE_LITERAL(user)})
@@ -68,21 +67,19 @@ static uint64_t measure_free_bytes(void *cursors)
     return 12 * MB - cursors_figures(cursors, SLICE_LITERAL("")).bytes;
 }
 
-UNIT_TEST(cursors, take_free_memory_and_give_way_to_an_allocation)
+UNIT_TEST(cursors, take_free_memory_and_give_way_largest_first)
 {
     struct cursors *cursors = cursors_create(1);
-    cursors_watch_memory(cursors, (struct memory_gauge){measure_free_bytes, cursors, 2 * MB, NULL});
+    cursors_set_gauge(cursors, (struct memory_gauge){measure_free_bytes, cursors, 2 * MB});
     const uint64_t small = add(cursors, OWNER("a", ""), MB, 0);
     const uint64_t medium = add(cursors, OWNER("a", ""), 3 * MB, 0);
     const uint64_t large = add(cursors, OWNER("a", ""), 5 * MB + MB / 2, 0);
     CU_ASSERT(medium != 0 && add(cursors, OWNER("a", ""), 1, 0) == 0);
     CU_ASSERT_PTR_NOT_NULL(cursors_use(cursors, large, OWNER("a", ""), 0));
-    mem_reclaim_in_this_thread(true);
-    mem_free(mem_alloc(2 * MB));
+    cursors_give_way(cursors, 2 * MB);
     CU_ASSERT(cursors_find(cursors, medium) == NULL && cursors_find(cursors, large) != NULL);
     cursors_end_use(cursors);
-    mem_free(mem_alloc(6 * MB));
+    cursors_give_way(cursors, 3 * MB);
     CU_ASSERT(cursors_find(cursors, large) == NULL && cursors_find(cursors, small) != NULL);
-    mem_reclaim_in_this_thread(false);
     cursors_destroy(cursors);
 }
