@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -36,3 +37,9 @@ class Disk:
         with (self.path / "filler").open("ab") as filler:
             os.posix_fallocate(filler.fileno(), filler.tell(), self.free_bytes() - left_bytes)
         return self.path / "filler"
+
+    def take_all(self) -> None:
+        """Takes every free block, even while the node is writing."""
+        with (self.path / "filler").open("ab", buffering=0) as filler, suppress(OSError):
+            while True:
+                filler.write(bytes(1 << 20))

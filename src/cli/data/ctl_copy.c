@@ -25,6 +25,7 @@
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_parts.h"
+#include "cli/data/ctl_survivors.h"
 #include "cli/data/live_log.h"
 #include "storage/file/data_dir.h"
 #include "storage/state/state_bundle.h"
@@ -164,6 +165,9 @@ static enum ctl_exit begin_shards(struct ctl_copy *copy, uint64_t excluded)
     backup_set_encode_header(&set, &shards->header);
     copy->bytes = set.bytes;
     copy->hash = set.hash;
+    if (answer == CTL_OK && shards->cut.is_unsettled && excluded == 0) {
+        answer = ctl_survivors_settle(copy);
+    }
     if (answer != CTL_OK) {
         ctl_copy_end(copy);
     }

@@ -113,20 +113,22 @@ static bool take_state(struct ctl_cut_shard *shard, struct shard_state *state, c
 static bool hold_all(struct ctl_cut *cut, struct shard_state *states, char *error)
 {
     static const char *prepare[] = {"QUORUM", "BACKUP", "PREPARE"};
+    cut->is_unsettled = cut->excluded != 0;
     /* One after the other, so that of two backups one gets all leaders. */
     for (uint32_t i = 0; i < cut->count; i++) {
         redisReply *reply = ctl_call(cut->shards[i].context, PREPARE_SECONDS, 3, prepare, error);
         if (reply == NULL) {
             return false;
         }
+        cut->is_unsettled |= reply->type == REDIS_REPLY_STATUS && strcmp(reply->str, "FULL") == 0;
         freeReplyObject(reply);
     }
     /* A shard that holds its log cannot finish the transactions that another one waits for. */
-    if (cut->excluded == 0 && !confirm_all(cut, "SETTLE", error)) {
+    if (!cut->is_unsettled && !confirm_all(cut, "SETTLE", error)) {
         return false;
     }
     bool is_held = true;
-    send_to_all(cut, "HOLD", cut->excluded != 0 ? "UNSETTLED" : NULL, HOLD_SECONDS);
+    send_to_all(cut, "HOLD", cut->is_unsettled ? "UNSETTLED" : NULL, HOLD_SECONDS);
     for (uint32_t i = 0; i < cut->count && is_held; i++) {
         is_held = take_state(&cut->shards[i], &states[i], error);
     }

@@ -23,12 +23,13 @@ struct ctl_cut_shard {
 
 struct ctl_cut {
     uint64_t excluded;
+    bool is_unsettled; /* the copies may have half-done transactions */
     uint32_t count;
     struct ctl_cut_shard shards[LIMIT_SHARDS]; /* by ascending number */
 };
 
 /* asked is any node. is_patient: it waits while a leader serves another backup. excluded has a bit
- * for each shard to leave out; if it has any, the copies may have half-done transactions. The
+ * for each shard to leave out. The cut is unsettled if it has any, or if a shard is full. The
  * caller frees the connections. A failure is reported on standard error, and leaves none. */
 enum ctl_exit ctl_cut_take(const struct ctl_target *asked, bool is_patient, uint64_t excluded,
                            struct ctl_cut *out);

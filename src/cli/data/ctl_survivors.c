@@ -14,7 +14,6 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/ctl_scratch.h"
-#include "cli/data/ctl_copy.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_parts.h"
@@ -47,12 +46,11 @@ static enum ctl_exit download(struct ctl_copy *copy, struct copies *copies)
     return ctl_copy_write_each(copy, copies->descriptors, "a temporary copy");
 }
 
-static enum ctl_exit write_settled(const struct ctl_options *options, struct ctl_copy *copy,
-                                   const char *path)
+static enum ctl_exit write_settled(struct ctl_copy *copy, const char *path,
+                                   struct ctl_parts **parts)
 {
     struct copies *copies = mem_alloc_zeroed(1, sizeof(*copies));
-    enum ctl_exit answer = ctl_copy_begin_without(copy, &options->target, options->excluded_shards);
-    answer = answer == CTL_OK ? download(copy, copies) : answer;
+    enum ctl_exit answer = download(copy, copies);
     ctl_copy_end(copy);
     for (uint32_t i = 0; i < copies->count; i++) {
         (void)close(copies->descriptors[i]);
@@ -62,6 +60,37 @@ static enum ctl_exit write_settled(const struct ctl_options *options, struct ctl
         answer = ctl_data_exit(shard_replay_write_backup(&point, path));
     }
     mem_free(copies);
+    answer = answer == CTL_OK ? ctl_data_exit(ctl_parts_open(path, parts)) : answer;
+    if (answer == CTL_OK) {
+        const struct backup_set *set = &(*parts)->set;
+        copy->bytes = set->bytes;
+        copy->hash = set->hash;
+        copy->index = 0;
+        for (uint32_t i = 0; i < set->count; i++) {
+            copy->index += set->parts[i].index;
+        }
+    }
+    return answer;
+}
+
+enum ctl_exit ctl_survivors_settle(struct ctl_copy *copy)
+{
+    const bool had_scratch = ctl_scratch_exists();
+    if (!had_scratch && !ctl_scratch_create(NULL, NULL)) {
+        return CTL_FAILED;
+    }
+    struct ctl_parts *parts = NULL;
+    char path[PATH_MAX];
+    enum ctl_exit answer = write_settled(copy, ctl_scratch_path("settled", path), &parts);
+    ctl_parts_close(parts);
+    if (answer == CTL_OK && (copy->merged = fopen(path, "rbe")) == NULL) {
+        (void)fprintf(stderr, "quorumctl: cannot open %s: %s\n", path, strerror(errno));
+        answer = CTL_FAILED;
+    }
+    (void)unlink(path);
+    if (!had_scratch) {
+        ctl_scratch_remove();
+    }
     return answer;
 }
 
@@ -89,11 +118,12 @@ enum ctl_exit ctl_survivors_back_up(const struct ctl_options *options, const cha
     if (!ctl_scratch_create(path == NULL ? NULL : dirname(settled), NULL)) {
         return CTL_FAILED;
     }
-    enum ctl_exit answer = write_settled(options, &copy, ctl_scratch_path("backup", settled));
-    answer = answer == CTL_OK ? ctl_data_exit(ctl_parts_open(settled, &parts)) : answer;
+    enum ctl_exit answer =
+        ctl_copy_begin_without(&copy, &options->target, options->excluded_shards);
     if (answer == CTL_OK) {
-        copy.bytes = parts->set.bytes;
-        copy.hash = parts->set.hash;
+        answer = write_settled(&copy, ctl_scratch_path("backup", settled), &parts);
+    }
+    if (answer == CTL_OK) {
         answer = path == NULL ? pipe_out(&parts->set) : ctl_copy_put_in_place(settled, path);
     }
     if (answer == CTL_OK) {

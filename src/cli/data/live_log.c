@@ -23,6 +23,20 @@ struct live_log {
 };
 
 /* The node may close the connection as idle while the snapshot is being loaded. */
+static redisReply *call(struct live_log *log, int count, const char **words,
+                        char error[CTL_ERROR_BYTES])
+{
+    redisReply *reply =
+        log->context == NULL ? NULL : ctl_call(log->context, ANSWER_SECONDS, count, words, error);
+    if (reply != NULL) {
+        return reply;
+    }
+    redisFree(log->context);
+    log->context = ctl_connect(log->copy->target, error, CTL_ERROR_BYTES);
+    return log->context == NULL ? NULL
+                                : ctl_call(log->context, ANSWER_SECONDS, count, words, error);
+}
+
 static redisReply *ask(struct live_log *log, char error[CTL_ERROR_BYTES])
 {
     char index[24];
@@ -30,14 +44,7 @@ static redisReply *ask(struct live_log *log, char error[CTL_ERROR_BYTES])
     (void)snprintf(index, sizeof(index), "%" PRIu64, log->next_index);
     (void)snprintf(offset, sizeof(offset), "%zu", buf_size(&log->run));
     const char *words[] = {"QUORUM", "BACKUP", "LOG", index, offset};
-    redisReply *reply =
-        log->context == NULL ? NULL : ctl_call(log->context, ANSWER_SECONDS, 5, words, error);
-    if (reply != NULL) {
-        return reply;
-    }
-    redisFree(log->context);
-    log->context = ctl_connect(log->copy->target, error, CTL_ERROR_BYTES);
-    return log->context == NULL ? NULL : ctl_call(log->context, ANSWER_SECONDS, 5, words, error);
+    return call(log, 5, words, error);
 }
 
 static bool take_reply(struct live_log *log, const redisReply *reply, uint64_t *more)
@@ -118,6 +125,11 @@ enum result live_log_replay(struct ctl_copy *copy, struct shard_replay replay, c
             stderr,
             "quorumctl: the node cannot save a snapshot, so its Raft log is replayed here\n");
         result = shard_replay_write(&replay, path);
+    }
+    if (result == RESULT_OK) { /* This only sets backup_last_time, so a failure is harmless. */
+        static const char *words[] = {"QUORUM", "BACKUP", "END", "REPLAYED"};
+        char error[CTL_ERROR_BYTES];
+        freeReplyObject(call(&log, 4, words, error));
     }
     redisFree(log.context);
     buf_deinit(&log.run);

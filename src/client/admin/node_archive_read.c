@@ -213,7 +213,8 @@ static enum execute_result fail_files(struct session *session, const char *error
 static enum execute_result open_files(struct session *session, bool merges)
 {
     const struct replica_host *host = replica_host(session->executor->replica);
-    if (snapshot_space_blocks_save(session->executor->replica)) { /* Readers wait for that save. */
+    const bool awaits_save = merges || snapshot_save_state(session->executor->replica)->is_whole;
+    if (awaits_save && snapshot_space_blocks_save(session->executor->replica)) {
         return fail_files(session, ERROR_LOG_FULL);
     }
     struct archive_files files;

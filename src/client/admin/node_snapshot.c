@@ -202,11 +202,9 @@ static enum execute_result fail_backup(struct session *session, const char *erro
 static enum execute_result fail_to_begin(struct session *session, const char *other_error)
 {
     struct replica *replica = session->executor->replica;
-    if (snapshot_space_blocks_save(replica)) {
-        return fail_backup(session, ERROR_LOG_FULL);
-    }
-    const bool lacks_space =
-        snapshot_save_state(replica)->has_failed || snapshot_send_backup(replica)->is_unmerged;
+    const bool lacks_space = snapshot_space_blocks_save(replica) ||
+                             snapshot_save_state(replica)->has_failed ||
+                             snapshot_send_backup(replica)->is_unmerged;
     return fail_backup(session, lacks_space ? ERROR_NO_SPACE_TO_SAVE : other_error);
 }
 
@@ -282,7 +280,7 @@ static enum execute_result cut_step(struct session *session,
     if (shard_cut_phase(replica) == CUT_HELD) {
         reply_held(session);
     } else {
-        reply_ok(&session->reply);
+        reply_status(&session->reply, shard_cut_is_blocked(replica) ? "FULL" : "OK");
     }
     return EXECUTE_TAKEN;
 }
@@ -295,6 +293,9 @@ static enum execute_result begin_at_cut(struct session *session, bool takes_unme
         session->wait.snapshot.failures = snapshot_send_failures(replica);
     }
     backup->used_ms = replica_now_ms(replica);
+    if (shard_cut_is_blocked(replica)) {
+        return fail_backup(session, ERROR_NO_SPACE_TO_SAVE);
+    }
     if (backup->is_unmerged && !takes_unmerged) {
         return fail(session, ERROR_NO_SPACE_TO_MERGE); /* The cut stays for UNMERGED. */
     }
@@ -463,6 +464,11 @@ enum execute_result node_quorum_backup(struct session *session, const struct sli
         return backup_read(session, arguments + 3);
     }
     if (arguments_count == 3 && slice_is_word(arguments[2], "end")) {
+        return backup_end(session);
+    }
+    if (arguments_count == 4 && slice_is_word(arguments[2], "end") &&
+        slice_is_word(arguments[3], "replayed")) {
+        snapshot_send_note_backup(session->executor->replica);
         return backup_end(session);
     }
     return node_archive_step(session, arguments + 2, arguments_count - 2);

@@ -2,6 +2,8 @@
 #include "replica/shard/shard_cut.h"
 
 #include "replica/call/calls.h"
+#include "replica/members/node_info.h"
+#include "replica/resources/disk_stall.h"
 #include "replica/resources/log_debt.h"
 #include "replica/shard/shards_internal.h"
 #include "replica/snapshot/snapshot.h"
@@ -16,6 +18,11 @@ enum {
 enum cut_phase shard_cut_phase(const struct replica *replica)
 {
     return replica->shards->cut.phase;
+}
+
+bool shard_cut_is_blocked(const struct replica *replica)
+{
+    return replica->shards->cut.is_blocked;
 }
 
 void shard_cut_end(struct replica *replica)
@@ -66,7 +73,11 @@ enum cut_answer shard_cut_prepare(struct replica *replica)
         replica->shards->state.standing != SHARD_MEMBER || replica->shards->is_restoring) {
         return give_up(replica);
     }
-    return replica->save->phase == SAVE_IDLE && keyspace_snapshot_may_begin(replica->keyspace)
+    cut->is_blocked |=
+        replica->health.is_disk_full ||
+        (node_info_most_disks_are_low(replica) && replica->stall->commit.waited_ms >= HOLD_MS);
+    return cut->is_blocked || (replica->save->phase == SAVE_IDLE &&
+                               keyspace_snapshot_may_begin(replica->keyspace))
                ? CUT_ANSWER_DONE
                : CUT_ANSWER_WAIT;
 }
@@ -101,6 +112,12 @@ static bool has_snapshot_of(const struct snapshot_save *save, uint64_t index)
     return (save->phase == SAVE_IDLE ? save->index : save->meta.index) == index;
 }
 
+static uint64_t find_end(const struct replica *replica)
+{
+    return shard_cut_is_blocked(replica) ? replica->status.commit_index
+                                         : replica->status.last_index;
+}
+
 enum cut_answer shard_cut_hold_unsettled(struct replica *replica)
 {
     struct shard_cut *cut = &replica->shards->cut;
@@ -110,15 +127,18 @@ enum cut_answer shard_cut_hold_unsettled(struct replica *replica)
             return answer;
         }
         cut->until_ms = replica->now_ms + HOLD_MS;
-        replica->save->retry_at_ms = 0;
-        snapshot_save_request(replica);
+        if (!cut->is_blocked) {
+            replica->save->retry_at_ms = 0;
+            snapshot_save_request(replica);
+        }
         enter(replica, CUT_DRAINING);
     }
     if (!still_leads(replica) || replica->now_ms >= cut->until_ms) {
         return give_up(replica);
     }
-    cut->index = replica->status.last_index;
-    if (replica->applied_index != cut->index || !has_snapshot_of(replica->save, cut->index)) {
+    cut->index = find_end(replica);
+    if (replica->applied_index != cut->index ||
+        !(cut->is_blocked || has_snapshot_of(replica->save, cut->index))) {
         return CUT_ANSWER_WAIT;
     }
     enter(replica, CUT_HELD);
@@ -136,11 +156,12 @@ enum cut_answer shard_cut_hold(struct replica *replica)
 enum cut_answer shard_cut_resume(struct replica *replica)
 {
     struct shard_cut *cut = &replica->shards->cut;
-    if (cut->phase == CUT_HELD && replica->status.last_index == cut->index) {
+    if (cut->phase == CUT_HELD && find_end(replica) == cut->index) {
         cut->round = replica_join_round(replica);
         enter(replica, CUT_RESUMED);
     }
-    if (cut->phase != CUT_RESUMED || !still_leads(replica)) {
+    if (cut->phase != CUT_RESUMED || !still_leads(replica) ||
+        (cut->is_blocked && find_end(replica) != cut->index)) {
         return give_up(replica);
     }
     enum replica_round_state state = replica_round_state(replica, cut->round);
@@ -148,7 +169,7 @@ enum cut_answer shard_cut_resume(struct replica *replica)
         return state == REPLICA_ROUND_WAITS ? CUT_ANSWER_WAIT : give_up(replica);
     }
     cut->until_ms = replica->now_ms + FETCH_MS;
-    replica->send->backup.index = cut->index;
+    replica->send->backup.index = cut->is_blocked ? 0 : cut->index;
     enter(replica, CUT_FIXED);
     return CUT_ANSWER_DONE;
 }
@@ -163,7 +184,8 @@ bool shard_cut_defers_commits(const struct replica *replica)
 bool shard_cut_holds_log(const struct replica *replica)
 {
     const struct shard_cut *cut = &replica->shards->cut;
-    return (cut->phase == CUT_DRAINING || cut->phase == CUT_HELD) &&
+    return (cut->phase == CUT_DRAINING || cut->phase == CUT_HELD ||
+            (cut->phase == CUT_RESUMED && cut->is_blocked)) &&
            replica->now_ms < cut->until_ms;
 }
 
@@ -217,7 +239,7 @@ void shard_cut_turn(struct replica *replica)
         shards_wake_at(replica, cut->until_ms);
     } else if (cut->phase == CUT_FIXED) {
         backup->used_ms = replica->now_ms < cut->until_ms ? replica->now_ms : backup->used_ms;
-        if (!backup->is_begun) {
+        if (!backup->is_begun && !cut->is_blocked) {
             claim_copy(replica);
         }
     }

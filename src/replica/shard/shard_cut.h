@@ -13,6 +13,10 @@
  * commits by a step in its log, and waits until its records are gone. Any leader that has no use
  * for the deferral ends it.
  *
+ * A shard whose full disks block its log can neither settle nor drain, and saves no snapshot. Its
+ * part is its committed log, which the client replays. A linearizable read confirms that the shard
+ * has committed nothing since the hold. The client completes half-done transactions in its copies.
+ *
  * The cut belongs to the backup of replica/snapshot/snapshot.h, and must be ended with it.
  */
 #ifndef QUORUM_REPLICA_SHARD_SHARD_CUT_H
@@ -36,6 +40,7 @@ enum cut_phase {
 
 struct shard_cut {
     enum cut_phase phase;
+    bool is_blocked; /* full disks block the log */
     uint64_t term;
     uint64_t index;
     uint64_t round;
@@ -62,6 +67,7 @@ enum cut_answer shard_cut_hold_unsettled(struct replica *replica);
 enum cut_answer shard_cut_resume(struct replica *replica);
 
 enum cut_phase shard_cut_phase(const struct replica *replica);
+bool shard_cut_is_blocked(const struct replica *replica);
 void shard_cut_end(struct replica *replica);
 
 /* ---- For the replica ---- */

@@ -309,6 +309,8 @@ void snapshot_send_read_for_backup(struct replica *replica, uint64_t offset, uin
 
 /* The backup's client was sent the bytes that were read for it. */
 void snapshot_send_note_served(struct replica *replica);
+/* Records that a client has just completed a backup. */
+void snapshot_send_note_backup(struct replica *replica);
 
 /* When a client last read a whole backup, in Unix milliseconds; 0: not since the node started. */
 int64_t snapshot_send_last_backup_ms(const struct replica *replica);

@@ -21,9 +21,14 @@ void snapshot_send_note_served(struct replica *replica)
     if (backup->read_offset <= backup->served_bytes && end > backup->served_bytes) {
         backup->served_bytes = end;
         if (end == backup->snapshot.bytes) {
-            replica->send->backup_wall_ms = replica->wall_ms;
+            snapshot_send_note_backup(replica);
         }
     }
+}
+
+void snapshot_send_note_backup(struct replica *replica)
+{
+    replica->send->backup_wall_ms = replica->wall_ms;
 }
 
 int64_t snapshot_send_last_backup_ms(const struct replica *replica)

@@ -212,6 +212,14 @@ struct worker_job *worker_take(struct worker *worker)
     return first;
 }
 
+struct worker_job *worker_take_more(struct worker *worker)
+{
+    worker_lock(worker);
+    struct worker_job *first = jobs_take(&worker->pending);
+    worker_unlock(worker);
+    return first;
+}
+
 void worker_give_back(struct worker *worker, struct worker_job *first)
 {
     worker_lock(worker);

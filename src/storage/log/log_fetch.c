@@ -2,7 +2,7 @@
  *
  * A fetch is a unit of the store, so it sees everything that was submitted before it. The store's
  * thread answers it, or passes it to the reader's thread with a view of the files. Either thread
- * hands the unit back to the store's worker.
+ * hands the unit back to the store's worker. On a full disk, a fetch overtakes the waiting writes.
  */
 #include "storage/log/log_fetch.h"
 

@@ -265,6 +265,22 @@ static bool make_room(struct log_store *store)
     return worker_pause(store->worker, FULL_PAUSE_MS);
 }
 
+/* A backup must be able to read the log while a group waits for space. All other queued jobs keep
+ * their order after that group. */
+static void serve_fetches(struct log_store *store, const struct group *group)
+{
+    struct worker_job **link = &group->last->next;
+    while (*link != NULL || (*link = worker_take_more(store->worker)) != NULL) {
+        struct worker_job *job = *link;
+        if (unit_of(job)->kind == UNIT_FETCH) {
+            *link = job->next;
+            log_fetch_run(store, job);
+        } else {
+            link = &job->next;
+        }
+    }
+}
+
 /* Returns whether the group is durable: false only when the store stops on a full disk. */
 static bool write_group(struct log_store *store, struct group *group)
 {
@@ -272,6 +288,7 @@ static bool write_group(struct log_store *store, struct group *group)
         if (!make_room(store)) {
             return false;
         }
+        serve_fetches(store, group);
     }
     note_full(store, false);
     return true;

@@ -84,7 +84,7 @@ void state_store_copy(struct state_store *store, const char *path);
  * only snapshot_files.h reads and takes. */
 void state_store_bundle(struct state_store *store, const char *path);
 
-/* Calls visit once, in the store's thread and between snapshots, with the files of the last commit.
+/* Calls visit once, in the store's thread, with the files of the last commit.
  * Of their meta, only index and term are set. Closing the store does not skip it. */
 struct state_files;
 typedef void state_store_visitor(const struct state_files *files, void *context);

@@ -3,6 +3,9 @@
  * A reader that arrives during a save waits for its end. From then on it is owed exactly the files
  * that the state has, whatever is saved later. Readers are served in order, and the only merge that
  * begins meanwhile is that of the first reader's files, so later files never get mixed into them.
+ *
+ * A visit without a merge waits only for a save that replaces damaged files. A full disk can keep a
+ * save from ending, and a backup then needs the previous files.
  */
 #include "base/logger.h"
 #include "storage/state/state_store_internal.h"
@@ -37,14 +40,14 @@ void state_readers_add(struct state_store *store, struct state_job *job)
 
 void state_readers_admit(struct state_store *store)
 {
-    for (struct worker_job **link = &store->readers; *link != NULL && !store->save.is_begun;) {
+    for (struct worker_job **link = &store->readers; *link != NULL && !store->save.is_whole;) {
         struct state_job *job = state_job_of(*link);
         if (job->kind == JOB_VISIT && !job->merges) {
             job->visit(&store->files, job->visit_context);
             finish(store, link);
             continue;
         }
-        if (!job->is_admitted) {
+        if (!job->is_admitted && !store->save.is_begun) {
             job->is_admitted = true;
             job->last_number = store->files.parts[store->files.count - 1].last;
             job->index = store->files.meta.index;
