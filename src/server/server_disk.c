@@ -94,7 +94,7 @@ static void tell(const struct server *server)
 }
 
 /* Reports the disk's space to the replica. Also marks the disk as low, regardless of disk-free-min,
- * if a snapshot that the node needs in order to continue does not fit. */
+ * if the log is full, or if a snapshot that the node needs in order to continue does not fit. */
 static void add_needs_of_snapshots(struct server *server)
 {
     struct disk_space *disk = &server->disk_space;
@@ -102,7 +102,10 @@ static void add_needs_of_snapshots(struct server *server)
     snapshot_space_note_disk(
         server->loop.replica, disk->free_bytes,
         server->config->damaged_data == CONFIG_STOP ? 0 : server->state_space.files_bytes);
-    const uint64_t bytes = disk_full_missing_bytes(server->loop.replica);
+    struct log_store_stats log;
+    log_store_get_stats(server->store, &log);
+    const uint64_t bytes = max_u64(disk_full_missing_bytes(server->loop.replica),
+                                   log.is_full ? server->config->wal_max_bytes : 0);
     disk->is_low |= bytes > 0;
     disk->missing_bytes = max_u64(disk->missing_bytes, bytes);
     if (disk->is_low && snapshot_save_state(server->loop.replica)->has_failed) {
@@ -116,7 +119,9 @@ static void add_needs_of_snapshots(struct server *server)
  * the rest. */
 static void protect_last_space(struct server *server, bool was_low)
 {
-    enum { LOGGED_DIVISOR = 4 };
+    enum { LOGGED_DIVISOR = 4, ENOUGH_BYTES = 32 * 1024 * 1024, START_WALS = 8 };
+    /* This suffices for deletions and a restart, however high disk-free-min is. */
+    const uint64_t enough_bytes = max_u64(ENOUGH_BYTES, START_WALS * server->config->wal_max_bytes);
     const struct disk_space *disk = &server->disk_space;
     if (!was_low || !disk->is_low) {
         server->disk_ample_log_bytes = server->disk_checked_log_bytes;
@@ -124,7 +129,7 @@ static void protect_last_space(struct server *server, bool was_low)
     const uint64_t logged_bytes =
         minus_u64(server->disk_checked_log_bytes, server->disk_ample_log_bytes);
     disk_full_set_critical(server->loop.replica,
-                           disk->left_bytes < disk->margin_bytes / 2 &&
+                           disk->left_bytes < min_u64(disk->margin_bytes / 2, enough_bytes) &&
                                logged_bytes > disk->left_bytes / LOGGED_DIVISOR);
 }
 

@@ -294,6 +294,20 @@ def test_scripts_and_messages_leave_the_last_space_to_deletions(build, shards, s
         assert not is_refused()
 
 
+@pytest.mark.parametrize(("options", "laps"), [(SMALL, 20), long([], 200)])
+def test_scripts_and_messages_that_add_no_data_keep_working_on_a_low_disk(build, shards, options, laps):
+    cluster, value = Cluster(build, shards, 1, options), os.urandom(MB // 16)
+    node = cluster.nodes[0]
+    disk = Disk(node, 600)
+    with cluster, cluster.client(2) as client:
+        tag = cluster.key_in(0)
+        disk.fill(50 * MB)
+        node.ask("CONFIG", "SET", "disk-free-min", "1gb")
+        wait_until("the disk is low", lambda: is_low(node))
+        for _ in range(laps):
+            assert not errors_of(client, [("SPUBLISH", tag, value), ("EVAL", "redis.call('DEL', KEYS[1])", 1, tag, value)] * 8)
+
+
 def test_below_level_7_a_full_disk_refuses_changes_of_cold_values(build, shards):
     cluster = Cluster(build, shards, 1, [*TIGHT, "--max-feature-level=6"])
     node, kind = cluster.nodes[0], KINDS["medium"]

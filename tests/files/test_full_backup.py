@@ -54,7 +54,7 @@ def test_a_backup_is_whole_while_a_shard_cannot_write_its_log(build, shards, tmp
     options = [*OPTIONS, "--disk-free-min=0", "--log-memory-bytes=64kb", "--request-timeout=2000"]
     cluster, path = Cluster(build, shards, [1] * (shards - 1) + [size], options), tmp_path / "backup.db"
     disks = {node: Disk(node, 100) for node in cluster.shards[-1]}
-    with cluster, ThreadPoolExecutor(8) as pool:
+    with ThreadPoolExecutor(8) as pool, cluster:
         store(cluster.running(), KIND, range(300))
         groups = [[cluster.key_in(shard, f"count{i}-{shard}-") for shard in range(3)] for i in range(8)]
         counts = [0] * len(groups)
@@ -68,18 +68,18 @@ def test_a_backup_is_whole_while_a_shard_cannot_write_its_log(build, shards, tmp
                     if errors_of(client, [("EVAL", script, 3, *groups[i], value) if i % 2 else ("MSET", *pairs)]):
                         return
                     counts[i] += 1
-        writers = pool.map(count_until_refused, range(len(groups)))
+        writers = [pool.submit(count_until_refused, i) for i in range(len(groups))]
         leader = cluster.leader(shards - 1)
         nodes = [sorted(disks, key=lambda it: it is not leader)[i] for i in full]
 
         def are_full():
             for node in nodes:
                 disks[node].take_all()
-            return all(node.log().rfind("no write is acknowledged") > node.log().rfind("there is space") for node in nodes)
+            return all(writer.done() for writer in writers)
         wait_until("all writers have begun", lambda: all(counts))
         wait_until("the logs are full", are_full)
-        list(writers)
-        print(back_up(cluster, path))
+        assert not any(writer.exception() for writer in writers)
+        back_up(cluster, path)
         for _ in range(2):
             done = cluster.control("backup", "--to", tmp_path / "series")
             assert done.returncode == 0 and "another cluster" not in done.stderr, done.stderr

@@ -48,6 +48,7 @@ enum {
     /* For lagging members, the log keeps up to this multiple of options.log_bytes, or the size of
      * the snapshot that was sent. A snapshot of any size can thus be fetched during writes. */
     HELD_FACTOR = 4,
+    LOW_TRAILING_DIVISOR = 8,
 };
 
 /* ---- The log behind the state ---- */
@@ -493,6 +494,9 @@ void replica_on_state_saved(struct replica *replica, uint64_t index)
     note_saved(replica, index, save->meta.term);
     if (save->meta.gone_percent > 0) {
         free_space_of_shrunk(replica);
+    }
+    if (replica->self_info.is_disk_low) { /* Old entries must not take the last space. */
+        shorten_trailing(replica, replica->receive->space.free_bytes / LOW_TRAILING_DIVISOR);
     }
     uint64_t compact_to = compaction_index(replica);
     save->compact_to = compact_to > save->compact_to ? compact_to : save->compact_to;
