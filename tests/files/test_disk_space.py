@@ -234,6 +234,33 @@ def test_a_disk_that_version_0_5_has_filled_recovers_after_the_upgrade(build, si
         assert_values(cluster.running(), kind, keys, 0)
 
 
+@pytest.mark.long
+@pytest.mark.one_topology(1, "each node frees its own disk")
+def test_a_disk_that_scripts_of_version_0_5_have_filled_needs_only_the_named_space(build):
+    old = released_build("680aa60e") or pytest.skip("the release is not in this clone's history")
+    cluster, kind = Cluster(old, options=SMALL), KINDS["medium"]
+    node, script = cluster.nodes[0], "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], ARGV[1])"
+    disk = Disk(node, 100)
+    filler = disk.fill(70 * MB)
+    with cluster:
+        with cluster.client() as client:
+            refused = next(batch for batch in batches(kind, itertools.count())
+                           if errors_of(client, (("EVAL", script, 1, key, kind.value(key, 0)) for key in batch)))
+        node.kill()
+        disk.take_all()
+        node.binary = build / "quorum"
+        node.start()
+        node.wait_for_log("if the node does not start")
+        node.kill()
+        named = int(re.findall(r"does not start, add (\d+) MB", node.log())[-1])
+        os.truncate(filler, filler.stat().st_size - named * MB)
+        node.restart()
+        assert_values(node, kind, range(refused[0]), 0)
+        node.ask("DEL", *range(100, refused[-1]))
+        await_writes(cluster)
+        assert_values(node, kind, range(100), 0)
+
+
 def store(node, kind, keys, lap=0):
     with node.client() as client:
         for batch in batches(kind, keys):
@@ -399,6 +426,11 @@ def test_deletions_bring_back_a_full_follower_within_reach_of_the_log(build, fre
         assert_values(follower, kind, range(7500, 9700), 0)
 
 
+def has_pruned_file(disk):
+    """A pruned file has a user_version in its SQLite header. A merge can cause FileNotFoundError."""
+    return any(any(it.read_bytes()[60:64]) for it in disk.path.iterdir() if re.fullmatch(r"state\.db[-.\d]*", it.name))
+
+
 @pytest.mark.long
 @pytest.mark.one_topology(1, "each node reads its own files")
 @pytest.mark.parametrize(("name", "options"), [("medium", SMALL + COLD), ("large-hashes", SMALL)])
@@ -413,9 +445,9 @@ def test_version_0_5_reads_and_merges_pruned_files(build, tmp_path, name, option
         node.ask("DEL", *keys[::3])
         del keys[::3]
         await_writes(cluster)
+        eventually("a file is pruned", lambda: has_pruned_file(disk))
         node.stop()
-        # A pruned file has a user_version in its SQLite header.
-        assert any(it.read_bytes()[60:64] != bytes(4) for it in disk.path.glob("state.db*"))
+        assert has_pruned_file(disk)  # The disk has no space for a merge of all files.
         filler.unlink()
         for lap, version in enumerate([old, build, old, build]):
             node.binary, cluster.build = version / "quorum", version

@@ -48,10 +48,11 @@ def test_a_backup_has_the_changes_that_a_node_cannot_save(build, shards, tmp_pat
             assert client.ask("GET", large) == KINDS["large"].noise
 
 
-@pytest.mark.parametrize(("size", "full"), [(1, [0]), long(3, [0, 1, 2]), long(3, [1, 2])])
+@pytest.mark.long
+@pytest.mark.parametrize(("size", "full"), [(1, [0]), (3, [0, 1, 2]), (3, [1, 2])])
 def test_a_backup_is_whole_while_a_shard_cannot_write_its_log(build, shards, tmp_path, size, full):
     # Without a threshold, nothing is refused before the log is full. Without a cache, the log is read from the disk.
-    options = [*OPTIONS, "--disk-free-min=0", "--log-memory-bytes=64kb", "--request-timeout=2000"]
+    options = [*OPTIONS, "--disk-free-min=0", "--log-memory-bytes=64kb"]
     cluster, path = Cluster(build, shards, [1] * (shards - 1) + [size], options), tmp_path / "backup.db"
     disks = {node: Disk(node, 100) for node in cluster.shards[-1]}
     with ThreadPoolExecutor(8) as pool, cluster:

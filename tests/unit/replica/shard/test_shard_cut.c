@@ -3,6 +3,7 @@
 
 #include "lib/unit.h"
 #include "replica/call/calls.h"
+#include "replica/members/health.h"
 #include "unit/replica/shard_lab.h"
 
 static struct lab_client backup;
@@ -92,6 +93,25 @@ UNIT_TEST(shard_cut, only_one_client_holds_and_only_a_hold_is_resumed)
     (void)hold(1);
     shard_lab_expect(0, "QUORUM BACKUP HOLD", "-ERR another client is taking a backup");
     shard_lab_expect(1, "QUORUM BACKUP RESUME", "-TRYAGAIN");
+    finish();
+}
+
+UNIT_TEST(shard_cut, a_blocked_log_is_confirmed_only_if_it_has_committed_nothing_since_the_hold)
+{
+    shard_lab_open(2, 1);
+    struct lab_node *leader = shard_lab_leader(0);
+    lab_client_open(&backup, leader, NULL);
+    leader->disk.stalls_until_ms = leader->lab->now_ms + 800;
+    const uint32_t before = write_in_vain();
+    for (uint32_t commits = 0; commits < 2; commits++) {
+        replica_note_disk(leader->replica, 0, true);
+        shard_lab_expect_by(&backup, "QUORUM BACKUP PREPARE", "+FULL");
+        shard_lab_expect_by(&backup, "QUORUM BACKUP HOLD UNSETTLED", "*4");
+        shard_lab_run(commits * 600);
+        CU_ASSERT_EQUAL(shard_lab_client(0)->replies_count, before + commits);
+        shard_lab_expect_by(&backup, "QUORUM BACKUP RESUME", commits == 0 ? "+FULL" : "-TRYAGAIN");
+        shard_lab_expect_by(&backup, "QUORUM BACKUP END", "+OK");
+    }
     finish();
 }
 
