@@ -104,6 +104,7 @@ static void add_needs_of_snapshots(struct server *server)
         server->config->damaged_data == CONFIG_STOP ? 0 : server->state_space.files_bytes);
     struct log_store_stats log;
     log_store_get_stats(server->store, &log);
+    replica_note_disk(server->loop.replica, log.oldest_unit_us / 1000, log.is_full);
     const uint64_t bytes = max_u64(disk_full_missing_bytes(server->loop.replica),
                                    log.is_full ? server->config->wal_max_bytes : 0);
     disk->is_low |= bytes > 0;
@@ -206,7 +207,7 @@ void server_disk_watch_speed(struct server *server)
     const uint64_t write_ms = max_u64(log_ms, snapshot_ms);
     if (!slow_disk_hands_over(max_u64(write_ms, row_ms), limit_ms, server->handed_over_ms,
                               now_ms) ||
-        !is_leader_with_followers(server)) {
+        !is_leader_with_followers(server) || disk_full_keeps_leadership(server->loop.replica)) {
         return;
     }
     server->handed_over_ms = now_ms;

@@ -72,6 +72,9 @@ def test_a_backup_is_whole_while_a_shard_cannot_write_its_log(build, shards, tmp
         writers = [pool.submit(count_until_refused, i) for i in range(len(groups))]
         leader = cluster.leader(shards - 1)
         nodes = [sorted(disks, key=lambda it: it is not leader)[i] for i in full]
+        if leader in nodes:  # It must know that its followers have no space for an election.
+            for node in nodes[1:]:
+                node.ask("CONFIG", "SET", "disk-free-min", "1mb")
 
         def are_full():
             for node in nodes:

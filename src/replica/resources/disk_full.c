@@ -21,6 +21,8 @@
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
+#include "replica/resources/disk_stall.h"
+#include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/step.h"
 #include "wire/shard/shard_call.h"
@@ -31,6 +33,7 @@
 
 enum {
     HAND_OVER_AGAIN_MS = 3000,
+    WATCH_COMMITS_MS = 2000, /* followers report a low disk within this time */
     MEGABYTE = 1024 * 1024,
 };
 
@@ -252,9 +255,19 @@ static uint64_t find_heir(const struct replica *replica)
     return heir;
 }
 
+bool disk_full_keeps_leadership(const struct replica *replica)
+{
+    return replica->health.is_disk_full &&
+           (replica->health.disk_waited_ms < WATCH_COMMITS_MS ||
+            replica->status.commit_index <= replica->status.persisted_index ||
+            replica->stall->commit.waited_ms >= WATCH_COMMITS_MS / 8 ||
+            (node_info_most_disks_are_low(replica) && !replica->debt->holds_writes));
+}
+
 static bool has_to_hand_over(const struct replica *replica)
 {
-    return replica->self_info.is_disk_low && replica->status.role == RAFT_LEADER;
+    return replica->self_info.is_disk_low && replica->status.role == RAFT_LEADER &&
+           !disk_full_keeps_leadership(replica);
 }
 
 void disk_full_turn(struct replica *replica)

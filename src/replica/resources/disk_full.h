@@ -18,6 +18,11 @@ enum { DISK_REFUSAL_BYTES = 512 };
 bool disk_full_refuses(const struct replica *replica, uint32_t flags,
                        char text[DISK_REFUSAL_BYTES]);
 
+/* A leader with a full log cannot vote for a successor. Unless its followers keep committing
+ * without it, a transfer would leave no leader to serve reads and backups. Followers with low disks
+ * may be about to fill, so the leader then stays for as long as it can serve writes. */
+bool disk_full_keeps_leadership(const struct replica *replica);
+
 /* A low disk becomes critical when the commands that are still admitted, such as scripts and
  * PUBLISH, are about to use up the space that deletions need. */
 void disk_full_set_critical(struct replica *replica, bool is_critical);

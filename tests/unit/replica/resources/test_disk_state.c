@@ -1,5 +1,6 @@
 /* test_disk_state.c -- a disk with little room: what is refused, what is not, who leads. */
 #include "lib/unit.h"
+#include "replica/members/health.h"
 #include "unit/replica/three_nodes.h"
 
 static void set_disk(struct lab_node *node, enum replica_disk_state state)
@@ -42,6 +43,23 @@ UNIT_TEST(replica_disk_state, writes_that_were_taken_go_on)
     lab_client_say(client, "SET key other");
     const char *replies = lab_client_hear(client, 300);
     CU_ASSERT_TRUE(unit_begins(replies, "+OK\r\n-DISKFULL "));
+    close_three();
+}
+
+UNIT_TEST(replica_disk_state, a_full_leader_hands_over_only_if_its_followers_commit_without_it)
+{
+    struct lab_node *leader = open_three(3);
+    struct lab_node *follower = &lab.nodes[(leader->number + 1) % 3];
+    leader->disk.stalls_until_ms = lab.now_ms + 20000;
+    follower->disk.stalls_until_ms = lab.now_ms + 2000;
+    lab_client_say(&clients[leader->number], "SET key value");
+    lab_run_for(&lab, 100);
+    replica_note_disk(leader->replica, 2000, true);
+    set_disk(leader, REPLICA_DISK_LOW);
+    lab_run_for(&lab, 500);
+    CU_ASSERT_PTR_EQUAL(lab_leader(&lab), leader);
+    lab_run_for(&lab, 3000);
+    CU_ASSERT(lab_leader(&lab) != NULL && lab_leader(&lab) != leader);
     close_three();
 }
 
