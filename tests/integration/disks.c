@@ -210,7 +210,12 @@ void test_full_disk(struct cluster *cluster)
         const char *path = cluster->nodes[full].data;
         pid_t pid = cluster->nodes[full].pid;
         struct load meanwhile = {"meanwhile", full, 1000, 2000};
-        small_disk_fill(path, 0);
+        const uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+        do { /* A running snapshot or merge can free space before the leader sees a low disk. */
+            CHECK(check_now_ms() < end_ms);
+            small_disk_fill(path, 0);
+            check_sleep_ms(POLL_MS);
+        } while (cluster_wait_leader(cluster) == full);
         check_others_serve(cluster, full);
         for (uint32_t round = 0; round < ROUNDS; round++) {
             meanwhile.generation = full * ROUNDS + round;
