@@ -149,22 +149,32 @@ def test_a_full_disk_refuses_changes_of_cold_values_and_evicts_nothing(new_clust
     table, items, members, queue, small, sketch = (keys[0] + name for name in "abcdef")
     with cluster.client(2) as client:
         client.pipeline([("HSET", table, "a", value_of(0), "b", 1), ("RPUSH", items, *IDS), ("SADD", members, *IDS),
-                         ("RPUSH", queue, *range(2000)), ("SET", small, 1), ("PFADD", sketch, *IDS)])
+                         ("RPUSH", queue, *range(2000)), ("SET", small, 1), ("PFADD", sketch, *IDS),
+                         ("SADD", far, 1)])
         fill_disk(disk, 8 * MB)
         wait_until("writes are refused", lambda: client.text("SET", small, 1).startswith("DISKFULL"))
         assert {str(reply)[:8] for reply in client.pipeline(("EXPIRE", key, 1000) for key in keys)} == {"DISKFULL"}
         script = "redis.call('DEL', KEYS[1]) redis.pcall('EXPIRE', KEYS[2], 1000)"
         for command in [("GETEX", keys[0], "EX", 1000), ("HDEL", table, "b"), ("LPOP", items), ("MOVE", keys[0], 1),
                         ("HEXPIRE", table, 1000, "FIELDS", 1, "b"), ("RENAME", keys[0], small), ("RENAME", keys[0], far),
-                        ("SMOVE", members, far, IDS[0]), ("BLPOP", far, items, 1),
+                        ("SMOVE", members, far, IDS[0]), ("BLPOP", f"{{{far}}}list", items, 1),
                         ("EVAL", script, 2, small, keys[0]), ("EVAL", script, 3, small, keys[0], far)]:
             assert client.text(*command).startswith("DISKFULL"), command
+        for watched in None, far, small:
+            for commands in ([("DEL", far, small), ("EXPIRE", keys[0], 1000)], [("HDEL", table, "b"), ("DEL", far, small)],
+                             [("DEL", far), ("RENAME", keys[0], far)], [("DEL", far), ("COPY", small, keys[0], "REPLACE")]):
+                if watched:
+                    client.ask("WATCH", watched)
+                reply = transact(client, commands)
+                assert isinstance(reply, Error) and reply.startswith(("EXECABORT", "DISKFULL")), commands
         assert "DISKFULL" in transact(client, [("DEL", far, small), ("EXPIRE", keys[0], 1000)])
+        assert client.ask("DEL", far) == 1
         assert client.ask("DBSIZE") == len(keys) + 6
         await_cold([node])
         assert client.ask("PFCOUNT", sketch) == pytest.approx(len(IDS), rel=0.05)
         assert client.pipeline([("LPOP", queue), ("EXPIRE", small, 1000), ("GETDEL", keys[1])]) == [b"0", 1, value_of(0)]
         assert transact(client, [("DEL", far, keys[2]), ("UNLINK", keys[3])]) == [1, 1]
+        assert transact(client, [("DEL", far, keys[5]), ("EXPIRE", keys[5], 1000)]) == [1, 0]
         assert client.ask("EVAL", "return redis.call('DEL', unpack(KEYS))", 2, far, keys[4]) == 1
         (disk / "filler").unlink()
         eventually("changes resume", lambda: client.ask("EXPIRE", keys[0], 1000))

@@ -1,6 +1,8 @@
 /* run_clock.c -- see run_clock.h. */
 #include "client/forward/run_clock.h"
 
+#include "replica/resources/cold_limit.h"
+
 /* Returns whether the answer has moved the run's time. */
 static bool note_answer(struct run *run, struct share *share, const struct call_answer *answer)
 {
@@ -22,11 +24,13 @@ static bool has_expired(const struct run *run, const struct share *share)
 
 bool run_clock_needs_home(const struct run *run)
 {
-    bool has_watches = false;
+    const bool has_dry_runs = run->is_exec && cold_limit_maxdata(run->replica) != 0;
+    bool reads_keys = false;
     for (uint32_t i = 1; i < run->shares_count; i++) {
-        has_watches |= buf_size(&run->shares[i]->watches) > 0;
+        reads_keys |=
+            buf_size(&run->shares[i]->watches) > 0 || (has_dry_runs && run->shares[i]->can_amplify);
     }
-    return has_watches;
+    return reads_keys;
 }
 
 bool run_clock_renew(struct run *run)

@@ -4,7 +4,7 @@
 
 #include "client/forward/forward_internal.h"
 
-/* Whether the home needs a LOCK, because another one checks watches and so fixes the time. */
+/* Whether the home needs a LOCK, because the watches or dry run of another one fix the time. */
 bool run_clock_needs_home(const struct run *run);
 /* When all locks are granted. True: some have read keys that have expired since, and are renewed.
  */

@@ -12,6 +12,8 @@
 #include "command/acl/acl_user.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
+#include "command/command_values.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/shard/definitions.h"
 
 enum {
@@ -78,6 +80,7 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
     if (arguments->slices[1].size > 0 || item->has_searches) {
         return ITEM_ALONE;
     }
+    bool may_amplify = false;
     survey->item.is_read = true;
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
         if (part->id == COMMAND_HELLO || part->across == ACROSS_ALL_SHARDS ||
@@ -92,12 +95,17 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
         survey->item.is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
         survey->is_denied |= !is_allowed(run, part, &executor->forwarder->parts);
         survey->item.is_lendable &= !survey->is_denied;
+        may_amplify |= command_may_amplify(part);
     }
     if (is_whole && survey->place != PLACE_SEVERAL) {
         survey->item.is_read = false;
         return ITEM_WHOLE;
     }
-    return survey->needs_lending || survey->item.has_script ? ITEM_LENT : ITEM_SPLIT;
+    if (survey->needs_lending || survey->item.has_script) {
+        return ITEM_LENT;
+    }
+    /* Under shared locks, the values could grow after the dry run (replica/call/lock_limits.h). */
+    return may_amplify && cold_limit_maxdata(run->replica) != 0 ? ITEM_ALONE : ITEM_SPLIT;
 }
 
 static enum item_kind survey_command(const struct run *run, struct item_survey *survey,

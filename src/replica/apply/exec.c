@@ -150,9 +150,9 @@ static const char *dry_run_part(struct dry_run *dry, const struct applied_comman
     return run_unseen(dry, &part);
 }
 
-static struct exec_trial dry_run(struct replica *replica, const struct applied_command *whole,
-                                 struct slice commands, const struct prng *prng,
-                                 exec_filter *selects)
+static struct dry_run_result dry_run(struct replica *replica, const struct applied_command *whole,
+                                     struct slice commands, const struct prng *prng,
+                                     exec_filter *selects)
 {
     const uint64_t data_bytes = keyspace_data_bytes(replica->keyspace);
     struct dry_run dry = {.replica = replica,
@@ -182,41 +182,34 @@ static struct exec_trial dry_run(struct replica *replica, const struct applied_c
     acl_users_deinit(&dry.users);
     buf_deinit(&dry.reply);
     /* A node that is stopping has cut the run short, and must not report that as a refusal. */
-    return (struct exec_trial){.error = replica->work->is_ending ? NULL : error,
-                               .steps = dry.writes.steps + dry.reads.steps,
-                               .added_bytes = added_bytes};
+    return (struct dry_run_result){.error = replica->work->is_ending ? NULL : error,
+                                   .steps = dry.writes.steps + dry.reads.steps,
+                                   .added_bytes = added_bytes};
 }
 
-struct exec_trial exec_dry_run(struct replica *replica, struct slice commands, exec_filter *selects)
+struct dry_run_result exec_dry_run(struct replica *replica, struct slice commands,
+                                   const struct prng *prng, exec_filter *selects)
 {
     const struct audience *audience = &replica->audience;
     const struct applied_command whole = {
         .run = {.events = audience->begin_changes(audience->context), .locks_all_shards = true},
         .index = replica->applied_index + 1,
         .is_call = true};
-    struct prng prng;
-    prng_init(&prng, whole.index);
-    const struct exec_trial trial = dry_run(replica, &whole, commands, &prng, selects);
+    const struct dry_run_result dry = dry_run(replica, &whole, commands, prng, selects);
     audience->end_changes(audience->context);
-    metering_note_steps(replica, trial.steps);
-    return trial;
+    metering_note_steps(replica, dry.steps);
+    return dry;
 }
 
-struct exec_trial exec_dry_run_share(struct replica *replica, struct slice commands)
+struct slice exec_unwrap(struct slice share)
 {
     struct command_arguments arguments = {0};
-    struct bytes_reader reader = bytes_reader_of(commands);
-    struct exec_trial all = {0};
-    while (all.error == NULL && bytes_left(&reader) > 0 &&
-           batch_get_command(&reader, &arguments) == RESULT_OK) {
-        if (exec_is_entry(&arguments)) {
-            const struct exec_trial trial = exec_dry_run(replica, arguments.slices[2], NULL);
-            all.error = trial.error;
-            all.added_bytes += trial.added_bytes;
-        }
-    }
+    struct bytes_reader reader = bytes_reader_of(share);
+    const bool is_exec = share.size > 0 && batch_get_command(&reader, &arguments) == RESULT_OK &&
+                         exec_is_entry(&arguments) && bytes_left(&reader) == 0;
+    const struct slice commands = is_exec ? arguments.slices[2] : slice_of(NULL, 0);
     command_arguments_deinit(&arguments);
-    return all;
+    return commands;
 }
 
 /* ---- Running ---- */
@@ -238,7 +231,7 @@ static void refuse(struct reply *reply, const char *error)
 }
 
 /* A share must not be refused here, because other shards run their shares in any case. It was
- * checked before the commit (call_gate_admits_values). A share with a script or SORT is the
+ * checked before the commit (replica/call/lock_limits.h). A share with a script or SORT is the
  * exception: the other shards have no commands then. */
 static struct exec_values weigh(const struct replica *replica, struct slice commands)
 {
@@ -297,12 +290,12 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
     struct reply *reply = whole->run.reply;
     const struct exec_values values =
         whole->run.meter == NULL ? (struct exec_values){0} : weigh(replica, commands);
-    const struct exec_trial trial = values.needs_dry_run
-                                        ? dry_run(replica, whole, commands, prng, NULL)
-                                        : (struct exec_trial){0};
-    if (trial.error != NULL) {
-        command_charge(&whole->run, trial.steps);
-        refuse(reply, trial.error);
+    const struct dry_run_result dry = values.needs_dry_run
+                                          ? dry_run(replica, whole, commands, prng, NULL)
+                                          : (struct dry_run_result){0};
+    if (dry.error != NULL) {
+        command_charge(&whole->run, dry.steps);
+        refuse(reply, dry.error);
         return;
     }
     /* Where the reply may be kept, every node has to make as much of it. */
@@ -328,5 +321,5 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
         }
     }
     run_commands(replica, whole, prng, read_meter, may_be_refused);
-    command_charge(&whole->run, trial.steps); /* last, so that the commands have the full budget */
+    command_charge(&whole->run, dry.steps); /* last, so that the commands have the full budget */
 }

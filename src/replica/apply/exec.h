@@ -27,7 +27,7 @@ bool exec_may_wait(const struct replica *replica, const struct command *command)
 /* Runs the transaction that replica->arguments hold, with exactly one reply. */
 void exec_run(struct replica *replica, struct applied_command *whole, struct prng *prng);
 
-struct exec_trial {
+struct dry_run_result {
     const char *error; /* why the transaction must not run, or NULL */
     uint64_t steps;
     uint64_t added_bytes;
@@ -36,11 +36,10 @@ struct exec_trial {
 /* Makes a dry run (exec_values.h) of commands of a call that has not begun, without checking
  * permissions. If there is a filter, only the commands that it selects run. */
 typedef bool exec_filter(const struct command_context *command);
-struct exec_trial exec_dry_run(struct replica *replica, struct slice commands,
-                               exec_filter *selects);
+struct dry_run_result exec_dry_run(struct replica *replica, struct slice commands,
+                                   const struct prng *prng, exec_filter *selects);
 
-/* Makes a dry run of each transaction among the commands of a call that has not
- * begun. Returns the first error and the sum of the added bytes. */
-struct exec_trial exec_dry_run_share(struct replica *replica, struct slice commands);
+/* The commands of the transaction if a share consists of one EXEC, or else an empty slice. */
+struct slice exec_unwrap(struct slice share);
 
 #endif

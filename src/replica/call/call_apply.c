@@ -66,9 +66,11 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     struct meter meter = {.steps = 0};
     bool is_read = command->class == COMMAND_CLASS_READ;
     /* The origin has checked the permissions for a piece, which therefore names no user. */
-    bool is_piece = (applied->entry.call.flags & CALL_IS_SHARED) != 0 &&
-                    run_may_be_piece(command) && replica->arguments.names_user &&
-                    replica->arguments.user.size == 0;
+    const bool is_shared = (applied->entry.call.flags & CALL_IS_SHARED) != 0;
+    const bool is_split = replica->arguments.names_user && replica->arguments.user.size == 0;
+    const bool is_piece = is_shared && is_split && run_may_be_piece(command);
+    /* A shared lock may also have whole transactions, which can still be refused. */
+    replica->metering->is_share = call_is_share(&applied->entry.call) && (!is_shared || is_split);
     bool is_metered = (applied->entry.call.flags & CALL_IS_UNMETERED) == 0 && !is_piece;
     struct applied_command run = {
         .run = run_context(command, &replica->arguments,
@@ -252,7 +254,6 @@ static void run_share(struct replica *replica, struct applied_call *applied)
         .is_spare = !applied->is_own};
     buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
     replica->calls->applied_client = call->client;
-    replica->metering->is_share = call_is_share(call);
     raise_token(replica, applied);
     applied->answer.token = shards_token(replica, applied->answer.index);
     if (applied->entry.call.effects.size > 0 && !replica->quarantine->is_skipping) {
@@ -344,8 +345,7 @@ static void commit(struct replica *replica, struct applied_call *applied)
         return;
     }
     if ((replica->quarantine->is_skipping && refuse_skipped(replica, applied)) ||
-        !call_gate_admits_values(replica, call, &applied->answer, &applied->reply,
-                                 &(uint64_t){0})) {
+        !call_gate_admits_values(replica, call, &applied->answer, &applied->reply, applied->prng)) {
         return;
     }
     run_share(replica, applied);
@@ -512,7 +512,6 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
         }
         return;
     }
-    uint64_t added_bytes = 0;
     if (applied->entry.refusal.size > 0) {
         applied->answer.outcome = CALL_REFUSED;
         reply_error_format(&applied->reply, "%.*s", (int)applied->entry.refusal.size,
@@ -532,9 +531,8 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
         applied->answer.outcome = CALL_ABORTED;
     } else if (call_gate_admits(replica, call, &applied->answer) &&
                call_gate_admits_values(replica, call, &applied->answer, &applied->reply,
-                                       &added_bytes)) {
-        locks_add(replica, &applied->name,
-                  lock_limits_attach(replica, &applied->entry, added_bytes));
+                                       applied->prng)) {
+        locks_add(replica, &applied->name, lock_limits_attach(replica, &applied->entry));
         return;
     }
     keep_answer(replica, applied, &applied->name);

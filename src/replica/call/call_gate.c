@@ -87,7 +87,8 @@ static bool divide_pipeline(struct call_answer *answer)
 }
 
 bool call_gate_admits_values(struct replica *replica, const struct call *call,
-                             struct call_answer *answer, struct reply *reply, uint64_t *added_bytes)
+                             struct call_answer *answer, struct reply *reply,
+                             const struct prng *prng)
 {
     const bool is_lock = call->kind == CALL_LOCK;
     const bool holds_lock = !is_lock && (call->flags & CALL_HOLDS_LOCK) != 0;
@@ -95,19 +96,17 @@ bool call_gate_admits_values(struct replica *replica, const struct call *call,
         (holds_lock || (call->flags & CALL_IS_UNMETERED) == 0)) {
         return true;
     }
-    const struct lock *holder = replica->calls->locks.holder;
-    const struct call *share = holds_lock && lock_is_shared(holder) ? &holder->call : call;
-    const struct slice commands =
-        is_lock && (call->flags & CALL_IS_SHARED) == 0 ? call->effects : share->commands;
-    const struct exec_values values = exec_values_weigh(replica, commands);
-    const bool must_measure =
-        values.may_amplify && !values.uses_other_keys && !replica->quarantine->is_skipping;
-    /* The home's lock has checked the values, but has reserved no memory. */
-    if (holds_lock && (!must_measure || call->effects.size > 0)) {
+    const bool is_shared = (call->flags & CALL_IS_SHARED) != 0;
+    const struct slice share = is_lock && !is_shared ? call->effects : call->commands;
+    const struct exec_values values = exec_values_weigh(replica, share);
+    /* The home measures its growth in the commit, and a participant at its grant (lock_limits.h).
+     */
+    const bool must_measure = !is_lock && values.may_amplify && !values.uses_other_keys &&
+                              !replica->quarantine->is_skipping;
+    if (holds_lock && (!must_measure || call->effects.size > 0)) { /* the LOCK was checked */
         return true;
     }
-    const bool is_weighed = (share->flags & CALL_IS_WEIGHED) != 0;
-    if (is_weighed &&
+    if ((call->flags & CALL_IS_WEIGHED) != 0 &&
         (values.refusal != METER_ALLOWS || values.changed_bytes > metering_values_share(replica))) {
         return divide_pipeline(answer);
     }
@@ -116,20 +115,16 @@ bool call_gate_admits_values(struct replica *replica, const struct call *call,
         (values.refusal == METER_MANY_VALUES && values.uses_other_keys)) {
         return true;
     }
-    const struct exec_trial trial =
-        values.refusal == METER_NO_DISK || replica->quarantine->is_skipping
-            ? (struct exec_trial){.error = command_values_error(values.refusal)}
-            : exec_dry_run_share(replica, commands);
-    if (is_weighed &&
-        (trial.error != NULL ||
-         trial.added_bytes > min_u64(WEIGHT_BYTES_MAX, metering_entry_room(replica)))) {
-        return divide_pipeline(answer);
-    }
-    if (trial.error == NULL) {
-        *added_bytes = trial.added_bytes;
+    const struct slice commands = exec_unwrap(share);
+    const char *error =
+        replica->quarantine->is_skipping ||
+                (values.refusal == METER_NO_DISK && (commands.size == 0 || values.uses_other_keys))
+            ? command_values_error(values.refusal)
+            : exec_dry_run(replica, commands, prng, NULL).error;
+    if (error == NULL) {
         return true;
     }
-    reply_error(reply, trial.error);
+    reply_error(reply, error);
     return refuse(answer, CALL_REFUSED);
 }
 

@@ -9,6 +9,7 @@
 #include "replica/apply/watches.h"
 #include "replica/call/calls_internal.h"
 #include "replica/call/decisions.h"
+#include "replica/call/lock_limits.h"
 
 static bool has_one_clock(const struct replica *replica)
 {
@@ -124,6 +125,41 @@ static int64_t expiry_of_command(struct keyspace *keyspace,
     return first_ms;
 }
 
+/* Whether a write may compare the clock with a time in its arguments or in a stream. */
+static bool compares_times(const struct command_arguments *arguments)
+{
+    static const char *const words[] = {"expireat", "pexpireat", "hexpireat", "hpexpireat", "exat",
+                                        "pxat",     "absttl",    "xclaim",    "xautoclaim"};
+    for (uint32_t i = 0; i < arguments->count; i++) {
+        for (size_t j = 0; j < sizeof(words) / sizeof(*words); j++) {
+            if (slice_is_word(arguments->slices[i], words[j])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The time from which a share may behave differently than in the dry run at its grant. */
+static int64_t expiry_of_dry_run(struct replica *replica, const struct call *lock)
+{
+    struct command_arguments *arguments = &replica->arguments;
+    struct bytes_reader reader = bytes_reader_of(lock_limits_checked_commands(replica, lock));
+    int64_t first_ms = KEYSPACE_NEVER;
+    while (bytes_left(&reader) > 0 && batch_get_command(&reader, arguments) == RESULT_OK) {
+        if (compares_times(arguments)) {
+            return 0;
+        }
+        /* COPY and MOVE can name another database. */
+        for (uint32_t database = 0; database < LIMIT_DATABASES; database++) {
+            struct command_arguments there = *arguments;
+            there.database = database;
+            first_ms = earlier(first_ms, expiry_of_command(replica->keyspace, &there));
+        }
+    }
+    return first_ms;
+}
+
 static int64_t expiry_of_call(struct replica *replica, const struct call *call)
 {
     struct keyspace *keyspace = replica->keyspace;
@@ -145,7 +181,7 @@ static int64_t expiry_of_call(struct replica *replica, const struct call *call)
            batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
         first_ms = earlier(first_ms, expiry_of_command(keyspace, &replica->arguments));
     }
-    return first_ms;
+    return call->kind == CALL_LOCK ? earlier(first_ms, expiry_of_dry_run(replica, call)) : first_ms;
 }
 
 void call_time_report(struct replica *replica, const struct call *call, struct call_answer *answer)

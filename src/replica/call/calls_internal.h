@@ -183,10 +183,10 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
 bool call_gate_admits_slots(struct replica *replica, const struct call *call,
                             struct call_answer *answer);
 /* Whether the values of a LOCK's share, or of a RUN that may not fail in part, follow the rules of
- * replica/apply/exec_values.h. An error goes to reply. Only a dry run sets *added_bytes. */
+ * replica/apply/exec_values.h. An error goes to reply. */
 bool call_gate_admits_values(struct replica *replica, const struct call *call,
                              struct call_answer *answer, struct reply *reply,
-                             uint64_t *added_bytes);
+                             const struct prng *prng);
 /* Whether the shard may order another transaction. One that is about to be removed may not. */
 bool call_gate_admits_decision(const struct replica *replica, struct call_answer *answer);
 /* Whether no participant of a CALL_RUN was replaced since it granted its lock. */

@@ -74,30 +74,66 @@ static bool writes_own_keys(const struct command_context *context)
            !command_slots_find_unserved(context, &(uint32_t){0});
 }
 
-/* The share is one EXEC, or plain commands. */
-static uint64_t find_growth(struct replica *replica, struct slice share)
+static bool may_amplify(const struct replica *replica, struct slice commands)
 {
     struct command_arguments arguments = {0};
-    struct bytes_reader reader = bytes_reader_of(share);
-    bool must_measure = false;
-    while (!must_measure && bytes_left(&reader) > 0 &&
+    struct bytes_reader reader = bytes_reader_of(commands);
+    bool is_found = false;
+    while (!is_found && bytes_left(&reader) > 0 &&
            batch_get_command(&reader, &arguments) == RESULT_OK) {
-        if (exec_is_entry(&arguments)) {
-            share = arguments.slices[2];
-            reader = bytes_reader_of(share);
-            continue;
-        }
         const struct command *command = exec_values_find_command(replica->keyspace, &arguments);
-        must_measure = command != NULL && command_may_amplify(command);
+        is_found = command != NULL && command_may_amplify(command);
     }
     command_arguments_deinit(&arguments);
-    return must_measure ? exec_dry_run(replica, share, writes_own_keys).added_bytes : 0;
+    return is_found;
+}
+
+struct slice lock_limits_checked_commands(const struct replica *replica, const struct call *lock)
+{
+    const struct slice none = slice_of(NULL, 0);
+    if (keyspace_budgets(replica->keyspace)->data_bytes_max == 0 || !needs_limits(replica, lock) ||
+        (lock->flags & CALL_MAY_ESCAPE) != 0) {
+        return none;
+    }
+    const struct slice commands = exec_unwrap(lock->effects);
+    return may_amplify(replica, commands) ? commands : none;
+}
+
+static void seed_share(const struct replica *replica, const struct lock *lock, struct prng *out)
+{
+    const struct call_name *name = &lock->record.name;
+    prng_init(out, hash_mix(hash_mix(name->origin.node, name->origin.incarnation),
+                            hash_mix(replica->shards->state.number, name->number)));
+}
+
+/* Expired values would make room in the dry run, but may be gone before the real run. */
+static void remove_due(struct replica *replica, struct slice commands)
+{
+    const struct audience *audience = &replica->audience;
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    (void)audience->begin_changes(audience->context);
+    keyspace_set_cause(replica->keyspace, CHANGE_BY_NOBODY);
+    while (bytes_left(&reader) > 0 && batch_get_command(&reader, &arguments) == RESULT_OK) {
+        const struct command *command = exec_values_find_command(replica->keyspace, &arguments);
+        if (command == NULL) {
+            continue;
+        }
+        struct command_slots walk;
+        command_slots_begin(&walk, command, arguments.slices, arguments.count);
+        for (struct slice key; command_slots_next(&walk, &key);) {
+            for (uint32_t database = 0; database < LIMIT_DATABASES; database++) {
+                keyspace_remove_due_at(replica->keyspace, database, key);
+            }
+        }
+    }
+    audience->end_changes(audience->context);
+    command_arguments_deinit(&arguments);
 }
 
 /* ---- Deciding ---- */
 
-struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry,
-                                uint64_t added_bytes)
+struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry)
 {
     if (!needs_limits(replica, &entry->call)) {
         return entry->bytes;
@@ -106,8 +142,6 @@ struct slice lock_limits_attach(struct replica *replica, const struct call_entry
     struct buf *out = call_scratch(replica);
     struct call call = entry->call;
     bytes_set_u64(limits + FIELD_CONDITIONS * sizeof(uint64_t), entry->conditions);
-    bytes_set_u64(limits + FIELD_RESERVED_BYTES * sizeof(uint64_t),
-                  added_bytes > UNRESERVED_BYTES ? added_bytes : 0);
     call.receipt = slice_of(limits, sizeof(limits));
     call_encode(&call, out);
     return buf_slice(out);
@@ -129,38 +163,50 @@ bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t by
     return true;
 }
 
-/* The trial counts as the running LOCK, so that the origin keeps waiting if it takes long. */
-static void measure_share(struct replica *replica, struct lock *lock)
+/* The dry run counts as the running LOCK, so that the origin keeps waiting if it takes long. */
+static const char *measure_share(struct replica *replica, struct lock *lock)
 {
+    const bool is_checked = lock_limits_checked_commands(replica, &lock->call).size > 0;
+    const struct slice unwrapped = exec_unwrap(lock->call.effects);
+    const struct slice commands = unwrapped.size > 0 ? unwrapped : lock->call.effects;
+    if (!is_checked &&
+        (metering_entry_room(replica) == UINT64_MAX || !may_amplify(replica, commands))) {
+        return NULL;
+    }
+    struct prng prng;
+    seed_share(replica, lock, &prng);
     replica->calls->running =
         (struct running_call){.name = lock->record.name, .since_ms = replica->now_ms};
     locks_enter(replica, lock);
-    const uint64_t bytes = find_growth(replica, lock->call.effects);
+    if (is_checked && keyspace_next_expiry(replica->keyspace) <= lock->granted_ms) {
+        remove_due(replica, commands);
+    }
+    set_field(lock, FIELD_ROOM_BYTES, metering_entry_room(replica));
+    const struct dry_run_result dry =
+        exec_dry_run(replica, commands, &prng, is_checked ? NULL : writes_own_keys);
+    const uint64_t bytes = dry.added_bytes;
     (void)lock_limits_reserve(replica, lock, bytes);
     locks_leave(replica);
     replica->calls->running.name.number = 0;
+    return is_checked ? dry.error : NULL;
 }
 
-void lock_limits_decide(struct replica *replica, struct lock *lock)
+const char *lock_limits_decide(struct replica *replica, struct lock *lock)
 {
     if (!has_limits(lock)) {
-        return;
+        return NULL;
     }
     const struct budgets *budgets = keyspace_budgets(replica->keyspace);
-    const uint64_t unreserved = metering_entry_room(replica);
-    const uint64_t own = lock_limits_reserved_bytes(lock);
-    /* A command may ask for more room than it uses in the end. */
-    const uint64_t room = unreserved == UINT64_MAX ? unreserved : own + max_u64(unreserved, own);
     set_field(lock, FIELD_IS_OVERRUN, metering_is_overrun(replica));
-    set_field(lock, FIELD_ROOM_BYTES, room);
+    set_field(lock, FIELD_ROOM_BYTES, metering_entry_room(replica));
     set_field(lock, FIELD_STRING_BYTES_MAX, replica->metering->string_bytes_max);
     set_field(lock, FIELD_VALUES_RULE, replica->metering->values_rule);
     set_field(lock, FIELD_STEPS_MAX, budgets->steps_max);
     set_field(lock, FIELD_GROWTH_BYTES_MAX, budgets->growth_bytes_max);
     set_field(lock, FIELD_HAS_MAXDATA, budgets->data_bytes_max != 0);
-    if (room != UINT64_MAX && lock->call.effects.size > 0 && !replica->quarantine->is_skipping) {
-        measure_share(replica, lock);
-    }
+    return lock->call.effects.size == 0 || replica->quarantine->is_skipping
+               ? NULL
+               : measure_share(replica, lock);
 }
 
 /* ---- Running ---- */
@@ -186,14 +232,12 @@ bool lock_limits_enter(struct replica *replica, const struct lock *lock, struct 
         return false;
     }
     struct metering *metering = replica->metering;
-    const struct call_name *name = &lock->record.name;
     *out = (struct limited_share){.data_bytes_begin = keyspace_data_bytes(replica->keyspace),
                                   .entry_data_bytes_max = metering->data_bytes_max,
                                   .entry_string_bytes_max = metering->string_bytes_max,
                                   .entry_values_rule = metering->values_rule,
                                   .entry_share = *replica->share};
-    prng_init(&out->prng, hash_mix(hash_mix(name->origin.node, name->origin.incarnation),
-                                   hash_mix(replica->shards->state.number, name->number)));
+    seed_share(replica, lock, &out->prng);
     fair_share_begin_section(replica);
     metering->reserved_bytes = 0; /* The grant has deducted them. locks_leave sets them again. */
     metering->data_bytes_max = metering->string_bytes_max = 0;
@@ -217,8 +261,7 @@ static void deduct_from_later(struct replica *replica, const struct lock *lock, 
         if (other != lock && lock_is_shared(other) && other->call.shard == lock->call.shard &&
             has_limits(other) && get_field(other, FIELD_ROOM_BYTES) != UINT64_MAX) {
             set_field(other, FIELD_ROOM_BYTES,
-                      max_u64(minus_u64(get_field(other, FIELD_ROOM_BYTES), bytes),
-                              2 * lock_limits_reserved_bytes(other)));
+                      minus_u64(get_field(other, FIELD_ROOM_BYTES), bytes));
             locks_store(replica, other);
         }
     }
@@ -227,8 +270,8 @@ static void deduct_from_later(struct replica *replica, const struct lock *lock, 
 void lock_limits_leave(struct replica *replica, const struct lock *lock,
                        const struct limited_share *share)
 {
-    const uint64_t growth = minus_u64(keyspace_data_bytes(replica->keyspace),
-                                      share->data_bytes_begin + lock_limits_reserved_bytes(lock));
+    const uint64_t growth =
+        minus_u64(keyspace_data_bytes(replica->keyspace), share->data_bytes_begin);
     replica->metering->data_bytes_max = share->entry_data_bytes_max;
     replica->metering->string_bytes_max = share->entry_string_bytes_max;
     replica->metering->values_rule = share->entry_values_rule;

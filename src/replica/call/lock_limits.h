@@ -8,12 +8,14 @@
  *
  * Many locks must not each use all free memory. The shared locks of one home run in a fixed order,
  * so a share's growth is deducted from the later ones. Exclusive locks run in any order, so they
- * reserve the memory that a trial of their writes has added: at the grant, or in a script's rounds.
+ * reserve the memory that their writes add in a dry run at the grant, or in a script's rounds.
  * No other write or lock gets reserved memory. Shared locks reserve nothing, because pipelines
  * would run twice. So each home can exceed the limit by at most the memory that was free.
  *
- * With maxdata, a transaction must not fail in part. Any lock therefore reserves what the dry run
- * at its admission has added (call_gate_admits_values), and only further growth is deducted.
+ * With maxdata, a transaction must not fail in part. If it may amplify, it takes exclusive locks,
+ * and each participant checks its share at the grant. That dry run has the same values, limits and
+ * random numbers as the real run, and no key expires between them (call_time.h). If it
+ * fails, the lock is refused. The home makes its dry run in the commit (call_gate_admits_values).
  *
  * The limits are stored in the field receipt of the CALL_LOCK, which lower levels ignore: a u64 for
  * each member of enum field in lock_limits.c.
@@ -26,10 +28,9 @@
 #include "replica/write/fair_share.h"
 #include "wire/shard/call_entry.h"
 
-/* The encoded CALL_LOCK to store for an entry, which reserves added_bytes. It borrows from the
+/* The encoded CALL_LOCK to store for an entry. It borrows from the
  * entry or from call_scratch. */
-struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry,
-                                uint64_t added_bytes);
+struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry);
 
 uint64_t lock_limits_reserved_bytes(const struct lock *lock);
 
@@ -37,8 +38,12 @@ uint64_t lock_limits_reserved_bytes(const struct lock *lock);
  * locks_enter. If it returns true, the reservation has changed, and the caller stores the lock. */
 bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t bytes);
 
-/* Sets the limits of a lock that was just granted. This may pause. The caller stores the lock. */
-void lock_limits_decide(struct replica *replica, struct lock *lock);
+/* The commands that have to pass a dry run at the grant of this CALL_LOCK, or an empty slice. */
+struct slice lock_limits_checked_commands(const struct replica *replica, const struct call *lock);
+
+/* Sets the limits of a lock that was just granted. This may pause. Returns NULL if the caller is to
+ * store the lock, or else the error with which to refuse it. */
+MUST_CHECK const char *lock_limits_decide(struct replica *replica, struct lock *lock);
 
 struct limited_share {
     uint32_t conditions; /* replace those of the FINISH entry */

@@ -298,6 +298,27 @@ void locks_store(struct replica *replica, const struct lock *lock)
     call_row_store(replica->keyspace, CALL_ROW_LOCK, &lock->record.name, buf_slice(row));
 }
 
+/* Stores a granted lock with its limits. False: it was refused and freed instead. */
+static bool store_or_refuse(struct replica *replica, struct lock *lock)
+{
+    const char *error = lock_limits_decide(replica, lock);
+    if (error == NULL) {
+        locks_store(replica, lock);
+        return true;
+    }
+    const struct call_name *name = &lock->record.name;
+    struct buf reply = {0};
+    reply_error(&(struct reply){.out = &reply}, error);
+    const struct call_answer answer = {
+        .outcome = CALL_REFUSED, .number = name->number, .replies = buf_slice(&reply)};
+    call_answers_keep(replica, name, CALL_RUN, &answer, false);
+    buf_deinit(&reply);
+    call_row_delete(replica->keyspace, CALL_ROW_LOCK, name);
+    free_lock(&replica->calls->locks, lock);
+    return false;
+}
+
+/* If this returns true, the lock has been stored or freed. */
 static bool grant_if_free(struct replica *replica, struct lock *lock)
 {
     struct locks *locks = &replica->calls->locks;
@@ -311,8 +332,19 @@ static bool grant_if_free(struct replica *replica, struct lock *lock)
     lock->held_since_ms = replica->now_ms;
     locks->granted_count++;
     replica->metering->reserved_bytes = locks->reserved_bytes;
-    lock_limits_decide(replica, lock);
+    (void)store_or_refuse(replica, lock);
     return true;
+}
+
+static void grant_waiting(struct replica *replica)
+{
+    struct locks *locks = &replica->calls->locks;
+    for (struct lock *lock = next_lock(locks, NULL), *next;
+         lock != NULL && locks->granted_count < locks->table.count; lock = next) {
+        next = next_lock(locks, lock);
+        (void)grant_if_free(replica, lock);
+    }
+    put_in_force(replica);
 }
 
 static void note_slots(struct replica *replica, const struct call *call)
@@ -337,8 +369,9 @@ void locks_add(struct replica *replica, const struct call_name *name, struct sli
     }
     link_lock(locks, lock);
     note_slots(replica, &lock->call);
-    (void)grant_if_free(replica, lock);
-    locks_store(replica, lock);
+    if (!grant_if_free(replica, lock)) {
+        locks_store(replica, lock);
+    }
     put_in_force(replica);
 }
 
@@ -426,7 +459,11 @@ void locks_renew(struct replica *replica, struct lock *lock, const struct call_n
     call_table_add(table, &lock->record);
     list_remove(&lock->record.link);
     list_push_back(next, &lock->record.link); /* it keeps its place */
-    locks_store(replica, lock);
+    if (lock_limits_checked_commands(replica, &lock->call).size == 0) {
+        locks_store(replica, lock);
+    } else if (!store_or_refuse(replica, lock)) {
+        grant_waiting(replica);
+    }
 }
 
 void locks_release(struct replica *replica, struct lock *lock)
@@ -441,13 +478,7 @@ void locks_release(struct replica *replica, struct lock *lock)
     }
     call_row_delete(replica->keyspace, CALL_ROW_LOCK, &lock->record.name);
     free_lock(locks, lock);
-    for (struct lock *next = next_lock(locks, NULL);
-         next != NULL && locks->granted_count < locks->table.count; next = next_lock(locks, next)) {
-        if (grant_if_free(replica, next)) {
-            locks_store(replica, next);
-        }
-    }
-    put_in_force(replica);
+    grant_waiting(replica);
 }
 
 /* ---- Time ---- */

@@ -4,6 +4,8 @@
  */
 #include <stdio.h>
 
+#include "client/forward/forward.h"
+#include "client/session_internal.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
@@ -281,7 +283,7 @@ UNIT_TEST(forward_committed, scripts_across_shards_do_not_each_get_all_free_memo
     }
 }
 
-UNIT_TEST(forward_committed, nobody_sees_the_trial_that_measures_a_share)
+UNIT_TEST(forward_committed, nobody_sees_the_dry_run_that_measures_a_share)
 {
     open_clients();
     shard_lab_expect(0, SET_MAXMEMORY, "+OK");
@@ -292,5 +294,98 @@ UNIT_TEST(forward_committed, nobody_sees_the_trial_that_measures_a_share)
     forward_lab_expect(&clients[1], "MULTI;INCR b;APPEND c y;SETBIT c 0 0;GET c;EXEC",
                        "+OK +QUEUED +QUEUED +QUEUED +QUEUED *4 :2 :2 :0 $2 xy");
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[2], 0), "");
+    close_clients();
+}
+
+/* ---- With maxdata, a transaction runs whole or not at all ---- */
+
+/* One copy of the large value fits into command-max-growth, and two do not. */
+#define GROW "SETRANGE c 1500000 x"
+#define COPIES "COPY c {c}1;COPY c {c}2;EXEC"
+#define REFUSAL "-EXECABORT Transaction discarded because of: OOM"
+
+static void open_with_maxdata(void)
+{
+    open_clients();
+    shard_lab_expect(0, "QUORUM SET maxdata 1000000000", "+OK");
+    shard_lab_expect(0, "QUORUM SET command-max-growth 2000000", "+OK");
+    shard_lab_run(200);
+}
+
+static void expect_refusal_and_close(void)
+{
+    heal_and_expect("EXISTS {b}1 {c}1 {c}2", ":0");
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(app, 0), REFUSAL));
+    close_clients();
+}
+
+UNIT_TEST(forward_committed, a_transaction_is_refused_whole_if_its_source_grows_while_it_waits)
+{
+    static const char *const writes[] = {"MULTI;INCR {b}1;" COPIES, "MULTI;" COPIES,
+                                         "WATCH {b}1;MULTI;INCR {b}1;" COPIES};
+    for (uint32_t i = 0; i < sizeof(writes) / sizeof(*writes); i++) {
+        open_with_maxdata();
+        shard_lab_lose_calls(1u << CALL_FINISH);
+        start(&clients[1], "INCR b;" GROW);
+        CU_ASSERT_EQUAL(forward_lab_figures().decisions, 1);
+        start(app, writes[i]);
+        expect_refusal_and_close();
+    }
+}
+
+UNIT_TEST(forward_committed, a_transaction_is_refused_whole_if_its_pipeline_grows_its_source)
+{
+    for (uint32_t spans = 0; spans <= 1; spans++) {
+        open_with_maxdata();
+        start(app, spans ? GROW ";MULTI;INCR {b}1;" COPIES : "INCR b;" GROW ";MULTI;" COPIES);
+        expect_refusal_and_close();
+    }
+}
+
+UNIT_TEST(forward_committed, a_transaction_is_refused_whole_if_it_queues_together_with_scripts)
+{
+    for (uint32_t sorts = 0; sorts <= 1; sorts++) {
+        open_with_maxdata();
+        forward_lab_expect(app, "SETRANGE b 1500000 x", ":1500001");
+        (void)forward_lab_say(&clients[1], sorts ? "SORT {b}x STORE {b}y" : "EVAL return 1 {b}x");
+        (void)forward_lab_say(app, "MULTI;INCR {c}1;COPY b {b}1;COPY b {b}2;EXEC");
+        for (uint32_t i = 0; i < 2; i++) { /* as after a conflict with a shared lock */
+            struct forward_tries *tries = &clients[i].session->forwarding->tries;
+            tries->must_queue = tries->must_share = true;
+        }
+        expect_refusal_and_close();
+    }
+}
+
+/* COPY adds nothing while its target exists. */
+UNIT_TEST(forward_committed, a_transaction_stays_whole_if_a_key_expires_after_its_lock)
+{
+    for (uint32_t is_renewed = 0; is_renewed <= 1; is_renewed++) {
+        open_with_maxdata();
+        forward_lab_expect(app, GROW ";SET {c}2 x PX 200", ":1500001 +OK");
+        shard_lab_lose_calls(1u << CALL_RUN);
+        if (is_renewed) { /* The lock in shard 2 is granted after the expiry. */
+            start(&clients[1], "WATCH b;MULTI;INCR b;INCR a;EXEC");
+        }
+        start(app, "MULTI;INCR {b}1;INCR a;" COPIES);
+        shard_lab_run(300);
+        heal_and_expect("EXISTS {b}1 {c}1 {c}2", is_renewed ? ":0" : ":2");
+        CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(app, 0), is_renewed ? REFUSAL : ":0\r\n"));
+        close_clients();
+    }
+}
+
+/* The stored sets are too large unless SPOP takes the large member. */
+UNIT_TEST(forward_committed, a_dry_run_draws_the_random_numbers_of_its_share)
+{
+    open_with_maxdata();
+    for (uint32_t i = 0; i < 24; i++) {
+        shard_lab_expect(0, "FLUSHALL", "+OK");
+        shard_lab_expect(0, "EVAL return(redis.call('SADD','c','x',('y'):rep(800000))) 1 c", ":2");
+        (void)forward_lab_ask(app, i % 2 == 0 ? "MULTI;INCR b;SPOP c" : "MULTI;SPOP c;INCR b");
+        (void)forward_lab_ask(app, "COPY c {c}3;" COPIES);
+        const char *count = forward_lab_ask(app, "EXISTS b {c}1 {c}2 {c}3");
+        CU_ASSERT(strcmp(count, ":0\r\n") == 0 || strcmp(count, ":4\r\n") == 0);
+    }
     close_clients();
 }
