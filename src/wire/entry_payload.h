@@ -12,7 +12,7 @@
  *       16    8  seed for random commands, set by the leader. If its high 30 bits are a hash of the
  *                stamp and the other bits, its low 10 bits are lead_ms. Version 0.4.0 accepts no
  *                other change to the header, and its archiver reads the entries of every level.
- *                For the same reason, bits 10 to 14 are values_rule (replica/apply/metering.h)
+ *                For the same reason, values_rule uses bits 10 to 22 (replica/apply/metering.c)
  *       24       batches_count batches
  * Batch:
  *        0    8  origin: the node whose clients sent the commands

@@ -165,7 +165,7 @@ def test_concurrent_transactions_do_not_count_on_the_same_memory(large):
 
 
 @pytest.mark.long
-def test_removed_cold_values_make_little_room_for_new_ones(large):
+def test_removed_cold_values_make_room_only_within_the_memory_of_the_node(large):
     cluster, (source, *_) = large
     keys = [f"{source}.{i}" for i in range(250)]
     with cluster.client() as client:
@@ -177,4 +177,6 @@ def test_removed_cold_values_make_little_room_for_new_ones(large):
             reply = transact(client, commands)
             assert isinstance(reply, Error) and "OOM" in reply
             assert client.ask("GETRANGE", keys[0], -1, -1) == b"x"
+        eventually("the values are saved", lambda: cluster.shards[-1][0].ask("SAVE"))
+        assert transact(client, [("COPY", source, key, "REPLACE") for key in keys[:100]]) == [1] * 100
         assert transact(client, [("DEL", *keys), ("COPY", source, keys[0])]) == [250, 1]

@@ -320,6 +320,11 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     expiry_pace_begin_entry(replica, header.keeps_due);
     replica->audience.end_changes(replica->audience.context);
     struct prng prng;
+    if (keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS &&
+        entry_header_values_rule(&header) > VALUES_KEPT) {
+        /* Such a seed may have so few random bits that it repeats within a millisecond. */
+        header.seed ^= replica->applied_index << 32;
+    }
     prng_init(&prng, header.seed);
     switch (header.kind) {
     case ENTRY_BATCHES:

@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "base/min_max.h"
 #include "command/meter.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
@@ -83,11 +84,55 @@ static uint64_t find_values_rule(const struct replica *replica)
                : min_u64((uint64_t)(63 - __builtin_clzll(share)), ENTRY_VALUES_RULE_MAX);
 }
 
+/* A values_rule above VALUES_KEPT has 8 further bits, which follow it in the entry's seed. They
+ * give the smallest node's spare memory beyond the entry's room, in megabytes, as a floating-point
+ * number with 4 bits of mantissa. Values that replace cold ones may use it until the next snapshot.
+ */
+enum { RULE_BITS = 5, SPARE_SEED_SHIFT = 15, SPARE_MAX = 255, SPARE_STEPS = 16 };
+
+static uint64_t decode_spare(uint64_t code)
+{
+    const uint64_t megabytes =
+        ((SPARE_STEPS + code % SPARE_STEPS) << (code / SPARE_STEPS)) - SPARE_STEPS;
+    return megabytes * 1024 * 1024;
+}
+
+/* Part of the replicated behaviour. */
+static uint64_t values_bytes_max(uint64_t string_bytes_max)
+{
+    return string_bytes_max == 0 ? LIMIT_BULK_BYTES : string_bytes_max;
+}
+
+static void set_spare(const struct replica *replica, struct entry_header *header, uint64_t room)
+{
+    const struct memory_guard *guard = memory_guard_of(replica);
+    const uint64_t used = cold_limit_pinned_bytes(replica) +
+                          keyspace_cold_figures(replica->keyspace).unsaved_bytes +
+                          values_bytes_max(header->string_bytes_max);
+    const uint64_t bytes =
+        guard->is_known ? minus_u64(guard->capacity_bytes + guard->borrowed_bytes, used + room)
+                        : UINT64_MAX;
+    uint64_t code = 0;
+    while (code < SPARE_MAX && decode_spare(code + 1) <= bytes) {
+        code++;
+    }
+    header->seed &= ~((uint64_t)SPARE_MAX << SPARE_SEED_SHIFT);
+    header->seed |= code << SPARE_SEED_SHIFT;
+}
+
+static uint64_t read_values_rule(const struct entry_header *header)
+{
+    const uint64_t rule = entry_header_values_rule(header);
+    return rule <= VALUES_KEPT ? rule
+                               : rule | (header->seed >> SPARE_SEED_SHIFT & SPARE_MAX) << RULE_BITS;
+}
+
 void metering_set_limits(const struct replica *replica, struct entry_header *header)
 {
     /* The entry is applied at the level that the entries before it set. */
-    if (keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS ||
-        settings_may_be_pending(replica)) {
+    const bool has_rule = keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS ||
+                          settings_may_be_pending(replica);
+    if (has_rule) {
         entry_header_set_values_rule(header, find_values_rule(replica));
     }
     if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
@@ -105,6 +150,9 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
     header->data_bytes_max =
         metering_data_bytes_max(replica, room, memory_guard_is_overrun(replica));
     header->string_bytes_max = find_string_bytes_max(replica);
+    if (has_rule && entry_header_values_rule(header) > VALUES_KEPT) {
+        set_spare(replica, header, room);
+    }
 }
 
 void metering_take_limits(struct replica *replica, const struct entry_header *header)
@@ -113,13 +161,7 @@ void metering_take_limits(struct replica *replica, const struct entry_header *he
     replica->metering->string_bytes_max = header->string_bytes_max;
     replica->metering->values_rule = keyspace_level(replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS
                                          ? ENTRY_VALUES_RULE_MAX
-                                         : entry_header_values_rule(header);
-}
-
-/* Part of the replicated behaviour. */
-static uint64_t values_bytes_max(uint64_t string_bytes_max)
-{
-    return string_bytes_max == 0 ? LIMIT_BULK_BYTES : string_bytes_max;
+                                         : read_values_rule(header);
 }
 
 void metering_limit_values(const struct replica *replica, struct meter *meter)
@@ -134,8 +176,9 @@ uint64_t metering_values_share(const struct replica *replica)
 {
     const struct metering *metering = replica->metering;
     return min_u64(values_bytes_max(metering->string_bytes_max) / 2,
-                   metering->values_rule > VALUES_KEPT ? UINT64_C(1) << metering->values_rule
-                                                       : UINT64_MAX);
+                   metering->values_rule > VALUES_KEPT
+                       ? UINT64_C(1) << (metering->values_rule & ENTRY_VALUES_RULE_MAX)
+                       : UINT64_MAX);
 }
 
 uint64_t metering_entry_room(const struct replica *replica)
@@ -159,6 +202,7 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = replica->metering->string_bytes_max;
     metering_limit_values(replica, meter);
+    meter->released_bytes_begin += decode_spare(replica->metering->values_rule >> RULE_BITS);
     meter->is_overrun = metering_is_overrun(replica);
     return meter;
 }
