@@ -10,6 +10,7 @@
 #include "command/search/ft_define.h"
 #include "replica/apply/watches.h"
 #include "replica/call/calls.h"
+#include "replica/call/lock_limits.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
@@ -18,6 +19,7 @@ struct search {
     bool wants_one_slot; /* routing.c has to refuse a command with keys in several */
     bool has_any;
     bool has_shared;
+    bool awaits_memory;
     bool needs_confinement; /* it could not be forwarded below LEVEL_CONFINED_CALLS */
     bool must_wait;         /* a call could not do what the command does in this shard */
     bool has_keys;
@@ -60,6 +62,7 @@ static void note_command(struct search *search, const struct command *command,
         search->has_any |= calls_is_locked(search->replica, slice_of(NULL, 0));
         note_any_key(search);
     }
+    search->awaits_memory |= lock_limits_delay_command(search->replica, command);
     search->must_wait |= ft_drop_deletes(command, arguments, arguments_count);
     search->needs_confinement |= (command->flags & COMMAND_FLAG_BLOCKING) != 0 ||
                                  (slot == HASH_SLOTS && command->across != ACROSS_ANY_SHARD &&
@@ -134,7 +137,8 @@ struct met_locks met_locks_find(const struct session *session, const struct comm
     const bool may_queue = search.has_keys && !search.must_wait &&
                            calls_are_needed(search.replica) &&
                            (!needs_level || met_locks_confine(session));
-    const bool queues = may_queue && (search.has_shared || is_contended(session, command, &search));
+    const bool queues = may_queue && (search.has_shared || search.awaits_memory ||
+                                      is_contended(session, command, &search));
     /* A call needs the watches, so EXEC first waits for a WATCH that is pipelined before it. */
     const bool awaits_watch = queues && transaction->is_open && transaction->queued_watches > 0;
     return (struct met_locks){.has_any = search.has_any || awaits_watch,

@@ -173,6 +173,9 @@ static struct dry_run_result dry_run(struct replica *replica, const struct appli
            batch_get_command(&reader, &arguments) == RESULT_OK) {
         error = dry_run_part(&dry, whole, &arguments);
     }
+    if (error == NULL && selects != NULL && dry.writes.has_refused) {
+        error = command_values_error(METER_NO_MEMORY); /* the measurement is incomplete */
+    }
     const uint64_t added_bytes = minus_u64(keyspace_data_bytes(replica->keyspace), data_bytes);
     command_undo_revert_with_pauses(&undo, &dry.writes);
     if (trace != NULL) {

@@ -8,6 +8,7 @@
 #include "replica/apply/exec_values.h"
 #include "replica/apply/metering.h"
 #include "replica/call/decisions.h"
+#include "replica/call/lock_limits.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/shard/definitions.h"
 
@@ -76,7 +77,8 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
          definitions_are_awaited(replica))) {
         return refuse(answer, CALL_LATER);
     }
-    return !meets_lock(replica, call, answer) || refuse(answer, CALL_LOCKED);
+    return !(meets_lock(replica, call, answer) || lock_limits_delay_call(replica, call)) ||
+           refuse(answer, CALL_LOCKED);
 }
 
 /* Tells the origin to send the pipeline again in parts. */

@@ -37,6 +37,9 @@ enum {
     UNDEDUCTED_BYTES = 128 * 1024,
     /* Any transaction may add this much, whatever its room. */
     UNRESERVED_BYTES = 16 * 1024,
+    /* Writes wait this long for reservations that exceed this part of the remaining room. */
+    DELAY_MS = 1000,
+    DELAY_DIVISOR = 16,
 };
 
 static bool has_limits(const struct lock *lock)
@@ -74,7 +77,8 @@ static bool writes_own_keys(const struct command_context *context)
            !command_slots_find_unserved(context, &(uint32_t){0});
 }
 
-static bool may_amplify(const struct replica *replica, struct slice commands)
+static bool has_command(const struct replica *replica, struct slice commands,
+                        bool (*matches)(const struct command *command), bool is_nested)
 {
     struct command_arguments arguments = {0};
     struct bytes_reader reader = bytes_reader_of(commands);
@@ -82,7 +86,9 @@ static bool may_amplify(const struct replica *replica, struct slice commands)
     while (!is_found && bytes_left(&reader) > 0 &&
            batch_get_command(&reader, &arguments) == RESULT_OK) {
         const struct command *command = exec_values_find_command(replica->keyspace, &arguments);
-        is_found = command != NULL && command_may_amplify(command);
+        is_found = !is_nested && exec_is_entry(&arguments)
+                       ? has_command(replica, arguments.slices[2], matches, true)
+                       : command != NULL && matches(command);
     }
     command_arguments_deinit(&arguments);
     return is_found;
@@ -96,7 +102,7 @@ struct slice lock_limits_checked_commands(const struct replica *replica, const s
         return none;
     }
     const struct slice commands = exec_unwrap(lock->effects);
-    return may_amplify(replica, commands) ? commands : none;
+    return has_command(replica, commands, command_may_amplify, true) ? commands : none;
 }
 
 static void seed_share(const struct replica *replica, const struct lock *lock, struct prng *out)
@@ -129,6 +135,46 @@ static void remove_due(struct replica *replica, struct slice commands)
     }
     audience->end_changes(audience->context);
     command_arguments_deinit(&arguments);
+}
+
+/* ---- Waiting for reserved memory ---- */
+
+static bool has_large_reservations(const struct replica *replica)
+{
+    const struct locks *locks = &replica->calls->locks;
+    if (locks->reserved_bytes == 0) {
+        return false;
+    }
+    uint64_t bytes = 0;
+    for (const struct call_record *record = NULL;
+         (record = call_table_next(&locks->table, record)) != NULL;) {
+        const struct lock *lock = (const struct lock *)record;
+        if (lock->granted_ms + DELAY_MS > keyspace_clock(replica->keyspace)) {
+            bytes += lock_limits_reserved_bytes(lock);
+        }
+    }
+    return bytes > metering_entry_room(replica) / DELAY_DIVISOR;
+}
+
+static bool may_need_room(const struct command *command)
+{
+    return command->class == COMMAND_CLASS_WRITE &&
+           (command_may_amplify(command) || command_runs_script(command));
+}
+
+bool lock_limits_delay_command(const struct replica *replica, const struct command *command)
+{
+    return may_need_room(command) && has_large_reservations(replica);
+}
+
+bool lock_limits_delay_call(const struct replica *replica, const struct call *call)
+{
+    return call->kind != CALL_READ && (call->flags & CALL_ONLY_READS) == 0 &&
+           has_large_reservations(replica) &&
+           ((call->flags & CALL_LENDS_KEYS) != 0 ||
+            has_command(replica, call->commands, may_need_room, false) ||
+            (call->kind == CALL_LOCK && !needs_limits(replica, call) &&
+             has_command(replica, call->effects, may_need_room, false)));
 }
 
 /* ---- Deciding ---- */
@@ -169,8 +215,8 @@ static const char *measure_share(struct replica *replica, struct lock *lock)
     const bool is_checked = lock_limits_checked_commands(replica, &lock->call).size > 0;
     const struct slice unwrapped = exec_unwrap(lock->call.effects);
     const struct slice commands = unwrapped.size > 0 ? unwrapped : lock->call.effects;
-    if (!is_checked &&
-        (metering_entry_room(replica) == UINT64_MAX || !may_amplify(replica, commands))) {
+    if (!is_checked && (metering_entry_room(replica) == UINT64_MAX ||
+                        !has_command(replica, commands, command_may_amplify, true))) {
         return NULL;
     }
     struct prng prng;
@@ -184,11 +230,12 @@ static const char *measure_share(struct replica *replica, struct lock *lock)
     set_field(lock, FIELD_ROOM_BYTES, metering_entry_room(replica));
     const struct dry_run_result dry =
         exec_dry_run(replica, commands, &prng, is_checked ? NULL : writes_own_keys);
+    const bool must_wait = dry.error != NULL && has_large_reservations(replica);
     const uint64_t bytes = dry.added_bytes;
     (void)lock_limits_reserve(replica, lock, bytes);
     locks_leave(replica);
     replica->calls->running.name.number = 0;
-    return is_checked ? dry.error : NULL;
+    return must_wait ? "" : is_checked ? dry.error : NULL;
 }
 
 const char *lock_limits_decide(struct replica *replica, struct lock *lock)

@@ -28,6 +28,8 @@
 #include "replica/write/fair_share.h"
 #include "wire/shard/call_entry.h"
 
+struct command;
+
 /* The encoded CALL_LOCK to store for an entry. It borrows from the
  * entry or from call_scratch. */
 struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry);
@@ -42,8 +44,17 @@ bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t by
 struct slice lock_limits_checked_commands(const struct replica *replica, const struct call *lock);
 
 /* Sets the limits of a lock that was just granted. This may pause. Returns NULL if the caller is to
- * store the lock, or else the error with which to refuse it. */
+ * store the lock, or else the error with which to refuse it. An empty error makes the origin try
+ * again. */
 MUST_CHECK const char *lock_limits_decide(struct replica *replica, struct lock *lock);
+
+/* Whether a command should wait, because it may need memory that young locks have reserved. Their
+ * transactions may still abort. Small reservations, and those of stuck transactions, delay nothing.
+ */
+bool lock_limits_delay_command(const struct replica *replica, const struct command *command);
+/* Whether that holds for any command of a RUN or LOCK. A share that is measured at its grant waits
+ * only if it does not fit. */
+bool lock_limits_delay_call(const struct replica *replica, const struct call *call);
 
 struct limited_share {
     uint32_t conditions; /* replace those of the FINISH entry */

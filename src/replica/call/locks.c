@@ -308,9 +308,12 @@ static bool store_or_refuse(struct replica *replica, struct lock *lock)
     }
     const struct call_name *name = &lock->record.name;
     struct buf reply = {0};
-    reply_error(&(struct reply){.out = &reply}, error);
-    const struct call_answer answer = {
-        .outcome = CALL_REFUSED, .number = name->number, .replies = buf_slice(&reply)};
+    if (error[0] != '\0') {
+        reply_error(&(struct reply){.out = &reply}, error);
+    }
+    const struct call_answer answer = {.outcome = error[0] == '\0' ? CALL_LOCKED : CALL_REFUSED,
+                                       .number = name->number,
+                                       .replies = buf_slice(&reply)};
     call_answers_keep(replica, name, CALL_RUN, &answer, false);
     buf_deinit(&reply);
     call_row_delete(replica->keyspace, CALL_ROW_LOCK, name);

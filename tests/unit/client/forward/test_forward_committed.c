@@ -389,3 +389,26 @@ UNIT_TEST(forward_committed, a_dry_run_draws_the_random_numbers_of_its_share)
     }
     close_clients();
 }
+
+UNIT_TEST(forward_committed, a_write_gets_the_reserved_memory_of_a_transaction_that_aborts)
+{
+    static const char *const writes[] = {"SETRANGE c 40000000 x",
+                                         "EVAL redis.call('SETRANGE','c',40000000,'x') 1 c",
+                                         "EVAL redis.call('SETRANGE','c',40000000,'x') 2 a c",
+                                         "MULTI;INCR a;SETRANGE c 40000000 x;EXEC",
+                                         "WATCH a;MULTI;INCR a;SETRANGE c 40000000 x;EXEC"};
+    for (uint32_t i = 0; i < sizeof(writes) / sizeof(*writes); i++) {
+        open_clients();
+        shard_lab_expect(0, SET_MAXMEMORY, "+OK");
+        forward_lab_expect(app, "WATCH b;INCR b", "+OK :1");
+        forward_lab_lose_calls(2, 1u << CALL_UNLOCK);
+        start_exclusive(0, "SETRANGE", "40000000 x");
+        shard_lab_run(20);
+        CU_ASSERT_EQUAL(forward_lab_figures().locks, 1);
+        start(shard_lab_client(i % 2), writes[i]);
+        forward_lab_heal();
+        shard_lab_run(3000);
+        forward_lab_expect(&clients[1], "STRLEN {c}0;STRLEN c", ":0 :40000001");
+        close_clients();
+    }
+}
