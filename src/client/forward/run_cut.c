@@ -101,11 +101,10 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
         survey->item.is_read = false;
         return ITEM_WHOLE;
     }
-    if (survey->needs_lending || survey->item.has_script) {
-        return ITEM_LENT;
-    }
-    /* Under shared locks, the values could grow after the dry run (replica/call/lock_limits.h). */
-    return may_amplify && cold_limit_maxdata(run->replica) != 0 ? ITEM_ALONE : ITEM_SPLIT;
+    /* Under shared locks, the values could grow after a dry run (replica/call/lock_limits.h). Such
+     * a transaction runs on lent values within a pipeline, and in pieces when it is alone. */
+    survey->needs_lending |= may_amplify && cold_limit_maxdata(run->replica) != 0;
+    return survey->needs_lending || survey->item.has_script ? ITEM_LENT : ITEM_SPLIT;
 }
 
 static enum item_kind survey_command(const struct run *run, struct item_survey *survey,

@@ -357,6 +357,17 @@ UNIT_TEST(forward_committed, a_transaction_is_refused_whole_if_it_queues_togethe
     }
 }
 
+/* Each shard has its own command-max-growth. */
+UNIT_TEST(forward_committed, a_pipeline_does_not_lower_the_limits_of_its_transactions)
+{
+    open_with_maxdata();
+    start(app, "INCR a;INCR a;MULTI;SETRANGE b 1500000 x;" GROW ";EXEC;INCR a;INCR a");
+    heal_and_expect("EXISTS b c;GET a", ":2 $1 4");
+    start(app, "INCR a;INCR a;MULTI;INCR {b}1;" COPIES ";INCR a;INCR a");
+    heal_and_expect("GET a", "$1 8");
+    expect_refusal_and_close();
+}
+
 /* COPY adds nothing while its target exists. */
 UNIT_TEST(forward_committed, a_transaction_stays_whole_if_a_key_expires_after_its_lock)
 {
