@@ -169,11 +169,15 @@ bool lock_limits_delay_command(const struct replica *replica, const struct comma
 
 bool lock_limits_delay_call(const struct replica *replica, const struct call *call)
 {
+    /* Repeated dry runs, and those on cold values, would slow down the awaited transaction. */
+    const bool is_measured_first = call->kind == CALL_LOCK && needs_limits(replica, call) &&
+                                   (call->flags & CALL_QUEUES) == 0 &&
+                                   keyspace_budgets(replica->keyspace)->data_bytes_max == 0;
     return call->kind != CALL_READ && (call->flags & CALL_ONLY_READS) == 0 &&
            has_large_reservations(replica) &&
            ((call->flags & CALL_LENDS_KEYS) != 0 ||
             has_command(replica, call->commands, may_need_room, false) ||
-            (call->kind == CALL_LOCK && !needs_limits(replica, call) &&
+            (call->kind == CALL_LOCK && !is_measured_first &&
              has_command(replica, call->effects, may_need_room, false)));
 }
 
@@ -209,15 +213,26 @@ bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t by
     return true;
 }
 
+static void keep_refusal(struct replica *replica, const struct lock *lock,
+                         enum call_outcome outcome, const char *error)
+{
+    struct buf reply = {0};
+    reply_error(&(struct reply){.out = &reply}, error);
+    const struct call_answer answer = {
+        .outcome = outcome, .number = lock->record.name.number, .replies = buf_slice(&reply)};
+    call_answers_keep(replica, &lock->record.name, CALL_RUN, &answer, false);
+    buf_deinit(&reply);
+}
+
 /* The dry run counts as the running LOCK, so that the origin keeps waiting if it takes long. */
-static const char *measure_share(struct replica *replica, struct lock *lock)
+static bool measure_share(struct replica *replica, struct lock *lock)
 {
     const bool is_checked = lock_limits_checked_commands(replica, &lock->call).size > 0;
     const struct slice unwrapped = exec_unwrap(lock->call.effects);
     const struct slice commands = unwrapped.size > 0 ? unwrapped : lock->call.effects;
     if (!is_checked && (metering_entry_room(replica) == UINT64_MAX ||
                         !has_command(replica, commands, command_may_amplify, true))) {
-        return NULL;
+        return true;
     }
     struct prng prng;
     seed_share(replica, lock, &prng);
@@ -235,13 +250,17 @@ static const char *measure_share(struct replica *replica, struct lock *lock)
     (void)lock_limits_reserve(replica, lock, bytes);
     locks_leave(replica);
     replica->calls->running.name.number = 0;
-    return must_wait ? "" : is_checked ? dry.error : NULL;
+    if (dry.error == NULL || (!must_wait && !is_checked)) {
+        return true;
+    }
+    keep_refusal(replica, lock, must_wait ? CALL_LOCKED : CALL_REFUSED, dry.error);
+    return false;
 }
 
-const char *lock_limits_decide(struct replica *replica, struct lock *lock)
+bool lock_limits_decide(struct replica *replica, struct lock *lock)
 {
     if (!has_limits(lock)) {
-        return NULL;
+        return true;
     }
     const struct budgets *budgets = keyspace_budgets(replica->keyspace);
     set_field(lock, FIELD_IS_OVERRUN, metering_is_overrun(replica));
@@ -251,9 +270,8 @@ const char *lock_limits_decide(struct replica *replica, struct lock *lock)
     set_field(lock, FIELD_STEPS_MAX, budgets->steps_max);
     set_field(lock, FIELD_GROWTH_BYTES_MAX, budgets->growth_bytes_max);
     set_field(lock, FIELD_HAS_MAXDATA, budgets->data_bytes_max != 0);
-    return lock->call.effects.size == 0 || replica->quarantine->is_skipping
-               ? NULL
-               : measure_share(replica, lock);
+    return lock->call.effects.size == 0 || replica->quarantine->is_skipping ||
+           measure_share(replica, lock);
 }
 
 /* ---- Running ---- */

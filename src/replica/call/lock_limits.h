@@ -43,17 +43,16 @@ bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t by
 /* The commands that have to pass a dry run at the grant of this CALL_LOCK, or an empty slice. */
 struct slice lock_limits_checked_commands(const struct replica *replica, const struct call *lock);
 
-/* Sets the limits of a lock that was just granted. This may pause. Returns NULL if the caller is to
- * store the lock, or else the error with which to refuse it. An empty error makes the origin try
- * again. */
-MUST_CHECK const char *lock_limits_decide(struct replica *replica, struct lock *lock);
+/* Sets the limits of a lock that was just granted. This may pause. The caller stores the lock.
+ * False: the answer to its LOCK is a refusal, and the caller frees it. */
+MUST_CHECK bool lock_limits_decide(struct replica *replica, struct lock *lock);
 
 /* Whether a command should wait, because it may need memory that young locks have reserved. Their
  * transactions may still abort. Small reservations, and those of stuck transactions, delay nothing.
  */
 bool lock_limits_delay_command(const struct replica *replica, const struct command *command);
-/* Whether that holds for any command of a RUN or LOCK. A share that is measured at its grant waits
- * only if it does not fit. */
+/* Whether that holds for any command of a RUN or LOCK. Some shares are measured first, and
+ * wait only if they do not fit. */
 bool lock_limits_delay_call(const struct replica *replica, const struct call *call);
 
 struct limited_share {

@@ -301,22 +301,11 @@ void locks_store(struct replica *replica, const struct lock *lock)
 /* Stores a granted lock with its limits. False: it was refused and freed instead. */
 static bool store_or_refuse(struct replica *replica, struct lock *lock)
 {
-    const char *error = lock_limits_decide(replica, lock);
-    if (error == NULL) {
+    if (lock_limits_decide(replica, lock)) {
         locks_store(replica, lock);
         return true;
     }
-    const struct call_name *name = &lock->record.name;
-    struct buf reply = {0};
-    if (error[0] != '\0') {
-        reply_error(&(struct reply){.out = &reply}, error);
-    }
-    const struct call_answer answer = {.outcome = error[0] == '\0' ? CALL_LOCKED : CALL_REFUSED,
-                                       .number = name->number,
-                                       .replies = buf_slice(&reply)};
-    call_answers_keep(replica, name, CALL_RUN, &answer, false);
-    buf_deinit(&reply);
-    call_row_delete(replica->keyspace, CALL_ROW_LOCK, name);
+    call_row_delete(replica->keyspace, CALL_ROW_LOCK, &lock->record.name);
     free_lock(&replica->calls->locks, lock);
     return false;
 }
