@@ -103,9 +103,11 @@ def test_a_backup_is_whole_while_a_shard_cannot_write_its_log(build, shards, tmp
 @pytest.mark.one_topology(1, "a backup of several shards reads only leaders")
 def test_a_follower_that_cannot_write_its_log_refuses_snapshots_but_serves_backups(build, tmp_path):
     cluster, path = Cluster(build, 1, 3, OPTIONS), tmp_path / "backup.db"
-    follower = cluster.nodes[2]
-    disk = Disk(follower, 100)
+    disks = {node: Disk(node, 100) for node in cluster.nodes}
     with cluster:
+        # A former leader could not store the next term, and would receive no more entries.
+        follower = next(node for node in cluster.nodes if node is not cluster.leader())
+        disk = disks[follower]
         store(cluster.leader(), KIND, range(100))
         follower.ask("SAVE")
         store(cluster.leader(), KIND, range(100, 200))
