@@ -6,6 +6,7 @@
  * or is refused, and the queue is then cut again. A run becomes calls (replica/call/calls.h).
  *
  *     forward.c          which commands are taken, and the queue
+ *     forward_memory.c   makes large commands take turns while memory is short
  *     forward_turn.c     starts runs, and decides what follows a refusal
  *     deliver.c          puts the replies into the output, and completes the commands
  *     run_state.h        a run, its strategies and its phases
@@ -61,8 +62,11 @@ struct forward_tries {
     bool must_share;   /* it takes shared locks even if it reads, or has one shard */
     bool is_separate;  /* from the runs of other clients */
     bool was_deferred; /* with shared locks: see cut_item.needs_own_commit */
+    bool was_unsent;   /* the last try could not reach unsent_shard, and no other has begun */
     bool has_home;
     bool has_old_slot;
+    uint32_t unsent_shard;
+    uint64_t unsent_ms;
     uint32_t home;         /* of a shared lock that it has met */
     uint32_t old_slot;     /* has a lock that is not about to end */
     bool is_alone;         /* a shard has refused a run, perhaps for another command's sake */

@@ -5,6 +5,13 @@
 #include "client/forward/run_state.h"
 #include "replica/shard/shards.h"
 
+/* ---- forward_memory.c ---- */
+
+/* The size of a large queue, or 0. A queue that may stand still for long does not count. */
+uint64_t forward_large_bytes(const struct forwarding *forwarding);
+/* Large commands take turns, the oldest first, if their copies do not fit into memory together. */
+bool forward_waits_for_memory(const struct session *session);
+
 /* ---- run.c ---- */
 
 struct run *run_create(struct session *session);

@@ -14,10 +14,8 @@
 #include "client/pubsub/notify.h"
 #include "client/scripting/resting.h"
 #include "client/scripting/trace.h"
-#include "command/command_search.h"
 #include "replica/apply/run.h"
 #include "replica/resources/disk_stall.h"
-#include "replica/resources/memory_guard.h"
 
 enum { DELAY_MS_MAX = 32, TURN_RUNS_MAX = 4096 };
 
@@ -175,6 +173,9 @@ static uint64_t follow_refusal(const struct run *run)
     if (is_conflict(run->refusal)) {
         return run_note_conflict(run);
     }
+    tries->was_unsent = run->refusal == CALL_UNSENT && run->refusing_shard < LIMIT_SHARDS;
+    tries->unsent_shard = run->refusing_shard;
+    tries->unsent_ms = now_ms;
     executor->forwarder->figures.redirections += run->refusal == CALL_MOVED;
     return min_u64(tries->count - (run->refusal == CALL_MOVED), DELAY_MS_MAX);
 }
@@ -359,43 +360,6 @@ static bool gives_way(struct session *session)
     return true;
 }
 
-/* The size of a large queue, or 0. A queue that may stand still for long does not count. */
-static uint64_t count_large_bytes(const struct forwarding *forwarding)
-{
-    enum { LARGE_BYTES = 1024 * 1024 };
-    const uint64_t bytes = buf_size(&forwarding->items);
-    if (bytes < LARGE_BYTES || forwarding->is_held) {
-        return 0;
-    }
-    const struct forward_item *item = forward_item_at(forwarding, 0);
-    return item->waiter.may_block || command_is_query(item->command) ? 0 : bytes;
-}
-
-/* Large commands take turns, the oldest first, if their copies do not fit into memory together. */
-static bool waits_for_memory(const struct session *session)
-{
-    /* The queue, the plan, the call, the batch, the assembly, the log entry and the value. */
-    enum { COPIES = 7 };
-    const struct forwarding *own = session->forwarding;
-    const uint64_t bytes = count_large_bytes(own);
-    if (bytes == 0 || own->tries.count > 0) {
-        return false;
-    }
-    uint64_t earlier = 0;
-    const struct list *sessions = &session->executor->forwarder->sessions;
-    for (struct list *link = sessions->next; link != sessions; link = link->next) {
-        const struct forwarding *other = LIST_MEMBER(link, struct forwarding, link);
-        const uint64_t size = count_large_bytes(other);
-        if (size > 0 && (other->tries.count > 0 ||
-                         forward_waiting_since_ms(other) < forward_waiting_since_ms(own))) {
-            earlier += size;
-        }
-    }
-    const struct memory_guard *guard = memory_guard_of(session->executor->replica);
-    return earlier > 0 && guard->is_known &&
-           COPIES * (earlier + bytes) > minus_u64(guard->available_bytes, guard->resident_bytes);
-}
-
 static void refuse_unconfirmed(struct session *session)
 {
     const struct forward_item *item = forward_item_at(session->forwarding, 0);
@@ -435,7 +399,7 @@ static void start_run(struct session *session)
         go_on(session, 0);
         return;
     }
-    if (calls_is_renewing(executor->replica) || waits_for_memory(session)) {
+    if (calls_is_renewing(executor->replica) || forward_waits_for_memory(session)) {
         go_on(session, 1);
         return;
     }
@@ -445,7 +409,8 @@ static void start_run(struct session *session)
     if (forwarding->tries.count++ == 0) {
         forwarding->tries.since_ms = now_ms;
     }
-    mem_reclaim_for_copies(count_large_bytes(forwarding), 2); /* in the plan and in the call */
+    forwarding->tries.was_unsent = false;
+    mem_reclaim_for_copies(forward_large_bytes(forwarding), 2); /* in the plan and in the call */
     struct run *run = run_create(session);
     run->deadline_ms = run_deadline_ms(run);
     run->grace_ms = run_begin_try(run->replica, run_limit_ms(run), &run->deadline_ms);

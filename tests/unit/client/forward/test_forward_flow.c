@@ -2,8 +2,10 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "client/forward/forward_internal.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/memory_guard.h"
 #include "unit/client/forward/forward_lab.h"
 
 enum { CLIENTS = 24, VALUE_BYTES = 300000, LARGE_BYTES = 5000000, BYTES_PER_MS = 500 };
@@ -222,4 +224,92 @@ UNIT_TEST(forward_flow, a_move_sends_its_chunks_once)
     CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
     CU_ASSERT(inbound->bytes_sent - before < VALUE_BYTES * 3 / 2);
     forward_lab_close();
+}
+
+enum { WRITERS = 3, TURN_BYTES = 2 << 20, ONE_TURN_MB = 32 };
+
+static void open_with_free_memory(uint64_t megabytes)
+{
+    const struct memory_measurement memory = {PEER_MEMORY_CGROUP, 64 << 20, 64 << 20,
+                                              megabytes << 20};
+    forward_lab_open(1);
+    struct lab_node *node = shard_lab_leader(0);
+    lab_begin_turn(node);
+    memory_guard_measured(node->replica, &memory);
+    shard_lab_expect(0, "MSET a 1 c 1", "+OK");
+}
+
+static void start_writers(void)
+{
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        char key[8];
+        (void)snprintf(key, sizeof(key), "{a}%u", i);
+        lab_client_open(&clients[i], shard_lab_leader(0), NULL);
+        set(&clients[i], key, TURN_BYTES);
+        shard_lab_run(2);
+    }
+}
+
+static void end_writers(void)
+{
+    forward_lab_heal();
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        expect_reply(&clients[i], "+OK");
+        lab_client_deinit(&clients[i]);
+    }
+    shard_lab_expect(2, "EXISTS {a}0 {a}1 {a}2", ":3");
+    forward_lab_close();
+}
+
+/* Runs for a while, and returns the most writers that had a run at the same time. */
+static uint32_t count_concurrent_writers(void)
+{
+    uint32_t most = 0;
+    for (uint32_t ms = 0; ms < 2000; ms++) {
+        uint32_t count = 0;
+        for (uint32_t i = 0; i < WRITERS; i++) {
+            count += clients[i].session->forwarding->run != NULL;
+        }
+        most = count > most ? count : most;
+        shard_lab_run(1);
+    }
+    return most;
+}
+
+UNIT_TEST(forward_flow, large_writes_take_turns_only_if_memory_is_short)
+{
+    for (uint32_t is_short = 0; is_short < 2; is_short++) {
+        open_with_free_memory(is_short ? ONE_TURN_MB : 2 * ONE_TURN_MB);
+        forward_lab_lose_answers(0);
+        start_writers();
+        shard_lab_expect(0, "SET b small", "+OK");
+        CU_ASSERT_EQUAL(count_concurrent_writers(), is_short ? 1 : WRITERS);
+        end_writers();
+    }
+}
+
+UNIT_TEST(forward_flow, large_writes_give_up_their_turn_while_their_shard_is_down)
+{
+    open_with_free_memory(ONE_TURN_MB);
+    struct lab_node *down = shard_lab_leader(2);
+    lab_crash(down);
+    shard_lab_expect(0, "GET a", "-CLUSTERDOWN");
+    start_writers();
+    set(shard_lab_client(0), "c", TURN_BYTES);
+    expect_reply(shard_lab_client(0), "+OK");
+    lab_start(down);
+    CU_ASSERT_EQUAL(count_concurrent_writers(), 1);
+    end_writers();
+}
+
+UNIT_TEST(forward_flow, calls_to_a_shard_that_has_just_failed_leave_room_for_other_large_writes)
+{
+    open_with_free_memory(ONE_TURN_MB);
+    struct lab_node *down = shard_lab_leader(2);
+    lab_crash(down);
+    start_writers();
+    set(shard_lab_client(0), "c", TURN_BYTES);
+    expect_reply(shard_lab_client(0), "+OK");
+    lab_start(down);
+    end_writers();
 }
