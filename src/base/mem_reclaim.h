@@ -24,7 +24,7 @@ void mem_reclaim_before(uint64_t size);
  * the keyspace or an index, because paused queries may end here. */
 void mem_reclaim_ahead(uint64_t size);
 
-/* As mem_reclaim_ahead, before a step that copies a write. Small writes fit into the reserve. */
+/* Calls mem_reclaim_ahead before a large write is copied. Small writes fit into the reserve. */
 static inline void mem_reclaim_for_copies(uint64_t size, uint32_t copies)
 {
     enum { LARGE_BYTES = 1024 * 1024 };

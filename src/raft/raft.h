@@ -404,8 +404,8 @@ struct raft_start {
     const struct raft_entry *entries; /* contiguous from snapshot_index + 1, durable; retained */
     uint64_t entries_count;
     uint64_t commit_index; /* known committed at least; 0 or snapshot_index when nothing is known */
-    /* A node of an existing cluster neither campaigns nor votes until it has RAFT_EVENT_REMEMBERED
-     * from every other voter, or this time has passed. */
+    /* After a start, a node of an existing cluster neither campaigns nor votes until it has
+     * received RAFT_EVENT_REMEMBERED from every other voter, or this time has passed. */
     uint32_t withhold_ms;
     /* The election_ms_min of the start before, for which it may have promised silence: so long this
      * node neither votes nor campaigns now. */

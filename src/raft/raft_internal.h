@@ -559,7 +559,7 @@ void raft_remember_all(struct raft *raft);
 void raft_handle_remembered(struct raft *raft, uint64_t peer, const struct raft_memory *memory);
 /* What this disk acknowledged is not all here again. */
 bool raft_has_lost(const struct raft *raft);
-/* Whether a stale candidate could take this node's vote for that of a former disk. */
+/* Whether a stale candidate could count this node's vote although its disk has been replaced. */
 bool raft_is_replacing(const struct raft *raft);
 /* Just started: may yet hear that it has lost something. */
 bool raft_withholds_votes(const struct raft *raft);

@@ -21,8 +21,8 @@
  *
  * A candidate ignores the vote of a replaced disk, unless its log is older than the record of the
  * former disk. So peers also report the disk that they have recorded. A node that learns of a
- * former disk does not vote until its own log has that record, and then refuses such candidates as
- * stale.
+ * former disk does not vote until its own log has that record. From then on, its log is newer than
+ * that of any such candidate, so it refuses the vote.
  *
  * To receive these reports in time, a node of an existing cluster withholds its votes after a start
  * until every other voter has reported, but at most for the withhold_ms of struct raft_start.

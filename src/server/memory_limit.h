@@ -27,7 +27,7 @@ struct memory_limit_sources memory_limit_own_sources(void);
 bool memory_limit_measure(const struct memory_limit_sources *sources,
                           struct memory_measurement *out);
 
-/* Whether the tightest limit also counts pages that are untouched or were given back. */
+/* Whether the tightest limit counts address space, including pages that are not resident. */
 static inline bool memory_limit_counts_addresses(const struct memory_measurement *memory)
 {
     return memory->source == PEER_MEMORY_RLIMIT_DATA || memory->source == PEER_MEMORY_RLIMIT_AS;

@@ -60,7 +60,8 @@ void server_memory_tune_heap(struct server *server, bool is_returning)
         server->memory.limit_bytes != 0 ? server->memory.usable_bytes : UINT64_MAX;
     bool keeps_pages = !is_returning && usable_bytes >= AMPLE_NODE_BYTES;
     int mapped_bytes = keeps_pages ? 32 * MB : usable_bytes < SMALL_NODE_BYTES ? MB : 4 * MB;
-    /* Such a limit also counts the holes that ended queries would leave in the heap. */
+    /* An address space limit also counts the holes that queries leave in the heap, so their blocks
+     * are allocated with mmap. */
     if (usable_bytes < SMALL_NODE_BYTES && memory_limit_counts_addresses(&server->memory) &&
         server->loop.replica != NULL &&
         search_node_indexes_count(replica_search(server->loop.replica)) > 0) {

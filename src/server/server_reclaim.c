@@ -1,4 +1,4 @@
-/* server_reclaim.c -- decides which cursors and queries give way when memory runs out. */
+/* server_reclaim.c -- decides which cursors and queries are dropped when memory runs out. */
 #include "base/mem_reclaim.h"
 #include "base/min_max.h"
 #include "client/forward/forward.h"
@@ -10,7 +10,8 @@
 
 enum { RESERVE_DIVISOR = 16, RESERVE_BYTES_MAX = 64 * 1024 * 1024 };
 
-/* The threads that save snapshots copy long strings, and cannot make cursors give way. */
+/* Leaves out two copies of the longest string, because the threads that save snapshots make such
+ * copies and cannot reclaim memory. */
 static uint64_t measure_free_bytes(void *context)
 {
     const struct server *server = context;
@@ -39,7 +40,8 @@ static bool end_query(const struct server *server, bool is_settled)
            (shortage.is_settled && call_answers_drop_query(replica));
 }
 
-/* Queries give way after the rows that can be loaded again, and before any cursor is dropped. */
+/* Prefers to free cursor rows that can be loaded again. If those are not enough, it aborts queries,
+ * and drops cursors only as a last resort. */
 static uint64_t reclaim(void *context, uint64_t size, bool is_settled)
 {
     struct server *server = context;

@@ -4,7 +4,8 @@
 
 #include "client/forward/forward_internal.h"
 
-/* Whether the home needs a LOCK, because the watches or dry run of another one fix the time. */
+/* Whether the home shard needs a LOCK too. It does if another shard checks watches or makes a dry
+ * run, because that result is valid only until a key expires. */
 bool run_clock_needs_home(const struct run *run);
 /* When all locks are granted. True: some have read keys that have expired since, and are renewed.
  */

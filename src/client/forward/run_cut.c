@@ -101,8 +101,9 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
         survey->item.is_read = false;
         return ITEM_WHOLE;
     }
-    /* Under shared locks, the values could grow after a dry run (replica/call/lock_limits.h). Such
-     * a transaction runs on lent values within a pipeline, and in pieces when it is alone. */
+    /* Under shared locks, the values could grow after a dry run (replica/call/lock_limits.h). A
+     * transaction that may add much data therefore runs on copies of the values if it is in a
+     * pipeline. Otherwise each shard runs its own commands under an exclusive lock. */
     survey->needs_lending |= may_amplify && cold_limit_maxdata(run->replica) != 0;
     return survey->needs_lending || survey->item.has_script ? ITEM_LENT : ITEM_SPLIT;
 }

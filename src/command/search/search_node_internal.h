@@ -154,7 +154,7 @@ void search_job_restart(struct search_job *job);
 
 /* Discards its work. It is then done, and its error is the caller's to set. */
 void search_job_stop(struct search_job *job);
-/* Frees the copies of the parts of a merge that has failed. */
+/* Frees a failed job's copies of the shards' partial results. */
 void search_job_free_parts(struct search_job *job);
 
 /* Sets the error of a job that cannot wait for its index any longer. */

@@ -322,7 +322,7 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     struct prng prng;
     if (keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS &&
         entry_header_values_rule(&header) > VALUES_KEPT) {
-        /* Such a seed may have so few random bits that it repeats within a millisecond. */
+        /* Other fields use most bits of this seed, so it may repeat within a millisecond. */
         header.seed ^= replica->applied_index << 32;
     }
     prng_init(&prng, header.seed);
@@ -388,7 +388,7 @@ void apply_entry(struct replica *replica, const struct raft_entry *borrowed)
     case RAFT_ENTRY_NOOP:
         break;
     case RAFT_ENTRY_COMMAND:
-        /* The value, and the two copies that a snapshot makes of it. */
+        /* Memory is needed for the value, and for the two copies that a snapshot makes of it. */
         mem_reclaim_for_copies(entry->payload->size, 3);
         (void)keyspace_allow_waits(replica->keyspace, true);
         apply_payload(replica, entry);

@@ -84,10 +84,10 @@ static uint64_t find_values_rule(const struct replica *replica)
                : min_u64((uint64_t)(63 - __builtin_clzll(share)), ENTRY_VALUES_RULE_MAX);
 }
 
-/* A values_rule above VALUES_KEPT has 8 further bits, which follow it in the entry's seed. They
- * give the smallest node's spare memory beyond the entry's room, in megabytes, as a floating-point
- * number with 4 bits of mantissa. Values that replace cold ones may use it until the next snapshot.
- */
+/* If values_rule is above VALUES_KEPT, the next 8 bits of the entry's seed give the spare memory:
+ * what the smallest node has left after the growth that the entry allows. They encode megabytes as
+ * a floating-point number with a 4-bit mantissa. Values that replace cold values may use this
+ * memory until the next snapshot. */
 enum { RULE_BITS = 5, SPARE_SEED_SHIFT = 15, SPARE_MAX = 255, SPARE_STEPS = 16 };
 
 static uint64_t decode_spare(uint64_t code)
@@ -97,7 +97,7 @@ static uint64_t decode_spare(uint64_t code)
     return megabytes * 1024 * 1024;
 }
 
-/* Part of the replicated behaviour. */
+/* All replicas must compute the same limit, so a change needs a new feature level. */
 static uint64_t values_bytes_max(uint64_t string_bytes_max)
 {
     return string_bytes_max == 0 ? LIMIT_BULK_BYTES : string_bytes_max;

@@ -41,11 +41,12 @@ uint64_t call_answers_bytes_max(const struct replica *replica, const struct call
 void call_answers_keep(struct replica *replica, const struct call_name *name, enum call_kind kind,
                        const struct call_answer *answer, bool is_bounded);
 
-/* Marks the answer to a READ that was just kept as the part of a query. */
+/* Marks a READ's answer as a partial query result. Call it directly after call_answers_keep. */
 void call_answers_note_query(struct replica *replica, const struct call_name *name);
-/* The size of the parts of queries that wait to be fetched. */
+/* The total size of the partial query results that have not been fetched yet. */
 uint64_t call_answers_query_bytes(const struct replica *replica);
-/* Frees the part of one query, whose origin then asks again. False: there is none. */
+/* Frees one partial query result, which its origin then requests again. Returns false if there is
+ * none. */
 bool call_answers_drop_query(struct replica *replica);
 
 /* Returns an answer that is about to be sent, borrowed until the next change. False: it is not

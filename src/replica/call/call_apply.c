@@ -69,7 +69,7 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     const bool is_shared = (applied->entry.call.flags & CALL_IS_SHARED) != 0;
     const bool is_split = replica->arguments.names_user && replica->arguments.user.size == 0;
     const bool is_piece = is_shared && is_split && run_may_be_piece(command);
-    /* A shared lock may also have whole transactions, which can still be refused. */
+    /* A shared lock may also cover single-shard transactions, which can still be refused. */
     replica->metering->is_share = call_is_share(&applied->entry.call) && (!is_shared || is_split);
     bool is_metered = (applied->entry.call.flags & CALL_IS_UNMETERED) == 0 && !is_piece;
     struct applied_command run = {

@@ -101,8 +101,8 @@ bool call_gate_admits_values(struct replica *replica, const struct call *call,
     const bool is_shared = (call->flags & CALL_IS_SHARED) != 0;
     const struct slice share = is_lock && !is_shared ? call->effects : call->commands;
     const struct exec_values values = exec_values_weigh(replica, share);
-    /* The home measures its growth in the commit, and a participant at its grant (lock_limits.h).
-     */
+    /* The home shard measures its memory growth when it commits. A participant does so when its
+     * lock is granted (lock_limits.h). */
     const bool must_measure = !is_lock && values.may_amplify && !values.uses_other_keys &&
                               !replica->quarantine->is_skipping;
     if (holds_lock && (!must_measure || call->effects.size > 0)) { /* the LOCK was checked */

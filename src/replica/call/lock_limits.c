@@ -37,7 +37,8 @@ enum {
     UNDEDUCTED_BYTES = 128 * 1024,
     /* Any transaction may add this much, whatever its room. */
     UNRESERVED_BYTES = 16 * 1024,
-    /* Writes wait this long for reservations that exceed this part of the remaining room. */
+    /* Writes wait while the locks granted in the last DELAY_MS have together reserved more than
+     * 1/DELAY_DIVISOR of the unreserved memory. */
     DELAY_MS = 1000,
     DELAY_DIVISOR = 16,
 };

@@ -12,10 +12,11 @@
  * No other write or lock gets reserved memory. Shared locks reserve nothing, because pipelines
  * would run twice. So each home can exceed the limit by at most the memory that was free.
  *
- * With maxdata, a transaction must not fail in part. If it may amplify, it takes exclusive locks,
- * and each participant checks its share at the grant. That dry run has the same values, limits and
- * random numbers as the real run, and no key expires between them (call_time.h). If it
- * fails, the lock is refused. The home makes its dry run in the commit (call_gate_admits_values).
+ * With maxdata, a transaction must not fail in part. If it may add much more data than its own size
+ * (command_may_amplify), it takes exclusive locks, and each participant makes a dry run of its
+ * share at the grant. The dry run has the same values, limits and random numbers as the real run,
+ * and no key expires between them (call_time.h). If the dry run fails, the lock is refused. The
+ * home shard makes its dry run when it commits (call_gate_admits_values).
  *
  * The limits are stored in the field receipt of the CALL_LOCK, which lower levels ignore: a u64 for
  * each member of enum field in lock_limits.c.
@@ -30,8 +31,7 @@
 
 struct command;
 
-/* The encoded CALL_LOCK to store for an entry. It borrows from the
- * entry or from call_scratch. */
+/* The encoded CALL_LOCK to store for an entry. It borrows from the entry or from call_scratch. */
 struct slice lock_limits_attach(struct replica *replica, const struct call_entry *entry);
 
 uint64_t lock_limits_reserved_bytes(const struct lock *lock);
@@ -43,16 +43,18 @@ bool lock_limits_reserve(struct replica *replica, struct lock *lock, uint64_t by
 /* The commands that have to pass a dry run at the grant of this CALL_LOCK, or an empty slice. */
 struct slice lock_limits_checked_commands(const struct replica *replica, const struct call *lock);
 
-/* Sets the limits of a lock that was just granted. This may pause. The caller stores the lock.
- * False: the answer to its LOCK is a refusal, and the caller frees it. */
+/* Sets the limits of a lock that was just granted. This may pause. If it returns true, the caller
+ * stores the lock. Otherwise it has recorded a refusal as the answer to the LOCK, and the caller
+ * frees the lock. */
 MUST_CHECK bool lock_limits_decide(struct replica *replica, struct lock *lock);
 
-/* Whether a command should wait, because it may need memory that young locks have reserved. Their
- * transactions may still abort. Small reservations, and those of stuck transactions, delay nothing.
- */
+/* Whether a command should wait, because it may need memory that recently granted locks have
+ * reserved. That memory becomes free if their transactions abort. Small reservations, and those of
+ * stuck transactions, delay nothing. */
 bool lock_limits_delay_command(const struct replica *replica, const struct command *command);
-/* Whether that holds for any command of a RUN or LOCK. Some shares are measured first, and
- * wait only if they do not fit. */
+/* Whether a RUN or LOCK should wait for reserved memory (see lock_limits_delay_command). Without
+ * maxdata, a participant's LOCK that does not queue gets its dry run first, and waits only if its
+ * writes do not fit. */
 bool lock_limits_delay_call(const struct replica *replica, const struct call *call);
 
 struct limited_share {

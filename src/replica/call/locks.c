@@ -298,7 +298,7 @@ void locks_store(struct replica *replica, const struct lock *lock)
     call_row_store(replica->keyspace, CALL_ROW_LOCK, &lock->record.name, buf_slice(row));
 }
 
-/* Stores a granted lock with its limits. False: it was refused and freed instead. */
+/* Stores a granted lock with its limits. Returns false if it refuses and frees the lock instead. */
 static bool store_or_refuse(struct replica *replica, struct lock *lock)
 {
     if (lock_limits_decide(replica, lock)) {

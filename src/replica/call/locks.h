@@ -101,8 +101,8 @@ struct slice locks_find_hidden(const struct replica *replica, uint64_t number,
 void locks_add(struct replica *replica, const struct call_name *name, struct slice call);
 /* Writes the row of a lock that has changed. */
 void locks_store(struct replica *replica, const struct lock *lock);
-/* Gives a granted lock without hidden values another name, and a later time of its grant. Like a
- * grant, this may refuse and free the lock (lock_limits_decide). */
+/* Renames a granted lock that has no hidden values, and advances its grant time. Like a grant, this
+ * may refuse and free the lock (lock_limits_decide). */
 void locks_renew(struct replica *replica, struct lock *lock, const struct call_name *name,
                  int64_t granted_ms);
 /* Frees it with its hidden values, and grants those that have waited for it. */

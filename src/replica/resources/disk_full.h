@@ -18,9 +18,10 @@ enum { DISK_REFUSAL_BYTES = 512 };
 bool disk_full_refuses(const struct replica *replica, uint32_t flags,
                        char text[DISK_REFUSAL_BYTES]);
 
-/* A leader with a full log cannot vote for a successor. Unless its followers keep committing
- * without it, a transfer would leave no leader to serve reads and backups. Followers with low disks
- * may be about to fill, so the leader then stays for as long as it can serve writes. */
+/* Whether a leader with no disk space for its log should avoid a leadership transfer. It cannot
+ * persist a vote, so unless its followers keep committing without it, a transfer would leave no
+ * leader to serve reads and backups. If most disks are low, they may soon be full too, so the
+ * leader also stays for as long as it can serve writes. */
 bool disk_full_keeps_leadership(const struct replica *replica);
 
 /* A low disk becomes critical when the commands that are still admitted, such as scripts and

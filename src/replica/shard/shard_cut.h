@@ -13,9 +13,10 @@
  * commits by a step in its log, and waits until its records are gone. Any leader that has no use
  * for the deferral ends it.
  *
- * A shard whose full disks block its log can neither settle nor drain, and saves no snapshot. Its
- * part is its committed log, which the client replays. A linearizable read confirms that the shard
- * has committed nothing since the hold. The client completes half-done transactions in its copies.
+ * A shard with no disk space for its log cannot finish its open transactions or save a snapshot.
+ * The client replays that shard's committed log instead, and completes half-done transactions in
+ * its own copies of the shards. A linearizable read confirms that the shard has committed nothing
+ * since the HOLD step.
  *
  * The cut belongs to the backup of replica/snapshot/snapshot.h, and must be ended with it.
  */

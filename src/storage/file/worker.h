@@ -58,7 +58,7 @@ bool worker_is_idle(struct worker *worker);
 struct worker_job *worker_take(struct worker *worker);
 void worker_give_back(struct worker *worker, struct worker_job *first);
 
-/* In on_jobs: takes the jobs that have been queued since, or NULL. */
+/* Takes the jobs queued since on_jobs began, or returns NULL. Call it only from on_jobs. */
 struct worker_job *worker_take_more(struct worker *worker);
 
 void worker_lock(struct worker *worker);

@@ -23,7 +23,8 @@ struct log_fetched {
     uint32_t count;
 };
 
-/* committed_index: the log as submitted so far is committed up to here; 0 if that is not known. */
+/* The log must be both committed and durable up to committed_index, because a fetch can overtake
+ * writes on a full disk. Pass 0 if no such index is known. */
 struct log_fetch *log_fetch_begin(struct log_store *store, uint64_t index,
                                   uint64_t committed_index);
 

@@ -4,8 +4,8 @@
  * that the state has, whatever is saved later. Readers are served in order, and the only merge that
  * begins meanwhile is that of the first reader's files, so later files never get mixed into them.
  *
- * A visit without a merge waits only for a save that replaces damaged files. A full disk can keep a
- * save from ending, and a backup then needs the previous files.
+ * The exception is a JOB_VISIT that needs no merge, which waits only for a save that replaces
+ * damaged files. A full disk can block a save, and a backup then needs the previous files.
  */
 #include "base/logger.h"
 #include "storage/state/state_store_internal.h"
