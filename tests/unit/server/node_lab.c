@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/mem_reclaim.h"
 #include "base/node_id.h"
 #include "base/version.h"
 #include "command/acl/acl_users.h"
@@ -221,6 +222,7 @@ void node_stop(struct node *node)
     server_state_close(server);
     server_data_close(server);
     peer_net_close(server->peers);
+    mem_reclaim_set(NULL, NULL);
     executor_destroy(executor_of(server->loop.replica));
     audit_file_destroy(server->audit);
     loop_close(&server->loop);

@@ -455,7 +455,9 @@ UNIT_TEST(lock_limits, concurrent_shares_do_not_each_get_all_free_memory)
         logs[1].data_bytes_max = 5 << 19;
         struct made_commit transactions[3];
         transactions[0] = lock_and_commit("{a}0", "SETRANGE {a}0 1000000 x", is_shared);
+        logs[1].clock_ms += 1000; /* A lock would wait for a more recent reservation. */
         transactions[1] = lock_and_commit("{a}1", "SETRANGE {a}1 1000000 x", is_shared);
+        logs[1].clock_ms += 1000;
         transactions[2] = lock_and_commit("{a}2", "SETRANGE {a}2 1000000 x", is_shared);
         for (uint32_t i = 0; i < 3; i++) {
             CU_ASSERT(settle() == RESULT_OK && exists("{a}0") && exists("{a}1") && !exists("{a}2"));
