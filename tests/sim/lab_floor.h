@@ -1,4 +1,4 @@
-/* lab_floor.h -- whether the simulator still inflicts a kind of fault often enough.
+/* lab_floor.h -- floors for the faults of a search, and ceilings for the exceptions of its oracles.
  *
  * The count of a kind scatters around its mean, and in a small sample it can be below the floor by
  * chance. The floor is therefore lowered, as far as needed, for such a sample. A long search has to
@@ -27,5 +27,12 @@ uint64_t lab_floor_count_min(const struct lab_floor *floor, uint64_t runs);
  * mean and burst. */
 bool lab_floor_print(const struct lab_floor *floor, const char *words, uint64_t count,
                      uint64_t squares, uint64_t runs);
+
+/* In how many of these runs an event may occur, if ceiling runs in LAB_FLOOR_RUNS are acceptable.
+ * Even an event at its ceiling exceeds that with a probability of at most 1 in 100,000. */
+uint64_t lab_ceiling_count_max(uint64_t ceiling, uint64_t runs);
+
+/* Prints a line of a search's summary, and returns whether the count of runs is too high. */
+bool lab_ceiling_print(uint64_t ceiling, const char *words, uint64_t count, uint64_t runs);
 
 #endif

@@ -17,6 +17,7 @@
 #include "replica/snapshot/snapshot.h"
 #include "sim/lab.h"
 #include "sim/lab_client.h"
+#include "sim/lab_excuse.h"
 #include "sim/lab_host.h"
 #include "sim/lab_transfer.h"
 
@@ -284,8 +285,8 @@ void lab_check_replay(struct lab_node *node)
                    (index != applied_index || keyspace_stored_hash(replica->keyspace) ==
                                                   keyspace_stored_hash(node->replica->keyspace));
     /* A script may need to be permitted by an entry behind that one. */
-    bool is_comparable = !replica->work->waits && !lab->allows_divergence;
-    if (!is_same && is_comparable) {
+    if (!is_same && !lab->allows_divergence &&
+        !lab_excuse(EXCUSE_WAITING_REPLAY, replica->work->waits)) {
         lab_fail(lab, "node %u: snapshot and log give another state at index %" PRIu64,
                  node->number + 1, index);
     }

@@ -6,6 +6,7 @@
 #include "base/min_max.h"
 #include "base/number.h"
 #include "linear/serial.h"
+#include "sim/lab_excuse.h"
 #include "wire/reply_reader.h"
 
 enum {
@@ -327,7 +328,8 @@ static void put_steps(struct sim_appender *appender, const struct sim_item *item
     uint64_t pointer = 0;
     for (uint32_t i = 0; is_valid && i < item->steps_count; i++) {
         struct sim_step step = item->steps[i];
-        if (is_answered && is_nested && i == 1 && sim_line_begins(reply, "-DISKFULL ")) {
+        if (is_answered && is_nested && i == 1 &&
+            lab_excuse(EXCUSE_REFUSED_SCRIPT, sim_line_begins(reply, "-DISKFULL "))) {
             break; /* The checker rejects any value that the script has appended nevertheless. */
         }
         if (is_unknown && is_nested && i == 1) { /* A full disk can refuse the script alone. */
@@ -435,7 +437,8 @@ static void judge_numbered(struct sim_appender *appender)
             is_settled = false;
             continue;
         }
-        if (sim_line_begins(reply, "-DONE ")) { /* A move can come before the reply is stored. */
+        /* A move can come before the reply is stored. */
+        if (lab_excuse(EXCUSE_UNSTORED_REPLY, sim_line_begins(reply, "-DONE "))) {
             continue;
         }
         if (buf_size(&item->reply) == 0) {

@@ -6,6 +6,7 @@
 #include "base/min_max.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shards_internal.h"
+#include "sim/lab_excuse.h"
 
 enum {
     HURRY_MS_MAX = 400,
@@ -181,5 +182,7 @@ void sim_archive_await(struct sim_archive *archive)
             lab_fail(lab, "marks go on although nothing changes, or one does not reach a shard");
         }
     }
+    (void)lab_excuse(EXCUSE_LOST_MARK,
+                     archive->is_used && find_last_mark(archive) < archive->births_count);
     archive->is_complete = true;
 }

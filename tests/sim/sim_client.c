@@ -7,9 +7,11 @@
 #include <stdlib.h>
 
 #include "base/level.h"
+#include "base/min_max.h"
 #include "base/number.h"
 #include "client/session_internal.h"
 #include "replica/replica_internal.h"
+#include "sim/lab_excuse.h"
 #include "sim/sim_route.h"
 #include "wire/reply_reader.h"
 
@@ -222,13 +224,14 @@ static uint64_t waited_ms(const struct sim_client *client, const struct sim_oper
 static void check_wait(struct sim_client *client, const struct sim_operation *operation)
 {
     uint64_t waited = waited_ms(client, operation);
-    uint64_t limit_ms = sim_route_patience_ms(client->sim, &client->client) + ANSWER_SLACK_MS;
-    limit_ms += sim_route_excused_ms(&client->client, operation->taken_ms);
-    limit_ms += lab_by_clock_of(client->client.node, operation->running_ms);
-    if (client->client.is_slow) { /* what it takes late may have to wait for a script as well */
-        limit_ms += client->sim->request_timeout_ms + operation->held_ms;
+    uint64_t late_ms =
+        sim_route_late_ms(client->sim, &client->client, minus_u64(waited, ANSWER_SLACK_MS),
+                          operation->taken_ms, operation->running_ms);
+    if (client->client.is_slow) { /* A reply that it reads late may also wait for a script. */
+        late_ms = lab_excuse_delay(EXCUSE_SLOW_CLIENT, late_ms,
+                                   client->sim->request_timeout_ms + operation->held_ms);
     }
-    if (waited > limit_ms) {
+    if (late_ms > 0) {
         lab_fail(lab_of(client), "client %u on node %u: operation %d has waited for %" PRIu64 " ms",
                  client->number, client->client.node->number + 1, (int)operation->kind, waited);
     }

@@ -2,6 +2,7 @@
 #include "sim/sim_damage.h"
 
 #include "replica/service.h"
+#include "sim/lab_excuse.h"
 
 enum {
     STIR_MS_MAX = 600,
@@ -183,7 +184,7 @@ void sim_damage_tend(struct sim_chaos *chaos)
     for (uint32_t i = 0; i < lab->nodes_count; i++) {
         altered += lab->nodes[i].alteration != LAB_SOUND;
     }
-    if (altered > 1 && !chaos->is_widely_altered) {
+    if (lab_excuse(EXCUSE_SPREAD_DAMAGE, altered > 1) && !chaos->is_widely_altered) {
         chaos->is_widely_altered = true;
         lab->faults.counts[LAB_STATE_SPREAD]++;
     }

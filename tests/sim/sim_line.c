@@ -6,10 +6,12 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/min_max.h"
 #include "command/command.h"
 #include "replica/replica_internal.h"
 #include "replica/service.h"
 #include "replica/write/fair_share.h"
+#include "sim/lab_excuse.h"
 #include "sim/sim_route.h"
 
 enum {
@@ -30,17 +32,17 @@ static void check_wait(struct sim_line *line, const struct sim_line_command *com
     const struct lab_node *node = line->client.node;
     uint64_t waited_ms = line->sim->lab.now_ms - command->taken_ms;
     waited_ms = lab_by_clock_of(node, waited_ms - (node->paused_ms - command->paused_ms));
-    uint64_t limit_ms = sim_route_patience_ms(line->sim, &line->client) + ANSWER_SLACK_MS;
-    limit_ms += command->may_block ? BLOCK_MS_MAX : 0;
-    /* A reply that a slow client reads late may also have to wait for a script. */
-    limit_ms += line->client.is_slow ? line->sim->request_timeout_ms : 0;
-    limit_ms += sim_route_excused_ms(&line->client, command->taken_ms);
-    /* docs/limits.md: the work of the client's own earlier commands does not count, and a
-     * client waits for its own long command. */
-    limit_ms += lab_by_clock_of(node, command->running_ms);
-    limit_ms +=
-        command->is_postponed ? node->replica->share->extended_ms - command->extended_ms : 0;
-    if (waited_ms > limit_ms) {
+    const uint64_t slack_ms = ANSWER_SLACK_MS + (command->may_block ? BLOCK_MS_MAX : 0);
+    uint64_t late_ms = sim_route_late_ms(line->sim, &line->client, minus_u64(waited_ms, slack_ms),
+                                         command->taken_ms, command->running_ms);
+    if (line->client.is_slow) { /* A reply that it reads late may also have to wait for a script. */
+        late_ms = lab_excuse_delay(EXCUSE_SLOW_CLIENT, late_ms, line->sim->request_timeout_ms);
+    }
+    if (command->is_postponed) {
+        late_ms = lab_excuse_delay(EXCUSE_POSTPONED, late_ms,
+                                   node->replica->share->extended_ms - command->extended_ms);
+    }
+    if (late_ms > 0) {
         lab_fail(&line->sim->lab, "%s %u on node %u: a command has waited for %" PRIu64 " ms",
                  line->name, line->number, node->number + 1, waited_ms);
     }
@@ -220,7 +222,7 @@ static bool needs_upgrade(struct slice reply)
 
 bool sim_line_take_error(struct sim_line *line, struct slice reply)
 {
-    if (line->had_old_shards && needs_upgrade(reply)) {
+    if (lab_excuse(EXCUSE_UPGRADE, line->had_old_shards && needs_upgrade(reply))) {
         line->sim->upgrade_refusals++;
         return false;
     }
@@ -233,8 +235,9 @@ bool sim_line_take_error(struct sim_line *line, struct slice reply)
     }
     bool is_early_login = sim_line_begins(reply, "-LOADING this node has not loaded") &&
                           !replica_knows_users(line->client.node->replica);
-    if (!is_early_login && !sim_line_begins(reply, "-CLUSTERDOWN ") &&
-        !sim_line_begins(reply, "-DISKFULL ") && !sim_line_begins(reply, "-EXECABORT ")) {
+    if (!lab_excuse(EXCUSE_EARLY_LOGIN, is_early_login) &&
+        !sim_line_begins(reply, "-CLUSTERDOWN ") && !sim_line_begins(reply, "-DISKFULL ") &&
+        !sim_line_begins(reply, "-EXECABORT ")) {
         lab_fail(&line->sim->lab, "%s %u: a command is answered %.*s", line->name, line->number,
                  (int)reply.size, (const char *)reply.bytes);
     }

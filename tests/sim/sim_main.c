@@ -13,7 +13,8 @@
  * SIGINT ends it after the present run. The first line names seed and commit, the last one says how
  * to do it again. Ends at the first run that fails, with exit status 1; every 20th run is made
  * twice and the two are compared. A kind of fault that is significantly rarer than its floor
- * (lab_fault.h, lab_floor.h) fails the search, too.
+ * (lab_fault.h, lab_floor.h) fails the search, too. So does an exception of an oracle that is
+ * significantly more common than its ceiling (lab_excuse.h).
  */
 #include <inttypes.h>
 #include <malloc.h>
@@ -31,6 +32,7 @@
 #include "base/min_max.h"
 #include "base/slab.h"
 #include "base/version.h"
+#include "sim/lab_excuse.h"
 #include "sim/lab_floor.h"
 #include "sim/lab_rows.h"
 #include "sim/sim_replace.h"
@@ -145,11 +147,15 @@ static const char *target_name(void)
 static uint64_t run_seed(uint64_t seed, struct sim_totals *totals, struct buf *history)
 {
     slab_trim_silently();
-    if (!has_shards) {
-        return sim_run(seed, SIM_CLOCKS_DRAWN, totals, history);
+    uint64_t trace;
+    if (has_shards) {
+        trace = sim_shards_run(seed, totals, history);
+        trace ^= sim_replace_run(seed, totals);
+    } else {
+        trace = sim_run(seed, SIM_CLOCKS_DRAWN, totals, history);
     }
-    const uint64_t trace = sim_shards_run(seed, totals, history);
-    return trace ^ sim_replace_run(seed, totals);
+    lab_excuse_collect(totals->excused);
+    return trace;
 }
 
 static void add(struct sim_totals *sum, const struct sim_totals *one)
@@ -184,6 +190,9 @@ static void add(struct sim_totals *sum, const struct sim_totals *one)
     for (int i = 0; i < LAB_FAULTS; i++) {
         sum->faults.counts[i] += one->faults.counts[i];
         sum->squares.counts[i] += one->squares.counts[i];
+    }
+    for (int i = 0; i < LAB_EXCUSES; i++) {
+        sum->excused[i] += one->excused[i];
     }
 }
 
@@ -341,11 +350,12 @@ static uint32_t print_summary(const struct plan *plan)
     if (!has_shards) {
         printf("%" PRIu64 " points of archives restored\n", totals.points);
     }
-    uint32_t under = has_shards ? sim_shards_print(&totals) : print_faults(&totals);
+    uint32_t violations = has_shards ? sim_shards_print(&totals) : print_faults(&totals);
+    violations += lab_excuse_print(totals.excused, totals.runs);
     bool has_failed = has_any_failed(plan);
     printf("%" PRIu64 " passed, %d failed\n", totals.runs - (totals.runs > 0 && has_failed),
-           (has_failed || under > 0) ? 1 : 0);
-    return under;
+           (has_failed || violations > 0) ? 1 : 0);
+    return violations;
 }
 
 static void print_replay(const struct plan *plan)
@@ -391,7 +401,7 @@ int main(void)
         return try_clocks(&plan);
     }
     run_jobs(&plan);
-    uint32_t under = print_summary(&plan);
+    uint32_t violations = print_summary(&plan);
     print_replay(&plan);
-    return has_any_failed(&plan) || under > 0 ? 1 : 0;
+    return has_any_failed(&plan) || violations > 0 ? 1 : 0;
 }

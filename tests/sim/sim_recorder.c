@@ -246,10 +246,9 @@ static void check_wait(struct sim_recorder *recorder, const struct sim_recorded 
     const struct lab_node *node = recorder->client.node;
     uint64_t waited_ms = lab_of(recorder)->now_ms - request->taken_ms;
     waited_ms = lab_by_clock_of(node, waited_ms - (node->paused_ms - request->paused_ms));
-    waited_ms = minus_u64(waited_ms, lab_by_clock_of(node, request->running_ms));
-    if (waited_ms > sim_route_patience_ms(recorder->record->sim, &recorder->client) +
-                        sim_route_excused_ms(&recorder->client, request->taken_ms) +
-                        ANSWER_SLACK_MS) {
+    if (sim_route_late_ms(recorder->record->sim, &recorder->client,
+                          minus_u64(waited_ms, ANSWER_SLACK_MS), request->taken_ms,
+                          request->running_ms) > 0) {
         lab_fail(lab_of(recorder), "recorder %u on node %u: %s has waited for %" PRIu64 " ms",
                  recorder->number, node->number + 1, request->words[0], waited_ms);
     }

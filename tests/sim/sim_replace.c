@@ -8,6 +8,7 @@
 #include "replica/replica_internal.h"
 #include "replica/shard/shards_internal.h"
 #include "sim/lab_copy.h"
+#include "sim/lab_excuse.h"
 
 enum {
     SEEDS_ONE_IN = 4,
@@ -381,7 +382,8 @@ static void replace_shard(void)
     for (uint32_t runs = 1; !lab_replace_run(&run.replace) && is_well(); runs++) {
         run.counts[SIM_REPLACE_RERUNS]++;
         /* A survivor has to run for SHARD_SILENT_MS_MAX to confirm the loss. */
-        if (strstr(run.replace.error, "has not run long enough") != NULL) {
+        if (lab_excuse(EXCUSE_RESTARTING_SURVIVOR,
+                       strstr(run.replace.error, "has not run long enough") != NULL)) {
             run.crash_one_in *= 2;
         }
         if (runs == RUNS_MAX) {

@@ -8,6 +8,7 @@
 #include "client/forward/forward_internal.h"
 #include "replica/call/calls_internal.h"
 #include "replica/replica_internal.h"
+#include "sim/lab_excuse.h"
 
 #define TTL "999999999"
 #define SCRIPT                                                                                     \
@@ -56,9 +57,10 @@ static void check_times(struct lab *lab, struct slice reply, int64_t skew_ms)
             times_ms[1] = strtoll((const char *)reply.bytes + at + 1, NULL, 10);
         }
     }
-    if (llabs(times_ms[0] - times_ms[1]) > skew_ms + ROUNDING_MS) {
-        lab_fail(lab, "the shares of a transaction have run %lld ms apart",
-                 llabs(times_ms[0] - times_ms[1]));
+    const long long apart_ms = llabs(times_ms[0] - times_ms[1]);
+    if (apart_ms > ROUNDING_MS &&
+        !lab_excuse(EXCUSE_CLOCK_SKEW, apart_ms <= skew_ms + ROUNDING_MS)) {
+        lab_fail(lab, "the shares of a transaction have run %lld ms apart", apart_ms);
     }
 }
 
@@ -274,7 +276,9 @@ void replace_writers_check(const struct replace_writers *writers, struct lab_nod
                 needed |= 1u << write->tags[n];
             }
         }
-        if (!is_whole && undecided_count > 0) {
+        if (!is_whole && undecided_count > 0 &&
+            lab_excuse(EXCUSE_LOST_DECISION,
+                       (needed & write->undecided_tags & ~(uint32_t)found[i]) != 0)) {
             needed &= ~write->undecided_tags;
         }
         const uint32_t allowed = write->outcome == WRITE_REFUSED ? 0 : all;

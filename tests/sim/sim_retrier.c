@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "sim/lab_excuse.h"
 #include "sim/sim_route.h"
 
 enum {
@@ -58,7 +59,9 @@ static void on_reply(struct sim_line *line, uint32_t tag, struct slice reply)
             line->moved_to = &line->sim->lab.nodes[0];
         }
         if (!line->sim->has_several_versions ||
-            !sim_line_begins(reply, "-ERR 'client|session' is not supported by all nodes yet")) {
+            !lab_excuse(EXCUSE_UPGRADE,
+                        sim_line_begins(
+                            reply, "-ERR 'client|session' is not supported by all nodes yet"))) {
             (void)sim_line_take_error(line, reply);
         }
     }

@@ -3,11 +3,13 @@
 
 #include <stdio.h>
 
+#include "base/min_max.h"
 #include "client/forward/forward.h"
 #include "client/session_internal.h"
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
 #include "replica/shard/shards.h"
+#include "sim/lab_excuse.h"
 #include "sim/lab_shards.h"
 
 const char *sim_route_tag(const struct sim *sim, uint32_t tag)
@@ -72,7 +74,7 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         return false;
     }
     (void)snprintf(text, sizeof(text), "%.*s", (int)reply.size, (const char *)reply.bytes);
-    if (has_met_second_shard(client, text)) {
+    if (lab_excuse(EXCUSE_SECOND_SHARD, has_met_second_shard(client, text))) {
         return true;
     }
     /* The second error is that for a change of definitions, such as FT.CREATE. */
@@ -87,8 +89,9 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         bool is_of_fault = strstr(text, "-CLUSTERDOWN ") == text ||
                            strstr(text, "-UNKNOWN ") == text || (is_busy && client->is_plain);
         if ((sim->is_faultless || sim->is_recovered) && is_of_fault &&
-            !is_removed(sim, client->node) && !is_given_up(sim, text) &&
-            !has_dropped_data(client->node, text)) {
+            !lab_excuse(EXCUSE_REMOVED_NODE, is_removed(sim, client->node)) &&
+            !lab_excuse(EXCUSE_REMOVED_TARGET, is_given_up(sim, text)) &&
+            !lab_excuse(EXCUSE_DROPPED_DATA, has_dropped_data(client->node, text))) {
             lab_fail(&sim->lab, "without any fault, a client of shard %u (%s) gets %s",
                      shards_state(client->node->replica)->number,
                      shards_standing_name(client->node->replica), text);
@@ -109,21 +112,20 @@ bool sim_route_is_forwarded(const struct lab_client *client)
     return client->is_plain || client->has_forwarded || client->has_second_run;
 }
 
-uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *client)
+uint64_t sim_route_late_ms(const struct sim *sim, const struct lab_client *client,
+                           uint64_t waited_ms, uint64_t taken_ms, uint64_t running_ms)
 {
     enum { TICK_MS = 50 }; /* at which calls are given up */
-    const uint64_t first_run_ms =
-        client->has_second_run && !client->is_plain ? sim->request_timeout_ms : 0;
-    return sim_route_is_forwarded(client) ? first_run_ms + 2 * (sim->request_timeout_ms + TICK_MS)
-                                          : sim->request_timeout_ms;
-}
-
-uint64_t sim_route_excused_ms(const struct lab_client *client, uint64_t taken_ms)
-{
     const struct lab_node *node = client->node;
-    return sim_route_is_forwarded(client) && node->working_ms > taken_ms
-               ? lab_by_clock_of(node, node->working_ms - taken_ms)
-               : 0;
+    const uint64_t timeout_ms = sim->request_timeout_ms;
+    const bool is_forwarded = sim_route_is_forwarded(client);
+    uint64_t late_ms = minus_u64(waited_ms, is_forwarded ? 2 * (timeout_ms + TICK_MS) : timeout_ms);
+    if (client->has_second_run && !client->is_plain) {
+        late_ms = lab_excuse_delay(EXCUSE_SECOND_RUN, late_ms, timeout_ms);
+    }
+    late_ms = lab_excuse_delay(EXCUSE_OWN_WORK, late_ms, lab_by_clock_of(node, running_ms));
+    const uint64_t held_ms = is_forwarded ? minus_u64(node->working_ms, taken_ms) : 0;
+    return lab_excuse_delay(EXCUSE_OTHER_WORK, late_ms, lab_by_clock_of(node, held_ms));
 }
 
 bool sim_route_is_running(const struct lab_client *client)

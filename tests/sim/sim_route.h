@@ -26,11 +26,12 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
 
 /* A cluster client's command is forwarded too if it meets a shared lock. */
 bool sim_route_is_forwarded(const struct lab_client *client);
-/* How long a command may wait. A forwarded one counts from the reply before it, and its last try,
- * its decision and its FINISH may together take one more request-timeout. */
-uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *client);
-/* What a command may wait in addition: long commands and busy links hold up forwarded ones. */
-uint64_t sim_route_excused_ms(const struct lab_client *client, uint64_t taken_ms);
+/* By how much a command has waited too long. A forwarded one counts from the reply before it, and
+ * its last try, its decision and its FINISH may together take one more request-timeout. Long
+ * commands and busy links may hold it up further. running_ms, the work on the client's own
+ * commands, does not count (docs/limits.md). Only waited_ms is measured by the node's clock. */
+uint64_t sim_route_late_ms(const struct sim *sim, const struct lab_client *client,
+                           uint64_t waited_ms, uint64_t taken_ms, uint64_t running_ms);
 /* Whether the node is working on a long command of this client, which never times out then. */
 bool sim_route_is_running(const struct lab_client *client);
 

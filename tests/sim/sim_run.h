@@ -5,6 +5,7 @@
 #define QUORUM_TESTS_SIM_SIM_RUN_H
 
 #include "base/buf.h"
+#include "sim/lab_excuse.h"
 #include "sim/lab_fault.h"
 #include "sim/sim_chaos.h"
 #include "sim/sim_clocks.h"
@@ -98,6 +99,7 @@ struct sim_totals {
     uint64_t configurations_max;
     uint64_t shards[SIM_SHARD_COUNTS];
     struct lab_faults faults;
+    uint64_t excused[LAB_EXCUSES]; /* seeds */
     /* The squares of each run's counts, summed: for lab_floor.h. */
     uint64_t shard_squares[SIM_SHARD_COUNTS];
     struct lab_faults squares;

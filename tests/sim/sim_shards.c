@@ -6,6 +6,7 @@
 #include "client/scripting/remote_scripts.h"
 #include "replica/call/call_link.h"
 #include "replica/call/calls_internal.h"
+#include "sim/lab_excuse.h"
 #include "sim/sim_crowd.h"
 #include "sim/sim_damage.h"
 
@@ -476,7 +477,7 @@ static void run_hot(void)
 {
     uint64_t end_ms = sim->lab.now_ms + HOT_MS_MAX;
     sim->is_recovered = true;
-    if (sim_sweep_may_wipe(&run.crowd.sweep)) {
+    if (lab_excuse(EXCUSE_UNWIPED_KEYS, sim_sweep_may_wipe(&run.crowd.sweep))) {
         return; /* A FLUSHALL of unknown outcome could remove what they write. */
     }
     sim_crowd_heat(&run.crowd, true);

@@ -9,6 +9,7 @@
 #include "replica/replica_internal.h"
 #include "replica/shard/shards_internal.h"
 #include "sim/lab_copy.h"
+#include "sim/lab_excuse.h"
 
 enum { COPY_ONE_IN = 400, RESTART_ONE_IN = 100, NOTICED_MS = SHARD_SILENT_MS_MAX + 3000 };
 
@@ -116,7 +117,7 @@ static void check_impostor(struct sim_world *world, struct lab *lab)
 {
     lab_run_for(lab, NOTICED_MS);
     struct lab_node *leader = lab_leader(lab);
-    if (leader == NULL) {
+    if (lab_excuse(EXCUSE_LEADERLESS_COPY, leader == NULL)) {
         return; /* old disks may lack a majority */
     }
     if (shards_route(leader->replica, 0) != SLOT_UNREGISTERED) {

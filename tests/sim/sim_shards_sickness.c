@@ -13,6 +13,7 @@
 
 #include "base/min_max.h"
 #include "replica/call/calls_internal.h"
+#include "sim/lab_excuse.h"
 
 enum { RECOVERY_MS = 3000, REPORT_MS = 1000, WATCHED_MS = 1500 };
 enum { ALL_SITES = (1 << SIM_SITES_MAX) - 1 };
@@ -181,10 +182,18 @@ static void check_ages(struct sim_world *world, struct lab_node *leader,
     for (const struct call_record *record = NULL;
          (record = call_table_next(table, record)) != NULL;) {
         const uint64_t age_ms = minus_u64(leader->replica->now_ms, record->seen_ms);
-        if (min_u64(age_ms, known_for_ms) > find_age_ms_max_at(world, leader) &&
-            (world->sickness.is_cut ||
-             (find_age_ms(leader->replica, table, record) < known_for_ms &&
-              !needs_hung_home(world, leader->replica, table, record)))) {
+        const uint64_t judged_ms = min_u64(age_ms, known_for_ms);
+        if (judged_ms <= find_age_ms_max(world)) {
+            continue;
+        }
+        const bool is_excused_by_hang =
+            !world->sickness.is_cut &&
+            (lab_excuse(EXCUSE_EARLY_RECORD,
+                        find_age_ms(leader->replica, table, record) >= known_for_ms) ||
+             lab_excuse(EXCUSE_STOPPED_ORIGIN,
+                        needs_hung_home(world, leader->replica, table, record)));
+        if (!is_excused_by_hang &&
+            !lab_excuse(EXCUSE_SLOW_CLOCK, judged_ms <= find_age_ms_max_at(world, leader))) {
             lab_fail(leader->lab, "a healthy shard keeps a %s for %" PRIu64 " ms during a %s", name,
                      age_ms, world->sickness.is_cut ? "cut" : "hang");
             sim_world_print(world);
@@ -232,8 +241,9 @@ bool sim_sickness_goes_on(struct sim_world *world)
         note_newcomers(world, members & ~sickness->members);
     }
     /* The operator may have removed one of these shards, or the last one that reaches both. */
-    if (sim->lab.now_ms >= sickness->until_ms || (sickness->sites & ~members) != 0 ||
-        !has_relay(world, members)) {
+    if (sim->lab.now_ms >= sickness->until_ms ||
+        lab_excuse(EXCUSE_SICK_REMOVAL,
+                   (sickness->sites & ~members) != 0 || !has_relay(world, members))) {
         sickness->is_cut = false;
         return false;
     }
@@ -245,6 +255,8 @@ bool sim_sickness_goes_on(struct sim_world *world)
             if (has_idle_disks(world->labs.labs[i]) || commit_index > sickness->commit_index) {
                 sickness->commit_index = max_u64(sickness->commit_index, commit_index);
                 sickness->known_ms = sim->lab.now_ms + sim->request_timeout_ms + REPORT_MS;
+                (void)lab_excuse(EXCUSE_HIDDEN_HANG,
+                                 sickness->known_ms + find_age_ms_max(world) >= sickness->until_ms);
             }
         } else if (leader != NULL && (members >> i & 1) != 0) {
             check_ages(world, leader, &leader->replica->calls->locks.table, "lock");

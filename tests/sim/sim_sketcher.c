@@ -7,6 +7,7 @@
 #include "command/command_modules.h"
 #include "lib/sketch_counter.h"
 #include "replica/service.h"
+#include "sim/lab_excuse.h"
 #include "sim/sim_route.h"
 #include "wire/reply_reader.h"
 
@@ -100,7 +101,7 @@ static void judge(struct sim_asker *asker)
                         is_flag ? 1 : sketcher->most);
         } else if (i + 1 == asker->answers_count &&
                    !sim_line_begins(reply, "*1\r\n" SKETCH_COUNTER_UNDONE) &&
-                   !sim_line_begins(reply, "*1\r\n-DISKFULL ")) {
+                   !lab_excuse(EXCUSE_REFUSED_SCRIPT, sim_line_begins(reply, "*1\r\n-DISKFULL "))) {
             sim_asker_fail(asker, "a script was not undone");
         }
     }

@@ -7,6 +7,7 @@
 #include "base/level.h"
 #include "command/command_modules.h"
 #include "replica/replica_internal.h"
+#include "sim/lab_excuse.h"
 
 enum {
     HANG_UP_ONE_IN = 200,
@@ -79,7 +80,8 @@ static void check_echo(struct sim_line *line, uint32_t tag, struct slice reply)
     char expected[ECHO_BYTES];
     (void)snprintf(expected, sizeof(expected), "$8\r\n%08" PRIx32 "\r\n", tag);
     bool is_nobody = sim_line_begins(reply, "-NOPERM "); /* its user is gone; the end follows */
-    if (!is_nobody && !slice_equals(reply, slice_of_string(expected))) {
+    if (!lab_excuse(EXCUSE_DELETED_USER, is_nobody) &&
+        !slice_equals(reply, slice_of_string(expected))) {
         lab_fail(&line->sim->lab, "%s %u: ECHO %08" PRIx32 " is answered %.*s", line->name,
                  line->number, tag, (int)reply.size, (const char *)reply.bytes);
     }

@@ -1,6 +1,10 @@
-/* test_lab_floor.c -- the simulator's coverage floors ignore chance and notice a real loss. */
+/* test_lab_floor.c -- the simulator's floors and ceilings ignore chance and notice a real change.
+ */
+#include <math.h>
+
 #include "base/prng.h"
 #include "lib/unit.h"
+#include "sim/lab_excuse.h"
 #include "sim/lab_fault.h"
 #include "sim/lab_floor.h"
 
@@ -52,4 +56,48 @@ UNIT_TEST(lab_floor, notices_every_missing_fault_in_the_4000_runs_of_make_test)
     for (int i = 0; i < LAB_FAULTS; i++) {
         CU_ASSERT(floors[i].floor == 0 || lab_floor_count_min(&floors[i], 4000) > 0);
     }
+}
+
+/* The binomial probability that a search fails, if each run needs the exception at this rate. */
+static double chance_to_exceed(uint64_t ceiling, uint64_t runs, double rate)
+{
+    const double n = (double)runs;
+    double sum = 0;
+    for (uint64_t count = lab_ceiling_count_max(ceiling, runs) + 1; count <= runs; count++) {
+        const double k = (double)count;
+        sum += exp(lgamma(n + 1) - lgamma(k + 1) - lgamma(n - k + 1) + k * log(rate) +
+                   (n - k) * log(1 - rate));
+    }
+    return sum;
+}
+
+UNIT_TEST(lab_floor, a_ceiling_is_not_exceeded_by_chance)
+{
+    static const uint64_t sizes[] = {1, 10, 30, 50, 150, 400, 1500, 5000};
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+        for (uint64_t ceiling = 10; ceiling < LAB_FLOOR_RUNS; ceiling *= 2) {
+            const double rate = (double)ceiling / LAB_FLOOR_RUNS;
+            CU_ASSERT(chance_to_exceed(ceiling, sizes[i], rate) < 1e-5);
+            CU_ASSERT(chance_to_exceed(ceiling, sizes[i], rate / 2) < 1e-7);
+        }
+    }
+}
+
+UNIT_TEST(lab_floor, a_ceiling_notices_an_exception_that_has_become_common)
+{
+    CU_ASSERT(chance_to_exceed(10, 400, 0.08) > 0.99);
+    CU_ASSERT(chance_to_exceed(10, 5000, 0.025) > 0.99);
+}
+
+UNIT_TEST(lab_floor, an_exception_counts_once_for_a_seed_that_needs_it)
+{
+    uint64_t seeds[LAB_EXCUSES] = {0};
+    lab_excuse_collect((uint64_t[LAB_EXCUSES]){0});
+    CU_ASSERT_EQUAL(lab_excuse_delay(EXCUSE_OWN_WORK, 30, 20), 10);
+    CU_ASSERT_EQUAL(lab_excuse_delay(EXCUSE_OWN_WORK, 10, 20), 0);
+    CU_ASSERT_EQUAL(lab_excuse_delay(EXCUSE_SLOW_CLIENT, 0, 20), 0);
+    lab_excuse_collect(seeds);
+    lab_excuse_collect(seeds);
+    CU_ASSERT_EQUAL(seeds[EXCUSE_OWN_WORK], 1);
+    CU_ASSERT_EQUAL(seeds[EXCUSE_SLOW_CLIENT], 0);
 }
