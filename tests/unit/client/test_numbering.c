@@ -5,6 +5,7 @@
 
 #include "base/limits.h"
 #include "lib/unit.h"
+#include "replica/replica_internal.h"
 #include "unit/replica/three_nodes.h"
 
 UNIT_TEST(client_numbering, what_was_done_is_answered_again)
@@ -195,5 +196,26 @@ UNIT_TEST(client_numbering, bad_input_is_refused)
     expect(client, "RESET", "+RESET\r\n");
     expect(client, "INCR n", ":2\r\n");
     expect(client, "CLIENT SESSION writer", ":1\r\n");
+    close_three();
+}
+
+UNIT_TEST(client_numbering, a_refused_first_write_can_be_sent_again_after_a_later_one_has_run)
+{
+    struct lab_client *client = &clients[0];
+    (void)open_three(73);
+    struct lab_node *node = client->node;
+    const uint64_t timeout_ms = node->replica->options.request_timeout_ms;
+    expect(client, "CLIENT SESSION writer", ":1\r\n");
+    lab_isolate(node);
+    lab_run_for(node->lab, timeout_ms / 2);
+    lab_client_say(client, "INCR a");
+    lab_run_for(node->lab, timeout_ms / 2);
+    batches_close_open(&node->replica->batches); /* so that the writes time out separately */
+    lab_client_say(client, "INCR b");
+    CU_ASSERT(unit_begins(lab_client_hear(client, timeout_ms / 2 + 100), "-CLUSTERDOWN"));
+    lab_network_heal(&node->lab->network);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, timeout_ms), ":1\r\n");
+    expect(&clients[1], "CLIENT SESSION writer 1", ":1\r\n");
+    expect(&clients[1], "INCR a", ":1\r\n");
     close_three();
 }

@@ -85,3 +85,22 @@ UNIT_TEST(forward_deadlines, a_write_does_not_take_over_the_deadline_of_later_on
     }
     close_lab();
 }
+
+UNIT_TEST(forward_deadlines, the_later_tries_of_a_refused_write_are_delayed)
+{
+    open_lab();
+    struct lab_client *holder = forward_lab_exclusive_client(0);
+    forward_lab_lose_calls(0, 1u << CALL_FINISH);
+    lab_client_say(holder, "MSET b 1 a 1");
+    shard_lab_run(50);
+    shard_lab_leader(2)->disk.delay_ms_max = 0;
+    shard_lab.labs[1]->inbound.delay_ms_max = 0;
+    const uint32_t before = forward_lab_count(CALL_RUN);
+    lab_client_say(&clients[0], "INCR a");
+    shard_lab_run(500);
+    /* After 8 prompt tries there is at most one per millisecond, and it queues after 100 ms. */
+    CU_ASSERT(forward_lab_count(CALL_RUN) - before <= 110);
+    forward_lab_heal();
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[0], 2000), ":2\r\n");
+    close_lab();
+}

@@ -1,6 +1,8 @@
 /* test_forward_hung_home.c -- hung disks in shard 0 lock only a few keys of the other shards. */
 #include <stdio.h>
 
+#include "client/executor_internal.h"
+#include "client/scripting/remote_scripts.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
@@ -115,6 +117,63 @@ UNIT_TEST(forward_hung_home, a_node_that_misses_the_report_of_the_stall_leaves_n
     forward_lab_expect(shard_lab_client(1), "MSET a 1 c 1", "+OK");
     shard_lab_run(HANG_MS);
     forward_lab_close();
+}
+
+/* A write that chose shard 0 as its home would wait for it with its keys locked. */
+UNIT_TEST(forward_hung_home, a_shard_whose_last_answer_reported_a_stall_is_not_chosen)
+{
+    forward_lab_open(1);
+    hang(LEADER, HANG_MS);
+    lab_client_say(shard_lab_client(2), "INCR b");
+    shard_lab_run(TIMEOUT_MS - 1000);
+    shard_lab.filter = is_no_status;
+    shard_lab_run(1500);
+    (void)shard_lab_ask(1, "GET {b}other");
+    lab_shards_cut(shard_lab.labs[0], shard_lab.labs[1], true);
+    shard_lab_run(PACE_MS);
+    CU_ASSERT_FALSE(calls_is_shard_down(shard_lab_leader(1)->replica, 0));
+    lab_client_say(shard_lab_client(1), "MSET a 1 c 1");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(1), 100), "+OK\r\n");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_hung_home, a_former_leader_ignores_its_own_last_report_of_a_stall)
+{
+    forward_lab_open(3);
+    struct lab_node *former = shard_lab_leader(0);
+    struct lab_client *client = shard_lab_client(0);
+    const uint64_t end_ms = former->lab->now_ms + 2 * TIMEOUT_MS;
+    hang(FOLLOWERS, 2 * TIMEOUT_MS);
+    shard_lab_expect(1, "INCR b", "-UNKNOWN");
+    shard_lab_run(end_ms - 10 - former->lab->now_ms);
+    CU_ASSERT(calls_is_shard_stalled(former->replica, 0));
+    lab_isolate(former);
+    shard_lab_run(2000);
+    lab_network_heal(&former->lab->network);
+    shard_lab_run(300);
+    CU_ASSERT(shard_lab_leader(0) != former);
+    forward_lab_expect(client, "MSET a 1 b 1", "+OK");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_hung_home, a_command_does_not_wait_for_a_script_that_waits_for_a_hung_disk)
+{
+    forward_lab_open(1);
+    shard_lab_leader(1)->replica->options.busy_reply_ms = 0;
+    shard_lab_leader(0)->replica->options.script_part_steps = 5000;
+    lab_client_say(shard_lab_client(0), "EVAL while(1)do(redis.call)('INCR','b')end 1 b");
+    for (uint32_t ms = 0; !replica_is_paused(shard_lab_leader(0)->replica); ms++) {
+        CU_ASSERT_FATAL(ms < 1000);
+        shard_lab_run(1);
+    }
+    hang(LEADER, HANG_MS);
+    shard_lab_run(1000);
+    const struct executor *origin = executor_of(shard_lab_leader(1)->replica);
+    CU_ASSERT_PTR_NOT_NULL(remote_scripts_of_shard(origin, 0));
+    lab_client_say(shard_lab_client(1), "GET b");
+    CU_ASSERT(unit_begins(lab_client_hear(shard_lab_client(1), 3 * TIMEOUT_MS), "-CLUSTERDOWN"));
+    CU_ASSERT_PTR_NULL(remote_scripts_of_shard(origin, 0));
+    shard_lab_close();
 }
 
 UNIT_TEST(forward_hung_home, hung_followers_keep_scripts_from_locking_the_other_shards)

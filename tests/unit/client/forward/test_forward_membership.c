@@ -220,3 +220,80 @@ UNIT_TEST(forward_membership, a_flush_needs_no_reply_from_the_successor_of_a_rem
     CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 2000), "+OK\r\n");
     shard_lab_close();
 }
+
+UNIT_TEST(forward_membership, a_read_only_script_from_before_a_removal_is_sent_elsewhere)
+{
+    shard_lab_open(3, 3);
+    struct lab_node *follower = &shard_lab.labs[2]->nodes[(shard_lab_leader(2)->number + 1) % 3];
+    struct lab_client client;
+    lab_client_open(&client, follower, NULL);
+    lab_isolate(follower);
+    remove_shard();
+    lab_client_say(&client, "EVAL_RO return(redis.call('GET','a')) 0");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 10), "");
+    lab_network_heal(&follower->lab->network);
+    CU_ASSERT(unit_begins(lab_client_hear(&client, 2000), "-MOVED "));
+    lab_client_deinit(&client);
+    shard_lab_close();
+}
+
+/* Only a call waits properly for a lock that the removed shard has sent late. */
+UNIT_TEST(forward_membership, the_last_shard_uses_calls_for_a_while_after_its_last_lock)
+{
+    open_with_drained_shard();
+    remove_shard();
+    CU_ASSERT_EQUAL(shard_lab_move("5461-16383", 0), MOVE_DONE);
+    forward_lab_expect(shard_lab_client(1), "FLUSHALL", "+OK");
+    shard_lab_expect(0, "QUORUM REMOVE-SHARD 1", "+OK");
+    CU_ASSERT_EQUAL(forward_lab_figures().locks, 0);
+    CU_ASSERT(calls_are_needed(shard_lab_leader(0)->replica));
+    shard_lab_run(60000);
+    CU_ASSERT_FALSE(calls_are_needed(shard_lab_leader(0)->replica));
+    shard_lab_close();
+}
+
+static bool is_not_for_newcomer(struct lab_node *from, struct lab_node *to, struct slice bytes)
+{
+    (void)from;
+    (void)bytes;
+    return to->lab->options.site != 2;
+}
+
+UNIT_TEST(forward_membership, a_shard_joins_although_its_contact_is_removed_and_shard_0_restarts)
+{
+    shard_lab_open(2, 1);
+    struct lab_node *first = shard_lab_leader(0);
+    shard_lab.filter = is_not_for_newcomer;
+    (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, shard_lab_leader(1));
+    shard_lab_run(1000);
+    CU_ASSERT(shards_catalog(first->replica)->shards[2].exists);
+    shard_lab_expect(0, "QUORUM REMOVE-SHARD 1", "+OK");
+    lab_crash(shard_lab_leader(1));
+    lab_crash(first);
+    shard_lab_run(1000);
+    shard_lab.filter = NULL;
+    lab_start(first);
+    shard_lab_run(5000);
+    CU_ASSERT_EQUAL(shard_lab_state(2)->standing, SHARD_MEMBER);
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_membership, the_first_call_to_the_successor_of_a_removed_shard_is_sent)
+{
+    open_with_drained_shard();
+    shard_lab_expect(1, "DBSIZE", ":0");
+    shard_lab_run(60000); /* until the link is idle */
+    remove_shard();
+    (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 2}, shard_lab_leader(0));
+    shard_lab_run(500);
+    CU_ASSERT_EQUAL(shard_lab_state(3)->number, 2);
+    struct lab_node *node = shard_lab_leader(1);
+    lab_begin_turn(node);
+    struct open_call *open = calls_open(node->replica, 2, true, NULL);
+    calls_send(node->replica, open, &(struct call){.kind = CALL_READ},
+               replica_now_ms(node->replica) + 1000);
+    shard_lab_run(500);
+    CU_ASSERT(calls_answer(open) != NULL && calls_answer(open)->outcome == CALL_DONE);
+    calls_close(open);
+    shard_lab_close();
+}

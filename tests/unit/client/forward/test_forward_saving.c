@@ -1,4 +1,6 @@
-/* test_forward_saving.c -- a script across shards waits while a shard saves its cold values. */
+/* test_forward_saving.c -- commands wait while a shard saves or loads its cold values. */
+#include "client/executor_internal.h"
+#include "client/scripting/resting.h"
 #include "lib/unit_text.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
@@ -47,4 +49,53 @@ UNIT_TEST(forward_saving, a_script_times_out_if_the_read_of_a_value_hangs)
     open_with_cold_value()->state.delay_ms_max = UINT32_MAX;
     shard_lab_expect(0, SCRIPT, "-CLUSTERDOWN");
     shard_lab_close();
+}
+
+UNIT_TEST(forward_saving, a_pause_to_lend_a_value_is_not_attributed_to_the_previous_command)
+{
+    struct lab_node *node = open_with_cold_value();
+    const struct resting *resting = executor_of(node->replica)->resting;
+    node->rows.delay_ms = 1000;
+    shard_lab_expect(1, "EVAL_RO return(7) 1 {c}other", ":7");
+    lab_client_say(shard_lab_client(0), "EVAL_RO return(#redis.call('GET','c')) 2 b c");
+    for (uint32_t ms = 0; !replica_is_paused(node->replica); ms++) {
+        CU_ASSERT_FATAL(ms < 1000);
+        shard_lab_run(1);
+    }
+    /* The previous command's context is gone, and reports to other shards would read it. */
+    CU_ASSERT_FATAL(resting->run == &resting->upkeep);
+    EXPECT_TEXT(lab_client_hear(shard_lab_client(0), 4000), ":100000\r\n");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_saving, the_round_of_a_cold_read_counts_toward_its_timeout)
+{
+    shard_lab_open(1, 3);
+    struct lab_node *node = &shard_lab.labs[0]->nodes[(shard_lab_leader(0)->number + 1) % 3];
+    const uint64_t timeout_ms = node->replica->options.request_timeout_ms;
+    node->replica->options.memory.value_bytes_max = 1000;
+    shard_lab_expect(0, "SETRANGE c 99999 x", ":100000");
+    shard_lab_run(1000);
+    node->rows.delay_ms = 3 * timeout_ms;
+    struct lab_client client;
+    lab_client_open(&client, node, NULL);
+    lab_isolate(node);
+    lab_client_say(&client, "GET c");
+    shard_lab_run(timeout_ms / 2);
+    lab_network_heal(&node->lab->network);
+    EXPECT_TEXT(lab_client_hear(&client, timeout_ms / 2 - 100), "");
+    CU_ASSERT(unit_begins(lab_client_hear(&client, 200), "-CLUSTERDOWN"));
+    lab_client_deinit(&client);
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_saving, a_read_ends_although_its_values_displace_each_other)
+{
+    struct lab_node *node = open_with_cold_value();
+    forward_lab_expect(shard_lab_client(0), "COPY c {c}1;COPY c {c}2;COPY c {c}3", ":1 :1 :1");
+    shard_lab_run(1000);
+    node->rows.delay_ms = 100;
+    node->state.delay_ms_max = 100;
+    shard_lab_expect(0, "MGET c {c}1 {c}2 {c}3", "*4");
+    forward_lab_close();
 }

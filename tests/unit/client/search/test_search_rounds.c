@@ -5,7 +5,9 @@
 
 #include "base/hash.h"
 #include "command/search/search_node.h"
+#include "lib/set_option.h"
 #include "lib/unit_text.h"
+#include "replica/replica_internal.h"
 #include "replica/service.h"
 #include "unit/client/forward/forward_lab.h"
 #include "unit/client/search/spare_room.h"
@@ -448,4 +450,17 @@ UNIT_TEST(search_rounds, a_cursor_that_frees_its_rows_returns_the_same_pages)
         }
         close_shards();
     }
+}
+
+UNIT_TEST(search_rounds, a_query_that_waits_for_an_expiry_reports_no_progress)
+{
+    open_shards(3, 1);
+    struct lab_node *other = shard_lab_leader(2);
+    SET_OPTION(client->node->replica, request_timeout_ms, 1000);
+    EXPECT_TEXT(ask("PEXPIRE 00{a} 100"), ":1\r\n");
+    other->disk.stalls_until_ms = other->lab->now_ms + 10000;
+    shard_lab_run(200);
+    lab_client_say(client, "FT.SEARCH i * NOCONTENT TIMEOUT 0");
+    EXPECT_TEXT(lab_client_hear(client, 2100), "-CLUSTERDOWN...");
+    shard_lab_close();
 }
