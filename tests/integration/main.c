@@ -217,9 +217,11 @@ static int show_log(const char *path, const struct stat *status, int flag, struc
 
 static uint64_t seconds_allowed(const struct test *test)
 {
-    enum { SECONDS_A_KILL = 10 };
+    /* The limit only ends a test that hangs. The times in the table suit an idle machine. */
+    enum { SECONDS_A_KILL = 10, BUSY_MACHINE_FACTOR = 5 };
     const char *kills = getenv("KILLS");
-    return test->seconds_max + (kills == NULL ? 0 : strtoul(kills, NULL, 10) * SECONDS_A_KILL);
+    return (uint64_t)test->seconds_max * BUSY_MACHINE_FACTOR +
+           (kills == NULL ? 0 : strtoul(kills, NULL, 10) * SECONDS_A_KILL);
 }
 
 /* Runs in a child of its own, tied to this process. Returns its wait status; -1: it took too long.

@@ -224,6 +224,7 @@ void test_kills_in_restore(struct cluster *cluster)
     static const struct load large = {"restored", 1, 4000, 1000};
     char directory[CLUSTER_PATH_BYTES + 64], file[CLUSTER_PATH_BYTES + 64], port[16], address[64];
     struct cluster other;
+    cluster_add_option(cluster, CLUSTER_PATIENT_REQUESTS);
     cluster_start(cluster);
     load_write(cluster, 0, &large);
     (void)snprintf(directory, sizeof(directory), "%s/restored", cluster->directory);

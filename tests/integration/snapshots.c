@@ -199,7 +199,7 @@ void test_kills_while_saving(struct cluster *cluster)
     struct load load = {"killed", 0, 1000, 1000};
     cluster_add_option(cluster, "--snapshot-entries=20");
     cluster_add_option(cluster, "--snapshot-log-bytes=1mb");
-    cluster_add_option(cluster, "--request-timeout=15000");
+    cluster_add_option(cluster, CLUSTER_PATIENT_REQUESTS);
     cluster_start(cluster);
     struct writers *writers = writers_start(cluster);
     for (uint32_t i = 0; i < kills; i++) {
@@ -241,7 +241,7 @@ void test_kills_in_merges(struct cluster *cluster)
     uint32_t kills = kills_wanted(KILLS_DEFAULT);
     struct load load = {"merged", 0, 2000, 4000};
     cluster_add_option(cluster, "--snapshot-entries=20");
-    cluster_add_option(cluster, "--request-timeout=15000");
+    cluster_add_option(cluster, CLUSTER_PATIENT_REQUESTS);
     cluster_start(cluster);
     struct writers *writers = writers_start(cluster);
     for (uint32_t hits = 0; hits < kills; load.generation++) {

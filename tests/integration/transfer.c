@@ -28,10 +28,11 @@ static const struct load bulk = {"bulk", 1, 2400, STATE_BYTES / 2400};
 static void start(struct cluster *cluster, struct tcp_proxy *proxies[CLUSTER_NODES_MAX])
 {
     cluster_add_option(cluster, "--snapshot-log-bytes=1mb");
-    cluster_add_option(cluster, "--request-timeout=15000");
+    cluster_add_option(cluster, CLUSTER_PATIENT_REQUESTS);
     /* So that a machine that is busy with other things unseats no leader. */
     cluster_add_option(cluster, "--election-timeout-min=500");
     cluster_add_option(cluster, "--election-timeout-max=1000");
+    cluster_add_option(cluster, "--slow-disk-ms=0");
     tcp_proxy_start_all(cluster, proxies);
     cluster_start(cluster);
 }
@@ -287,15 +288,14 @@ void test_transfer_over_spoilt_wire(struct cluster *cluster)
     cluster_check_agreement(cluster);
 }
 
-/* Launches the third node, which is behind, and waits until nine tenths of the state have passed.
- */
+/* Launches the third node, which is behind, and holds the wire after nine tenths of the state. */
 static void fetch_most(struct cluster *cluster, struct tcp_proxy *proxy)
 {
-    leave_behind(cluster, &bulk);
-    uint64_t begin = tcp_proxy_bytes(proxy);
+    uint64_t most = tcp_proxy_bytes(proxy) + STATE_BYTES / 10 * 9;
+    tcp_proxy_hold_at(proxy, most);
     tcp_proxy_set_rate(proxy, RATE);
     cluster_launch(cluster, VICTIM);
-    wait_bytes(proxy, begin + STATE_BYTES / 10 * 9);
+    wait_bytes(proxy, most);
 }
 
 /* What the leader says that it has sent, for a whole state or the rest of it. */
@@ -314,11 +314,19 @@ void test_killed_receiver_resumes(struct cluster *cluster)
 {
     struct tcp_proxy *proxies[CLUSTER_NODES_MAX];
     start(cluster, proxies);
-    fetch_most(cluster, proxies[VICTIM]);
+    leave_behind(cluster, &bulk);
     struct peace peace = get_peace(cluster);
     uint64_t index = cluster_get_number(cluster, peace.leader, "raft_commit_index");
-    uint64_t size = copy_bytes(cluster, peace.leader);
+    tcp_proxy_set_rate(proxies[VICTIM], RATE);
+    cluster_launch(cluster, VICTIM);
+    /* The wire is no measure here, because a slow disk may be many megabytes behind it. */
+    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    while (files_size_of(cluster->nodes[VICTIM].data, "snapshot.received") < STATE_BYTES / 10 * 9) {
+        CHECK(check_now_ms() < end_ms);
+        check_sleep_ms(POLL_MS);
+    }
     cluster_kill(cluster, VICTIM);
+    uint64_t size = copy_bytes(cluster, peace.leader);
     cluster_launch(cluster, VICTIM);
     wait_applied(cluster, VICTIM, index);
     check_peace(cluster, &peace);
@@ -332,13 +340,15 @@ void test_killed_sender_resumes(struct cluster *cluster)
 {
     struct tcp_proxy *proxies[CLUSTER_NODES_MAX];
     start(cluster, proxies);
-    fetch_most(cluster, proxies[VICTIM]);
+    leave_behind(cluster, &bulk);
     uint32_t leader = cluster_wait_leader(cluster);
     uint32_t other = 3 - VICTIM - leader;
     uint64_t index = cluster_get_number(cluster, leader, "raft_commit_index");
+    fetch_most(cluster, proxies[VICTIM]);
     uint64_t size = copy_bytes(cluster, leader);
     cluster_kill(cluster, other);
     cluster_kill(cluster, leader);
+    tcp_proxy_hold_at(proxies[VICTIM], 0);
     cluster_launch(cluster, leader);
     wait_applied(cluster, VICTIM, index);
     check_resumed(cluster, leader, size - STATE_BYTES / 2);

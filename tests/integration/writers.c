@@ -403,19 +403,26 @@ uint64_t writers_wait_acknowledged(struct writers *writers)
     return atomic_load(&writers->watched_ms);
 }
 
-void writers_wait_rounds(struct writers *writers, uint64_t rounds)
+static void wait_for_round(const struct writer *writer, uint64_t round)
 {
     uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    while (atomic_load(&writer->rounds) < round) {
+        if (check_now_ms() > end_ms) {
+            FAIL("client %u makes no progress", writer->number);
+        }
+        check_sleep_ms(1);
+    }
+}
+
+void writers_wait_rounds(struct writers *writers, uint64_t rounds)
+{
     uint64_t targets[THREADS_COUNT];
     for (uint32_t i = 0; i < THREADS_COUNT; i++) {
         targets[i] = atomic_load(&writers->threads[i].rounds) + rounds;
     }
     for (uint32_t i = 0; i < THREADS_COUNT; i++) {
-        while (atomic_load(&writers->threads[i].rounds) < targets[i]) {
-            if (check_now_ms() > end_ms) {
-                FAIL("client %u does not get on", i);
-            }
-            check_sleep_ms(1);
+        for (uint64_t round = targets[i] - rounds + 1; round <= targets[i]; round++) {
+            wait_for_round(&writers->threads[i], round);
         }
     }
 }

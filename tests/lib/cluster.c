@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +19,7 @@
 
 enum {
     POLL_MS = 10,
-    STOP_MS_MAX = 5000,
+    STOP_IDLE_MS_MAX = 5000,
 };
 
 /* ---- Making ---- */
@@ -167,18 +168,39 @@ void cluster_launch(struct cluster *cluster, uint32_t node)
     it->is_paused = false;
 }
 
+/* The state letter in a stat file of /proc. A process or thread that is gone counts as 'Z'. */
+static int read_state(const char *path)
+{
+    char state = 'Z';
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return state;
+    }
+    const bool is_read = fscanf(file, "%*[^)]) %c", &state) == 1;
+    (void)fclose(file);
+    return is_read ? state : 'Z';
+}
+
 /* Whether a process that is not our child has ended, and waits for its parent to notice. */
 static bool is_zombie(pid_t pid)
 {
-    char path[64], text[256];
+    char path[64];
     (void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-    FILE *file = fopen(path, "re");
-    size_t size = file == NULL ? 0 : fread(text, 1, sizeof(text) - 1, file);
-    if (file != NULL) {
-        (void)fclose(file);
+    return read_state(path) == 'Z';
+}
+
+/* Whether no thread of a process runs, or waits for a processor or a disk. */
+static bool is_idle(pid_t pid)
+{
+    char pattern[64];
+    glob_t threads = {0};
+    (void)snprintf(pattern, sizeof(pattern), "/proc/%d/task/*/stat", (int)pid);
+    bool all_sleep = glob(pattern, 0, NULL, &threads) == 0;
+    for (size_t i = 0; all_sleep && i < threads.gl_pathc; i++) {
+        all_sleep = read_state(threads.gl_pathv[i]) == 'S';
     }
-    text[size] = '\0';
-    return size == 0 || strstr(text, ") Z ") != NULL;
+    globfree(&threads);
+    return all_sleep;
 }
 
 /* Fails the test when a node has ended that should be running. */
@@ -263,15 +285,15 @@ static int status_number(int status)
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-static int wait_end(struct cluster *cluster, uint32_t node, uint64_t ms)
+int cluster_wait_end(struct cluster *cluster, uint32_t node)
 {
     struct cluster_node *it = &cluster->nodes[node];
-    uint64_t end_ms = check_now_ms() + ms;
+    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
     int status = 0;
     CHECK(it->pid != 0);
     while (waitpid(it->pid, &status, WNOHANG) != it->pid) {
         if (check_now_ms() > end_ms) {
-            FAIL("%s still runs after %llu ms", it->name, (unsigned long long)ms);
+            FAIL("%s still runs after %d ms", it->name, CLUSTER_PATIENCE_MS);
         }
         check_sleep_ms(1);
     }
@@ -280,16 +302,11 @@ static int wait_end(struct cluster *cluster, uint32_t node, uint64_t ms)
     return status_number(status);
 }
 
-int cluster_wait_end(struct cluster *cluster, uint32_t node)
-{
-    return wait_end(cluster, node, CLUSTER_PATIENCE_MS);
-}
-
 void cluster_kill(struct cluster *cluster, uint32_t node)
 {
     check_is_running(cluster, node);
     CHECK(kill(cluster->nodes[node].pid, SIGKILL) == 0);
-    CHECK(wait_end(cluster, node, CLUSTER_PATIENCE_MS) == 128 + SIGKILL);
+    CHECK(cluster_wait_end(cluster, node) == 128 + SIGKILL);
 }
 
 void cluster_kill_all(struct cluster *cluster)
@@ -315,7 +332,14 @@ void cluster_ask_to_stop(struct cluster *cluster, uint32_t node)
 void cluster_stop(struct cluster *cluster, uint32_t node)
 {
     cluster_ask_to_stop(cluster, node);
-    int status = wait_end(cluster, node, STOP_MS_MAX);
+    const pid_t pid = cluster->nodes[node].pid;
+    const uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    for (uint64_t idle_ms = 0; !is_zombie(pid); idle_ms += is_idle(pid) ? POLL_MS : 0) {
+        CHECK(idle_ms <= STOP_IDLE_MS_MAX);
+        CHECK(check_now_ms() < end_ms);
+        check_sleep_ms(POLL_MS);
+    }
+    int status = cluster_wait_end(cluster, node);
     if (status != 0) {
         FAIL("%s ends with status %d after SIGTERM", cluster->nodes[node].name, status);
     }

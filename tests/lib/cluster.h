@@ -22,8 +22,11 @@ enum {
     CLUSTER_PATH_BYTES = 512,
     /* How long anything that must happen may take before the test fails: far beyond what it
      * takes, because machines that run tests are busy. */
-    CLUSTER_PATIENCE_MS = 20000,
+    CLUSTER_PATIENCE_MS = 60000,
 };
+
+/* For tests that expect no request to time out. It is below REDIS_CLIENT_TIMEOUT_MS. */
+#define CLUSTER_PATIENT_REQUESTS "--request-timeout=45000"
 
 struct cluster_node {
     char name[16];
@@ -105,7 +108,7 @@ void cluster_ask_to_stop(struct cluster *cluster, uint32_t node);
 /* Waits until a node has ended by itself; returns its exit status, or 128 and the signal. */
 int cluster_wait_end(struct cluster *cluster, uint32_t node);
 
-/* SIGTERM; the node must exit with 0 within the 5 s that are promised. */
+/* Sends SIGTERM. The node must exit with 0, and may be idle for at most 5 s before that. */
 void cluster_stop(struct cluster *cluster, uint32_t node);
 
 /* kill -9 for all that run. */

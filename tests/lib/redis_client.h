@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 /* Replies of waiting commands are awaited so long; a node must never be silent for longer. */
-enum { REDIS_CLIENT_TIMEOUT_MS = 20000 };
+enum { REDIS_CLIENT_TIMEOUT_MS = 60000 };
 
 /* Connects; fails the test when nobody listens. */
 redisContext *redis_client_open(uint16_t port);

@@ -49,7 +49,7 @@ struct tcp_proxy {
     pthread_t thread;
     struct connection connections[CONNECTIONS_MAX];
     uint64_t budget_bytes, budget_ms; /* what the rate allows still, and when that was counted */
-    atomic_uint_fast64_t rate, bytes, spoilt, spoil_bytes_min;
+    atomic_uint_fast64_t rate, bytes, hold_at, spoilt, spoil_bytes_min;
     atomic_bool is_to_be_cut;
 };
 
@@ -139,7 +139,8 @@ static bool drain(struct tcp_proxy *proxy, struct flow *flow)
     if (flow->is_limited && atomic_load(&proxy->rate) > 0 && size > proxy->budget_bytes) {
         size = (size_t)proxy->budget_bytes;
     }
-    if (size == 0) {
+    const uint64_t hold_at = flow->is_limited ? atomic_load(&proxy->hold_at) : 0;
+    if (size == 0 || (hold_at > 0 && atomic_load(&proxy->bytes) >= hold_at)) {
         return true;
     }
     ssize_t count = send(flow->to, flow->bytes + flow->begin, size, MSG_NOSIGNAL);
@@ -245,6 +246,11 @@ uint16_t tcp_proxy_port(const struct tcp_proxy *proxy)
 void tcp_proxy_set_rate(struct tcp_proxy *proxy, uint64_t bytes_per_second)
 {
     atomic_store(&proxy->rate, bytes_per_second);
+}
+
+void tcp_proxy_hold_at(struct tcp_proxy *proxy, uint64_t bytes)
+{
+    atomic_store(&proxy->hold_at, bytes);
 }
 
 void tcp_proxy_cut(struct tcp_proxy *proxy)

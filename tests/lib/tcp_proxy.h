@@ -23,6 +23,9 @@ uint16_t tcp_proxy_port(const struct tcp_proxy *proxy);
 /* Bytes a second towards the target over all connections; 0: as fast as it goes. */
 void tcp_proxy_set_rate(struct tcp_proxy *proxy, uint64_t bytes_per_second);
 
+/* Passes nothing more to the target once tcp_proxy_bytes has reached this count; 0: no limit. */
+void tcp_proxy_hold_at(struct tcp_proxy *proxy, uint64_t bytes);
+
 /* Closes every connection there is. New ones are accepted. */
 void tcp_proxy_cut(struct tcp_proxy *proxy);
 
