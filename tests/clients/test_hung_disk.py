@@ -5,14 +5,17 @@ import urllib.error
 
 import pytest
 
-from lib.cluster import Cluster, eventually
+from lib.cluster import PATIENT, PATIENT_TIMEOUT_MS, Cluster, eventually
 
 REFUSAL = "CLUSTERDOWN the disk of this node does not complete writes"
+# A healthy disk on a busy machine can exceed these limits too, so a test sets them as late as it can.
+SHORT_TIMEOUT = ("CONFIG", "SET", "request-timeout", 1500)
+QUICK_HANDOVER = ("CONFIG", "SET", "slow-disk-ms", 300)
 
 
 def prepare(build, shards: int, nodes: int) -> Cluster:
     """Shard 0 has that many nodes, and their disks can hang."""
-    cluster = Cluster(build, shards, [nodes, 1, 1], ["--request-timeout=1500", "--slow-disk-ms=300"])
+    cluster = Cluster(build, shards, [nodes, 1, 1], PATIENT, first_leads=nodes > 1)
     library = build / "disk_faults_preload.so"
     assert library.exists()
     for node in cluster.shards[0]:
@@ -32,14 +35,19 @@ def test_a_single_voter_with_a_hung_disk_refuses_only_writes(build, shards):
         sick, key = cluster.leader(), cluster.key_in(0)
         eventually("the cluster's first entries are stored", lambda: sick.ask("DEL", key) == 0)
         fault = hang(sick)
+        sick.ask(*SHORT_TIMEOUT)
         assert "UNKNOWN" in sick.text("INCR", key)
+        sick.wait_for_log("writes are refused")
         for node in cluster.nodes:
+            node.ask(*SHORT_TIMEOUT)
             for words in (("INCR", key), ("CONFIG", "SET", "maxmemory", "1gb")):
                 eventually(f"{words} is refused", lambda: "does not complete writes" in node.text(*words))
             assert node.ask("GET", key) is None
         fault.unlink()
+        eventually("writes are accepted again", lambda: sick.ask("SET", f"{{{key}}}probe", 1))
+        sick.ask("CONFIG", "SET", "request-timeout", PATIENT_TIMEOUT_MS)
         # The first write is dropped if it still waited behind a background write at its timeout.
-        assert eventually("writes are accepted again", lambda: sick.ask("INCRBY", key, 100)) in (100, 101)
+        assert sick.ask("INCRBY", key, 100) in (100, 101)
 
 
 @pytest.mark.parametrize("shards", [1, 3])
@@ -49,6 +57,8 @@ def test_a_former_leader_with_a_hung_disk_refuses_and_recovers(build, shards):
         with sick.open("/changes") as feed:
             fault = hang(sick)
             sick.ask("SET", key, 1)
+            sick.ask(*QUICK_HANDOVER)
+            sick.ask(*SHORT_TIMEOUT)
             sick.wait_for_log("reads and writes are refused")
             assert key.encode() in feed.read()  # returns only if the node ends the stream
         for words in (("INCR", key), ("GET", key), ("BLPOP", key, 0), ("SUBSCRIBE", "news")):
@@ -72,10 +82,14 @@ def test_a_leader_whose_snapshot_hangs_hands_over_before_its_memory_is_full(buil
         sick, key = cluster.leader(), cluster.key_in(0)
         fault = hang(sick, "state")
         with next(node for node in cluster.shards[0] if node is not sick).client() as client:
+            sick.ask(*SHORT_TIMEOUT)
+            client.ask(*SHORT_TIMEOUT)
             for _ in range(500):
-                client("SET", key, "x" * 1_000_000)
-                if "a write to a snapshot has been waiting" in sick.log():
+                has_failed = client("SET", key, "x" * 1_000_000) != b"OK"
+                if has_failed and "no progress with a snapshot" in sick.text("SET", key, 1):
                     break
+            sick.ask(*QUICK_HANDOVER)
+            sick.wait_for_log("a write to a snapshot has been waiting")
             assert "transferring leadership" in sick.log()
             eventually("another node takes writes", lambda: client.ask("SET", key, 1))
         assert cluster.leader() is not sick
@@ -91,7 +105,8 @@ def test_a_learner_with_a_hung_disk_refuses_after_an_election(build):
         leader.ask("QUORUM", "DEMOTE", sick.name)
         fault = hang(sick)
         assert sick.ask("INCR", "n") == 1
-        leader.ask("QUORUM", "TRANSFER")
+        eventually("another node leads", lambda: cluster.leader() is not leader or leader.ask("QUORUM", "TRANSFER"))
+        sick.ask(*SHORT_TIMEOUT)
         sick.wait_for_log("reads and writes are refused")
         assert REFUSAL in sick.text("INCR", "n")
         fault.unlink()

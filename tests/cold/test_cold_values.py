@@ -12,8 +12,14 @@ import pytest
 
 from cold_data import (KEYS, MEMORY_BYTES, TIERED, VALUE_BYTES, await_cold, check, figure, fill, fill_disk, filled,
                        mount_small_disk, value_of)
-from lib.cluster import Error, Node, eventually, quorumctl, redis_server, wait_until
+from lib.cluster import PATIENT, PATIENT_TIMEOUT_MS, Error, Node, eventually, quorumctl, redis_server, wait_until
 from lib.resp import Client
+
+
+@pytest.fixture
+def new_cluster(new_cluster, shards):  # pytest does not find the parameters of an overridden fixture
+    """Writes wait while a node saves values to make room, which takes long on a busy machine."""
+    return lambda nodes, options=(): new_cluster(nodes, [*PATIENT, *options])
 
 
 def test_data_beyond_maxmemory_survives_a_dead_leader_a_restart_and_a_new_member(new_cluster):
@@ -164,9 +170,10 @@ def test_a_script_pays_for_undeclared_keys_and_is_undone_at_its_budget(new_clust
 
 
 # With 500 values, a merge reads dozens of state files, and the pipeline outlasts request-timeout.
-@pytest.mark.parametrize("count", [60, pytest.param(500, marks=[pytest.mark.long, pytest.mark.timeout(900)])])
-def test_a_command_whose_values_exceed_the_memory_is_refused_and_changes_nothing(new_cluster, count):
-    cluster = new_cluster(1, ["--maxdata=1gb"])
+@pytest.mark.parametrize("count, timeout_ms", [
+    (60, PATIENT_TIMEOUT_MS), pytest.param(500, 5000, marks=[pytest.mark.long, pytest.mark.timeout(900)])], ids=["60", "500"])
+def test_a_command_whose_values_exceed_the_memory_is_refused_and_changes_nothing(new_cluster, count, timeout_ms):
+    cluster = new_cluster(1, ["--maxdata=1gb", f"--request-timeout={timeout_ms}"])
     for node in cluster.nodes:
         node.wrapper = ["prlimit", f"--data={256 << 20}"]
         node.restart()
@@ -238,7 +245,8 @@ def test_backups_exports_and_migrate_have_the_cold_values(new_cluster, tmp_path)
         eventually("Redis has loaded the file", lambda: redis.ask("DBSIZE") == KEYS)
         assert redis.ask("GET", "key:77") == value_of(77)
         redis.ask("FLUSHALL")
-        cluster.running().ask("MIGRATE", "127.0.0.1", port, "", 0, 5000, "KEYS", *(f"key:{i}" for i in range(50)))
+        cluster.running().ask("MIGRATE", "127.0.0.1", port, "", 0, PATIENT_TIMEOUT_MS,
+                              "KEYS", *(f"key:{i}" for i in range(50)))
         assert redis.ask("MGET", *(f"key:{i}" for i in range(50))) == [value_of(i) for i in range(50)]
     assert figure(cluster.running(), "cold_blocking_reads") == 0
 
@@ -305,6 +313,7 @@ def test_a_hung_read_delays_only_its_client_and_costs_the_leadership(new_cluster
     with leader.client() as waiting:
         waiting.send("GET", f"{{{tag}}}cold")
         assert leader.ask("APPEND", tag, "!") == 4 and leader.ask("GET", tag) == b"hot!"
+        leader.ask("CONFIG", "SET", "slow-disk-ms", 1000)
         eventually("another node leads", lambda: cluster.leader() is not leader)
         fault.unlink()
         reply = waiting.read()

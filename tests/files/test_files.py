@@ -15,12 +15,12 @@ from typing import BinaryIO
 
 import pytest
 
-from lib.cluster import PATIENCE_SECONDS, Client, Cluster, Node, environment, eventually, wait_until
+from lib.cluster import PATIENCE_SECONDS, PATIENT, Client, Cluster, Node, environment, eventually, wait_until
 
 pytestmark = pytest.mark.one_topology(1, "these are the files of one node, and shards refuse exports")
 KEYS = 6000  # of 1,000 bytes: well above the size from which files are freed in steps
 ROUNDS = 3
-SMALL_SNAPSHOTS = ("--snapshot-log-bytes=2mb", "--snapshot-trailing-bytes=1", "--disk-reserve=0")
+SMALL_SNAPSHOTS = (*PATIENT, "--snapshot-log-bytes=2mb", "--snapshot-trailing-bytes=1", "--disk-reserve=0")
 FILL = "for i = 1, ARGV[1] do redis.call('SET', 'k' .. i, string.rep(ARGV[2], 1000)) end return 1"
 FILES_MAX = 1024
 
@@ -197,7 +197,7 @@ def await_writes(node: Node) -> None:
 @contextlib.contextmanager
 def limited_node(build: Path, files_max: int) -> Iterator[Node]:
     """One node that may open this many files, and whose log files are small."""
-    cluster = Cluster(build, 1, 1, ["--wal-max-bytes=64kb", "--snapshot-log-bytes=1gb", "--disk-reserve=0"])
+    cluster = Cluster(build, 1, 1, [*PATIENT, "--wal-max-bytes=64kb", "--snapshot-log-bytes=1gb", "--disk-reserve=0"])
     cluster.nodes[0].wrapper = ["prlimit", f"--nofile={files_max}"]
     with cluster:
         yield cluster.nodes[0]

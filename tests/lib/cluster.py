@@ -28,8 +28,8 @@ from typing import Any
 
 from .resp import PATIENCE_SECONDS, Client, Error, ReplyError, fields
 
-__all__ = ["LATEST_LEVEL", "PATIENCE_SECONDS", "SLOTS", "Client", "Cluster", "Error", "Follower",
-           "Node", "ReplyError", "environment", "eventually", "fields", "free_port", "quorumctl",
+__all__ = ["LATEST_LEVEL", "PATIENCE_SECONDS", "PATIENT", "PATIENT_TIMEOUT_MS", "SLOTS", "Client", "Cluster",
+           "Error", "Follower", "Node", "ReplyError", "environment", "eventually", "fields", "free_port", "quorumctl",
            "redis_server", "released_build", "slot_of", "wait_until"]
 
 SLOTS = 16384
@@ -40,6 +40,10 @@ _starter = ThreadPoolExecutor(1)
 PORTS = range(*map(int, os.environ.get("BENCH_PORTS", "10000-30000").split("-")))
 # With COLD=1, every node saves and drops its values after each write.
 COLD_OPTIONS = ["--debug-value-memory=1"] if os.environ.get("COLD") == "1" else []
+# With these options, a busy machine neither fails requests nor makes a leader hand over for its disk.
+# A forwarded command may take twice the timeout.
+PATIENT_TIMEOUT_MS = PATIENCE_SECONDS * 1000 // 2
+PATIENT = [f"--request-timeout={PATIENT_TIMEOUT_MS}", "--slow-disk-ms=0"]
 _reservations: list[socket.socket] = []
 
 

@@ -14,14 +14,21 @@ from contextlib import ExitStack
 
 import pytest
 
-from lib.cluster import (DIES_WITH_PARENT, Client, Cluster, environment, eventually, free_port,
+from lib.cluster import (DIES_WITH_PARENT, PATIENT, Client, Cluster, environment, eventually, free_port,
                          quorumctl, released_build, slot_of)
 from lib.module_values import (HOLD_LEVEL, define_index, finish_upgrade, found_keys, json_option,
                                write_indexed, write_module_values)
 
 pytestmark = pytest.mark.one_topology(0, "each test builds the shards that it loses")
 
-OPTIONS = ["--disk-reserve=0"]
+OPTIONS = [*PATIENT, "--disk-reserve=0"]
+
+
+@pytest.fixture
+def fast_disk(build, monkeypatch):
+    """Doctor warns of slow flushes, which any other program on this machine can cause."""
+    monkeypatch.setenv("LD_PRELOAD", str(build / "disk_faults_preload.so"))
+    monkeypatch.setenv("DISK_SKIPS_FLUSHES", "1")
 
 
 def control(cluster, *words, status=0):
@@ -76,9 +83,19 @@ def write_all_types(client, tag):
         client.ask("MSET", *(word for i in range(300) for word in (f"key{i}", database)))
 
 
+def count_keys(client):
+    """INFO uses the last report of a shard that is slow to answer, whereas DBSIZE waits."""
+    sizes = client.pipeline(words for i in reversed(range(16)) for words in (("SELECT", i), ("DBSIZE",)))[::-2]
+
+    def find_current():
+        text = client.text("INFO", "keyspace")
+        return list(map(int, re.findall(r"keys=(\d+)", text))) == sizes and text
+    return eventually("INFO counts all keys", find_current)
+
+
 def describe(client, tag):
     names = [tag + name for name in ("text", "small", "hash", "list", "zset", "set", "stream")]
-    return [client.ask("DEBUG", "DIGEST-VALUE", *names), client.ask("INFO", "keyspace"),
+    return [client.ask("DEBUG", "DIGEST-VALUE", *names), count_keys(client),
             [client.ask("PEXPIRETIME", name) for name in names],
             client.ask("HPEXPIRETIME", f"{tag}small", "FIELDS", 2, "kept", "timed"),
             client.ask("HPEXPIRETIME", f"{tag}hash", "FIELDS", 1, f"{4:020}"),
@@ -89,6 +106,7 @@ def dump(client, keys):
     return [client.ask("DUMP", key) for key in keys]
 
 
+@pytest.mark.usefixtures("fast_disk")
 def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path):
     backup, foreign = tmp_path / "a backup", tmp_path / "foreign"
     with Cluster(build, 1, options=OPTIONS) as other:
@@ -275,6 +293,7 @@ def test_neither_a_twin_nor_a_clock_step_leads_to_other_data(build, tmp_path):
         assert cluster.running().ask("GET", "a") == b"corrected"
 
 
+@pytest.mark.usefixtures("fast_disk")
 def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(build, tmp_path):
     key, certificate = (str(tmp_path / name) for name in ("node.key", "node.crt"))
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
@@ -336,6 +355,7 @@ def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(bu
         eventually("doctor finds no problem", lambda: run("doctor").returncode == 0)
 
 
+@pytest.mark.usefixtures("fast_disk")
 def test_two_lost_shards_are_replaced_one_after_the_other(build):
     with Cluster(build, 3, [1, 1, 2], options=OPTIONS) as cluster:
         keys, (survivor,) = [cluster.key_in(shard) for shard in range(3)], cluster.shards[1]
