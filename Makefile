@@ -6,6 +6,10 @@ CC     ?= cc
 # Trying make's own rules on every header takes half a second.
 MAKEFLAGS += --no-builtin-rules
 
+ifneq ($(shell uname -s),Linux)
+$(error Quorum builds only on Linux. To run it here, use: docker-compose up -d --build)
+endif
+
 # The layers, lowest first (tests/tidy checks who may include whom).
 PURE   := base raft kv wire script search command replica client
 LAYERS_base    := base
@@ -24,24 +28,21 @@ LAYERS_server  := server net tls storage $(LAYERS_client)
 LAYERS_cli     := cli tls storage $(LAYERS_replica)
 
 IS_GCC := $(findstring gcc version,$(shell $(CC) -v 2>&1))
-# gcc optimises the server as a whole when it links it, which saves a tenth of its own work. The
-# objects have ordinary code as well, with which everything else is linked in no time.
-ifneq ($(and $(filter release,$(MODE)),$(IS_GCC)),)
-FLAGS_whole    := -flto -ffat-lto-objects -fno-var-tracking-assignments
-LINK_FLAGS     := -fno-lto
-$(BUILD)/quorum: private LINK_FLAGS := -flto=auto -Wno-error
-$(BUILD)/src/cli/%.o $(BUILD)/tests/%.o: CFLAGS += -fno-lto
+# gcc optimizes the layers of CORE as a whole, which saves a tenth of the server's work. The result is
+# one ordinary object, which all programs share. LTO=0 leaves this step out.
+ifneq ($(and $(filter release,$(MODE)),$(IS_GCC),$(filter-out 0,$(or $(LTO),1))),)
+CORE := $(PURE) tls net
 # A command passes through dozens of small functions. Inlining more of them saves a twentieth.
-FLAGS_inlining := -fno-plt --param max-inline-insns-auto=40 --param max-inline-insns-single=150 \
-                  --param inline-unit-growth=80
-$(foreach layer,$(PURE) net,$(BUILD)/src/$(layer)/%.o): CFLAGS += $(if $(FLAGS_whole),$(FLAGS_inlining))
+FLAGS_core := -flto -fno-plt --param max-inline-insns-auto=40 --param max-inline-insns-single=150 \
+              --param inline-unit-growth=80
+$(CORE:%=$(BUILD)/src/%/%.o): CFLAGS += $(if $(filter $(APART),$<),,$(FLAGS_core))
 # gcc clears a struct of 100 bytes with a string instruction, which is slower to start than memset.
 ifneq ($(findstring x86_64,$(shell $(CC) -dumpmachine)),)
-FLAGS_whole    += -mmemset-strategy=libcall:-1:noalign -mmemcpy-strategy=libcall:-1:noalign
+CFLAGS += -mmemset-strategy=libcall:-1:noalign -mmemcpy-strategy=libcall:-1:noalign
 endif
 endif
 
-FLAGS_release  := -O2 $(FLAGS_whole)
+FLAGS_release  := -O2 -g1
 FLAGS_debug    := -O0 -DQUORUM_DEBUG
 FLAGS_sim      := -O2 -g1 -DQUORUM_DEBUG
 FLAGS_asan     := -O1 -g1 -DQUORUM_DEBUG -DQUORUM_ASAN -fsanitize=address,undefined \
@@ -70,10 +71,26 @@ LDLIBS_cli := -lhiredis -lcurl -lexpat -lzstd
 
 # The C files of a directory and of all its subdirectories.
 sources   = $(sort $(if $(wildcard $(1)),$(shell find $(1) -name '*.c')))
-objects   = $(patsubst %.c,$(BUILD)/%.o,$(1))
-archives  = $(1:%=$(BUILD)/lib%.a)
+objects   = $(sort $(patsubst %.c,$(BUILD)/%.o,$(foreach file,$(1),$(or $(GROUP_$(file)),$(file)))))
+archives  = $(patsubst %,$(BUILD)/lib%.a,$(if $(CORE),core) $(filter-out $(CORE),$(1)))
 # Links a target from its prerequisites with further libraries: $(call link,LIBRARIES).
-link      = @echo "  link  $@"; $(CC) $(CFLAGS) $(LDFLAGS) $(LINK_FLAGS) $^ -Wl,--as-needed $(1) -o $@
+link      = @echo "  link  $@"; $(CC) $(CFLAGS) $(LDFLAGS) $(FOUND) -Wl,--gc-sections,--start-group $^ \
+            -Wl,--end-group,--as-needed $(1) $(LDLIBS) -o $@
+
+# Files are compiled in groups (src/groups.awk); GROUPED= compiles each alone. The files of APART stay
+# out of groups and of LTO: they have their own flags, embed files, or have a function that a test wraps.
+GROUPED := $(call sources,src)
+APART   := %/main.c %/version.c %/hash_wide.c %/http_console.c %/http_openapi.c %/init_folders.c \
+           %/t_string_parts.c
+ifneq ($(and $(GROUPED),$(filter-out clean help print-version,$(or $(MAKECMDGOALS),all))),)
+-include $(BUILD)/groups.mk
+endif
+$(BUILD)/groups.mk: Makefile $(shell find $(wildcard src tests/unit tests/sim tests/integration tests/*.mk))
+	@mkdir -p $(@D)
+	@awk -f src/groups.awk -v build=$(BUILD) $(filter-out $(APART),$(GROUPED)) >$@.$$$$ && mv -f $@.$$$$ $@
+# A local variable may have a name that is private to another file. A variable of two files is an error.
+$(BUILD)/%.group.o: CFLAGS += -Wno-shadow
+$(BUILD)/src/%.group.o: CFLAGS += -Werror=redundant-decls
 
 .DEFAULT_GOAL := all
 .PHONY: all deps print-version first-run cluster demo clean help FORCE
@@ -81,10 +98,12 @@ link      = @echo "  link  $@"; $(CC) $(CFLAGS) $(LDFLAGS) $(LINK_FLAGS) $^ -Wl,
 all: bin/quorum bin/quorumctl            ## build bin/quorum and bin/quorumctl
 
 deps: build/deps.stamp
+# The stamp holds the compiler's flags for libraries that pkg-config finds outside /usr.
+FOUND = $(file <build/deps.stamp)
 build/deps.stamp: deps/install.sh deps/packages.txt
 	@mkdir -p build
-	deps/install.sh build
-	@touch $@
+	@deps/install.sh build
+	@deps/install.sh --flags >$@
 
 # Compared, not dated: after a build in another MODE the older tree may hold what is wanted.
 bin/%: $(BUILD)/% FORCE
@@ -92,13 +111,13 @@ bin/%: $(BUILD)/% FORCE
 	@cmp -s $< $@ || { cp -f $< $@.$$$$ && mv -f $@.$$$$ $@; }
 
 $(BUILD)/quorum: $(BUILD)/src/server/main.o $(call archives,$(LAYERS_server))
-	$(call link,$(LDLIBS))
+	$(call link,)
 $(BUILD)/quorumctl: $(BUILD)/src/cli/main.o $(call archives,$(LAYERS_cli))
-	$(call link,$(LDLIBS) $(LDLIBS_cli))
+	$(call link,$(LDLIBS_cli))
 
 # Debian's Lua and its libraries, with some of their calls redirected to src/script: those to the C
 # library (libc.h), those between Lua's own files (lua_core.h), and those of cjson (lua_json.h).
-lua_archive = $$($(CC) -print-file-name=lib$(1).a)
+lua_archive = $$($(CC) $(FOUND:-L%=-B%) -print-file-name=lib$(1).a)
 OBJCOPY    ?= objcopy
 $(BUILD)/lua.o: $(wildcard src/script/*.syms) | build/deps.stamp
 	@mkdir -p $(@D)
@@ -109,14 +128,23 @@ $(BUILD)/lua.o: $(wildcard src/script/*.syms) | build/deps.stamp
 	@$(OBJCOPY) --redefine-syms=$@.syms $@.all $@
 $(BUILD)/libscript.a: $(BUILD)/lua.o
 
+CORE_SOURCES := $(filter $(CORE:%=src/%/%),$(call sources,src))
+$(BUILD)/core.o: $(call objects,$(filter-out $(APART),$(CORE_SOURCES)))
+	@echo "  optimize the core as a whole; this is the longest step"
+	@$(CC) $(CFLAGS) -w -flto=auto -ffunction-sections -fdata-sections -r -flinker-output=nolto-rel $^ -o $@
+$(BUILD)/libcore.a: $(BUILD)/core.o $(BUILD)/lua.o $(call objects,$(filter $(APART),$(CORE_SOURCES)))
+
 .SECONDEXPANSION:
 $(BUILD)/lib%.a: $$(filter-out %/main.o,$$(call objects,$$(call sources,src/$$*)))
 	@rm -f $@
 	@ar rcs $@ $^
-# One process for each object: two more for mkdir and echo would add a tenth to a small file's cost.
+# Prints each folder once. The first build of the programs also counts them.
+FOLDERS_COUNT := $(if $(wildcard $(BUILD)/commit),,$(words $(filter-out src/manual/,$(sort $(dir $(call sources,src))))))
+progress = $(if $(filter $(1),$(SHOWN)),,$(eval SHOWN += $(1))$(info $(empty)  cc    $(1)$(if \
+    $(and $(FOLDERS_COUNT),$(filter all,$(or $(MAKECMDGOALS),all))), ($(words $(SHOWN)) of $(FOLDERS_COUNT)))))
 $(BUILD)/%.o: %.c | build/deps.stamp $$(@D)/.made
-	$(info $(empty)  cc    $<)
-	@$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
+	$(call progress,$(*D))
+	@$(CC) $(CPPFLAGS) $(filter-out -L%,$(FOUND)) $(CFLAGS) -MMD -MP -c $< -o $@
 $(BUILD)/%/.made:
 	@mkdir -p $(@D) && touch $@
 .PRECIOUS: $(BUILD)/%.o $(BUILD)/lib%.a $(BUILD)/%/.made
@@ -139,12 +167,9 @@ print-version:
 # Not in an image that only builds (conf/Dockerfile).
 -include conf/install.mk tests/tests.mk
 
-# The console's files lie in it as they are, put there by the assembler, which the optimiser of the
-# whole does not look into.
+# The assembler embeds these files.
 $(BUILD)/src/net/http/http_console.o: $(wildcard src/console/*)
-$(BUILD)/src/net/http/http_console.o: CFLAGS += -fno-lto
 $(BUILD)/src/net/http/http_openapi.o: src/net/http/openapi.json
-$(BUILD)/src/net/http/http_openapi.o: CFLAGS += -fno-lto
 $(BUILD)/src/cli/init/init_folders.o: src/cli/init/install.sh conf/prometheus/alerts.yml
 
 # The programs, built on all cores unless -j says otherwise, and the clients of the README's examples.
@@ -158,7 +183,7 @@ demo: first-run                          ## start three nodes, write, kill the l
 clean:                                   ## remove everything that was built
 	rm -rf build bin
 help:                                    ## print this list
-	@sed -n 's/^unit-%:/unit-DIR:/; s/^\([a-zA-Z0-9-]*\):.*## /  make \1\t/p' \
+	@sed -n 's/^.* unit-%:/unit-DIR:/; s/^\([a-zA-Z0-9-]*\):.*## /  make \1\t/p' \
 	    Makefile conf/install.mk tests/tests.mk | expand -t 26
 
 -include $(shell test -d $(BUILD) && find $(BUILD) -name '*.d')

@@ -26,13 +26,13 @@ INSTALL_DATA    ?= $(INSTALL) -m 644
 
 # ---- Manual pages and completion, from the programs' own tables ----
 
-LAYERS_manual := manual server cli net tls storage $(LAYERS_replica)
+LAYERS_manual := manual server cli net tls storage $(LAYERS_client)
 MANUAL        := $(patsubst conf/manual/%,$(BUILD)/manual/%,$(wildcard conf/manual/*))
 PLACES        := bindir sysconfdir localstatedir docdir
 fill_places    = sed $(foreach place,$(PLACES),-e 's|@$(place)@|$($(place))|g')
 
 $(BUILD)/make-manual: $(BUILD)/src/manual/main.o $(call archives,$(LAYERS_manual))
-	$(call link,$(LDLIBS) $(LDLIBS_cli))
+	$(call link,$(LDLIBS_cli))
 $(BUILD)/manual/%: conf/manual/% conf/quorum.conf $(BUILD)/make-manual
 	@mkdir -p $(@D)
 	@$(BUILD)/make-manual conf/quorum.conf < $< > $@.new && mv -f $@.new $@

@@ -2,6 +2,7 @@
 # install.sh -- installs what is missing of deps/packages.txt, and checks the versions of the rest.
 #
 #     deps/install.sh [SCOPE]...      those of packages.txt; default: build
+#     deps/install.sh --flags         prints the compiler's flags for libraries outside /usr
 #
 # Says one line for each thing it does and nothing when there is nothing to do. Needs apt-get (and
 # root, or sudo) only when something is missing.
@@ -11,7 +12,9 @@ export LC_ALL=C
 here=$(cd "$(dirname "$0")" && pwd) || exit 1
 list=$here/packages.txt
 scopes=" ${*:-build} "
-case $scopes in *' test '*) scopes="${scopes}demo check " ;; esac # make test includes both
+case $scopes in ' --flags ') scopes=' build test ' ;; esac
+case $scopes in *' ci '* | *' check '*) scopes="${scopes}test " ;; esac
+case $scopes in *' test '*) scopes="${scopes}demo " ;; esac
 
 # libevent's fixes of September 2026 came to Debian 12 with this package; older ones are warned of.
 libevent_fixed=2.1.12-stable-8+deb12u1
@@ -24,7 +27,7 @@ die() {
 
 for scope in $scopes; do
     case $scope in
-    build | demo | check | test | format | lint | lint-c | suite | fuzz | bench | coverage | package | arm64 | tool) ;;
+    build | demo | check | test | ci | format | lint | lint-c | suite | fuzz | bench | coverage | package | arm64 | tool) ;;
     *) die "no scope '$scope'; deps/packages.txt lists them" ;;
     esac
 done
@@ -33,6 +36,7 @@ is_there() { # check package
     case $1 in
     cmd:*) command -v "${1#cmd:}" >/dev/null 2>&1 ;;
     pkg:*) pkg-config --exists "${1#pkg:}" 2>/dev/null ;;
+    h:*) echo "#include <${1#h:}>" | ${CC:-cc} ${CPPFLAGS:-} -E - >/dev/null 2>&1 ;;
     deb) [ "$(dpkg-query -W -f '${db:Status-Status}' "$2" 2>/dev/null)" = installed ] ;;
     *) die "$list: unknown check '$1' of $2" ;;
     esac
@@ -94,6 +98,16 @@ warn_of_old_libevent() {
     fi
 }
 
+print_flags() {
+    case $2 in pkg:*) ;; *) return ;; esac
+    echo "-isystem$(pkg-config --variable=includedir "${2#pkg:}" 2>/dev/null)"
+    echo "-L$(pkg-config --variable=libdir "${2#pkg:}" 2>/dev/null)"
+}
+
+if [ "${1:-}" = --flags ]; then
+    each_row print_flags | grep -vE '^-(isystem|L)($|/usr/include|(/usr)?/lib)' | sort -u | tr '\n' ' '
+    exit
+fi
 each_row collect_missing
 if [ -n "$missing" ]; then
     install_missing

@@ -16,7 +16,7 @@ import pytest
 
 from lib.cluster import Cluster, release_ports
 
-pytest_plugins = ["runner.selection", "runner.schedule", "runner.report"]
+pytest_plugins = ["runner.selection", "runner.schedule", "runner.report", "runner.resume"]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

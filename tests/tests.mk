@@ -1,10 +1,25 @@
 # tests.mk -- everything about tests, searches, benchmarks and checks; the root Makefile includes it.
 
-.PHONY: check test test-long test-list tested-programs threaded-units unit \
+.PHONY: check test test-ci syntax test-long test-list tested-programs threaded-units unit \
         integration-programs test-integration test-redis test-redis-suite test-programs side-by-side test-console test-compose \
         test-cgroup test-upgrade contract-list test-arm64 sim sim-storage mutants chaos fuzz fuzz-targets \
         fuzz-replay coverage bench bench-all bench-quick bench-growth bench-snapshots tidy check-format \
         bench-release mutants-sample lint format
+
+# Files that several programs link are not grouped.
+GROUPED += $(shell find $(wildcard tests/unit tests/integration) -name 'test_*.c' | LC_ALL=C sort) \
+           $(sort $(wildcard tests/sim/sim_*.c))
+APART   += %/sim_client.c %/sim_route.c %/test_listed.c %/shard_owners.c
+# tidy.sh reads the simulator's objects. It checks these files one by one.
+ifeq ($(MODE),sim)
+APART   += src/client/% $(shell sed -n 's|^[a-z]*\(/[a-z_]*\) .*|%\1.c|p' tests/tidy/library_calls.txt)
+$(BUILD)/groups.mk: tests/tidy/library_calls.txt
+endif
+# Unless MODE names another build, 'make sim' and 'make unit-DIR' use the one with all assertions and no LTO.
+SIM_MODE  := $(if $(filter release,$(MODE)),sim,$(MODE))
+SIM_BUILD := $(dir $(BUILD))$(SIM_MODE)
+MAKE_SIM   = mkdir -p $(SIM_BUILD) && flock $(SIM_BUILD)/make.lock \
+             $(MAKE) --no-print-directory MODE=$(SIM_MODE) BUILD=$(SIM_BUILD)
 
 # ---- The tiers: tests/runner lists and runs their tests ----
 
@@ -14,27 +29,27 @@ WORKERS = $(if $(T),0,auto)
 # $(call run_tier,TIER). T reaches the shell as a variable, because names have quotes and spaces.
 run_tier = $(RUNNER) --tier=$(1) --only="$$T" -n $(WORKERS)
 export T
-check test test-long mutants mutants-sample: export WERROR ?= 1
+test test-ci test-long mutants mutants-sample: export WERROR ?= 1
 # A whole run builds these first, on all cores. The runner builds the rest while the tests wait.
-prebuild = $(if $(T),,MAKEFLAGS= $(MAKE) -s -j$$(nproc) MODE=$(MODE) $(1) >/dev/null && )
+prebuild = $(if $(T),,MAKEFLAGS= $(MAKE) -s -j$$(nproc) MODE=$(MODE) $(1) && )
 
-check:                                   ## run the most useful tests, in about two minutes once built
-	@deps/install.sh build check
-	@$(call prebuild,integration-programs) $(call run_tier,check) $(if $(T),,--prebuilt)
-test:                                    ## run what CI runs; T=name runs one test of any kind
-test-long:                               ## run all other tests, for hours; T=name runs a part
-test test-long:
+check: test
+test:                                    ## run the tests that need no large packages; T=name runs one test of any kind
 	@deps/install.sh build test
+	@$(call prebuild,tested-programs) $(call run_tier,test) $(if $(T),,--prebuilt)
+test-ci:                                 ## run CI's further tests, with a browser, client libraries and sanitizers
+test-long:                               ## run all other tests, for hours, or continue them; T=name runs a part
+test-ci test-long:
+	@deps/install.sh build ci
 	@for scope in $(if $(T),,format lint lint-c suite); do deps/install.sh $$scope || true; done
-	@$(call prebuild,tested-programs last-release) \
-	    $(call run_tier,$(if $(filter test,$@),test,long)) $(if $(T),,--prebuilt)
+	@$(call prebuild,tested-programs last-release) $(call run_tier,$(@:test-%=%)) $(if $(T),,--prebuilt)
 test-list:                               ## print the names of all tests
 	@deps/install.sh build test
-	@for tier in test long; do echo "== $$tier"; $(RUNNER) --tier=$$tier --collect-only || exit; done
+	@for tier in test ci long; do echo "== $$tier"; $(RUNNER) --tier=$$tier --collect-only || exit; done
 # tests/runner/programs.py reads this line.
 LAST_RELEASE := 680aa60e
 last-release:
-	@tests/lib/released.sh $(LAST_RELEASE) || [ $$? -eq 3 ]
+	@tests/lib/released.sh $(LAST_RELEASE) >/dev/null || [ $$? -eq 3 ]
 
 # Names of earlier versions for parts of the tiers.
 PART_archive           := archive/
@@ -91,15 +106,16 @@ UNIT_replica  := $(LAYERS_client)
 $(BUILD)/unit-%: $$(call objects,$$(call sources,tests/unit/$$*) $$(wildcard tests/lib/unit*.c) \
                    $$(filter-out tests/$$*/main.c,$$(wildcard tests/$$*/*.c)) $$(WITH_$$*)) \
                  $$(call archives,$$(or $$(UNIT_$$*),$$(LAYERS_$$*)))
-	$(call link,$(LDLIBS) $(LDLIBS_$*) -lcunit)
+	$(call link,$(LDLIBS_$*) -lcunit)
 # Most unit tests take longer to compile than to run. test_listed.c also tests the compiler's flags.
 $(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter %/test_listed.o,$@),,-O0 -g1)
 # The suites for ThreadSanitizer spend their time in base and storage. The rest takes longer to compile.
 $(BUILD)/src/%.o: CFLAGS += $(if $(filter tsan,$(MODE)),$(if $(filter $(BUILD)/src/base/% $(BUILD)/src/storage/%,$@),,-O0))
 # Run all unit tests
 unit: $(UNIT_DIRS:%=unit-%)
-unit-%: $(BUILD)/unit-%                  ## run the unit tests of src/DIR; TESTS="SUITE SUITE.NAME" selects some
-	$< $(TESTS)
+$(UNIT_DIRS:%=unit-%): unit-%:           ## run the unit tests of src/DIR; TESTS="SUITE SUITE.NAME" selects some
+	+@$(MAKE_SIM) $(SIM_BUILD)/$@
+	$(SIM_BUILD)/$@ $(TESTS)
 .PRECIOUS: $(BUILD)/unit-%
 threaded-units:
 	@$(MAKE) --no-print-directory $$(printf '$(BUILD)/unit-%s ' $$(tests/threaded.py))
@@ -112,19 +128,15 @@ coverage:                                ## report the line coverage of the pure
 
 # ---- Simulators ----
 
-# Whole clusters in one thread: with every check of the core, and fast unless another MODE is asked
-# for.
 CHECKER  := $(filter-out %/main.c,$(wildcard tests/linear/*.c))
-SIM_MODE := $(if $(filter release,$(MODE)),sim,$(MODE))
 $(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c) $(CHECKER) \
                       src/cli/data/shard_owners.c) \
                     $(call archives,$(LAYERS_client))
-	$(call link,-lstemmer -lcrypto -lm)
+	$(call link,)
 sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3] [COLD=1]
-	@$(MAKE) --no-print-directory MODE=$(SIM_MODE) BUILD=$(dir $(BUILD))$(SIM_MODE) \
-	    $(dir $(BUILD))$(SIM_MODE)/simulator
+	+@$(MAKE_SIM) $(SIM_BUILD)/simulator
 	@SEED=$(SEED) SEEDS=$(SEEDS) JOBS=$(JOBS) HISTORY=$(HISTORY) CLOCKS=$(CLOCKS) COLD=$(COLD) $(call by_shards,WITH_SHARDS=1) \
-	    $(dir $(BUILD))$(SIM_MODE)/simulator
+	    $(SIM_BUILD)/simulator
 
 # The storage code on a simulated disk: its own file calls and waits are wrapped by the linker.
 comma := ,
@@ -134,17 +146,17 @@ SIM_WRAPPED := open close read write pread pwrite fsync fdatasync ftruncate posi
                pthread_cond_signal pthread_cond_broadcast pthread_cond_destroy
 $(BUILD)/sim-storage: $(call objects,$(wildcard tests/sim/simvfs*.c tests/sim/storage_*.c)) \
                       $(call archives,$(LAYERS_storage))
-	$(call link,$(SIM_WRAPPED:%=-Wl$(comma)--wrap=%) $(LDLIBS))
+	$(call link,$(SIM_WRAPPED:%=-Wl$(comma)--wrap=%))
 # Simulate storage on a faulty disk: SEED=1 SEEDS=1000 EXHAUSTIVE=0
 sim-storage: $(BUILD)/sim-storage
 	$(BUILD)/sim-storage --seed $(or $(SEED),1) --seeds $(or $(SEEDS),1000) \
 	    --exhaustive $(or $(EXHAUSTIVE),0) $(SIM_FLAGS)
 
 mutants: build/deps.stamp                ## check that the tests notice each known bug; ONLY=name selects one
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@MAKEFLAGS= tests/mutants/run.py $(if $(ONLY),--only $(ONLY))
 mutants-sample: build/deps.stamp         ## check that the tests notice random code changes: SEED=n COUNT=30 FOLDERS=kv/json
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@MAKEFLAGS= tests/mutants/sample.py $(if $(SEED),--seed $(SEED)) $(if $(COUNT),--count $(COUNT)) \
 	    $(if $(FOLDERS),--folders $(FOLDERS))
 
@@ -159,14 +171,14 @@ TARGET         ?= resp
 SECONDS        ?= 60
 $(BUILD)/fuzz-%: $$(call objects,tests/fuzz/fuzz_$$*.c $$(WITH_fuzz_$$*) tests/fuzz/fuzz.c \
                    $(FUZZ_DRIVER)) $(call archives,$(LAYERS_server))
-	$(call link,$(if $(FUZZ_DRIVER),,-fsanitize=fuzzer) $(LDLIBS))
+	$(call link,$(if $(FUZZ_DRIVER),,-fsanitize=fuzzer))
 fuzz-targets: $(FUZZ_TARGETS:%=$(BUILD)/fuzz-%)
 # Run every fuzz target on its corpus
 fuzz-replay: fuzz-targets
 	@tests/fuzz/replay_all.sh $(BUILD) $(FUZZ_TARGETS)
-fuzz:                                    ## fuzz one target with clang-14: TARGET=resp SECONDS=60
+fuzz:                                    ## fuzz one target with clang: TARGET=resp SECONDS=60
 	@deps/install.sh build fuzz
-	@$(MAKE) --no-print-directory CC=clang-14 MODE=fuzz build/fuzz/fuzz-$(TARGET)
+	@$(MAKE) --no-print-directory CC=clang MODE=fuzz build/fuzz/fuzz-$(TARGET)
 	@mkdir -p build/fuzz/found/$(TARGET)
 	build/fuzz/fuzz-$(TARGET) -max_total_time=$(SECONDS) -rss_limit_mb=2048 -malloc_limit_mb=256 \
 	    -timeout=20 -artifact_prefix=build/fuzz/found/$(TARGET)- \
@@ -183,18 +195,20 @@ $(BUILD)/%_preload.so: tests/lib/%_preload.c | build/deps.stamp
 PRELOADED := $(patsubst tests/lib/%.c,$(BUILD)/%.so,$(wildcard tests/lib/*_preload.c))
 $(BUILD)/integration: $(call objects,$(wildcard tests/integration/*.c) $(HARNESS)) \
                       | $(PRELOADED)
-	$(call link,-lhiredis -lsqlite3 -lpthread)
+	$(call link,-lhiredis)
 integration-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/integration
 tested-programs: integration-programs $(PRELOADED) \
                  $(addprefix $(BUILD)/,chaos rolling quorum-fatal store-driver make-manual)
 # Kill, pause, restart and add real nodes; TEST="start of a name" SHARDS=3
 test-integration: integration-programs
 	$(BUILD)/integration $(BUILD)/quorum $(if $(TEST),"$(TEST)")
+# With gcc's shared libraries, UBSan ignores log_path, and no test can preload a library of its own.
+build/asan/quorum build/asan/quorumctl: LDFLAGS += $(if $(IS_GCC),-static-libasan -static-libubsan)
 # The server with commands that kill it.
 FATAL_WRAPPED := handle_append replica_note_disk replica_note_disk_hangs
 $(BUILD)/quorum-fatal: $(BUILD)/src/server/main.o $(BUILD)/tests/quarantine/fatal_commands.o \
                        $(call archives,$(LAYERS_server))
-	$(call link,$(FATAL_WRAPPED:%=-Wl$(comma)--wrap=%) $(LDLIBS))
+	$(call link,$(FATAL_WRAPPED:%=-Wl$(comma)--wrap=%))
 # The pages of docs/reference that make-manual generates from the tables in the code.
 REFERENCE := $(patsubst src/manual/%.in,$(BUILD)/reference/%,$(wildcard src/manual/*.md.in))
 $(BUILD)/reference/%: src/manual/%.in conf/quorum.conf $(BUILD)/make-manual
@@ -209,12 +223,12 @@ reference: $(REFERENCE) $(BUILD)/quorum $(BUILD)/quorumctl ## regenerate the pag
 test-redis: $(BUILD)/quorum $(BUILD)/quorumctl
 	redis-tests/run.sh $(BUILD)
 side-by-side: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare random commands with redis-server: COMMANDS=100000 SEED=1 SHARDS=3
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	COUNT=$$(($(or $(COMMANDS),100000) / $(call by_shards,2,4))) SEED=$(or $(SEED),1) \
 	    redis-tests/run.sh $(BUILD) side-by-side
 # Run locks and job queues while the leader is killed: SHARDS=3 PROGRAM=rq
 test-programs: $(BUILD)/quorum
-	@deps/install.sh test
+	@deps/install.sh ci
 	redis-tests/programs/programs.py $(BUILD) $(call by_shards,--shards) $(PROGRAM)
 # Run Redis's own test suite: TARGETS=one,leader,follower UNITS= INSIDE=1 OWN=1 SHARDS=3
 test-redis-suite: $(BUILD)/quorum
@@ -226,17 +240,17 @@ test-redis-suite: $(BUILD)/quorum
 .PHONY: test-redis-cluster test-cluster-clients
 # Run Redis's own cluster tests against shards: UNITS="00 25"
 test-redis-cluster: $(BUILD)/quorum
-	@deps/install.sh build test suite
+	@deps/install.sh build ci suite
 	redis-tests/suite/fetch.sh build/redis-suite
 	redis-tests/suite/cluster.py $(BUILD) build/redis-suite $(UNITS)
 # Run cluster clients against three shards; LONG=1 adds constant moves and kills
 test-cluster-clients: $(BUILD)/quorum
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	redis-tests/shards/clients.py $(BUILD) $(if $(LONG),--long)
 $(BUILD)/rolling: $(call objects,tests/upgrade/rolling.c $(filter-out %/main.c tests/chaos/faults% \
                     tests/chaos/wires.c,$(wildcard tests/chaos/*.c)) $(CHECKER) $(HARNESS) \
                     tests/integration/writers.c) $(call archives,base) | $(PRELOADED)
-	$(call link,-lhiredis -lsqlite3 -ljansson -lpthread -lm)
+	$(call link,-lhiredis)
 # Test upgrades from each release: UPGRADES=1 RELEASES=commit SHARDS=3
 test-upgrade: $(addprefix $(BUILD)/,quorum quorumctl chaos rolling)
 	$(call by_shards,tests/shards/upgrade.py $(BUILD) && tests/shards/upgrade_sharded.py, \
@@ -268,7 +282,7 @@ $(BUILD)/go-redis.test: redis-tests/go_redis/go.sum
 test-go-redis: $(BUILD)/quorum $(BUILD)/go-redis.test
 	redis-tests/go_redis/run.py $(BUILD) $(BUILD)/go-redis.test --target=$(call by_shards,shards,follower)
 $(BUILD)/store-driver: $(BUILD)/tests/store/driver.o $(call archives,$(LAYERS_cli))
-	$(call link,$(LDLIBS) $(LDLIBS_cli))
+	$(call link,$(LDLIBS_cli))
 # Regenerate the list of what a release offered: RELEASE=commit
 contract-list:
 	sources=$$(tests/lib/released.sh $(or $(RELEASE),$(LAST_RELEASE))) && \
@@ -277,35 +291,35 @@ contract-list:
 	    mv build/released.txt "tests/contract/released-$$version.txt"
 # Run an arm64 node under qemu with amd64 nodes: COMMANDS=20000 SEED=1
 test-arm64: $(BUILD)/quorum
-	@deps/install.sh build test arm64
+	@deps/install.sh build ci arm64
 	COUNT=$$(($(or $(COMMANDS),20000) / 4)) SEED=$(or $(SEED),1) tests/arm64/run.sh $(BUILD) build/arm64
 # Test the compose files, if a container engine is available: SHARDS=3
 test-compose: $(if $(filter 3,$(SHARDS)),$(BUILD)/quorumctl)
 	tests/compose/$(call by_shards,shards.sh $(BUILD),run.sh)
 # Run nodes in Docker at 70 % of a memory limit: LIMIT=512 (MB)
 test-cgroup: $(BUILD)/quorum $(BUILD)/quorumctl
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	tests/bench/peaks.py $(BUILD)/quorum --limit $(or $(LIMIT),512)
 
 # Campaigns of faults, judged by the checker; and the checker by itself, for histories in files.
 $(BUILD)/chaos: $(call objects,$(wildcard tests/chaos/*.c tests/chaos/shards/*.c) $(CHECKER) $(HARNESS) \
                   tests/integration/membership.c) $(call archives,base) | $(PRELOADED)
-	$(call link,-lhiredis -lsqlite3 -ljansson -lpthread -lm)
+	$(call link,-lhiredis)
 chaos: $(BUILD)/quorum $(BUILD)/chaos    ## inject faults into real nodes and check linearizability: RUNS=1 SECONDS=20 SEED=n SHARDS=3
 	$(BUILD)/chaos $(BUILD)/quorum $(call by_shards,--shards)
 $(BUILD)/linear: $(call objects,$(wildcard tests/linear/*.c)) $(call archives,base)
-	$(call link,-lm)
+	$(call link,)
 
 # ---- Benchmarks ----
 
 $(BUILD)/bench: $(call objects,$(filter-out tests/bench/bare_% %/delay_proxy.c,$(wildcard tests/bench/*.c)) \
                 $(HARNESS) tests/integration/membership.c tests/integration/writers.c) \
                 $(call archives,base)
-	$(call link,-lhiredis -lpthread -lm)
+	$(call link,-lhiredis)
 $(BUILD)/delay-proxy: $(BUILD)/tests/bench/delay_proxy.o
 	$(call link,)
 $(BUILD)/bare-http: $(BUILD)/tests/bench/bare_http.o
-	$(call link,-levent_core -levent_extra)
+	$(call link,)
 $(BUILD)/bare-majority: $(BUILD)/tests/bench/bare_majority.o
 	$(call link,)
 $(BUILD)/tests/bench/json/rapidjson.o: tests/bench/json/rapidjson.cc
@@ -317,69 +331,69 @@ $(BUILD)/tests/bench/vectors/reference.o: $(addprefix tests/bench/vectors/refere
 	@mkdir -p $(@D)
 	@$(CXX) -O3 -march=native -DNDEBUG -c $< -o $@
 $(BUILD)/bench-vectors: $(addprefix $(BUILD)/tests/bench/vectors/,main.o reference.o) $(call archives,search base)
-	$(call link,-lstdc++ -lm)
+	$(call link,-lstdc++)
 $(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/json_samples.c) \
                      $(BUILD)/tests/bench/json/rapidjson.o $(call archives,kv base)
-	$(call link,-lstdc++ -lm)
+	$(call link,-lstdc++)
 $(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,search base)
-	$(call link,-lsqlite3 -lstemmer -lm)
+	$(call link,)
 BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bench-text bench-vectors \
              bare-http bare-majority delay-proxy disk_faults_preload.so)
 bench: bench-$(or $(PHASE),all)          ## benchmark against Redis and etcd (an hour); PHASE=quick runs a part
 bench-all: $(BENCHED)
-	@deps/install.sh build test bench
+	@deps/install.sh build ci bench
 	@tests/bench/run.py $(BUILD) build/bench
 # Run only the main benchmarks (about 3 minutes)
 bench-quick: $(BENCHED)
-	@deps/install.sh build test bench
+	@deps/install.sh build ci bench
 	@tests/bench/run.py $(BUILD) build/bench --quick
 .PHONY: bench-forwarding
 # Measure the plain port and transactions across shards (3 minutes)
 bench-forwarding: $(BUILD)/quorum $(BUILD)/bench
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@tests/bench/run.py $(BUILD) build/bench --only forwarding
 .PHONY: bench-spanning
 # Measure scripts and large values across shards (3 minutes)
 bench-spanning: $(BUILD)/quorum $(BUILD)/delay-proxy
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@cd build && ../tests/bench/spanning.py $(abspath $(BUILD))
 .PHONY: bench-untagged
 # Compare scripts without a hash tag on three shards with one shard
 bench-untagged: $(BUILD)/quorum
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@cd build && ../tests/bench/untagged.py $(abspath $(BUILD))
 .PHONY: bench-scaling
 # Measure round trips and capacity with more shards (4 minutes)
 bench-scaling: $(addprefix $(BUILD)/,quorum delay-proxy)
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@cd build && ../tests/bench/scaling.py $(abspath $(BUILD))
 .PHONY: bench-search
 # Measure text and vector indexes (3 minutes)
 bench-search: $(addprefix $(BUILD)/,quorum bench-text bench-vectors)
-	@deps/install.sh build test bench
+	@deps/install.sh build ci bench
 	@cd build && ../tests/bench/search.py $(abspath $(BUILD))
 .PHONY: bench-modules
 # Measure JSON documents and Bloom filters (2 minutes)
 bench-modules: $(addprefix $(BUILD)/,quorum bench-json)
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@cd build && ../tests/bench/modules.py $(abspath $(BUILD))
 .PHONY: bench-cold
 # Measure three nodes with ten times as much data as memory
 bench-cold: $(addprefix $(BUILD)/,quorum bench disk_faults_preload.so)
-	@deps/install.sh build test bench
+	@deps/install.sh build ci bench
 	@cd build && ../tests/bench/cold.py $(abspath $(BUILD))
 .PHONY: bench-steps
 # Compare the prices of metered operations with CPU time, beside Redis
 bench-steps: $(BUILD)/quorum
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@cd build && ../tests/bench/steps.py $(abspath $(BUILD)/quorum)
 # Measure a command's cost as nodes, keys and values grow
 bench-growth: $(BUILD)/quorum $(BUILD)/bench
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@tests/bench/growth.py $(BUILD) build/bench
 # Check that the memory of removed data returns to the system
 bench-release: $(BUILD)/quorum
-	@deps/install.sh build test
+	@deps/install.sh build ci
 	@cd build && ../tests/bench/release.py $(abspath $(BUILD)/quorum)
 # Measure the cost of snapshots and membership changes
 bench-snapshots: $(BUILD)/quorum $(BUILD)/bench
@@ -388,12 +402,18 @@ bench-snapshots: $(BUILD)/quorum $(BUILD)/bench
 # ---- The sources themselves ----
 
 # Check the rules for layers, purity and sizes
-tidy: $(call archives,$(PURE))
-	tests/tidy/tidy.sh $(BUILD)
+tidy: override SIM_MODE := sim
+tidy: override SIM_BUILD := build/sim
+tidy:
+	+@$(MAKE_SIM) $(PURE:%=build/sim/lib%.a)
+	tests/tidy/tidy.sh build/sim
+# Check the syntax of the programs without building them: CC=clang
+syntax: $(patsubst $(BUILD)/%.o,%.c,$(call objects,$(call sources,src))) | build/deps.stamp
+	@$(CC) $(CPPFLAGS) -DQUORUM_COMMIT='""' -std=c11 $(WARN) -Wno-shadow -Werror -fsyntax-only $^
 # Fail if clang-format would change a file
 check-format:
 	@tests/tidy/format.sh
-lint:                                    ## run clang-tidy, shellcheck, pyflakes, gofmt and tsc on files changed since the release
+lint:                                    ## run clang-tidy, shellcheck, pyflakes, mypy, gofmt and tsc on files changed since the release
 	@tests/tidy/lint.py
 format:                                  ## format every C file with clang-format
 	clang-format-14 -i $$(git ls-files -co --exclude-standard '*.[ch]')

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# quick.sh -- what 'make test' runs of Redis's suite: exceptions.txt is checked, and small units run.
+# quick.sh -- what CI runs of Redis's suite: exceptions.txt is checked, and small units run.
 #
 #     redis-tests/suite/quick.sh build/release build/redis-suite      the build, and the suite's place
 #

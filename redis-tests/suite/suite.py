@@ -54,7 +54,7 @@ TLS_UNIT = "unit/tls"
 # Its tests that look inside have scripts run DEBUG, which would not do the same on every node.
 DEBUG_IN_SCRIPTS = "unit/scripting"
 
-# For make test: a second or two each.
+# For CI: a second or two each.
 QUICK_UNITS = ["unit/type/incr", "unit/info-command", "unit/quit"]
 
 # What needs more than a server someone else runs is left out.

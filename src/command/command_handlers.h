@@ -10,6 +10,9 @@
 
 #define ON_NODE(function) NO_HANDLER
 #define ON_NODE_OR(function, handler) handler
+/* Several commands may share a handler. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wredundant-decls"
 #define COMMAND(id, name, class, handler, ...) command_handler handler;
 #define SUBCOMMAND(id, container, name, class, handler, ...) command_handler handler;
 #include "command/table/commands.h"
@@ -17,5 +20,6 @@
 #undef ON_NODE_OR
 #undef COMMAND
 #undef SUBCOMMAND
+#pragma GCC diagnostic pop
 
 #endif

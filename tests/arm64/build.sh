@@ -9,5 +9,5 @@ root=$(cd "$build/root" && pwd)
 triple=aarch64-linux-gnu
 CPPFLAGS="-isystem $root/usr/include -isystem $root/usr/include/$triple" MAKEFLAGS='' \
     make --no-print-directory -s -j"${JOBS:-$(nproc)}" MODE=release BUILD="$build" \
-    CC="$triple-gcc -B$root/usr/lib/$triple" OBJCOPY=$triple-objcopy FLAGS_release=-O1 LINK_FLAGS= \
+    CC="$triple-gcc -B$root/usr/lib/$triple" OBJCOPY=$triple-objcopy FLAGS_release=-O1 LTO=0 \
     "$build/quorum" "$build/unit-script" "$build/unit-search"

@@ -2,7 +2,7 @@
  *
  * A target is one file fuzz_NAME.c with LLVMFuzzerTestOneInput. Linked with libFuzzer it searches
  * (make fuzz TARGET=NAME SECONDS=60); linked with replay.c it runs every file of its corpus, which
- * is part of make test. What must hold beside "no crash" is said with FUZZ_CHECK.
+ * is part of CI. What must hold beside "no crash" is said with FUZZ_CHECK.
  */
 #ifndef QUORUM_TESTS_FUZZ_FUZZ_H
 #define QUORUM_TESTS_FUZZ_FUZZ_H

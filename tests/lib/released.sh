@@ -27,6 +27,12 @@ if [ ! -x "$sources/${programs[0]}" ] || [ ! -x "$sources/${programs[1]}" ]; the
         exit 3
     }
     git archive "$released" | tar -x -C "$sources"
+    if [ "$released${2:-}" = 680aa60e ]; then # CI builds this release each time, so it uses groups.
+        mapfile -t files < <(cd "$sources" && find src -name '*.c' | grep -vE '/(main|version|hash_wide)\.c' | sort)
+        env -C "$sources" awk -f "$PWD/src/groups.awk" -v build=build/release "${files[@]}" >"$sources/groups.mk"
+        cheaply+=(-f groups.mk -f Makefile WARN=-w
+            'objects=$(sort $(patsubst %.c,$(BUILD)/%.o,$(foreach f,$(1),$(or $(GROUP_$(f)),$(f)))))')
+    fi
     make -r -C "$sources" MAKEFLAGS= "-j$(nproc)" MODE=release BUILD=build/release "${cheaply[@]}" \
         "${programs[@]}" >"$sources/build.log" 2>&1 || {
         tail -n 20 "$sources/build.log" >&2

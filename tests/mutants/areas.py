@@ -1,6 +1,6 @@
 """areas.py -- the tests that sample.py shows a mechanical mutant to.
 
-Each test is built in the mode in which make test runs it. Every unit suite may be tried. The
+Each test is built in the mode in which CI runs it. Every unit suite may be tried. The
 simulators and the tests with real processes take longer, so each is tried only for the files of its
 area. A test that is missing here can lower the rate of noticed mutants, but cannot raise it.
 

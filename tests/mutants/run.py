@@ -49,7 +49,7 @@ def build(tree, mode, targets, *, quiet_warnings):
     """Builds targets in a tree; returns what make said when it failed, and None when it did not.
     MUTANTS_MAKE replaces make, for example by "make CC='ccache gcc'"."""
     command = shlex.split(os.environ.get("MUTANTS_MAKE", "make"))
-    command += ["--no-print-directory", "-j2", "MODE=" + mode]
+    command += ["--no-print-directory", "-j2", "MODE=" + mode, "GROUPED=", "LTO=0"]
     if quiet_warnings:
         command.append("WARN=-w")  # a mutant may leave something unused behind
     environment = {k: v for k, v in os.environ.items() if k not in ("MAKEFLAGS", "MAKELEVEL")}

@@ -18,15 +18,15 @@ ROOT = Path(__file__).resolve().parents[2]
 OLDER_RELEASES = {"0.1.0": "8cfcecd", "0.2.0": "85071259", "0.3.0": "01113e35", "0.4.0": "b946359b"}
 # The unit tests of these directories start no thread and wait for no clock.
 PURE = ("base", "raft", "kv", "wire", "script", "search", "command", "replica", "client", "linear")
-# 'make test' sanitizes the unit tests of these layers, which parse input and hold the data. The
+# CI sanitizes the unit tests of these layers, which parse input and hold the data. The
 # simulator and the fuzz corpora sanitize much of the layers above, but no cli and little storage.
 SANITIZED = ("base", "raft", "kv", "wire", "script", "search", "command")
 
 
 class Tier(IntEnum):
-    """'make test' also runs the tier CHECK. 'make test-long' runs only LONG."""
-    CHECK = 1
-    TEST = 2
+    """The tiers of 'make test', 'make test-ci' and 'make test-long'. features.txt moves tests from CI to TEST."""
+    TEST = 1
+    CI = 2
     LONG = 3
 
 
@@ -40,7 +40,7 @@ class Lane(Enum):
 class Program:
     name: str
     command: str
-    tier: Tier = Tier.TEST
+    tier: Tier = Tier.CI
     lane: Lane = Lane.PROCESSES
     needs: str = "tested-programs"  # make targets; $BUILD is replaced
     mode: str = ""  # by default, that of make
@@ -52,7 +52,7 @@ def _idle_minutes(tier: Tier) -> int:
     return 360 if tier is Tier.LONG else 60
 
 
-def _computed(name: str, command: str, tier: Tier = Tier.TEST, needs: str = "", mode: str = "") -> Program:
+def _computed(name: str, command: str, tier: Tier = Tier.CI, needs: str = "", mode: str = "") -> Program:
     return Program(name, command, tier, Lane.COMPUTE, needs, mode, _idle_minutes(tier))
 
 
@@ -76,6 +76,7 @@ def _scripts() -> Iterator[Program]:
         "chaos/1-shard": "SECONDS=15 SEED=$((FIRST_SEED * 2)) $BUILD/chaos $BUILD/quorum",
         "chaos/3-shards": "SECONDS=12 SEED=$FIRST_SEED $BUILD/chaos $BUILD/quorum --shards",
         "finding": "redis-tests/finding/finding.py $BUILD",
+        "finding/python": "KILLS=1 redis-tests/finding/finding.py $BUILD 'sentinel python' 'cluster python'",
         "redis-suite/sample": "redis-tests/suite/quick.sh $BUILD build/redis-suite",
         "cluster-clients": "redis-tests/shards/clients.py $BUILD",
         "export/migration": "tests/export/run.sh $BUILD",
@@ -101,13 +102,11 @@ def integration_tests() -> list[tuple[str, str]]:
 
 
 def _integration() -> Iterator[Program]:
-    quick = ("every node answers", "MULTI, EXEC", "O1 C7", "O6 backup and restore", "M9 --join")
     for name, flags in integration_tests():
         for shards in (1, 3) if "SHARDS" in flags else (1,):
             yield Program(f"integration/{name}" + " [3-shards]" * (shards == 3),
                           f'SHARDS={shards} $BUILD/integration $BUILD/quorum "{name}"',
-                          Tier.CHECK if name.startswith(quick) else Tier.TEST,
-                          Lane.ALONE if "ALONE" in flags else Lane.PROCESSES, "integration-programs")
+                          Tier.CI, Lane.ALONE if "ALONE" in flags else Lane.PROCESSES, "integration-programs")
 
 
 def _unit(name: str, directory: str, selected: str, tier: Tier, mode: str = "") -> Program:
@@ -126,14 +125,14 @@ def _unit_files() -> Iterator[tuple[str, Path]]:
 def unit_test(name: str) -> Program | None:
     """The program that runs only "SUITE" or "SUITE.TEST", if there is such a suite."""
     definition = re.compile(rf"TEST(?:_LARGE)?\(\s*{re.escape(name.partition('.')[0])},")
-    return next((_unit(name, directory, name, Tier.CHECK) for directory, path in _unit_files()
+    return next((_unit(name, directory, name, Tier.TEST) for directory, path in _unit_files()
                  if definition.search(path.read_text())), None)
 
 
 def _units() -> Iterator[Program]:
     """One program for each directory."""
     for directory in dict(_unit_files()):
-        yield _unit(f"unit/{directory}", directory, f"tests/unit/{directory}", Tier.CHECK)
+        yield _unit(f"unit/{directory}", directory, f"tests/unit/{directory}", Tier.TEST)
 
 
 def _sanitized_units() -> Iterator[Program]:
@@ -144,28 +143,30 @@ def _sanitized_units() -> Iterator[Program]:
         if directory.partition("/")[0] not in SANITIZED:
             yield _unit(name, directory, path, Tier.LONG, "asan")
             continue
-        yield _unit(name, directory, f"--small {path}", Tier.TEST, "asan")
+        yield _unit(name, directory, f"--small {path}", Tier.CI, "asan")
         if directory in with_large:
             yield _unit(f"{name}/large", directory, f"--large {path}", Tier.LONG, "asan")
 
 
 def _simulation(name: str, seeds: int, tier: Tier, mode: str = "sim", settings: str = "") -> Program:
-    """The searches of one commit take different seeds, except that a longer one repeats a shorter."""
-    first = "$FIRST_SEED" if mode == "sim" else "$((FIRST_SEED + 100000))"
+    """'make test' has fixed seeds. The other searches of one commit differ, except that a longer one repeats a shorter."""
+    first = "1" if tier is Tier.TEST else "$FIRST_SEED" if mode == "sim" else "$((FIRST_SEED + 100000))"
     return _computed(f"sim/{name}", f"SEED={first} SEEDS={seeds} JOBS=$(nproc) {settings} $BUILD/simulator",
                      tier, "$BUILD/simulator", mode)
 
 
 def _searches() -> Iterator[Program]:
     shards = "WITH_SHARDS=1"
-    yield _simulation("quick", 300, Tier.CHECK)
-    yield _simulation("1-shard", 1500, Tier.TEST)
-    yield _simulation("shards", 400, Tier.TEST, settings=shards)
-    yield _simulation("cold", 150, Tier.TEST, settings="COLD=1")
-    yield _simulation("cold-shards", 50, Tier.TEST, settings=f"COLD=1 {shards}")
-    yield _simulation("leases", 100, Tier.TEST, settings="CLOCKS=wild")
-    yield _simulation("asan", 30, Tier.TEST, "asan")
-    yield _simulation("asan-shards", 10, Tier.TEST, "asan", shards)
+    yield _simulation("quick", 300, Tier.TEST)
+    yield _simulation("quick-shards", 50, Tier.TEST, settings=shards)
+    yield _simulation("quick-cold", 20, Tier.TEST, settings="COLD=1")
+    yield _simulation("1-shard", 1500, Tier.CI)
+    yield _simulation("shards", 400, Tier.CI, settings=shards)
+    yield _simulation("cold", 150, Tier.CI, settings="COLD=1")
+    yield _simulation("cold-shards", 50, Tier.CI, settings=f"COLD=1 {shards}")
+    yield _simulation("leases", 100, Tier.CI, settings="CLOCKS=wild")
+    yield _simulation("asan", 30, Tier.CI, "asan")
+    yield _simulation("asan-shards", 10, Tier.CI, "asan", shards)
     yield _simulation("long", 4000, Tier.LONG)
     yield _simulation("long-shards", 1000, Tier.LONG, settings=shards)
     yield _simulation("long-cold", 5000, Tier.LONG, settings="COLD=1")
@@ -177,24 +178,40 @@ def _searches() -> Iterator[Program]:
     regressions = (ROOT / "tests/sim/regressions.txt").read_text()
     for kind, seed in re.findall(r"^(sim(?!-storage)\S*) (\d+)", regressions, re.MULTILINE):
         yield _computed(f"sim/regression/{kind}-{seed}", f"SEED={seed} SEEDS=1 {settings[kind]} $BUILD/simulator",
-                        needs="$BUILD/simulator", mode="sim")
+                        Tier.TEST, "$BUILD/simulator", "sim")
     storage = "$BUILD/sim-storage"
     for seed in re.findall(r"^sim-storage (\d+)", regressions, re.MULTILINE):
-        yield Program(f"sim/regression/sim-storage-{seed}", f"{storage} --seed {seed} --seeds 1 --exhaustive 0", needs=storage)
-    yield Program("sim/storage-quick", f"{storage} --seed 1 --seeds 20 --exhaustive 0", Tier.CHECK, needs=storage)
+        yield Program(f"sim/regression/sim-storage-{seed}", f"{storage} --seed {seed} --seeds 1 --exhaustive 0",
+                      Tier.TEST, needs=storage)
+    yield Program("sim/storage-quick", f"{storage} --seed 1 --seeds 20 --exhaustive 0", Tier.TEST, needs=storage)
     yield Program("sim/storage", f"{storage} --seed 1 --seeds 250 --exhaustive 71 --floors", Tier.LONG,
                   needs=storage)
     yield _computed("fuzz-corpora", "make --no-print-directory MODE=asan fuzz-replay", needs="fuzz-targets",
                     mode="asan")
+    for path in sorted((ROOT / "tests/fuzz").glob("fuzz_*.c")):
+        target = path.stem.removeprefix("fuzz_")
+        yield _computed(f"fuzz/{target}", f"flock build/fuzz.lock make -j$(nproc) fuzz TARGET={target} SECONDS=10", Tier.LONG)
+
+
+def _sanitized_programs() -> Iterator[Program]:
+    """The tests of these features also run on sanitized builds of quorum and quorumctl."""
+    threaded = ("cold values", "continuous archive")
+    others = ("HTTP API", "scripts", "JSON and sketches", "search", "vectors", "client-side caching", "ACL", "export",
+              "import", "sharded backups", "deployments")
+    for mode, chosen in {"asan": threaded + others, "tsan": threaded}.items():
+        names = "|".join(features()[feature] for feature in chosen)
+        yield Program(f"sanitized/{mode}", "tests/runner/sanitized.sh pytest-3 tests -q --build=$BUILD --prebuilt "
+                      f"--tier=test --only='{names}'", needs="$BUILD/quorum $BUILD/quorumctl", mode=mode)
 
 
 def _sources() -> Iterator[Program]:
-    yield _computed("tidy/rules", "tests/tidy/tidy.sh $BUILD", Tier.CHECK, "$BUILD/quorum")
+    yield _computed("tidy/rules", "tests/tidy/tidy.sh $BUILD", needs="$BUILD/simulator", mode="sim")
+    yield _computed("tidy/clang", "make --no-print-directory CC=clang BUILD=build/syntax syntax")
     yield _computed("tidy/subdirectories", "tests/tidy/subdirectories.py")
     yield _computed("tidy/format", "tests/tidy/format.sh")
     yield _computed("lint/recent", "tests/tidy/lint.py --recent")
     yield _computed("docs/links", "tests/docs/links.py")
-    yield _computed("docs/commands-and-options", "tests/docs/stale.sh $BUILD/reference/*.md", Tier.CHECK,
+    yield _computed("docs/commands-and-options", "tests/docs/stale.sh $BUILD/reference/*.md", Tier.TEST,
                     "reference-pages")
     yield _computed("mutants/apply", "tests/mutants/run.py --check")
 
@@ -241,10 +258,17 @@ def _long() -> Iterator[Program]:
 @cache
 def programs() -> dict[str, Program]:
     """Within a lane, the programs begin in this order."""
-    found = [*_scripts(), *_long(), *_integration(), *_sanitized_units(), *_searches(), *_units(), *_sources(),
+    found = [*_scripts(), *_long(), *_integration(), *_sanitized_programs(), *_sanitized_units(), *_searches(),
+             *_units(), *_sources(),
              Program("unit-tsan", "tests/threaded.py $BUILD", Tier.LONG, needs="threaded-units", mode="tsan",
                      minutes=60)]
     return {program.name: program for program in found}
+
+
+@cache
+def features() -> dict[str, str]:
+    """Maps each feature to the beginning of its tests' names."""
+    return dict(re.findall(r"^(\w.*?)  +(.+)", Path(__file__).with_name("features.txt").read_text(), re.MULTILINE))
 
 
 def is_among_first(name: str) -> bool:

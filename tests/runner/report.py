@@ -88,8 +88,8 @@ class Report:
         passed, failed, skipped = (sum(test[title] for test in self.tests.values()) for title in COLUMNS[:3])
         print(f"{passed} passed, {max(failed, has_failed):d} failed" + f", {skipped} skipped" * bool(skipped))
 
-    def pytest_sessionfinish(self, exitstatus: int) -> None:
-        self.status = exitstatus
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        self.status = session.exitstatus
 
     def pytest_unconfigure(self, config: pytest.Config) -> None:
         if hasattr(self, "status") and not (hasattr(config, "workerinput") or config.getoption("collectonly")):

@@ -49,6 +49,12 @@ def _make(build: Path, targets: str) -> str:
     return "" if done.returncode == 0 else f"make {targets} failed:\n{done.stderr[-3000:]}"
 
 
+@cache
+def install_ci_packages() -> None:
+    """'make test T=name' may select a test of another tier."""
+    subprocess.run([ROOT / "deps/install.sh", "ci"], check=True)
+
+
 def provide(config: pytest.Config, targets: str, mode: str = "") -> Path:
     """Builds the targets, and returns their directory, relative to the root."""
     build = Path("build") / (mode or config.getoption("build").name)

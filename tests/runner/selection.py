@@ -1,7 +1,7 @@
-"""selection.py -- the pytest plugin behind 'make check', 'make test' and 'make test-long'.
+"""selection.py -- the pytest plugin behind 'make test', 'make test-ci' and 'make test-long'.
 
 With --tier, pytest also collects programs.py, and builds what each test needs. --only selects tests
-as T= does: by their whole name, or else by a part of it. The tier's own tests are preferred.
+as T= does: by their whole name, or else by a part of it. Only 'make test-long' prefers long tests.
 """
 
 from collections.abc import Iterator
@@ -11,7 +11,7 @@ import pytest
 
 from . import programs
 from .programs import Tier
-from .running import ProgramItem, provide
+from .running import ProgramItem, install_ci_packages, provide
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -38,20 +38,24 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> ProgramLis
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """The pytest functions import packages that 'make check' does not install."""
-    needed = Path(programs.__file__)
-    return (config.getoption("tier") == "check" and not needed.is_relative_to(collection_path)) or None
+    """'make test' starts sooner without the files of other tiers."""
+    if config.getoption("tier") != "test" or _names(config) or not collection_path.match("test_*.py"):
+        return None
+    file = f"{collection_path.relative_to(config.rootpath)}::"
+    return not any(name.startswith(file) for name in programs.features().values()) or None
 
 
 def _is_in(item: pytest.Item, tier: Tier) -> bool:
     own = (item.program.tier if isinstance(item, ProgramItem)
-           else Tier.LONG if item.get_closest_marker("long") else Tier.TEST)
-    return own == tier or (own, tier) == (Tier.CHECK, Tier.TEST)
+           else Tier.LONG if item.get_closest_marker("long") else Tier.CI)
+    is_feature = own is Tier.CI and item.nodeid.startswith(tuple(programs.features().values()))
+    return tier is (Tier.TEST if is_feature else own)
 
 
 def _find(items: list[pytest.Item], name: str, tier: Tier) -> list[pytest.Item]:
     partly = [item for item in items if name in item.nodeid]
-    found = [item for item in partly if item.nodeid == name] or [item for item in partly if _is_in(item, tier)]
+    found = [item for item in partly if item.nodeid == name] or [
+        item for item in partly if _is_in(item, Tier.LONG) == (tier is Tier.LONG)]
     if not (found or partly):
         raise pytest.UsageError(f"no test has '{name}' in its name; 'make test-list' prints all names")
     return found or partly
@@ -71,5 +75,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
+    if item.config.getoption("tier") == "test" and not _is_in(item, Tier.TEST):
+        install_ci_packages()
     if item.config.getoption("tier") and "build" in getattr(item, "fixturenames", ()):
         provide(item.config, "tested-programs")

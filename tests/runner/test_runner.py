@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from lib.cluster import environment
-from runner.programs import ROOT, Lane, programs
+from runner.programs import ROOT, Lane, features, programs
 
 TABLE = '''
 def programs():
@@ -26,7 +26,12 @@ def run(directory: Path, rows: str, *arguments: str) -> tuple[int, list[str]]:
         (shutil.copy if name != "lib" else lambda old, new: new.symlink_to(old))(ROOT / "tests" / name, tests / name)
     with open(tests / "runner/programs.py", "a", encoding="utf-8") as file:
         file.write(f"ROWS = [{rows}]{TABLE}")
-    (directory / "src").symlink_to(ROOT / "src")
+    for name in ("src", "deps"):
+        (directory / name).symlink_to(ROOT / name)
+    return run_again(directory, *arguments)
+
+
+def run_again(directory: Path, *arguments: str) -> tuple[int, list[str]]:
     done = subprocess.run(["pytest-3", "tests", "-q", "--ignore=tests/lib", *arguments], cwd=directory,
                           env=environment(SEED="7"), capture_output=True, text=True, check=False)
     return done.returncode, (done.stdout + done.stderr).strip().splitlines()
@@ -41,14 +46,14 @@ def run(directory: Path, rows: str, *arguments: str) -> tuple[int, list[str]]:
     ("echo 0 passed, 0 failed", "0 passed, 1 failed"),
 ], ids=["status-0", "counts", "status-1", "failed-checks", "crash", "no-checks"])
 def test_a_program_fails_by_its_status_or_its_counts(tmp_path, command, last_line):
-    status, lines = run(tmp_path, f"('a', {command!r})", "--tier=test")
+    status, lines = run(tmp_path, f"('a', {command!r})", "--tier=ci")
     assert lines[-1] == last_line
     assert (status == 0) == last_line.endswith(" 0 failed")
 
 
 def test_the_last_lines_name_skips_and_repeat_failures(tmp_path):
     status, lines = run(tmp_path, """("a b", "echo FAILED: seed $FIRST_SEED; false"),
-        ("c", "echo 'skipped: install x'; echo 1 passed, 0 failed, 1 skipped")""", "--tier=test", "-n2")
+        ("c", "echo 'skipped: install x'; echo 1 passed, 0 failed, 1 skipped")""", "--tier=ci", "-n2")
     assert status == 1
     assert lines[-1] == "1 passed, 1 failed, 1 skipped"
     at = lines.index("Skipped in c: install x")
@@ -56,25 +61,50 @@ def test_the_last_lines_name_skips_and_repeat_failures(tmp_path):
 
 
 @pytest.mark.parametrize("tier, only, last_line", [
-    ("check", "", "1 passed"), ("test", "", "11 passed"), ("long", "", "100 passed"), ("test", "a", "1 passed"),
+    ("test", "", "1 passed"), ("ci", "", "10 passed"), ("long", "", "100 passed"), ("test", "a", "1 passed"),
     ("test", "b", "10 passed"), ("test", "c", "100 passed"), ("long", "b", "100 passed"), ("test", "a|c", "101 passed"),
 ])
 def test_tiers_and_names_select(tmp_path, tier, only, last_line):
     rows = ", ".join(f"('{name}', 'echo {count} passed, 0 failed', Tier.{own})"
-                     for name, count, own in (("a", 1, "CHECK"), ("ab", 10, "TEST"), ("abc", 100, "LONG")))
+                     for name, count, own in (("a", 1, "TEST"), ("ab", 10, "CI"), ("abc", 100, "LONG")))
     status, lines = run(tmp_path, rows, f"--tier={tier}", f"--only={only}")
     assert (status, lines[-1]) == (0, last_line + ", 0 failed")
 
 
+def test_the_long_tier_continues_until_a_source_changes(tmp_path):
+    rows = "('a', 'echo >>runs', Tier.LONG), ('b', 'test -e repaired', Tier.LONG)"
+    assert run(tmp_path, rows, "--tier=long", "-n2")[1][-1] == "1 passed, 1 failed"
+    (tmp_path / "repaired").touch()
+    for last_line in ("1 passed, 0 failed", "0 passed, 0 failed"):
+        status, lines = run_again(tmp_path, "--tier=long", "-n2")
+        assert (status, lines[-1]) == (0, last_line)
+    assert (tmp_path / "runs").read_text() == "\n"
+    (tmp_path / "Makefile").touch()
+    assert run_again(tmp_path, "--tier=long")[1][-1] == "2 passed, 0 failed"
+
+
+def test_every_feature_has_a_test():
+    _, names = run_again(ROOT, "--tier=test", "--collect-only")
+    assert [start for start in features().values() if not any(name.startswith(start) for name in names)] == []
+
+
+@pytest.mark.parametrize("fault", ["", "count += 2147483647;", "words = __builtin_malloc(1); words[count] = 0;"])
+def test_the_report_of_a_sanitizer_fails_a_test_that_ignores_it(tmp_path, fault):
+    subprocess.run(["gcc", "-xc", "-", "-fsanitize=address,undefined", "-static-libasan", "-static-libubsan"], cwd=tmp_path,
+                   input=f"int main(int count, char **words) {{ {fault} return count; }}", text=True, check=True)
+    done = subprocess.run([ROOT / "tests/runner/sanitized.sh", "sh", "-c", "./a.out; true"], cwd=tmp_path, check=False)
+    assert done.returncode == bool(fault)
+
+
 def test_an_unknown_name_fails(tmp_path):
-    status, lines = run(tmp_path, "('a', 'true')", "--tier=test", "--only=b")
+    status, lines = run(tmp_path, "('a', 'true')", "--tier=ci", "--only=b")
     assert status != 0 and any("no test has 'b' in its name" in line for line in lines)
 
 
 def test_no_other_test_with_deadlines_runs_beside_one_that_must_be_alone(tmp_path):
     rows = "".join(f"('p{i}', 'test -e ended')," for i in range(8))
-    rows += "('alone', 'sleep 1; touch ended', Tier.TEST, Lane.ALONE), ('c', 'true', Tier.TEST, Lane.COMPUTE)"
-    assert run(tmp_path, rows, "--tier=test", "-n4")[1][-1] == "10 passed, 0 failed"
+    rows += "('alone', 'sleep 1; touch ended', Tier.CI, Lane.ALONE), ('c', 'true', Tier.CI, Lane.COMPUTE)"
+    assert run(tmp_path, rows, "--tier=ci", "-n4")[1][-1] == "10 passed, 0 failed"
 
 
 def test_every_unit_and_integration_test_is_listed():
@@ -87,7 +117,6 @@ def test_every_unit_and_integration_test_is_listed():
 
 
 def test_make_check_runs():
-    """The other tests of 'make check' are a part of 'make test'."""
     done = subprocess.run(["make", "-s", "check", "T=docs/commands-and-options"], cwd=ROOT, env=environment(MAKEFLAGS=""),
                           capture_output=True, text=True, check=False)
     assert re.search(r"^[1-9]\d* passed, 0 failed\n\Z", done.stdout, re.MULTILINE), done

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """call_cycles.py -- fails when too many files of src/client call each other in one cycle.
 
-    tests/tidy/call_cycles.py build/release [--list]      from the repository root
+    tests/tidy/call_cycles.py build/sim [--list]      from the repository root
 
 A file calls another when its object file uses a symbol that the other one defines. Calls to the
 functions that src/client/reentry.h declares are left out. --list prints every cycle.

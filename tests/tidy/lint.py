@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""lint.py -- clang-tidy, shellcheck, pyflakes, gofmt and tsc on every file that has changed since RELEASED.
+"""lint.py -- clang-tidy, shellcheck, pyflakes, mypy, gofmt and tsc on every file that has changed since RELEASED.
 
     tests/tidy/lint.py [FILE]...        these files, changed or not
     tests/tidy/lint.py --recent         only those that have also changed since PASSED; CI runs this
@@ -22,25 +22,33 @@ from pathlib import Path
 RELEASED = "01113e35"
 # A commit whose lint stage has passed in CI. Advance it only to another such commit.
 PASSED = "680aa60e"
+# JavaScript and Python files in src must have types unless this commit has them.
+UNTYPED = "680aa60e"
 KEPT = Path("build/lint")
-FLAGS = ["-std=c11", "-D_GNU_SOURCE", "-DQUORUM_COMMIT=\"\"", "-Isrc", "-Itests"]
+FLAGS = ["-std=c11", "-D_GNU_SOURCE", "-DQUORUM_COMMIT=\"\"", "-Isrc", "-Itests",
+         "-Werror=shadow"]  # The build cannot check this in groups of files.
 # The static analyzer looks into small functions only: 15 times as fast, and it finds nearly the same.
 SHALLOW = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"]
 # Huge pages save clang-tidy many page faults.
 ENVIRONMENT = {**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
+TS_CHECK = re.compile(r"(\s|//.*\n|/\*([^*]|\*(?!/))*\*/)*// @ts-check\n")
 FOLLOWS_PATHS = re.compile(r'^#(include ".*"|(ifndef|define) QUORUM_\w+_H)\n', re.MULTILINE)
 # Other versions of clang-tidy find other things; shellcheck and pyflakes are taken as they come.
 CLANG_TIDY = "clang-tidy-14"
+TSC_FLAGS = ["--noEmit", "--noUnusedLocals", "--skipLibCheck", "--target", "es2022",
+             "--lib", "es2022,dom,dom.iterable", "--typeRoots", "src/console"]
 COMMANDS = {
     "c": [CLANG_TIDY, "--quiet", "--warnings-as-errors=*"],
     "shell": ["shellcheck", "--severity=warning", "--external-sources", "--source-path=SCRIPTDIR",
               "--format=gcc"],
     "python": ["pyflakes3"],
     "go": ["gofmt", "-d", "-e"],
-    "console": ["tsc", "--allowJs", "--checkJs", "--noEmit", "--noUnusedLocals", "--skipLibCheck",
-                "--target", "es2022", "--lib", "es2022,dom,dom.iterable", "--typeRoots", "src/console"],
+    "console": ["tsc", "--allowJs", "--checkJs", *TSC_FLAGS],
+    # Without --checkJs, tsc checks only the files that ask for it, and not the older ones that they import.
+    "typed-js": ["tsc", "--allowJs", "--strict", *TSC_FLAGS],
+    "typed-python": ["/usr/bin/mypy", "--strict", "--no-error-summary", "--cache-dir=/dev/null"],
 }
-# The console has no type annotations, so only tsc's errors about names count: syntax errors, undefined
+# The older files of the console have no types, so only tsc's errors about names count: syntax errors, undefined
 # names, imports that a module does not export, missing modules, and unused names.
 NAME_ERRORS = r"1\d{3}|2304|2552|258[0-4]|266[23]|18004|2305|2459|246\d|2614|2724|2307|2792|6133|619[289]"
 
@@ -100,6 +108,12 @@ def language_of(path: Path) -> str | None:
     return "shell" if path.suffix == ".sh" or re.match(rb"#!.*\b(ba)?sh\b", first) else None
 
 
+def type_checker_of(path: Path) -> str | None:
+    checker = {".js": "typed-js", ".mjs": "typed-js", ".py": "typed-python"}.get(path.suffix)
+    is_new = checker and path.parts[0] == "src" and is_known(UNTYPED) and not run("git", "ls-tree", UNTYPED, str(path))
+    return checker if is_new else None
+
+
 @cache
 def seen_with(path: Path) -> frozenset[Path]:
     """A source, and the headers of ours that it includes."""
@@ -116,8 +130,8 @@ def key_of(path: Path, language: str, command: list[str]) -> str:
     """Of the content of all that a check of a file reads, and of what checks it."""
     if language == "c":
         files = [Path(".clang-tidy"), *sorted(seen_with(path))]
-    elif language == "console":
-        files = sorted(path.parent.glob("*.js"))
+    elif language in ("console", "typed-js"):
+        files = sorted(path.parent.glob("*js"))
     else:
         files = [path, *sorted(Path("tests/lib").glob("*.sh"))] if language == "shell" else [path]
     tool = Path(shutil.which(command[0]) or "").resolve().stat()
@@ -129,6 +143,8 @@ def key_of(path: Path, language: str, command: list[str]) -> str:
 
 def check(path: Path, language: str) -> str:
     """What is wrong with a file; "" when nothing is."""
+    if language == "typed-js" and not TS_CHECK.match(path.read_text(encoding="utf-8")):
+        return f"{path}: a new file needs JSDoc types, and the line '// @ts-check' before its code"
     command = [*COMMANDS[language], str(path)]
     if language == "c":
         command += ["--", *FLAGS, *SHALLOW, *(["-xc"] if path.suffix == ".h" else [])]
@@ -163,7 +179,7 @@ def main() -> int:
         print("0 passed, 0 failed, 1 skipped")
         return 0
     paths = recent_files() if is_recent else [Path(name) for name in sys.argv[1:]] or changed_files()
-    tasks = [(path, language) for path in paths if (language := language_of(path))]
+    tasks = [(path, language) for path in paths for language in (language_of(path), type_checker_of(path)) if language]
     languages = install()
     KEPT.mkdir(parents=True, exist_ok=True)
     able = [task for task in tasks if task[1] in languages]

@@ -80,7 +80,7 @@ def main():
         printed = output_of(tree, "tests/tidy/tidy.sh", "build/release")
         missing = [f"tidy.sh does not print: {text}" for _, text in CASES if text not in printed]
         missing += [f"make {target} does not compile {file}" for target, file in BUILT.items()
-                    if f"-c {file}" not in output_of(tree, "make", "MAKEFLAGS=", "-n", target)]
+                    if f"-c {file}" not in output_of(tree, "make", "MAKEFLAGS=", "GROUPED=", "-n", target)]
     print("\n".join(missing))
     print(f"{len(CASES) + len(BUILT) - len(missing)} passed, {len(missing)} failed")
     return 1 if missing else 0

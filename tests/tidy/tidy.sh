@@ -1,7 +1,7 @@
 #!/bin/sh
 # tidy.sh -- the house rules that a compiler cannot check: layers, purity, sizes, headers.
 #
-#     tests/tidy/tidy.sh build/release        from the root; there lib{base,raft,...}.a are built
+#     tests/tidy/tidy.sh build/sim            from the root; there lib{base,raft,...}.a are built
 #
 # Each rule is one test. Says what breaks it and where, and ends in "N passed, N failed".
 # shellcheck disable=SC2086 # lists of files are split into words

@@ -76,9 +76,10 @@ commit_all 1700000001
 check 'and grows' dpkg --compare-versions "$(says package)" gt "$older"
 
 echo '== building'
-build() { make --no-print-directory -C "$clone" build/release/libbase.a; }
+build() { make --no-print-directory -C "$clone" LTO=0 build/release/libbase.a; }
 compiles() { # expected files, in one line
-    prints "$1" eval "build | sed -n 's/^  cc *//p' | xargs"
+    touch "$clone/build/before"
+    build && prints "$1" find "$clone/build/release" -name '*.o' -newer "$clone/build/before" -printf %P
 }
 # Not a pipeline: grep stops at its first match, and pipefail would count the writer's SIGPIPE.
 knows() { grep -qx "$1" < <(strings "$clone/build/release/libbase.a"); }
@@ -86,6 +87,6 @@ check 'the sources build' build
 check 'and know their commit' knows "$(git_there rev-parse --short HEAD)"
 check 'nothing is compiled again for the same one' compiles ''
 commit_all 1700000002
-check 'and one file for the next' compiles src/base/version.c
+check 'and one file for the next' compiles src/base/version.o
 check 'which it then has' knows "$(git_there rev-parse --short HEAD)"
 checks_end

@@ -13,7 +13,10 @@
 
 const char *init_files_path(const char *directory, const char *name, char out[PATH_MAX])
 {
-    (void)snprintf(out, PATH_MAX, "%s/%s", directory, name);
+    if (snprintf(out, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX) {
+        /* A truncated path could name another file. This one fails with ENAMETOOLONG. */
+        memset(out + PATH_MAX - NAME_MAX - 2, '.', NAME_MAX + 1);
+    }
     return out;
 }
 
