@@ -11,10 +11,11 @@ debian_sources() {
         'Created-By: Packages' | sed -n 's/^Debian //p' | sort -u
 }
 
-make_debian_image() {
-    local codename mirror root
-    codename=$(. /etc/os-release && echo "$VERSION_CODENAME")
-    mirror=$(debian_sources | awk -v name="$codename" '$2 == name && $3 == "main" { print $1 }' |
+make_debian_image() { # name, and a codename unless it is this machine's
+    local own codename mirror root
+    own=$(. /etc/os-release && echo "$VERSION_CODENAME")
+    codename=${2:-$own}
+    mirror=$(debian_sources | awk -v name="$own" '$2 == name && $3 == "main" { print $1 }' |
         head -n 1)
     [ -n "$mirror" ] || {
         echo "there is no package source for $codename on this machine"
@@ -28,22 +29,23 @@ make_debian_image() {
         return 1
     }
     # With the security updates, as the machine itself has them.
-    debian_sources | sed 's/^/deb /' >"$root/etc/apt/sources.list"
+    debian_sources | sed "s/^/deb /; s/ $own/ $codename/" >"$root/etc/apt/sources.list"
     # As Debian's own images do: a layer that is being built needs no fsync.
     echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/unsafe-io"
-    tar -C "$root" -c . | docker import - quorum-test-base >/dev/null || return 1
+    tar -C "$root" -c . | docker import - "$1" >/dev/null || return 1
     rm -rf --one-file-system "$root" "$root.log"
 }
 
 # Sets base_image: $BASE if it is set, else the first that there is.
-debian_base_image() {
-    base_image=${BASE:-debian:bookworm-slim}
+# shellcheck disable=SC2120 # the codename is optional
+debian_base_image() { # codename
+    base_image=${BASE:-debian:${1:-bookworm}-slim}
     [ -n "${BASE:-}" ] && return
     docker image inspect "$base_image" >/dev/null 2>&1 && return
-    base_image=quorum-test-base
+    base_image=quorum-test-base${1:+-$1}
     mkdir -p build && (
         flock 9 # two tests may want it at once
-        docker image inspect "$base_image" >/dev/null 2>&1 || make_debian_image
+        docker image inspect "$base_image" >/dev/null 2>&1 || make_debian_image "$base_image" "${1:-}"
     ) 9>build/image.lock
 }
 

@@ -32,7 +32,7 @@ void unit_register(const char *file, const char *suite, const char *name, void (
 
 #define UNIT_TEST(suite, name) UNIT_DEFINE(#suite, #name, suite##_##name, false)
 
-/* A slow test in a layer that 'make test' sanitizes, whose code paths smaller tests also reach.
+/* A slow test in a layer that CI sanitizes, whose code paths smaller tests also reach.
  * 'make test' runs it without sanitizers, and 'make test-long' with them. */
 #define UNIT_TEST_LARGE(suite, name) UNIT_DEFINE(#suite, #name, suite##_##name, true)
 

@@ -239,6 +239,8 @@ def _long() -> Iterator[Program]:
         "containers/kubernetes": "PROGRAMS=$BUILD tests/kubernetes/run.sh $BUILD",
         "containers/helm": "PROGRAMS=$BUILD tests/kubernetes/helm.sh $BUILD",
         "containers/cgroup": f"PROGRAMS=$BUILD {make} test-cgroup",
+        **{f"portable/{setup.replace(' ', '-')}": f"tests/portable/run.sh {setup}" for setup in
+           ("bookworm gcc archive", "bookworm clang clone", "trixie gcc clone", "trixie clang archive")},
         "package": "tests/package/run.sh",
         "version": "tests/version/run.sh",
         "arm64": f"{make} test-arm64",
