@@ -144,7 +144,7 @@ SIM_WRAPPED := open close read write pread pwrite fsync fdatasync ftruncate posi
                unlink unlinkat mkdir access stat lstat fstat fcntl statvfs opendir readdir closedir dirfd \
                _exit clock_gettime pthread_create pthread_join pthread_cond_wait pthread_cond_timedwait \
                pthread_cond_signal pthread_cond_broadcast pthread_cond_destroy
-$(BUILD)/sim-storage: $(call objects,$(wildcard tests/sim/simvfs*.c tests/sim/storage_*.c)) \
+$(BUILD)/sim-storage: $(call objects,$(wildcard tests/sim/simvfs*.c tests/sim/storage_*.c) tests/sim/lab_floor.c) \
                       $(call archives,$(LAYERS_storage))
 	$(call link,$(SIM_WRAPPED:%=-Wl$(comma)--wrap=%))
 # Simulate storage on a faulty disk: SEED=1 SEEDS=1000 EXHAUSTIVE=0

@@ -14,10 +14,13 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "sim/lab_floor.h"
 #include "sim/storage_sim.h"
 #include "storage/log/log_end.h"
 
 enum { LIVES_MIN = 2, LIVES_RANGE = 5, STEPS_MAX = 40, CALLS_TO_CRASH = 1200, FLOOR = 5 };
+/* How many seeds in LAB_FLOOR_RUNS may need these exceptions of the model. */
+enum { LOST_TAILS_CEILING = 20, STALE_PAGES_CEILING = 20 };
 
 struct arguments {
     uint64_t seed;
@@ -64,8 +67,8 @@ static void add_sums(const struct life *life)
     sums.moved_aside += life->moved_aside;
     sums.in_files += life->in_files;
     sums.pasts += life->pasts;
-    sums.tails_lost += life->model.tails_lost;
-    sums.pages_stale += life->model.pages_stale;
+    sums.tails_lost += life->model.tails_lost > 0;
+    sums.pages_stale += life->model.pages_stale > 0;
 }
 
 /* ---- One seed ---- */
@@ -242,7 +245,7 @@ static uint64_t check_repeatable(const struct arguments *arguments, uint64_t *fa
     return passed;
 }
 
-static uint64_t print_counts(bool has_floors)
+static uint64_t print_counts(bool has_floors, uint64_t seeds)
 {
     const struct simvfs_counts *totals = simvfs_disk_totals();
     uint64_t failed = 0;
@@ -270,9 +273,12 @@ static uint64_t print_counts(bool has_floors)
     (void)printf("%" PRIu64 " snapshots given up on a full disk, %" PRIu64
                  " steps while the log waited for room\n",
                  sums.given_up, sums.stalls);
-    (void)printf("%" PRIu64 " damaged directories set aside; not told from a torn write: %" PRIu64
-                 " last transactions; not noticed: %" PRIu64 " stale pages\n",
-                 sums.moved_aside, sums.tails_lost, sums.pages_stale);
+    (void)printf("%" PRIu64 " damaged directories set aside\n", sums.moved_aside);
+    failed +=
+        lab_ceiling_print(LOST_TAILS_CEILING, "seeds in which damage looked like a torn write",
+                          sums.tails_lost, seeds);
+    failed += lab_ceiling_print(STALE_PAGES_CEILING, "seeds in which a stale page was not noticed",
+                                sums.pages_stale, seeds);
     (void)printf("%" PRIu64 " starts with a log in several files\n", sums.in_files);
     (void)printf("%" PRIu64 " starts with files of its past that were kept\n", sums.pasts);
     (void)printf("%" PRIu64 " snapshots that replaced all files\n", sums.rewrites);
@@ -329,7 +335,7 @@ int main(int count, char **words)
         failed += wrong;
         passed += runs - wrong;
     }
-    failed += print_counts(arguments.has_floors);
+    failed += print_counts(arguments.has_floors, arguments.seeds);
     (void)printf("again: make sim-storage SEED=%" PRIu64 " SEEDS=%" PRIu64 "\n", arguments.seed,
                  arguments.seeds);
     (void)printf("%" PRIu64 " passed, %" PRIu64 " failed\n", passed, failed);
