@@ -274,8 +274,8 @@ static uint64_t find_needed_index(const struct state_tidy *tidy)
     return index > tidy->files->parts[tidy->to].index ? index : 0;
 }
 
-/* If only the flush fails, the base has been replaced, and the changes stay. Readers must then open
- * it again. */
+/* If only the flush fails, a restart may find either the output or the inputs. Pruning by one of
+ * these sets would lose rows of the other, or revive removed ones, so the node must stop. */
 static enum result put_in_place(struct state_tidy *tidy, const char *path, const char *place,
                                 struct state_part *merged)
 {
@@ -285,12 +285,9 @@ static enum result put_in_place(struct state_tidy *tidy, const char *path, const
     if (result == RESULT_OK) {
         note_obsolete(tidy);
         state_files_merged(tidy->files, tidy->from, tidy->to, merged);
-    } else if (tidy->pruned != NULL && file_bytes(path) == 0) {
-        /* A crash could bring back rows whose removals the next survey takes for needless. */
+    } else if (file_bytes(path) == 0) {
         storage_fatal("replace", place, "see the previous message",
                       "check the disk and the kernel's messages (dmesg) before starting again");
-    } else if (tidy->from == 0 && file_bytes(path) == 0) {
-        state_files_merged(tidy->files, 0, 0, merged);
     }
     state_files_end_change(tidy->files);
     return result;
@@ -319,7 +316,7 @@ static enum result end(struct state_tidy *tidy)
         result = put_in_place(tidy, path, place, &merged);
     }
     if (result != RESULT_OK) {
-        if (tidy->releasing >= 0) { /* The rename may not be durable, so the content must stay. */
+        if (tidy->releasing >= 0) { /* That file is still in use. */
             (void)close(tidy->releasing);
             tidy->releasing = -1;
         }

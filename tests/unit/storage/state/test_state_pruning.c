@@ -1,5 +1,8 @@
 /* test_state_pruning.c -- merges and pruning on a disk of a fixed size, against a model. */
+#include <errno.h>
 #include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "lib/unit.h"
 #include "storage/file/file_copy.h"
@@ -199,5 +202,26 @@ UNIT_TEST(state_pruning, pruned_files_are_no_state_without_the_newer_ones)
     CU_ASSERT_EQUAL(state_file_remove(path), RESULT_OK);
     CU_ASSERT_EQUAL(state_files_open(&again, fixture.directory, NULL), RESULT_CORRUPT);
     state_files_close(&again);
+    end();
+}
+
+UNIT_TEST(state_pruning, no_row_is_lost_after_a_merge_whose_directory_cannot_be_flushed)
+{
+    fill_and_remove(1000);
+    const pid_t child = fork();
+    if (child == 0) {
+        call_faults_set_free_bytes(DATA_BYTES);
+        call_faults_arm((struct call_fault){.calls = "fsync", .error = EIO});
+        while (state_tidy_step(&tidy)) {
+        }
+        state_tidy_wake(&tidy, tidy.data_bytes);
+        call_faults_set_free_bytes(DATA_BYTES / 10);
+        while (state_tidy_step(&tidy)) {
+        }
+        _exit(0);
+    }
+    int status = 0;
+    CU_ASSERT(waitpid(child, &status, 0) == child && WEXITSTATUS(status) == 74);
+    check_directory();
     end();
 }

@@ -170,6 +170,7 @@ static bool is_same_state(struct fixture *fixture, bool has_succeeded)
 UNIT_TEST(state_sweeps, a_merge_never_changes_the_state)
 {
     sweep_all(&(struct sweep){.prepare = small_state_in_three_files,
+                              .may_stop = true,
                               .run = merge,
                               .is_right = is_same_state,
                               .optional = "open unlink"});
