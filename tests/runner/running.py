@@ -20,8 +20,10 @@ SKIPPED = re.compile(r"^\s*(?:skipped:|skip  +\S+:) (.*)", re.MULTILINE)
 
 
 @cache
-def _idle() -> list[str]:
+def _idle(tier: str) -> list[str]:
     """The kernel interrupts such a process whenever a test with deadlines needs the CPU."""
+    if tier == "test":  # It must also finish on a machine that is never idle.
+        return ["nice", "-n2"]
     command = ["chrt", "--idle", "0"]
     return command if subprocess.run([*command, "true"], check=False).returncode == 0 else ["nice", "-n19"]
 
@@ -38,12 +40,12 @@ def _environment() -> dict[str, str]:
 
 
 @cache
-def _make(build: Path, targets: str) -> str:
+def _make(build: Path, targets: str, tier: str) -> str:
     """Returns the errors. Two makes must not work in one directory."""
     (ROOT / build).mkdir(parents=True, exist_ok=True)
     with open(ROOT / build / "make.lock", "wb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        done = subprocess.run([*_idle(), "make", f"-j{cores()}", f"MODE={build.name}", *targets.split()], cwd=ROOT,
+        done = subprocess.run([*_idle(tier), "make", f"-j{cores()}", f"MODE={build.name}", *targets.split()], cwd=ROOT,
                               env=_environment(), stdin=subprocess.DEVNULL, capture_output=True, text=True,
                               check=False)
     return "" if done.returncode == 0 else f"make {targets} failed:\n{done.stderr[-3000:]}"
@@ -59,7 +61,8 @@ def provide(config: pytest.Config, targets: str, mode: str = "") -> Path:
     """Builds the targets, and returns their directory, relative to the root."""
     build = Path("build") / (mode or config.getoption("build").name)
     is_built = not mode and config.getoption("prebuilt") and targets.endswith("-programs")
-    if targets and not is_built and (errors := _make(build, targets.replace("$BUILD", str(build)))):
+    targets = targets.replace("$BUILD", str(build))
+    if targets and not is_built and (errors := _make(build, targets, config.getoption("tier"))):
         pytest.fail(errors, pytrace=False)
     return build
 
@@ -95,7 +98,7 @@ class ProgramItem(pytest.Item):
 
     def runtest(self) -> None:
         LOGS.mkdir(parents=True, exist_ok=True)
-        priority = _idle() if self.program.lane is Lane.COMPUTE else []
+        priority = _idle(self.config.getoption("tier")) if self.program.lane is Lane.COMPUTE else []
         variables = {"BUILD": str(self.build), "MODE": self.build.name, "FIRST_SEED": str(first_seed())}
         with self.log.open("wb") as log:
             process = subprocess.Popen([*priority, "sh", "-c", self.program.command], cwd=ROOT, process_group=0,

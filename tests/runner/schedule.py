@@ -1,7 +1,7 @@
 """schedule.py -- the pytest plugin that gives xdist's workers their tests.
 
 Tests with real processes mostly wait, so a few more of them run than there are cores. One more worker
-for each core takes only the lane COMPUTE, at idle priority. The tests of one file stay together,
+for each core takes only the lane COMPUTE, at a low priority. The tests of one file stay together,
 because they may share a cluster.
 """
 

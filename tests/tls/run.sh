@@ -29,7 +29,7 @@ says() { grep -q -- "$1" a.log; }
 serves() { [ "$(ask PING)" = PONG ]; }
 shown_name() { # of the certificate that new connections get
     openssl s_client -connect "localhost:$port" -cert client.crt -key client.key </dev/null 2>/dev/null |
-        sed -n 's/^subject=.*CN = //p'
+        sed -n 's/^subject=.*CN *= *//p'
 }
 field() { plain INFO server | sed -n "s/^$1:\([^\r]*\).*/\1/p"; }
 
