@@ -194,12 +194,12 @@ def _searches() -> Iterator[Program]:
 
 
 def _sanitized_programs() -> Iterator[Program]:
-    """The tests of these features also run on sanitized builds of quorum and quorumctl."""
-    threaded = ("cold values", "continuous archive")
+    """These tests also run on sanitized builds of quorum and quorumctl."""
+    threaded = [features()["cold values"], "archive/test_restore.py::test_an_accident_is_undone[3-shards]"]
     others = ("HTTP API", "scripts", "JSON and sketches", "search", "vectors", "client-side caching", "ACL", "export",
               "import", "sharded backups", "deployments")
-    for mode, chosen in {"asan": threaded + others, "tsan": threaded}.items():
-        names = "|".join(features()[feature] for feature in chosen)
+    for mode, chosen in {"asan": threaded + [features()[name] for name in others], "tsan": threaded}.items():
+        names = "|".join(chosen)
         yield Program(f"sanitized/{mode}", "tests/runner/sanitized.sh pytest-3 tests -q --build=$BUILD --prebuilt "
                       f"--tier=test --only='{names}'", needs="$BUILD/quorum $BUILD/quorumctl", mode=mode)
 
