@@ -117,7 +117,8 @@ static void check_impostor(struct sim_world *world, struct lab *lab)
 {
     lab_run_for(lab, NOTICED_MS);
     struct lab_node *leader = lab_leader(lab);
-    if (lab_excuse(EXCUSE_LEADERLESS_COPY, leader == NULL)) {
+    if (leader == NULL) {
+        (void)lab_excuse(EXCUSE_LEADERLESS_COPY, true);
         return; /* old disks may lack a majority */
     }
     if (shards_route(leader->replica, 0) != SLOT_UNREGISTERED) {
