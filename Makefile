@@ -82,10 +82,12 @@ link      = @echo "  link  $@"; $(CC) $(CFLAGS) $(LDFLAGS) $(FOUND) -Wl,--gc-sec
 GROUPED := $(call sources,src)
 APART   := %/main.c %/version.c %/hash_wide.c %/http_console.c %/http_openapi.c %/init_folders.c \
            %/t_string_parts.c
-ifneq ($(and $(GROUPED),$(filter-out clean help print-version,$(or $(MAKECMDGOALS),all))),)
+ifneq ($(if $(filter clean help print-version,$(MAKECMDGOALS)),,$(GROUPED)),)
 -include $(BUILD)/groups.mk
 endif
-$(BUILD)/groups.mk: Makefile $(shell find $(wildcard src tests/unit tests/sim tests/integration tests/*.mk))
+# Without MAKE_RESTARTS, a file that is dated in the future would restart make for ever.
+$(BUILD)/groups.mk: $(if $(MAKE_RESTARTS),,$(shell find Makefile src \
+                        $(wildcard $(addprefix tests/,tests.mk unit sim integration tidy/*.txt))))
 	@mkdir -p $(@D)
 	@awk -f src/groups.awk -v build=$(BUILD) $(filter-out $(APART),$(GROUPED)) >$@.$$$$ && mv -f $@.$$$$ $@
 # A local variable may have a name that is private to another file. A variable of two files is an error.
@@ -183,7 +185,7 @@ demo: first-run                          ## start three nodes, write, kill the l
 clean:                                   ## remove everything that was built
 	rm -rf build bin
 help:                                    ## print this list
-	@sed -n 's/^.* unit-%:/unit-DIR:/; s/^\([a-zA-Z0-9-]*\):.*## /  make \1\t/p' \
+	@sed -n 's/^[^ ]* unit-%:/unit-DIR:/; s/^\([a-zA-Z0-9-]*\):.*## /  make \1\t/p' \
 	    Makefile conf/install.mk tests/tests.mk | expand -t 26
 
 -include $(shell test -d $(BUILD) && find $(BUILD) -name '*.d')

@@ -13,7 +13,6 @@ APART   += %/sim_client.c %/sim_route.c %/test_listed.c %/shard_owners.c
 # tidy.sh reads the simulator's objects. It checks these files one by one.
 ifeq ($(MODE),sim)
 APART   += src/client/% $(shell sed -n 's|^[a-z]*\(/[a-z_]*\) .*|%\1.c|p' tests/tidy/library_calls.txt)
-$(BUILD)/groups.mk: tests/tidy/library_calls.txt
 endif
 # Unless MODE names another build, 'make sim' and 'make unit-DIR' use the one with all assertions and no LTO.
 SIM_MODE  := $(if $(filter release,$(MODE)),sim,$(MODE))
