@@ -131,9 +131,10 @@ $(BUILD)/lua.o: $(wildcard src/script/*.syms) | build/deps.stamp
 $(BUILD)/libscript.a: $(BUILD)/lua.o
 
 CORE_SOURCES := $(filter $(CORE:%=src/%/%),$(call sources,src))
+# Without -fPIE, gcc assumes a shared library, and inlines no public function.
 $(BUILD)/core.o: $(call objects,$(filter-out $(APART),$(CORE_SOURCES)))
 	@echo "  optimize the core as a whole; this is the longest step"
-	@$(CC) $(CFLAGS) -w -flto=auto -ffunction-sections -fdata-sections -r -flinker-output=nolto-rel $^ -o $@
+	@$(CC) $(CFLAGS) -w -fPIE -flto=auto -ffunction-sections -fdata-sections -r -flinker-output=nolto-rel $^ -o $@
 $(BUILD)/libcore.a: $(BUILD)/core.o $(BUILD)/lua.o $(call objects,$(filter $(APART),$(CORE_SOURCES)))
 
 .SECONDEXPANSION:
