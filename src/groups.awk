@@ -3,7 +3,7 @@
 #     awk -f src/groups.awk -v build=DIR FILE.c... >DIR/groups.mk
 #
 # A group is a file DIR/FOLDER/FIRST.group.c that includes several sources of one folder. It is
-# rewritten only if it changes. The output sets the make variable GROUP_FILE.c for each member.
+# rewritten only if it changes. The output defines the make function 'objects' for these groups.
 #
 # Two sources or headers are rivals if they declare the same name at file scope. Rivals never meet
 # in a group, so private names need not be unique. The sources must be formatted: the braces of a
@@ -121,5 +121,6 @@ BEGIN {
     for (n = 1; n < ARGC; n++) scan(ARGV[n])
     for (n = 1; n < ARGC; n++) if (!is_alone[ARGV[n]]) place(ARGV[n])
     print "vpath %.group.c " build
+    print "override objects = $(sort $(patsubst %.c," build "/%.o,$(foreach file,$(1),$(or $(GROUP_$(file)),$(file)))))"
     for (n in members) if (size[n] > 1) write(n)
 }

@@ -15,7 +15,7 @@ cd "$(dirname "$0")/../.."
 sources=$PWD/build/released/$released${2:+-$2}
 programs=(build/release/quorum build/release/quorumctl)
 # Tests need the release's behaviour, not its speed: only benchmarks ask for 'optimized'.
-cheaply=(FLAGS_whole= LINK_FLAGS= 'FLAGS_release=-O0 -g0 -Wno-error')
+cheaply=(FLAGS_whole= LINK_FLAGS= LTO=0 'FLAGS_release=-O0 -g0 -Wno-error')
 if [ "${2:-}" = optimized ]; then cheaply=(); fi
 
 mkdir -p "$sources"
@@ -27,11 +27,11 @@ if [ ! -x "$sources/${programs[0]}" ] || [ ! -x "$sources/${programs[1]}" ]; the
         exit 3
     }
     git archive "$released" | tar -x -C "$sources"
-    if [ "$released${2:-}" = 680aa60e ]; then # CI builds this release each time, so it uses groups.
+    # CI builds the last release each time, so it gets groups unless it has its own.
+    if grep -qxF "LAST_RELEASE := $released${2:-}" tests/tests.mk && [ ! -e "$sources/src/groups.awk" ]; then
         mapfile -t files < <(cd "$sources" && find src -name '*.c' | grep -vE '/(main|version|hash_wide)\.c' | sort)
         env -C "$sources" awk -f "$PWD/src/groups.awk" -v build=build/release "${files[@]}" >"$sources/groups.mk"
-        cheaply+=(-f groups.mk -f Makefile WARN=-w
-            'objects=$(sort $(patsubst %.c,$(BUILD)/%.o,$(foreach f,$(1),$(or $(GROUP_$(f)),$(f)))))')
+        cheaply+=(-f groups.mk -f Makefile WARN=-w)
     fi
     make -r -C "$sources" MAKEFLAGS= "-j$(nproc)" MODE=release BUILD=build/release "${cheaply[@]}" \
         "${programs[@]}" >"$sources/build.log" 2>&1 || {
