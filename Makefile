@@ -29,7 +29,7 @@ LAYERS_cli     := cli tls storage $(LAYERS_replica)
 
 IS_GCC := $(findstring gcc version,$(shell $(CC) -v 2>&1))
 # gcc optimizes the layers of CORE as a whole, which saves a tenth of the server's work. The result is
-# one ordinary object, which all programs share. LTO=0 leaves this step out.
+# one ordinary object, which all programs share. LTO=0 leaves this step out of a new build tree.
 ifneq ($(and $(filter release,$(MODE)),$(IS_GCC),$(filter-out 0,$(or $(LTO),1))),)
 CORE := $(PURE) tls net
 # A command passes through dozens of small functions. Inlining more of them saves a twentieth.
@@ -71,11 +71,14 @@ LDLIBS_cli := -lhiredis -lcurl -lexpat -lzstd
 
 # The C files of a directory and of all its subdirectories.
 sources   = $(sort $(if $(wildcard $(1)),$(shell find $(1) -name '*.c')))
-objects   = $(sort $(patsubst %.c,$(BUILD)/%.o,$(foreach file,$(1),$(or $(GROUP_$(file)),$(file)))))
+# groups.mk overrides this function, so that it returns the objects of the files' groups.
+objects   = $(sort $(1:%.c=$(BUILD)/%.o))
 archives  = $(patsubst %,$(BUILD)/lib%.a,$(if $(CORE),core) $(filter-out $(CORE),$(1)))
 # Links a target from its prerequisites with further libraries: $(call link,LIBRARIES).
 link      = @echo "  link  $@"; $(CC) $(CFLAGS) $(LDFLAGS) $(FOUND) -Wl,--gc-sections,--start-group $^ \
             -Wl,--end-group,--as-needed $(1) $(LDLIBS) -o $@
+# Writes a text to the target, which keeps its date if it has that text already: $(call record,TEXT).
+record    = @mkdir -p $(@D) && text="$(1)" && { echo "$$text" | cmp -s - $@ || echo "$$text" >$@; }
 
 # Files are compiled in groups (src/groups.awk); GROUPED= compiles each alone. The files of APART stay
 # out of groups and of LTO: they have their own flags, embed files, or have a function that a test wraps.
@@ -95,6 +98,7 @@ $(BUILD)/%.group.o: CFLAGS += -Wno-shadow
 $(BUILD)/src/%.group.o: CFLAGS += -Werror=redundant-decls
 
 .DEFAULT_GOAL := all
+.DELETE_ON_ERROR:
 .PHONY: all deps print-version first-run cluster demo clean help FORCE
 
 all: bin/quorum bin/quorumctl            ## build bin/quorum and bin/quorumctl
@@ -115,7 +119,9 @@ bin/%: $(BUILD)/% FORCE
 $(BUILD)/quorum: $(BUILD)/src/server/main.o $(call archives,$(LAYERS_server))
 	$(call link,)
 $(BUILD)/quorumctl: $(BUILD)/src/cli/main.o $(call archives,$(LAYERS_cli))
-	$(call link,$(LDLIBS_cli))
+	$(call link,$(LDLIBS_cli) $(if $(CORE),$(NET_STUBS)))
+# quorumctl never calls the core's layer net. With these stubs, it needs neither libevent nor liburing.
+NET_STUBS = $$(nm -u $(BUILD)/core.o | sed -nE 's/.* ((event|evdns|evutil|_*io_uring)_.*)/-Wl,--defsym=\1=assert_failed/p')
 
 # Debian's Lua and its libraries, with some of their calls redirected to src/script: those to the C
 # library (libc.h), those between Lua's own files (lua_core.h), and those of cjson (lua_json.h).
@@ -130,27 +136,32 @@ $(BUILD)/lua.o: $(wildcard src/script/*.syms) | build/deps.stamp
 	@$(OBJCOPY) --redefine-syms=$@.syms $@.all $@
 $(BUILD)/libscript.a: $(BUILD)/lua.o
 
+# A deleted or renamed source makes no object newer, so the core and the archives depend on this list.
+$(BUILD)/objects.txt: FORCE
+	$(call record,$(patsubst $(BUILD)/src/%,%,$(call objects,$(call sources,src))))
+
 CORE_SOURCES := $(filter $(CORE:%=src/%/%),$(call sources,src))
 # Without -fPIE, gcc assumes a shared library, and inlines no public function.
-$(BUILD)/core.o: $(call objects,$(filter-out $(APART),$(CORE_SOURCES)))
-	@echo "  optimize the core as a whole; this is the longest step"
-	@$(CC) $(CFLAGS) -w -fPIE -flto=auto -ffunction-sections -fdata-sections -r -flinker-output=nolto-rel $^ -o $@
+$(BUILD)/core.o: $(call objects,$(filter-out $(APART),$(CORE_SOURCES))) $(BUILD)/objects.txt
+	@echo "  optimize the core as a whole; this is the longest step, and MODE=debug skips it"
+	@$(CC) $(CFLAGS) -w -fPIE -flto=auto -ffunction-sections -fdata-sections -r -flinker-output=nolto-rel \
+	    $(filter %.o,$^) -o $@
 $(BUILD)/libcore.a: $(BUILD)/core.o $(BUILD)/lua.o $(call objects,$(filter $(APART),$(CORE_SOURCES)))
 
 .SECONDEXPANSION:
-$(BUILD)/lib%.a: $$(filter-out %/main.o,$$(call objects,$$(call sources,src/$$*)))
+$(BUILD)/lib%.a: $$(filter-out %/main.o,$$(call objects,$$(call sources,src/$$*))) $(BUILD)/objects.txt
 	@rm -f $@
-	@ar rcs $@ $^
+	@ar rcs $@ $(filter %.o,$^)
 # Prints each folder once. The first build of the programs also counts them.
 FOLDERS_COUNT := $(if $(wildcard $(BUILD)/commit),,$(words $(filter-out src/manual/,$(sort $(dir $(call sources,src))))))
 progress = $(if $(filter $(1),$(SHOWN)),,$(eval SHOWN += $(1))$(info $(empty)  cc    $(1)$(if \
     $(and $(FOLDERS_COUNT),$(filter all,$(or $(MAKECMDGOALS),all))), ($(words $(SHOWN)) of $(FOLDERS_COUNT)))))
 $(BUILD)/%.o: %.c | build/deps.stamp $$(@D)/.made
 	$(call progress,$(*D))
-	@$(CC) $(CPPFLAGS) $(filter-out -L%,$(FOUND)) $(CFLAGS) -MMD -MP -c $< -o $@
+	@$(CC) $(CPPFLAGS) $(filter -isystem%,$(FOUND)) $(CFLAGS) -MMD -MP -c $< -o $@
 $(BUILD)/%/.made:
 	@mkdir -p $(@D) && touch $@
-.PRECIOUS: $(BUILD)/%.o $(BUILD)/lib%.a $(BUILD)/%/.made
+.PRECIOUS: $(BUILD)/%.o $(BUILD)/%/.made
 
 # Called on processors that have these instructions, and on no others.
 ifneq ($(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),)
@@ -159,8 +170,7 @@ endif
 
 # A new commit costs one small compilation and the links, the same one nothing.
 $(BUILD)/commit: FORCE
-	@mkdir -p $(@D)
-	@commit=$$(src/base/version.sh) && { echo "$$commit" | cmp -s - $@ || echo "$$commit" > $@; }
+	$(call record,$$(src/base/version.sh))
 $(BUILD)/src/base/version.o: $(BUILD)/commit
 $(BUILD)/src/base/version.o: CPPFLAGS += -DQUORUM_COMMIT=\"$$(cat $(BUILD)/commit)\"
 # The package version, which grows with every commit.

@@ -13,7 +13,7 @@ here=$(cd "$(dirname "$0")" && pwd) || exit 1
 list=$here/packages.txt
 scopes=" ${*:-build} "
 case $scopes in ' --flags ') scopes=' build test ' ;; esac
-case $scopes in *' ci '* | *' check '*) scopes="${scopes}test " ;; esac
+case $scopes in *' ci '*) scopes="${scopes}test " ;; esac
 case $scopes in *' test '*) scopes="${scopes}demo " ;; esac
 
 # libevent's fixes of September 2026 came to Debian 12 with this package; older ones are warned of.
@@ -27,7 +27,7 @@ die() {
 
 for scope in $scopes; do
     case $scope in
-    build | demo | check | test | ci | format | lint | lint-c | suite | fuzz | bench | coverage | package | arm64 | tool) ;;
+    build | demo | test | ci | format | lint | lint-c | suite | fuzz | bench | coverage | package | arm64 | tool) ;;
     *) die "no scope '$scope'; deps/packages.txt lists them" ;;
     esac
 done
@@ -37,6 +37,7 @@ is_there() { # check package
     cmd:*) command -v "${1#cmd:}" >/dev/null 2>&1 ;;
     pkg:*) pkg-config --exists "${1#pkg:}" 2>/dev/null ;;
     h:*) echo "#include <${1#h:}>" | ${CC:-cc} ${CPPFLAGS:-} -E - >/dev/null 2>&1 ;;
+    py:*) /usr/bin/python3 -c "import importlib.util as u; exit(not u.find_spec('${1#py:}'))" 2>/dev/null ;;
     deb) [ "$(dpkg-query -W -f '${db:Status-Status}' "$2" 2>/dev/null)" = installed ] ;;
     *) die "$list: unknown check '$1' of $2" ;;
     esac
@@ -65,7 +66,9 @@ check_version() {
 
 install_missing() {
     command -v apt-get >/dev/null 2>&1 ||
-        die "missing, and no apt-get here to install them:$missing"
+        die "missing, and no apt-get here to install them:$missing
+These are Debian's names. deps/packages.txt describes each package, and how it is looked for.
+For libraries in another prefix, set PKG_CONFIG_PATH, and for libstemmer also CPPFLAGS and LDFLAGS."
     as_root=''
     if [ "$(id -u)" -ne 0 ]; then
         command -v sudo >/dev/null 2>&1 ||
@@ -105,7 +108,8 @@ print_flags() {
 }
 
 if [ "${1:-}" = --flags ]; then
-    each_row print_flags | grep -vE '^-(isystem|L)($|/usr/include|(/usr)?/lib)' | sort -u | tr '\n' ' '
+    each_row print_flags | grep -vE '^-(isystem|L)($|/usr/include|(/usr)?/lib)' | sort -u |
+        sed 's/^-L\(.*\)/& -Wl,-rpath,\1/' | tr '\n' ' '
     exit
 fi
 each_row collect_missing

@@ -45,7 +45,7 @@ test-ci test-long:
 test-list:                               ## print the names of all tests
 	@deps/install.sh build test
 	@for tier in test ci long; do echo "== $$tier"; $(RUNNER) --tier=$$tier --collect-only || exit; done
-# tests/runner/programs.py reads this line.
+# tests/runner/programs.py and tests/lib/released.sh read this line.
 LAST_RELEASE := 680aa60e
 last-release:
 	@tests/lib/released.sh $(LAST_RELEASE) >/dev/null || [ $$? -eq 3 ]
@@ -115,7 +115,6 @@ unit: $(UNIT_DIRS:%=unit-%)
 $(UNIT_DIRS:%=unit-%): unit-%:           ## run the unit tests of src/DIR; TESTS="SUITE SUITE.NAME" selects some
 	+@$(MAKE_SIM) $(SIM_BUILD)/$@
 	$(SIM_BUILD)/$@ $(TESTS)
-.PRECIOUS: $(BUILD)/unit-%
 threaded-units:
 	@$(MAKE) --no-print-directory $$(printf '$(BUILD)/unit-%s ' $$(tests/threaded.py))
 

@@ -26,7 +26,7 @@ cp -a Makefile LICENSE README.md docs src conf deps "$copy"
 
 # ---- debian/ ----
 
-packages=$(awk '$4 == "build" && $2 ~ /^pkg:/ { print $1 }' deps/packages.txt | paste -sd,)
+packages=$(awk '$4 == "build" && $2 ~ /^(pkg|h):/ { print $1 }' deps/packages.txt | paste -sd,)
 sed -e "s/@packages@/pkg-config, $packages/" -e "s/@maker@/$maker/" conf/debian/control \
     >"$copy/debian/control"
 {
