@@ -25,6 +25,7 @@ enum {
     SMALL_NODE_BYTES = 1024 * MB,
     AMPLE_NODE_BYTES = 2000 * MB,
     QUERY_BLOCK_BYTES = 64 * 1024,
+    QUERY_HEAP_BYTES_MAX = 4 * MB,
     TRIM_INTERVAL_MS = 10000,
     /* A small node with less than an eighth free cannot wait for long. */
     URGENT_TRIM_INTERVAL_MS = 1000,
@@ -60,11 +61,11 @@ void server_memory_tune_heap(struct server *server, bool is_returning)
         server->memory.limit_bytes != 0 ? server->memory.usable_bytes : UINT64_MAX;
     bool keeps_pages = !is_returning && usable_bytes >= AMPLE_NODE_BYTES;
     int mapped_bytes = keeps_pages ? 32 * MB : usable_bytes < SMALL_NODE_BYTES ? MB : 4 * MB;
-    /* An address space limit also counts the holes that queries leave in the heap, so their blocks
-     * are allocated with mmap. */
+    /* An address space limit also counts the holes that queries leave in the heap. Mapped blocks
+     * leave none, but their page faults are too costly for ordinary work. */
     if (usable_bytes < SMALL_NODE_BYTES && memory_limit_counts_addresses(&server->memory) &&
         server->loop.replica != NULL &&
-        search_node_indexes_count(replica_search(server->loop.replica)) > 0) {
+        search_node_job_bytes(replica_search(server->loop.replica)) > QUERY_HEAP_BYTES_MAX) {
         mapped_bytes = QUERY_BLOCK_BYTES;
     }
     if (mapped_bytes != server->release.mapped_block_bytes) {

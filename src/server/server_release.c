@@ -150,7 +150,6 @@ static void begin_purge(struct server *server)
 {
     struct server_release *release = &server->release;
     release->phase = PURGE_SAVING;
-    server_memory_tune_heap(server, true);
     release->save_until_ms = server->loop.now_ms + PURGE_SAVE_MS_MAX;
     if (keyspace_snapshot_memory(keyspace_of(server)) >= PURGE_REMOVED_BYTES_MIN ||
         is_saving(server)) {
@@ -197,6 +196,9 @@ static uint64_t purge_some(struct server *server)
 uint64_t server_release_turn(struct server *server)
 {
     const struct server_release *release = &server->release;
+    /* Queries can fill the heap between two calls of server_release_watch. */
+    server_memory_tune_heap(server, release->phase != PURGE_NONE ||
+                                        server->loop.now_ms < release->schedule.shrunk_until_ms);
     /* A paused script or command holds pointers to items. */
     if (replica_is_paused(server->loop.replica)) {
         return UINT64_MAX;
@@ -234,7 +236,6 @@ void server_release_watch(struct server *server)
         return;
     }
     look(server);
-    server_memory_tune_heap(server, server->loop.now_ms < release->schedule.shrunk_until_ms);
     if (release_schedule_wants_snapshot(&release->schedule) && !is_saving(server)) {
         snapshot_save_request(server->loop.replica);
     }

@@ -385,6 +385,11 @@ uint64_t search_node_bytes(const struct search_node *node)
                                  : bytes + cursors_figures(node->cursors, slice_of(NULL, 0)).bytes;
 }
 
+uint64_t search_node_job_bytes(const struct search_node *node)
+{
+    return node->job_bytes;
+}
+
 uint64_t search_node_lasting_bytes(const struct search_node *node)
 {
     return node->site.lasting_bytes;

@@ -78,6 +78,9 @@ struct memory_shortage {
  * needs is_settled; otherwise the query fails when it continues. May run inside an allocation. */
 bool search_node_end_query(struct search_node *node, struct memory_shortage shortage);
 
+/* The memory of the queries in progress. */
+uint64_t search_node_job_bytes(const struct search_node *node);
+
 /* The address space that the stacks of paused queries take. */
 uint64_t search_node_stack_bytes(const struct search_node *node);
 

@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "command/search/search_node_internal.h"
 #include "replica/service.h"
 #include "server/address_limit.h"
 #include "server/descriptors.h"
@@ -142,5 +143,23 @@ UNIT_TEST(process_limits, the_memory_limit_is_logged_and_applied_when_it_changes
     (void)scene_log();
     server_memory_watch(server);
     EXPECT_NO_TEXT(scene_log(), "...the limit is...");
+    nodes_end();
+}
+
+UNIT_TEST(process_limits, small_blocks_are_mapped_only_while_queries_hold_much_memory)
+{
+    scene_begin();
+    struct node *node = node_start_alone("");
+    struct server *server = &node->server;
+    EXPECT_TEXT(node_call(node, "FT.CREATE i SCHEMA n NUMERIC"), "+OK...");
+    server->memory =
+        (struct memory_measurement){PEER_MEMORY_RLIMIT_DATA, 256 * MB, 200 * MB, 180 * MB};
+    struct search_node *search = replica_search(server->loop.replica);
+    search->job_bytes += 8 * MB;
+    (void)server_release_turn(server);
+    CU_ASSERT_EQUAL(server->release.mapped_block_bytes, 64 * 1024);
+    search->job_bytes -= 8 * MB;
+    (void)server_release_turn(server);
+    CU_ASSERT_EQUAL(server->release.mapped_block_bytes, MB);
     nodes_end();
 }
