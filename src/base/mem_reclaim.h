@@ -24,11 +24,13 @@ void mem_reclaim_before(uint64_t size);
  * the keyspace or an index, because paused queries may end here. */
 void mem_reclaim_ahead(uint64_t size);
 
-/* Calls mem_reclaim_ahead before a large write is copied. Small writes fit into the reserve. */
+/* The copies of a smaller write fit into the node's reserve. */
+enum { MEM_LARGE_WRITE_BYTES = 1024 * 1024 };
+
+/* Calls mem_reclaim_ahead before a large write is copied. */
 static inline void mem_reclaim_for_copies(uint64_t size, uint32_t copies)
 {
-    enum { LARGE_BYTES = 1024 * 1024 };
-    if (size >= LARGE_BYTES) {
+    if (size >= MEM_LARGE_WRITE_BYTES) {
         mem_reclaim_ahead(size * copies);
     }
 }

@@ -1,15 +1,18 @@
 /* forward_memory.c -- makes large commands take turns while memory is short. */
 #include "client/forward/forward_internal.h"
 
+#include "base/mem_reclaim.h"
 #include "base/min_max.h"
 #include "command/command_search.h"
 #include "replica/resources/memory_guard.h"
 
+/* The queue, the plan, the call, the batch, the assembly, the log entry and the value. */
+enum { COPIES = 7 };
+
 uint64_t forward_large_bytes(const struct forwarding *forwarding)
 {
-    enum { LARGE_BYTES = 1024 * 1024 };
     const uint64_t bytes = buf_size(&forwarding->items);
-    if (bytes < LARGE_BYTES || forwarding->is_held) {
+    if (bytes < MEM_LARGE_WRITE_BYTES || forwarding->is_held) {
         return 0;
     }
     const struct forward_item *item = forward_item_at(forwarding, 0);
@@ -27,21 +30,49 @@ static bool awaits_shard(struct replica *replica, const struct forwarding *forwa
            !calls_can_reach(replica, forwarding->tries.unsent_shard);
 }
 
-/* The memory that the copies of a large queue may take during its turn. */
-static uint64_t count_turn_bytes(struct replica *replica, const struct forwarding *forwarding)
+static bool is_stuck(struct replica *replica, const struct share *share)
 {
-    /* The queue, the plan, the call, the batch, the assembly, the log entry and the value. A call
-     * to another shard that is down has only the first three. */
-    enum { COPIES = 7, CALL_COPIES = 3 };
-    const uint64_t bytes = forward_large_bytes(forwarding);
-    if (bytes == 0 || awaits_shard(replica, forwarding)) {
-        return 0;
-    }
+    return share->shard != shards_state(replica)->number &&
+           (!calls_can_reach(replica, share->shard) ||
+            calls_is_shard_stalled(replica, share->shard));
+}
+
+/* The memory that other large commands may still take. */
+struct demand {
+    uint64_t running_bytes;
+    uint64_t waiting_bytes;
+    uint64_t stuck_bytes; /* the size of the largest call to a failed shard */
+};
+
+/* Detecting a failed shard takes longer than measuring the free memory. The measurement therefore
+ * includes the copies that a call to such a shard has made, and they must not count twice. */
+static void add_turn(struct replica *replica, const struct forwarding *forwarding,
+                     struct demand *demand)
+{
     const struct run *run = forwarding->run;
-    const bool is_stuck = run != NULL && run->shares_count == 1 &&
-                          run->shares[0]->shard != shards_state(replica)->number &&
-                          calls_is_shard_down(replica, run->shares[0]->shard);
-    return bytes * (is_stuck ? CALL_COPIES : COPIES);
+    uint64_t healthy_bytes = 0;
+    bool has_stuck_share = false;
+    for (uint32_t i = 0; run != NULL && i < run->shares_count; i++) {
+        const struct share *share = run->shares[i];
+        const uint64_t bytes = buf_size(&share->commands) + buf_size(&share->effects);
+        if (is_stuck(replica, share)) {
+            has_stuck_share = true;
+            demand->stuck_bytes = max_u64(demand->stuck_bytes, max_u64(bytes, 1));
+        } else {
+            healthy_bytes += bytes;
+        }
+    }
+    demand->running_bytes +=
+        COPIES * (has_stuck_share ? healthy_bytes : forward_large_bytes(forwarding));
+}
+
+/* The memory that a command needs beside a stuck call. Waiting would take seconds, so this has no
+ * margin, and leaves out the queue, which already exists. Resending the stuck call takes two
+ * copies, one of them in the message buffer that all calls share. */
+static uint64_t count_passing_bytes(const struct forwarding *own, uint64_t stuck_bytes)
+{
+    const uint64_t bytes = forward_large_bytes(own);
+    return (COPIES - 1) * bytes + 2 * stuck_bytes - min_u64(bytes, stuck_bytes);
 }
 
 bool forward_waits_for_memory(const struct session *session)
@@ -55,18 +86,26 @@ bool forward_waits_for_memory(const struct session *session)
         return executor_now_ms(session->executor) <
                own->tries.unsent_ms + replica_options(replica)->request_timeout_ms / 8;
     }
-    uint64_t earlier = 0;
+    struct demand demand = {0};
     const struct list *sessions = &session->executor->forwarder->sessions;
     for (struct list *link = sessions->next; link != sessions; link = link->next) {
         const struct forwarding *other = LIST_MEMBER(link, struct forwarding, link);
-        const uint64_t size = count_turn_bytes(replica, other);
-        if (size > 0 &&
-            (has_turn(other) || forward_waiting_since_ms(other) < forward_waiting_since_ms(own))) {
-            earlier += size;
+        if (forward_large_bytes(other) == 0 || awaits_shard(replica, other)) {
+            continue;
+        }
+        if (has_turn(other)) {
+            add_turn(replica, other, &demand);
+        } else if (forward_waiting_since_ms(other) < forward_waiting_since_ms(own)) {
+            demand.waiting_bytes += COPIES * forward_large_bytes(other);
         }
     }
     const struct memory_guard *guard = memory_guard_of(replica);
-    return earlier > 0 && guard->is_known &&
-           earlier + count_turn_bytes(replica, own) >
-               minus_u64(guard->available_bytes, guard->resident_bytes);
+    const uint64_t free_bytes =
+        guard->is_known ? minus_u64(guard->available_bytes, guard->resident_bytes) : UINT64_MAX;
+    /* Older commands may not fit until a stuck call times out, so any command that fits passes. */
+    if (demand.stuck_bytes > 0) {
+        return demand.running_bytes + count_passing_bytes(own, demand.stuck_bytes) > free_bytes;
+    }
+    const uint64_t earlier = demand.running_bytes + demand.waiting_bytes;
+    return earlier > 0 && earlier + COPIES * forward_large_bytes(own) > free_bytes;
 }

@@ -313,3 +313,29 @@ UNIT_TEST(forward_flow, calls_to_a_shard_that_has_just_failed_leave_room_for_oth
     lab_start(down);
     end_writers();
 }
+
+/* Whether a write completes while a call to a failed shard and older writers take most memory. */
+static bool passes_stuck_call(const char *key, size_t size)
+{
+    open_with_free_memory(ONE_TURN_MB);
+    struct lab_node *down = shard_lab_leader(2);
+    lab_crash(down);
+    start_writers();
+    set(shard_lab_client(0), key, size);
+    struct lab_node *node = shard_lab_leader(0);
+    lab_begin_turn(node);
+    memory_guard_measured(node->replica, &(struct memory_measurement){PEER_MEMORY_CGROUP, 64 << 20,
+                                                                      64 << 20, 20 << 20});
+    shard_lab_run(2000);
+    const bool has_passed = buf_size(&shard_lab_client(0)->replies) > 0;
+    lab_start(down);
+    expect_reply(shard_lab_client(0), "+OK");
+    end_writers();
+    return has_passed;
+}
+
+UNIT_TEST(forward_flow, a_large_write_passes_a_stuck_call_only_if_it_fits)
+{
+    CU_ASSERT(passes_stuck_call("b", TURN_BYTES / 2));
+    CU_ASSERT(!passes_stuck_call("b", TURN_BYTES));
+}
