@@ -107,5 +107,6 @@ bool forward_waits_for_memory(const struct session *session)
         return demand.running_bytes + count_passing_bytes(own, demand.stuck_bytes) > free_bytes;
     }
     const uint64_t earlier = demand.running_bytes + demand.waiting_bytes;
-    return earlier > 0 && earlier + COPIES * forward_large_bytes(own) > free_bytes;
+    /* A shard may have failed unnoticed, so a further turn leaves room for one command to pass. */
+    return earlier > 0 && earlier + (2 * COPIES - 1) * forward_large_bytes(own) > free_bytes;
 }

@@ -314,6 +314,15 @@ UNIT_TEST(forward_flow, calls_to_a_shard_that_has_just_failed_leave_room_for_oth
     end_writers();
 }
 
+UNIT_TEST(forward_flow, large_writes_leave_the_last_turn_free)
+{
+    open_with_free_memory(ONE_TURN_MB + 8); /* two turns would fit */
+    forward_lab_lose_answers(0);
+    start_writers();
+    CU_ASSERT_EQUAL(count_concurrent_writers(), 1);
+    end_writers();
+}
+
 /* Whether a write completes while a call to a failed shard and older writers take most memory. */
 static bool passes_stuck_call(const char *key, size_t size)
 {
