@@ -26,6 +26,7 @@ void forwarding_init(struct forwarding *forwarding)
     forwarding->run_limit = forwarding->lent_limit = RUN_COMMANDS_MAX;
     list_init(&forwarding->link);
     list_init(&forwarding->next_link);
+    list_init(&forwarding->large_link);
 }
 
 /* READONLY asks for this node's own state, which needs no leader, wherever that has the keys. */

@@ -65,6 +65,7 @@ struct forward_tries {
     bool was_unsent;   /* the last try could not reach unsent_shard, and no other has begun */
     bool has_home;
     bool has_old_slot;
+    uint8_t copies; /* that this node makes of a large command; 0: not counted yet */
     uint32_t unsent_shard;
     uint64_t unsent_ms;
     uint32_t home;         /* of a shared lock that it has met */
@@ -122,8 +123,9 @@ struct forwarding {
     uint64_t progress_ms; /* when a command last succeeded */
     uint64_t written_ms;  /* when a write was last answered */
     uint64_t wake_ms;
-    struct list link;      /* among the sessions whose queue is not empty */
-    struct list next_link; /* among those that are ready or delayed */
+    struct list link;       /* among the sessions whose queue is not empty */
+    struct list next_link;  /* among those that are ready or delayed */
+    struct list large_link; /* in forwarder.large_queues */
 };
 
 /* Counted on the node that has the client, since it started. */
@@ -167,6 +169,7 @@ struct forwarder {
     struct list sessions;
     struct list ready;
     struct list delayed;
+    struct list large_queues;  /* the sessions that take turns: forward_memory.c */
     struct list stepping_runs; /* those that have had a round, oldest first */
     struct list unmerged_runs; /* that wait for a place in a joint */
     struct list unmerged_reads;

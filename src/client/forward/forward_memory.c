@@ -4,10 +4,13 @@
 #include "base/mem_reclaim.h"
 #include "base/min_max.h"
 #include "command/command_search.h"
+#include "command/command_slots.h"
+#include "command/command_values.h"
 #include "replica/resources/memory_guard.h"
 
-/* The queue, the plan, the call, the batch, the assembly, the log entry and the value. */
-enum { COPIES = 7 };
+/* The queue, the plan, the call, the batch, the assembly, the log entry and the value. A write to
+ * another shard has two copies of its message in place of the last four. */
+enum { COPIES = 7, REMOTE_COPIES = 5 };
 
 uint64_t forward_large_bytes(const struct forwarding *forwarding)
 {
@@ -66,20 +69,46 @@ static void add_turn(struct replica *replica, const struct forwarding *forwardin
         COPIES * (has_stuck_share ? healthy_bytes : forward_large_bytes(forwarding));
 }
 
+/* Whether one other shard runs all of the oldest command. */
+static bool is_remote(const struct forwarding *own)
+{
+    struct executor *executor = own->session->executor;
+    const struct command *command = forward_item_at(own, 0)->command;
+    const struct command_arguments *arguments =
+        forward_decode(executor, forward_item_command(own, 0));
+    struct command_slots walk;
+    uint32_t place = PLACE_ANY;
+    command_slots_begin(&walk, command, arguments->slices, arguments->count);
+    for (struct slice key; command_slots_next(&walk, &key);) {
+        place = run_join_places(place, calls_find_owner(executor->replica, hash_slot(key)));
+    }
+    return place < LIMIT_SHARDS && place != shards_state(executor->replica)->number &&
+           !command_uses_other_keys(command) && !run_is_definition(command);
+}
+
 /* The memory that a command needs beside a stuck call. Waiting would take seconds, so this has no
  * margin, and leaves out the queue, which already exists. Resending the stuck call takes two
  * copies, one of them in the message buffer that all calls share. */
-static uint64_t count_passing_bytes(const struct forwarding *own, uint64_t stuck_bytes)
+static uint64_t count_passing_bytes(struct forwarding *own, uint64_t stuck_bytes)
 {
     const uint64_t bytes = forward_large_bytes(own);
-    return (COPIES - 1) * bytes + 2 * stuck_bytes - min_u64(bytes, stuck_bytes);
+    if (own->tries.copies == 0) {
+        own->tries.copies = is_remote(own) ? REMOTE_COPIES : COPIES;
+    }
+    return (own->tries.copies - 1U) * bytes + 2 * stuck_bytes - min_u64(bytes, stuck_bytes);
 }
 
 bool forward_waits_for_memory(const struct session *session)
 {
     struct replica *replica = session->executor->replica;
-    const struct forwarding *own = session->forwarding;
-    if (forward_large_bytes(own) == 0 || has_turn(own)) {
+    struct forwarding *own = session->forwarding;
+    struct list *queues = &session->executor->forwarder->large_queues;
+    list_remove(&own->large_link);
+    if (forward_large_bytes(own) == 0) {
+        return false;
+    }
+    list_push_back(queues, &own->large_link);
+    if (has_turn(own)) {
         return false;
     }
     if (awaits_shard(replica, own)) { /* Even a refused try copies the command, so it is rare. */
@@ -87,9 +116,8 @@ bool forward_waits_for_memory(const struct session *session)
                own->tries.unsent_ms + replica_options(replica)->request_timeout_ms / 8;
     }
     struct demand demand = {0};
-    const struct list *sessions = &session->executor->forwarder->sessions;
-    for (struct list *link = sessions->next; link != sessions; link = link->next) {
-        const struct forwarding *other = LIST_MEMBER(link, struct forwarding, link);
+    for (struct list *link = queues->next; link != queues; link = link->next) {
+        const struct forwarding *other = LIST_MEMBER(link, struct forwarding, large_link);
         if (forward_large_bytes(other) == 0 || awaits_shard(replica, other)) {
             continue;
         }

@@ -24,6 +24,7 @@ void forwarder_init(struct forwarder *forwarder)
     list_init(&forwarder->sessions);
     list_init(&forwarder->ready);
     list_init(&forwarder->delayed);
+    list_init(&forwarder->large_queues);
     list_init(&forwarder->stepping_runs);
     list_init(&forwarder->unmerged_runs);
     list_init(&forwarder->unmerged_reads);
@@ -46,6 +47,7 @@ static void end_queue(struct session *session)
     search_memo_clear(&forwarding->searches);
     list_remove(&forwarding->link);
     list_remove(&forwarding->next_link);
+    list_remove(&forwarding->large_link);
     session_release(session);
 }
 

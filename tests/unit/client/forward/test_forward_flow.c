@@ -346,5 +346,6 @@ static bool passes_stuck_call(const char *key, size_t size)
 UNIT_TEST(forward_flow, a_large_write_passes_a_stuck_call_only_if_it_fits)
 {
     CU_ASSERT(passes_stuck_call("b", TURN_BYTES / 2));
+    CU_ASSERT(passes_stuck_call("c", TURN_BYTES)); /* another shard makes some of its copies */
     CU_ASSERT(!passes_stuck_call("b", TURN_BYTES));
 }
