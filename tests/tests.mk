@@ -38,10 +38,13 @@ test:                                    ## run the tests that need no large pac
 	@$(call prebuild,tested-programs) $(call run_tier,test) $(if $(T),,--prebuilt)
 test-ci:                                 ## run CI's further tests, with a browser, client libraries and sanitizers
 test-long:                               ## run all other tests, for hours, or continue them; T=name runs a part
+# No test runs the benchmarks, so these tiers at least link those that need no further packages.
 test-ci test-long:
+	$(if $(word 2,$(CURDIR)),$(warning Tests that use LD_PRELOAD fail in a directory whose path has a space))
 	@deps/install.sh build ci
 	@for scope in $(if $(T),,format lint lint-c suite); do deps/install.sh $$scope || true; done
-	@$(call prebuild,tested-programs last-release) $(call run_tier,$(@:test-%=%)) $(if $(T),,--prebuilt)
+	@$(call prebuild,tested-programs last-release $(BUILD)/bench $(BUILD)/bench-text) \
+	    $(call run_tier,$(@:test-%=%)) $(if $(T),,--prebuilt)
 test-list:                               ## print the names of all tests
 	@deps/install.sh build test
 	@for tier in test ci long; do echo "== $$tier"; $(RUNNER) --tier=$$tier --collect-only || exit; done
@@ -175,6 +178,7 @@ fuzz-targets: $(FUZZ_TARGETS:%=$(BUILD)/fuzz-%)
 fuzz-replay: fuzz-targets
 	@tests/fuzz/replay_all.sh $(BUILD) $(FUZZ_TARGETS)
 fuzz:                                    ## fuzz one target with clang: TARGET=resp SECONDS=60
+	$(if $(filter $(TARGET),$(FUZZ_TARGETS)),,$(error TARGET must be one of: $(FUZZ_TARGETS)))
 	@deps/install.sh build fuzz
 	@$(MAKE) --no-print-directory CC=clang MODE=fuzz build/fuzz/fuzz-$(TARGET)
 	@mkdir -p build/fuzz/found/$(TARGET)

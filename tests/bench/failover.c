@@ -57,7 +57,7 @@ void bench_failover(const char *binary, const char *directory)
     cluster_init(&cluster, binary, directory, NODES);
     cluster_start(&cluster);
     for (uint32_t i = 0; i < kills_count; i++) {
-        histogram_add(&histogram, fail_over_ms(&cluster, 2 * i));
+        histogram_record(&histogram, fail_over_ms(&cluster, 2 * i));
     }
     cluster_check_agreement(&cluster);
     cluster_kill_all(&cluster);

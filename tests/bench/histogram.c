@@ -23,7 +23,7 @@ static uint64_t end_of(uint32_t bucket)
     return ((step + 1) << power) - 1;
 }
 
-void histogram_add(struct histogram *histogram, uint64_t us)
+void histogram_record(struct histogram *histogram, uint64_t us)
 {
     histogram->counts[bucket_of(us)]++;
     histogram->count++;

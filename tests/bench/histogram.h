@@ -13,7 +13,7 @@ struct histogram {
     uint64_t max_us;
 };
 
-void histogram_add(struct histogram *histogram, uint64_t us);
+void histogram_record(struct histogram *histogram, uint64_t us);
 
 /* The time that so many of a thousand took at most, in microseconds; 0 when nothing was counted. */
 uint64_t histogram_permille_us(const struct histogram *histogram, double permille);

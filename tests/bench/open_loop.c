@@ -128,7 +128,7 @@ static void take_reply(struct loop *loop, struct connection *connection, uint64_
     CHECK(connection->pending_count > 0);
     struct pending *pending = &connection->pending[connection->first];
     uint64_t us = at_us > pending->due_us ? at_us - pending->due_us : 0;
-    histogram_add(pending->is_marked ? &loop->result->marked : &loop->result->plain, us);
+    histogram_record(pending->is_marked ? &loop->result->marked : &loop->result->plain, us);
     loop->result->errors += connection->line[0] == '-' && !connection->is_in_value;
     connection->first = (connection->first + 1) % PENDING_MAX;
     connection->pending_count--;

@@ -194,7 +194,7 @@ static uint64_t run(struct load *load, struct pollfd *polled, uint64_t duration_
                 continue;
             }
             uint64_t now_us = bench_now_us();
-            histogram_add(&load->latency, now_us - client->sent_us);
+            histogram_record(&load->latency, now_us - client->sent_us);
             if (now_us - began_us < duration_us) {
                 send_pipeline(load, client);
             } else {
