@@ -286,6 +286,9 @@ static void end_run(struct run *run)
         forwarding->lent_limit = (uint32_t)min_u64(
             forwarding->lent_limit + (run_is_lent(run) ? run->items_count : 1), RUN_COMMANDS_MAX);
     }
+    if (forwarding->lent_limit == 0 && forwarding->done_count > 0) {
+        forwarding->lent_limit = 1; /* The next transaction may join a group again. */
+    }
     struct command_events misses = {.wanted = NOTIFY_KEY_MISS};
     forwarding->reads_much = buf_size(&forwarding->replies) > FORWARD_KEEP_BYTES;
     keep_traces(run, &misses);

@@ -103,8 +103,10 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
     }
     /* Under shared locks, the values could grow after a dry run (replica/call/lock_limits.h). A
      * transaction that may add much data therefore runs on copies of the values if it is in a
-     * pipeline. Otherwise each shard runs its own commands under an exclusive lock. */
-    survey->needs_lending |= may_amplify && cold_limit_maxdata(run->replica) != 0;
+     * pipeline or a group. Otherwise each shard runs its own commands under an exclusive lock. */
+    survey->item.needs_dry_run = may_amplify && cold_limit_maxdata(run->replica) != 0 &&
+                                 !survey->needs_lending && !survey->item.has_script;
+    survey->needs_lending |= survey->item.needs_dry_run;
     return survey->needs_lending || survey->item.has_script ? ITEM_LENT : ITEM_SPLIT;
 }
 
@@ -288,6 +290,16 @@ static uint32_t count_allowed(const struct run *run, const struct cut *cut, uint
     return count;
 }
 
+/* Exclusive locks on a hot key pass one transaction at a time. As a lent pipeline of one item, a
+ * transaction commits together with those of other clients instead (run_group.c). */
+static bool wants_group(const struct run *run, const struct cut_item *first)
+{
+    const struct slice claims = buf_slice(&run->session->executor->forwarder->claims);
+    return first->needs_dry_run &&
+           (run_tries(run)->count > 1 ||
+            run_group_has_host(run, slice_of(claims.bytes, first->claims_end)));
+}
+
 void run_cut(struct run *run, struct cut *cut)
 {
     const struct forward_item *first = forward_item_at(run->session->forwarding, 0);
@@ -298,7 +310,8 @@ void run_cut(struct run *run, struct cut *cut)
     cut->count = (uint32_t)max_u64(prefixes.local.count, prefixes.independent.count);
     cut->may_share = run->has_rounds && !runs_alone(first) && first->bytes <= RUN_BYTES_MAX;
     /* Lending costs more than a run or two of another kind. */
-    const uint64_t lent_min = cut->count + max_u64(2, cut->count / 4);
+    const uint64_t lent_min =
+        wants_group(run, &cut->items[0]) ? 1 : cut->count + max_u64(2, cut->count / 4);
     const uint32_t lent_count =
         prefixes.lent.count < lent_min ? 0 : count_allowed(run, cut, prefixes.lent.count);
     cut->is_lent = lent_count >= lent_min;

@@ -64,10 +64,21 @@ static void collect_claims(struct run *run)
     }
 }
 
-static bool has_claim(const struct run *host, uint32_t claim)
+static struct run *find_host(const struct run *run, uint32_t claim)
 {
-    for (uint32_t i = 0; i < host->lent.group.claims_count; i++) {
+    struct run *host = *find_place(run, claim);
+    for (uint32_t i = 0; host != NULL && i < host->lent.group.claims_count; i++) {
         if (host->lent.group.claims[i] == claim) {
+            return host;
+        }
+    }
+    return NULL;
+}
+
+bool run_group_has_host(const struct run *run, struct slice claims)
+{
+    for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
+        if (find_host(run, bytes_read_u32(claims.bytes + at)) != NULL) {
             return true;
         }
     }
@@ -90,8 +101,7 @@ bool run_group_find_host(struct run *run)
     }
     collect_claims(run);
     for (uint32_t i = 0; i < group->claims_count && group->host == NULL; i++) {
-        struct run *host = *find_place(run, group->claims[i]);
-        group->host = host != NULL && has_claim(host, group->claims[i]) ? host : NULL;
+        group->host = find_host(run, group->claims[i]);
     }
     if (group->host != NULL) {
         run->form = RUN_LOCKED;

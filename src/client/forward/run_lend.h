@@ -55,6 +55,8 @@ bool run_lend_drop_guesses(struct run *run);
 
 /* ---- run_group.c ---- */
 
+/* Whether a run with these claims may find a host. */
+bool run_group_has_host(const struct run *run, struct slice claims);
 /* Returns whether the keys that are planned so far make the run a guest. */
 bool run_group_find_host(struct run *run);
 /* A guest waits for its host. Another run becomes a host if it can, and sends its calls. */

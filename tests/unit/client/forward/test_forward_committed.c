@@ -423,3 +423,28 @@ UNIT_TEST(forward_committed, a_write_gets_the_reserved_memory_of_a_transaction_t
         close_clients();
     }
 }
+
+/* The second batch has a transaction that is refused. That must not affect the others, nor keep its
+ * client out of the third batch. */
+UNIT_TEST(forward_committed, transactions_that_may_add_much_to_the_same_keys_commit_together)
+{
+    open_with_maxdata();
+    forward_lab_expect(app, GROW, ":1500001");
+    const struct replica *shard = shard_lab_leader(1)->replica;
+    for (uint32_t batch = 0; batch < 3; batch++) {
+        const uint64_t index = shard->applied_index;
+        for (uint32_t i = 0; i < CLIENTS; i++) {
+            (void)forward_lab_say(&clients[i],
+                                  batch == 1 && i == CLIENTS / 2
+                                      ? "MULTI;INCR b;INCR {c}n;" COPIES
+                                      : "MULTI;INCR b;INCR {c}n;COPY {c}n {c}m REPLACE;EXEC");
+        }
+        shard_lab_run(1000);
+        CU_ASSERT(batch == 1 || shard->applied_index - index < CLIENTS / 2);
+        CU_ASSERT_EQUAL(strstr(lab_client_hear(&clients[CLIENTS / 2], 0), REFUSAL) != NULL,
+                        batch == 1);
+        CU_ASSERT(clients[CLIENTS / 2].session->forwarding->lent_limit > 0);
+    }
+    heal_and_expect("MGET b {c}m;EXISTS {c}1 {c}2", "*2 $3 122 $3 122 :0");
+    close_clients();
+}
