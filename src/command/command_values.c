@@ -189,6 +189,11 @@ const char *command_values_error(enum meter_refusal refusal)
         return "OOM the added data exceeds command-max-growth. Nothing was changed: write in "
                "parts, or raise that option";
     }
+    if (refusal == METER_NO_MEMORY) {
+        return "OOM with maxdata, the values that one command, transaction or script uses and "
+               "changes do not fit into memory. Nothing was changed: split it, or retry if a "
+               "transaction across shards has reserved the memory";
+    }
     return refusal == METER_NO_STEPS
                ? "ERR with maxdata, the undeclared keys of a script or SORT exceed "
                  "command-max-steps. Nothing was changed: declare them, or raise that option"

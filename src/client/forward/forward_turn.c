@@ -164,6 +164,8 @@ static uint64_t follow_refusal(const struct run *run)
     }
     tries->was_deferred |= run->refusal == CALL_LATER && run->form == RUN_SHARED && !run->is_read &&
                            (!run->reported.is_over_budget || run->shares_count == 1);
+    tries->is_heavy |= run->refusal == CALL_LATER && run->form == RUN_SHARED && !run->is_read &&
+                       run->reported.is_over_budget && run->items_count == 1;
     if (deserves_own_try(run)) {
         tries->is_alone = tries->is_separate = true;
         return 0;

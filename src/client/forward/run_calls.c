@@ -48,7 +48,11 @@ struct call run_first_call(const struct run *run, const struct share *share, enu
     bool needs_current = run->checks_users || head_of(run)->is_unconfirmed;
     call.definitions = needs_current ? run->definitions.version + 1 : 0;
     call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
-    bool is_weighed = run->items_count > 1 && !run->may_stop && !run_is_lent(run);
+    /* Shared locks reserve no memory, so even one write must be small if it has another way. */
+    const bool must_be_small =
+        run->form == RUN_SHARED && !run->is_read && (share->can_amplify || run->shares_count == 1);
+    bool is_weighed =
+        (run->items_count > 1 || must_be_small) && !run->may_stop && !run_is_lent(run);
     call.flags |= is_weighed ? CALL_IS_WEIGHED : 0;
     call.claims = buf_slice(&share->claims);
     call.watches = buf_slice(&share->watches);

@@ -101,6 +101,9 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
         survey->item.is_read = false;
         return ITEM_WHOLE;
     }
+    if (run_tries(run)->is_heavy) {
+        return ITEM_ALONE;
+    }
     /* Under shared locks, the values could grow after a dry run (replica/call/lock_limits.h). A
      * transaction that may add much data therefore runs on copies of the values if it is in a
      * pipeline or a group. Otherwise each shard runs its own commands under an exclusive lock. */

@@ -10,7 +10,9 @@
  * so a share's growth is deducted from the later ones. Exclusive locks run in any order, so they
  * reserve the memory that their writes add in a dry run at the grant, or in a script's rounds.
  * No other write or lock gets reserved memory. Shared locks reserve nothing, because pipelines
- * would run twice. So each home can exceed the limit by at most the memory that was free.
+ * would run twice. A share whose estimated size is large takes an exclusive lock instead
+ * (CALL_IS_WEIGHED). Where that estimate is too low, each home can exceed the limit by at most the
+ * memory that was free.
  *
  * With maxdata, a transaction must not fail in part. If it may add much more data than its own size
  * (command_may_amplify), it takes exclusive locks, and each participant makes a dry run of its

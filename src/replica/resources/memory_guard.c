@@ -9,6 +9,7 @@
 #include "command/search/search_node.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_compact.h"
+#include "replica/apply/metering.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
@@ -301,8 +302,12 @@ void memory_guard_turn(struct replica *replica)
                                 ? keyspace_lasting_bytes(replica->keyspace) + guard->index_bytes
                                 : guard->data_bytes;
     review_eviction(replica, guard);
-    guard->is_full = guard->is_known && guard->data_bytes >= guard->full_bytes;
-    uint64_t share = minus_u64(guard->full_bytes, guard->data_bytes) / PENDING_DIVISOR;
+    /* A committed transaction cannot be refused, so its reserved memory counts as taken. Like any
+     * admitted write, it may exceed the limit by an eighth. */
+    const uint64_t taken =
+        guard->data_bytes + minus_u64(replica->metering->reserved_bytes, guard->full_bytes / 8);
+    guard->is_full = guard->is_known && taken >= guard->full_bytes;
+    uint64_t share = minus_u64(guard->full_bytes, taken) / PENDING_DIVISOR;
     guard->pending_bytes_max = min_u64(max_u64(share, PENDING_BYTES_MIN), LIMIT_UNANSWERED_BYTES);
     keyspace_set_spare_bytes(replica->keyspace, spare_bytes(replica));
     log_change(replica, guard);
@@ -355,6 +360,12 @@ static struct peer_memory memory_of(const struct replica *replica, uint64_t memb
 void memory_guard_describe_full(const struct replica *replica, char *out, size_t out_bytes)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
+    if (guard->is_full && guard->data_bytes < guard->full_bytes) {
+        (void)snprintf(out, out_bytes,
+                       ERROR_OOM " An unfinished transaction across shards has reserved the "
+                                 "remaining memory. Retry, or find it with quorumctl status");
+        return;
+    }
     struct peer_memory memory = memory_of(replica, guard->member);
     char more[96] = "; MEMORY PURGE on it frees fragmented memory";
     if (!guard->is_short) {

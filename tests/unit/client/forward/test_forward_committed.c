@@ -8,6 +8,7 @@
 #include "client/session_internal.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/memory_guard.h"
 #include "unit/client/forward/forward_lab.h"
 
 /* Admitted writes may exceed maxmemory by 64 MB. */
@@ -177,6 +178,17 @@ UNIT_TEST(forward_committed, a_pipeline_that_is_too_costly_to_join_a_lock_waits_
     start(app, "INCR c;SETRANGE {c}long 5000000 x;INCR c");
     CU_ASSERT_EQUAL(forward_lab_figures().queued_locks, 1);
     heal_and_expect("GET c", "$1 3");
+    close_clients();
+}
+
+UNIT_TEST(forward_committed, a_single_large_write_does_not_join_a_lock)
+{
+    open_clients();
+    forward_lab_lose_calls(0, 1u << CALL_FINISH);
+    start(&clients[1], "MSET b 1 c 1");
+    start(app, "SETRANGE c 5000000 x");
+    CU_ASSERT_EQUAL(forward_lab_figures().queued_locks, 1);
+    heal_and_expect("STRLEN c", ":5000001");
     close_clients();
 }
 
@@ -447,4 +459,38 @@ UNIT_TEST(forward_committed, transactions_that_may_add_much_to_the_same_keys_com
     }
     heal_and_expect("MGET b {c}m;EXISTS {c}1 {c}2", "*2 $3 122 $3 122 :0");
     close_clients();
+}
+
+/* A committed share cannot be refused, so it would stop a node whose memory has been filled. */
+UNIT_TEST(forward_committed, small_writes_leave_the_memory_that_a_committed_share_needs)
+{
+    enum { BYTES = 128 << 20 };
+    static const char *const beginnings[] = {"WATCH b;MULTI;INCR b", "MULTI;INCR b"};
+    for (uint32_t kind = 0; kind < sizeof(beginnings) / sizeof(*beginnings); kind++) {
+        char text[80];
+        open_clients();
+        struct lab_node *node = shard_lab_leader(1);
+        lab_begin_turn(node);
+        memory_guard_measured(
+            node->replica, &(struct memory_measurement){PEER_MEMORY_CGROUP, BYTES, BYTES, BYTES});
+        shard_lab_lose_calls(1u << CALL_FINISH);
+        shard_lab_run(20);
+        const struct memory_guard *guard = memory_guard_of(node->replica);
+        start(app, beginnings[kind]);
+        for (uint32_t i = 0; i < guard->full_bytes / 2000000; i++) {
+            (void)snprintf(text, sizeof(text), "SETRANGE {c}%u 1000000 x", i);
+            (void)forward_lab_say(app, text);
+        }
+        start(app, "EXEC");
+        shard_lab_run(1100);
+        const char *reply = ":";
+        for (uint32_t i = 0; reply[0] == ':'; i++) {
+            (void)snprintf(text, sizeof(text), "SETRANGE {c}small%u 16000 x", i);
+            reply = shard_lab_ask(1, text);
+        }
+        CU_ASSERT_PTR_NOT_NULL(strstr(reply, "has reserved"));
+        heal_and_expect("EXISTS {c}0", ":1");
+        CU_ASSERT(guard->data_bytes < guard->full_bytes + guard->full_bytes / 4);
+        close_clients();
+    }
 }
