@@ -93,20 +93,26 @@ static void tell(const struct server *server)
                (unsigned long long)(server->config->disk_free_bytes_min >> 20));
 }
 
+/* Reports the state of the Raft log to the replica, and returns it. */
+static struct log_store_stats report_log(struct server *server)
+{
+    struct log_store_stats log;
+    log_store_get_stats(server->store, &log);
+    replica_note_disk(server->loop.replica, log.oldest_unit_us / 1000, log.is_full);
+    return log;
+}
+
 /* Reports the disk's space to the replica. Also marks the disk as low, regardless of disk-free-min,
  * if the log is full, or if a snapshot that the node needs in order to continue does not fit. */
-static void add_needs_of_snapshots(struct server *server)
+static void add_needs_of_snapshots(struct server *server, bool is_log_full)
 {
     struct disk_space *disk = &server->disk_space;
     /* With damaged-data stop, a node without state files would not start again. */
     snapshot_space_note_disk(
         server->loop.replica, disk->free_bytes,
         server->config->damaged_data == CONFIG_STOP ? 0 : server->state_space.files_bytes);
-    struct log_store_stats log;
-    log_store_get_stats(server->store, &log);
-    replica_note_disk(server->loop.replica, log.oldest_unit_us / 1000, log.is_full);
     const uint64_t bytes = max_u64(disk_full_missing_bytes(server->loop.replica),
-                                   log.is_full ? server->config->wal_max_bytes : 0);
+                                   is_log_full ? server->config->wal_max_bytes : 0);
     disk->is_low |= bytes > 0;
     disk->missing_bytes = max_u64(disk->missing_bytes, bytes);
     if (disk->is_low && snapshot_save_state(server->loop.replica)->has_failed) {
@@ -116,22 +122,21 @@ static void add_needs_of_snapshots(struct server *server)
     }
 }
 
-/* If other programs have filled the disk, commands are admitted until they have logged a part of
- * the rest. */
-static void protect_last_space(struct server *server, bool was_low)
+/* If other programs have filled the disk, commands are admitted until the node's files have grown
+ * by a part of the rest. */
+static void protect_last_space(struct server *server, uint64_t files_bytes, bool was_low)
 {
-    enum { LOGGED_DIVISOR = 4, ENOUGH_BYTES = 32 * 1024 * 1024, START_WALS = 8 };
+    enum { GROWN_DIVISOR = 2, ENOUGH_BYTES = 32 * 1024 * 1024, START_WALS = 8 };
     /* This suffices for deletions and a restart, however high disk-free-min is. */
     const uint64_t enough_bytes = max_u64(ENOUGH_BYTES, START_WALS * server->config->wal_max_bytes);
     const struct disk_space *disk = &server->disk_space;
-    if (!was_low || !disk->is_low) {
-        server->disk_ample_log_bytes = server->disk_checked_log_bytes;
+    if (!was_low || !disk->is_low || files_bytes < server->disk_ample_files_bytes) {
+        server->disk_ample_files_bytes = files_bytes;
     }
-    const uint64_t logged_bytes =
-        minus_u64(server->disk_checked_log_bytes, server->disk_ample_log_bytes);
+    const uint64_t grown_bytes = files_bytes - server->disk_ample_files_bytes;
     disk_full_set_critical(server->loop.replica,
                            disk->left_bytes < min_u64(disk->margin_bytes / 2, enough_bytes) &&
-                               logged_bytes > disk->left_bytes / LOGGED_DIVISOR);
+                               grown_bytes > disk->left_bytes / GROWN_DIVISOR);
 }
 
 /* What is only kept of the log's past goes before anything is refused. */
@@ -143,11 +148,13 @@ void server_disk_watch_room(struct server *server)
     server->state_space = state_store_review_space(server->state);
     server_memory_fit_interval(server);
     server_archive_retain(server);
-    add_needs_of_snapshots(server);
+    const struct log_store_stats log = report_log(server);
+    add_needs_of_snapshots(server, log.is_full);
     if (log_store_keep(server->store, server->config->keep_log_days, server->disk_space.is_low)) {
         server->disk_space.is_low = was_low;
     }
-    protect_last_space(server, was_low);
+    protect_last_space(server, log.database_bytes + log.wal_bytes + server->state_space.files_bytes,
+                       was_low);
     bool is_low = server->disk_space.is_low;
     if (is_low == was_low) {
         if (is_settled(server)) {
@@ -193,10 +200,8 @@ void server_disk_guard_files(struct server *server)
 void server_disk_watch_speed(struct server *server)
 {
     uint64_t limit_ms = server->config->slow_disk_ms;
-    struct log_store_stats stats;
-    log_store_get_stats(server->store, &stats);
+    const struct log_store_stats stats = report_log(server);
     uint64_t waited_ms = stats.oldest_unit_us / 1000;
-    replica_note_disk(server->loop.replica, waited_ms, stats.is_full);
     uint64_t now_ms = server->loop.now_ms;
     const struct raft_status *status = replica_raft_status(server->loop.replica);
     uint64_t lag_ms =

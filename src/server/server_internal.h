@@ -107,7 +107,7 @@ struct server {
     struct disk_reserve *reserve;
     struct state_space state_space;
     uint64_t disk_checked_log_bytes; /* the log's total growth at the last check */
-    uint64_t disk_ample_log_bytes;   /* that growth when the disk became low */
+    uint64_t disk_ample_files_bytes; /* the files' smallest size since the disk became low */
     uint64_t disk_shortfall_bytes;   /* as in INFO */
     uint64_t disk_warn_at_ms;        /* the earliest time for the next warning about space */
     struct log_store *store;

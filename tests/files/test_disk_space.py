@@ -17,6 +17,7 @@ MB = 1 << 20
 SMALL = ["--snapshot-log-bytes=8mb", "--wal-max-bytes=512kb", "--disk-reserve=8mb", "--disk-free-min=8mb"]
 COLD = ["--maxmemory=64mb", "--maxdata=10gb"]
 TIGHT = [*SMALL, "--disk-reserve=0", "--maxmemory=12mb", "--maxdata=10gb"]
+SHORT_LOG = [*SMALL, "--disk-reserve=0", "--snapshot-log-bytes=1mb"]
 
 
 def long(*values):
@@ -321,14 +322,14 @@ def test_scripts_and_messages_leave_the_last_space_to_deletions(build, shards, s
         assert not is_refused()
 
 
-@pytest.mark.parametrize(("options", "laps"), [(SMALL, 20), long([], 200)])
+@pytest.mark.parametrize(("options", "laps"), [(SMALL, 20), long([], 200), (SHORT_LOG, 40)])
 def test_scripts_and_messages_that_add_no_data_keep_working_on_a_low_disk(build, shards, options, laps):
     cluster, value = Cluster(build, shards, 1, options), os.urandom(MB // 16)
     node = cluster.nodes[0]
     disk = Disk(node, 600)
     with cluster, cluster.client(2) as client:
         tag = cluster.key_in(0)
-        disk.fill(50 * MB)
+        disk.fill((24 if options is SHORT_LOG else 50) * MB)
         node.ask("CONFIG", "SET", "disk-free-min", "1gb")
         wait_until("the disk is low", lambda: is_low(node))
         for _ in range(laps):
