@@ -186,13 +186,26 @@ void command_pause_for_indexes(const struct command_context *context)
 /* Removing a cold value frees no memory, so such values make only limited room for new ones. */
 static bool has_room_beside_released(const struct command_context *context, uint64_t bytes)
 {
-    const struct meter *meter = context->meter;
+    /* A new value also needs an undo record, and the allocator rounds its size up. */
+    enum {
+        RECORD_BYTES = 192,
+        ROUNDING_DIVISOR = 10,
+        ROUNDING_BYTES_MAX = 8192,
+        OVERHEAD_DIVISOR = 2
+    };
+    struct meter *meter = context->meter;
     const struct keyspace *keyspace = context->keyspace;
     if (meter->values_bytes_max == 0 || keyspace_level(keyspace) < LEVEL_WHOLE_TRANSACTIONS) {
         return true;
     }
-    const uint64_t excess = minus_u64(keyspace_released_bytes(keyspace),
-                                      meter->released_bytes_begin + meter->values_bytes_max);
+    meter->overhead_bytes += RECORD_BYTES + min_u64(bytes / ROUNDING_DIVISOR, ROUNDING_BYTES_MAX);
+    const uint64_t released =
+        minus_u64(keyspace_released_bytes(keyspace), meter->released_bytes_begin);
+    const uint64_t replaced =
+        minus_u64(released, minus_u64(meter->data_bytes_begin, keyspace_data_bytes(keyspace)));
+    const uint64_t overhead = min_u64(meter->overhead_bytes, replaced / OVERHEAD_DIVISOR);
+    const uint64_t excess =
+        minus_u64(released + overhead, meter->values_bytes_max + meter->spare_bytes);
     return excess == 0 ||
            keyspace_data_bytes(keyspace) + bytes + excess <= meter->data_bytes_begin ||
            bytes + excess <= meter->host->find_room(meter->host_context);

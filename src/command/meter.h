@@ -76,6 +76,8 @@ struct meter {
     uint64_t values_bytes_max;
     uint64_t altered_bytes_begin;
     uint64_t released_bytes_begin;
+    uint64_t spare_bytes;    /* further memory for values that replace cold values */
+    uint64_t overhead_bytes; /* an estimate of what the new values take beyond their size */
     uint64_t held_bytes;
     struct used_keys *used_keys;
     struct script_engine *script; /* that pays for the steps; NULL outside of scripts */

@@ -106,6 +106,29 @@ uint64_t entry_header_values_rule(const struct entry_header *header)
     return header->seed >> VALUES_RULE_SHIFT & ENTRY_VALUES_RULE_MAX;
 }
 
+/* The spare memory has a mantissa of 6 bits, and an exponent of 4 above it. */
+enum { SPARE_SHIFT = 15, SPARE_CODE_MAX = 1023, SPARE_STEPS = 64 };
+
+static uint64_t decode_spare(uint64_t code)
+{
+    return ((SPARE_STEPS + code % SPARE_STEPS) << (code / SPARE_STEPS)) - SPARE_STEPS;
+}
+
+void entry_header_set_spare_mb(struct entry_header *header, uint64_t megabytes)
+{
+    uint64_t code = 0;
+    for (uint64_t bit = (SPARE_CODE_MAX + 1) / 2; bit > 0; bit /= 2) {
+        code += decode_spare(code + bit) <= megabytes ? bit : 0;
+    }
+    header->seed &= ~((uint64_t)SPARE_CODE_MAX << SPARE_SHIFT);
+    header->seed |= code << SPARE_SHIFT;
+}
+
+uint64_t entry_header_spare_mb(const struct entry_header *header)
+{
+    return decode_spare(header->seed >> SPARE_SHIFT & SPARE_CODE_MAX);
+}
+
 static uint16_t shorten(uint64_t number)
 {
     uint64_t exponent = 0;

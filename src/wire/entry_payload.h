@@ -12,7 +12,7 @@
  *       16    8  seed for random commands, set by the leader. If its high 30 bits are a hash of the
  *                stamp and the other bits, its low 10 bits are lead_ms. Version 0.4.0 accepts no
  *                other change to the header, and its archiver reads the entries of every level.
- *                For the same reason, values_rule uses bits 10 to 22 (replica/apply/metering.c)
+ *                For the same reason, values_rule uses bits 10 to 14, and spare_mb bits 15 to 24
  *       24       batches_count batches
  * Batch:
  *        0    8  origin: the node whose clients sent the commands
@@ -96,6 +96,10 @@ struct entry_header {
  * bits it shares. Below LEVEL_WHOLE_TRANSACTIONS, those bits have no meaning. */
 void entry_header_set_values_rule(struct entry_header *header, uint64_t rule);
 uint64_t entry_header_values_rule(const struct entry_header *header);
+/* The spare memory, which only entries with a values_rule above 1 have. It also shares the seed's
+ * bits, and is rounded down. */
+void entry_header_set_spare_mb(struct entry_header *header, uint64_t megabytes);
+uint64_t entry_header_spare_mb(const struct entry_header *header);
 
 /* The hashes of the members' states that the leader has heard of: each node compares its own. */
 struct entry_check {

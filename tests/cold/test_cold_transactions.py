@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from cold_data import MEMORY_BYTES, TIERED, await_cold
-from lib.cluster import Error, eventually
+from lib.cluster import Error, eventually, wait_until
 from test_cold_limits import MB, transact, with_large_values
 
 EXPIRE = "for i = 0, ARGV[2] - 1 do redis.pcall('EXPIRE', ARGV[1] .. i, 1000) end"
@@ -20,15 +20,15 @@ def large(new_cluster):
     return with_large_values(new_cluster, 1, f"--maxmemory={MEMORY_BYTES}")
 
 
-def read_peak(node) -> int:
-    return int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text())[1]) * 1024
+def read_status(node, field: str) -> int:
+    return int(re.search(rf"{field}:\s*(\d+)", Path(f"/proc/{node.pid}/status").read_text())[1]) * 1024
 
 
 def reset_peak_when_cold(node) -> int:
     node.ask("SAVE")
     await_cold([node])
     Path(f"/proc/{node.pid}/clear_refs").write_text("5")
-    return read_peak(node)
+    return read_status(node, "VmHWM")
 
 
 def test_definitions_and_node_commands_share_the_outcome_of_their_transaction(large):
@@ -108,7 +108,7 @@ def test_a_script_does_not_hold_the_cold_values_that_it_has_read_and_removed(lar
     cluster.running().ask("CONFIG", "SET", "command-max-steps", 2_000_000)
     before = reset_peak_when_cold(node)
     assert "undone" in node.text("EVAL", script, 30, *keys, "endless")
-    assert read_peak(node) - before < 15 * MB
+    assert read_status(node, "VmHWM") - before < 15 * MB
     assert all(node.ask("GET", key) == b"v" * MB for key in keys)
     assert node.ask("EVAL", script, 30, *keys) is None
     assert all(node.ask("STRLEN", key) <= 1 for key in keys)
@@ -126,7 +126,7 @@ def test_a_transaction_does_not_hold_the_cold_values_that_it_has_copied_or_remov
         commands = [command for key in keys for command in
                     [("HEXISTS", key, "field"), ("COPY", key, tag, "REPLACE") if copies else ("DEL", key)]]
         assert transact(client, commands) == [1] * 800
-    assert read_peak(node) - before < 15 * MB
+    assert read_status(node, "VmHWM") - before < 15 * MB
 
 
 @pytest.mark.parametrize("limit", ["--command-max-growth=4mb", pytest.param(TIERED[0], marks=pytest.mark.long)])
@@ -165,8 +165,9 @@ def test_concurrent_transactions_do_not_count_on_the_same_memory(large):
 
 
 @pytest.mark.long
-def test_removed_cold_values_make_room_only_within_the_memory_of_the_node(large):
-    cluster, (source, *_) = large
+@pytest.mark.parametrize("maxmemory", ["8mb", "100mb"])
+def test_removed_cold_values_make_room_only_within_the_memory_of_the_node(new_cluster, maxmemory):
+    cluster, (source, *_) = with_large_values(new_cluster, 1, f"--maxmemory={maxmemory}")
     keys = [f"{source}.{i}" for i in range(250)]
     with cluster.client() as client:
         for key in keys:
@@ -174,9 +175,15 @@ def test_removed_cold_values_make_room_only_within_the_memory_of_the_node(large)
         for commands in ([("COPY", source, key, "REPLACE") for key in keys],
                          [("DEL", *keys), *(("COPY", source, key) for key in keys)],
                          [("FLUSHALL",), *(("SETRANGE", key, MB - 1, "v") for key in keys)]):
+            client.pipeline(("GETRANGE", key, 0, 0) for key in keys[150:])  # These values have to give way.
             reply = transact(client, commands)
             assert isinstance(reply, Error) and "OOM" in reply
             assert client.ask("GETRANGE", keys[0], -1, -1) == b"x"
-        eventually("the values are saved", lambda: cluster.shards[-1][0].ask("SAVE"))
-        assert transact(client, [("COPY", source, key, "REPLACE") for key in keys[:100]]) == [1] * 100
+
+        def replace_most() -> bool:
+            node = cluster.shards[-1][0]
+            node.ask("SAVE")
+            count = max(100, 256 - read_status(node, "VmData") // MB - 28)  # all free memory but the margin
+            return transact(client, [("COPY", source, key, "REPLACE") for key in keys[:count]]) == [1] * count
+        wait_until("the memory of the refused transactions is free", replace_most)
         assert transact(client, [("DEL", *keys), ("COPY", source, keys[0])]) == [250, 1]

@@ -120,8 +120,17 @@ void cold_uncount(struct database *database, struct item *item)
 
 void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint64_t bytes)
 {
-    if (item_has_flag(item, ITEM_IS_LOOSE)) {
-        keyspace->cold.unsaved_bytes += bytes;
+    enum { ORDINARY_ENTRY_BYTES = 8 * 1024 * 1024 };
+    struct cold_state *cold = &keyspace->cold;
+    if (!item_has_flag(item, ITEM_IS_LOOSE)) {
+        return;
+    }
+    cold->unsaved_bytes += bytes;
+    cold->written_bytes += bytes;
+    /* An entry that writes much displaces saved values at once, as if it had loaded its own. */
+    if (cold->written_bytes > ORDINARY_ENTRY_BYTES && cold->loader != NULL) {
+        cold->loaded_bytes += bytes;
+        cold->gained_bytes += bytes;
     }
 }
 
@@ -229,6 +238,7 @@ void cold_begin_entry(struct keyspace *keyspace)
 {
     struct cold_state *cold = &keyspace->cold;
     cold->gained_bytes = 0;
+    cold->written_bytes = 0;
     if (cold->altered_bytes > 0) {
         cold->altered_bytes = 0;
         memset(cold->altered, 0, sizeof(cold->altered));

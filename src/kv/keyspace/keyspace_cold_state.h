@@ -21,6 +21,7 @@ struct cold_state {
     uint64_t saving_bytes;  /* changed before that, while it runs */
     uint64_t loaded_bytes;  /* since the last sweep */
     uint64_t gained_bytes;  /* loaded minus dropped, since the last entry began */
+    uint64_t written_bytes; /* since the last entry began */
     uint64_t arrivals;
     uint64_t coolings;
     uint64_t lookups;
@@ -52,6 +53,9 @@ void cold_note_released(struct keyspace *keyspace, const struct spot *spot);
 
 /* Whether the value at the spot is in memory, and could be dropped now. */
 bool cold_may_drop(struct keyspace *keyspace, const struct spot *spot);
+
+/* Drops every value of the database that the state files have. This may pause. */
+void cold_drop_saved(struct keyspace *keyspace, struct database *database);
 
 void cold_begin_entry(struct keyspace *keyspace);
 void cold_begin_snapshot(struct keyspace *keyspace);

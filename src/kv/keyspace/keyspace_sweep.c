@@ -7,6 +7,8 @@
 #include "kv/keyspace/keyspace_cold.h"
 
 #include "base/min_max.h"
+#include "base/pause.h"
+#include "base/slab.h"
 #include "base/sort.h"
 #include "kv/keyspace/keyspace_internal.h"
 
@@ -97,6 +99,19 @@ bool cold_may_drop(struct keyspace *keyspace, const struct spot *spot)
     return keyspace->cold.bytes_max != UINT64_MAX && keyspace->cold.loader != NULL &&
            item_has_flag(*spot->link, ITEM_IS_LOOSE) &&
            is_saved(keyspace, spot->database, *spot->link);
+}
+
+void cold_drop_saved(struct keyspace *keyspace, struct database *database)
+{
+    struct dict *dict = &database->dict;
+    for (uint64_t i = 0; i < dict_buckets_count(dict) && database->memory.loose_bytes > 0; i++) {
+        for (struct item **link = dict_walk_bucket(dict, i); *link != NULL; link = &(*link)->next) {
+            if (cold_may_drop(keyspace, &(struct spot){.database = database, .link = link})) {
+                drop(keyspace, database, *link);
+            }
+        }
+        pause_after(PAUSE_ELEMENT_BYTES);
+    }
 }
 
 static uint64_t merit_of(const struct keyspace *keyspace, const struct item *item)
@@ -196,6 +211,9 @@ void keyspace_make_room(struct keyspace *keyspace)
     for (uint32_t i = 0; i < 4 * LIMIT_DATABASES && keyspace_drop_some(keyspace) &&
                          keyspace_cold_figures(keyspace).loose_bytes > goal;
          i++) {
+    }
+    /* The new values may be too large for the slabs that have become empty. */
+    while (cold->written_bytes > cold->bytes_max && slab_trim()) {
     }
 }
 

@@ -335,6 +335,10 @@ static void empty(struct keyspace *keyspace, struct database *database)
 void keyspace_flush(struct keyspace *keyspace, uint32_t database)
 {
     ASSERT(database < LIMIT_DATABASES);
+    if (keyspace->section != NULL && keyspace->cold.has_stubs) {
+        /* The undo journal keeps the database, where the sweep cannot reach its values. */
+        cold_drop_saved(keyspace, &keyspace->databases[database]);
+    }
     struct mutation mutation = {.kind = MUTATION_FLUSH, .database = database};
     keyspace_note(keyspace, &mutation);
     keyspace_note_flushing(keyspace, database);

@@ -84,47 +84,32 @@ static uint64_t find_values_rule(const struct replica *replica)
                : min_u64((uint64_t)(63 - __builtin_clzll(share)), ENTRY_VALUES_RULE_MAX);
 }
 
-/* If values_rule is above VALUES_KEPT, the next 8 bits of the entry's seed give the spare memory:
- * what the smallest node has left after the growth that the entry allows. They encode megabytes as
- * a floating-point number with a 4-bit mantissa. Values that replace cold values may use this
- * memory until the next snapshot. */
-enum { RULE_BITS = 5, SPARE_SEED_SHIFT = 15, SPARE_MAX = 255, SPARE_STEPS = 16 };
-
-static uint64_t decode_spare(uint64_t code)
-{
-    const uint64_t megabytes =
-        ((SPARE_STEPS + code % SPARE_STEPS) << (code / SPARE_STEPS)) - SPARE_STEPS;
-    return megabytes * 1024 * 1024;
-}
-
 /* All replicas must compute the same limit, so a change needs a new feature level. */
 static uint64_t values_bytes_max(uint64_t string_bytes_max)
 {
     return string_bytes_max == 0 ? LIMIT_BULK_BYTES : string_bytes_max;
 }
 
-static void set_spare(const struct replica *replica, struct entry_header *header, uint64_t room)
+/* The memory that the smallest node has left after the growth that the entry allows. Values that
+ * replace cold values may use it until the next snapshot, which holds copies of some rows. */
+static uint64_t find_spare_bytes(const struct replica *replica, uint64_t allowed_bytes)
 {
+    enum { QUEUED_ROWS = 8, QUEUED_ROW_BYTES_MAX = 1024 * 1024 };
     const struct memory_guard *guard = memory_guard_of(replica);
+    const uint64_t longest = guard->longest_string_bytes;
     const uint64_t used = cold_limit_pinned_bytes(replica) +
-                          keyspace_cold_figures(replica->keyspace).unsaved_bytes +
-                          values_bytes_max(header->string_bytes_max);
-    const uint64_t bytes =
-        guard->is_known ? minus_u64(guard->capacity_bytes + guard->borrowed_bytes, used + room)
-                        : UINT64_MAX;
-    uint64_t code = 0;
-    while (code < SPARE_MAX && decode_spare(code + 1) <= bytes) {
-        code++;
-    }
-    header->seed &= ~((uint64_t)SPARE_MAX << SPARE_SEED_SHIFT);
-    header->seed |= code << SPARE_SEED_SHIFT;
+                          keyspace_cold_figures(replica->keyspace).unsaved_bytes + 2 * longest +
+                          QUEUED_ROWS * min_u64(longest, QUEUED_ROW_BYTES_MAX);
+    return guard->is_known ? minus_u64(guard->peak_bytes, used + allowed_bytes) : UINT64_MAX;
 }
+
+/* One number holds the rule and the spare megabytes, so that a lock stores them together. */
+enum { RULE_BITS = 5, MB_BITS = 20 };
 
 static uint64_t read_values_rule(const struct entry_header *header)
 {
     const uint64_t rule = entry_header_values_rule(header);
-    return rule <= VALUES_KEPT ? rule
-                               : rule | (header->seed >> SPARE_SEED_SHIFT & SPARE_MAX) << RULE_BITS;
+    return rule <= VALUES_KEPT ? rule : rule | entry_header_spare_mb(header) << RULE_BITS;
 }
 
 void metering_set_limits(const struct replica *replica, struct entry_header *header)
@@ -151,7 +136,8 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
         metering_data_bytes_max(replica, room, memory_guard_is_overrun(replica));
     header->string_bytes_max = find_string_bytes_max(replica);
     if (has_rule && entry_header_values_rule(header) > VALUES_KEPT) {
-        set_spare(replica, header, room);
+        const uint64_t allowed = room + values_bytes_max(header->string_bytes_max);
+        entry_header_set_spare_mb(header, find_spare_bytes(replica, allowed) >> MB_BITS);
     }
 }
 
@@ -202,7 +188,7 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = replica->metering->string_bytes_max;
     metering_limit_values(replica, meter);
-    meter->released_bytes_begin += decode_spare(replica->metering->values_rule >> RULE_BITS);
+    meter->spare_bytes = replica->metering->values_rule >> RULE_BITS << MB_BITS;
     meter->is_overrun = metering_is_overrun(replica);
     return meter;
 }

@@ -30,6 +30,8 @@ enum {
     RESERVE_BYTES_MAX = 768 * MB,
     /* Free memory that the data may never take: an eighth of what maxmemory leaves, up to this. */
     MARGIN_BYTES_MAX = 256 * MB,
+    /* This part of the memory stays free even at a peak, for the threads that save and merge. */
+    PEAK_MARGIN_DIVISOR = 16,
     /* A shortage of free memory does not refuse data this small, which cannot be its cause. */
     SMALL_DATA_BYTES_MAX = 64 * MB,
     /* A write exists as client input, in a batch, in the log and as a value at the same time. */
@@ -132,6 +134,13 @@ static uint64_t held_bytes(const struct keyspace *keyspace)
     return stats.memory_bytes;
 }
 
+static uint64_t margin_bytes(const struct replica *replica, const struct peer_memory *memory,
+                             uint64_t usable_bytes)
+{
+    uint64_t granted = granted_bytes(memory, replica->self_info.memory_bytes_max);
+    return min_u64(minus_u64(usable_bytes, granted) / 8, MARGIN_BYTES_MAX);
+}
+
 /* The size that the data can reach in the memory that is free now. This covers what the fixed
  * margins cannot foresee: fragmentation, client buffers, and other processes. */
 static uint64_t available_bytes(const struct replica *replica,
@@ -150,8 +159,7 @@ static uint64_t available_bytes(const struct replica *replica,
     if (replica->receive->restore != NULL) {
         held += held_bytes(replica_restore_keyspace(replica->receive->restore));
     }
-    uint64_t granted = granted_bytes(memory, replica->self_info.memory_bytes_max);
-    uint64_t margin = min_u64(minus_u64(measurement->usable_bytes, granted) / 8, MARGIN_BYTES_MAX);
+    uint64_t margin = margin_bytes(replica, memory, measurement->usable_bytes);
     uint64_t small = min_u64(measurement->usable_bytes / 16, SMALL_DATA_BYTES_MAX);
     return max_u64(minus_u64(held + measurement->free_bytes, margin), small);
 }
@@ -203,6 +211,19 @@ static uint64_t safe_bytes_with_strings(const struct replica *replica,
                : min_u64(safe, max_u64(minus_u64(capacity, copies), memory->capacity_bytes / 2));
 }
 
+/* The size that the data can reach on a member until its next snapshot. */
+static uint64_t peak_bytes_of(const struct replica *replica, const struct peer_memory *memory)
+{
+    if (memory->available_bytes == 0) {
+        return capacity_of(replica, memory);
+    }
+    /* This inverts memory_guard_report_of, because members do not report their usable memory. */
+    const uint64_t rest = memory->capacity_bytes / 7 * 8;
+    const uint64_t usable = min_u64((rest + RESERVE_BYTES_BASE) / 3 * 4, rest + RESERVE_BYTES_MAX);
+    return minus_u64(memory->available_bytes + margin_bytes(replica, memory, usable),
+                     usable / PEAK_MARGIN_DIVISOR);
+}
+
 static void count_member(const struct replica *replica, uint64_t id, struct memory_guard *guard)
 {
     const struct peer_node_info *info = replica_peer_info(replica, id);
@@ -215,6 +236,9 @@ static void count_member(const struct replica *replica, uint64_t id, struct memo
         memory->available_bytes != 0 && replica_silent_ms(replica, id) <= REPLICA_SILENT_MS_MAX;
     uint64_t available = is_current ? memory->available_bytes : UINT64_MAX;
     uint64_t safe = safe_bytes_with_strings(replica, memory, guard->longest_string_bytes);
+    guard->peak_bytes =
+        min_u64(guard->peak_bytes,
+                max_u64(peak_bytes_of(replica, memory), is_current ? 0 : memory->capacity_bytes));
     guard->planned_bytes = min_u64(guard->planned_bytes, safe);
     guard->available_bytes = min_u64(guard->available_bytes, available);
     if (!guard->is_known || min_u64(safe, available) < guard->safe_bytes) {
@@ -290,6 +314,7 @@ void memory_guard_turn(struct replica *replica)
     const struct raft_configuration *configuration = replica_configuration(replica);
     guard->is_known = false;
     guard->planned_bytes = UINT64_MAX;
+    guard->peak_bytes = UINT64_MAX;
     guard->available_bytes = UINT64_MAX;
     guard->borrowed_bytes = RESERVE_BYTES_BASE;
     guard->longest_string_bytes = keyspace_longest_string_bytes(replica->keyspace);

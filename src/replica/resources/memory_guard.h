@@ -51,6 +51,7 @@ struct memory_guard {
     uint64_t safe_bytes;      /* what the data may take */
     uint64_t planned_bytes;   /* the lowest safe limit if free memory is ignored */
     uint64_t available_bytes; /* the lowest size that a member's free memory allows the data */
+    uint64_t peak_bytes;      /* what the data may take until a snapshot lets values leave memory */
     uint64_t full_bytes;      /* where writes are refused: safe_bytes, or more under eviction */
     uint64_t longest_string_bytes;
     uint64_t data_bytes;        /* memory_guard_data_bytes */
