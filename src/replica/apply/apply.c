@@ -21,6 +21,7 @@
 #include "replica/apply/script_permit.h"
 #include "replica/apply/work.h"
 #include "replica/call/calls_turn.h"
+#include "replica/call/lock_limits.h"
 #include "replica/members/membership.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/quarantine/quarantine.h"
@@ -202,14 +203,15 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         bool is_xread = command != NULL && command->id == COMMAND_XREAD;
         const void *client = waiter == NULL ? NULL : waiter->client;
         struct outcome outcome = {0};
-        if (is_write || is_xread) {
+        if (is_write || is_xread || is_call) {
             quarantine_begin_command(replica, start);
+            if (i == 0) {
+                lock_limits_review_shared(replica);
+            }
             outcome = is_write ? apply_command(replica, command, waiter, prng)
-                               : apply_xread(replica, command, waiter);
-            quarantine_end_command(replica->quarantine);
-        } else if (is_call) {
-            quarantine_begin_command(replica, start);
-            outcome.steps = calls_apply(replica, own != NULL, prng);
+                      : is_xread
+                          ? apply_xread(replica, command, waiter)
+                          : (struct outcome){.steps = calls_apply(replica, own != NULL, prng)};
             quarantine_end_command(replica->quarantine);
         } else if (client != NULL) { /* replica_write_refusal */
             ASSERT(command != NULL && command->id == COMMAND_ECHO);

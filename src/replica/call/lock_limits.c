@@ -275,6 +275,61 @@ bool lock_limits_decide(struct replica *replica, struct lock *lock)
            measure_share(replica, lock);
 }
 
+/* ---- Shared locks that outlast their memory ---- */
+
+/* A dry run takes the commands of a pipeline's transactions one by one. */
+static void flatten(struct slice commands, struct buf *out)
+{
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    for (const uint8_t *start = reader.at;
+         bytes_left(&reader) > 0 && batch_get_command(&reader, &arguments) == RESULT_OK;
+         start = reader.at) {
+        buf_append_slice(out, exec_is_entry(&arguments)
+                                  ? arguments.slices[2]
+                                  : slice_of(start, (size_t)(reader.at - start)));
+    }
+    command_arguments_deinit(&arguments);
+}
+
+static void reserve_for_shared(struct replica *replica, struct lock *lock)
+{
+    uint64_t bytes = UNRESERVED_BYTES + 1; /* Any reservation marks the lock as measured. */
+    locks_enter(replica, lock);
+    if (!replica->quarantine->is_skipping &&
+        has_command(replica, lock->call.commands, command_may_amplify, false)) {
+        struct buf commands = {0};
+        struct prng prng;
+        flatten(lock->call.commands, &commands);
+        seed_share(replica, lock, &prng);
+        replica->metering->reserved_bytes = 0; /* The order of the locks must not matter. */
+        bytes += exec_dry_run(replica, buf_slice(&commands), &prng, writes_own_keys).added_bytes;
+        buf_deinit(&commands);
+    }
+    (void)lock_limits_reserve(replica, lock, bytes);
+    locks_leave(replica);
+    locks_store(replica, lock);
+}
+
+void lock_limits_review_shared(struct replica *replica)
+{
+    enum { LOST_DIVISOR = 16, LOST_BYTES_MIN = 1024 * 1024 };
+    if (replica->calls->locks.granted_count == 0) {
+        return;
+    }
+    const uint64_t room = metering_entry_room(replica);
+    for (struct call_record *record = NULL;
+         (record = call_table_next(&replica->calls->locks.table, record)) != NULL;) {
+        struct lock *lock = (struct lock *)record;
+        if (lock_is_shared(lock) && lock->granted_ms != 0 && has_limits(lock) &&
+            lock_limits_reserved_bytes(lock) == 0 &&
+            minus_u64(get_field(lock, FIELD_ROOM_BYTES), room) >
+                max_u64(room / LOST_DIVISOR, LOST_BYTES_MIN)) {
+            reserve_for_shared(replica, lock);
+        }
+    }
+}
+
 /* ---- Running ---- */
 
 /* Returns whether the budgets have changed since the grant. Commands ask only whether maxdata is

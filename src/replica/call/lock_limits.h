@@ -9,10 +9,9 @@
  * Many locks must not each use all free memory. The shared locks of one home run in a fixed order,
  * so a share's growth is deducted from the later ones. Exclusive locks run in any order, so they
  * reserve the memory that their writes add in a dry run at the grant, or in a script's rounds.
- * No other write or lock gets reserved memory. Shared locks reserve nothing, because pipelines
- * would run twice. A share whose estimated size is large takes an exclusive lock instead
- * (CALL_IS_WEIGHED). Where that estimate is too low, each home can exceed the limit by at most the
- * memory that was free.
+ * No other write or lock gets reserved memory. Shared locks reserve nothing at their grant, because
+ * pipelines would run twice. They get their dry run only if other writes use up a part of their
+ * room. A share whose estimated size is large takes an exclusive lock instead (CALL_IS_WEIGHED).
  *
  * With maxdata, a transaction must not fail in part. If it may add much more data than its own size
  * (command_may_amplify), it takes exclusive locks, and each participant makes a dry run of its
@@ -58,6 +57,10 @@ bool lock_limits_delay_command(const struct replica *replica, const struct comma
  * maxdata, a participant's LOCK that does not queue gets its dry run first, and waits only if its
  * writes do not fit. */
 bool lock_limits_delay_call(const struct replica *replica, const struct call *call);
+
+/* Reserves memory for each shared lock whose room has shrunk since its grant. This may pause. Call
+ * it as part of a command, which the quarantine can skip if a dry run stops the node. */
+void lock_limits_review_shared(struct replica *replica);
 
 struct limited_share {
     uint32_t conditions; /* replace those of the FINISH entry */
