@@ -411,13 +411,18 @@ static bool pay_for_arguments(const struct command_context *context)
                                       discount_cached(context, bytes / METER_BYTES_A_STEP));
 }
 
-static bool may_unpack(const struct command *command)
+bool command_may_unpack(const struct command *command)
 {
     enum command_id id = command->id;
     return id == COMMAND_HSET || id == COMMAND_HMSET || id == COMMAND_HSETNX ||
            id == COMMAND_HSETEX || id == COMMAND_HINCRBY || id == COMMAND_HINCRBYFLOAT ||
            id == COMMAND_SADD || id == COMMAND_SMOVE || id == COMMAND_ZADD ||
            id == COMMAND_ZINCRBY || id == COMMAND_GEOADD;
+}
+
+uint64_t meter_unpacked_bytes_max(uint64_t room_bytes)
+{
+    return FREE_UNPACKED_BYTES + room_bytes / UNPACKED_ROOM_DIVISOR;
 }
 
 /* A few bytes can force a container out of its pack, which multiplies its memory. A command does
@@ -427,12 +432,12 @@ static inline bool has_room_to_unpack(const struct command_context *context)
 {
     struct meter *meter = context->meter;
     uint64_t bytes = keyspace_unpacked_bytes(context->keyspace) - meter->unpacked_bytes_begin;
-    if ((bytes <= FREE_UNPACKED_BYTES && !meter->is_overrun) || !may_unpack(context->command)) {
+    if ((bytes <= FREE_UNPACKED_BYTES && !meter->is_overrun) || meter->may_unpack_all ||
+        !command_may_unpack(context->command)) {
         return true;
     }
     return (!meter->is_overrun &&
-            bytes - FREE_UNPACKED_BYTES <=
-                meter->host->find_room(meter->host_context) / UNPACKED_ROOM_DIVISOR) ||
+            bytes <= meter_unpacked_bytes_max(meter->host->find_room(meter->host_context))) ||
            meter_refuse(meter, METER_NO_MEMORY);
 }
 

@@ -65,7 +65,8 @@ struct meter {
     uint64_t free_bytes;       /* growth that is allowed even when memory is used up */
     uint64_t string_bytes_max; /* that the smallest node can save; 0: no limit */
     bool is_overrun;           /* memory is so short that free_bytes does not apply */
-    bool has_refused;          /* a budget has stopped a command */
+    bool may_unpack_all; /* the transaction was checked as a whole, and must not fail in part */
+    bool has_refused;    /* a budget has stopped a command */
     enum meter_refusal refusal;
     /* For command_values.h. values_bytes_max is 0 if its rules do not apply. */
     bool keeps_values; /* the rule of the disk applies */
@@ -143,6 +144,12 @@ static inline bool command_is_stopped(const struct command_context *context)
 {
     return context->meter != NULL && context->meter->refusal != METER_ALLOWS;
 }
+
+/* Whether a command can force a hash, set or sorted set out of its pack. */
+bool command_may_unpack(const struct command *command);
+
+/* The data bytes that one script or transaction may unpack while this much memory is free. */
+uint64_t meter_unpacked_bytes_max(uint64_t room_bytes);
 
 /* Whether the data may grow by this many bytes. */
 MUST_CHECK bool command_may_grow(const struct command_context *context, uint64_t bytes);

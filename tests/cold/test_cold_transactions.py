@@ -151,6 +151,23 @@ def test_a_transaction_that_adds_too_much_changes_nothing(new_cluster, limit):
 
 
 @pytest.mark.long
+def test_a_transaction_that_unpacks_many_sets_runs_whole_or_not_at_all(new_cluster):
+    cluster = new_cluster(1, ["--maxmemory=30mb", "--maxdata=1gb", "--request-timeout=30000"])
+    tag = cluster.key_in(1)
+    keys = [f"{{{tag}}}{i}" for i in range(900)]
+    with cluster.client() as client:
+        client.ask("SADD", tag, *range(1000))
+        for at in range(0, len(keys), 30):
+            assert client.pipeline(("COPY", tag, key) for key in keys[at:at + 30]) == [1] * 30
+        additions = [("SADD", key, "x" * 300) for key in keys]
+        for first in ("INCR", cluster.key_in(0, "count")), ("INCR", cluster.key_in(2, "count")), ("SELECT", 0):
+            reply = transact(client, [first, *additions])
+            assert isinstance(reply, Error) and "OOM" in reply
+            assert client.pipeline([("SCARD", keys[0]), ("DBSIZE",)]) == [1000, 901]
+        assert transact(client, [("INCR", cluster.key_in(0, "count")), *(("SADD", key, 1000) for key in keys)]) == [1] * 901
+        assert transact(client, additions[:100]) == [1] * 100
+
+
 def test_concurrent_transactions_do_not_count_on_the_same_memory(large):
     cluster, keys = large
     far = cluster.key_in(0)

@@ -240,7 +240,8 @@ static struct exec_values weigh(const struct replica *replica, struct slice comm
 {
     const struct exec_values values = exec_values_weigh(replica, commands);
     return replica->metering->is_share && !values.uses_other_keys
-               ? (struct exec_values){.are_limited = values.are_limited}
+               ? (struct exec_values){.are_limited = values.are_limited,
+                                      .is_whole = values.is_whole}
                : values;
 }
 
@@ -322,6 +323,9 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
         if (!may_be_refused) {
             whole->run.meter->values_bytes_max = 0;
         }
+    }
+    if (values.is_whole) {
+        whole->run.meter->may_unpack_all = !may_be_refused;
     }
     run_commands(replica, whole, prng, read_meter, may_be_refused);
     command_charge(&whole->run, dry.steps); /* last, so that the commands have the full budget */

@@ -11,6 +11,8 @@
 #include "command/command_support.h"
 #include "command/command_values.h"
 #include "kv/keyspace/keyspace_limits.h"
+#include "kv/keyspace/keyspace_peek.h"
+#include "kv/types/dense_packing.h"
 #include "replica/apply/exec_entry.h"
 #include "replica/apply/metering.h"
 #include "replica/replica_internal.h"
@@ -19,9 +21,12 @@ struct tally {
     struct keyspace *keyspace;
     struct meter *meter;
     struct buf changed;    /* pointers to items, with repeats */
+    struct buf unpacked;   /* pointers to the items that may leave their packs, with repeats */
     uint64_t read_bytes;   /* the most that one read uses */
     uint64_t source_bytes; /* the most that one write uses without changing it */
     bool may_amplify;
+    bool may_unpack;
+    bool moves_keys;
     bool may_have_swapped;
     bool uses_other_keys;
     bool reads_by_pattern;
@@ -58,6 +63,17 @@ static bool is_irreversible(const struct command *command)
                : command->across == ACROSS_DEFINITION;
 }
 
+static void add_unpacked(struct tally *tally, const struct command *command,
+                         const struct command_arguments *arguments)
+{
+    const struct item *item =
+        keyspace_peek(tally->keyspace, arguments->database, arguments->slices[command->last_key]);
+    if (item != NULL && keyspace_item_facts(item).count <= DENSE_PACK_COUNT_MAX) {
+        buf_append(&tally->unpacked, &item, sizeof(const struct item *));
+    }
+    tally->may_unpack = true;
+}
+
 static void add_command(struct tally *tally, const struct command_arguments *arguments)
 {
     const struct command *command = exec_values_find_command(tally->keyspace, arguments);
@@ -69,6 +85,11 @@ static void add_command(struct tally *tally, const struct command_arguments *arg
     tally->is_irreversible |= is_irreversible(command);
     tally->may_have_swapped |= command->id == COMMAND_SWAPDB || command_runs_script(command);
     tally->may_amplify |= command_may_amplify(command) || command_runs_script(command);
+    tally->moves_keys |= command->id == COMMAND_RENAME || command->id == COMMAND_RENAMENX ||
+                         command->id == COMMAND_MOVE || command->id == COMMAND_SWAPDB;
+    if (command_may_unpack(command)) {
+        add_unpacked(tally, command, arguments);
+    }
     if (command_runs_script(command) || tally->meter->values_bytes_max == 0) {
         return;
     }
@@ -106,19 +127,33 @@ static int compare_pointers(const void *a, const void *b)
 }
 
 /* The order only brings repeats together, so the sum does not depend on addresses. */
-static uint64_t weigh_changed(struct tally *tally)
+static uint64_t weigh_items(const struct keyspace *keyspace, struct buf *pointers,
+                            uint64_t (*weigh)(const struct keyspace *, const struct item *))
 {
-    const struct item **items = (const struct item **)(void *)tally->changed.bytes;
-    const size_t count = buf_size(&tally->changed) / sizeof(const struct item *);
+    const struct item **items = (const struct item **)(void *)pointers->bytes;
+    const size_t count = buf_size(pointers) / sizeof(const struct item *);
     uint64_t bytes = 0;
     if (count > 1) {
         sort_stable(items, count, sizeof(const struct item *), compare_pointers);
     }
     for (size_t i = 0; i < count; i++) {
-        bytes +=
-            i > 0 && items[i] == items[i - 1] ? 0 : keyspace_item_weight(tally->keyspace, items[i]);
+        bytes += i > 0 && items[i] == items[i - 1] ? 0 : weigh(keyspace, items[i]);
     }
     return bytes;
+}
+
+static uint64_t count_data_bytes(const struct keyspace *keyspace, const struct item *item)
+{
+    (void)keyspace;
+    return keyspace_item_facts(item).bytes;
+}
+
+/* After keys have moved, only running the commands shows which values they unpack. */
+static bool may_unpack_too_much(const struct replica *replica, struct tally *tally)
+{
+    return tally->may_unpack && (tally->moves_keys || metering_is_overrun(replica) ||
+                                 weigh_items(tally->keyspace, &tally->unpacked, count_data_bytes) >
+                                     meter_unpacked_bytes_max(metering_entry_room(replica)));
 }
 
 /* The rule of memory lets the last value exceed the limit. */
@@ -139,14 +174,19 @@ struct exec_values exec_values_weigh(const struct replica *replica, struct slice
     struct tally tally = {.keyspace = replica->keyspace, .meter = &meter};
     metering_limit_values(replica, &meter);
     add_commands(&tally, commands, false);
-    struct exec_values values = {.are_limited = are_limited,
-                                 .may_amplify = has_maxdata && tally.may_amplify,
-                                 .uses_other_keys = tally.uses_other_keys,
-                                 .changed_bytes = weigh_changed(&tally)};
+    struct exec_values values = {
+        .are_limited = are_limited,
+        .is_whole = has_maxdata,
+        .may_amplify = has_maxdata && tally.may_amplify,
+        .uses_other_keys = tally.uses_other_keys,
+        .changed_bytes = weigh_items(tally.keyspace, &tally.changed, keyspace_item_weight)};
+    const bool unpacks_much = has_maxdata && may_unpack_too_much(replica, &tally);
+    buf_deinit(&tally.unpacked);
     buf_deinit(&tally.changed);
     if (meter.keeps_values && values.changed_bytes > 0) {
         values.refusal = METER_NO_DISK;
-    } else if (!exec_values_fit(
+    } else if (unpacks_much ||
+               !exec_values_fit(
                    &meter, max_u64(tally.read_bytes, values.changed_bytes + tally.source_bytes))) {
         values.refusal = METER_MANY_VALUES;
     }

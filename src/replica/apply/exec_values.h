@@ -8,8 +8,8 @@
  * client's node would notice a refused read. These transactions get a dry run on every node, which
  * no client sees and which is always undone. If it passes, they run again without the rules.
  *
- * With maxdata, a transaction that may add much more data than its arguments is checked in the same
- * ways, even while all data fits into memory.
+ * With maxdata, a transaction that may add much more data than its arguments, or unpack many
+ * collections, is checked in the same ways, even while all data fits into memory.
  */
 #ifndef QUORUM_REPLICA_APPLY_EXEC_VALUES_H
 #define QUORUM_REPLICA_APPLY_EXEC_VALUES_H
@@ -22,6 +22,7 @@ struct replica;
 /* Equal on all nodes. All zero without maxdata, and below LEVEL_WHOLE_TRANSACTIONS. */
 struct exec_values {
     bool are_limited;
+    bool is_whole; /* a lack of memory must not stop single commands */
     bool uses_other_keys;
     bool may_amplify; /* a command may be refused for the data that it adds */
     bool needs_dry_run;
