@@ -4,6 +4,8 @@
  */
 #include <stdio.h>
 
+#include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
@@ -102,5 +104,30 @@ UNIT_TEST(forward_deadlines, the_later_tries_of_a_refused_write_are_delayed)
     CU_ASSERT(forward_lab_count(CALL_RUN) - before <= 110);
     forward_lab_heal();
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[0], 2000), ":2\r\n");
+    close_lab();
+}
+
+/* The restart already gives the script a new timeout, so earlier delays must not extend that. */
+UNIT_TEST(forward_deadlines, a_script_that_needs_wider_locks_is_not_excused_twice)
+{
+    open_lab();
+    const struct session *session = clients[0].session;
+    forward_lab_lose_calls(1, 1u << CALL_LOCK);
+    /* It needs all keys only once it has seen the value of a. */
+    lab_client_say(&clients[0],
+                   "EVAL return(redis.call('GET','a')=='0'and(redis.call('KEYS','*'))) 2 a b");
+    run_until(60);
+    /* Busy links have the same effect. */
+    session->forwarding->tries.excused_ms = shard_lab.labs[0]->now_ms - begin_ms;
+    forward_lab_heal();
+    while (session->executor->forwarder->figures.script_restarts == 0) {
+        CU_ASSERT_STRING_EQUAL_FATAL(lab_client_hear(&clients[0], 0), "");
+        shard_lab_run(1);
+    }
+    begin_ms = shard_lab.labs[0]->now_ms;
+    lose_until(CALL_LOCK, 90);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[0], 0), "");
+    run_until(130); /* a last try may take a quarter of the timeout */
+    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&clients[0], 0), "-TRYAGAIN", 9);
     close_lab();
 }

@@ -558,16 +558,19 @@ UNIT_TEST(forward_shared, a_read_sees_no_later_change_without_an_earlier_one)
     }
 }
 
-/* Without its WATCH, the transaction would be sent as a call, because b was locked a moment ago. */
+/* Without its WATCH, the transaction would be sent as a call, because b was locked a moment ago.
+ * From LEVEL_CONFINED_CALLS on, it waits for the WATCH, and is then sent as a call. */
 UNIT_TEST(forward_shared, a_cluster_clients_exec_keeps_its_place_after_a_pipelined_watch)
 {
-    struct lab_client local = {0};
-    forward_lab_open(1);
-    lab_client_open(&local, shard_lab_leader(0), NULL);
-    forward_lab_expect(&local, "CLIENT ROUTING SHARD", "+OK");
-    shard_lab_expect(1, "MSET a 1 b 1", "+OK");
-    forward_lab_expect(&local, "SET f 1;BRPOP f{f} 0.2;WATCH b;MULTI;INCR b;EXEC",
-                       "+OK *-1 +OK +OK +QUEUED *1 :2");
-    lab_client_deinit(&local);
-    forward_lab_close();
+    for (uint32_t level = LEVEL_CONFINED_CALLS - 1; level <= LEVEL_LATEST; level++) {
+        struct lab_client local = {0};
+        forward_lab_open_at(level);
+        lab_client_open(&local, shard_lab_leader(0), NULL);
+        forward_lab_expect(&local, "CLIENT ROUTING SHARD", "+OK");
+        shard_lab_expect(1, "MSET a 1 b 1", "+OK");
+        forward_lab_expect(&local, "SET f 1;BRPOP f{f} 0.2;WATCH b;MULTI;INCR b;EXEC",
+                           "+OK *-1 +OK +OK +QUEUED *1 :2");
+        lab_client_deinit(&local);
+        forward_lab_close();
+    }
 }
