@@ -84,11 +84,13 @@ def test_a_leader_whose_snapshot_hangs_hands_over_before_its_memory_is_full(buil
         with next(node for node in cluster.shards[0] if node is not sick).client() as client:
             sick.ask(*SHORT_TIMEOUT)
             client.ask(*SHORT_TIMEOUT)
-            for _ in range(500):
+            for _ in range(500):  # The writes continue until the handover, and would not fit into memory.
                 has_failed = client("SET", key, "x" * 1_000_000) != b"OK"
-                if has_failed and "no progress with a snapshot" in sick.text("SET", key, 1):
+                if "a write to a snapshot has been waiting" in sick.log():
                     break
-            sick.ask(*QUICK_HANDOVER)
+                # A snapshot counts as slow only once writes are refused. Until then, only a busy log could count.
+                if has_failed and "no progress with a snapshot" in sick.text("SET", key, 1):
+                    sick.ask(*QUICK_HANDOVER)
             sick.wait_for_log("a write to a snapshot has been waiting")
             assert "transferring leadership" in sick.log()
             eventually("another node takes writes", lambda: client.ask("SET", key, 1))

@@ -5,8 +5,6 @@
  * so many milliseconds more. "EIO": the next one of a database fails with that, once, and nothing
  * is flushed. "HANG": none returns until the file is removed. "HANG state": the same, but only
  * for files with that text in their name.
- *
- * With DISK_SKIPS_FLUSHES in the environment, nothing is flushed, so the disk always seems fast.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -77,7 +75,7 @@ static int flush(long call, int descriptor)
         errno = EIO;
         return -1;
     }
-    return getenv("DISK_SKIPS_FLUSHES") != NULL ? 0 : (int)syscall(call, descriptor);
+    return (int)syscall(call, descriptor);
 }
 
 int fsync(int descriptor)

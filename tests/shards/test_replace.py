@@ -4,6 +4,7 @@ The simulator and tests/unit/client/shard/test_shard_replace.c have the transact
 the crashes. Each test here waits seven seconds until the lost shard counts as silent.
 """
 
+import json
 import re
 import resource
 import shutil
@@ -15,7 +16,7 @@ from contextlib import ExitStack
 import pytest
 
 from lib.cluster import (DIES_WITH_PARENT, PATIENT, Client, Cluster, environment, eventually, free_port,
-                         quorumctl, released_build, slot_of)
+                         quorumctl, released_build, slot_of, wait_until)
 from lib.module_values import (HOLD_LEVEL, define_index, finish_upgrade, found_keys, json_option,
                                write_indexed, write_module_values)
 
@@ -24,11 +25,14 @@ pytestmark = pytest.mark.one_topology(0, "each test builds the shards that it lo
 OPTIONS = [*PATIENT, "--disk-reserve=0"]
 
 
-@pytest.fixture
-def fast_disk(build, monkeypatch):
-    """Doctor warns of slow flushes, which any other program on this machine can cause."""
-    monkeypatch.setenv("LD_PRELOAD", str(build / "disk_faults_preload.so"))
-    monkeypatch.setenv("DISK_SKIPS_FLUSHES", "1")
+def await_clean_doctor(run, *words):
+    """Any other program on this machine can cause the warning about slow flushes, so only that may remain."""
+    def is_clean():
+        done = run("doctor", "--json", *words)
+        faults = [row["text"] for row in json.loads(done.stdout)["findings"] if row["grade"] not in ("ok", "hint")]
+        assert all(text.endswith("ms to flush the log") for text in faults), faults
+        return done.returncode == bool(faults)
+    wait_until("doctor finds no problem", is_clean, ignore=(AssertionError, ValueError))
 
 
 def control(cluster, *words, status=0):
@@ -106,7 +110,6 @@ def dump(client, keys):
     return [client.ask("DUMP", key) for key in keys]
 
 
-@pytest.mark.usefixtures("fast_disk")
 def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path):
     backup, foreign = tmp_path / "a backup", tmp_path / "foreign"
     with Cluster(build, 1, options=OPTIONS) as other:
@@ -170,7 +173,7 @@ def test_a_backup_replaces_a_shard_whose_slots_have_moved_since(build, tmp_path)
         eventually("the new nodes serve", lambda: client.ask("GET", f"{tag}late") == b"2")
         control(cluster, "rebalance")
         control(cluster, "backup", tmp_path / "later")
-        eventually("doctor finds no problem", lambda: cluster.control("doctor").returncode == 0)
+        await_clean_doctor(cluster.control)
 
 
 def test_an_archive_replaces_shards_while_its_archiver_runs(build, tmp_path):
@@ -293,7 +296,6 @@ def test_neither_a_twin_nor_a_clock_step_leads_to_other_data(build, tmp_path):
         assert cluster.running().ask("GET", "a") == b"corrected"
 
 
-@pytest.mark.usefixtures("fast_disk")
 def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(build, tmp_path):
     key, certificate = (str(tmp_path / name) for name in ("node.key", "node.crt"))
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
@@ -352,10 +354,9 @@ def test_empty_nodes_at_the_addresses_of_shard_0_with_tls_and_no_default_user(bu
             assert eventually("it answers", lambda n=node: json_option(connect(n))) == "unset"
         client.ask("ACL", "SETUSER", "reader", "on", ">other", "~*", "+get")
         assert connect(survivor, login=("reader", "other")).ask("GET", saved) == b"2"
-        eventually("doctor finds no problem", lambda: run("doctor").returncode == 0)
+        await_clean_doctor(run)
 
 
-@pytest.mark.usefixtures("fast_disk")
 def test_two_lost_shards_are_replaced_one_after_the_other(build):
     with Cluster(build, 3, [1, 1, 2], options=OPTIONS) as cluster:
         keys, (survivor,) = [cluster.key_in(shard) for shard in range(3)], cluster.shards[1]
@@ -384,8 +385,7 @@ def test_two_lost_shards_are_replaced_one_after_the_other(build):
             assert node.ask("MGET", *keys) == [None, b"1", None]
             assert json_option(node.client()) == "no"
         assert [shard["shard"] for shard in third.shards()["shards"]] == [0, 1, 2]
-        eventually("doctor finds no problem",
-                   lambda: cluster.control("doctor", "-p", third.port).returncode == 0)
+        await_clean_doctor(cluster.control, "-p", third.port)
 
         # The former shard 0 still has "no", and is its own majority.
         survivor.ask("CONFIG", "SET", "json-and-search", "yes")
