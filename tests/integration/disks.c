@@ -12,6 +12,7 @@
 #include "lib/check.h"
 #include "lib/disk_faults.h"
 #include "lib/http_client.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 #include "lib/small_disk.h"
 
@@ -61,12 +62,12 @@ static bool is_refusal_of_own_disk(const redisReply *reply, uint32_t node)
 static void wait_write(struct cluster *cluster, uint32_t node, bool is_refused)
 {
     redisContext *client = redis_client_open(cluster->nodes[node].redis_port);
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     for (bool is_right = false; !is_right;) {
         redisReply *reply = redis_client_call(client, "SET disk:probe v");
         is_right =
             is_refused ? is_refusal_of_own_disk(reply, node) : reply->type == REDIS_REPLY_STATUS;
-        if (!is_right && check_now_ms() > end_ms) {
+        if (!is_right && !patience_lasts(&patience)) {
             FAIL("node-%u answers a write with %s", node + 1, redis_client_show(reply));
         }
         freeReplyObject(reply);
@@ -100,9 +101,9 @@ static void check_refuses(struct cluster *cluster, uint32_t node)
 /* The others lead and take writes, all along. */
 static void check_others_serve(struct cluster *cluster, uint32_t full)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (cluster_wait_leader(cluster) == full) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         check_sleep_ms(POLL_MS);
     }
     for (uint32_t node = 0; node < cluster->nodes_count; node++) {
@@ -210,9 +211,9 @@ void test_full_disk(struct cluster *cluster)
         const char *path = cluster->nodes[full].data;
         pid_t pid = cluster->nodes[full].pid;
         struct load meanwhile = {"meanwhile", full, 1000, 2000};
-        const uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+        struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
         do { /* A running snapshot or merge can free space before the leader sees a low disk. */
-            CHECK(check_now_ms() < end_ms);
+            CHECK(patience_lasts(&patience));
             small_disk_fill(path, 0);
             check_sleep_ms(POLL_MS);
         } while (cluster_wait_leader(cluster) == full);
@@ -270,11 +271,11 @@ void test_slow_disk(struct cluster *cluster)
     expect(client, ":1", "INCR slow");
     disk_faults_slow(cluster, slow, 2500);
     uint64_t begun_ms = check_now_ms();
-    uint64_t end_ms = begun_ms + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     int64_t count = 1;
     do { /* Each must be answered, be it late. */
         CHECK(redis_client_integer(client, "INCR slow") == ++count);
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
     } while (cluster_wait_leader(cluster) == slow);
     check_note("leadership handed over after %llu ms",
                (unsigned long long)(check_now_ms() - begun_ms));

@@ -5,6 +5,7 @@
 
 #include "integration/suite.h"
 #include "lib/check.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 
 enum {
@@ -55,10 +56,10 @@ static int64_t count_lasting(redisContext *client)
 /* Every node ends close below the limit, with the same keys. */
 static void check_kept(struct cluster *cluster, const char *policy)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     for (uint32_t i = 0; i < cluster->nodes_count; i++) {
         while (used_bytes(cluster, i) > LIMIT_BYTES) {
-            if (check_now_ms() > end_ms) {
+            if (!patience_lasts(&patience)) {
                 FAIL("%s: node-%u stays above the limit", policy, i + 1);
             }
             check_sleep_ms(POLL_MS);

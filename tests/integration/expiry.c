@@ -7,6 +7,7 @@
 
 #include "integration/suite.h"
 #include "lib/check.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 #include "lib/wall_clock.h"
 
@@ -89,10 +90,10 @@ static void check_gone(struct cluster *cluster, const char *key)
  * that says so on, every node says so. */
 static void wait_gone(struct cluster *cluster, const char *key)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     redisContext *client = redis_client_open(cluster->nodes[0].redis_port);
     while (redis_client_integer(client, "EXISTS %s", key) == 1) {
-        if (check_now_ms() > end_ms) {
+        if (!patience_lasts(&patience)) {
             FAIL("%s does not expire", key);
         }
         check_sleep_ms(5);

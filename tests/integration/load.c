@@ -59,6 +59,7 @@ void load_write(struct cluster *cluster, uint32_t node, const struct load *load)
             }
             freeReplyObject(reply);
         }
+        check_note_progress();
     }
     free(value);
     redisFree(client);
@@ -85,6 +86,7 @@ void load_check(struct cluster *cluster, uint32_t node, const struct load *load)
             }
             freeReplyObject(reply);
         }
+        check_note_progress();
     }
     free(value);
     redisFree(client);

@@ -28,7 +28,7 @@ enum { OWN = 0, SHARED = 1, SHARDS = 2, ALONE = 4 };
 struct test {
     const char *name;
     void (*run)(struct cluster *cluster);
-    uint32_t seconds_max;
+    uint32_t seconds_max; /* without progress, such as a finished wait or a kill */
     uint32_t flags;
 };
 
@@ -215,17 +215,7 @@ static int show_log(const char *path, const struct stat *status, int flag, struc
 
 /* ---- Processes ---- */
 
-static uint64_t seconds_allowed(const struct test *test)
-{
-    /* The limit only ends a test that hangs. The times in the table suit an idle machine. */
-    enum { SECONDS_A_KILL = 10, BUSY_MACHINE_FACTOR = 5 };
-    const char *kills = getenv("KILLS");
-    return (uint64_t)test->seconds_max * BUSY_MACHINE_FACTOR +
-           (kills == NULL ? 0 : strtoul(kills, NULL, 10) * SECONDS_A_KILL);
-}
-
-/* Runs in a child of its own, tied to this process. Returns its wait status; -1: it took too long.
- */
+/* Runs in a child that is tied to this process. Returns its wait status, or -1 if interrupted. */
 static int run_child(const struct test *test, struct cluster *cluster)
 {
     pid_t parent = getpid();
@@ -235,17 +225,17 @@ static int run_child(const struct test *test, struct cluster *cluster)
         if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) {
             _exit(1);
         }
+        check_start_watchdog(test->seconds_max);
         if ((test->flags & SHARED) != 0) {
             cluster_wait_ready(cluster);
         }
         test->run(cluster);
         _exit(0);
     }
-    uint64_t end_ms = check_now_ms() + seconds_allowed(test) * 1000;
     int status = 0;
     while (waitpid(pid, &status, WNOHANG) != pid) {
-        if (check_now_ms() > end_ms || was_interrupted != 0) {
-            printf("    %s\n", was_interrupted != 0 ? "interrupted" : "took too long");
+        if (was_interrupted != 0) {
+            printf("    interrupted\n");
             (void)kill(pid, SIGKILL);
             (void)waitpid(pid, &status, 0);
             return -1;
@@ -332,7 +322,9 @@ static void run_test(struct run *run, const struct test *test)
         return;
     }
     run->failed++;
-    if (status > 0 && WIFSIGNALED(status)) {
+    if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM) {
+        printf("    the test made no progress for %u s\n", test->seconds_max);
+    } else if (status > 0 && WIFSIGNALED(status)) {
         printf("    the test itself died of signal %d\n", WTERMSIG(status));
     }
     if ((test->flags & SHARED) != 0) {

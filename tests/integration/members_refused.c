@@ -8,6 +8,7 @@
 #include "integration/suite.h"
 #include "lib/check.h"
 #include "lib/http_client.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 #include "lib/tcp_proxy.h"
 
@@ -73,9 +74,9 @@ void test_refused_changes(struct cluster *cluster)
 
 static void wait_leader_is(struct cluster *cluster, uint32_t node)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (cluster_wait_leader(cluster) != node) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
     }
 }
 
@@ -91,9 +92,9 @@ static void try_transfer(struct cluster *cluster)
     }
     redisContext *client = redis_client_open(cluster->nodes[0].redis_port);
     expect(client, "+OK", "QUORUM TRANSFER");
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (cluster_wait_leader(cluster) == 2) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
     }
     redisFree(client);
 }
@@ -104,7 +105,7 @@ static void try_learner(struct cluster *cluster)
     char role[MEMBER_ROLE_BYTES] = "";
     uint32_t fourth = cluster_add_node(cluster, 0);
     redisContext *client = redis_client_open(cluster->nodes[1].redis_port);
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     CHECK(redis_client_integer(client, "QUORUM ADD node-4 127.0.0.1:%u LEARNER",
                                cluster->nodes[fourth].raft_port) > 0);
     cluster_restart(cluster, fourth);
@@ -117,7 +118,7 @@ static void try_learner(struct cluster *cluster)
     expect_get_like(cluster->nodes[fourth].http_port, "/status", 200, "\"state\":\"Learner\"");
     redisReply *reply = redis_client_call(client, "QUORUM PROMOTE node-4");
     while (reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "NOTCAUGHTUP", 11) == 0) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         freeReplyObject(reply);
         reply = redis_client_call(client, "QUORUM PROMOTE node-4");
     }
@@ -147,9 +148,9 @@ static void try_addresses(struct cluster *cluster)
         expect_get_like(cluster->nodes[node].http_port, "/cluster/members", 200, address);
         expect_get_like(cluster->nodes[node].http_port, "/cluster/members", 200, "\"h:1\"");
     }
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (tcp_proxy_bytes(proxy) == 0) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         expect(client, "+OK", "SET addresses moved");
         check_sleep_ms(10);
     }

@@ -6,6 +6,7 @@
 
 #include "lib/check.h"
 #include "lib/http_client.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 
 enum { POLL_MS = 20 };
@@ -22,14 +23,14 @@ static void change(const struct cluster *cluster, uint32_t through, const char *
                    const char *json)
 {
     char line[64];
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     (void)snprintf(line, sizeof(line), "POST %s", route);
     for (;;) {
         struct http_answer answer = http_call(cluster->nodes[through].http_port, line,
                                               "Content-Type: application/json\r\n", json);
         bool is_done =
             answer.status == 200 && strstr(answer.body, "{\"ok\":true,\"index\":") != NULL;
-        if (!is_done && (!is_passing(&answer) || check_now_ms() > end_ms)) {
+        if (!is_done && (!is_passing(&answer) || !patience_lasts(&patience))) {
             FAIL("'%s %s' is answered %d %s", line, json, answer.status, answer.body);
         }
         http_answer_free(&answer);
@@ -94,7 +95,7 @@ void member_role(const struct cluster *cluster, uint32_t through, uint32_t node,
 
 void member_wait_acknowledged(struct cluster *cluster)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     uint64_t index = cluster_get_number(cluster, cluster_wait_leader(cluster), "raft_commit_index");
     for (bool have_all = false; !have_all;) {
         /* Only a leader knows it, and on a busy machine that may be another one by now. */
@@ -105,7 +106,7 @@ void member_wait_acknowledged(struct cluster *cluster)
             have_all =
                 have_all && match->type == REDIS_REPLY_INTEGER && (uint64_t)match->integer >= index;
         }
-        if (!have_all && check_now_ms() > end_ms) {
+        if (!have_all && !patience_lasts(&patience)) {
             FAIL("not all acknowledge entry %llu: %s", (unsigned long long)index,
                  redis_client_show(members));
         }
@@ -116,10 +117,10 @@ void member_wait_acknowledged(struct cluster *cluster)
 void member_wait_voter(struct cluster *cluster, uint32_t through, uint32_t node)
 {
     char role[MEMBER_ROLE_BYTES] = "";
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     cluster_wait_raft_field(cluster, node, "raft_is_voting", "yes");
     while (strcmp(role, "voter") != 0) {
-        if (check_now_ms() > end_ms) {
+        if (!patience_lasts(&patience)) {
             FAIL("%s stays '%s'", cluster->nodes[node].name, role);
         }
         member_role(cluster, through, node, role);
@@ -133,7 +134,7 @@ static void wait_for_part(const struct cluster *cluster, uint32_t node, const ch
                           const char *from, const char *part)
 {
     char line[64];
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     (void)snprintf(line, sizeof(line), "GET %s", target);
     for (bool is_there = false; !is_there;) {
         struct http_answer answer = http_call(cluster->nodes[node].http_port, line, "", NULL);
@@ -141,7 +142,7 @@ static void wait_for_part(const struct cluster *cluster, uint32_t node, const ch
         const char *end = place == NULL ? NULL : strchr(place, '}');
         const char *found = place == NULL ? NULL : strstr(place, part);
         is_there = found != NULL && found < end;
-        if (!is_there && check_now_ms() > end_ms) {
+        if (!is_there && !patience_lasts(&patience)) {
             FAIL("%s does not say %s but %s", cluster->nodes[node].name, part, answer.body);
         }
         http_answer_free(&answer);

@@ -4,6 +4,7 @@
 
 #include "integration/suite.h"
 #include "lib/check.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 
 enum {
@@ -68,10 +69,10 @@ static void flush(struct cluster *cluster, uint64_t safe_bytes)
 {
     redisContext *client = redis_client_open(cluster->nodes[0].redis_port);
     expect(client, "+OK", "FLUSHALL");
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (cluster_get_number(cluster, 0, "memory_safe_limit") < safe_bytes ||
            cluster_get_number(cluster, 0, "used_memory_dataset") > MB) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         check_sleep_ms(POLL_MS);
     }
     expect(client, "+OK", "SET again 1");

@@ -15,6 +15,7 @@
 #include "integration/suite.h"
 #include "lib/check.h"
 #include "lib/files.h"
+#include "lib/patience.h"
 #include "lib/program.h"
 #include "lib/redis_client.h"
 #include "lib/small_disk.h"
@@ -288,11 +289,11 @@ static void set_number(struct cluster *cluster, uint32_t number)
 /* Writes, and waits for a backup that has it. */
 static void await_another(struct cluster *cluster, const char *directory, uint32_t number)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     uint32_t before = files_count(directory, "quorum-");
     set_number(cluster, number);
     while (files_count(directory, "quorum-") <= before) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         check_sleep_ms(50);
     }
 }
@@ -473,10 +474,10 @@ static struct figures figures_shown(const char *said, const char *name)
 /* The table shows what the node says: asked before and after, for the log may go on meanwhile. */
 static void check_figures(struct cluster *cluster, uint32_t node)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     struct figures before, after, shown;
     do {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         before = figures_of(cluster, node);
         shown = figures_shown(status_of(cluster, 0, 0), cluster->nodes[node].name);
         after = figures_of(cluster, node);
@@ -503,12 +504,12 @@ static void check_json(struct cluster *cluster)
 /* The last line says who keeps the cluster from the next level; here nobody does, in a moment. */
 static void check_level(struct cluster *cluster)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     char line[32];
     (void)snprintf(line, sizeof(line), "\nlevel %d\n", LEVEL_LATEST);
     const char *said;
     do {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         said = status_of(cluster, 0, 0);
     } while (strstr(said, line) == NULL);
 }

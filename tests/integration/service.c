@@ -15,6 +15,7 @@
 #include "lib/check.h"
 #include "lib/disk_faults.h"
 #include "lib/http_client.h"
+#include "lib/patience.h"
 #include "lib/program.h"
 #include "lib/redis_client.h"
 
@@ -118,11 +119,11 @@ void test_service_manager_of_a_new_cluster(struct cluster *cluster)
 static void wait_ready(const struct cluster *cluster, uint32_t node, int status, const char *part)
 {
     uint16_t port = cluster->nodes[node].http_port;
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     for (bool is_right = false; !is_right;) {
         struct http_answer answer = http_call(port, "GET /readyz", "", NULL);
         is_right = answer.status == status && strstr(answer.body, part) != NULL;
-        if (!is_right && check_now_ms() > end_ms) {
+        if (!is_right && !patience_lasts(&patience)) {
             FAIL("/readyz of node-%u is %d %s", node + 1, answer.status, answer.body);
         }
         http_answer_free(&answer);
@@ -148,7 +149,7 @@ static void check_slow_disk(struct cluster *cluster, uint32_t leader, uint32_t s
 {
     enum { FLUSH_MS = 4000 };
     redisContext *client = redis_client_open(cluster->nodes[leader].redis_port);
-    uint64_t end_ms = check_now_ms() + 2 * CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, 2 * PATIENCE_IDLE_MS);
     disk_faults_slow(cluster, slow, FLUSH_MS);
     for (bool is_told = false; !is_told;) {
         CHECK(redis_client_integer(client, "INCR health") > 0);
@@ -157,7 +158,7 @@ static void check_slow_disk(struct cluster *cluster, uint32_t leader, uint32_t s
         is_told = answer.status == 503 &&
                   strstr(answer.body, "[-]disk failed: the disk has not responded for ") != NULL;
         http_answer_free(&answer);
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         check_sleep_ms(POLL_MS);
     }
     disk_faults_slow(cluster, slow, 0);

@@ -10,6 +10,7 @@
 #include "integration/writers.h"
 #include "lib/check.h"
 #include "lib/files.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 
 enum { POLL_MS = 10, LASTSAVE_STEP_MS = 1100 };
@@ -18,9 +19,9 @@ enum { POLL_MS = 10, LASTSAVE_STEP_MS = 1100 };
 
 static void wait_saved(struct cluster *cluster, uint32_t node)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (cluster_get_number(cluster, node, "rdb_bgsave_in_progress") != 0) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         check_sleep_ms(POLL_MS);
     }
 }
@@ -224,9 +225,9 @@ static bool kill_in_merge(struct cluster *cluster, uint32_t node)
 {
     char path[CLUSTER_PATH_BYTES + 64];
     cluster_path(cluster, node, "state.merged.part", path);
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (!files_exist(path)) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         check_sleep_ms(1);
     }
     cluster_kill(cluster, node);
@@ -236,7 +237,7 @@ static bool kill_in_merge(struct cluster *cluster, uint32_t node)
 /* Saves follow each other, so merges do; only those kills count that leave one half done. */
 void test_kills_in_merges(struct cluster *cluster)
 {
-    enum { KILLS_DEFAULT = 4 };
+    enum { KILLS_DEFAULT = 4, TRIES_PER_HIT_MAX = 25 };
     uint64_t random = check_now_ms();
     uint32_t kills = kills_wanted(KILLS_DEFAULT);
     struct load load = {"merged", 0, 2000, 4000};
@@ -246,6 +247,7 @@ void test_kills_in_merges(struct cluster *cluster)
     struct writers *writers = writers_start(cluster);
     for (uint32_t hits = 0; hits < kills; load.generation++) {
         uint32_t node = check_random(&random, cluster->nodes_count);
+        CHECK(load.generation < kills * TRIES_PER_HIT_MAX);
         load_write(cluster, cluster_other(cluster, node), &load);
         writers_expect_loss(writers, node);
         hits += kill_in_merge(cluster, node);

@@ -11,12 +11,14 @@
 #include "integration/writers.h"
 #include "lib/check.h"
 #include "lib/files.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 #include "lib/tcp_proxy.h"
 
 enum {
     VICTIM = 2,
     POLL_MS = 5,
+    SLOW_POLL_MS = 50, /* for waits that take seconds, and may end late */
     MEBIBYTE = 1024 * 1024,
     STATE_BYTES = 24 * MEBIBYTE,
     RATE = 8 * MEBIBYTE,
@@ -65,42 +67,49 @@ static void leave_behind(struct cluster *cluster, const struct load *load)
         redisContext *client = redis_client_open(cluster->nodes[node].redis_port);
         expect(client, "+OK", "SAVE");
         redisFree(client);
-        uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+        struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
         while (cluster_get_number(cluster, node, "raft_first_index") <= last + 1) {
-            CHECK(check_now_ms() < end_ms);
-            check_sleep_ms(POLL_MS);
+            CHECK(patience_lasts(&patience));
+            check_sleep_ms(SLOW_POLL_MS);
         }
     }
 }
 
+static uint64_t received_bytes(const struct cluster *cluster, uint32_t node)
+{
+    return files_size_of(cluster->nodes[node].data, "snapshot.received");
+}
+
 static void wait_applied(struct cluster *cluster, uint32_t node, uint64_t index)
 {
-    uint64_t end_ms = check_now_ms() + 2 * (uint64_t)CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, 2 * PATIENCE_IDLE_MS);
     char text[64] = "0";
     while (!cluster_get_raft_field(cluster, node, "raft_applied_index", text) ||
            strtoull(text, NULL, 10) < index) {
-        if (check_now_ms() > end_ms) {
+        patience_note_progress(&patience, received_bytes(cluster, node) + strtoull(text, NULL, 10));
+        if (!patience_lasts(&patience)) {
             FAIL("node-%u has applied %s and not %llu", node + 1, text, (unsigned long long)index);
         }
-        check_sleep_ms(POLL_MS);
+        check_sleep_ms(SLOW_POLL_MS);
     }
 }
 
 /* Waits until no file's name begins so. */
 static void wait_gone(const struct cluster *cluster, uint32_t node, const char *name)
 {
-    uint64_t end_ms = check_now_ms() + 2 * (uint64_t)CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, 2 * PATIENCE_IDLE_MS);
     while (files_count(cluster->nodes[node].data, name) > 0) {
-        CHECK(check_now_ms() < end_ms);
-        check_sleep_ms(POLL_MS);
+        CHECK(patience_lasts(&patience));
+        check_sleep_ms(SLOW_POLL_MS);
     }
 }
 
-static void wait_bytes(const struct tcp_proxy *proxy, uint64_t bytes)
+static void wait_bytes(const struct cluster *cluster, const struct tcp_proxy *proxy, uint64_t bytes)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (tcp_proxy_bytes(proxy) < bytes) {
-        if (check_now_ms() > end_ms) {
+        patience_note_progress(&patience, tcp_proxy_bytes(proxy) / MEBIBYTE); /* not heartbeats */
+        if (!patience_lasts(&patience)) {
             FAIL("the transfer stays at %llu bytes", (unsigned long long)tcp_proxy_bytes(proxy));
         }
         check_sleep_ms(POLL_MS);
@@ -172,7 +181,7 @@ void test_slow_transfer_under_load(struct cluster *cluster)
     static const char fetching[] = "fetching the snapshot";
     struct tcp_proxy *proxies[CLUSTER_NODES_MAX];
     struct load more = {"more", 0, 50, 10000};
-    uint64_t end_ms = check_now_ms() + 2 * (uint64_t)CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, 2 * PATIENCE_IDLE_MS);
     start(cluster, proxies);
     leave_behind(cluster, &bulk);
     struct peace peace = get_peace(cluster);
@@ -181,7 +190,8 @@ void test_slow_transfer_under_load(struct cluster *cluster)
     cluster_launch(cluster, VICTIM);
     cluster_wait_answer(cluster, VICTIM);
     while (cluster_get_number(cluster, VICTIM, "raft_applied_index") < index) {
-        CHECK(check_now_ms() < end_ms);
+        patience_note_progress(&patience, received_bytes(cluster, VICTIM));
+        CHECK(patience_lasts(&patience));
         more.generation++;
         load_write(cluster, peace.leader, &more);
         if (more.generation == GENERATIONS) {
@@ -241,10 +251,10 @@ void test_transfer_resumes(struct cluster *cluster)
     uint64_t begin = tcp_proxy_bytes(proxy);
     tcp_proxy_set_rate(proxy, RATE);
     cluster_launch(cluster, VICTIM);
-    wait_bytes(proxy, begin + STATE_BYTES / 4);
+    wait_bytes(cluster, proxy, begin + STATE_BYTES / 4);
     uint64_t size = copy_bytes(cluster, peace.leader);
     for (uint32_t part = 1; part <= 3; part++) {
-        wait_bytes(proxy, begin + part * (STATE_BYTES / 4));
+        wait_bytes(cluster, proxy, begin + part * (STATE_BYTES / 4));
         tcp_proxy_cut(proxy);
         tcp_proxy_cut(proxies[peace.leader]);
     }
@@ -273,11 +283,11 @@ void test_transfer_over_spoilt_wire(struct cluster *cluster)
     tcp_proxy_set_rate(proxy, RATE / 2); /* Behind the last one there are 3 s of it left. */
     cluster_launch(cluster, VICTIM);
     for (uint64_t i = 1; i <= SPOILT; i++) {
-        wait_bytes(proxy, begin + i * (STATE_BYTES / (2 * SPOILT)));
+        wait_bytes(cluster, proxy, begin + i * (STATE_BYTES / (2 * SPOILT)));
         tcp_proxy_spoil(proxy, 16384);
-        uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+        struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
         while (tcp_proxy_spoilt(proxy) < i) {
-            CHECK(check_now_ms() < end_ms);
+            CHECK(patience_lasts(&patience));
             check_sleep_ms(1);
         }
     }
@@ -295,7 +305,7 @@ static void fetch_most(struct cluster *cluster, struct tcp_proxy *proxy)
     tcp_proxy_hold_at(proxy, most);
     tcp_proxy_set_rate(proxy, RATE);
     cluster_launch(cluster, VICTIM);
-    wait_bytes(proxy, most);
+    wait_bytes(cluster, proxy, most);
 }
 
 /* What the leader says that it has sent, for a whole state or the rest of it. */
@@ -320,9 +330,10 @@ void test_killed_receiver_resumes(struct cluster *cluster)
     tcp_proxy_set_rate(proxies[VICTIM], RATE);
     cluster_launch(cluster, VICTIM);
     /* The wire is no measure here, because a slow disk may be many megabytes behind it. */
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
-    while (files_size_of(cluster->nodes[VICTIM].data, "snapshot.received") < STATE_BYTES / 10 * 9) {
-        CHECK(check_now_ms() < end_ms);
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
+    while (received_bytes(cluster, VICTIM) < STATE_BYTES / 10 * 9) {
+        patience_note_progress(&patience, received_bytes(cluster, VICTIM));
+        CHECK(patience_lasts(&patience));
         check_sleep_ms(POLL_MS);
     }
     cluster_kill(cluster, VICTIM);
@@ -407,7 +418,7 @@ void test_spoilt_copy(struct cluster *cluster)
     uint64_t begin = tcp_proxy_bytes(proxy);
     tcp_proxy_set_rate(proxy, RATE / 4); /* The byte below is some 8 s away when it is spoilt. */
     cluster_launch(cluster, VICTIM);
-    wait_bytes(proxy, begin + STATE_BYTES / 16);
+    wait_bytes(cluster, proxy, begin + STATE_BYTES / 16);
     spoil_copy(cluster, peace.leader);
     tcp_proxy_set_rate(proxy, 4 * RATE);
     wait_applied(cluster, VICTIM, index);

@@ -5,6 +5,7 @@
 #include "integration/suite.h"
 #include "lib/check.h"
 #include "lib/cluster.h"
+#include "lib/patience.h"
 #include "lib/program.h"
 
 /* What a command says of the cluster when it is asked at a node. */
@@ -25,9 +26,9 @@ void test_watching(struct cluster *cluster)
 {
     cluster_start(cluster);
     uint32_t leader = cluster_wait_leader(cluster);
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (strstr(ask(cluster, leader, "top", 0), "\ntolerates one failure\n") == NULL) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
     }
     expect_in(ask(cluster, leader, "top", 0), ", 3 of 3 nodes respond; ");
     uint32_t gone = cluster_other(cluster, leader);

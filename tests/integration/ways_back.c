@@ -14,6 +14,7 @@
 #include "integration/writers.h"
 #include "lib/check.h"
 #include "lib/files.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 
 static const struct load before = {"before", 1, 1000, 1000};
@@ -56,9 +57,9 @@ void test_wiped_node(struct cluster *cluster)
     files_remove_tree(cluster->nodes[wiped].data);
     load_write(cluster, leader, &after);
     /* So that it cannot come by the log alone. */
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (cluster_get_number(cluster, leader, "raft_first_index") <= 1) {
-        CHECK(check_now_ms() < end_ms);
+        CHECK(patience_lasts(&patience));
         check_sleep_ms(20);
     }
     cluster_launch(cluster, wiped);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "lib/check.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 
 enum {
@@ -390,11 +391,11 @@ uint64_t writers_take_longest_wait(struct writers *writers)
 
 uint64_t writers_wait_acknowledged(struct writers *writers)
 {
-    uint64_t begun_ms = check_now_ms();
+    struct patience patience = patience_begin(writers->cluster, PATIENCE_IDLE_MS);
     atomic_store(&writers->watched_ms, 0);
-    atomic_store(&writers->watch_ms, begun_ms);
+    atomic_store(&writers->watch_ms, check_now_ms());
     while (atomic_load(&writers->watched_ms) == 0) {
-        if (check_now_ms() > begun_ms + CLUSTER_PATIENCE_MS) {
+        if (!patience_lasts(&patience)) {
             FAIL("no write is acknowledged");
         }
         check_sleep_ms(1);
@@ -405,9 +406,9 @@ uint64_t writers_wait_acknowledged(struct writers *writers)
 
 static void wait_for_round(const struct writer *writer, uint64_t round)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(writer->all->cluster, PATIENCE_IDLE_MS);
     while (atomic_load(&writer->rounds) < round) {
-        if (check_now_ms() > end_ms) {
+        if (!patience_lasts(&patience)) {
             FAIL("client %u makes no progress", writer->number);
         }
         check_sleep_ms(1);

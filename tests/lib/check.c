@@ -44,6 +44,21 @@ void check_note(const char *format, ...)
     va_end(arguments);
 }
 
+static uint32_t watchdog_seconds;
+
+void check_start_watchdog(uint32_t seconds)
+{
+    watchdog_seconds = seconds;
+    check_note_progress();
+}
+
+void check_note_progress(void)
+{
+    if (watchdog_seconds > 0) {
+        (void)alarm(watchdog_seconds);
+    }
+}
+
 uint64_t check_now_ms(void)
 {
     struct timespec now;

@@ -31,6 +31,10 @@ __attribute__((noreturn)) PRINTF_LIKE(1, 2) void check_skip(const char *format, 
 /* Prints a line about the run of a test: a figure worth knowing. */
 PRINTF_LIKE(1, 2) void check_note(const char *format, ...);
 
+/* From now on, SIGALRM ends the process after this many seconds without check_note_progress. */
+void check_start_watchdog(uint32_t seconds);
+void check_note_progress(void);
+
 /* Monotonic time, and a rest. */
 uint64_t check_now_ms(void);
 void check_sleep_ms(uint64_t ms);

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/check.h"
+#include "lib/patience.h"
 #include "lib/port.h"
 #include "lib/redis_client.h"
 
@@ -168,39 +168,12 @@ void cluster_launch(struct cluster *cluster, uint32_t node)
     it->is_paused = false;
 }
 
-/* The state letter in a stat file of /proc. A process or thread that is gone counts as 'Z'. */
-static int read_state(const char *path)
-{
-    char state = 'Z';
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return state;
-    }
-    const bool is_read = fscanf(file, "%*[^)]) %c", &state) == 1;
-    (void)fclose(file);
-    return is_read ? state : 'Z';
-}
-
 /* Whether a process that is not our child has ended, and waits for its parent to notice. */
 static bool is_zombie(pid_t pid)
 {
     char path[64];
     (void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-    return read_state(path) == 'Z';
-}
-
-/* Whether no thread of a process runs, or waits for a processor or a disk. */
-static bool is_idle(pid_t pid)
-{
-    char pattern[64];
-    glob_t threads = {0};
-    (void)snprintf(pattern, sizeof(pattern), "/proc/%d/task/*/stat", (int)pid);
-    bool all_sleep = glob(pattern, 0, NULL, &threads) == 0;
-    for (size_t i = 0; all_sleep && i < threads.gl_pathc; i++) {
-        all_sleep = read_state(threads.gl_pathv[i]) == 'S';
-    }
-    globfree(&threads);
-    return all_sleep;
+    return patience_read_state(path) == 'Z';
 }
 
 /* Fails the test when a node has ended that should be running. */
@@ -221,12 +194,12 @@ static void check_is_running(struct cluster *cluster, uint32_t node)
 
 static void wait_answer(struct cluster *cluster, uint32_t node, bool with_leader)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     char text[64];
     while (!cluster_get_raft_field(cluster, node, "raft_leader_id", text) ||
            (with_leader && text[0] == '\0')) {
         check_is_running(cluster, node);
-        if (check_now_ms() > end_ms) {
+        if (!patience_lasts(&patience)) {
             FAIL("%s does not answer%s", cluster->nodes[node].name,
                  with_leader ? ", or knows no leader" : "");
         }
@@ -247,12 +220,12 @@ void cluster_restart(struct cluster *cluster, uint32_t node)
 
 void cluster_wait_served(struct cluster *cluster, uint32_t node)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     for (bool is_served = false; !is_served;) {
         redisContext *client = redis_client_open(cluster->nodes[node].redis_port);
         redisReply *reply = redis_client_call(client, "EXISTS any");
         is_served = reply->type == REDIS_REPLY_INTEGER;
-        if (!is_served && check_now_ms() > end_ms) {
+        if (!is_served && !patience_lasts(&patience)) {
             FAIL("%s answers a read with %s", cluster->nodes[node].name, reply->str);
         }
         freeReplyObject(reply);
@@ -285,21 +258,25 @@ static int status_number(int status)
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-int cluster_wait_end(struct cluster *cluster, uint32_t node)
+static int wait_end(struct cluster *cluster, uint32_t node, struct patience patience)
 {
     struct cluster_node *it = &cluster->nodes[node];
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
     int status = 0;
     CHECK(it->pid != 0);
     while (waitpid(it->pid, &status, WNOHANG) != it->pid) {
-        if (check_now_ms() > end_ms) {
-            FAIL("%s still runs after %d ms", it->name, CLUSTER_PATIENCE_MS);
+        if (!patience_lasts(&patience)) {
+            FAIL("%s does not exit", it->name);
         }
         check_sleep_ms(1);
     }
     it->pid = 0;
     it->is_paused = false;
     return status_number(status);
+}
+
+int cluster_wait_end(struct cluster *cluster, uint32_t node)
+{
+    return wait_end(cluster, node, patience_begin(cluster, PATIENCE_IDLE_MS));
 }
 
 void cluster_kill(struct cluster *cluster, uint32_t node)
@@ -332,14 +309,9 @@ void cluster_ask_to_stop(struct cluster *cluster, uint32_t node)
 void cluster_stop(struct cluster *cluster, uint32_t node)
 {
     cluster_ask_to_stop(cluster, node);
-    const pid_t pid = cluster->nodes[node].pid;
-    const uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
-    for (uint64_t idle_ms = 0; !is_zombie(pid); idle_ms += is_idle(pid) ? POLL_MS : 0) {
-        CHECK(idle_ms <= STOP_IDLE_MS_MAX);
-        CHECK(check_now_ms() < end_ms);
-        check_sleep_ms(POLL_MS);
-    }
-    int status = cluster_wait_end(cluster, node);
+    struct patience patience = patience_begin(cluster, STOP_IDLE_MS_MAX);
+    patience.only_node = &cluster->nodes[node];
+    int status = wait_end(cluster, node, patience);
     if (status != 0) {
         FAIL("%s ends with status %d after SIGTERM", cluster->nodes[node].name, status);
     }
@@ -431,11 +403,11 @@ uint64_t cluster_get_number(struct cluster *cluster, uint32_t node, const char *
 void cluster_wait_raft_field(struct cluster *cluster, uint32_t node, const char *field,
                              const char *value)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     char text[64] = "";
     while (!cluster_get_raft_field(cluster, node, field, text) || strcmp(text, value) != 0) {
         check_is_running(cluster, node);
-        if (check_now_ms() > end_ms) {
+        if (!patience_lasts(&patience)) {
             FAIL("%s has %s '%s' and not '%s'", cluster->nodes[node].name, field, text, value);
         }
         check_sleep_ms(POLL_MS);
@@ -475,10 +447,10 @@ static int agreed_leader(struct cluster *cluster)
 
 uint32_t cluster_wait_leader(struct cluster *cluster)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     int leader;
     while ((leader = agreed_leader(cluster)) < 0) {
-        if (check_now_ms() > end_ms) {
+        if (!patience_lasts(&patience)) {
             FAIL("the nodes that run do not agree on a leader");
         }
         check_sleep_ms(POLL_MS);
@@ -546,10 +518,10 @@ static bool agree(struct cluster *cluster)
 
 void cluster_check_agreement(struct cluster *cluster)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     for (uint32_t i = 0; i < cluster->shards_count; i++) {
         while (!agree(cluster_shard(cluster, i))) {
-            if (check_now_ms() > end_ms) {
+            if (!patience_lasts(&patience)) {
                 FAIL("the nodes do not come to the same index and content");
             }
             check_sleep_ms(POLL_MS);
@@ -575,9 +547,9 @@ uint32_t cluster_count_in_log(const struct cluster *cluster, uint32_t node, cons
 
 void cluster_wait_for_log(const struct cluster *cluster, uint32_t node, const char *text)
 {
-    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
     while (cluster_count_in_log(cluster, node, text) == 0) {
-        if (check_now_ms() > end_ms) {
+        if (!patience_lasts(&patience)) {
             FAIL("%s does not log '%s'", cluster->nodes[node].name, text);
         }
         check_sleep_ms(POLL_MS);

@@ -20,8 +20,7 @@ enum {
     CLUSTER_SHARDS_MAX = 3,
     CLUSTER_OPTIONS_MAX = 16,
     CLUSTER_PATH_BYTES = 512,
-    /* How long anything that must happen may take before the test fails: far beyond what it
-     * takes, because machines that run tests are busy. */
+    /* The longest wait without progress on a busy machine. patience.h has a stricter limit. */
     CLUSTER_PATIENCE_MS = 60000,
 };
 

@@ -4,6 +4,7 @@
 
 #include "lib/check.h"
 #include "lib/cluster.h"
+#include "lib/patience.h"
 #include "lib/redis_client.h"
 
 enum { SLOTS = 16384, POLL_MS = 20 };
@@ -50,9 +51,9 @@ void cluster_wait_ready(struct cluster *cluster)
     for (uint32_t i = 0; i < cluster->shards_count; i++) {
         (void)cluster_wait_leader(cluster_shard(cluster, i));
     }
-    uint64_t end_ms = check_now_ms() + 3 * (uint64_t)CLUSTER_PATIENCE_MS;
+    struct patience patience = patience_begin(cluster, 3 * PATIENCE_IDLE_MS);
     for (bool is_done = cluster->shards_count == 1; !is_done; check_sleep_ms(POLL_MS)) {
-        if (check_now_ms() > end_ms) {
+        if (!patience_lasts(&patience)) {
             FAIL("a shard does not join, or does not get its slots");
         }
         is_done = true;

@@ -59,6 +59,7 @@ static void read_output(int descriptor, const char *name)
 {
     size_t have = 0;
     uint64_t end_ms = check_now_ms() + 3 * (uint64_t)CLUSTER_PATIENCE_MS;
+    check_note_progress();
     for (;;) {
         char bytes[4096];
         struct pollfd waited = {descriptor, POLLIN, 0};

@@ -155,8 +155,14 @@ static bool drain(struct tcp_proxy *proxy, struct flow *flow)
     return true;
 }
 
-static bool pass(struct tcp_proxy *proxy, struct flow *flow)
+static bool pass(struct tcp_proxy *proxy, struct flow *flow, const struct pollfd *waited,
+                 nfds_t count)
 {
+    for (nfds_t i = 0; i < count; i++) {
+        if (waited[i].fd == flow->from && waited[i].revents == 0) {
+            return true;
+        }
+    }
     return fill(proxy, flow) && drain(proxy, flow);
 }
 
@@ -194,7 +200,8 @@ static void *run(void *context)
     struct tcp_proxy *proxy = context;
     for (;;) {
         struct pollfd waited[1 + 2 * CONNECTIONS_MAX];
-        (void)poll(waited, collect(proxy, waited), TURN_MS);
+        const nfds_t count = collect(proxy, waited);
+        (void)poll(waited, count, TURN_MS);
         if ((waited[0].revents & POLLIN) != 0) {
             accept_one(proxy);
         }
@@ -202,8 +209,8 @@ static void *run(void *context)
         bool is_cut = atomic_exchange(&proxy->is_to_be_cut, false);
         for (int i = 0; i < CONNECTIONS_MAX; i++) {
             struct connection *connection = &proxy->connections[i];
-            if (connection->is_open &&
-                (is_cut || !pass(proxy, &connection->there) || !pass(proxy, &connection->back))) {
+            if (connection->is_open && (is_cut || !pass(proxy, &connection->there, waited, count) ||
+                                        !pass(proxy, &connection->back, waited, count))) {
                 close_one(connection);
             }
         }
