@@ -1,8 +1,8 @@
 """schedule.py -- the pytest plugin that gives xdist's workers their tests.
 
 Tests with real processes mostly wait, so a few more of them run than there are cores. One more worker
-for each core takes only the lane COMPUTE, at a low priority. The tests of one file stay together,
-because they may share a cluster.
+for each core begins with the lane COMPUTE, at a low priority, and joins the others when that is done.
+The tests of one file stay together, because they may share a cluster.
 """
 
 import pytest
@@ -26,20 +26,24 @@ class LaneScheduling(LoadScopeScheduling):
         """The lanes from which a worker takes tests, in the order of its preference."""
         is_computing = self.numnodes > cores() and int(node.gateway.id.removeprefix("gw")) % self.numnodes >= \
             self.numnodes - cores()
-        return [Lane.COMPUTE] if is_computing else [Lane.ALONE, Lane.PROCESSES, Lane.COMPUTE]
+        return [Lane.COMPUTE, Lane.PROCESSES] if is_computing else [Lane.ALONE, Lane.PROCESSES, Lane.COMPUTE]
 
-    def _must_wait(self, node) -> bool:
-        return self._lanes_of(node) != [Lane.COMPUTE] and any(
+    def _must_wait(self, node, lane: Lane) -> bool:
+        if lane is Lane.COMPUTE and self._lanes_of(node)[0] is lane:
+            return False
+        return (lane is not Lane.ALONE and Lane.ALONE.name in self.workqueue) or any(
             other is not node and not all(work.get(Lane.ALONE.name, {}).values())
             for other, work in self.assigned_work.items())
 
     def _reschedule(self, node) -> None:
         """A worker begins a test only when it knows its next one, or that there is none."""
-        while not (node.shutting_down or self._must_wait(node)) and self._pending_of(self.assigned_work[node]) < 2:
+        while not node.shutting_down and self._pending_of(self.assigned_work[node]) < 2:
             scope = next((scope for lane in self._lanes_of(node) for scope in self.workqueue
                           if _lane(scope) is lane), None)
             if scope is None:
                 node.shutdown()
+            elif self._must_wait(node, _lane(scope)):
+                break
             else:
                 self.workqueue.move_to_end(scope, last=False)
                 self._assign_work_unit(node)
