@@ -5,6 +5,7 @@ import random
 import shlex
 import shutil
 import subprocess
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -17,6 +18,7 @@ MEMORY_BYTES = 8 << 20
 TIERED = [f"--maxmemory={MEMORY_BYTES}", "--maxdata=1gb"]
 
 
+@cache
 def value_of(number: int) -> bytes:
     return random.Random(number).randbytes(VALUE_BYTES)
 

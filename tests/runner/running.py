@@ -99,7 +99,9 @@ class ProgramItem(pytest.Item):
     def runtest(self) -> None:
         LOGS.mkdir(parents=True, exist_ok=True)
         priority = _idle(self.config.getoption("tier")) if self.program.lane is Lane.COMPUTE else []
-        variables = {"BUILD": str(self.build), "MODE": self.build.name, "FIRST_SEED": str(first_seed())}
+        variables = {"BUILD": str(self.build), "MODE": self.build.name, "FIRST_SEED": str(first_seed()),
+                     # Memory that ASan returns to the system costs page faults when it is used again.
+                     "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "allocator_release_to_os_interval_ms=-1")}
         with self.log.open("wb") as log:
             process = subprocess.Popen([*priority, "sh", "-c", self.program.command], cwd=ROOT, process_group=0,
                                        env=_environment() | variables, stdin=subprocess.DEVNULL, stdout=log,

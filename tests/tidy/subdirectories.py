@@ -48,6 +48,9 @@ CASES = [
       "kv/types/one.c": source("one.c", '#include "kv/types/one.h"\n#include "kv/types/two.h"'),
       "kv/types/two.c": source("two.c", '#include "kv/types/two.h"\n#include "kv/types/one.h"')},
      "kv: 2 modules include each other, and the limit is 1: one, two"),
+    ({"net/http/size_a.h": header("net/http/size_a.h", "#include <stddef.h>"),
+      "net/http/size_b.h": header("net/http/size_b.h", "size_t size(void);")},
+     "src/net/http/size_b.h:4:1: error: unknown type name"),
     ({"kv/unlisted/new.c": source("new.c", "")}, "src/README.md does not name src/kv/unlisted/"),
 ]
 # What make must compile for a target.

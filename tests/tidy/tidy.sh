@@ -173,10 +173,12 @@ rule_call_cycles_in_client_are_small() {
     python3 tests/tidy/call_cycles.py "$build" 2>&1
 }
 
+# One clang process can compile many files separately, in a quarter of the time that a process for each takes.
 rule_headers_compile_by_themselves() {
-    echo "$headers" | grep -vxF "${tables:-none}" |
-        xargs cc -std=c11 -D_GNU_SOURCE -Isrc -fsyntax-only -Wfatal-errors -w -x c 2>&1 |
-        grep -v '^compilation terminated'
+    compiler=cc prefix=''
+    if command -v clang >/dev/null; then compiler=clang prefix='-Xclang '; fi
+    echo "$headers" | grep -vxF "${tables:-none}" | sed "s/^/$prefix/" |
+        xargs $compiler -std=c11 -D_GNU_SOURCE -Isrc -fsyntax-only -w -x c /dev/null 2>&1 | uniq
 }
 
 rule_header_guards_follow_the_path() {
