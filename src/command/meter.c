@@ -469,13 +469,14 @@ static void run_handler(struct command_context *context)
 static __attribute__((noinline)) void run_with_cold_values(struct command_context *context)
 {
     const bool was_allowed = keyspace_allow_waits(context->keyspace, true);
-    keyspace_make_room(context->keyspace);
     if (command_take_values(context)) {
         run_handler(context);
     }
     if (context->meter->script == NULL) {
         command_forget_values(context->meter);
     }
+    /* Before the command, this could drop the values that were loaded for it. */
+    keyspace_make_room(context->keyspace);
     (void)keyspace_allow_waits(context->keyspace, was_allowed);
 }
 

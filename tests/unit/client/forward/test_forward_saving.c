@@ -3,6 +3,7 @@
 #include "client/scripting/resting.h"
 #include "lib/unit_text.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/loads.h"
 #include "unit/client/forward/forward_lab.h"
 
 /* The trial of its write leaves an unsaved value, which holds up the shard's next entry. */
@@ -97,5 +98,16 @@ UNIT_TEST(forward_saving, a_read_ends_although_its_values_displace_each_other)
     node->rows.delay_ms = 100;
     node->state.delay_ms_max = 100;
     shard_lab_expect(0, "MGET c {c}1 {c}2 {c}3", "*4");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_saving, a_read_does_not_drop_the_value_that_it_has_waited_for)
+{
+    struct lab_node *node = open_with_cold_value();
+    node->rows.delay_ms = 100;
+    shard_lab_expect(1, "CLIENT ROUTING SHARD", "+OK");
+    shard_lab_expect(1, "GETRANGE c 99999 99999", "$1\r\nx");
+    CU_ASSERT_EQUAL(node->replica->loads->orders, 1);
+    CU_ASSERT_EQUAL(node->replica->loads->pauses, 0);
     forward_lab_close();
 }
