@@ -123,7 +123,8 @@ check 'it gets a user with a password' prints OK inside redis-cli ACL SETUSER ar
 shell 'printf "%s\n" QUORUM_USER=archiver "REDISCLI_AUTH=its secret" >>/etc/quorum/archive.env'
 check 'it starts' inside systemctl enable --now quorum-archive
 check 'and archives a write' wait_until 60 is_archived "$box" world /var/lib/quorum-archive
-check 'as that user' contains user=archiver inside redis-cli CLIENT LIST
+# The archiver follows the leader, which may be any node by now.
+check 'as that user' contains user=archiver shell 'for port in 6379 6381 6382; do redis-cli -p $port CLIENT LIST; done'
 
 echo '== an upgrade'
 # Which process each node is, by when it was started.
