@@ -592,7 +592,11 @@ uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
     applied.reply = reply_for(replica, &applied.entry.call);
     applied.is_bounded = call_is_bounded(replica, &applied.entry.call);
     call_answers_confirm(replica, &header->origin, header->mark);
+    const struct call *call = &applied.entry.call;
+    replica->calls->locks.is_working =
+        (call->flags & CALL_IS_SHARED) == 0 && (call->kind != CALL_RUN || call_is_decision(call));
     dispatch(replica, &applied, call_origins_use(replica, &applied.name, header->mark));
+    replica->calls->locks.is_working = false;
     buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
     return applied.steps;
 }

@@ -1,4 +1,6 @@
 /* test_forward_long.c -- forwarded commands that run for longer than request-timeout. */
+#include <stdio.h>
+
 #include "lib/unit.h"
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
@@ -234,4 +236,35 @@ UNIT_TEST(forward_long, a_script_is_unknown_when_its_node_loses_the_majority)
         expect_error(client, "-UNKNOWN");
         shard_lab_close();
     }
+}
+
+/* A LOCK that is given up still gets its dry run, so each new try would wait longer. */
+UNIT_TEST(forward_long, a_lock_is_not_given_up_behind_the_dry_runs_of_others)
+{
+    enum { CLIENTS = 4 };
+    struct lab_client clients[CLIENTS];
+    forward_lab_open(1);
+    shard_lab_expect(0, "QUORUM SET maxdata 1000000000", "+OK");
+    shard_lab_run(200);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        char text[80];
+        lab_client_open(&clients[i], shard_lab_leader(2), NULL);
+        (void)snprintf(text, sizeof(text), "MULTI;INCR {b}%u", i);
+        (void)forward_lab_ask(&clients[i], text);
+        (void)snprintf(text, sizeof(text), "SETRANGE {c}%u 900000 x;DEL {c}%u", i, i);
+        for (uint32_t j = 0; j < 500; j++) {
+            (void)forward_lab_ask(&clients[i], text);
+        }
+    }
+    shard_lab_leader(1)->replica->work->looks_max = 1;
+    forward_lab_heal();
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        lab_client_say(&clients[i], "EXEC");
+    }
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        CU_ASSERT(unit_begins(lab_client_hear(&clients[i], 10000), "*"));
+        lab_client_deinit(&clients[i]);
+    }
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_UNLOCK), 0);
+    forward_lab_close();
 }
