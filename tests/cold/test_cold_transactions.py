@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from cold_data import MEMORY_BYTES, TIERED, await_cold
+from cold_data import MEMORY_BYTES, TIERED, await_cold, figure
 from lib.cluster import Error, eventually, wait_until
 from test_cold_limits import MB, transact, with_large_values
 
@@ -204,3 +204,13 @@ def test_removed_cold_values_make_room_only_within_the_memory_of_the_node(new_cl
             return transact(client, [("COPY", source, key, "REPLACE") for key in keys[:count]]) == [1] * count
         wait_until("the memory of the refused transactions is free", replace_most)
         assert transact(client, [("DEL", *keys), ("COPY", source, keys[0])]) == [250, 1]
+
+
+def test_a_transaction_keeps_the_source_of_its_copies_in_memory(large):
+    cluster, keys = large
+    node = cluster.shards[-1][0]
+    reset_peak_when_cold(node)
+    before = figure(node, "cold_reads")
+    with node.client() as client:
+        assert transact(client, [("COPY", keys[0], f"{keys[0]}.{i}") for i in range(25)]) == [1] * 25
+    assert figure(node, "cold_reads") - before <= 3

@@ -314,6 +314,7 @@ static enum result install(struct keyspace *keyspace, struct database *database,
     item_set_flag(stub, ITEM_IS_NEW, true);
     keyspace->cold.loaded_bytes += item_value_memory(stub);
     keyspace->cold.gained_bytes += item_value_memory(stub);
+    keyspace->cold.newest_hash = dict_hash(&database->dict, item_key(stub));
     keyspace->cold.loads++;
     keyspace->cold.idle_rounds = 0;
     return is_filled ? RESULT_OK : RESULT_CORRUPT;

@@ -22,6 +22,7 @@ struct cold_state {
     uint64_t loaded_bytes;  /* since the last sweep */
     uint64_t gained_bytes;  /* loaded minus dropped, since the last entry began */
     uint64_t written_bytes; /* since the last entry began */
+    uint64_t newest_hash;   /* of the key whose value was loaded last */
     uint64_t arrivals;
     uint64_t coolings;
     uint64_t lookups;

@@ -129,7 +129,15 @@ static int compare_merits(const void *a, const void *b)
     return merit_a < merit_b ? 1 : merit_a > merit_b ? -1 : 0;
 }
 
-static void sweep_step(struct keyspace *keyspace)
+/* An entry that copies one value many times would otherwise load it again for each copy. */
+static bool may_be_source(const struct cold_state *cold, struct database *database,
+                          const struct item *item)
+{
+    return cold->written_bytes > 0 && item_value_memory(item) <= cold->bytes_max &&
+           dict_hash(&database->dict, item_key(item)) == cold->newest_hash;
+}
+
+static void sweep_step(struct keyspace *keyspace, bool spares_source)
 {
     struct cold_state *cold = &keyspace->cold;
     struct database *database = &keyspace->databases[cold->database];
@@ -145,6 +153,8 @@ static void sweep_step(struct keyspace *keyspace)
             }
             if (item_has_flag(item, ITEM_IS_NEW)) {
                 item_set_flag(item, ITEM_IS_NEW, false);
+            } else if (spares_source && may_be_source(cold, database, item)) {
+                cold->idle_rounds = 0; /* Housekeeping can still drop it. */
             } else if (is_saved(keyspace, database, item)) {
                 sample[count++] = (struct candidate){item, merit_of(keyspace, item)};
             }
@@ -177,14 +187,19 @@ static bool is_over_limit(const struct keyspace *keyspace)
     return figures.loose_bytes > (cold->bytes_max == 0 ? 0 : max_u64(cold->bytes_max, held));
 }
 
-bool keyspace_drop_some(struct keyspace *keyspace)
+static bool drop_some(struct keyspace *keyspace, bool spares_source)
 {
     keyspace->cold.loaded_bytes = 0;
     if (!is_over_limit(keyspace)) {
         return false;
     }
-    sweep_step(keyspace);
+    sweep_step(keyspace, spares_source);
     return true;
+}
+
+bool keyspace_drop_some(struct keyspace *keyspace)
+{
+    return drop_some(keyspace, false);
 }
 
 /* Housekeeping does not run during an entry, which may remove each value that it has loaded. */
@@ -208,7 +223,7 @@ void keyspace_make_room(struct keyspace *keyspace)
     free_removed(keyspace, 2 * cold->loaded_bytes);
     const uint64_t goal =
         minus_u64(keyspace_cold_figures(keyspace).loose_bytes, 2 * cold->loaded_bytes);
-    for (uint32_t i = 0; i < 4 * LIMIT_DATABASES && keyspace_drop_some(keyspace) &&
+    for (uint32_t i = 0; i < 4 * LIMIT_DATABASES && drop_some(keyspace, true) &&
                          keyspace_cold_figures(keyspace).loose_bytes > goal;
          i++) {
     }
