@@ -67,6 +67,7 @@ struct meter {
     bool is_overrun;           /* memory is so short that free_bytes does not apply */
     bool may_unpack_all; /* the transaction was checked as a whole, and must not fail in part */
     bool has_refused;    /* a budget has stopped a command */
+    bool escapes_without_room; /* see lock_limits_divert_scripts */
     enum meter_refusal refusal;
     /* For command_values.h. values_bytes_max is 0 if its rules do not apply. */
     bool keeps_values; /* the rule of the disk applies */

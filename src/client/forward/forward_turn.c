@@ -18,6 +18,7 @@
 #include "replica/resources/disk_stall.h"
 
 enum { DELAY_MS_MAX = 32, TURN_RUNS_MAX = 4096 };
+enum { BACKOFF_TRIES = 6, BACKOFF_DIVISOR = 4, BACKOFF_MS_MAX = 64 };
 
 void forwarder_init(struct forwarder *forwarder)
 {
@@ -175,7 +176,12 @@ static uint64_t follow_refusal(const struct run *run)
         return 0;
     }
     if (is_conflict(run->refusal)) {
-        return run_note_conflict(run);
+        /* Reserved memory refuses even a LOCK that queues, and each try costs log entries. */
+        const bool backs_off =
+            run->queues && run->refusal == CALL_LOCKED && tries->count >= BACKOFF_TRIES;
+        const uint64_t delay_ms = run_note_conflict(run);
+        return backs_off ? min_u64((now_ms - tries->since_ms) / BACKOFF_DIVISOR + 1, BACKOFF_MS_MAX)
+                         : delay_ms;
     }
     tries->was_unsent = run->refusal == CALL_UNSENT && run->refusing_shard < LIMIT_SHARDS;
     tries->unsent_shard = run->refusing_shard;

@@ -359,8 +359,10 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     if (reply_is_error(buf_slice(reply->out), "")) {
         running->was_refused = running->meter.has_refused;
         running->meter.has_refused = false;
+        inner.has_escaped |= running->meter.escapes_without_room && running->was_refused &&
+                             reply_is_error(buf_slice(reply->out), "OOM");
     }
-    if (inner.has_escaped) { /* SORT */
+    if (inner.has_escaped) { /* SORT, or a write that lacks room */
         stop(running, SCRIPT_KEY_IS_HELD);
     } else if (running->meter.values_refusal != METER_ALLOWS &&
                !command_lacked_room(running->meter.values_refusal)) {

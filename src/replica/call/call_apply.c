@@ -84,6 +84,8 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     run.run.is_forwarded = !replica->arguments.is_for_shard ||
                            keyspace_level(replica->keyspace) < LEVEL_CONFINED_CALLS;
     run.run.may_escape = call_may_escape(replica, &applied->entry.call);
+    meter.escapes_without_room =
+        run.run.may_escape && lock_limits_divert_scripts(replica, &applied->entry.call);
     run.run.locks_all_shards = holder != NULL && (holder->call.flags & CALL_CLAIMS_ALL) != 0;
     run.run.is_full |= (applied->entry.conditions & BATCH_IS_FULL) != 0;
     run.run.lacks_replicas |= (applied->entry.conditions & BATCH_LACKS_REPLICAS) != 0;

@@ -138,6 +138,21 @@ static void remove_due(struct replica *replica, struct slice commands)
     command_arguments_deinit(&arguments);
 }
 
+/* A dry run takes the commands of a pipeline's transactions one by one. */
+static void flatten(struct slice commands, struct buf *out)
+{
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    for (const uint8_t *start = reader.at;
+         bytes_left(&reader) > 0 && batch_get_command(&reader, &arguments) == RESULT_OK;
+         start = reader.at) {
+        buf_append_slice(out, exec_is_entry(&arguments)
+                                  ? arguments.slices[2]
+                                  : slice_of(start, (size_t)(reader.at - start)));
+    }
+    command_arguments_deinit(&arguments);
+}
+
 /* ---- Waiting for reserved memory ---- */
 
 static bool has_large_reservations(const struct replica *replica)
@@ -168,7 +183,58 @@ bool lock_limits_delay_command(const struct replica *replica, const struct comma
     return may_need_room(command) && has_large_reservations(replica);
 }
 
-bool lock_limits_delay_call(const struct replica *replica, const struct call *call)
+static bool is_plain_run(const struct call *call)
+{
+    return call->kind == CALL_RUN && call->participants.size == 0 && !call_is_decision(call);
+}
+
+bool lock_limits_divert_scripts(const struct replica *replica, const struct call *call)
+{
+    return has_large_reservations(replica) && is_plain_run(call) && call_may_escape(replica, call);
+}
+
+/* Whether all commands that may need room are scripts that can run again at their origin. */
+static bool can_divert_all(const struct replica *replica, const struct call *call)
+{
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(call->commands);
+    bool can_divert = lock_limits_divert_scripts(replica, call);
+    while (can_divert && bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &arguments) == RESULT_OK) {
+        const struct command *command = exec_values_find_command(replica->keyspace, &arguments);
+        can_divert = !exec_is_entry(&arguments) && !arguments.is_for_shard && command != NULL &&
+                     (command_runs_script(command) || !may_need_room(command));
+    }
+    command_arguments_deinit(&arguments);
+    return can_divert;
+}
+
+/* The dry run has the smallest budgets, because a large write repeats it with each try. */
+static bool may_pass(struct replica *replica, const struct call *call)
+{
+    if (!is_plain_run(call) || replica->quarantine->is_skipping) {
+        return false;
+    }
+    if (has_command(replica, call->commands, command_uses_other_keys, false)) {
+        return can_divert_all(replica, call);
+    }
+    const struct budgets budgets = *keyspace_budgets(replica->keyspace);
+    struct budgets smallest = budgets;
+    struct buf commands = {0};
+    struct prng prng;
+    smallest.steps_max = BUDGET_STEPS_MIN;
+    smallest.growth_bytes_max = BUDGET_BYTES_MIN;
+    flatten(call->commands, &commands);
+    prng_init(&prng, call->number);
+    keyspace_set_budgets(replica->keyspace, &smallest);
+    const bool fits =
+        exec_dry_run(replica, buf_slice(&commands), &prng, writes_own_keys).error == NULL;
+    keyspace_set_budgets(replica->keyspace, &budgets);
+    buf_deinit(&commands);
+    return fits;
+}
+
+bool lock_limits_delay_call(struct replica *replica, const struct call *call)
 {
     /* Repeated dry runs, and those on cold values, would slow down the awaited transaction. */
     const bool is_measured_first = call->kind == CALL_LOCK && needs_limits(replica, call) &&
@@ -177,7 +243,8 @@ bool lock_limits_delay_call(const struct replica *replica, const struct call *ca
     return call->kind != CALL_READ && (call->flags & CALL_ONLY_READS) == 0 &&
            has_large_reservations(replica) &&
            ((call->flags & CALL_LENDS_KEYS) != 0 ||
-            has_command(replica, call->commands, may_need_room, false) ||
+            (has_command(replica, call->commands, may_need_room, false) &&
+             !may_pass(replica, call)) ||
             (call->kind == CALL_LOCK && !is_measured_first &&
              has_command(replica, call->effects, may_need_room, false)));
 }
@@ -276,21 +343,6 @@ bool lock_limits_decide(struct replica *replica, struct lock *lock)
 }
 
 /* ---- Shared locks that outlast their memory ---- */
-
-/* A dry run takes the commands of a pipeline's transactions one by one. */
-static void flatten(struct slice commands, struct buf *out)
-{
-    struct command_arguments arguments = {0};
-    struct bytes_reader reader = bytes_reader_of(commands);
-    for (const uint8_t *start = reader.at;
-         bytes_left(&reader) > 0 && batch_get_command(&reader, &arguments) == RESULT_OK;
-         start = reader.at) {
-        buf_append_slice(out, exec_is_entry(&arguments)
-                                  ? arguments.slices[2]
-                                  : slice_of(start, (size_t)(reader.at - start)));
-    }
-    command_arguments_deinit(&arguments);
-}
 
 static void reserve_for_shared(struct replica *replica, struct lock *lock)
 {

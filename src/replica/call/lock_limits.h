@@ -55,8 +55,11 @@ MUST_CHECK bool lock_limits_decide(struct replica *replica, struct lock *lock);
 bool lock_limits_delay_command(const struct replica *replica, const struct command *command);
 /* Whether a RUN or LOCK should wait for reserved memory (see lock_limits_delay_command). Without
  * maxdata, a participant's LOCK that does not queue gets its dry run first, and waits only if its
- * writes do not fit. */
-bool lock_limits_delay_call(const struct replica *replica, const struct call *call);
+ * writes do not fit. A RUN passes if a dry run shows that it adds little. This may pause. */
+bool lock_limits_delay_call(struct replica *replica, const struct call *call);
+/* Whether the call's scripts run without waiting. One that lacks memory is then undone and escapes
+ * to its origin, whose LOCK waits. */
+bool lock_limits_divert_scripts(const struct replica *replica, const struct call *call);
 
 /* Reserves memory for each shared lock whose room has shrunk since its grant. This may pause. Call
  * it as part of a command, which the quarantine can skip if a dry run stops the node. */

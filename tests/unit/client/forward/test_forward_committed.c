@@ -4,6 +4,7 @@
  */
 #include <stdio.h>
 
+#include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/session_internal.h"
 #include "lib/unit.h"
@@ -419,7 +420,10 @@ UNIT_TEST(forward_committed, a_write_gets_the_reserved_memory_of_a_transaction_t
                                          "EVAL redis.call('SETRANGE','c',40000000,'x') 1 c",
                                          "EVAL redis.call('SETRANGE','c',40000000,'x') 2 a c",
                                          "MULTI;INCR a;SETRANGE c 40000000 x;EXEC",
-                                         "WATCH a;MULTI;INCR a;SETRANGE c 40000000 x;EXEC"};
+                                         "WATCH a;MULTI;INCR a;SETRANGE c 40000000 x;EXEC",
+                                         "EVAL redis.pcall('SETRANGE','c',40000000,'x') 1 g",
+                                         "MULTI;INCR g;SETRANGE c 40000000 x;EXEC",
+                                         "INCR g;MULTI;SETRANGE c 40000000 x;EXEC"};
     for (uint32_t i = 0; i < sizeof(writes) / sizeof(*writes); i++) {
         open_clients();
         shard_lab_expect(0, SET_MAXMEMORY, "+OK");
@@ -496,4 +500,31 @@ UNIT_TEST(forward_committed, small_writes_leave_the_memory_that_a_committed_shar
         CU_ASSERT(guard->data_bytes < guard->full_bytes + guard->full_bytes / 4);
         close_clients();
     }
+}
+
+UNIT_TEST(forward_committed, only_large_writes_wait_for_reserved_memory_and_they_retry_rarely)
+{
+    static const char *const small[] = {"SETBIT c 1 1", "JSON.SET {c}j $ 1",
+                                        "MULTI;INCR {c}n;COPY c {c}copy;EXEC",
+                                        "EVAL return(redis.call('INCR',KEYS[1])) 1 {c}n"};
+    open_clients();
+    shard_lab_expect(0, SET_MAXMEMORY, "+OK");
+    forward_lab_lose_calls(2, 1u << CALL_FINISH);
+    start(app, "MULTI;INCR b;SETRANGE g 40000000 x;EXEC");
+    shard_lab_run(20);
+    const struct replica *shard = shard_lab_leader(1)->replica;
+    for (uint32_t i = 0; i < sizeof(small) / sizeof(*small); i++) {
+        CU_ASSERT_PTR_NULL(strchr(forward_lab_ask(&clients[1], small[i]), '-'));
+        CU_ASSERT_EQUAL(clients[1].session->executor->forwarder->figures.conflicts, 0);
+    }
+    forward_lab_expect(&clients[1], "GET {c}n", "$1 2");
+    start(&clients[1], "SETRANGE c 40000000 x");
+    shard_lab_run(200);
+    const uint64_t index = shard->applied_index;
+    shard_lab_run(500);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 0), "");
+    CU_ASSERT(shard->applied_index - index < 30);
+    forward_lab_heal();
+    heal_and_expect("STRLEN g", ":40000001");
+    close_clients();
 }
