@@ -168,6 +168,7 @@ def test_a_transaction_that_unpacks_many_sets_runs_whole_or_not_at_all(new_clust
         assert transact(client, additions[:100]) == [1] * 100
 
 
+@pytest.mark.long
 def test_concurrent_transactions_do_not_count_on_the_same_memory(large):
     cluster, keys = large
     far = cluster.key_in(0)

@@ -9,8 +9,7 @@
  *
  * The size of the replies decides where a pipeline stops, and how many calls of an entry run. So
  * every node builds them, with the same random numbers. As for the stored replies of numbered
- * writes (retries.c), a reply that may differ between nodes is not counted. It ends the pipeline
- * instead.
+ * writes (retries.c), a reply that may differ between nodes ends the pipeline, and is not counted.
  */
 #include "replica/call/calls_internal.h"
 
@@ -84,8 +83,7 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     run.run.is_forwarded = !replica->arguments.is_for_shard ||
                            keyspace_level(replica->keyspace) < LEVEL_CONFINED_CALLS;
     run.run.may_escape = call_may_escape(replica, &applied->entry.call);
-    meter.escapes_without_room =
-        run.run.may_escape && lock_limits_divert_scripts(replica, &applied->entry.call);
+    meter.escapes_without_room = lock_limits_divert_scripts(replica, &applied->entry.call);
     run.run.locks_all_shards = holder != NULL && (holder->call.flags & CALL_CLAIMS_ALL) != 0;
     run.run.is_full |= (applied->entry.conditions & BATCH_IS_FULL) != 0;
     run.run.lacks_replicas |= (applied->entry.conditions & BATCH_LACKS_REPLICAS) != 0;
@@ -594,11 +592,9 @@ uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
     applied.reply = reply_for(replica, &applied.entry.call);
     applied.is_bounded = call_is_bounded(replica, &applied.entry.call);
     call_answers_confirm(replica, &header->origin, header->mark);
-    const struct call *call = &applied.entry.call;
-    replica->calls->locks.is_working =
-        (call->flags & CALL_IS_SHARED) == 0 && (call->kind != CALL_RUN || call_is_decision(call));
+    replica->calls->applying = &applied.entry.call;
     dispatch(replica, &applied, call_origins_use(replica, &applied.name, header->mark));
-    replica->calls->locks.is_working = false;
+    replica->calls->applying = NULL;
     buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
     return applied.steps;
 }

@@ -22,6 +22,7 @@
 #include "replica/resources/memory_guard.h"
 #include "replica/shard/definitions.h"
 #include "replica/snapshot/snapshot.h"
+#include "script/script.h"
 
 enum { AWAITED_MS = 1000, FORGET_MS = 60 * 1000, REFUSAL_BYTES = 512 };
 _Static_assert((int)DISK_REFUSAL_BYTES <= REFUSAL_BYTES &&
@@ -124,6 +125,17 @@ static bool are_locks_delayed(struct replica *replica)
            call_links_probe(replica, ((const struct lock *)oldest)->call.shard);
 }
 
+/* A LOCK that its origin gives up still gets its dry run, so new tries would only lengthen a
+ * backlog of transactions. A script or a hung disk may take for ever, though. */
+static bool works_on_transaction(const struct replica *replica)
+{
+    const struct call *call = replica->calls->applying;
+    return call != NULL && replica_is_paused(replica) && (call->flags & CALL_IS_SHARED) == 0 &&
+           (call->kind != CALL_RUN || call_is_decision(call)) &&
+           !script_engine_is_running(replica->scripts) &&
+           replica_row_waited_ms(replica) < AWAITED_MS;
+}
+
 bool call_serve_is_ready(const struct replica *replica)
 {
     return replica->status.leader != RAFT_ID_NONE && !replica->is_state_missing &&
@@ -223,7 +235,8 @@ static void send_message(struct replica *replica, struct caller *caller)
     caller->flow.is_paused = replica_is_paused(replica);
     caller->flow.is_stalled =
         keyspace_level(replica->keyspace) >= LEVEL_DETOURS && disk_stall_blocks_commits(replica);
-    caller->flow.is_delayed = locks_are_advancing(replica) || are_locks_delayed(replica);
+    caller->flow.is_delayed =
+        locks_are_advancing(replica) || are_locks_delayed(replica) || works_on_transaction(replica);
     if (caller->address[0] == '\0') {
         call_links_receive(replica, &(struct shard_message){.sent_ms = replica->now_ms,
                                                             .flow = caller->flow,

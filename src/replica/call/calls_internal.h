@@ -55,10 +55,11 @@ struct calls {
 
     /* As a node of the called shard. */
     struct list callers;
-    struct list reads;         /* that wait for a round, oldest first */
-    struct list lock_reads;    /* that wait for their lock */
-    uint64_t reads_bytes;      /* of both */
-    uint64_t lock_reads_index; /* the applied index at the last look at them; 0: look again */
+    struct list reads;           /* that wait for a round, oldest first */
+    struct list lock_reads;      /* that wait for their lock */
+    uint64_t reads_bytes;        /* of both */
+    uint64_t lock_reads_index;   /* the applied index at the last look at them; 0: look again */
+    const struct call *applying; /* the logged call that is being applied, or NULL */
     struct running_call running;
     struct bytes_reader ahead;  /* of its commands: replica/apply/prefetch.h */
     bool sender_lacks_password; /* of the message that is being received */

@@ -11,7 +11,6 @@
 #include "replica/apply/metering.h"
 #include "replica/call/calls_internal.h"
 #include "replica/call/lock_limits.h"
-#include "script/script.h"
 
 /* A lock that is held longer is probably waiting for a shard that is down. Replicated behaviour. */
 enum { OLD_MS = 1000 };
@@ -129,12 +128,6 @@ bool locks_conflict(const struct replica *replica, const struct call *call,
 bool locks_are_advancing(const struct replica *replica)
 {
     const struct locks *locks = &replica->calls->locks;
-    /* A LOCK that its origin gives up still gets its dry run, so new tries would only lengthen the
-     * backlog. A script or a hung disk may take for ever, though. */
-    if (locks->is_working && replica_is_paused(replica) &&
-        !script_engine_is_running(replica->scripts) && replica_row_waited_ms(replica) < OLD_MS) {
-        return true;
-    }
     bool is_advancing = locks->granted_count < locks->table.count;
     for (const struct lock *lock = NULL; is_advancing && (lock = next_lock(locks, lock)) != NULL;) {
         is_advancing = lock->granted_ms == 0 || !is_old(replica, lock);

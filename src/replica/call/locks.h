@@ -48,7 +48,6 @@ struct locks {
     struct recent_slots recent;
     const struct lock *holder; /* between locks_enter and locks_leave */
     bool is_reading;           /* a CALL_READ is running */
-    bool is_working;           /* a LOCK, or a call under an exclusive lock, is being applied */
     bool is_confined;          /* the holder may use nothing but its claims */
     int64_t clock_ms;          /* the log's clock meanwhile */
 };
@@ -73,8 +72,7 @@ static inline bool lock_only_reads(const struct lock *lock)
  * lock in the answer. */
 bool locks_conflict(const struct replica *replica, const struct call *call,
                     struct call_answer *answer);
-/* Whether a LOCK is worth waiting for: locks are queued and none of the granted ones is old, or the
- * shard is working on another transaction. */
+/* Whether locks are queued, and none of the granted ones is old. */
 bool locks_are_advancing(const struct replica *replica);
 
 /* Whether a lock, granted or not, has a key in these slots. */
