@@ -81,10 +81,13 @@ static void choose_two(struct prng *prng, double *x, double *y)
         *x = (double)prng_below(prng, 1 << 27);
         *y = (double)prng_below(prng, 4);
         break;
-    case 1:
-        *x = ldexp((double)prng_below(prng, 8), (int)prng_below(prng, 600) - 300);
+    case 1: {
+        /* Compilers differ in the order in which they evaluate arguments. */
+        const int exponent = (int)prng_below(prng, 600) - 300;
+        *x = ldexp((double)prng_below(prng, 8), exponent);
         *y = (double)prng_below(prng, 9) - 4;
         break;
+    }
     default:
         break;
     }
