@@ -77,7 +77,7 @@ archives  = $(patsubst %,$(BUILD)/lib%.a,$(if $(CORE),core) $(filter-out $(CORE)
 # Links a target from its prerequisites with further libraries: $(call link,LIBRARIES).
 link      = @echo "  link  $@"; $(CC) $(CFLAGS) $(LDFLAGS) $(FOUND) -Wl,--gc-sections,--start-group $^ \
             -Wl,--end-group,--as-needed $(1) $(LDLIBS) -o $@
-# Writes a text to the target, which keeps its date if it has that text already: $(call record,TEXT).
+# $(call record,TEXT) writes TEXT to the target, but leaves it untouched if the text is the same.
 record    = @mkdir -p $(@D) && text="$(1)" && { echo "$$text" | cmp -s - $@ || echo "$$text" >$@; }
 
 # Files are compiled in groups (src/groups.awk); GROUPED= compiles each alone. The files of APART stay
@@ -93,7 +93,8 @@ $(BUILD)/groups.mk: $(if $(MAKE_RESTARTS),,$(shell find Makefile src \
                         $(wildcard $(addprefix tests/,tests.mk unit sim integration tidy/*.txt))))
 	@mkdir -p $(@D)
 	@awk -f src/groups.awk -v build=$(BUILD) $(filter-out $(APART),$(GROUPED)) >$@.$$$$ && mv -f $@.$$$$ $@
-# A local variable may have a name that is private to another file. A variable of two files is an error.
+# In a group, a local variable may shadow another file's static name. Two files must not declare the same
+# static variable, because they would share it.
 $(BUILD)/%.group.o: CFLAGS += -Wno-shadow
 $(BUILD)/src/%.group.o: CFLAGS += -Werror=redundant-decls
 
@@ -152,7 +153,7 @@ $(BUILD)/libcore.a: $(BUILD)/core.o $(BUILD)/lua.o $(call objects,$(filter $(APA
 $(BUILD)/lib%.a: $$(filter-out %/main.o,$$(call objects,$$(call sources,src/$$*))) $(BUILD)/objects.txt
 	@rm -f $@
 	@ar rcs $@ $(filter %.o,$^)
-# Prints each folder once. The first build of the programs also counts them.
+# Prints each folder once. The first build of the programs also shows a count.
 FOLDERS_COUNT := $(if $(wildcard $(BUILD)/commit),,$(words $(filter-out src/manual/,$(sort $(dir $(call sources,src))))))
 progress = $(if $(filter $(1),$(SHOWN)),,$(eval SHOWN += $(1))$(info $(empty)  cc    $(1)$(if \
     $(and $(FOLDERS_COUNT),$(filter all,$(or $(MAKECMDGOALS),all))), ($(words $(SHOWN)) of $(FOLDERS_COUNT)))))

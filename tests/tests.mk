@@ -10,7 +10,7 @@
 GROUPED += $(shell find $(wildcard tests/unit tests/integration) -name 'test_*.c' | LC_ALL=C sort) \
            $(sort $(wildcard tests/sim/sim_*.c))
 APART   += %/sim_client.c %/sim_route.c %/test_listed.c %/shard_owners.c
-# tidy.sh reads the simulator's objects. It checks these files one by one.
+# tidy.sh reads the simulator's objects, and needs a separate object for each of these files.
 ifeq ($(MODE),sim)
 APART   += src/client/% $(shell sed -n 's|^[a-z]*\(/[a-z_]*\) .*|%\1.c|p' tests/tidy/library_calls.txt)
 endif

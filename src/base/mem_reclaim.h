@@ -24,7 +24,7 @@ void mem_reclaim_before(uint64_t size);
  * the keyspace or an index, because paused queries may end here. */
 void mem_reclaim_ahead(uint64_t size);
 
-/* The copies of a smaller write fit into the node's reserve. */
+/* The copies of a write below this size fit into the node's reserve. */
 enum { MEM_LARGE_WRITE_BYTES = 1024 * 1024 };
 
 /* Calls mem_reclaim_ahead before a large write is copied. */

@@ -475,7 +475,7 @@ static __attribute__((noinline)) void run_with_cold_values(struct command_contex
     if (context->meter->script == NULL) {
         command_forget_values(context->meter);
     }
-    /* Before the command, this could drop the values that were loaded for it. */
+    /* This comes last, because it could drop the values that were loaded for the command. */
     keyspace_make_room(context->keyspace);
     (void)keyspace_allow_waits(context->keyspace, was_allowed);
 }

@@ -123,7 +123,7 @@ static void add_needs_of_snapshots(struct server *server, bool is_log_full)
 }
 
 /* If other programs have filled the disk, commands are admitted until the node's files have grown
- * by a part of the rest. */
+ * by a third of the space that was left. */
 static void protect_last_space(struct server *server, uint64_t files_bytes, bool was_low)
 {
     enum { GROWN_DIVISOR = 2, ENOUGH_BYTES = 32 * 1024 * 1024, START_WALS = 8 };

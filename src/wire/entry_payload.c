@@ -106,7 +106,7 @@ uint64_t entry_header_values_rule(const struct entry_header *header)
     return header->seed >> VALUES_RULE_SHIFT & ENTRY_VALUES_RULE_MAX;
 }
 
-/* The spare memory has a mantissa of 6 bits, and an exponent of 4 above it. */
+/* The spare megabytes are a floating-point number: a 4-bit exponent above a 6-bit mantissa. */
 enum { SPARE_SHIFT = 15, SPARE_CODE_MAX = 1023, SPARE_STEPS = 64 };
 
 static uint64_t decode_spare(uint64_t code)

@@ -5,7 +5,7 @@
  *         CHECK(patience_lasts(&patience));
  *     }
  *
- * The limit counts only time in which no node runs, or waits for a processor or a disk. It is
+ * The limit counts only time in which no node is running or waiting for a CPU or a disk. It is
  * therefore as strict on a busy machine as on an idle one. Nodes that never rest get three times
  * the limit, and at least CLUSTER_PATIENCE_MS.
  */
@@ -14,7 +14,7 @@
 
 #include "lib/cluster.h"
 
-/* Nodes retry some work after 30 s. With a longer limit, that would hide a lost wake-up. */
+/* Nodes retry some work after 30 s. The limit is shorter, so no retry hides a lost wake-up. */
 enum { PATIENCE_IDLE_MS = 20000 };
 
 struct patience {

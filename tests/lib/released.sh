@@ -27,7 +27,7 @@ if [ ! -x "$sources/${programs[0]}" ] || [ ! -x "$sources/${programs[1]}" ]; the
         exit 3
     }
     git archive "$released" | tar -x -C "$sources"
-    # CI builds the last release each time, so it gets groups unless it has its own.
+    # CI builds the last release each time, so compile it in groups even if its own Makefile does not.
     if grep -qxF "LAST_RELEASE := $released${2:-}" tests/tests.mk && [ ! -e "$sources/src/groups.awk" ]; then
         mapfile -t files < <(cd "$sources" && find src -name '*.c' | grep -vE '/(main|version|hash_wide)\.c' | sort)
         env -C "$sources" awk -f "$PWD/src/groups.awk" -v build=build/release "${files[@]}" >"$sources/groups.mk"

@@ -1,4 +1,4 @@
-"""test_build.py -- the Makefile and deps/install.sh, on a tree of a few lines whose path has a space."""
+"""test_build.py -- tests the Makefile and deps/install.sh on a tiny source tree with a space in its path."""
 
 import os
 import shutil
@@ -12,7 +12,7 @@ PROGRAM = "build/release/quorum"
 
 
 class Tree:
-    """Its program exits with the result of answer()."""
+    """A source tree whose program exits with the result of answer()."""
 
     def __init__(self, root: Path) -> None:
         self.root = root

@@ -149,7 +149,7 @@ def _sanitized_units() -> Iterator[Program]:
 
 
 def _simulation(name: str, seeds: int, tier: Tier, mode: str = "sim", settings: str = "") -> Program:
-    """'make test' has fixed seeds. The other searches of one commit differ, except that a longer one repeats a shorter."""
+    """'make test' has fixed seeds. In other tiers, the first seed depends on the commit and the build mode."""
     first = "1" if tier is Tier.TEST else "$FIRST_SEED" if mode == "sim" else "$((FIRST_SEED + 100000))"
     return _computed(f"sim/{name}", f"SEED={first} SEEDS={seeds} JOBS=$(nproc) {settings} $BUILD/simulator",
                      tier, "$BUILD/simulator", mode)

@@ -1,7 +1,7 @@
 """resume.py -- the pytest plugin that lets 'make test-long' continue where it stopped.
 
-Each test that passes is recorded under a hash of the sources, the mode and the seed. A whole run
-leaves out the recorded tests. T=name always runs its tests, and records them too.
+Each test that passes is recorded under a hash of the sources, the mode and the seed. A run without T=
+skips the recorded tests. T=name always runs its tests, and records them too.
 """
 
 import hashlib

@@ -22,7 +22,7 @@ SKIPPED = re.compile(r"^\s*(?:skipped:|skip  +\S+:) (.*)", re.MULTILINE)
 @cache
 def _idle(tier: str) -> list[str]:
     """The kernel interrupts such a process whenever a test with deadlines needs the CPU."""
-    if tier == "test":  # It must also finish on a machine that is never idle.
+    if tier == "test":  # 'make test' must also finish on a machine that is never idle.
         return ["nice", "-n2"]
     command = ["chrt", "--idle", "0"]
     return command if subprocess.run([*command, "true"], check=False).returncode == 0 else ["nice", "-n19"]

@@ -173,7 +173,7 @@ rule_call_cycles_in_client_are_small() {
     python3 tests/tidy/call_cycles.py "$build" 2>&1
 }
 
-# One clang process can compile many files separately, in a quarter of the time that a process for each takes.
+# One clang process compiles many files separately, four times as fast as one process per file.
 rule_headers_compile_by_themselves() {
     compiler=cc prefix=''
     if command -v clang >/dev/null; then compiler=clang prefix='-Xclang '; fi

@@ -66,7 +66,7 @@ struct forward_tries {
     bool was_unsent;   /* the last try could not reach unsent_shard, and no other has begun */
     bool has_home;
     bool has_old_slot;
-    uint8_t copies; /* that this node makes of a large command; 0: not counted yet */
+    uint8_t copies; /* how many copies of a large command this node holds; 0: not counted yet */
     uint32_t unsent_shard;
     uint64_t unsent_ms;
     uint32_t home;         /* of a shared lock that it has met */
@@ -170,7 +170,7 @@ struct forwarder {
     struct list sessions;
     struct list ready;
     struct list delayed;
-    struct list large_queues;  /* the sessions that take turns: forward_memory.c */
+    struct list large_queues;  /* the sessions with large commands (forward_memory.c) */
     struct list stepping_runs; /* those that have had a round, oldest first */
     struct list unmerged_runs; /* that wait for a place in a joint */
     struct list unmerged_reads;

@@ -8,8 +8,8 @@
 #include "command/command_values.h"
 #include "replica/resources/memory_guard.h"
 
-/* The queue, the plan, the call, the batch, the assembly, the log entry and the value. A write to
- * another shard has two copies of its message in place of the last four. */
+/* A write has a copy in the queue, the plan, the call, the batch, the assembly, the log entry and
+ * the value. If it goes to another shard, two copies of its message replace the last four. */
 enum { COPIES = 7, REMOTE_COPIES = 5 };
 
 uint64_t forward_large_bytes(const struct forwarding *forwarding)
@@ -86,9 +86,9 @@ static bool is_remote(const struct forwarding *own)
            !command_uses_other_keys(command) && !run_is_definition(command);
 }
 
-/* The memory that a command needs beside a stuck call. Waiting would take seconds, so this has no
- * margin, and leaves out the queue, which already exists. Resending the stuck call takes two
- * copies, one of them in the message buffer that all calls share. */
+/* The memory that a command needs to overtake a stuck call. Waiting would take seconds, so the
+ * estimate has no margin, and omits the copy in the queue, which already exists. Resending the
+ * stuck call takes two copies, one of them in the message buffer that all calls share. */
 static uint64_t count_passing_bytes(struct forwarding *own, uint64_t stuck_bytes)
 {
     const uint64_t bytes = forward_large_bytes(own);
@@ -130,11 +130,11 @@ bool forward_waits_for_memory(const struct session *session)
     const struct memory_guard *guard = memory_guard_of(replica);
     const uint64_t free_bytes =
         guard->is_known ? minus_u64(guard->available_bytes, guard->resident_bytes) : UINT64_MAX;
-    /* Older commands may not fit until a stuck call times out, so any command that fits passes. */
+    /* Older commands may not fit until a stuck call times out, so one that fits overtakes them. */
     if (demand.stuck_bytes > 0) {
         return demand.running_bytes + count_passing_bytes(own, demand.stuck_bytes) > free_bytes;
     }
     const uint64_t earlier = demand.running_bytes + demand.waiting_bytes;
-    /* A shard may have failed unnoticed, so a further turn leaves room for one command to pass. */
+    /* A shard may have failed unnoticed, so leave room for one more command of this size. */
     return earlier > 0 && earlier + (2 * COPIES - 1) * forward_large_bytes(own) > free_bytes;
 }

@@ -48,7 +48,8 @@ struct call run_first_call(const struct run *run, const struct share *share, enu
     bool needs_current = run->checks_users || head_of(run)->is_unconfirmed;
     call.definitions = needs_current ? run->definitions.version + 1 : 0;
     call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
-    /* Shared locks reserve no memory, so even one write must be small if it has another way. */
+    /* Shared locks reserve no memory at their grant, so even a single write must be small if it
+     * could run without them. */
     const bool must_be_small =
         run->form == RUN_SHARED && !run->is_read && (share->can_amplify || run->shares_count == 1);
     bool is_weighed =

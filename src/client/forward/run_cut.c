@@ -293,8 +293,8 @@ static uint32_t count_allowed(const struct run *run, const struct cut *cut, uint
     return count;
 }
 
-/* Exclusive locks on a hot key pass one transaction at a time. As a lent pipeline of one item, a
- * transaction commits together with those of other clients instead (run_group.c). */
+/* An exclusive lock on a hot key admits one transaction at a time. A transaction that runs on lent
+ * copies of the values can instead commit together with those of other clients (run_group.c). */
 static bool wants_group(const struct run *run, const struct cut_item *first)
 {
     const struct slice claims = buf_slice(&run->session->executor->forwarder->claims);

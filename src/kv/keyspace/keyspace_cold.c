@@ -127,7 +127,7 @@ void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint6
     }
     cold->unsaved_bytes += bytes;
     cold->written_bytes += bytes;
-    /* An entry that writes much displaces saved values at once, as if it had loaded its own. */
+    /* An entry's further writes count as loads, so that saved values make room for them at once. */
     if (cold->written_bytes > ORDINARY_ENTRY_BYTES && cold->loader != NULL) {
         cold->loaded_bytes += bytes;
         cold->gained_bytes += bytes;

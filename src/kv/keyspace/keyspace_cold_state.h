@@ -55,7 +55,7 @@ void cold_note_released(struct keyspace *keyspace, const struct spot *spot);
 /* Whether the value at the spot is in memory, and could be dropped now. */
 bool cold_may_drop(struct keyspace *keyspace, const struct spot *spot);
 
-/* Drops every value of the database that the state files have. This may pause. */
+/* Drops from memory each value of the database that is in the state files. This may pause. */
 void cold_drop_saved(struct keyspace *keyspace, struct database *database);
 
 void cold_begin_entry(struct keyspace *keyspace);

@@ -22,7 +22,7 @@ struct replica;
 /* Equal on all nodes. All zero without maxdata, and below LEVEL_WHOLE_TRANSACTIONS. */
 struct exec_values {
     bool are_limited;
-    bool is_whole; /* a lack of memory must not stop single commands */
+    bool is_whole; /* a lack of memory must not make the transaction fail in part */
     bool uses_other_keys;
     bool may_amplify; /* a command may be refused for the data that it adds */
     bool needs_dry_run;

@@ -125,8 +125,8 @@ static int64_t expiry_of_command(struct keyspace *keyspace,
     return first_ms;
 }
 
-/* Whether a write may compare the clock with a time in its arguments or in a stream. That
- * depends on options too. A value that looks like one only shortens the dry run's validity. */
+/* Whether a write may compare the clock with a time in its arguments or in a stream. A value
+ * that is mistaken for an option such as EXAT only shortens the dry run's validity. */
 static bool compares_times(const struct command_arguments *arguments)
 {
     static const char *const words[] = {"expireat", "pexpireat", "hexpireat", "hpexpireat", "exat",
