@@ -5,6 +5,7 @@ skips the recorded tests. T=name always runs its tests, and records them too.
 """
 
 import hashlib
+import signal
 
 import pytest
 
@@ -52,5 +53,7 @@ class Resume:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_DFL:  # A closed terminal ends the programs as Ctrl-C does.
+        signal.signal(signal.SIGHUP, signal.default_int_handler)
     if config.getoption("tier") == "long" and not config.getoption("collectonly"):
         config.pluginmanager.register(Resume(config))
