@@ -138,7 +138,7 @@ static void remove_due(struct replica *replica, struct slice commands)
     command_arguments_deinit(&arguments);
 }
 
-/* A dry run takes the commands of a pipeline's transactions one by one. */
+/* Unwraps a pipeline's transactions, because a dry run takes plain commands. */
 static void flatten(struct slice commands, struct buf *out)
 {
     struct command_arguments arguments = {0};
@@ -342,20 +342,22 @@ bool lock_limits_decide(struct replica *replica, struct lock *lock)
            measure_share(replica, lock);
 }
 
-/* ---- Shared locks that outlast their memory ---- */
+/* ---- Shared locks whose room has shrunk since the grant ---- */
 
 static void reserve_for_shared(struct replica *replica, struct lock *lock)
 {
     uint64_t bytes = UNRESERVED_BYTES + 1; /* Any reservation marks the lock as measured. */
     locks_enter(replica, lock);
-    if (!replica->quarantine->is_skipping &&
-        has_command(replica, lock->call.commands, command_may_amplify, false)) {
+    if (!replica->quarantine->is_skipping) {
         struct buf commands = {0};
         struct prng prng;
         flatten(lock->call.commands, &commands);
         seed_share(replica, lock, &prng);
         replica->metering->reserved_bytes = 0; /* The order of the locks must not matter. */
-        bytes += exec_dry_run(replica, buf_slice(&commands), &prng, writes_own_keys).added_bytes;
+        const struct dry_run_result dry =
+            exec_dry_run(replica, buf_slice(&commands), &prng, writes_own_keys);
+        /* A share that no longer fits may still fit into the room of its grant. */
+        bytes += dry.error == NULL ? dry.added_bytes : metering_entry_room(replica);
         buf_deinit(&commands);
     }
     (void)lock_limits_reserve(replica, lock, bytes);

@@ -469,7 +469,7 @@ UNIT_TEST(forward_committed, transactions_that_may_add_much_to_the_same_keys_com
 UNIT_TEST(forward_committed, small_writes_leave_the_memory_that_a_committed_share_needs)
 {
     enum { BYTES = 128 << 20 };
-    static const char *const beginnings[] = {"WATCH b;MULTI;INCR b", "MULTI;INCR b",
+    static const char *const beginnings[] = {"WATCH b;MULTI;INCR b", "MULTI;INCR b", "MULTI;INCR b",
                                              "MULTI;INCR b"};
     for (uint32_t kind = 0; kind < sizeof(beginnings) / sizeof(*beginnings); kind++) {
         char text[80];
@@ -482,7 +482,12 @@ UNIT_TEST(forward_committed, small_writes_leave_the_memory_that_a_committed_shar
         shard_lab_run(20);
         const struct memory_guard *guard = memory_guard_of(node->replica);
         start(app, beginnings[kind]);
-        for (uint32_t i = 0; i < guard->full_bytes / 2000000; i++) {
+        if (kind == 3) { /* This sketch no longer fits when the share gets its dry run. */
+            (void)snprintf(text, sizeof(text), "CMS.INITBYDIM {c}0 %u 1",
+                           (uint32_t)(guard->full_bytes / 100 * 24));
+            (void)forward_lab_say(app, text);
+        }
+        for (uint32_t i = 0; kind < 3 && i < guard->full_bytes / 2000000; i++) {
             (void)snprintf(text, sizeof(text),
                            kind < 2 ? "SETRANGE {c}%u 1000000 x" : "CMS.INITBYDIM {c}%u 250000 1",
                            i);
