@@ -218,9 +218,9 @@ def test_a_disk_that_version_0_5_has_filled_recovers_after_the_upgrade(build, si
     keys = range(megabytes * MB // kind.size)
     with cluster:
         with cluster.client() as client:
-            assert any(errors_of(client, (kind.write(key, 0) for key in batch))
+            # A failed merge frees its output again, so the first refusal may not last.
+            assert any(errors_of(client, (kind.write(key, 0) for key in batch)) and any(map(is_low, cluster.nodes))
                        for batch in batches(kind, list(keys) * 30))
-        wait_until("a disk is low", lambda: any(map(is_low, cluster.nodes)))
         for node, its_disk in zip(cluster.nodes, disks):
             node.kill()
             # Under a faster load, the log takes the reserve and the last byte.
