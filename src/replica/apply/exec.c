@@ -25,6 +25,7 @@
 #include "replica/replica_internal.h"
 #include "script/script.h"
 #include "wire/entry_payload.h"
+#include "wire/reply_reader.h"
 
 bool exec_is_control(const struct command *command)
 {
@@ -56,8 +57,10 @@ bool exec_may_wait(const struct replica *replica, const struct command *command)
 struct dry_run {
     struct replica *replica;
     exec_filter *selects; /* NULL: all commands */
+    bool is_pipeline;     /* see exec_measure_pipeline */
     struct meter writes;
     struct meter reads;
+    uint64_t earlier_steps;
     struct prng prng;
     struct script_clock clock;
     struct acl_users users; /* empty until a command changes a user */
@@ -103,6 +106,12 @@ static const char *run_unseen(struct dry_run *dry, struct applied_command *part)
     dry->has_escaped = run->may_escape && run->has_escaped;
     if (is_script && script_was_killed(replica->scripts)) {
         return "ERR a script was killed. Nothing was changed";
+    }
+    if (dry->is_pipeline && reply_is_error(buf_slice(&dry->reply), "OOM command not allowed")) {
+        return command_values_error(METER_NO_MEMORY);
+    }
+    if (dry->is_pipeline && dry->writes.values_refusal == METER_NO_GROWTH) {
+        return NULL; /* The real run has the same budget, and continues too. */
     }
     return run->meter == NULL || dry->has_escaped ? NULL : exec_values_find_error(run->meter);
 }
@@ -150,30 +159,47 @@ static const char *dry_run_part(struct dry_run *dry, const struct applied_comman
     return run_unseen(dry, &part);
 }
 
+static void renew_budgets(struct dry_run *dry, size_t transaction_bytes)
+{
+    dry->earlier_steps += dry->writes.steps + dry->reads.steps;
+    meter_allow_for_size(metering_begin(dry->replica, &dry->writes), transaction_bytes);
+    dry->reads = dry->writes;
+}
+
+static const char *dry_run_commands(struct dry_run *dry, const struct applied_command *whole,
+                                    struct slice commands, bool is_in_exec)
+{
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    const char *error = NULL;
+    while (error == NULL && !dry->has_escaped && bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &arguments) == RESULT_OK) {
+        const bool is_exec = !is_in_exec && exec_is_entry(&arguments);
+        if (dry->is_pipeline && !is_in_exec) {
+            renew_budgets(dry, is_exec ? arguments.slices[2].size : 0);
+        }
+        error = is_exec ? dry_run_commands(dry, whole, arguments.slices[2], true)
+                        : dry_run_part(dry, whole, &arguments);
+    }
+    command_arguments_deinit(&arguments);
+    return error;
+}
+
+/* The caller sets prng, selects and is_pipeline in dry. */
 static struct dry_run_result dry_run(struct replica *replica, const struct applied_command *whole,
-                                     struct slice commands, const struct prng *prng,
-                                     exec_filter *selects)
+                                     struct slice commands, struct dry_run dry)
 {
     const uint64_t data_bytes = keyspace_data_bytes(replica->keyspace);
-    struct dry_run dry = {.replica = replica,
-                          .selects = selects,
-                          .prng = *prng,
-                          .clock = replica->script_clock,
-                          .has_user = whole->run.user != NULL};
-    meter_allow_for_size(metering_begin(replica, &dry.writes), commands.size);
-    dry.reads = dry.writes;
+    dry.replica = replica;
+    dry.clock = replica->script_clock;
+    dry.has_user = whole->run.user != NULL;
+    renew_budgets(&dry, commands.size);
     struct buf *trace = calls_trace(replica, &(bool){false});
     const size_t trace_size = trace == NULL ? 0 : buf_size(trace);
     struct undo_section undo;
     command_undo_begin(&undo, replica->keyspace, whole->run.events);
-    struct command_arguments arguments = {0};
-    struct bytes_reader reader = bytes_reader_of(commands);
-    const char *error = NULL;
-    while (error == NULL && !dry.has_escaped && bytes_left(&reader) > 0 &&
-           batch_get_command(&reader, &arguments) == RESULT_OK) {
-        error = dry_run_part(&dry, whole, &arguments);
-    }
-    if (error == NULL && selects != NULL && dry.writes.has_refused) {
+    const char *error = dry_run_commands(&dry, whole, commands, whole->run.command != NULL);
+    if (error == NULL && dry.selects != NULL && !dry.is_pipeline && dry.writes.has_refused) {
         error = command_values_error(METER_NO_MEMORY); /* the measurement is incomplete */
     }
     const uint64_t added_bytes = minus_u64(keyspace_data_bytes(replica->keyspace), data_bytes);
@@ -181,27 +207,41 @@ static struct dry_run_result dry_run(struct replica *replica, const struct appli
     if (trace != NULL) {
         buf_truncate(trace, trace_size);
     }
-    command_arguments_deinit(&arguments);
     acl_users_deinit(&dry.users);
     buf_deinit(&dry.reply);
     /* A node that is stopping has cut the run short, and must not report that as a refusal. */
     return (struct dry_run_result){.error = replica->work->is_ending ? NULL : error,
-                                   .steps = dry.writes.steps + dry.reads.steps,
+                                   .steps = dry.earlier_steps + dry.writes.steps + dry.reads.steps,
                                    .added_bytes = added_bytes};
 }
 
-struct dry_run_result exec_dry_run(struct replica *replica, struct slice commands,
-                                   const struct prng *prng, exec_filter *selects)
+static struct dry_run_result dry_run_call(struct replica *replica, struct slice commands,
+                                          struct dry_run setup)
 {
     const struct audience *audience = &replica->audience;
     const struct applied_command whole = {
         .run = {.events = audience->begin_changes(audience->context), .locks_all_shards = true},
         .index = replica->applied_index + 1,
         .is_call = true};
-    const struct dry_run_result dry = dry_run(replica, &whole, commands, prng, selects);
+    const struct dry_run_result dry = dry_run(replica, &whole, commands, setup);
     audience->end_changes(audience->context);
     metering_note_steps(replica, dry.steps);
     return dry;
+}
+
+struct dry_run_result exec_dry_run(struct replica *replica, struct slice commands,
+                                   const struct prng *prng, exec_filter *selects)
+{
+    return dry_run_call(replica, commands, (struct dry_run){.prng = *prng, .selects = selects});
+}
+
+uint64_t exec_measure_pipeline(struct replica *replica, struct slice commands,
+                               const struct prng *prng, exec_filter *selects)
+{
+    const struct dry_run_result dry =
+        dry_run_call(replica, commands,
+                     (struct dry_run){.prng = *prng, .selects = selects, .is_pipeline = true});
+    return dry.error == NULL ? dry.added_bytes : UINT64_MAX;
 }
 
 struct slice exec_unwrap(struct slice share)
@@ -294,9 +334,9 @@ void exec_run(struct replica *replica, struct applied_command *whole, struct prn
     struct reply *reply = whole->run.reply;
     const struct exec_values values =
         whole->run.meter == NULL ? (struct exec_values){0} : weigh(replica, commands);
-    const struct dry_run_result dry = values.needs_dry_run
-                                          ? dry_run(replica, whole, commands, prng, NULL)
-                                          : (struct dry_run_result){0};
+    const struct dry_run_result dry =
+        values.needs_dry_run ? dry_run(replica, whole, commands, (struct dry_run){.prng = *prng})
+                             : (struct dry_run_result){0};
     if (dry.error != NULL) {
         command_charge(&whole->run, dry.steps);
         refuse(reply, dry.error);

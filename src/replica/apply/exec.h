@@ -34,10 +34,17 @@ struct dry_run_result {
 };
 
 /* Makes a dry run (exec_values.h) of commands of a call that has not begun, without checking
- * permissions. If there is a filter, only the commands that it selects run. */
+ * permissions. If there is a filter, only the commands that it selects run. The commands may
+ * include transactions, and all share one budget. */
 typedef bool exec_filter(const struct command_context *command);
 struct dry_run_result exec_dry_run(struct replica *replica, struct slice commands,
                                    const struct prng *prng, exec_filter *selects);
+
+/* Makes a dry run in which each command or transaction has its own budgets, as in a pipeline.
+ * Returns the added bytes, or UINT64_MAX if a lack of memory or disk space has stopped a command.
+ */
+uint64_t exec_measure_pipeline(struct replica *replica, struct slice commands,
+                               const struct prng *prng, exec_filter *selects);
 
 /* The commands of the transaction if a share consists of one EXEC, or else an empty slice. */
 struct slice exec_unwrap(struct slice share);

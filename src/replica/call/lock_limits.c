@@ -138,19 +138,19 @@ static void remove_due(struct replica *replica, struct slice commands)
     command_arguments_deinit(&arguments);
 }
 
-/* Unwraps a pipeline's transactions, because a dry run takes plain commands. */
-static void flatten(struct slice commands, struct buf *out)
+/* Returns whether the budgets have changed since the grant. Commands ask only whether maxdata is
+ * set, and eviction must not see a former value while the share pauses. */
+static bool use_budgets(struct keyspace *keyspace, const struct lock *lock)
 {
-    struct command_arguments arguments = {0};
-    struct bytes_reader reader = bytes_reader_of(commands);
-    for (const uint8_t *start = reader.at;
-         bytes_left(&reader) > 0 && batch_get_command(&reader, &arguments) == RESULT_OK;
-         start = reader.at) {
-        buf_append_slice(out, exec_is_entry(&arguments)
-                                  ? arguments.slices[2]
-                                  : slice_of(start, (size_t)(reader.at - start)));
+    struct budgets budgets = *keyspace_budgets(keyspace);
+    budgets.steps_max = get_field(lock, FIELD_STEPS_MAX);
+    budgets.growth_bytes_max = get_field(lock, FIELD_GROWTH_BYTES_MAX);
+    if (get_field(lock, FIELD_HAS_MAXDATA) != (budgets.data_bytes_max != 0)) {
+        budgets.data_bytes_max = budgets.data_bytes_max != 0 ? 0 : INT64_MAX;
     }
-    command_arguments_deinit(&arguments);
+    const bool have_changed = memcmp(&budgets, keyspace_budgets(keyspace), sizeof(budgets)) != 0;
+    keyspace_set_budgets(keyspace, &budgets);
+    return have_changed;
 }
 
 /* ---- Waiting for reserved memory ---- */
@@ -158,7 +158,9 @@ static void flatten(struct slice commands, struct buf *out)
 static bool has_large_reservations(const struct replica *replica)
 {
     const struct locks *locks = &replica->calls->locks;
-    if (locks->reserved_bytes == 0) {
+    const uint64_t small_bytes = metering_entry_room(replica) / DELAY_DIVISOR;
+    if (locks->reserved_bytes <= small_bytes ||
+        locks->reserving_ms_max + DELAY_MS <= keyspace_clock(replica->keyspace)) {
         return false;
     }
     uint64_t bytes = 0;
@@ -169,7 +171,7 @@ static bool has_large_reservations(const struct replica *replica)
             bytes += lock_limits_reserved_bytes(lock);
         }
     }
-    return bytes > metering_entry_room(replica) / DELAY_DIVISOR;
+    return bytes > small_bytes;
 }
 
 static bool may_need_room(const struct command *command)
@@ -190,7 +192,7 @@ static bool is_plain_run(const struct call *call)
 
 bool lock_limits_divert_scripts(const struct replica *replica, const struct call *call)
 {
-    return has_large_reservations(replica) && is_plain_run(call) && call_may_escape(replica, call);
+    return is_plain_run(call) && call_may_escape(replica, call) && has_large_reservations(replica);
 }
 
 /* Whether all commands that may need room are scripts that can run again at their origin. */
@@ -220,17 +222,13 @@ static bool may_pass(struct replica *replica, const struct call *call)
     }
     const struct budgets budgets = *keyspace_budgets(replica->keyspace);
     struct budgets smallest = budgets;
-    struct buf commands = {0};
     struct prng prng;
     smallest.steps_max = BUDGET_STEPS_MIN;
     smallest.growth_bytes_max = BUDGET_BYTES_MIN;
-    flatten(call->commands, &commands);
     prng_init(&prng, call->number);
     keyspace_set_budgets(replica->keyspace, &smallest);
-    const bool fits =
-        exec_dry_run(replica, buf_slice(&commands), &prng, writes_own_keys).error == NULL;
+    const bool fits = exec_dry_run(replica, call->commands, &prng, writes_own_keys).error == NULL;
     keyspace_set_budgets(replica->keyspace, &budgets);
-    buf_deinit(&commands);
     return fits;
 }
 
@@ -349,57 +347,64 @@ static void reserve_for_shared(struct replica *replica, struct lock *lock)
     uint64_t bytes = UNRESERVED_BYTES + 1; /* Any reservation marks the lock as measured. */
     locks_enter(replica, lock);
     if (!replica->quarantine->is_skipping) {
-        struct buf commands = {0};
+        const struct budgets budgets = *keyspace_budgets(replica->keyspace);
         struct prng prng;
-        flatten(lock->call.commands, &commands);
         seed_share(replica, lock, &prng);
         replica->metering->reserved_bytes = 0; /* The order of the locks must not matter. */
-        const struct dry_run_result dry =
-            exec_dry_run(replica, buf_slice(&commands), &prng, writes_own_keys);
+        (void)use_budgets(replica->keyspace, lock);
+        const uint64_t added =
+            exec_measure_pipeline(replica, lock->call.commands, &prng, writes_own_keys);
+        keyspace_set_budgets(replica->keyspace, &budgets);
         /* A share that no longer fits may still fit into the room of its grant. */
-        bytes += dry.error == NULL ? dry.added_bytes : metering_entry_room(replica);
-        buf_deinit(&commands);
+        bytes += added != UINT64_MAX ? added : metering_entry_room(replica);
     }
     (void)lock_limits_reserve(replica, lock, bytes);
     locks_leave(replica);
     locks_store(replica, lock);
 }
 
-void lock_limits_review_shared(struct replica *replica)
+/* The room at the grant of a shared lock that has had no dry run, or else 0. */
+static uint64_t find_unmeasured_room(const struct lock *lock)
+{
+    return lock_is_shared(lock) && lock->granted_ms != 0 && has_limits(lock) &&
+                   lock_limits_reserved_bytes(lock) == 0
+               ? get_field(lock, FIELD_ROOM_BYTES)
+               : 0;
+}
+
+void lock_limits_raise_bounds(struct locks *locks, const struct lock *lock)
+{
+    locks->unmeasured_room_max = max_u64(locks->unmeasured_room_max, find_unmeasured_room(lock));
+    if (lock_limits_reserved_bytes(lock) > 0 && lock->granted_ms > locks->reserving_ms_max) {
+        locks->reserving_ms_max = lock->granted_ms;
+    }
+}
+
+static bool has_shrunk(uint64_t granted_room, uint64_t room)
 {
     enum { LOST_DIVISOR = 16, LOST_BYTES_MIN = 1024 * 1024 };
-    if (replica->calls->locks.granted_count == 0) {
+    return minus_u64(granted_room, room) > max_u64(room / LOST_DIVISOR, LOST_BYTES_MIN);
+}
+
+void lock_limits_review_shared(struct replica *replica)
+{
+    struct locks *locks = &replica->calls->locks;
+    const uint64_t room = metering_entry_room(replica);
+    if (!has_shrunk(locks->unmeasured_room_max, room)) {
         return;
     }
-    const uint64_t room = metering_entry_room(replica);
+    locks->unmeasured_room_max = 0;
     for (struct call_record *record = NULL;
-         (record = call_table_next(&replica->calls->locks.table, record)) != NULL;) {
+         (record = call_table_next(&locks->table, record)) != NULL;) {
         struct lock *lock = (struct lock *)record;
-        if (lock_is_shared(lock) && lock->granted_ms != 0 && has_limits(lock) &&
-            lock_limits_reserved_bytes(lock) == 0 &&
-            minus_u64(get_field(lock, FIELD_ROOM_BYTES), room) >
-                max_u64(room / LOST_DIVISOR, LOST_BYTES_MIN)) {
+        if (has_shrunk(find_unmeasured_room(lock), room)) {
             reserve_for_shared(replica, lock);
         }
+        lock_limits_raise_bounds(locks, lock);
     }
 }
 
 /* ---- Running ---- */
-
-/* Returns whether the budgets have changed since the grant. Commands ask only whether maxdata is
- * set, and eviction must not see a former value while the share pauses. */
-static bool use_budgets(struct keyspace *keyspace, const struct lock *lock)
-{
-    struct budgets budgets = *keyspace_budgets(keyspace);
-    budgets.steps_max = get_field(lock, FIELD_STEPS_MAX);
-    budgets.growth_bytes_max = get_field(lock, FIELD_GROWTH_BYTES_MAX);
-    if (get_field(lock, FIELD_HAS_MAXDATA) != (budgets.data_bytes_max != 0)) {
-        budgets.data_bytes_max = budgets.data_bytes_max != 0 ? 0 : INT64_MAX;
-    }
-    const bool have_changed = memcmp(&budgets, keyspace_budgets(keyspace), sizeof(budgets)) != 0;
-    keyspace_set_budgets(keyspace, &budgets);
-    return have_changed;
-}
 
 bool lock_limits_enter(struct replica *replica, const struct lock *lock, struct limited_share *out)
 {

@@ -65,6 +65,9 @@ bool lock_limits_divert_scripts(const struct replica *replica, const struct call
  * it as part of a command, which the quarantine can skip if a dry run stops the node. */
 void lock_limits_review_shared(struct replica *replica);
 
+/* Keeps the upper bounds in struct locks valid. Call it for each new or changed lock. */
+void lock_limits_raise_bounds(struct locks *locks, const struct lock *lock);
+
 struct limited_share {
     uint32_t conditions; /* replace those of the FINISH entry */
     struct prng prng;

@@ -273,6 +273,7 @@ static void link_lock(struct locks *locks, struct lock *lock)
     call_table_add(&locks->table, &lock->record);
     locks->granted_count += lock->granted_ms != 0;
     locks->reserved_bytes += lock_limits_reserved_bytes(lock);
+    lock_limits_raise_bounds(locks, lock);
     locks->claims_all_count += claims_all(&lock->call);
     locks->shared_counts[lock->call.shard] += lock_is_shared(lock);
 }
@@ -291,6 +292,7 @@ static void free_lock(struct locks *locks, struct lock *lock)
 
 void locks_store(struct replica *replica, const struct lock *lock)
 {
+    lock_limits_raise_bounds(&replica->calls->locks, lock);
     struct buf *row = call_scratch(replica);
     bytes_put_u64(row, lock->place);
     bytes_put_u64(row, (uint64_t)lock->granted_ms);
@@ -448,6 +450,7 @@ void locks_renew(struct replica *replica, struct lock *lock, const struct call_n
     call_table_remove(table, &lock->record);
     lock->record.name = *name;
     lock->granted_ms = granted_ms;
+    lock_limits_raise_bounds(&replica->calls->locks, lock);
     call_table_add(table, &lock->record);
     list_remove(&lock->record.link);
     list_push_back(next, &lock->record.link); /* it keeps its place */

@@ -44,6 +44,9 @@ struct locks {
     uint64_t shared_counts[LIMIT_SHARDS]; /* by their home */
     uint64_t hiding_count;                /* of the locks that own hidden values */
     uint64_t reserved_bytes;              /* lock_limits.h */
+    /* Upper bounds that save lock_limits.c from walking the table. They differ between nodes. */
+    uint64_t unmeasured_room_max; /* of the shared locks that have had no dry run */
+    int64_t reserving_ms_max;     /* of the grants of the locks that reserve memory */
     struct claim_table claims;
     struct recent_slots recent;
     const struct lock *holder; /* between locks_enter and locks_leave */

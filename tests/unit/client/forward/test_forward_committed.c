@@ -8,6 +8,7 @@
 #include "client/forward/forward.h"
 #include "client/session_internal.h"
 #include "lib/unit.h"
+#include "replica/apply/metering.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/memory_guard.h"
 #include "unit/client/forward/forward_lab.h"
@@ -532,4 +533,27 @@ UNIT_TEST(forward_committed, only_large_writes_wait_for_reserved_memory_and_they
     forward_lab_heal();
     heal_and_expect("STRLEN g", ":40000001");
     close_clients();
+}
+
+/* Each write of a pipeline has its own command-max-growth, and those of a transaction share one. */
+UNIT_TEST(forward_committed, a_budget_does_not_make_a_shared_lock_reserve_all_memory)
+{
+#define SKETCHES "INCR b;CMS.INITBYDIM {c}1 375000 1;CMS.INITBYDIM {c}2 375000 1;INCR b"
+    for (uint32_t i = 0; i < 4; i++) {
+        const uint32_t count = i % 2 + 1;
+        open_clients();
+        shard_lab_expect(0, SET_MAXMEMORY, "+OK");
+        shard_lab_expect(0, "QUORUM SET command-max-growth 2000000", "+OK");
+        shard_lab_lose_calls(1u << CALL_FINISH);
+        start(app, count == 1 ? "MULTI;" SKETCHES ";EXEC" : SKETCHES);
+        if (i >= 2) { /* The share keeps the budget of its grant. */
+            shard_lab_expect(0, "QUORUM SET command-max-growth 9000000", "+OK");
+        }
+        forward_lab_expect(shard_lab_client(1), GROW ";COPY c {c}3;COPY c {c}4;COPY c {c}5",
+                           ":1500001 :1 :1 :1");
+        shard_lab_expect(1, "DEL c", ":1");
+        CU_ASSERT_EQUAL(shard_lab_leader(1)->replica->metering->reserved_bytes / 1500000, count);
+        heal_and_expect("EXISTS {c}1 {c}2", count == 1 ? ":1" : ":2");
+        close_clients();
+    }
 }
