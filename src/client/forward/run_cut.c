@@ -87,14 +87,14 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
             definitions_are_changed_by(part) || part->across == ACROSS_FIRST_SHARD) {
             return ITEM_ALONE;
         }
+        survey->is_denied |= !is_allowed(run, part, &executor->forwarder->parts);
+        survey->item.is_lendable &= !survey->is_denied;
         if (part->class == COMMAND_CLASS_NODE) {
-            is_whole = survey->item.is_lendable = false;
+            is_whole = false;
             continue;
         }
         (void)survey_keys(run, survey, part, &executor->forwarder->parts);
         survey->item.is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
-        survey->is_denied |= !is_allowed(run, part, &executor->forwarder->parts);
-        survey->item.is_lendable &= !survey->is_denied;
         may_amplify |= command_may_amplify(part);
     }
     if (is_whole && survey->place != PLACE_SEVERAL) {
@@ -208,6 +208,7 @@ static struct prefixes begin_prefixes(const struct run *run)
     struct prefixes prefixes = {.local.count_max = RUN_COMMANDS_MAX,
                                 .scripts_left = is_short ? SHORT_COMMANDS_MAX : RUN_COMMANDS_MAX};
     uint32_t spread_max = 1;
+    uint32_t lent_max = 1; /* A single command is lent only to join a group. */
     if (run->session->routing == FORWARD_UNORDERED) {
         /* The replies of one shard may have to wait here for those of a slower one. */
         if (buf_size(&forwarding->replies) < WAITING_REPLY_BYTES_MAX && !tries->must_queue &&
@@ -216,12 +217,14 @@ static struct prefixes begin_prefixes(const struct run *run)
         }
     } else if (run->has_rounds) {
         spread_max = forwarding->run_limit < SPREAD_COMMANDS_MIN ? 1 : forwarding->run_limit;
-        prefixes.lent.count_max = /* lending needs current users too */
-            tries->was_deferred ? 0 : (uint32_t)min_u64(spread_max, forwarding->lent_limit);
+        lent_max = spread_max;
     } else if (forwarding->run_limit >= SPREAD_COMMANDS_MIN && !tries->must_queue) {
         spread_max = (uint32_t)min_u64(forwarding->run_limit, SHORT_COMMANDS_MAX);
     }
     prefixes.independent.count_max = spread_max;
+    if (run->has_rounds && !tries->was_deferred) { /* Lending needs current users too. */
+        prefixes.lent.count_max = (uint32_t)min_u64(lent_max, forwarding->lent_limit);
+    }
     return prefixes;
 }
 

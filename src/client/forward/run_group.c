@@ -12,6 +12,7 @@
 #include "client/forward/run_lend.h"
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "client/pubsub/tracking.h"
 
 enum {
@@ -30,7 +31,7 @@ static const struct forward_item *oldest_item(const struct run *run)
     return forward_item_at(run->session->forwarding, 0);
 }
 
-/* A decision has one number, and names one client to those that track keys. */
+/* A decision has one number. NOLOOP needs effects that name the client of each change. */
 static bool may_be_grouped(const struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
@@ -39,7 +40,9 @@ static bool may_be_grouped(const struct run *run)
         tries->has_reach && (tries->locks_all || buf_size(&forwarding->slots) > 0);
     return (run->is_pipeline || command_runs_script(oldest_item(run)->command)) &&
            run->has_rounds && !run->has_number && !oldest_item(run)->is_own && !needs_wider &&
-           !tries->has_searched && forwarding->done_count == 0 && !run->session->tracking->is_on;
+           !tries->has_searched && forwarding->done_count == 0 &&
+           (!run->session->tracking->is_no_loop ||
+            shards_are_at_level(run->replica, LEVEL_WHOLE_TRANSACTIONS));
 }
 
 /* ---- Hosts ---- */
@@ -213,11 +216,22 @@ void run_group_halve(struct run *host)
     }
 }
 
+/* Tracking compares the index of a read with those of changes. Later members may have changed a key
+ * in the same entry, so no member has seen more of the log than its host. */
+static void copy_index(struct run *member, const struct run *host, const struct share *from)
+{
+    struct share *share = run_share(member, from->shard);
+    share->part = (struct call_answer){
+        .index = run_is_logged(member) ? from->answer->index : run_shown_index(host, from->answer)};
+    share->answer = &share->part;
+}
+
 static void complete(struct run *member, const struct run *host)
 {
     member->token = host->token;
     for (uint32_t i = 0; i < host->shares_count; i++) {
         run_note_write(member, host->shares[i]);
+        copy_index(member, host, host->shares[i]);
     }
     if (member->is_pipeline) {
         run_lend_keep_replies(member);

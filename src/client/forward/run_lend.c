@@ -1,6 +1,7 @@
 /* run_lend.c -- what follows each pass of a lent run (run_lend.h). */
 #include "client/forward/run_lend.h"
 
+#include "client/forward/forward_events.h"
 #include "client/scripting/trace.h"
 
 /* A read whose keys depend on each other more deeply than this takes locks. */
@@ -79,6 +80,7 @@ static bool begin_scratch(struct run *run)
     const struct lend_setup setup = {
         .has_rounds = run->has_rounds,
         .is_no_touch = forward_item_at(run->session->forwarding, 0)->is_no_touch,
+        .client = forward_changer_of(run->session),
         .uses_catalog = run->definitions.lends_catalog,
         .width = {.has_all = run->claims_all, .may_replace = run_tries(run)->may_replace},
         .searches = run_lend_searches(run)};

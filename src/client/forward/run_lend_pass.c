@@ -7,6 +7,7 @@
  */
 #include "client/forward/run_lend.h"
 
+#include "client/forward/forward_events.h"
 #include "client/forward/run_search.h"
 #include "client/scripting/resting.h"
 #include "client/scripting/script_calls.h"
@@ -115,7 +116,11 @@ static void run_item(struct pass *pass, size_t at)
     }
     reply_array(&pass->reply, count);
     for (uint32_t i = 0; (command = forward_next_part(executor, &parts)) != NULL; i++) {
-        run_one(pass, at, i, command, &executor->forwarder->parts);
+        if (command->class == COMMAND_CLASS_NODE) {
+            reply_ok(&pass->reply); /* The command runs when the client is answered. */
+        } else {
+            run_one(pass, at, i, command, &executor->forwarder->parts);
+        }
     }
 }
 
@@ -151,6 +156,9 @@ void run_lend_pass(struct run *run)
     struct pass pass = {.host = run, .stop_ms = begin_ms + STOP_MS};
     lend_begin_pass(run->lent.scratch);
     for (pass.run = run; pass.run != NULL; pass.run = run_group_next(run, pass.run)) {
+        if (pass.run != run) {
+            lend_set_client(run->lent.scratch, forward_changer_of(pass.run->session));
+        }
         run_items(&pass);
     }
     lend_end_pass(run->lent.scratch);

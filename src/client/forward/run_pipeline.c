@@ -69,7 +69,9 @@ static void lend_keys(struct run *run, struct share *share, const struct command
                       const struct command_arguments *arguments)
 {
     (void)share;
-    run_lend_plan(run, command, arguments);
+    if (command->class != COMMAND_CLASS_NODE) {
+        run_lend_plan(run, command, arguments);
+    }
 }
 
 static void choose_form(struct run *run, const struct cut *cut)

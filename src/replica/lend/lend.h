@@ -60,6 +60,7 @@ struct lend_setup {
     /* Its commands may list and change indexes. All shards are locked then, the home is shard 0,
      * and the commit has to fail if the definitions there are not this node's. */
     bool uses_catalog;
+    uint64_t client; /* call.client of the calls that will carry the effects */
     struct lend_width width;
     struct search_memo *searches; /* search_memo.h; NULL: no search has a reply */
 };
@@ -117,6 +118,10 @@ bool lend_run(struct lend_scratch *scratch, struct command_context *context, enu
 
 /* A shard runs a write of this request in its log, so later scripts may not search. */
 void lend_note_write(struct lend_scratch *scratch);
+
+/* The next commands belong to this client, for CLIENT TRACKING NOLOOP. A client other than
+ * setup.client needs LEVEL_WHOLE_TRANSACTIONS on all shards. */
+void lend_set_client(struct lend_scratch *scratch, uint64_t client);
 
 /* The next commands are another request, with a budget of their own. */
 void lend_renew_budget(struct lend_scratch *scratch);

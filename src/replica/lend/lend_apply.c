@@ -22,7 +22,7 @@
 #include "replica/apply/metering.h"
 #include "replica/apply/run.h"
 #include "replica/apply/work.h"
-#include "replica/call/locks.h"
+#include "replica/call/calls_internal.h"
 #include "replica/lend/lend_format.h"
 #include "replica/replica_internal.h"
 #include "replica/shard/shards.h"
@@ -345,6 +345,12 @@ static bool act(struct acting *acting, uint64_t kind, struct slice head, struct 
         return give(acting, &reader, body, kind == ACTION_FETCH);
     case ACTION_STAGED:
         return follow_staged(acting, &reader);
+    case ACTION_CLIENT:
+        if (keyspace_level(acting->replica->keyspace) < LEVEL_WHOLE_TRANSACTIONS) {
+            return false;
+        }
+        acting->replica->calls->applied_client = bytes_get_u64(&reader);
+        return !reader.bad;
     default:
         return false;
     }
@@ -395,6 +401,7 @@ static struct lend_cost run_all(struct acting *acting, struct slice effects)
     }
     struct command_events unheard = {0};
     struct undo_section trial;
+    const uint64_t client = replica->calls->applied_client;
     const uint64_t data_bytes = keyspace_data_bytes(replica->keyspace);
     acting->events = audience->begin_changes(audience->context);
     acting->events = acting->events == NULL ? &unheard : acting->events;
@@ -410,6 +417,7 @@ static struct lend_cost run_all(struct acting *acting, struct slice effects)
         command_undo_revert(&trial);
     }
     audience->end_changes(audience->context);
+    replica->calls->applied_client = client;
     if (!is_sound) {
         logger_log(LOGGER_WARNING, "The effects of a transaction across shards are malformed, and "
                                    "this shard has applied only a part of them: report this bug");

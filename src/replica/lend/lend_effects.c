@@ -100,6 +100,13 @@ bool lend_log(struct lend_scratch *scratch, struct lender *lender, const struct 
         return false;
     }
     end_deletions(lender);
+    if (lender->client != scratch->client) {
+        uint8_t head[sizeof(uint64_t)];
+        bytes_set_u64(head, scratch->client);
+        lend_put_action(&lender->events,
+                        &(struct action){ACTION_CLIENT, slice_of(head, sizeof(head)), {0}});
+        lender->client = scratch->client;
+    }
     lend_put_action(&lender->events, action);
     lender->has_actions = true;
     return true;
@@ -283,6 +290,8 @@ void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
         return;
     }
     struct buf bytes = {0};
+    const uint64_t running_client = scratch->client;
+    scratch->client = key->client;
     /* A due key that the shard still has must expire before the events of the new one. */
     if (key->was_absent && !key->is_written) {
         put_record(key->changer, key, NULL, KEYSPACE_NEVER, &key->lender->changes);
@@ -300,6 +309,7 @@ void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
     }
     log_changes(scratch, key->lender, &bytes);
     buf_deinit(&bytes);
+    scratch->client = running_client;
     key->is_written = true;
     key->changer = NULL;
 }
@@ -327,7 +337,8 @@ void lend_complete_effects(struct lend_scratch *scratch)
     }
     for (uint32_t i = 0; i < scratch->changed.count && scratch->refusal == NULL; i++) {
         struct lent_key *key = scratch->changed.keys[i];
-        if (key->changer != NULL && !key->is_written && !lend_is_bulky(scratch, key)) {
+        if (key->changer != NULL && !key->is_written && key->client == scratch->setup.client &&
+            !lend_is_bulky(scratch, key)) {
             const size_t before = buf_size(&key->lender->changes);
             put_change(scratch, key, &key->lender->changes);
             (void)lend_afford_sending(scratch, buf_size(&key->lender->changes) - before);

@@ -33,12 +33,13 @@
  *     LEND      database                                  a key, whose record is the answer
  *     FETCH     database, slice cursor                    a key, whose next piece is the answer
  *     STAGED    number                                    none: that hidden value has events
+ *     CLIENT    u64 call.client of the later actions      none
  *
  * With ACTION_IS_QUERY, the head continues with a slice that has a brief (search_inquiry.h), and
  * one that is empty or from catalog_put_index.
  *
- * STAGED exists from LEVEL_EXACT_LENDING on. The answer to an action of a trial is ANSWER_* bits,
- * steps, a slice and a slice cursor.
+ * STAGED exists from LEVEL_EXACT_LENDING on, and CLIENT from LEVEL_WHOLE_TRANSACTIONS on. The
+ * answer to an action of a trial is ANSWER_* bits, steps, a slice and a slice cursor.
  */
 #ifndef QUORUM_REPLICA_LEND_LEND_FORMAT_H
 #define QUORUM_REPLICA_LEND_LEND_FORMAT_H
@@ -57,6 +58,7 @@ enum lend_action {
     ACTION_LEND,
     ACTION_FETCH,
     ACTION_STAGED,
+    ACTION_CLIENT,
 };
 
 enum {

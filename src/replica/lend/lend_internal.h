@@ -78,6 +78,7 @@ struct lender {
     struct buf changes; /* the two parts of its effects */
     struct buf events;
     bool has_actions;            /* among the events */
+    uint64_t client;             /* of the last action */
     struct deletions deletions;  /* that follow the events */
     struct trial_end scan_begin; /* where the last iteration of SCAN has begun */
     /* Its trial is made of those actions and of the reads. */
@@ -190,6 +191,7 @@ struct lend_scratch {
     uint64_t history; /* of all keys together */
     int64_t script_us;
     bool has_taken_time;
+    uint64_t client; /* lend_set_client */
     uint64_t whole_bytes;
     struct key_list changed;
     struct buf wanted; /* lend_wanted_keys */

@@ -51,6 +51,7 @@ struct lent_key {
     bool is_removed;               /* by that change */
     bool is_renamed;    /* it has got another key's value, and so that key's LFU counter */
     struct buf earlier; /* struct earlier_change, for those before it */
+    uint64_t client;    /* that has made all those changes, or 0 */
 };
 
 /* Set keyspace, and zero the rest. */

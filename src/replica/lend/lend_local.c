@@ -33,6 +33,7 @@ static void on_mutation(void *context, const struct mutation *mutation)
         const struct earlier_change earlier = {key->changer, key->is_removed};
         buf_append(&key->earlier, &earlier, sizeof(earlier));
     }
+    key->client = key->changer == NULL || key->client == scratch->client ? scratch->client : 0;
     key->is_removed = is_removal;
     key->is_renamed |= mutation->kind == MUTATION_MOVE_TO;
     key->is_stub = key->ends.is_known = false;

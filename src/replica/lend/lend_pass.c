@@ -284,6 +284,7 @@ void lend_begin_pass(struct lend_scratch *scratch)
         reset_key(scratch->keyspace, scratch->lent.keys[i]);
     }
     scratch->passes++;
+    scratch->client = scratch->setup.client;
     scratch->base = scratch->history = hash_mix(scratch->seed, (uint64_t)scratch->now_ms);
     scratch->script_us = scratch->lent_script_us;
     scratch->has_taken_time = scratch->has_written = scratch->has_catalog = false;
@@ -311,6 +312,11 @@ void lend_begin_pass(struct lend_scratch *scratch)
 void lend_note_write(struct lend_scratch *scratch)
 {
     scratch->has_written = true;
+}
+
+void lend_set_client(struct lend_scratch *scratch, uint64_t client)
+{
+    scratch->client = client;
 }
 
 void lend_renew_budget(struct lend_scratch *scratch)

@@ -132,6 +132,7 @@ void lend_discard_pass(struct lend_scratch *scratch)
         buf_clear_and_shrink(&lender->deletions.names, KEEP_BYTES);
         lender->deletions.count = 0;
         lender->has_actions = false;
+        lender->client = scratch->setup.client;
         lender->ending = (struct trial_end){.size = 0};
     }
     lend_forget_listed(scratch);

@@ -1,0 +1,118 @@
+/* test_forward_hot_keys.c -- with maxdata, transactions on the same keys commit together. */
+#include <stdio.h>
+
+#include "lib/unit.h"
+#include "replica/replica_internal.h"
+#include "unit/client/forward/forward_lab.h"
+
+enum { WRITERS = 40 };
+
+static struct lab_client writers[WRITERS];
+
+static void open_writers(uint32_t site, const char *setup)
+{
+    forward_lab_open(1);
+    shard_lab_expect(0, "QUORUM SET maxdata 1000000000", "+OK");
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        lab_client_open(&writers[i], shard_lab_leader(site), NULL);
+        (void)forward_lab_say(&writers[i], setup);
+    }
+    shard_lab_run(500);
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        (void)lab_client_hear(&writers[i], 0);
+    }
+}
+
+static void close_writers(void)
+{
+    for (uint32_t i = WRITERS; i > 0; i--) {
+        lab_client_deinit(&writers[i - 1]);
+    }
+    forward_lab_close();
+}
+
+static void expect_few_entries(void)
+{
+    const struct replica *shard = shard_lab_leader(1)->replica;
+    const uint64_t index = shard->applied_index;
+    shard_lab_run(1000);
+    CU_ASSERT(shard->applied_index - index < WRITERS / 2);
+}
+
+UNIT_TEST(forward_hot_keys, connection_commands_and_modes_do_not_prevent_a_group)
+{
+    static const struct {
+        const char *setup;
+        const char *ending;
+        const char *replies;
+        const char *check;
+    } cases[] = {
+        {"PING", "PING;ECHO x;UNWATCH;INCR a;EXEC", "+PONG\r\n$1\r\nx\r\n+OK\r\n:", "GET a"},
+        {"PING", "SELECT 1;INCR b;EXEC", "\r\n+OK\r\n:", "GET b"},
+        {"PING", "CLIENT SETNAME 40;EXEC", "\r\n+OK\r\n", "CLIENT GETNAME"},
+        {"CLIENT ROUTING UNORDERED", "EXEC", "*2\r\n:", "GET b"},
+        {"HELLO 3;CLIENT TRACKING ON", "EXEC", "*2\r\n:", "GET b"},
+    };
+    for (uint32_t kind = 0; kind < sizeof(cases) / sizeof(*cases); kind++) {
+        open_writers(2, cases[kind].setup);
+        for (uint32_t i = 0; i < WRITERS; i++) {
+            (void)forward_lab_say(&writers[i], "MULTI;INCR b;SETBIT c 1 1");
+            (void)forward_lab_say(&writers[i], cases[kind].ending);
+        }
+        expect_few_entries();
+        for (uint32_t i = 0; i < WRITERS; i++) {
+            CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(&writers[i], 0), cases[kind].replies));
+        }
+        forward_lab_expect(&writers[WRITERS / 2], cases[kind].check, "$2 40");
+        close_writers();
+    }
+}
+
+/* Each client changes a key that only it tracks. Half of those values are too large to be lent. */
+UNIT_TEST(forward_hot_keys, a_group_tracks_the_reads_and_changes_of_each_client)
+{
+    for (uint32_t site = 0; site < 3; site++) {
+        char text[120];
+        open_writers(site, "HELLO 3;CLIENT TRACKING ON NOLOOP");
+        shard_lab_expect(2, "SET {a}read 1", "+OK");
+        for (uint32_t i = 0; i < WRITERS; i++) {
+            (void)snprintf(text, sizeof(text), "SETRANGE {c}own%u %u x", i, i % 2 * 20000);
+            (void)shard_lab_ask(1, text);
+            shard_lab_run(20);
+            (void)snprintf(text, sizeof(text), "EXISTS {c}own%u", i);
+            forward_lab_expect(&writers[i], text, ":1");
+        }
+        for (uint32_t i = 0; i < WRITERS; i++) {
+            (void)snprintf(text, sizeof(text),
+                           "MULTI;INCR {b}hot;GET {b}hot;SETBIT {c}own%u 0 1;GET {a}read;EXEC", i);
+            (void)forward_lab_say(&writers[i], text);
+        }
+        expect_few_entries();
+        for (uint32_t i = 0; i < WRITERS; i++) {
+            const char *output = lab_client_hear(&writers[i], 0);
+            CU_ASSERT_PTR_NULL(strstr(output, "own"));
+            CU_ASSERT_PTR_NULL(strstr(output, "read"));
+            CU_ASSERT(strstr(output, "hot") != NULL || strstr(output, ":40\r\n") != NULL);
+        }
+        shard_lab_expect(2, "DEL {a}read", ":1");
+        shard_lab_run(100);
+        for (uint32_t i = 0; i < WRITERS; i++) {
+            CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(&writers[i], 0), "read"));
+        }
+        close_writers();
+    }
+}
+
+UNIT_TEST(forward_hot_keys, a_group_checks_the_permission_for_a_connection_command)
+{
+    open_writers(2, "MULTI;INCR b;SETBIT c 1 1;PING");
+    shard_lab_expect(0, "ACL SETUSER default -ping", "+OK");
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        (void)forward_lab_say(&writers[i], "EXEC");
+    }
+    shard_lab_run(1000);
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(&writers[i], 0), "NOPERM"));
+    }
+    close_writers();
+}
