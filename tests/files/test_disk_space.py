@@ -225,8 +225,7 @@ def test_a_disk_that_version_0_5_has_filled_recovers_after_the_upgrade(build, si
             node.kill()
             # Under a faster load, the log takes the reserve and the last byte.
             (its_disk.path / "reserve").unlink(missing_ok=True)
-            if its_disk.free_bytes() > 0:
-                its_disk.fill(0)
+            its_disk.fill(0)
             node.binary = build / "quorum"
             node.start()
         for node in cluster.nodes:
@@ -357,8 +356,7 @@ def test_below_level_7_a_full_disk_refuses_changes_of_cold_values(build, shards)
 
         # Nobody knows beforehand what a script changes, so scripts run until the memory is used up.
         def is_refused(key):
-            if disk.free_bytes() > 2 * MB:  # Pruning has freed the space of the old values.
-                disk.fill(2 * MB)
+            disk.fill(2 * MB)  # Pruning may have freed the space of the old values.
             return client.text("EVAL", "redis.call('EXPIRE', ARGV[1], 1000)", 1, tag, key).startswith("DISKFULL")
         wait_until("scripts are refused", lambda: any(map(is_refused, keys)))
         assert client.ask("DEL", *keys) == len(keys)

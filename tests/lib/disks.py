@@ -1,5 +1,6 @@
 """disks.py -- gives a node a disk of a chosen size, which outlasts its restarts."""
 
+import errno
 import os
 import shutil
 import subprocess
@@ -35,7 +36,13 @@ class Disk:
     def fill(self, left_bytes: int) -> Path:
         """Takes the free space as another program would, and returns the file."""
         with (self.path / "filler").open("ab") as filler:
-            os.posix_fallocate(filler.fileno(), filler.tell(), self.free_bytes() - left_bytes)
+            # The node's files may grow meanwhile, so each step measures again and takes only half.
+            while (excess := self.free_bytes() - left_bytes) > 0:
+                try:
+                    os.posix_fallocate(filler.fileno(), filler.seek(0, os.SEEK_END), (excess + 1) // 2)
+                except OSError as error:
+                    if error.errno != errno.ENOSPC:
+                        raise
         return self.path / "filler"
 
     def take_all(self) -> None:
