@@ -9,8 +9,9 @@
 #include "replica/resources/memory_guard.h"
 
 /* A write has a copy in the queue, the plan, the call, the batch, the assembly, the log entry and
- * the value. If it goes to another shard, two copies of its message replace the last four. */
-enum { COPIES = 7, REMOTE_COPIES = 5 };
+ * the value. A write for one shard frees its plan at once. If that is another shard, two copies of
+ * its message replace the last four. */
+enum { COPIES = 7, OWN_SHARD_COPIES = 6, OTHER_SHARD_COPIES = 4 };
 
 uint64_t forward_large_bytes(const struct forwarding *forwarding)
 {
@@ -57,7 +58,7 @@ static void add_turn(struct replica *replica, const struct forwarding *forwardin
     bool has_stuck_share = false;
     for (uint32_t i = 0; run != NULL && i < run->shares_count; i++) {
         const struct share *share = run->shares[i];
-        const uint64_t bytes = buf_size(&share->commands) + buf_size(&share->effects);
+        const uint64_t bytes = run->form == RUN_DIRECT ? forward_large_bytes(forwarding) : buf_size(&share->commands) + buf_size(&share->effects);
         if (is_stuck(replica, share)) {
             has_stuck_share = true;
             demand->stuck_bytes = max_u64(demand->stuck_bytes, max_u64(bytes, 1));
@@ -69,8 +70,8 @@ static void add_turn(struct replica *replica, const struct forwarding *forwardin
         COPIES * (has_stuck_share ? healthy_bytes : forward_large_bytes(forwarding));
 }
 
-/* Whether one other shard runs all of the oldest command. */
-static bool is_remote(const struct forwarding *own)
+/* Returns how many copies of the oldest command this node will hold. */
+static uint8_t count_copies(const struct forwarding *own)
 {
     struct executor *executor = own->session->executor;
     const struct command *command = forward_item_at(own, 0)->command;
@@ -82,8 +83,10 @@ static bool is_remote(const struct forwarding *own)
     for (struct slice key; command_slots_next(&walk, &key);) {
         place = run_join_places(place, calls_find_owner(executor->replica, hash_slot(key)));
     }
-    return place < LIMIT_SHARDS && place != shards_state(executor->replica)->number &&
-           !command_uses_other_keys(command) && !run_is_definition(command);
+    if (place >= LIMIT_SHARDS || command_uses_other_keys(command) || run_is_definition(command)) {
+        return COPIES;
+    }
+    return place == shards_state(executor->replica)->number ? OWN_SHARD_COPIES : OTHER_SHARD_COPIES;
 }
 
 /* The memory that a command needs to overtake a stuck call. Waiting would take seconds, so the
@@ -93,7 +96,7 @@ static uint64_t count_passing_bytes(struct forwarding *own, uint64_t stuck_bytes
 {
     const uint64_t bytes = forward_large_bytes(own);
     if (own->tries.copies == 0) {
-        own->tries.copies = is_remote(own) ? REMOTE_COPIES : COPIES;
+        own->tries.copies = count_copies(own);
     }
     return (own->tries.copies - 1U) * bytes + 2 * stuck_bytes - min_u64(bytes, stuck_bytes);
 }

@@ -158,6 +158,9 @@ static void start_unlocked(struct run *run)
         }
         run_add_number(run, &call);
         share->first = run_send(run, share->shard, &call);
+        if (run->form == RUN_DIRECT) { /* The call has its own copy, and may wait for seconds. */
+            buf_clear_and_shrink(&share->commands, FORWARD_KEEP_BYTES);
+        }
     }
 }
 

@@ -323,6 +323,15 @@ UNIT_TEST(forward_flow, large_writes_leave_the_last_turn_free)
     end_writers();
 }
 
+UNIT_TEST(forward_flow, an_unanswered_write_for_one_shard_keeps_no_copy_in_its_plan)
+{
+    open_with_free_memory(ONE_TURN_MB);
+    forward_lab_lose_answers(0);
+    start_writers();
+    CU_ASSERT(clients[0].session->forwarding->run->shares[0]->commands.capacity < TURN_BYTES);
+    end_writers();
+}
+
 /* Whether a write completes while a call to a failed shard and older writers take most memory. */
 static bool passes_stuck_call(const char *key, size_t size)
 {
