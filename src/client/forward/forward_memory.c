@@ -58,7 +58,9 @@ static void add_turn(struct replica *replica, const struct forwarding *forwardin
     bool has_stuck_share = false;
     for (uint32_t i = 0; run != NULL && i < run->shares_count; i++) {
         const struct share *share = run->shares[i];
-        const uint64_t bytes = run->form == RUN_DIRECT ? forward_large_bytes(forwarding) : buf_size(&share->commands) + buf_size(&share->effects);
+        const uint64_t bytes = run->form == RUN_DIRECT
+                                   ? forward_large_bytes(forwarding)
+                                   : buf_size(&share->commands) + buf_size(&share->effects);
         if (is_stuck(replica, share)) {
             has_stuck_share = true;
             demand->stuck_bytes = max_u64(demand->stuck_bytes, max_u64(bytes, 1));
