@@ -16,6 +16,9 @@
 #include "base/logger.h"
 #include "base/mem.h"
 
+/* The system's default is usually 8 MB, which a node under ulimit would lose for each thread. */
+enum { STACK_BYTES = 1024 * 1024 };
+
 /* First in, first out. */
 struct jobs {
     struct worker_job *first;
@@ -144,9 +147,8 @@ static int start_thread(struct worker *worker)
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     pthread_attr_t attributes;
     (void)pthread_attr_init(&attributes);
-    if (worker->calls.stack_bytes != 0) {
-        (void)pthread_attr_setstacksize(&attributes, worker->calls.stack_bytes);
-    }
+    const size_t stack_bytes = worker->calls.stack_bytes;
+    (void)pthread_attr_setstacksize(&attributes, stack_bytes != 0 ? stack_bytes : STACK_BYTES);
     int code = pthread_create(&worker->thread, &attributes, run, worker);
     (void)pthread_attr_destroy(&attributes);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
