@@ -4,13 +4,61 @@
 #include "base/min_max.h"
 #include "kv/keyspace/keyspace_internal.h"
 
-enum { LONG_BYTES = 8 * 1024 * 1024, STEP_BYTES = 1024 * 1024 };
+enum { LONG_BYTES = 8 * 1024 * 1024, STEP_BYTES = 1024 * 1024, LARGE_BYTES = 256 * 1024 };
 
 void long_row_deinit(struct long_row *long_row)
 {
     buf_deinit(&long_row->row);
     buf_deinit(&long_row->key);
     long_row->missing = 0;
+}
+
+struct scan {
+    const struct dict *dict;
+    uint64_t from; /* places in the scan, both inclusive */
+    uint64_t to;
+    struct item *last;
+    dict_visitor *visit;
+    void *context;
+};
+
+static uint64_t place_of(const struct scan *scan, const struct item *item)
+{
+    return dict_scan_place(dict_hash(scan->dict, item_key(item)));
+}
+
+static void end_at_large_value(struct item *item, void *context)
+{
+    struct scan *scan = context;
+    if (item_value_memory(item) <= LARGE_BYTES) {
+        return;
+    }
+    const uint64_t place = place_of(scan, item);
+    if (place >= scan->from && place <= scan->to) {
+        scan->to = place;
+        scan->last = item;
+    }
+}
+
+static void visit_before_last(struct item *item, void *context)
+{
+    const struct scan *scan = context;
+    if (item != scan->last && place_of(scan, item) <= scan->to) {
+        scan->visit(item, scan->context);
+    }
+}
+
+uint64_t long_row_scan(const struct dict *dict, uint64_t cursor, dict_visitor *visit, void *context)
+{
+    struct scan scan = {dict, dict_scan_place(cursor), UINT64_MAX, NULL, visit, context};
+    (void)dict_scan(dict, cursor, end_at_large_value, &scan);
+    if (scan.last == NULL) {
+        return dict_scan(dict, cursor, visit, context);
+    }
+    /* A small row after the large one would double the size of their buffer. */
+    (void)dict_scan(dict, cursor, visit_before_last, &scan);
+    visit(scan.last, context);
+    return dict_scan_place(scan.to + 1);
 }
 
 bool long_row_begin(struct keyspace *keyspace, const struct database *database, struct item *item)

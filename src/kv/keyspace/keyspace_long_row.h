@@ -6,6 +6,7 @@
 #ifndef QUORUM_KV_KEYSPACE_KEYSPACE_LONG_ROW_H
 #define QUORUM_KV_KEYSPACE_KEYSPACE_LONG_ROW_H
 
+#include "kv/keyspace/dict.h"
 #include "kv/snapshot_window.h"
 #include "kv/state_hash.h"
 
@@ -22,6 +23,11 @@ struct long_row {
 };
 
 void long_row_deinit(struct long_row *long_row);
+
+/* Like dict_scan, but it stops after a large value, so the cursor may stay in the same bucket. One
+ * step of a snapshot would otherwise copy all the large values that share a bucket. */
+uint64_t long_row_scan(const struct dict *dict, uint64_t cursor, dict_visitor *visit,
+                       void *context);
 
 /* False: the item has to be encoded at once, because it is short, or another one is under way. */
 bool long_row_begin(struct keyspace *keyspace, const struct database *database, struct item *item);

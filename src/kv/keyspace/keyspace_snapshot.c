@@ -435,7 +435,9 @@ static void go_on(struct step *step, struct walk *walk, const struct dict *dict,
             prefetch(dict, changed, walk->cursor);
         }
         step->cursor = walk->cursor;
-        walk->cursor = dict_scan(dict, walk->cursor, visit, step);
+        walk->cursor = step->database->memory.string_mask == 0
+                           ? dict_scan(dict, walk->cursor, visit, step)
+                           : long_row_scan(dict, walk->cursor, visit, step);
         walk->is_done = walk->cursor == 0;
         if (step->budget.looks == looks) {
             step->budget.looks++;

@@ -10,7 +10,7 @@
  *
  * A snapshot shows the state as of its begin. Each turn encodes a bounded bit (STEP_BYTES,
  * step_items: well under a millisecond, but for a single huge value), and none while the storage
- * has BACKLOG_BYTES_MAX to write or the pace does not ask for it. It is committed when the log is
+ * has a full backlog to write or the pace does not ask for it. It is committed when the log is
  * durable up to its index, so that after a crash the log never ends before the state.
  *
  * Once it is durable, the log up to its index is of use only to followers: what they may need stays
@@ -32,9 +32,12 @@
 
 enum {
     STEP_BYTES = 64 * 1024,
+    KEPT_BUFFER_BYTES = 4 * STEP_BYTES,
     AHEAD_BYTES_MAX = 4 * STEP_BYTES,
     AHEAD_TURN_BYTES = 2 * LIMIT_TURN_APPLY_BYTES,
     BACKLOG_BYTES_MAX = 8 * 1024 * 1024,
+    BACKLOG_BYTES_MIN = 1024 * 1024,
+    BACKLOG_DIVISOR = 128, /* of the node's memory */
     BACKLOG_POLL_MS = 2,
     /* One that the log's size calls for takes this part of the time since the one before, so that
      * its work is spread and not a burst; but no longer than PACE_MS_MAX. */
@@ -363,7 +366,7 @@ static size_t encode_step(struct replica *replica)
     if (bytes > 0) {
         struct slice rows = buf_slice(&save->rows);
         struct replica_order order = {.type = REPLICA_ORDER_STATE_PUT,
-                                      .rows = bytes >= BACKLOG_BYTES_MAX
+                                      .rows = bytes > KEPT_BUFFER_BYTES
                                                   ? blob_take(&save->rows, rows)
                                                   : blob_copy_queued(QUEUE_MEMORY_SNAPSHOT, rows)};
         (void)orders_keep(&replica->orders, order.rows);
@@ -372,7 +375,7 @@ static size_t encode_step(struct replica *replica)
     if (is_done) {
         save->phase = SAVE_ENCODED;
     }
-    buf_clear_and_shrink(&save->rows, 4 * STEP_BYTES);
+    buf_clear_and_shrink(&save->rows, KEPT_BUFFER_BYTES);
     return bytes;
 }
 
@@ -386,7 +389,9 @@ static bool has_piled_up(const struct replica *replica)
 static void encode_some(struct replica *replica)
 {
     struct snapshot_save *save = replica->save;
-    save->is_held_back = save->backlog_bytes >= BACKLOG_BYTES_MAX ||
+    const uint64_t share = replica->options.snapshot.node_bytes / BACKLOG_DIVISOR;
+    const uint64_t allowed = share == 0 ? UINT64_MAX : max_u64(share, BACKLOG_BYTES_MIN);
+    save->is_held_back = save->backlog_bytes >= min_u64(allowed, BACKLOG_BYTES_MAX) ||
                          (is_ahead_of_pace(replica) && !has_piled_up(replica));
     if (save->is_held_back) {
         return;

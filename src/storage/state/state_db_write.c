@@ -61,7 +61,11 @@ static enum result configure(struct state_db *db, uint64_t bytes_expected)
     for (size_t i = 0; i < sizeof(once) / sizeof(once[0]) && result == RESULT_OK; i++) {
         result = sqlite_file_set_pragma(&db->file, &once[i]);
     }
-    return result;
+    /* Rows arrive in order, so only the last pages of each table are used again. */
+    static const struct sqlite_file_pragma last_pages = {"cache_size", "64", "64"};
+    return result == RESULT_OK && db->layout == STATE_LAYOUT_PACKED
+               ? sqlite_file_set_pragma(&db->file, &last_pages)
+               : result;
 }
 
 static enum result prepare(struct state_db *db)

@@ -75,6 +75,11 @@ UNIT_TEST(replica_turn_results, a_snapshot_asks_for_turns_unless_the_disk_has_a_
     CU_ASSERT_FALSE(lone_turn().has_more_work);
     replica_note_state_backlog(lone, (8 << 20) - 1);
     CU_ASSERT_TRUE(lone_turn().has_more_work);
+    lone->options.snapshot.node_bytes = 256 << 20;
+    replica_note_state_backlog(lone, 2 << 20);
+    CU_ASSERT_FALSE(lone_turn().has_more_work);
+    replica_note_state_backlog(lone, (2 << 20) - 1);
+    CU_ASSERT_TRUE(lone_turn().has_more_work);
     lone_close();
 }
 

@@ -34,6 +34,20 @@ static void change(struct keyspace *keyspace, enum change kind)
     }
 }
 
+static void check_and_destroy(struct keyspace *keyspace, struct snapshot_store *store,
+                              const struct keyspace_meta *meta, uint64_t content_hash)
+{
+    snapshot_store_commit(store, meta);
+    keyspace_snapshot_end(keyspace, true);
+    uint64_t refused = 0;
+    struct keyspace *loaded = snapshot_store_load(store, 99, &refused);
+    CU_ASSERT_EQUAL(refused + store->repeated + store->corrupt, 0);
+    CU_ASSERT_EQUAL(keyspace_content_hash(loaded), content_hash);
+    keyspace_destroy(loaded);
+    keyspace_destroy(keyspace);
+    snapshot_store_deinit(store);
+}
+
 /* Returns the number of steps after the change. */
 static uint32_t save_around(enum change kind)
 {
@@ -55,15 +69,7 @@ static uint32_t save_around(enum change kind)
     while (!keyspace_snapshot_step(keyspace, &store.pending, 100, 1000)) {
         steps++;
     }
-    snapshot_store_commit(&store, &meta);
-    keyspace_snapshot_end(keyspace, true);
-    uint64_t refused = 0;
-    struct keyspace *loaded = snapshot_store_load(&store, 99, &refused);
-    CU_ASSERT_EQUAL(refused + store.repeated + store.corrupt, 0);
-    CU_ASSERT_EQUAL(keyspace_content_hash(loaded), content_hash);
-    keyspace_destroy(loaded);
-    keyspace_destroy(keyspace);
-    snapshot_store_deinit(&store);
+    check_and_destroy(keyspace, &store, &meta, content_hash);
     return steps;
 }
 
@@ -76,5 +82,32 @@ UNIT_TEST(long_row, holds_the_old_string_if_the_key_changes_meanwhile)
 {
     for (enum change kind = CHANGE_END; kind < CHANGES_COUNT; kind++) {
         (void)save_around(kind);
+    }
+}
+
+UNIT_TEST(long_row, a_step_copies_one_of_the_large_values_in_a_bucket)
+{
+    enum { KEYS = 60, LARGE_BYTES = 300 * 1024, FLUSH_STEP = 25 };
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        struct keyspace *keyspace = keyspace_create(seed);
+        struct snapshot_store store = {0};
+        struct keyspace_meta meta;
+        keyspace_set_applied_index(keyspace, 1);
+        for (uint32_t i = 0; i < KEYS; i++) {
+            (void)keyspace_set_range(keyspace, 0, slice_of(&i, sizeof(i)),
+                                     i % 3 == 0 ? 0 : LARGE_BYTES, SLICE_LITERAL("old"));
+        }
+        const uint64_t content_hash = keyspace_content_hash(keyspace);
+        keyspace_snapshot_begin(keyspace, &meta);
+        keyspace_set_applied_index(keyspace, 2);
+        bool is_done = false;
+        for (uint32_t i = 0; !is_done; i++) {
+            const size_t before = buf_size(&store.pending);
+            is_done = keyspace_snapshot_step(keyspace, &store.pending, 1000, 1000);
+            CU_ASSERT(buf_size(&store.pending) - before < 2 * LARGE_BYTES);
+            (void)keyspace_set_range(keyspace, 0, slice_of(&i, sizeof(i)), 0, SLICE_LITERAL("new"));
+            change(keyspace, i == FLUSH_STEP ? CHANGE_FLUSH : CHANGE_NOTHING);
+        }
+        check_and_destroy(keyspace, &store, &meta, content_hash);
     }
 }
