@@ -191,13 +191,19 @@ static bool has_room_beside_released(const struct command_context *context, uint
         RECORD_BYTES = 192,
         ROUNDING_DIVISOR = 10,
         ROUNDING_BYTES_MAX = 8192,
-        OVERHEAD_DIVISOR = 2
+        OVERHEAD_DIVISOR = 2,
+        QUEUED_ROWS = 2,
+        QUEUED_ROW_BYTES_MAX = 4 * 1024 * 1024
     };
     struct meter *meter = context->meter;
     const struct keyspace *keyspace = context->keyspace;
     if (meter->values_bytes_max == 0 || keyspace_level(keyspace) < LEVEL_WHOLE_TRANSACTIONS) {
         return true;
     }
+    /* The next snapshot holds a few rows at once, and the leader cannot foresee their size. */
+    const uint64_t rows_bytes = min_u64(bytes, meter->values_bytes_max) +
+                                QUEUED_ROWS * min_u64(bytes, QUEUED_ROW_BYTES_MAX);
+    meter->overhead_bytes = max_u64(meter->overhead_bytes, rows_bytes);
     meter->overhead_bytes += RECORD_BYTES + min_u64(bytes / ROUNDING_DIVISOR, ROUNDING_BYTES_MAX);
     const uint64_t released =
         minus_u64(keyspace_released_bytes(keyspace), meter->released_bytes_begin);

@@ -1,6 +1,7 @@
 """test_cold_transactions.py -- with maxdata, a transaction runs whole or not at all, whatever its commands are."""
 
 import re
+import resource
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -29,6 +30,16 @@ def reset_peak_when_cold(node) -> int:
     await_cold([node])
     Path(f"/proc/{node.pid}/clear_refs").write_text("5")
     return read_status(node, "VmHWM")
+
+
+def await_room(node, megabytes: int) -> None:
+    """Waits until the node knows that it has this much memory for values, plus its margin."""
+    node.ask("SAVE")
+    wait_until("the node has returned its unused memory",
+               lambda: read_status(node, "VmData") - figure(node, "hot_value_memory") < (256 - 24 - megabytes) * MB)
+    limit = figure(node, "memory_limit") - 1  # A new limit in INFO proves a new measurement.
+    resource.prlimit(node.pid, resource.RLIMIT_DATA, (limit, limit))
+    wait_until("the node has measured its memory", lambda: figure(node, "memory_limit") == limit)
 
 
 def test_definitions_and_node_commands_share_the_outcome_of_their_transaction(large):
@@ -197,14 +208,31 @@ def test_removed_cold_values_make_room_only_within_the_memory_of_the_node(new_cl
             reply = transact(client, commands)
             assert isinstance(reply, Error) and "OOM" in reply
             assert client.ask("GETRANGE", keys[0], -1, -1) == b"x"
-
-        def replace_most() -> bool:
-            node = cluster.shards[-1][0]
-            node.ask("SAVE")
-            count = max(100, 256 - read_status(node, "VmData") // MB - 28)  # all free memory but the margin
-            return transact(client, [("COPY", source, key, "REPLACE") for key in keys[:count]]) == [1] * count
-        wait_until("the memory of the refused transactions is free", replace_most)
+        await_room(cluster.shards[-1][0], 130)  # The reads have left holes in the heaps.
+        assert transact(client, [("COPY", source, key, "REPLACE") for key in keys[:130]]) == [1] * 130
         assert transact(client, [("DEL", *keys), ("COPY", source, keys[0])]) == [250, 1]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("maxmemory, size, required_mb",
+                         [("8mb", MB, 160), ("100mb", 20_000, 120), ("8mb", 4_000_000, 130)])
+def test_a_node_saves_the_largest_replacement_that_it_accepts(new_cluster, maxmemory, size, required_mb):
+    cluster, (source, *_) = with_large_values(new_cluster, 1, f"--maxmemory={maxmemory}")
+    node = cluster.shards[-1][0]
+    keys = [f"{source}.{i}" for i in range(200 * MB // size)]
+    with node.client() as client:
+        eventually("the source is stored", lambda: client.ask("SET", source, b"v" * size))
+        for key in keys:
+            eventually("the value is stored", lambda key=key: client.ask("SETRANGE", key, size - 1, "x"))
+
+        def replace(count: int) -> bool:
+            return transact(client, [("COPY", source, key, "REPLACE") for key in keys[:count]]) == [1] * count
+
+        await_room(node, required_mb)
+        assert replace(required_mb * MB // size)
+        node.ask("SAVE")
+        assert any(replace(megabytes * MB // size) for megabytes in range(200, 0, -5))
+        assert client.pipeline([("SAVE",), ("GETRANGE", keys[0], -1, -1)]) == [b"OK", b"v"]
 
 
 def test_a_transaction_keeps_the_source_of_its_copies_in_memory(large):

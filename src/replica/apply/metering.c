@@ -91,15 +91,13 @@ static uint64_t values_bytes_max(uint64_t string_bytes_max)
 }
 
 /* The memory that the smallest node has left after the growth that the entry allows. Values that
- * replace cold values may use it until the next snapshot, which holds copies of some rows. */
+ * replace cold values may use it until they are saved. A save and a merge each copy a string. */
 static uint64_t find_spare_bytes(const struct replica *replica, uint64_t allowed_bytes)
 {
-    enum { QUEUED_ROWS = 8, QUEUED_ROW_BYTES_MAX = 1024 * 1024 };
     const struct memory_guard *guard = memory_guard_of(replica);
-    const uint64_t longest = guard->longest_string_bytes;
     const uint64_t used = cold_limit_pinned_bytes(replica) +
-                          keyspace_cold_figures(replica->keyspace).unsaved_bytes + 2 * longest +
-                          QUEUED_ROWS * min_u64(longest, QUEUED_ROW_BYTES_MAX);
+                          keyspace_cold_figures(replica->keyspace).unsaved_bytes +
+                          2 * guard->longest_string_bytes;
     return guard->is_known ? minus_u64(guard->peak_bytes, used + allowed_bytes) : UINT64_MAX;
 }
 
