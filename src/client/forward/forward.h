@@ -62,7 +62,7 @@ struct forward_tries {
     bool must_share;   /* it takes shared locks even if it reads, or has one shard */
     bool is_separate;  /* from the runs of other clients */
     bool was_deferred; /* with shared locks: see cut_item.needs_own_commit */
-    bool is_heavy;     /* A shard found this command alone too costly for a shared lock. */
+    bool is_heavy;     /* This command alone is too costly for a shared lock or a group. */
     bool was_unsent;   /* the last try could not reach unsent_shard, and no other has begun */
     bool has_home;
     bool has_old_slot;

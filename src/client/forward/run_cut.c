@@ -163,6 +163,8 @@ static struct item_survey survey_item(const struct run *run, size_t at)
     survey.item.needs_own_commit =
         kind == ITEM_WHOLE &&
         (survey.item.needs_own_commit || survey.is_denied || run_tries(run)->was_deferred);
+    survey.item.can_run_unlent =
+        survey.item.needs_dry_run || (!survey.needs_lending && !survey.item.has_script);
     survey.item.kind = (uint8_t)kind;
     survey.item.is_spread = survey.place == PLACE_SEVERAL;
     survey.item.claims_end = (uint32_t)buf_size(&executor->forwarder->claims);
@@ -223,7 +225,8 @@ static struct prefixes begin_prefixes(const struct run *run)
     }
     prefixes.independent.count_max = spread_max;
     if (run->has_rounds && !tries->was_deferred) { /* Lending needs current users too. */
-        prefixes.lent.count_max = (uint32_t)min_u64(lent_max, forwarding->lent_limit);
+        prefixes.lent.count_max =
+            (uint32_t)min_u64(lent_max, tries->is_heavy ? 0 : forwarding->lent_limit);
     }
     return prefixes;
 }

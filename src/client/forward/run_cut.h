@@ -20,7 +20,8 @@ struct cut_item {
     bool is_spread;
     bool has_script; /* or SORT, which may use keys that they do not name */
     bool is_lendable;
-    bool needs_dry_run; /* with maxdata: a transaction across shards that may add much data */
+    bool can_run_unlent; /* Its shards can run it themselves, without lent values. */
+    bool needs_dry_run;  /* with maxdata: a transaction across shards that may add much data */
     /* Only its shard can tell whether it runs, so no other shard may commit it: its script can be
      * replaced or killed, this node cannot vouch for its permissions, or it may have to stop. */
     bool needs_own_commit;

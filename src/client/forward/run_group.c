@@ -7,7 +7,8 @@
  * the host ends, and the first of them is the next host.
  *
  * Members are never answered with the host's refusal. They begin again, and if one of them may be
- * the cause, they do so in groups of half the size.
+ * the cause, they do so in groups of half the size. A member that needs no lent values has a small
+ * budget. If it exceeds that, it runs alone on its shards, and the group is not halved.
  */
 #include "client/forward/run_lend.h"
 

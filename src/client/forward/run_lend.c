@@ -15,19 +15,37 @@ static bool has_several(const struct run *run)
 
 /* ---- Another try ---- */
 
-void run_lend_separate(struct run *run)
+static void forget_tries(struct run *run)
 {
     struct forward_tries *tries = run_tries(run);
-    if (run_has_members(run)) {
-        run_group_halve(run);
-    } else {
-        run->session->forwarding->lent_limit = run->items_count / 2;
-    }
     *tries = (struct forward_tries){.since_ms = tries->since_ms,
                                     .excused_ms = tries->excused_ms,
                                     .count = tries->count,
                                     .group_max = tries->group_max};
     run_lend_discard_pass(run);
+}
+
+void run_lend_separate(struct run *run)
+{
+    if (run_has_members(run)) {
+        run_group_halve(run);
+    } else {
+        run->session->forwarding->lent_limit = run->items_count / 2;
+    }
+    forget_tries(run);
+}
+
+/* The heavy item will run alone on its shards, after the earlier items of its client. The other
+ * members form a new group of any size. */
+static void exclude_heavy(struct run *host)
+{
+    struct run *heavy = host->lent.heavy;
+    forget_tries(host);
+    if (heavy->lent.passed_count == 0) {
+        run_tries(heavy)->is_heavy = true;
+    } else {
+        heavy->session->forwarding->lent_limit = heavy->lent.passed_count;
+    }
 }
 
 void run_lend_note_restart(struct run *run, enum call_outcome outcome)
@@ -247,6 +265,10 @@ enum run_progress run_lend_advance(struct run *run)
     case LEND_SEARCH:
         return ask_for_search(run);
     case LEND_REFUSED:
+        if (lend_is_too_heavy(run->lent.scratch)) {
+            exclude_heavy(run);
+            return RUN_BEGINS_AGAIN;
+        }
         if (run_waits_for_rounds(run) || waits_for_memory(run)) {
             run_lend_discard_pass(run);
             return RUN_BEGINS_AGAIN;

@@ -128,6 +128,7 @@ static void run_item(struct pass *pass, size_t at)
 static void run_items(struct pass *pass)
 {
     struct run *run = pass->run;
+    struct lend_scratch *scratch = pass->host->lent.scratch;
     pass->reply = run_begin_reply(run);
     pass->reply.bytes_max = run->is_pipeline ? 0 : run->session->reply.bytes_max;
     buf_clear(&run->trace);
@@ -136,8 +137,18 @@ static void run_items(struct pass *pass)
          pass->earlier_bytes + buf_size(&run->reply) < CALL_STOP_BYTES &&
          replica_now_ms(run->replica) < pass->stop_ms;
          run->lent.passed_count++) {
-        lend_renew_budget(pass->host->lent.scratch);
-        run_item(pass, run->is_pipeline ? run_step_at(run, run->lent.passed_count)->item : 0);
+        const struct step *step =
+            run->is_pipeline ? run_step_at(run, run->lent.passed_count) : NULL;
+        lend_renew_budget(scratch);
+        if (step != NULL && step->can_run_unlent) {
+            lend_reduce_budget(scratch,
+                               forward_item_at(run->session->forwarding, step->item)->bytes);
+        }
+        run_item(pass, step == NULL ? 0 : step->item);
+        if (lend_is_too_heavy(scratch)) {
+            pass->host->lent.heavy = run;
+            return;
+        }
     }
     run->lent.is_cut = pass->reply.is_cut;
     if (run->lent.is_cut) {
@@ -155,7 +166,8 @@ void run_lend_pass(struct run *run)
     const uint64_t begin_ms = replica_now_ms(run->replica);
     struct pass pass = {.host = run, .stop_ms = begin_ms + STOP_MS};
     lend_begin_pass(run->lent.scratch);
-    for (pass.run = run; pass.run != NULL; pass.run = run_group_next(run, pass.run)) {
+    for (pass.run = run; pass.run != NULL && !lend_is_too_heavy(run->lent.scratch);
+         pass.run = run_group_next(run, pass.run)) {
         if (pass.run != run) {
             lend_set_client(run->lent.scratch, forward_changer_of(pass.run->session));
         }

@@ -121,7 +121,7 @@ bool run_pipeline_plan(struct run *run)
     for (uint32_t i = 0; i < cut.count; i++) {
         run->planning.item = cut.items[i].at;
         if (cut.is_lent) {
-            (void)run_add_step(run, MERGE_FIRST);
+            run_add_step(run, MERGE_FIRST)->can_run_unlent = cut.items[i].can_run_unlent;
             plan_each(run, NULL, lend_keys);
         } else if (cut.items[i].kind == ITEM_WHOLE) {
             add_whole(run, &cut.items[i], i == 0 ? 0 : cut.items[i - 1].claims_end);

@@ -52,6 +52,7 @@ struct step {
     size_t tape_size;
     uint64_t number; /* SCAN's cursor, the number in CLIENT SESSION, or EXEC's count of replies */
     bool opens_exec; /* in a pipeline: the tape has the shares whose replies are in an array */
+    bool can_run_unlent; /* in a lent pipeline: as in struct cut_item */
 };
 
 enum run_form {
@@ -143,6 +144,7 @@ struct lent_state {
     bool has_spanning;      /* some of its items need lent values even when they run alone */
     bool is_cut;            /* the reply of the last pass exceeds the client's limit */
     bool is_poll;           /* its script may write, but is tried as a read */
+    struct run *heavy; /* If lend_is_too_heavy, the item at this run's passed_count is the cause. */
     struct waiting_script waiting;
     struct run_group group;
 };

@@ -125,6 +125,11 @@ void lend_set_client(struct lend_scratch *scratch, uint64_t client);
 
 /* The next commands are another request, with a budget of their own. */
 void lend_renew_budget(struct lend_scratch *scratch);
+/* Makes that budget small, for a request without scripts that its shards could run themselves. If
+ * the request exceeds this or any other budget, the pass is refused, and lend_is_too_heavy holds.
+ */
+void lend_reduce_budget(struct lend_scratch *scratch, uint64_t request_bytes);
+bool lend_is_too_heavy(const struct lend_scratch *scratch);
 void lend_end_pass(struct lend_scratch *scratch);
 
 /* Appends a struct call_key for each key that a command names, and for SPUBLISH's channel. */

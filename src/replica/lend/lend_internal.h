@@ -187,8 +187,9 @@ struct lend_scratch {
     struct meter meter;      /* of all its commands together */
     struct meter read_meter; /* the reads of a transaction have a budget of their own */
     struct meter node_meter;
-    uint64_t base;    /* of all IDs */
-    uint64_t history; /* of all keys together */
+    uint64_t small_budget; /* the bytes that lend_reduce_budget allows; 0: the budget is whole */
+    uint64_t base;         /* of all IDs */
+    uint64_t history;      /* of all keys together */
     int64_t script_us;
     bool has_taken_time;
     uint64_t client; /* lend_set_client */

@@ -20,6 +20,10 @@ enum {
     REPEATED_COMMAND_STEPS = 200,
     /* The pass before any lock only looks for keys, so it need not reach the end. */
     FIRST_LOOK_STEPS = 200 * 1000,
+    /* The small budget. A larger value would take further rounds to reach its shard. */
+    SMALL_BUDGET_BYTES = 256 * 1024,
+    SMALL_BUDGET_ARGUMENT_COPIES = 4,
+    SMALL_BUDGET_STEPS_A_BYTE = 4,
 };
 
 #define TOO_MANY_ROUNDS                                                                            \
@@ -27,22 +31,44 @@ enum {
     "other. Nothing was changed: give its keys one hash tag, such as {user1}, split the work, or " \
     "raise command-max-steps"
 #define ABANDONED "TRYAGAIN This node could not finish the command. Nothing was changed"
+static const char too_heavy[] = "TRYAGAIN The command has to run alone. Nothing was changed";
 
 /* ---- Budgets ---- */
+
+static bool exceeds_small_steps(const struct lend_scratch *scratch)
+{
+    return scratch->small_budget != 0 && scratch->meter.steps + scratch->read_meter.steps >
+                                             scratch->small_budget * SMALL_BUDGET_STEPS_A_BYTE;
+}
+
+/* A guess may cost much more than the real command, so its refusal must not end the pass. */
+static void check_small_budget(struct lend_scratch *scratch)
+{
+    if (!scratch->is_guessing && (scratch->meter.has_refused || scratch->read_meter.has_refused ||
+                                  exceeds_small_steps(scratch))) {
+        scratch->refusal = too_heavy;
+        scratch->is_stopped = true;
+    }
+}
 
 static uint64_t find_room(void *context)
 {
     const struct lend_scratch *scratch = context;
     const struct meter *node = &scratch->node_meter;
-    const uint64_t growth = minus_u64(keyspace_data_bytes(scratch->keyspace), scratch->memory.lent);
-    return minus_u64(min_u64(scratch->room_bytes, node->host->find_room(node->host_context)),
-                     growth);
+    const uint64_t bytes = keyspace_data_bytes(scratch->keyspace);
+    const uint64_t room =
+        minus_u64(min_u64(scratch->room_bytes, node->host->find_room(node->host_context)),
+                  minus_u64(bytes, scratch->memory.lent));
+    if (scratch->small_budget == 0) {
+        return room;
+    }
+    return min_u64(room, minus_u64(scratch->meter.data_bytes_begin + scratch->small_budget, bytes));
 }
 
 static bool rest(void *context)
 {
     struct lend_scratch *scratch = context;
-    return !scratch->is_stopped && work_rest(scratch->replica);
+    return !scratch->is_stopped && !exceeds_small_steps(scratch) && work_rest(scratch->replica);
 }
 
 static void pause_pass(void *context)
@@ -248,7 +274,9 @@ bool lend_run(struct lend_scratch *scratch, struct command_context *context, enu
         context->miss = run.miss;
         context->repeats_error = run.repeats_error;
     }
-    if (command_lacked_room(scratch->meter.values_refusal)) {
+    if (scratch->small_budget != 0) {
+        check_small_budget(scratch);
+    } else if (command_lacked_room(scratch->meter.values_refusal)) {
         lend_refuse(scratch, command_values_error(scratch->meter.values_refusal));
     }
     scratch->memory.replies += minus_u64(buf_size(context->reply->out), reply_start);
@@ -326,6 +354,17 @@ void lend_renew_budget(struct lend_scratch *scratch)
     scratch->meter.string_bytes_max = spent.string_bytes_max;
     scratch->read_meter = scratch->meter;
     scratch->has_written = false;
+    scratch->small_budget = 0;
+}
+
+void lend_reduce_budget(struct lend_scratch *scratch, uint64_t request_bytes)
+{
+    scratch->small_budget = SMALL_BUDGET_BYTES + request_bytes * SMALL_BUDGET_ARGUMENT_COPIES;
+}
+
+bool lend_is_too_heavy(const struct lend_scratch *scratch)
+{
+    return scratch->refusal == too_heavy;
 }
 
 void lend_end_pass(struct lend_scratch *scratch)

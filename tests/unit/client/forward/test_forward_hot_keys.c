@@ -116,3 +116,48 @@ UNIT_TEST(forward_hot_keys, a_group_checks_the_permission_for_a_connection_comma
     }
     close_writers();
 }
+
+/* Sending the large value to its shard, or halving the group, would take many more entries. */
+UNIT_TEST(forward_hot_keys, a_heavy_command_leaves_its_group_at_once)
+{
+    static const struct {
+        const char *ending;
+        const char *reply;
+        const char *state;
+    } cases[] = {
+        {"SETRANGE {c}new 20000000 x;EXEC", ":20000001", "$2 40 :20000001"},
+        {"EXEC;SETRANGE {c}new 20000000 x", ":20000001", "$2 40 :20000001"},
+        {"SETRANGE {c}old 20000000 x;EXEC", ":20000001", "$2 40 :0"},
+        {"SETRANGE {c}new 500000000 x;EXEC", "OOM", "$2 39 :0"},
+        {"SETRANGE {c}old 500000000 x;EXEC", "OOM", "$2 39 :0"},
+    };
+    for (uint32_t kind = 0; kind < sizeof(cases) / sizeof(*cases); kind++) {
+        open_writers(2, "SETRANGE {c}old 20000 x");
+        shard_lab_expect(0, "QUORUM SET command-max-growth 30000000", "+OK");
+        shard_lab_run(500);
+        for (uint32_t i = 0; i < WRITERS; i++) {
+            (void)forward_lab_say(&writers[i], "MULTI;INCR b;SETBIT c 1 1");
+            (void)forward_lab_say(&writers[i], i == WRITERS / 2 ? cases[kind].ending : "EXEC");
+        }
+        expect_few_entries();
+        for (uint32_t i = 0; i < WRITERS; i++) {
+            CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(&writers[i], 0),
+                                          i == WRITERS / 2 ? cases[kind].reply : "*2\r\n:"));
+        }
+        forward_lab_expect(&writers[0], "GET b;STRLEN {c}new", cases[kind].state);
+        close_writers();
+    }
+}
+
+/* The origin guesses each reply as if the key were absent, and that exceeds the small budget. */
+UNIT_TEST(forward_hot_keys, small_changes_of_a_large_value_stay_in_their_group)
+{
+    open_writers(2, "SETBIT c 8000000 1");
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        (void)forward_lab_say(&writers[i], "MULTI;INCR b;SETBIT c 7000000 1;EXEC");
+    }
+    expect_few_entries();
+    (void)lab_client_hear(&writers[0], 0);
+    forward_lab_expect(&writers[0], "GET b;BITCOUNT c", "$2 40 :2");
+    close_writers();
+}
