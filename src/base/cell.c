@@ -1,9 +1,12 @@
 /* cell.c -- see cell.h. */
 #include "base/cell.h"
 
+#include "base/mem_reclaim.h"
+
 enum { POISON = 0xdb, SPARE_BYTES_MAX = 32 * 1024 * 1024, FORCED_BYTES_MAX = 256 * 1024 };
 
 static bool moves_every_cell;
+static bool maps_large_cells;
 static size_t spare_bytes; /* freed into the heap with their pages, and not allocated again */
 
 static void note_taken(size_t size)
@@ -23,7 +26,7 @@ static void note_unused(void *memory, size_t size)
 void *cell_alloc_in_heap(size_t size)
 {
     note_taken(size);
-    return mem_alloc(size);
+    return maps_large_cells ? mem_alloc_returnable(size) : mem_alloc(size);
 }
 
 void cell_free_in_heap(void *memory, size_t size)
@@ -59,6 +62,11 @@ void *cell_compact(void *memory, size_t size)
     memset(memory, POISON, size);
     cell_free(memory, size);
     return moved;
+}
+
+void cell_map_large(bool is_on)
+{
+    maps_large_cells = is_on;
 }
 
 void cell_force_moves(bool is_forced)

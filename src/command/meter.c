@@ -237,6 +237,11 @@ bool command_may_grow(const struct command_context *context, uint64_t bytes)
         return meter_refuse(meter, METER_NO_MEMORY);
     }
     keyspace_reclaim(context->keyspace, bytes);
+    if (context->command->id != COMMAND_SORT) { /* Its patterns borrow the values of any keys. */
+        keyspace_make_room_for(context->keyspace, bytes,
+                               (struct borrowed_keys){context->database, context->arguments_count,
+                                                      context->arguments});
+    }
     return true;
 }
 

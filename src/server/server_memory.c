@@ -2,6 +2,7 @@
 #include <malloc.h>
 #include <unistd.h>
 
+#include "base/cell.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "base/mem_reclaim.h"
@@ -9,6 +10,7 @@
 #include "base/queue_memory.h"
 #include "base/slab.h"
 #include "command/search/search_node.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/service.h"
 #include "replica/snapshot/snapshot.h"
 #include "server/memory_limit.h"
@@ -63,11 +65,15 @@ void server_memory_tune_heap(struct server *server, bool is_returning)
     int mapped_bytes = keeps_pages ? 32 * MB : usable_bytes < SMALL_NODE_BYTES ? MB : 4 * MB;
     /* An address space limit also counts the holes that queries leave in the heap. Mapped blocks
      * leave none, but their page faults are too costly for ordinary work. */
-    if (usable_bytes < SMALL_NODE_BYTES && memory_limit_counts_addresses(&server->memory) &&
-        server->loop.replica != NULL &&
+    const bool avoids_holes =
+        usable_bytes < SMALL_NODE_BYTES && memory_limit_counts_addresses(&server->memory);
+    if (avoids_holes && server->loop.replica != NULL &&
         search_node_job_bytes(replica_search(server->loop.replica)) > QUERY_HEAP_BYTES_MAX) {
         mapped_bytes = QUERY_BLOCK_BYTES;
     }
+    /* Dropped values leave holes too. A starting node does not know yet whether it drops any. */
+    cell_map_large(avoids_holes &&
+                   (server->loop.replica == NULL || cold_limit_is_on(server->loop.replica)));
     if (mapped_bytes != server->release.mapped_block_bytes) {
         server->release.mapped_block_bytes = mapped_bytes;
         (void)mallopt(M_MMAP_THRESHOLD, mapped_bytes);

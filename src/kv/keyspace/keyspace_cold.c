@@ -120,7 +120,6 @@ void cold_uncount(struct database *database, struct item *item)
 
 void cold_note_unsaved(struct keyspace *keyspace, const struct item *item, uint64_t bytes)
 {
-    enum { ORDINARY_ENTRY_BYTES = 8 * 1024 * 1024 };
     struct cold_state *cold = &keyspace->cold;
     if (!item_has_flag(item, ITEM_IS_LOOSE)) {
         return;

@@ -12,7 +12,7 @@
  * that must do neither calls keyspace_want first, and tries again in a later turn.
  *
  * Values are dropped only by keyspace_drop_some and keyspace_make_room. Both end every borrowing of
- * a value, but not that of an item or its key.
+ * a value, but not that of an item or its key. keyspace_make_room_for spares the named values.
  */
 #ifndef QUORUM_KV_KEYSPACE_KEYSPACE_COLD_H
 #define QUORUM_KV_KEYSPACE_KEYSPACE_COLD_H
@@ -97,8 +97,20 @@ void keyspace_limit_values(struct keyspace *keyspace, uint64_t bytes_max, int64_
 /* Drops a few of the least used values, if they exceed their limit. True: there is more to do. */
 bool keyspace_drop_some(struct keyspace *keyspace);
 
-/* For work that loads many values within one turn: makes up for those that it has loaded. */
+/* For work that loads or writes much within one turn: drops values to make up for that. */
 void keyspace_make_room(struct keyspace *keyspace);
+
+/* The keys whose values a command may have borrowed. Other words among them do no harm. */
+struct borrowed_keys {
+    uint32_t database;
+    uint32_t count;
+    const struct slice *keys;
+};
+
+/* As keyspace_make_room, before a command adds this many bytes. The borrowed values stay valid.
+ * This may pause. */
+void keyspace_make_room_for(struct keyspace *keyspace, uint64_t bytes,
+                            struct borrowed_keys borrowed);
 
 /* For a keyspace that is being restored: rows beyond this much memory become stubs. */
 void keyspace_restore_cold(struct keyspace *keyspace, uint64_t bytes_max);

@@ -8,7 +8,7 @@
 struct database;
 struct spot;
 
-enum { ALTERED_HASHES = 256 };
+enum { ALTERED_HASHES = 256, ORDINARY_ENTRY_BYTES = 8 * 1024 * 1024 };
 
 struct cold_state {
     const struct loader *loader;
@@ -17,11 +17,15 @@ struct cold_state {
     bool drops_small;
     uint64_t bytes_max;
     int64_t now_ms;
+    /* What had to stay in memory when bytes_max was set, and the part of bytes_max that large
+     * writes have taken since then. */
+    uint64_t pinned_bytes;
+    uint64_t displaced_bytes;
     uint64_t unsaved_bytes; /* changed since the last snapshot began */
     uint64_t saving_bytes;  /* changed before that, while it runs */
     uint64_t loaded_bytes;  /* since the last sweep */
     uint64_t gained_bytes;  /* loaded minus dropped, since the last entry began */
-    uint64_t written_bytes; /* since the last entry began */
+    uint64_t written_bytes; /* by the running entry */
     uint64_t newest_hash;   /* of the key whose value was loaded last */
     uint64_t arrivals;
     uint64_t coolings;

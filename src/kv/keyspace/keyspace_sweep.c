@@ -6,6 +6,7 @@
  */
 #include "kv/keyspace/keyspace_cold.h"
 
+#include "base/mem.h"
 #include "base/min_max.h"
 #include "base/pause.h"
 #include "base/slab.h"
@@ -29,11 +30,24 @@ struct candidate {
     uint64_t merit; /* the highest goes first */
 };
 
+static uint64_t count_pinned_bytes(const struct keyspace *keyspace)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        const struct database_memory *memory = &keyspace->databases[i].memory;
+        bytes += memory->item_bytes - memory->loose_bytes;
+    }
+    return bytes;
+}
+
 void keyspace_limit_values(struct keyspace *keyspace, uint64_t bytes_max, int64_t now_ms)
 {
     struct cold_state *cold = &keyspace->cold;
     cold->bytes_max = bytes_max;
     cold->now_ms = now_ms;
+    cold->pinned_bytes = count_pinned_bytes(keyspace);
+    cold->displaced_bytes = 0;
+    cold->written_bytes = 0;
     cold->has_stubs = cold->has_stubs && keyspace_cold_figures(keyspace).cold_keys > 0;
 }
 
@@ -180,6 +194,9 @@ static bool is_over_limit(const struct keyspace *keyspace)
         return false;
     }
     const struct cold_figures figures = keyspace_cold_figures(keyspace);
+    if (cold->displaced_bytes > 0) {
+        return figures.loose_bytes + cold->displaced_bytes > cold->bytes_max;
+    }
     /* unsaved_bytes still counts values that were removed again, and no snapshot corrects it during
      * an entry. It must not keep the sweep from dropping what a long entry loads. */
     const uint64_t kept = cold->bytes_max / KEPT_DIVISOR;
@@ -212,13 +229,14 @@ static void free_removed(struct keyspace *keyspace, uint64_t bytes)
     }
 }
 
-void keyspace_make_room(struct keyspace *keyspace)
+static bool may_sweep(const struct cold_state *cold)
+{
+    return cold->loader != NULL && !cold->loader->is_suspended(cold->loader->context);
+}
+
+static void make_up_for_loads(struct keyspace *keyspace)
 {
     const struct cold_state *cold = &keyspace->cold;
-    if (cold->loaded_bytes <= min_u64(cold->bytes_max, ROOM_BYTES) || cold->loader == NULL ||
-        cold->loader->is_suspended(cold->loader->context)) {
-        return;
-    }
     /* Twice what was loaded, so that an excess shrinks, but in a bounded time. */
     free_removed(keyspace, 2 * cold->loaded_bytes);
     const uint64_t goal =
@@ -228,7 +246,79 @@ void keyspace_make_room(struct keyspace *keyspace)
          i++) {
     }
     /* The new values may be too large for the slabs that have become empty. */
-    while (cold->written_bytes > cold->bytes_max && slab_trim()) {
+    while ((cold->displaced_bytes > 0 || cold->written_bytes > cold->bytes_max) && slab_trim()) {
+    }
+}
+
+/* How far the limit still has to fall for the running writes, plus coming_bytes. Dropped values
+ * leave holes that other sizes cannot use until a whole slab is empty, and no compaction runs
+ * during an entry. So a large write displaces a multiple of its size. */
+static uint64_t find_shortfall(const struct keyspace *keyspace, uint64_t coming_bytes)
+{
+    enum { HOLES_FACTOR = 2 };
+    const struct cold_state *cold = &keyspace->cold;
+    if (cold->bytes_max == UINT64_MAX) {
+        return 0;
+    }
+    const uint64_t pinned =
+        minus_u64(count_pinned_bytes(keyspace), cold->pinned_bytes) + coming_bytes;
+    const uint64_t excess = minus_u64(pinned + cold->written_bytes, ORDINARY_ENTRY_BYTES);
+    if (excess == 0 || !may_sweep(cold)) {
+        return 0;
+    }
+    const uint64_t holes = cold->has_stubs ? HOLES_FACTOR * excess : 0;
+    return minus_u64(min_u64(pinned + holes, cold->bytes_max), cold->displaced_bytes);
+}
+
+static void displace(struct keyspace *keyspace, uint64_t bytes)
+{
+    for (uint64_t i = 0; i < bytes / ROOM_BYTES; i++) {
+        keyspace->cold.displaced_bytes += ROOM_BYTES;
+        keyspace->cold.loaded_bytes += ROOM_BYTES;
+        make_up_for_loads(keyspace);
+    }
+}
+
+void keyspace_make_room(struct keyspace *keyspace)
+{
+    const struct cold_state *cold = &keyspace->cold;
+    displace(keyspace, min_u64(find_shortfall(keyspace, 0), 4 * ORDINARY_ENTRY_BYTES));
+    if (cold->loaded_bytes > min_u64(cold->bytes_max, ROOM_BYTES) && may_sweep(cold)) {
+        make_up_for_loads(keyspace);
+    }
+}
+
+/* The sweep passes over values without ITEM_IS_LOOSE. Nothing else may run while they lack it. */
+static void displace_others(struct keyspace *keyspace, uint64_t bytes,
+                            struct borrowed_keys borrowed)
+{
+    struct pause_scope *scope = pause_enter(NULL);
+    struct item **hidden = mem_alloc_zeroed(borrowed.count, sizeof(struct item *));
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < borrowed.count; i++) {
+        struct item **link = keyspace_spot(keyspace, borrowed.database, borrowed.keys[i]).link;
+        if (link != NULL && item_has_flag(*link, ITEM_IS_LOOSE)) {
+            item_set_flag(*link, ITEM_IS_LOOSE, false);
+            hidden[count++] = *link;
+        }
+    }
+    displace(keyspace, bytes);
+    while (count > 0) {
+        item_set_flag(hidden[--count], ITEM_IS_LOOSE, true);
+        keyspace->cold.idle_rounds = 0;
+    }
+    mem_free(hidden);
+    (void)pause_enter(scope);
+}
+
+void keyspace_make_room_for(struct keyspace *keyspace, uint64_t bytes,
+                            struct borrowed_keys borrowed)
+{
+    uint64_t shortfall = 0;
+    while (bytes > ORDINARY_ENTRY_BYTES &&
+           (shortfall = find_shortfall(keyspace, bytes)) >= ROOM_BYTES) {
+        displace_others(keyspace, min_u64(shortfall, ORDINARY_ENTRY_BYTES), borrowed);
+        pause_after(PAUSE_EVERY_BYTES);
     }
 }
 
