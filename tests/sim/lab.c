@@ -131,7 +131,9 @@ static void deliver_packets(struct lab_node *node)
 {
     struct lab_packet packet;
     while (lab_network_take(&node->lab->network, node->number, node->lab->now_ms, &packet)) {
-        deliver(node, &packet);
+        if (!packet.is_part) {
+            deliver(node, &packet);
+        }
         buf_deinit(&packet.frame);
     }
     while (lab_network_take(&node->lab->inbound, node->number, node->lab->now_ms, &packet)) {

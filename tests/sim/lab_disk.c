@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "sim/lab_rate.h"
 
 static struct blob *copy_payload(const struct blob *payload)
 {
@@ -73,7 +74,13 @@ void lab_disk_submit(struct lab_disk *disk, const struct raft_persist *persist, 
         disk->units_capacity = disk->units_capacity == 0 ? 16 : disk->units_capacity * 2;
         disk->units = mem_realloc(disk->units, disk->units_capacity * sizeof(*disk->units));
     }
-    uint64_t due_ms = now_ms + disk->delay_ms_min + prng_below(prng, disk->delay_ms_max + 1);
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < persist->entries_count; i++) {
+        bytes += raft_entry_bytes(&persist->entries[i]);
+    }
+    disk->free_us = max_u64(disk->free_us, disk->stalls_until_ms * 1000);
+    uint64_t due_ms = lab_rate_take(&disk->free_us, disk->bytes_per_ms, bytes, now_ms);
+    due_ms += disk->delay_ms_min + prng_below(prng, disk->delay_ms_max + 1);
     due_ms = due_ms < disk->stalls_until_ms ? disk->stalls_until_ms : due_ms;
     if (disk->units_count > 0) {
         const struct lab_unit *last = &disk->units[disk->units_count - 1];
@@ -209,5 +216,6 @@ void lab_disk_crash(struct lab_disk *disk, struct prng *prng)
         unit_deinit(&disk->units[i]);
     }
     disk->units_count = 0;
+    disk->free_us = 0;
     disk->fails_next = false;
 }

@@ -42,6 +42,8 @@ struct lab_disk {
     uint64_t delay_ms_min;    /* a unit takes this long, */
     uint64_t delay_ms_max;    /* and up to this much longer, */
     uint64_t stalls_until_ms; /* and none is done before this */
+    uint64_t bytes_per_ms;    /* the rate at which entries are written; 0: no limit */
+    uint64_t free_us;         /* for lab_rate_take */
     bool fails_next;          /* the next fsync fails: the node stops */
 };
 

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "sim/lab_rate.h"
 
 enum {
     REPEAT_MS_MAX = 2000,
@@ -151,8 +152,8 @@ static uint64_t transmit(struct lab_network *network, const struct lab_packet *p
     struct slice frame = buf_slice(&packet->frame);
     uint64_t *free_us = &network->free_us[packet->from][to];
     uint64_t begin_us = max_u64(*free_us, now_ms * 1000);
-    *free_us = begin_us + frame.size * 1000 / network->bytes_per_ms;
-    for (uint64_t ms = begin_us / 1000 + PART_MS; ms < *free_us / 1000; ms += PART_MS) {
+    const uint64_t sent_ms = lab_rate_take(free_us, network->bytes_per_ms, frame.size, now_ms);
+    for (uint64_t ms = begin_us / 1000 + PART_MS; ms < sent_ms; ms += PART_MS) {
         struct lab_packet part = {.due_ms = ms + network->distance_ms[packet->from][to],
                                   .from = packet->from,
                                   .is_part = true};
@@ -160,7 +161,7 @@ static uint64_t transmit(struct lab_network *network, const struct lab_packet *p
                    min_u64(frame.size - PEER_FRAME_HEADER_BYTES, PART_BYTES));
         queue_add(&network->queues[to], &part);
     }
-    return *free_us / 1000;
+    return sent_ms;
 }
 
 void lab_network_send(struct lab_network *network, uint32_t from, uint32_t to,

@@ -46,10 +46,10 @@ struct lab_network {
     uint64_t delay_ms_min;
     uint64_t delay_ms_max;
     uint64_t distance_ms[LAB_NODES_MAX][LAB_NODES_MAX]; /* added to the delay of one link */
-    uint64_t bytes_per_ms;                          /* of each link between shards; 0: no limit */
-    uint64_t free_us[LAB_NODES_MAX][LAB_NODES_MAX]; /* when such a link has sent all it has */
-    enum peer_frame_type lost_type;                 /* frames of this type are lost; 0: none are */
-    bool reorders; /* else packets of a link stay in order, as over TCP */
+    uint64_t bytes_per_ms;                              /* of each link; 0: no limit */
+    uint64_t free_us[LAB_NODES_MAX][LAB_NODES_MAX];     /* when such a link has sent all it has */
+    enum peer_frame_type lost_type; /* frames of this type are lost; 0: none are */
+    bool reorders;                  /* else packets of a link stay in order, as over TCP */
 };
 
 void lab_network_deinit(struct lab_network *network);

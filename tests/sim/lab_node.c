@@ -347,6 +347,7 @@ static void replace_disk(struct lab_node *node)
     lab_state_deinit(&node->state);
     lab_backup_deinit(&node->backup);
     node->state.delay_ms_max = old_state.delay_ms_max;
+    node->state.bytes_per_ms = old_state.bytes_per_ms;
     node->state.padding_bytes = old_state.padding_bytes;
     node->state.fails_per_mille = old_state.fails_per_mille;
     node->is_state_missing = false;
@@ -354,6 +355,7 @@ static void replace_disk(struct lab_node *node)
     node->gone_term = 0;
     node->disk.incarnation = old.incarnation;
     node->disk.delay_ms_max = old.delay_ms_max;
+    node->disk.bytes_per_ms = old.bytes_per_ms;
     node->disk.faults = old.faults;
     node->disk.lost_index = old.base_index + old.entries_count;
     node->disk.disk_id = prng_next(&node->lab->prng) | 1;

@@ -10,6 +10,7 @@
 #include "replica/snapshot/snapshot.h"
 #include "replica/snapshot/snapshot_repair.h"
 #include "sim/lab.h"
+#include "sim/lab_rate.h"
 #include "sim/lab_transfer.h"
 
 enum { ROWS_AT_ONCE = 16, LOG_ENTRIES_MAX = 5 };
@@ -34,6 +35,7 @@ static void forget(struct lab_state *state)
     state->is_begun = false;
     state->has_crashed = false;
     state->copy_due_ms = 0;
+    state->free_us = 0;
 }
 
 void lab_state_crash(struct lab_state *state, struct prng *prng)
@@ -77,6 +79,18 @@ struct replica_restore *lab_state_restore(struct lab_node *node, bool allows_col
 
 /* ---- Orders ---- */
 
+/* How many bytes the disk reads or writes for an order. */
+static uint64_t bytes_moved(const struct lab_state *state, const struct replica_order *order)
+{
+    if (order->type == REPLICA_ORDER_RECEIVE_LOAD) {
+        return buf_size(&state->received);
+    }
+    return order->type == REPLICA_ORDER_STATE_PUT       ? order->rows->size
+           : order->type == REPLICA_ORDER_COPY_READ     ? order->read.bytes
+           : order->type == REPLICA_ORDER_RECEIVE_WRITE ? order->bytes.size
+                                                        : 0;
+}
+
 void lab_state_submit(struct lab_node *node, const struct replica_order *order)
 {
     struct lab_state *state = &node->state;
@@ -90,7 +104,9 @@ void lab_state_submit(struct lab_node *node, const struct replica_order *order)
             mem_realloc(state->operations, state->operations_capacity * sizeof(*state->operations));
     }
     struct lab_operation operation = {.type = order->type};
-    operation.due_ms = node->lab->now_ms + prng_below(&node->lab->prng, state->delay_ms_max + 1);
+    operation.due_ms = lab_rate_take(&state->free_us, state->bytes_per_ms,
+                                     bytes_moved(state, order), node->lab->now_ms);
+    operation.due_ms += prng_below(&node->lab->prng, state->delay_ms_max + 1);
     if (state->operations_count > 0) {
         uint64_t last_ms = state->operations[state->operations_count - 1].due_ms;
         operation.due_ms = operation.due_ms < last_ms ? last_ms : operation.due_ms;

@@ -51,11 +51,13 @@ struct lab_state {
     struct lab_operation *operations;
     uint32_t operations_count;
     uint32_t operations_capacity;
+    uint64_t free_us; /* for lab_rate_take */
 
     /* Set by the test at any time. */
     uint64_t copy_ms;         /* a copy takes this much longer, while other operations go on */
     uint64_t copy_due_ms;     /* when it is reported; 0: none is under way */
     uint64_t delay_ms_max;    /* an operation takes 0 to this */
+    uint64_t bytes_per_ms;    /* the rate of reads and writes; 0: no limit */
     uint64_t fails_per_mille; /* commits, copies, verdicts and installs fail */
     uint64_t padding_bytes;   /* makes files larger */
     bool keeps_transfers;     /* a crash loses nothing of what was sent and received */
