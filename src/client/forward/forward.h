@@ -84,6 +84,7 @@ struct forward_tries {
     uint32_t restarts;
     uint32_t rereads;   /* of a read that has found further keys, and still takes no locks */
     uint32_t group_max; /* runs in its group, since a larger group has failed; 0: none has */
+    bool must_host;     /* It did not fit into the group of its last host. */
     bool has_memo;      /* forwarding.searches belongs to this command */
     bool has_searched;  /* a search round has answered one of its searches */
 };

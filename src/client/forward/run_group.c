@@ -4,7 +4,8 @@
  * more each. A run that finds a host for one of its keys waits as its guest. Just before the host's
  * first pass, the guests become members: their commands follow the host's in every pass, each with
  * its own user, protocol and budget, and commit with them. Guests that come later begin again when
- * the host ends, and the first of them is the next host.
+ * the host ends, and the first of them is the next host. A guest that has waited for
+ * request-timeout is refused, because running a backlog one by one would make it grow.
  *
  * Members are never answered with the host's refusal. They begin again, and if one of them may be
  * the cause, they do so in groups of half the size. A member that needs no lent values has a small
@@ -68,15 +69,20 @@ static void collect_claims(struct run *run)
     }
 }
 
+static bool has_claim(const struct run *run, uint32_t claim)
+{
+    for (uint32_t i = 0; i < run->lent.group.claims_count; i++) {
+        if (run->lent.group.claims[i] == claim) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct run *find_host(const struct run *run, uint32_t claim)
 {
     struct run *host = *find_place(run, claim);
-    for (uint32_t i = 0; host != NULL && i < host->lent.group.claims_count; i++) {
-        if (host->lent.group.claims[i] == claim) {
-            return host;
-        }
-    }
-    return NULL;
+    return host != NULL && has_claim(host, claim) ? host : NULL;
 }
 
 bool run_group_has_host(const struct run *run, struct slice claims)
@@ -89,23 +95,24 @@ bool run_group_has_host(const struct run *run, struct slice claims)
     return false;
 }
 
-/* The rest of request-timeout is for a run of its own. */
 static uint64_t find_wait_ms(const struct run *guest)
 {
-    const uint64_t timeout_ms = replica_options(guest->replica)->request_timeout_ms;
-    return min_u64(GUEST_MS_MAX, minus_u64(run_deadline_ms(guest),
-                                           replica_now_ms(guest->replica) + timeout_ms / 2));
+    return min_u64(GUEST_MS_MAX, replica_options(guest->replica)->request_timeout_ms / 4);
 }
 
 bool run_group_find_host(struct run *run)
 {
     struct run_group *group = &run->lent.group;
-    if (!may_be_grouped(run) || find_wait_ms(run) == 0) {
+    if (!may_be_grouped(run) || run_tries(run)->group_max == 1 || run_tries(run)->must_host) {
         return false;
     }
     collect_claims(run);
     for (uint32_t i = 0; i < group->claims_count && group->host == NULL; i++) {
-        group->host = find_host(run, group->claims[i]);
+        struct run *host = find_host(run, group->claims[i]);
+        /* A host that does not queue would be refused by the lock that this run has met. */
+        if (host != NULL && (!run->queues || host->queues || host->phase != PHASE_LOCK)) {
+            group->host = host;
+        }
     }
     if (group->host != NULL) {
         run->form = RUN_LOCKED;
@@ -123,6 +130,7 @@ void run_group_start(struct run *run)
         forward_delay(run->session, find_wait_ms(run));
         return;
     }
+    group->claims_count = 0;
     if (!run->is_read && may_be_grouped(run)) {
         collect_claims(run);
         for (uint32_t i = 0; i < group->claims_count; i++) {
@@ -142,6 +150,23 @@ static void release(struct run *guest)
     list_push_back(&forwarder_of(guest)->ended_runs, &guest->link);
 }
 
+static uint32_t find_awaited_shard(const struct run *host)
+{
+    for (uint32_t i = 0; i < host->shares_count; i++) {
+        if (host->shares[i]->first != NULL && calls_answer(host->shares[i]->first) == NULL) {
+            return host->shares[i]->shard;
+        }
+    }
+    return host->refusal == CALL_DONE ? host->shares[0]->shard : host->refusing_shard;
+}
+
+static void refuse_if_late(struct run *guest)
+{
+    if (run_tries(guest)->count > 1 && replica_now_ms(guest->replica) >= run_deadline_ms(guest)) {
+        run_refuse(guest, CALL_LOCKED, find_awaited_shard(guest->lent.group.host));
+    }
+}
+
 /* It takes no more guests, and those that wait begin again. */
 static void close_host(struct run *host)
 {
@@ -151,7 +176,9 @@ static void close_host(struct run *host)
         *place = *place == host ? NULL : *place;
     }
     while (!list_is_empty(&group->guests)) {
-        release(LIST_MEMBER(group->guests.next, struct run, link));
+        struct run *guest = LIST_MEMBER(group->guests.next, struct run, link);
+        refuse_if_late(guest);
+        release(guest);
     }
 }
 
@@ -159,6 +186,7 @@ void run_group_stop_waiting(struct run *guest)
 {
     list_remove(&guest->link);
     run_enter(guest, PHASE_OVER);
+    refuse_if_late(guest);
     close_host(guest->lent.group.host);
 }
 
@@ -179,26 +207,59 @@ static void admit(struct run *host, struct run *guest)
     list_remove(&guest->session->forwarding->next_link);
     list_remove(&guest->link);
     list_push_back(&host->lent.group.members, &guest->link);
+    guest->lent.group.host = host;
     host->lent.group.members_count++;
     run_tries(host)->has_guessed_shard = true; /* its reach gets the members' keys too */
 }
 
+static bool suits(const struct run *host, const struct run *guest)
+{
+    return host->items_count + guest->items_count <= GROUP_ITEMS_MAX &&
+           oldest_item(guest)->is_no_touch == oldest_item(host)->is_no_touch;
+}
+
+struct admission {
+    struct run *host;
+    uint32_t size_max;
+    uint32_t items_count;
+    bool has_successor;
+};
+
+static void consider(struct admission *admission, struct run *guest)
+{
+    struct run *host = admission->host;
+    const uint32_t size_max = (uint32_t)min_u64(admission->size_max, find_size_max(guest));
+    if (!suits(host, guest)) {
+        /* A client with a long pipeline could be every next host, so one such guest replaces it. */
+        run_tries(guest)->must_host |= !admission->has_successor;
+        admission->has_successor = true;
+    } else if (host->lent.group.members_count + 2 <= size_max &&
+               admission->items_count + guest->items_count <= GROUP_ITEMS_MAX &&
+               guest->definitions.version == host->definitions.version) {
+        admission->size_max = size_max;
+        admission->items_count += guest->items_count;
+        admit(host, guest);
+    }
+}
+
+/* A host that has waited long has lost its guests to a later host, which queues after it. It takes
+ * them back, or else no host would have members while the wait for the locks stays that long. */
 void run_group_admit(struct run *host)
 {
-    struct run_group *group = &host->lent.group;
-    uint32_t size_max = find_size_max(host);
-    uint32_t items_count = host->items_count;
-    for (struct list *link = group->guests.next; link != &group->guests;) {
-        struct run *guest = LIST_MEMBER(link, struct run, link);
-        link = link->next;
-        const uint32_t size = group->members_count + 2;
-        if (size <= min_u64(size_max, find_size_max(guest)) &&
-            items_count + guest->items_count <= GROUP_ITEMS_MAX &&
-            guest->definitions.version == host->definitions.version &&
-            oldest_item(guest)->is_no_touch == oldest_item(host)->is_no_touch) {
-            size_max = (uint32_t)min_u64(size_max, find_size_max(guest));
-            items_count += guest->items_count;
-            admit(host, guest);
+    const struct run_group *group = &host->lent.group;
+    struct admission admission = {host, find_size_max(host), host->items_count, false};
+    for (uint32_t i = 0; i <= group->claims_count; i++) {
+        const struct run *from = i == 0 ? host : find_host(host, group->claims[i - 1]);
+        if (from == NULL || (i > 0 && from == host)) {
+            continue;
+        }
+        const struct list *guests = &from->lent.group.guests;
+        for (struct list *link = guests->next; link != guests;) {
+            struct run *guest = LIST_MEMBER(link, struct run, link);
+            link = link->next;
+            if (i == 0 || has_claim(guest, group->claims[i - 1])) {
+                consider(&admission, guest);
+            }
         }
     }
 }
@@ -257,6 +318,9 @@ static void end_member(struct run *member, const struct run *host)
         run_end_by(member, &(struct call_answer){.outcome = CALL_UNKNOWN}, host->shares[0]->shard);
     } else {
         run_lend_discard_pass(member);
+        if (host->refusal != CALL_DONE) {
+            refuse_if_late(member);
+        }
     }
     release(member);
 }

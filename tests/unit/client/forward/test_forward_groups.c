@@ -184,6 +184,46 @@ UNIT_TEST(forward_groups, a_guest_leaves_a_host_that_waits_for_another_key)
     forward_lab_close();
 }
 
+/* Another node keeps b locked until forward_lab_heal. */
+static void hold_b(void)
+{
+    struct lab_client *holder = forward_lab_exclusive_client(2);
+    forward_lab_lose_calls(2, 1 << CALL_RUN);
+    (void)forward_lab_say(holder, "DEL c b");
+    forward_lab_run_to_lock(0);
+    shard_lab_run(20);
+    lab_crash(shard_lab_leader(1));
+}
+
+UNIT_TEST(forward_groups, scripts_that_have_waited_long_still_commit_together)
+{
+    open_clients();
+    struct lab_node *home = shard_lab_leader(1);
+    hold_b();
+    say_all(CLIENTS, NULL);
+    shard_lab_run(2700);
+    CU_ASSERT_EQUAL(figures()->transactions, 0);
+    lab_start(home);
+    forward_lab_heal();
+    expect_numbers(CLIENTS, 2000);
+    CU_ASSERT(figures()->grouped_commits >= CLIENTS / 2);
+    close_clients();
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_groups, guests_time_out_while_their_keys_stay_locked)
+{
+    open_clients();
+    hold_b();
+    say_all(CLIENTS, NULL);
+    shard_lab_run(6500);
+    for (uint32_t i = 1; i < CLIENTS; i++) {
+        EXPECT_TEXT(lab_client_hear(&clients[i], 0), "-TRYAGAIN ... on shard 0 ...");
+    }
+    close_clients();
+    shard_lab_close();
+}
+
 UNIT_TEST(forward_groups, clients_may_leave_and_the_node_may_stop_at_any_step)
 {
     for (uint32_t ms = 0; ms < 12; ms++) {
