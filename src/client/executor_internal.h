@@ -79,6 +79,9 @@ struct executor {
     uint32_t arguments_capacity;
     struct prng prng; /* for reads such as RANDOMKEY */
     struct client_stats *stats;
+    struct backpressure backpressure;
+    struct write_queue write_queue; /* request/direct_window.h */
+    struct list granted_tickets;    /* of that queue, until their sessions have been served */
 };
 
 /* Monotonic milliseconds of this turn. */

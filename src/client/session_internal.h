@@ -17,6 +17,7 @@
 
 #include "base/limits.h"
 #include "base/list.h"
+#include "client/backpressure.h"
 #include "client/request/cold_reads.h"
 #include "client/session.h"
 #include "client/session_wait.h"
@@ -163,6 +164,7 @@ struct session {
     struct due_wait due;      /* of the read at the head of the queue */
     struct cold_reads cold;
     struct session_queries queries;
+    struct write_ticket write_ticket; /* request/direct_window.h */
     struct followers *followers;
     uint64_t write_index;    /* entry of the newest write that was answered; 0: none */
     uint64_t answered_index; /* that the newest answer to a read or write shows; 0: none */

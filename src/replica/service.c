@@ -88,6 +88,16 @@ uint64_t replica_unanswered_bytes(const struct replica *replica)
     return replica->batches.bytes;
 }
 
+const struct write_window *replica_write_window(const struct replica *replica)
+{
+    return &replica->batches.clients;
+}
+
+bool replica_has_leader(const struct replica *replica)
+{
+    return replica->status.leader != RAFT_ID_NONE;
+}
+
 bool replica_is_stuck(const struct replica *replica)
 {
     return batches_are_stuck(&replica->batches);

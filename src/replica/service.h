@@ -71,6 +71,10 @@ uint32_t replica_conditions(const struct replica *replica);
 uint64_t replica_unanswered_bytes(const struct replica *replica);
 bool replica_is_stuck(const struct replica *replica);
 
+/* The window of the writes whose waiters have a client. */
+const struct write_window *replica_write_window(const struct replica *replica);
+bool replica_has_leader(const struct replica *replica);
+
 /* ---- Reads ---- */
 
 /* The round that reads join now. Rounds are done one after the other, from 1 on. */

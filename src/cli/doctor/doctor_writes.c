@@ -2,7 +2,9 @@
 #include "cli/doctor/doctor_writes.h"
 
 #include <stdio.h>
+#include <string.h>
 
+#include "base/bottleneck.h"
 #include "base/write_parts.h"
 
 static const struct {
@@ -14,6 +16,37 @@ static const struct {
     [WRITE_REPLICATION] = {"replication", "check the links and the disks of the other nodes"},
     [WRITE_APPLY] = {"execution", "look for slow commands and scripts with SLOWLOG GET"},
 };
+
+static const struct {
+    const char *resource;
+    const char *remedy;
+} CAUSES[BOTTLENECKS] = {
+    [BOTTLENECK_DISK] = {"its disk", "use faster disks, or add shards"},
+    [BOTTLENECK_REPLICATION] = {"replication", "check the links and the disks of the other nodes"},
+    [BOTTLENECK_EXECUTION] = {"their execution",
+                              "look for slow commands with SLOWLOG GET, or add shards"},
+    [BOTTLENECK_SNAPSHOT] = {"snapshots", "use faster disks, or raise snapshot-log-bytes"},
+    [BOTTLENECK_SHARD] = {"another shard",
+                          "see the findings for the other shards, and check the links to them"},
+};
+
+/* This is only a hint, because a bulk load is expected to run at the cluster's capacity. */
+static void report_backpressure(const struct ctl_node *node, struct ctl_findings *out)
+{
+    char name[32];
+    if (!ctl_info_value(node->info, "backpressure_cause", name, sizeof(name))) {
+        return;
+    }
+    for (enum bottleneck cause = BOTTLENECK_DISK; cause < BOTTLENECKS; cause++) {
+        if (strcmp(name, bottleneck_name(cause)) == 0) {
+            ctl_findings_add(
+                out, CTL_HINT, "writes on %s are being slowed by %s (waiting connections: %llu)",
+                node->member.id, CAUSES[cause].resource,
+                (unsigned long long)ctl_info_number(node->info, "backpressure_clients", 0));
+            ctl_findings_remedy(out, "%s", CAUSES[cause].remedy);
+        }
+    }
+}
 
 struct split {
     double parts_ms[WRITE_PARTS];
@@ -47,6 +80,7 @@ void doctor_judge_writes(const struct ctl_survey *survey, struct ctl_findings *o
         struct split recent = {0};
         if (node->is_reachable) {
             count += (double)ctl_info_number(node->info, "write_batches", 0);
+            report_backpressure(node, out);
             add_parts(&all, node, "write");
             add_parts(&recent, node, "slowest_write");
         }

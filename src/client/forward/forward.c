@@ -27,6 +27,9 @@ void forwarding_init(struct forwarding *forwarding)
     list_init(&forwarding->link);
     list_init(&forwarding->next_link);
     list_init(&forwarding->large_link);
+    list_init(&forwarding->charge.link);
+    list_init(&forwarding->ticket.link);
+    forwarding->ticket.session = forwarding->session;
 }
 
 /* READONLY asks for this node's own state, which needs no leader, wherever that has the keys. */
@@ -118,7 +121,8 @@ bool forward_holds(struct session *session, bool is_forwarded)
         return forwarding->count > 0;
     }
     forwarding->has_local &= session->requests_count > 0;
-    return forwarding->has_local || buf_size(&forwarding->items) >= QUEUE_BYTES_MAX;
+    const size_t bytes_max = forwarding->charge.has_waited ? RUN_BYTES_MAX : QUEUE_BYTES_MAX;
+    return forwarding->has_local || buf_size(&forwarding->items) >= bytes_max;
 }
 
 /* ---- The queue ---- */

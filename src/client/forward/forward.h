@@ -7,6 +7,7 @@
  *
  *     forward.c          which commands are taken, and the queue
  *     forward_memory.c   makes large commands take turns while memory is short
+ *     forward_window.h   makes writes wait while their shard is overloaded
  *     forward_turn.c     starts runs, and decides what follows a refusal
  *     deliver.c          puts the replies into the output, and completes the commands
  *     run_state.h        a run, its strategies and its phases
@@ -39,6 +40,7 @@
 
 #include "base/buf.h"
 #include "base/list.h"
+#include "client/forward/forward_window.h"
 #include "command/command.h"
 #include "replica/lend/search_memo.h"
 #include "wire/entry_payload.h"
@@ -118,6 +120,8 @@ struct forwarding {
     uint64_t *write_indexes; /* for WAIT: the entry of its last write in each shard; NULL: none */
     struct run *run;
     struct forward_tries tries;
+    struct write_ticket ticket;
+    struct window_charge charge;
     struct buf reach; /* struct call_key, valid with tries.has_reach */
     struct buf slots; /* the claims of the slots that it needs whole, likewise */
     struct buf kills; /* the killed scripts of the items: run_kill.c */
@@ -197,6 +201,7 @@ struct forwarder {
     struct buf read_keys; /* forward_gather_reads */
     bool lacks_read_keys;
     bool has_read_patterns;
+    struct shard_window windows[LIMIT_SHARDS + 1]; /* The last is for commands that span shards. */
 };
 
 void forwarder_init(struct forwarder *forwarder);

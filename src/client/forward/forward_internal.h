@@ -7,6 +7,8 @@
 
 /* ---- forward_memory.c ---- */
 
+/* The shard of the keys that the oldest command names, PLACE_ANY or PLACE_SEVERAL. */
+uint32_t forward_find_first_place(const struct forwarding *forwarding);
 /* The size of a large queue, or 0. A queue that may stand still for long does not count. */
 uint64_t forward_large_bytes(const struct forwarding *forwarding);
 /* Large commands take turns, the oldest first, if their copies do not fit into memory together. */

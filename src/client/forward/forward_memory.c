@@ -77,14 +77,7 @@ static uint8_t count_copies(const struct forwarding *own)
 {
     struct executor *executor = own->session->executor;
     const struct command *command = forward_item_at(own, 0)->command;
-    const struct command_arguments *arguments =
-        forward_decode(executor, forward_item_command(own, 0));
-    struct command_slots walk;
-    uint32_t place = PLACE_ANY;
-    command_slots_begin(&walk, command, arguments->slices, arguments->count);
-    for (struct slice key; command_slots_next(&walk, &key);) {
-        place = run_join_places(place, calls_find_owner(executor->replica, hash_slot(key)));
-    }
+    const uint32_t place = command->id == COMMAND_EXEC ? PLACE_ANY : forward_find_first_place(own);
     if (place >= LIMIT_SHARDS || command_uses_other_keys(command) || run_is_definition(command)) {
         return COPIES;
     }

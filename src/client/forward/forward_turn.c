@@ -32,6 +32,7 @@ void forwarder_init(struct forwarder *forwarder)
     list_init(&forwarder->ended_runs);
     list_init(&forwarder->joints);
     list_init(&forwarder->spare_runs);
+    forward_window_init(forwarder);
 }
 
 /* The session may be freed. */
@@ -46,6 +47,7 @@ static void end_queue(struct session *session)
     buf_deinit(&forwarding->kills);
     buf_deinit(&forwarding->pushes);
     search_memo_clear(&forwarding->searches);
+    backpressure_leave(&forwarding->ticket);
     list_remove(&forwarding->link);
     list_remove(&forwarding->next_link);
     list_remove(&forwarding->large_link);
@@ -282,6 +284,7 @@ static void end_run(struct run *run)
         return;
     }
     count_run(run);
+    forward_window_release(run);
     run_release_replies(run);
     if (run->reported.is_over_budget) {
         note_budget(run);
@@ -416,7 +419,7 @@ static void start_run(struct session *session)
         go_on(session, 1);
         return;
     }
-    if (gives_way(session)) {
+    if (gives_way(session) || forward_window_holds(session)) {
         return;
     }
     if (forwarding->tries.count++ == 0) {
@@ -435,6 +438,7 @@ static void start_run(struct session *session)
     }
     if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
         count_locks(run);
+        forward_window_charge(run);
         run->row->start(run);
         if (run->phase == PHASE_SEARCH && run->awaited == 0) {
             run_continue_search(run);
@@ -511,6 +515,7 @@ bool forward_turn(struct executor *executor)
         start_run(
             LIST_MEMBER(list_pop_front(&forwarder->ready), struct forwarding, next_link)->session);
     }
+    forward_window_turn(executor, start_run);
     joint_merge_runs(executor);
     run_kill_turn(executor);
     return !list_is_empty(&forwarder->ready);

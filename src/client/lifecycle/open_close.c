@@ -55,6 +55,8 @@ static struct session *allocate(void)
     session->memory->fixed_bytes = sizeof(*whole);
     session->forwarding->session = session;
     session->subscriptions->session = session;
+    session->write_ticket.session = session;
+    list_init(&session->write_ticket.link);
     return session;
 }
 
@@ -149,6 +151,7 @@ void session_close(struct session *session)
     forward_cancel_queries(session);
     search_job_end(session->queries.job);
     session->queries.job = NULL;
+    backpressure_leave(&session->write_ticket);
     blocked_leave(session);
     forward_leave(session);
     tracking_leave(session);

@@ -129,6 +129,8 @@ static void init(struct executor *executor, uint64_t seed)
     change_feeds_init(executor->feeds);
     questions_init(executor->questions, hash_mix(seed, 9), answering);
     export_init(executor->export);
+    list_init(&executor->write_queue.tickets);
+    list_init(&executor->granted_tickets);
     slow_log_init(executor->slow_log);
     acl_log_init(executor->acl_log);
     executor->guesses->seed = hash_mix(seed, 7);

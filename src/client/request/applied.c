@@ -25,6 +25,7 @@
 #include "client/pubsub/notify.h"
 #include "client/pubsub/tracking.h"
 #include "client/replication/export.h"
+#include "client/request/direct_window.h"
 #include "client/request/long_reads.h"
 #include "client/request/readers.h"
 #include "client/request/refusal.h"
@@ -378,6 +379,7 @@ static bool end_turn(void *context)
         readers_give_up(executor);
         long_reads_give_up(executor);
         forward_give_up(executor);
+        (void)direct_window_turn(executor);
         questions_turn(executor);
         (void)forward_events_turn(executor);
         (void)blocked_turn(executor);    /* for those whose time is over */
@@ -395,6 +397,7 @@ static bool end_turn(void *context)
     executor->resting->busy_since_ms = 0;
     has_more = forward_events_turn(executor) || has_more;
     has_more = forward_turn(executor) || has_more;
+    has_more = direct_window_turn(executor) || has_more;
     has_more = tracking_turn(executor) || has_more;
     questions_turn(executor);
     has_more = change_feeds_turn(executor) || has_more;
@@ -418,6 +421,9 @@ static uint64_t deadline_ms(const void *context)
     due_ms = min_u64(due_ms, forward_due_ms(executor));
     due_ms = min_u64(due_ms, questions_due_ms(executor));
     due_ms = min_u64(due_ms, forward_events_due_ms(executor));
+    if (executor->backpressure.waiting_count > 0) {
+        due_ms = min_u64(due_ms, now_ms + BACKPRESSURE_CHECK_MS);
+    }
     if (replica_waits_for_log(executor->replica)) {
         due_ms = min_u64(due_ms, readers_overdue_ms(executor));
     }

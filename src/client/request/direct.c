@@ -9,6 +9,7 @@
 #include "client/request/answer_index.h"
 #include "client/request/build_wait.h"
 #include "client/request/checks.h"
+#include "client/request/direct_window.h"
 #include "client/request/readers.h"
 #include "client/request/refusal.h"
 #include "client/request/reply_weight.h"
@@ -116,7 +117,11 @@ static bool admits_write(struct session *session, const struct admitted *write,
         followers_hold_write(session) || is_too_heavy(session, write)) {
         return end(result, executor_stall(session));
     }
-    return true;
+    const enum window_verdict verdict = direct_window_check(session, write);
+    if (verdict == WINDOW_TIMES_OUT) {
+        return end(result, executor_refuse(session, command, refusal_find_reason(replica)));
+    }
+    return verdict == WINDOW_ADMITS || end(result, EXECUTE_STALLED);
 }
 
 bool direct_admits(struct session *session, const struct admitted *admitted,

@@ -31,8 +31,8 @@ static bool stores_when_full(const struct command *command, const struct slice *
            (command->id == COMMAND_ACL_SETUSER && bytes > SMALL_BYTES);
 }
 
-static uint64_t size_of(const struct session *session, const struct command *command,
-                        const struct slice *arguments, uint32_t arguments_count)
+uint64_t size_limit_count_bytes(const struct session *session, const struct command *command,
+                                const struct slice *arguments, uint32_t arguments_count)
 {
     uint64_t bytes = command->id == COMMAND_EXEC ? buf_size(&session->transaction->commands) : 0;
     for (uint32_t i = 0; i < arguments_count; i++) {
@@ -70,7 +70,7 @@ const char *size_limit_find_refusal(const struct session *session, const struct 
     if (command->class != COMMAND_CLASS_WRITE) {
         return NULL;
     }
-    uint64_t bytes = size_of(session, command, arguments, arguments_count);
+    uint64_t bytes = size_limit_count_bytes(session, command, arguments, arguments_count);
     if (bytes > EXECUTOR_WRITE_BYTES_MAX) {
         return "ERR command is too large for one log entry";
     }

@@ -19,4 +19,8 @@ struct session;
 const char *size_limit_find_refusal(const struct session *session, const struct command *command,
                                     const struct slice *arguments, uint32_t arguments_count);
 
+/* About how many bytes a write takes in the log. For EXEC, that includes the queued commands. */
+uint64_t size_limit_count_bytes(const struct session *session, const struct command *command,
+                                const struct slice *arguments, uint32_t arguments_count);
+
 #endif

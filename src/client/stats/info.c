@@ -105,6 +105,10 @@ static void clients(struct info *info)
              info_keyspace_count_waiting(info->executor) + client_pause_count(info->executor),
          info->executor->tracking->clients_count, info->executor->blocked->timers_count);
     node_count_clients(info->executor, info->out);
+    const struct backpressure *backpressure = &info->executor->backpressure;
+    LINE("backpressure_cause:%s\r\nbackpressure_clients:%u\r\nbackpressure_wait_ms:%llu\r\n",
+         bottleneck_name(backpressure_find_bottleneck(info->executor)), backpressure->waiting_count,
+         (u64)backpressure->waited_ms);
     const struct change_log *changes = replica_changes(info->replica);
     char place[CHANGE_PLACE_BYTES];
     change_place_write(change_log_begin(changes), change_place_own_base(info->replica), place);

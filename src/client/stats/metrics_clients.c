@@ -5,6 +5,23 @@
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_retries.h"
 
+static void write_backpressure(struct metric_text *text, const struct executor *executor)
+{
+    const enum bottleneck found = backpressure_find_bottleneck(executor);
+    metric_text_begin(text, METRIC_GAUGE, "quorum_backpressure",
+                      "1 for the resource that has slowed writes in the last two seconds.");
+    for (enum bottleneck cause = BOTTLENECK_DISK; cause < BOTTLENECKS; cause++) {
+        metric_text_label(text, "cause", bottleneck_name(cause));
+        metric_text_value(text, cause == found, METRIC_WHOLE);
+    }
+    metric_text_gauge(text, "quorum_backpressure_clients",
+                      "Connections whose next write waits because the cluster is at its capacity.",
+                      executor->backpressure.waiting_count, METRIC_WHOLE);
+    metric_text_counter(text, "quorum_backpressure_wait_seconds_total",
+                        "Time that writes have waited because the cluster was at its capacity.",
+                        executor->backpressure.waited_ms, METRIC_MILLI);
+}
+
 static void write_connections(struct metrics *metrics)
 {
     const struct executor *executor = metrics->executor;
@@ -16,6 +33,7 @@ static void write_connections(struct metrics *metrics)
     metric_text_gauge(text, "quorum_blocked_clients",
                       "Clients that are blocked in a command such as BLPOP or WAIT.",
                       executor->waiting_count + executor->blocked->clients_count, METRIC_WHOLE);
+    write_backpressure(text, executor);
     metric_text_counter(text, "quorum_connections_received_total",
                         "Connections received from Redis clients.",
                         metrics->totals.connections_received, METRIC_WHOLE);

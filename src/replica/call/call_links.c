@@ -386,6 +386,11 @@ bool calls_can_reach(struct replica *replica, uint32_t shard)
     return !link->is_down;
 }
 
+uint64_t calls_round_trip_ms(struct replica *replica, uint32_t shard)
+{
+    return link_of(replica, shard)->round_trip_ms;
+}
+
 bool calls_is_shard_stalled(const struct replica *replica, uint32_t shard)
 {
     return (shard == replica->shards->state.number && disk_stall_effect(replica) != STALL_NONE) ||

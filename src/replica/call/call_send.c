@@ -102,9 +102,9 @@ bool call_send_is_advancing(const struct open_call *open)
     if (open->sendings == 0) {
         return lowest[0] != 0 || lowest[1] != 0;
     }
-    /* A node holds reads back in their order. Version 0.3.0 shows no other sign of progress. */
-    return (open->is_read || open->to->node.flow == FLOW_ABSENT) && lowest[open->is_read] != 0 &&
-           lowest[open->is_read] < open->number;
+    /* A node serves calls in their order, so the answer to an earlier one brings this one nearer.
+     */
+    return lowest[open->is_read] != 0 && lowest[open->is_read] < open->number;
 }
 
 void call_send_review(struct replica *replica, struct open_call *open)

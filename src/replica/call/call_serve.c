@@ -22,6 +22,7 @@
 #include "replica/resources/memory_guard.h"
 #include "replica/shard/definitions.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/write/write_times.h"
 #include "script/script.h"
 
 enum { AWAITED_MS = 1000, FORGET_MS = 60 * 1000, REFUSAL_BYTES = 512 };
@@ -51,6 +52,8 @@ struct caller {
     bool is_delayed;          /* as its last message has said */
     uint64_t reported_pauses; /* work.pauses at the last progress report */
     struct number_set proposed;
+    uint64_t proposed_end; /* above all numbers in that set */
+    uint64_t backlog_reported_ms;
     uint64_t proposed_term;
     uint64_t dropped_batches; /* batches.dropped_count when that set was last emptied */
     struct buf message;       /* the answers that are not sent yet, after their header */
@@ -300,6 +303,29 @@ static void report_saving(struct replica *replica, struct caller *caller)
     }
 }
 
+/* Calls that wait behind those of other origins must not time out while that backlog commits. */
+static void report_backlog(struct replica *replica, struct caller *caller)
+{
+    const struct batch *oldest = batches_first_sent(&replica->batches);
+    const uint64_t interval_ms = replica->options.request_timeout_ms / 4;
+    if (oldest == NULL || keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS ||
+        replica->write_times->backlog_ms <
+            max_u64(oldest->opened_ms, caller->backlog_reported_ms) + interval_ms) {
+        return;
+    }
+    caller->backlog_reported_ms = replica->now_ms;
+    struct running_call call = {
+        .name = {caller->origin,
+                 max_u64(caller->floor, minus_u64(caller->proposed_end, LIMIT_NODE_REQUESTS))},
+        .since_ms = replica->now_ms};
+    for (; call.name.number < caller->proposed_end; call.name.number++) {
+        if (number_set_has(&caller->proposed, call.name.number) &&
+            !call_origins_is_used(replica, &call.name)) {
+            call_serve_put_progress(replica, &call, &caller->message);
+        }
+    }
+}
+
 /* Tells the origin of a long call to keep waiting, unless the call is stuck. */
 static void report_progress(struct replica *replica, struct caller *caller)
 {
@@ -307,6 +333,7 @@ static void report_progress(struct replica *replica, struct caller *caller)
     if (!replica_is_cut_off(replica) && !replica->divergence->has_diverged) {
         call_read_report_queries(replica, &caller->origin, &caller->message);
         report_saving(replica, caller);
+        report_backlog(replica, caller);
     }
     if (running->name.number == 0 || !call_origin_equals(&running->name.origin, &caller->origin) ||
         caller->reported_pauses == replica->work->pauses || replica_is_cut_off(replica) ||
@@ -430,6 +457,7 @@ static void take_call(struct replica *replica, struct caller *caller,
     if (!call_origins_is_used(replica, &name)) {
         if (replica_unanswered_bytes(replica) < memory_guard_pending_bytes_max(replica) &&
             number_set_add(&caller->proposed, call.number)) {
+            caller->proposed_end = max_u64(caller->proposed_end, call.number + 1);
             propose(replica, header, &call, bytes);
         }
     } else if (call.kind == CALL_RUN || call.kind == CALL_STEP) {

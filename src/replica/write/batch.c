@@ -11,6 +11,7 @@ enum { BATCH_KEEP_BYTES = 4 * 1024 * 1024, BATCH_WAITERS_MIN = 64 };
 void batches_init(struct batches *batches)
 {
     *batches = (struct batches){.next_sequence = 1, .window = LIMIT_BATCHES_IN_FLIGHT};
+    batches->clients.bytes_max = WRITE_WINDOW_FIRST_BYTES;
     list_init(&batches->sent);
     list_init(&batches->queued);
     list_init(&batches->spares);
@@ -91,7 +92,12 @@ static void note_added(struct batches *batches, const struct waiter *waiter, siz
     }
     batch->waiters[batch->commands_count++] = *waiter;
     batch->arguments_count += arguments_count;
-    batches->bytes += buf_size(&batch->commands) - size;
+    const size_t bytes = buf_size(&batch->commands) - size;
+    if (waiter->client != NULL) {
+        batch->client_bytes += bytes;
+        batches->clients.bytes += bytes;
+    }
+    batches->bytes += bytes;
     batch->bytes_up_to = batches->bytes;
     if (buf_size(&batch->commands) >= LIMIT_ENTRY_BYTES_SOFT ||
         batch->arguments_count >= LIMIT_ENTRY_ARGUMENTS) {
@@ -302,6 +308,8 @@ void batches_remove(struct batches *batches, struct batch *batch)
     batch->is_postponed = false;
     ASSERT(batches->bytes >= buf_size(&batch->commands));
     batches->bytes -= buf_size(&batch->commands);
+    batches->clients.bytes -= batch->client_bytes;
+    batch->client_bytes = 0;
     if (batches->open == batch) {
         batches->open = NULL;
     }

@@ -19,6 +19,7 @@
 #include "base/list.h"
 #include "base/slice.h"
 #include "replica/audience.h"
+#include "replica/write/write_window.h"
 
 /* So many are remembered when they are gone. */
 enum { BATCH_OUTCOMES = 64 };
@@ -34,6 +35,7 @@ struct batch {
     uint32_t commands_count;
     uint64_t arguments_count; /* of all of them */
     uint64_t bytes_up_to;   /* of all commands held with the last of these, batches before it too */
+    uint64_t client_bytes;  /* its part of batches.clients.bytes */
     struct waiter *waiters; /* one a command */
     uint32_t waiters_capacity;
     bool is_given_up; /* its clients were told that the outcome is unknown */
@@ -51,6 +53,8 @@ struct batches {
     uint64_t now_ms; /* of this turn, set by the owner, as is the next */
     uint64_t now_us;
     uint64_t bytes; /* of all commands held */
+    /* This counts the commands that have a client. Calls count on the node that sends them. */
+    struct write_window clients;
     struct list sent;
     uint32_t sent_count;
     uint32_t window; /* how many may be in flight: fair_share.h */

@@ -98,6 +98,9 @@ static void mark_postponed(struct batches *batches, struct batch *batch, uint64_
     batch->opened_ms = opened_ms < batches->now_ms ? opened_ms : batches->now_ms;
     batches->postponed_count += !batch->is_postponed;
     batch->is_postponed = true;
+    /* Other clients' writes pass this batch, so it must not keep them out of the window. */
+    batches->clients.bytes -= batch->client_bytes;
+    batch->client_bytes = 0;
 }
 
 void batches_postpone(struct batches *batches, const void *client, uint64_t own_ms)

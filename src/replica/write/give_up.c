@@ -7,6 +7,7 @@
 #include "replica/write/give_up.h"
 
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "replica/apply/work.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/disk_stall.h"
@@ -14,6 +15,7 @@
 #include "replica/write/batch_requeue.h"
 #include "replica/write/fair_share.h"
 #include "replica/write/forward.h"
+#include "replica/write/write_times.h"
 #include "script/script.h"
 
 enum { TELL_AGAIN_MS = 60000, PAUSED_LOOK_MS = 20, STALLED_ROUND_MS = 2 };
@@ -83,10 +85,12 @@ void give_up_held(struct replica *replica)
     }
 }
 
-/* When a batch is given up: a large write holds up those behind it, too. */
+/* When a batch times out. The time does not run while a backlog before it is committing, which the
+ * write window cannot prevent if a disk suddenly slows down. */
 static uint64_t deadline_of(const struct replica *replica, const struct batch *batch)
 {
-    return batch->opened_ms + replica->options.request_timeout_ms +
+    return max_u64(batch->opened_ms, replica->write_times->backlog_ms) +
+           replica->options.request_timeout_ms +
            write_time_find_extra_ms(replica, batch->bytes_up_to);
 }
 

@@ -32,6 +32,26 @@ static void refuse(struct replica *replica, uint64_t to, const struct batch_head
     outbox_add_message(&replica->outbox, &message);
 }
 
+static struct inbox_batch *batch_at(struct list *link)
+{
+    return LIST_MEMBER(link, struct inbox_batch, link);
+}
+
+/* A follower's writes must not time out behind the backlog of another follower. */
+static void insert_fairly(struct inbox *inbox, struct inbox_batch *batch)
+{
+    struct list *end = &inbox->batches;
+    struct list *before = end->previous;
+    while (before != end->next && batch_at(before)->header.origin != batch->header.origin) {
+        before = before->previous;
+    }
+    batch->rank = (before == end ? 0 : batch_at(before)->rank) + batch->commands.size;
+    while (before->next != end && batch_at(before->next)->rank <= batch->rank) {
+        before = before->next;
+    }
+    list_push_back(before->next, &batch->link);
+}
+
 void inbox_receive(struct replica *replica, uint64_t from, const struct peer_forward *forward)
 {
     struct inbox *inbox = &replica->inbox;
@@ -71,7 +91,7 @@ void inbox_receive(struct replica *replica, uint64_t from, const struct peer_for
         memcpy(batch + 1, forward->commands.bytes, size);
     }
     list_init(&batch->link);
-    list_push_back(&inbox->batches, &batch->link);
+    insert_fairly(inbox, batch);
     raft_announce_commit(replica->raft, from, replica->status.last_index + 1);
     inbox->bytes += size;
 }

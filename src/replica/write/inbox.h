@@ -13,6 +13,7 @@ struct replica;
 struct inbox_batch {
     struct list link;
     struct batch_header header;
+    uint64_t rank; /* The inbox is sorted by this, which gives the origins equal shares of bytes. */
     uint64_t arguments_count;
     struct slice commands; /* in the same allocation */
 };

@@ -2,7 +2,13 @@
 #include "replica/write/write_times.h"
 
 #include "base/min_max.h"
+#include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
+#include "replica/time/round_trips.h"
+#include "replica/write/throttle.h"
+
+/* A slow write with fewer bytes before it is no sign of a backlog. */
+enum { QUEUE_BYTES_MIN = 256 * 1024, AVERAGED_SAMPLES = 16 };
 
 static struct entry_times *times_of(struct replica *replica, uint64_t index)
 {
@@ -51,6 +57,23 @@ static struct write_sample split(struct replica *replica, const struct batch *ba
                                  .period = replica->now_ms / WRITE_TIMES_RECENT_MS};
 }
 
+static void adapt_window(struct replica *replica, const struct batch *batch, uint64_t took_ms)
+{
+    const struct window_sample sample = {.bytes = buf_size(&batch->commands),
+                                         .total_bytes = batch->bytes_up_to,
+                                         .took_ms = took_ms,
+                                         .distance_ms = round_trips_allowance_ms(replica)};
+    if (batch->is_postponed) { /* Its time includes that of later batches. */
+        replica->batches.clients.progress_ms = replica->now_ms;
+        return;
+    }
+    write_window_adapt(&replica->batches.clients, replica, sample);
+    if (sample.total_bytes >= sample.bytes + QUEUE_BYTES_MIN &&
+        took_ms > WRITE_WINDOW_QUEUE_MS + sample.distance_ms) {
+        replica->write_times->backlog_ms = replica->now_ms;
+    }
+}
+
 void write_times_note_applied(struct replica *replica, const struct batch *batch)
 {
     struct write_times *times = replica->write_times;
@@ -58,7 +81,11 @@ void write_times_note_applied(struct replica *replica, const struct batch *batch
     times->samples_count++;
     for (int part = 0; part < WRITE_PARTS; part++) {
         histogram_add(&times->parts_us[part], sample.parts_us[part]);
+        times->recent_us[part] =
+            (times->recent_us[part] * (AVERAGED_SAMPLES - 1) + sample.parts_us[part]) /
+            AVERAGED_SAMPLES;
     }
+    adapt_window(replica, batch, sample.total_us / 1000);
     struct write_sample *slowest = &times->slowest[sample.period % 2];
     if (slowest->period != sample.period || slowest->total_us < sample.total_us) {
         *slowest = sample;
@@ -76,4 +103,26 @@ struct write_sample write_times_slowest(const struct write_times *times, uint64_
         }
     }
     return found;
+}
+
+bool write_times_are_slowed(const struct replica *replica)
+{
+    const uint64_t backlog_ms = replica->write_times->backlog_ms;
+    return (backlog_ms != 0 && replica->now_ms < backlog_ms + WRITE_TIMES_SLOWED_MS) ||
+           replica->throttle->is_on;
+}
+
+/* The waiting part is no resource: it grows whichever of the others is slow. */
+enum bottleneck write_times_find_bottleneck(const struct replica *replica)
+{
+    const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
+    const uint64_t *us = replica->write_times->recent_us;
+    if (replica->throttle->is_on || replica->self_info.is_save_behind ||
+        (leader != NULL && leader->is_save_behind)) {
+        return BOTTLENECK_SNAPSHOT;
+    }
+    if (us[WRITE_APPLY] > max_u64(us[WRITE_LOG], us[WRITE_REPLICATION])) {
+        return BOTTLENECK_EXECUTION;
+    }
+    return us[WRITE_LOG] >= us[WRITE_REPLICATION] ? BOTTLENECK_DISK : BOTTLENECK_REPLICATION;
 }

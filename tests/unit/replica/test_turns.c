@@ -136,6 +136,7 @@ UNIT_TEST(replica_turns, apply_a_bounded_number_of_elements)
     struct session *session =
         session_open(executor_of(fixture.replica), &(struct session_options){0});
     begin_turn(&fixture);
+    fixture.replica->batches.clients.bytes_max = LIMIT_UNANSWERED_BYTES; /* as on a fast disk */
     struct slice arguments[WORDS] = {SLICE_LITERAL("RPUSH"), SLICE_LITERAL("list")};
     for (uint32_t i = 2; i < WORDS; i++) {
         arguments[i] = SLICE_LITERAL("element");

@@ -88,6 +88,9 @@ UNIT_TEST(forward_flow, writes_wait_for_answers_and_are_sent_once)
 {
     for (uint64_t distance_ms = 0; distance_ms <= 150; distance_ms += 150) {
         open_narrow(3, distance_ms);
+        /* The link was fast until now, so that only its own window limits the calls. */
+        executor_of(shard_lab_leader(0)->replica)->forwarder->windows[2].window.bytes_max =
+            LIMIT_UNANSWERED_BYTES;
         start_clients(false);
         shard_lab_run(1000);
         CU_ASSERT_EQUAL(forward_lab_count(CALL_RUN), 14);

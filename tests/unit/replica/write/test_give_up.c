@@ -283,7 +283,10 @@ UNIT_TEST(replica_give_up, writes_are_refused_while_unknown_ones_fill_the_bound)
     size_t size = LIMIT_UNANSWERED_BYTES / WRITES;
     struct slice arguments[3] = {SLICE_LITERAL("SET"), SLICE_LITERAL("a"), large(size)};
     for (int i = 0; i < WRITES; i++) {
-        lab_client_send(&client, arguments, 3);
+        /* The write window stops a client earlier, but not the node's own writes. */
+        lab_begin_turn(follower);
+        i == 0 ? lab_client_send(&client, arguments, 3)
+               : replica_write_owed(follower->replica, 0, arguments, 3);
         lab_run_for(&lab, 1);
     }
     mem_free((void *)(uintptr_t)arguments[2].bytes);

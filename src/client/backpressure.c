@@ -1,0 +1,101 @@
+/* backpressure.c -- see backpressure.h. */
+#include "client/backpressure.h"
+
+#include "base/min_max.h"
+#include "client/executor_internal.h"
+#include "replica/write/write_times.h"
+
+/* A larger write would otherwise wait until every other connection has sent as much. */
+enum { RANKED_BYTES_MAX = 1024 * 1024 };
+
+static struct write_ticket *ticket_at(struct list *link)
+{
+    return LIST_MEMBER(link, struct write_ticket, link);
+}
+
+/* Searches from both ends, because small requests belong near the front, and the others near the
+ * back. */
+static struct list *find_successor(struct list *tickets, uint64_t rank)
+{
+    struct list *front = tickets->next;
+    struct list *back = tickets->previous;
+    for (; back != tickets && ticket_at(back)->rank > rank; back = back->previous) {
+        if (ticket_at(front)->rank > rank) {
+            return front;
+        }
+        front = front->next;
+    }
+    return back->next;
+}
+
+void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, uint64_t bytes)
+{
+    struct executor *executor = ticket->session->executor;
+    backpressure_leave(ticket);
+    ticket->is_waiting = true;
+    ticket->bytes = bytes;
+    ticket->rank = queue->served_rank + min_u64(bytes, RANKED_BYTES_MAX);
+    ticket->since_ms = executor_now_ms(executor);
+    list_push_back(find_successor(&queue->tickets, ticket->rank), &ticket->link);
+    executor->backpressure.waiting_count++;
+    replica_want_turn(executor->replica);
+}
+
+void backpressure_leave(struct write_ticket *ticket)
+{
+    if (ticket->is_waiting) {
+        struct executor *executor = ticket->session->executor;
+        executor->backpressure.waiting_count--;
+        executor->backpressure.waited_ms += executor_now_ms(executor) - ticket->since_ms;
+    }
+    list_remove(&ticket->link);
+    ticket->is_waiting = ticket->is_granted = ticket->is_overdue = false;
+}
+
+struct write_ticket *backpressure_grant(struct write_queue *queue, bool is_for_other_shard)
+{
+    struct write_ticket *ticket = ticket_at(queue->tickets.next);
+    struct executor *executor = ticket->session->executor;
+    const uint64_t now_ms = executor_now_ms(executor);
+    backpressure_leave(ticket);
+    ticket->is_granted = true;
+    queue->served_rank +=
+        min_u64(ticket->bytes, RANKED_BYTES_MAX) / (executor->backpressure.waiting_count + 1) + 1;
+    if (now_ms > ticket->since_ms) {
+        executor->backpressure.recent_until_ms = now_ms + WRITE_TIMES_SLOWED_MS;
+        executor->backpressure.is_for_other_shard = is_for_other_shard;
+    }
+    return ticket;
+}
+
+void backpressure_expire(struct executor *executor, struct write_queue *queue, uint64_t progress_ms,
+                         void (*wake)(struct session *session))
+{
+    const uint64_t now_ms = executor_now_ms(executor);
+    const uint64_t timeout_ms = replica_options(executor->replica)->request_timeout_ms;
+    if (now_ms < progress_ms + timeout_ms || now_ms < queue->checked_ms + BACKPRESSURE_CHECK_MS) {
+        return;
+    }
+    queue->checked_ms = now_ms;
+    for (struct list *link = queue->tickets.next; link != &queue->tickets;) {
+        struct write_ticket *ticket = ticket_at(link);
+        link = link->next;
+        if (now_ms >= ticket->since_ms + timeout_ms) {
+            backpressure_leave(ticket);
+            ticket->is_overdue = true;
+            ticket->since_ms = now_ms;
+            wake(ticket->session);
+        }
+    }
+}
+
+enum bottleneck backpressure_find_bottleneck(const struct executor *executor)
+{
+    const struct backpressure *backpressure = &executor->backpressure;
+    const bool have_waited = executor_now_ms(executor) < backpressure->recent_until_ms;
+    if (write_times_are_slowed(executor->replica) ||
+        (have_waited && !backpressure->is_for_other_shard)) {
+        return write_times_find_bottleneck(executor->replica);
+    }
+    return have_waited ? BOTTLENECK_SHARD : BOTTLENECK_NONE;
+}

@@ -1,0 +1,71 @@
+/* backpressure.h -- private: the queue in which connections wait while writes fill their window.
+ *
+ * A waiting connection is not read, so its client slows down. Its write has cost the cluster
+ * nothing yet, and its request-timeout runs only while no other write commits. The queue is fair by
+ * bytes: a small request passes large ones, and a large one still gets its turn.
+ *
+ * replica/write/write_window.h sizes the windows. request/direct_window.h has the queue for writes
+ * without calls, and forward/forward_window.h has one for each shard.
+ */
+#ifndef QUORUM_CLIENT_BACKPRESSURE_H
+#define QUORUM_CLIENT_BACKPRESSURE_H
+
+#include <stdbool.h>
+
+#include "base/bottleneck.h"
+#include "base/list.h"
+#include "replica/write/write_window.h"
+
+struct executor;
+struct session;
+
+enum {
+    /* A connection that has no more than this in flight never waits. */
+    BACKPRESSURE_EXEMPT_BYTES = 1024,
+    /* While connections wait, their deadlines are checked this often. */
+    BACKPRESSURE_CHECK_MS = 20,
+};
+
+/* A connection's position in a queue. */
+struct write_ticket {
+    struct list link;
+    struct session *session;
+    bool is_waiting;
+    bool is_granted;   /* Its turn has come, and it has not used it yet. */
+    bool is_overdue;   /* It has left the queue because nothing committed for request-timeout. */
+    uint64_t bytes;    /* that it has asked for */
+    uint64_t rank;     /* served_rank when it joined, plus those bytes */
+    uint64_t since_ms; /* when it began to wait, or was last found overdue */
+};
+
+struct write_queue {
+    struct list tickets;  /* by rising rank */
+    uint64_t served_rank; /* the bytes that each connection would have got with equal shares */
+    uint64_t checked_ms;
+};
+
+/* The statistics of all queues of a node. */
+struct backpressure {
+    uint32_t waiting_count;
+    uint64_t waited_ms;       /* the sum over all connections */
+    uint64_t recent_until_ms; /* The last wait is reported until then. */
+    bool is_for_other_shard;  /* of the last wait */
+};
+
+void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, uint64_t bytes);
+
+/* Ends the wait or the turn of a ticket, if it has one. */
+void backpressure_leave(struct write_ticket *ticket);
+
+/* Removes the first ticket from a queue that is not empty, and gives it its turn. */
+struct write_ticket *backpressure_grant(struct write_queue *queue, bool is_for_other_shard);
+
+/* Removes the tickets that have waited for request-timeout since progress_ms, and wakes their
+ * sessions. */
+void backpressure_expire(struct executor *executor, struct write_queue *queue, uint64_t progress_ms,
+                         void (*wake)(struct session *session));
+
+/* The resource that has slowed writes on this node in the last seconds. */
+enum bottleneck backpressure_find_bottleneck(const struct executor *executor);
+
+#endif

@@ -1,0 +1,190 @@
+/* forward_window.c -- see forward_window.h. */
+#include "client/forward/forward_window.h"
+
+#include "base/min_max.h"
+#include "client/forward/forward_internal.h"
+#include "command/command_slots.h"
+#include "replica/time/round_trips.h"
+
+/* Runs may fill a window while they wait for a lock or a failed shard. After this time, one more
+ * run begins as a probe. If it overtakes them, they no longer take room. */
+static uint64_t probe_interval_ms(const struct replica *replica)
+{
+    return replica_options(replica)->request_timeout_ms / 16;
+}
+
+void forward_window_init(struct forwarder *forwarder)
+{
+    for (uint32_t i = 0; i <= LIMIT_SHARDS; i++) {
+        forwarder->windows[i].window.bytes_max = WRITE_WINDOW_FIRST_BYTES;
+        list_init(&forwarder->windows[i].queue.tickets);
+        list_init(&forwarder->windows[i].charges);
+    }
+}
+
+static uint32_t add_key_places(struct replica *replica, uint32_t place,
+                               const struct command *command,
+                               const struct command_arguments *arguments)
+{
+    struct command_slots walk;
+    command_slots_begin(&walk, command, arguments->slices, arguments->count);
+    for (struct slice key; place != PLACE_SEVERAL && command_slots_next(&walk, &key);) {
+        place = run_join_places(place, calls_find_owner(replica, hash_slot(key)));
+    }
+    return place;
+}
+
+uint32_t forward_find_first_place(const struct forwarding *forwarding)
+{
+    struct executor *executor = forwarding->session->executor;
+    const struct command *command = forward_item_at(forwarding, 0)->command;
+    const struct command_arguments *arguments =
+        forward_decode(executor, forward_item_command(forwarding, 0));
+    if (command->id != COMMAND_EXEC) {
+        return add_key_places(executor->replica, PLACE_ANY, command, arguments);
+    }
+    uint32_t place = PLACE_ANY;
+    struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
+    while (place != PLACE_SEVERAL && (command = forward_next_part(executor, &parts)) != NULL) {
+        place = add_key_places(executor->replica, place, command, &executor->forwarder->parts);
+    }
+    return place;
+}
+
+/* The size of the writes among the first commands, as far as one run can take them. */
+static uint64_t count_write_bytes(const struct forwarding *forwarding, uint32_t count)
+{
+    uint64_t bytes = 0;
+    for (size_t at = 0; at < buf_size(&forwarding->items) && count > 0;
+         at += forward_item_size(forward_item_at(forwarding, at))) {
+        const struct forward_item *item = forward_item_at(forwarding, at);
+        if (at > 0 && bytes + item->bytes > RUN_BYTES_MAX) {
+            break;
+        }
+        if (item->state == REQUEST_PENDING) {
+            bytes += item->command->class == COMMAND_CLASS_READ ? 0 : item->bytes;
+            count--;
+        }
+    }
+    return bytes;
+}
+
+static bool is_window_full(const struct shard_window *shard)
+{
+    return shard->window.bytes >= shard->window.bytes_max;
+}
+
+bool forward_window_holds(struct session *session)
+{
+    struct forwarding *forwarding = session->forwarding;
+    struct write_ticket *ticket = &forwarding->ticket;
+    struct window_charge *charge = &forwarding->charge;
+    if (ticket->is_waiting) {
+        return true;
+    }
+    charge->has_waited = ticket->is_granted;
+    if (ticket->is_granted || ticket->is_overdue) {
+        forward_restart_timeout(forwarding, charge->of->window.progress_ms);
+        backpressure_leave(ticket);
+        return false;
+    }
+    if (buf_size(&forwarding->items) <= BACKPRESSURE_EXEMPT_BYTES) {
+        charge->of = NULL;
+        return false;
+    }
+    const uint32_t place = min_u32(forward_find_first_place(forwarding), LIMIT_SHARDS);
+    charge->of = &session->executor->forwarder->windows[place];
+    /* A further try does not wait again, because its timeout is running. */
+    if (forwarding->tries.count > 0 ||
+        (!is_window_full(charge->of) && list_is_empty(&charge->of->queue.tickets))) {
+        return false;
+    }
+    const uint64_t bytes = count_write_bytes(forwarding, RUN_COMMANDS_MAX);
+    charge->has_waited = bytes > BACKPRESSURE_EXEMPT_BYTES;
+    if (charge->has_waited) {
+        backpressure_join(&charge->of->queue, ticket, bytes);
+    }
+    return charge->has_waited;
+}
+
+void forward_window_charge(const struct run *run)
+{
+    struct window_charge *charge = &run->session->forwarding->charge;
+    if (charge->of == NULL || run->is_read) {
+        return;
+    }
+    charge->sample.bytes = count_write_bytes(run->session->forwarding, run->items_count);
+    charge->of->window.bytes += charge->sample.bytes;
+    charge->sample.total_bytes = charge->of->window.bytes;
+    charge->begun_ms = charge->of->charged_ms = replica_now_ms(run->replica);
+    list_push_back(&charge->of->charges, &charge->link);
+}
+
+static void end_charge(struct window_charge *charge)
+{
+    if (!list_is_empty(&charge->link)) {
+        list_remove(&charge->link);
+        charge->of->window.bytes -= charge->sample.bytes;
+    }
+}
+
+static void end_charges_before(struct shard_window *shard, uint64_t begun_ms)
+{
+    while (!list_is_empty(&shard->charges)) {
+        struct window_charge *oldest = LIST_MEMBER(shard->charges.next, struct window_charge, link);
+        if (oldest->begun_ms > begun_ms) {
+            return;
+        }
+        end_charge(oldest);
+    }
+}
+
+void forward_window_release(const struct run *run)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    struct window_charge *charge = &forwarding->charge;
+    if (charge->sample.bytes == 0) {
+        return;
+    }
+    end_charge(charge);
+    if (forward_item_at(forwarding, 0)->state == REQUEST_RAN) {
+        charge->sample.took_ms = replica_now_ms(run->replica) - charge->begun_ms;
+        charge->sample.distance_ms = round_trips_allowance_ms(run->replica);
+        for (uint32_t i = 0; i < run->shares_count; i++) {
+            charge->sample.distance_ms += calls_round_trip_ms(run->replica, run->shares[i]->shard);
+        }
+        write_window_adapt(&charge->of->window, run->replica, charge->sample);
+        const uint64_t age_ms =
+            max_u64(probe_interval_ms(run->replica), 2 * charge->sample.took_ms);
+        end_charges_before(charge->of, minus_u64(replica_now_ms(run->replica), age_ms));
+    }
+    charge->sample.bytes = 0;
+}
+
+/* The interval grows with the age of the oldest run, so that probes do not flood a slow shard. */
+static bool is_probe_due(const struct replica *replica, const struct shard_window *shard)
+{
+    const struct window_charge *oldest =
+        LIST_MEMBER(shard->charges.next, struct window_charge, link);
+    return replica_now_ms(replica) >= max_u64(shard->charged_ms, shard->window.progress_ms) +
+                                          probe_interval_ms(replica) +
+                                          (shard->charged_ms - oldest->begun_ms);
+}
+
+void forward_window_turn(struct executor *executor, void (*start)(struct session *session))
+{
+    for (uint32_t i = 0; i <= LIMIT_SHARDS && executor->backpressure.waiting_count > 0; i++) {
+        struct shard_window *shard = &executor->forwarder->windows[i];
+        if (list_is_empty(&shard->queue.tickets)) {
+            continue;
+        }
+        backpressure_expire(executor, &shard->queue, shard->window.progress_ms, forward_make_ready);
+        const bool is_other = i != shards_state(executor->replica)->number;
+        while (!list_is_empty(&shard->queue.tickets) &&
+               (!is_window_full(shard) || is_probe_due(executor->replica, shard))) {
+            struct session *session = backpressure_grant(&shard->queue, is_other)->session;
+            list_remove(&session->forwarding->next_link);
+            start(session);
+        }
+    }
+}

@@ -1,0 +1,42 @@
+/* forward_window.h -- private: backpressure (client/backpressure.h) for runs that write.
+ *
+ * Each shard has its own window, so that a slow one does not hold up the others. A run belongs to
+ * the shard of its first command. Commands that span shards share one further window.
+ */
+#ifndef QUORUM_CLIENT_FORWARD_FORWARD_WINDOW_H
+#define QUORUM_CLIENT_FORWARD_FORWARD_WINDOW_H
+
+#include "client/backpressure.h"
+
+struct forwarder;
+struct run;
+
+struct shard_window {
+    struct write_window window;
+    struct write_queue queue;
+    uint64_t charged_ms; /* when the newest run began */
+    struct list charges; /* the oldest first */
+};
+
+/* What a session's run takes of a window. */
+struct window_charge {
+    struct list link;
+    struct shard_window *of; /* NULL: the run is too small to count */
+    struct window_sample sample;
+    uint64_t begun_ms;
+    bool has_waited;
+};
+
+void forward_window_init(struct forwarder *forwarder);
+
+/* Whether the session's next run has to wait. Otherwise the caller must begin that run. */
+bool forward_window_holds(struct session *session);
+
+/* A planned run is about to send its calls, or has ended. */
+void forward_window_charge(const struct run *run);
+void forward_window_release(const struct run *run);
+
+/* Calls start for waiting sessions while their windows have room. */
+void forward_window_turn(struct executor *executor, void (*start)(struct session *session));
+
+#endif

@@ -1,0 +1,42 @@
+"""A bulk load over RESP and HTTP is slowed down, fails nobody, and is reported."""
+
+import re
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+from lib.cluster import PATIENT, Cluster, wait_until
+
+WRITERS, VALUE = 40, bytes(200_000)
+
+
+def test_a_bulk_load_is_slowed_and_reported(build, shards, tmp_path):
+    cluster, stop = Cluster(build, shards, 1, PATIENT), threading.Event()
+    slow, origin = cluster.nodes[0], cluster.nodes[-1]
+    slow.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so", "DISK_FAULTS": f"{tmp_path}/"}
+
+    def write(number):
+        with origin.client() as client:
+            while not stop.is_set():
+                if number % 2:
+                    assert client.pipeline([("SET", key, VALUE)] * 2) == [b"OK"] * 2
+                else:
+                    origin.open("/cmd", b'["SET", "%s", "%s"]' % (key.encode(), b"x" * len(VALUE))).read()
+
+    with cluster, ThreadPoolExecutor(WRITERS) as pool:
+        key, cause = cluster.key_in(0), "disk" if shards == 1 else "shard"
+        assert origin.info()["backpressure_cause"] == "none"
+        (tmp_path / str(slow.pid)).write_text("100")
+        writers = [pool.submit(write, number) for number in range(WRITERS)]
+        try:
+            wait_until("INFO names the cause", lambda: origin.info()["backpressure_cause"] == cause)
+            wait_until("connections wait", lambda: origin.info()["backpressure_clients"] != "0")
+            wait_until("the metrics name it", lambda: re.search(
+                rf'quorum_backpressure{{cause="{cause}"}} 1', origin.open("/metrics").read().decode()))
+            wait_until("doctor names it", lambda: "being slowed by its disk" in cluster.control("doctor").stdout)
+            assert origin.ask("INCR", f"{{{key}}}visits") == 1
+        finally:
+            stop.set()
+            (tmp_path / str(slow.pid)).unlink()
+        for writer in writers:
+            writer.result()
+        assert int(origin.info()["backpressure_wait_ms"]) > 0

@@ -1,0 +1,217 @@
+/* test_backpressure.c -- overload slows clients down, and fails none of them. */
+#include <stdio.h>
+
+#include "base/min_max.h"
+#include "client/executor_internal.h"
+#include "lib/unit.h"
+#include "unit/client/forward/forward_lab.h"
+
+/* The clients keep ten seconds of work outstanding, which is twice request-timeout. */
+enum { LOADERS = 100, DEPTH = 5, LOAD_BYTES = 20000, RATE = 1000 };
+
+enum load_shape { LOAD_SET, LOAD_PIPELINE, LOAD_MSET };
+
+static struct {
+    struct lab_client clients[LOADERS];
+    uint32_t sent[LOADERS];
+    uint32_t answered[LOADERS];
+    uint32_t acknowledged;
+    uint32_t failed;
+    enum load_shape shape;
+    uint32_t shards;
+} load;
+
+static void count_load_reply(struct lab_client *client, struct slice reply)
+{
+    load.answered[client - load.clients]++;
+    load.acknowledged += reply.bytes[0] == '+';
+    load.failed += reply.bytes[0] != '+';
+}
+
+static void send_load(uint32_t i)
+{
+    static const char value[LOAD_BYTES];
+    const struct slice words[] = {
+        slice_of_string(load.shape == LOAD_MSET ? "MSET" : "SET"),
+        slice_of(&"abc"[load.shape == LOAD_PIPELINE ? load.sent[i] % 3 : 0], 1),
+        slice_of(value, sizeof(value)), SLICE_LITERAL("c"), SLICE_LITERAL("1")};
+    load.sent[i]++;
+    lab_client_send(&load.clients[i], words, load.shape == LOAD_MSET ? 5 : 3);
+}
+
+static void run_load(uint32_t ms)
+{
+    for (uint32_t at = 0; at < ms; at += 20) {
+        for (uint32_t i = 0; i < LOADERS; i++) {
+            while (load.sent[i] < load.answered[i] + DEPTH) {
+                send_load(i);
+            }
+        }
+        shard_lab_run(20);
+    }
+}
+
+/* One shard has three nodes, and three shards have one each. */
+static struct lab_node *load_node(uint32_t i)
+{
+    return load.shards == 1 ? &shard_lab.labs[0]->nodes[i % 3] : shard_lab_leader(i % 3);
+}
+
+static void open_load(uint32_t shards, enum load_shape shape, uint32_t origins)
+{
+    memset(&load, 0, sizeof(load));
+    load.shards = shards;
+    load.shape = shape;
+    shards == 1 ? shard_lab_open(1, 3) : forward_lab_open(1);
+    for (uint32_t i = 0; i < LOADERS; i++) {
+        load_node(i)->disk.bytes_per_ms = RATE;
+        lab_client_open(&load.clients[i], load_node(i % origins),
+                        &(struct lab_client_hooks){.on_reply = count_load_reply});
+    }
+}
+
+static void close_load(void)
+{
+    for (uint32_t i = 0; i < LOADERS; i++) {
+        lab_client_deinit(&load.clients[i]);
+    }
+    shard_lab_close();
+}
+
+/* Returns the simulated time that another client's write takes beside the load. */
+static uint32_t time_other_write(const char *key, size_t bytes)
+{
+    static const char value[4000];
+    struct lab_client client;
+    uint32_t ms = 0;
+    lab_client_open(&client, load_node(0), NULL);
+    lab_client_send(
+        &client,
+        (struct slice[]){SLICE_LITERAL("SET"), slice_of_string(key), slice_of(value, bytes)}, 3);
+    for (; buf_size(&client.replies) == 0 && ms < 20000; ms += 20) {
+        run_load(20);
+    }
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 0), "+OK\r\n");
+    lab_client_deinit(&client);
+    return ms;
+}
+
+static enum bottleneck bottleneck_of(uint32_t site)
+{
+    return backpressure_find_bottleneck(executor_of(shard_lab_leader(site)->replica));
+}
+
+static void expect_steady_load(uint32_t percent)
+{
+    run_load(6000);
+    load.acknowledged = 0;
+    run_load(10000);
+    const uint32_t reached = load.acknowledged * LOAD_BYTES / (RATE * 100);
+    const uint32_t slowest_ms =
+        max_u32(time_other_write("{a}own", 10), time_other_write("{a}own", 4000));
+    if (load.failed > 0 || reached < percent || slowest_ms > 3000) {
+        printf("%u failed, %u %% of the rate, %u ms\n", load.failed, reached, slowest_ms);
+        CU_FAIL("the load is not served well");
+    }
+}
+
+UNIT_TEST(backpressure, a_bulk_load_gets_the_rate_of_the_disk_on_leader_and_followers)
+{
+    open_load(1, LOAD_SET, 3);
+    CU_ASSERT_EQUAL(bottleneck_of(0), BOTTLENECK_NONE);
+    expect_steady_load(90);
+    CU_ASSERT_EQUAL(bottleneck_of(0), BOTTLENECK_DISK);
+    shard_lab_run(15000);
+    CU_ASSERT_EQUAL(memcmp(load.sent, load.answered, sizeof(load.sent)), 0);
+    CU_ASSERT_EQUAL(bottleneck_of(0), BOTTLENECK_NONE);
+    close_load();
+}
+
+UNIT_TEST(backpressure, slow_followers_are_reported_as_replication)
+{
+    open_load(1, LOAD_SET, 1);
+    shard_lab_leader(0)->disk.bytes_per_ms = 0;
+    expect_steady_load(90);
+    CU_ASSERT_EQUAL(bottleneck_of(0), BOTTLENECK_REPLICATION);
+    close_load();
+}
+
+UNIT_TEST(backpressure, a_narrow_link_is_used_fully)
+{
+    open_load(1, LOAD_SET, 3);
+    for (uint32_t i = 0; i < 3; i++) {
+        load_node(i)->disk.bytes_per_ms = 0;
+    }
+    shard_lab.labs[0]->network.bytes_per_ms = RATE;
+    expect_steady_load(90);
+    close_load();
+}
+
+UNIT_TEST(backpressure, an_overloaded_shard_does_not_slow_the_others)
+{
+    open_load(3, LOAD_SET, 3);
+    expect_steady_load(90);
+    CU_ASSERT(time_other_write("c", 4000) <= 100);
+    CU_ASSERT_EQUAL(bottleneck_of(0), BOTTLENECK_SHARD);
+    CU_ASSERT_EQUAL(bottleneck_of(2), BOTTLENECK_DISK);
+    close_load();
+}
+
+UNIT_TEST(backpressure, writes_across_shards_do_not_fail)
+{
+    for (enum load_shape shape = LOAD_PIPELINE; shape <= LOAD_MSET; shape++) {
+        open_load(3, shape, 3);
+        expect_steady_load(shape == LOAD_PIPELINE ? 200 : 85);
+        close_load();
+    }
+}
+
+UNIT_TEST(backpressure, waiting_writes_fail_in_time_without_a_majority)
+{
+    for (uint32_t shards = 1; shards <= 3; shards += 2) {
+        open_load(shards, LOAD_SET, 1);
+        run_load(3000);
+        CU_ASSERT(executor_of(load_node(0)->replica)->backpressure.waiting_count > 0);
+        lab_crash(load_node(1));
+        lab_crash(load_node(2));
+        shard_lab_run(shards == 1 ? 6000 : 10000);
+        CU_ASSERT_EQUAL(memcmp(load.sent, load.answered, sizeof(load.sent)), 0);
+        close_load();
+    }
+}
+
+UNIT_TEST(backpressure, a_disk_that_slows_down_or_stalls_fails_no_write)
+{
+    for (uint32_t shards = 1; shards <= 3; shards += 2) {
+        open_load(shards, LOAD_SET, 3);
+        for (uint32_t i = 0; i < 3; i++) {
+            load_node(i)->disk.bytes_per_ms = 0;
+        }
+        run_load(40);
+        for (uint32_t i = 0; i < 3; i++) {
+            load_node(i)->disk.bytes_per_ms = RATE;
+        }
+        run_load(14000);
+        for (uint32_t i = 0; i < 3; i++) {
+            load_node(i)->disk.stalls_until_ms = shard_lab.labs[0]->now_ms + 3000;
+        }
+        expect_steady_load(90);
+        close_load();
+    }
+}
+
+UNIT_TEST(backpressure, writes_that_wait_for_a_failed_shard_do_not_keep_the_window)
+{
+    static const char value[4000];
+    open_load(3, LOAD_MSET, 1);
+    run_load(2000);
+    lab_pause(load_node(2));
+    lab_client_send(shard_lab_client(0),
+                    (struct slice[]){SLICE_LITERAL("MSET"), SLICE_LITERAL("{b}1"),
+                                     slice_of(value, sizeof(value)), SLICE_LITERAL("{c}1"),
+                                     SLICE_LITERAL("1")},
+                    5);
+    run_load(3000);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(0), 0), "+OK\r\n");
+    close_load();
+}
