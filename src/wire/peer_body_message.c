@@ -75,6 +75,7 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         bytes_put_u64(out, info->words_fingerprint);
         bytes_put_u64(out, info->state_index);
         bytes_put_u64(out, info->is_disk_critical);
+        bytes_put_u64(out, info->retained_index);
     }
 }
 
@@ -144,6 +145,7 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
         out->words_fingerprint = (uint32_t)bytes_get_u64(reader);
         out->state_index = bytes_get_u64(reader);
         out->is_disk_critical = bytes_get_u64(reader) != 0;
+        out->retained_index = bytes_get_u64(reader);
     }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }
@@ -176,6 +178,7 @@ bool peer_body_get_node_info(struct bytes_reader *reader, struct peer_node_info 
     out->words_fingerprint = 0;
     out->state_index = 0;
     out->is_disk_critical = false;
+    out->retained_index = 0;
     if (bytes_left(reader) > 0) {
         get_more_info(reader, out);
     }

@@ -170,7 +170,8 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *     1761    7  zero
  *     1768    8  words_fingerprint
  *     1776    8  state_index
- *     1784    8  is_disk_critical */
+ *     1784    8  is_disk_critical
+ *     1792    8  retained_index */
 MESSAGE_FRAME(NODE_INFO, 14, 944, 4096, URGENT, LEVEL_FIRST,
               struct peer_node_info, node_info, 0)
 

@@ -115,7 +115,8 @@ struct peer_node_info {
     struct peer_candidacy candidacy;
     uint32_t words_fingerprint; /* search/words/fingerprint.h; 0: it is not reported */
     uint64_t state_index; /* its files can rebuild the state up to here; 0: none, or not reported */
-    bool is_disk_critical; /* replica/resources/disk_full.h */
+    bool is_disk_critical;   /* replica/resources/disk_full.h */
+    uint64_t retained_index; /* the first entry that it keeps for a member to catch up; 0: none */
 };
 
 /* A snapshot is told from any other by all four together. */

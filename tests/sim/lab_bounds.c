@@ -16,11 +16,13 @@
 enum {
     /* What one turn of a node may gather at most: messages and orders, and raft's held ones. */
     MESSAGES_MAX = 4096,
-    /* As in snapshot_save.c and propose.c. */
+    /* As in log_retention.c and propose.c. */
     HELD_FACTOR = 4,
     INBOX_BYTES_MAX = 64 * 1024 * 1024,
     /* An order to drop entries may be lost with a crash: then they go with the next one. */
     CYCLES = 2,
+    /* A follower learns that all have caught up from announcements, of which some are lost. */
+    RELEASE_MS = 30 * 1000,
 };
 
 static void check_raft(struct lab_node *node)
@@ -71,13 +73,31 @@ static uint64_t bytes_of(const struct raft_entry *entry)
     return raft_entry_bytes(entry) + sizeof(*entry);
 }
 
-/* What stays of the log behind the last snapshot, for followers. Saving cuts it, so it grows on
- * while that finds no room on the disk, and what a save has held for a transfer stays until the
- * next one (seed 732033134301). */
+/* Whether a node keeps log for a member that is catching up. That must end soon after all have. */
+static bool may_retain_log(struct lab_node *node)
+{
+    const struct lab *lab = node->lab;
+    const struct replica *replica = node->replica;
+    const bool retains = replica->self_info.retained_index != 0;
+    bool may_lag = !retains;
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        const struct replica *other = lab->nodes[i].replica;
+        may_lag |= !lab_is_live(&lab->nodes[i]) || other->status.leader == RAFT_ID_NONE ||
+                   other->is_state_missing || replica_is_paused(other) ||
+                   other->applied_index < replica->save->trailing.index ||
+                   other->status.persisted_index < replica->save->trailing.index;
+    }
+    if (may_lag) {
+        node->state.lagged_ms = lab->now_ms;
+    }
+    return retains && lab->now_ms < node->state.lagged_ms + RELEASE_MS;
+}
+
+/* Checks how much of the log stays for followers, although the last snapshot covers it. */
 static void check_kept_log(struct lab_node *node)
 {
     const struct replica *replica = node->replica;
-    if (replica->save->saves == 0) {
+    if (may_retain_log(node) || replica->save->saves == 0) {
         return;
     }
     const struct replica_snapshot_options *options = &replica->options.snapshot;
@@ -98,9 +118,6 @@ static void check_kept_log(struct lab_node *node)
         largest = size > largest ? size : largest;
     }
     uint64_t limit = options->log_bytes * HELD_FACTOR;
-    uint64_t copy_bytes = buf_size(&node->state.copy);
-    limit = limit > copy_bytes ? limit : copy_bytes;
-    limit = limit > node->state.copy_bytes_at_save ? limit : node->state.copy_bytes_at_save;
     limit = limit > options->trailing_bytes ? limit : options->trailing_bytes;
     if (bytes > CYCLES * (limit + largest)) {
         lab_fail(node->lab,

@@ -135,6 +135,7 @@ void lab_state_submit(struct lab_node *node, const struct replica_order *order)
     } else if (order->type == REPLICA_ORDER_RECEIVE_BEGIN ||
                order->type == REPLICA_ORDER_RECEIVE_VERIFY) {
         operation.snapshot = order->snapshot;
+        state->row_checks += order->checks_rows;
     }
     state->operations[state->operations_count++] = operation;
 }
@@ -208,7 +209,6 @@ static enum result make_copy(struct lab_node *node)
             (struct peer_snapshot){state->saved.meta.index, state->saved.meta.term,
                                    buf_size(&state->copy), hash_bytes(0, buf_slice(&state->copy))};
         state->copy_snapshot.index += state->misnames_copy;
-        state->largest_copy_bytes = max_u64(state->largest_copy_bytes, state->copy_snapshot.bytes);
         state->copies++;
     }
     return result;
@@ -349,12 +349,6 @@ static void tell(struct lab_node *node, const struct lab_operation *operation,
     switch (operation->type) {
     case REPLICA_ORDER_STATE_COMMIT:
         if (outcome->result == RESULT_OK) {
-            state->copy_bytes_at_save =
-                max_u64(buf_size(&state->copy), snapshot_send_bytes_under_way(node->replica));
-            if (node->replica->save->transfer_bytes != 0) { /* its receiver is catching up */
-                state->copy_bytes_at_save =
-                    max_u64(state->copy_bytes_at_save, state->largest_copy_bytes);
-            }
             replica_on_state_saved(node->replica, operation->meta->index);
         } else {
             state->given_up++;

@@ -39,8 +39,7 @@ struct lab_state {
     bool is_whole;
     struct buf copy;
     struct buf held_copy;
-    uint64_t copy_bytes_at_save; /* its size when the log was last cut */
-    uint64_t largest_copy_bytes;
+    uint64_t lagged_ms; /* when the node last had a reason to keep log for another */
     struct peer_snapshot copy_snapshot;
     struct buf received;
     struct peer_snapshot received_snapshot; /* index 0: a crash leaves nothing of it */
@@ -68,7 +67,7 @@ struct lab_state {
     bool is_crash_after;      /* it has taken effect by then, but nobody was told */
     bool has_crashed;         /* it did; the lab crashes the node at the end of the turn */
     uint64_t operations_done; /* in all */
-    uint64_t commits, installs, copies, loads, given_up;
+    uint64_t commits, installs, copies, loads, given_up, row_checks;
     uint64_t log_reads; /* entries whose payloads a follower needed from the disk */
     uint64_t put_bytes; /* of rows, in all */
 };

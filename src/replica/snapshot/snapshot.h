@@ -11,6 +11,7 @@
 #include "base/histogram.h"
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "replica/replica.h"
+#include "replica/snapshot/log_retention.h"
 #include "replica/snapshot/replicated_state.h"
 #include "replica/snapshot/snapshot_schedule.h"
 #include "replica/snapshot/snapshot_space.h"
@@ -110,14 +111,13 @@ struct snapshot_save {
     uint64_t retry_wait_ms;
     uint64_t retry_at_ms;
 
-    uint64_t log_bytes;      /* of all entries applied since the start */
-    struct trail trailing;   /* stays in the log for followers that are a little behind */
-    struct trail held;       /* at most this stays for one that is further behind, or is fetching */
-    uint64_t transfer_bytes; /* of the copy that was sent, until all members have caught up */
-    uint64_t compact_to;     /* the log is being compacted up to here */
-    struct trail recent;     /* stays in memory with its payloads */
-    uint64_t dropped_index;  /* up to here they were dropped */
-    uint64_t read_back;      /* entries whose payloads were read for followers, since the start */
+    uint64_t log_bytes;     /* of all entries applied since the start */
+    struct trail trailing;  /* stays in the log for followers that are a little behind */
+    uint64_t compact_to;    /* the log is being compacted up to here */
+    struct trail recent;    /* stays in memory with its payloads */
+    uint64_t dropped_index; /* up to here they were dropped */
+    uint64_t read_back;     /* entries whose payloads were read for followers, since the start */
+    struct log_retention retention;
 };
 
 /* What an entry adds to the size of the log. */
@@ -278,8 +278,8 @@ uint64_t snapshot_send_deadline_ms(const struct replica *replica);
 /* Whether there is a copy of that index or a later one, in one file. */
 bool snapshot_send_has_copy(const struct replica *replica, uint64_t index);
 
-/* The size of the copy, while members that are behind can use it; else 0. */
-uint64_t snapshot_send_bytes_under_way(const struct replica *replica);
+/* The record of a member that needs a snapshot, or NULL. */
+struct snapshot_receiver *snapshot_send_receiver(struct snapshot_send *send, uint64_t peer);
 
 /* The index that the log should go on from for those who are being sent a snapshot, or UINT64_MAX.
  */
@@ -343,6 +343,7 @@ struct snapshot_receive {
     uint64_t wanted_index;           /* snapshot_receive_want; 0: none */
     uint64_t dropped_index;          /* of the last sound state that made way for a snapshot */
     struct replica_restore *restore; /* while loading and installing */
+    bool needs_room;                 /* there is no memory for two states */
     bool awaits_room;                /* loading begins when the old data has been freed */
     bool is_unsound;                 /* a row does not fit: what comes is passed over */
     bool is_loaded; /* all rows are there: to be installed as soon as no script is at work */
@@ -376,6 +377,7 @@ void snapshot_receive_link_changed(struct replica *replica, uint64_t peer);
  * node. */
 bool snapshot_receive_is_of_use(const struct replica *replica, uint64_t index);
 void snapshot_receive_give_up(struct replica *replica, const char *reason);
+void snapshot_install_verify(struct replica *replica);
 void snapshot_install_turn(struct replica *replica);
 /* Frees the data, so that the node has no state until it installs a snapshot. The log names the
  * resource that is short. False: a command is still at work on the data. */

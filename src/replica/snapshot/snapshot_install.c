@@ -25,6 +25,21 @@ static bool may_have_cold_values(const struct replica *replica)
     return replica->cold->is_on || keyspace_has_stubs(replica->keyspace);
 }
 
+/* Loading checks every row. Only a node that must first free a sound state checks them earlier. */
+void snapshot_install_verify(struct replica *replica)
+{
+    struct snapshot_receive *receive = replica->receive;
+    const bool has_data = replica->applied_index > 0 && !replica->is_data_dropped;
+    receive->needs_room =
+        has_data && (may_have_cold_values(replica) ||
+                     !memory_guard_fits_snapshot(replica, receive->snapshot.bytes));
+    struct replica_order order = {.type = REPLICA_ORDER_RECEIVE_VERIFY,
+                                  .checks_rows = receive->needs_room,
+                                  .snapshot = receive->snapshot};
+    orders_add(&replica->orders, &order);
+    receive->phase = RECEIVE_VERIFYING;
+}
+
 void replica_on_received_verified(struct replica *replica, enum result result,
                                   const struct replica_state_meta *meta)
 {
@@ -51,9 +66,8 @@ void replica_on_received_verified(struct replica *replica, enum result result,
                                                      ? UINT64_MAX
                                                      : memory_guard_safe_bytes(memory, 0));
     /* Cold values cannot be read while the files are replaced, and the others fill the memory. */
-    receive->awaits_room = replica->is_data_dropped || may_have_cold_values(replica) ||
-                           (replica->applied_index > 0 &&
-                            !memory_guard_fits_snapshot(replica, receive->snapshot.bytes));
+    receive->awaits_room =
+        replica->is_data_dropped || may_have_cold_values(replica) || receive->needs_room;
     if (!receive->awaits_room) {
         orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
     }

@@ -17,7 +17,7 @@
  *   receiving        RECEIVE_BEGIN: an empty file, in the place of an unfinished one, and what it
  *                                   is to hold
  *                    RECEIVE_WRITE: at the end of it
- *                    RECEIVE_VERIFY: whole, its hash, every row -> replica_on_received_verified
+ *                    RECEIVE_VERIFY: its size and its hash      -> replica_on_received_verified
  *                    RECEIVE_LOAD: its rows, bit by bit         -> replica_on_received_rows
  *                    RECEIVE_INSTALL: in the place of state.db  -> replica_on_received_installed
  *                    RECEIVE_DROP: removed
@@ -91,6 +91,7 @@ struct replica_transfers {
 /* Borrowed until the next replica_begin_turn. */
 struct replica_order {
     enum replica_order_type type;
+    bool checks_rows; /* RECEIVE_VERIFY: if false, only RECEIVE_LOAD checks the rows */
     union {
         struct blob *rows;                     /* STATE_PUT; to be retained by whoever keeps it */
         const struct replica_state_meta *meta; /* STATE_COMMIT */

@@ -215,9 +215,7 @@ static void write_pieces(struct replica *replica)
         receive->written += order.bytes.size;
         *slot = (struct receive_slot){0};
     }
-    struct replica_order order = {.type = REPLICA_ORDER_RECEIVE_VERIFY, .snapshot = *snapshot};
-    orders_add(&replica->orders, &order);
-    receive->phase = RECEIVE_VERIFYING;
+    snapshot_install_verify(replica);
 }
 
 static void note_resumption(struct replica *replica)

@@ -14,7 +14,7 @@
  * durable up to its index, so that after a crash the log never ends before the state.
  *
  * Once it is durable, the log up to its index is of use only to followers: what they may need stays
- * (struct trail), the rest goes, some entries a turn, for freeing takes time, too.
+ * (log_retention.h), the rest goes, some entries a turn, for freeing takes time, too.
  */
 #include <inttypes.h>
 
@@ -48,9 +48,6 @@ enum {
     RETRY_MS = 1000,
     RETRY_MS_MAX = 60 * 1000,
     COLD_RETRY_MS_MAX = 4000,
-    /* For lagging members, the log keeps up to this multiple of options.log_bytes, or the size of
-     * the snapshot that was sent. A snapshot of any size can thus be fetched during writes. */
-    HELD_FACTOR = 4,
     LOW_TRAILING_DIVISOR = 8,
 };
 
@@ -73,17 +70,7 @@ static void trail_add(const struct replica *replica, struct trail *trail,
 static uint64_t trailing_bytes_max(const struct replica *replica)
 {
     return schedule_trailing_bytes(&replica->save->schedule, &replica->options.snapshot,
-                                   cold_limit_maxdata(replica) != 0
-                                       ? cold_limit_data_bytes(replica)
-                                       : keyspace_data_bytes(replica->keyspace));
-}
-
-/* Never less than the trailing part, whatever the options. */
-static uint64_t held_bytes_max(const struct replica *replica, uint64_t bytes_under_way)
-{
-    uint64_t bytes = max_u64(replica->options.snapshot.log_bytes * HELD_FACTOR,
-                             max_u64(bytes_under_way, replica->save->transfer_bytes));
-    return max_u64(bytes, trailing_bytes_max(replica));
+                                   log_retention_data_bytes(replica));
 }
 
 /* What nobody is likely to need stays on the disk only. The newest entry stays in memory, however
@@ -129,36 +116,11 @@ static struct schedule_point point_at(const struct replica *replica, uint64_t in
     return (struct schedule_point){index, replica->save->log_bytes, replica->now_ms};
 }
 
-static bool has_lagging_member(const struct replica *replica)
-{
-    struct raft_progress progress[LIMIT_MEMBERS];
-    const uint32_t count = raft_get_progress(replica->raft, progress, LIMIT_MEMBERS);
-    bool lags = false;
-    for (uint32_t i = 0; i < count; i++) {
-        lags |=
-            progress[i].recently_active && progress[i].match_index < replica->save->trailing.index;
-    }
-    return lags;
-}
-
-static void review_transfer(struct replica *replica, uint64_t bytes_under_way)
-{
-    struct snapshot_save *save = replica->save;
-    if (bytes_under_way != 0 && replica->send->phase == COPY_READY) {
-        save->transfer_bytes = bytes_under_way;
-    } else if (save->transfer_bytes != 0 && !has_lagging_member(replica)) {
-        save->transfer_bytes = 0;
-    }
-}
-
 static void count_entry(struct replica *replica, const struct raft_entry *entry)
 {
     struct snapshot_save *save = replica->save;
     save->log_bytes += snapshot_entry_bytes(entry);
-    const uint64_t bytes_under_way = snapshot_send_bytes_under_way(replica);
-    review_transfer(replica, bytes_under_way);
     trail_add(replica, &save->trailing, entry, trailing_bytes_max(replica));
-    trail_add(replica, &save->held, entry, held_bytes_max(replica, bytes_under_way));
     trail_add(replica, &save->recent, entry, replica->options.snapshot.memory_bytes);
     drop_payloads(replica);
 }
@@ -181,7 +143,7 @@ void snapshot_save_count_log(struct replica *replica)
     struct snapshot_save *save = replica->save;
     uint64_t first_index = replica->status.first_index;
     save->trailing = (struct trail){first_index - 1, 0};
-    save->held = save->trailing;
+    log_retention_reset(replica, save->trailing.index);
     save->recent = save->trailing;
     save->dropped_index = first_index - 1;
     for (uint64_t index = first_index; index <= replica->applied_index; index++) {
@@ -208,23 +170,9 @@ static void free_space_of_shrunk(struct replica *replica)
     note_data(replica);
 }
 
-/* Up to where the log is of no use any more, now that the state up to save.index is durable. */
-static uint64_t compaction_index(const struct replica *replica)
+static void release_log(struct replica *replica)
 {
-    const struct snapshot_save *save = replica->save;
-    uint64_t index = save->trailing.index;
-    struct raft_progress progress[LIMIT_MEMBERS];
-    uint32_t count = raft_get_progress(replica->raft, progress, LIMIT_MEMBERS);
-    for (uint32_t i = 0; i < count; i++) {
-        bool follows = progress[i].recently_active && progress[i].state != RAFT_SNAPSHOT;
-        if (follows && progress[i].match_index < index) {
-            index = progress[i].match_index;
-        }
-    }
-    uint64_t needed_from = snapshot_send_log_needed_from(replica);
-    index = needed_from < index ? needed_from : index;
-    index = save->held.index > index ? save->held.index : index;
-    return index < save->index ? index : save->index;
+    log_retention_compact(replica, min_u64(replica->save->trailing.index, replica->save->index));
 }
 
 static bool compact_some(struct replica *replica)
@@ -239,9 +187,6 @@ static bool compact_some(struct replica *replica)
     while (index < save->compact_to && index - last_dropped < COMPACT_ENTRIES &&
            bytes < COMPACT_BYTES) {
         bytes += snapshot_entry_bytes(raft_entry_at(replica->raft, ++index));
-        if (index > save->held.index) {
-            trail_drop_first(replica, &save->held);
-        }
         if (index > save->recent.index) {
             trail_drop_first(replica, &save->recent);
         }
@@ -415,6 +360,9 @@ static void commit(struct replica *replica)
 bool snapshot_save_turn(struct replica *replica, bool may_begin)
 {
     struct snapshot_save *save = replica->save;
+    if (!snapshot_receive_holds_apply(replica)) {
+        log_retention_turn(replica);
+    }
     bool has_more = compact_some(replica);
     may_begin = snapshot_pin_turn(replica) && may_begin;
     if (save->is_wanted && replica->applied_index <= save->index) {
@@ -503,8 +451,7 @@ void replica_on_state_saved(struct replica *replica, uint64_t index)
     if (replica->self_info.is_disk_low) { /* Old entries must not take the last space. */
         shorten_trailing(replica, replica->receive->space.free_bytes / LOW_TRAILING_DIVISOR);
     }
-    uint64_t compact_to = compaction_index(replica);
-    save->compact_to = compact_to > save->compact_to ? compact_to : save->compact_to;
+    release_log(replica);
     logger_log(LOGGER_NOTICE,
                "snapshot at index %" PRIu64 " saved in %" PRId64
                " ms; the Raft log now begins after index %" PRIu64,
@@ -527,7 +474,7 @@ void replica_on_state_given_up(struct replica *replica)
     give_up(replica);
     if (replica->self_info.is_disk_low) { /* The next try needs the space of the older log. */
         shorten_trailing(replica, 0);
-        save->compact_to = max_u64(save->compact_to, compaction_index(replica));
+        release_log(replica);
     }
     save->failures++;
     save->has_failed = true;
@@ -569,7 +516,7 @@ void snapshot_save_start_from(struct replica *replica, uint64_t index, uint64_t 
     schedule_reset_peak(&save->schedule, keyspace_data_bytes(replica->keyspace));
     schedule_anchor(&save->schedule, point_at(replica, index));
     save->trailing = (struct trail){index, 0};
-    save->held = save->trailing;
+    log_retention_reset(replica, save->trailing.index);
     save->recent = save->trailing;
     save->dropped_index = index;
     note_saved(replica, index, term);

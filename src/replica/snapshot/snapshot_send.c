@@ -16,7 +16,7 @@
  * is this node that was restarted. A copy that has fallen behind the compaction point is of no use
  * to anybody and replaced at once; one that is merely older than somebody needs (a node that lost
  * its state, a backup) is replaced when nobody reads it. While somebody needs the copy, the log
- * behind it stays (send_log_needed_from), as far as memory allows.
+ * after it stays (log_retention.h).
  *
  * Any node answers who asks for its copy, leader or not.
  */
@@ -45,7 +45,7 @@ enum {
 
 /* ---- Who needs one ---- */
 
-static struct snapshot_receiver *find_receiver(struct snapshot_send *send, uint64_t peer)
+struct snapshot_receiver *snapshot_send_receiver(struct snapshot_send *send, uint64_t peer)
 {
     for (uint32_t i = 0; i < send->receivers_count; i++) {
         if (send->receivers[i].peer == peer) {
@@ -57,7 +57,7 @@ static struct snapshot_receiver *find_receiver(struct snapshot_send *send, uint6
 
 static struct snapshot_receiver *add_receiver(struct snapshot_send *send, uint64_t peer)
 {
-    struct snapshot_receiver *receiver = find_receiver(send, peer);
+    struct snapshot_receiver *receiver = snapshot_send_receiver(send, peer);
     if (receiver == NULL && send->receivers_count < LIMIT_MEMBERS) {
         receiver = &send->receivers[send->receivers_count++];
         *receiver = (struct snapshot_receiver){.peer = peer};
@@ -94,7 +94,7 @@ static bool has_part(const struct replica *replica, const struct snapshot_receiv
 static void note_progress(struct replica *replica, const struct raft_progress *progress)
 {
     struct snapshot_send *send = replica->send;
-    struct snapshot_receiver *receiver = find_receiver(send, progress->id);
+    struct snapshot_receiver *receiver = snapshot_send_receiver(send, progress->id);
     /* One that is down may be so for long: it gets a copy when it is back. */
     if (progress->state == RAFT_SNAPSHOT && progress->recently_active) {
         receiver = add_receiver(send, progress->id);
@@ -370,7 +370,7 @@ void snapshot_send_asked(struct replica *replica, uint64_t from,
         send_piece(replica, from, &ask->snapshot, ask->offset, slice_of(NULL, 0));
         return;
     }
-    struct snapshot_receiver *receiver = find_receiver(send, from);
+    struct snapshot_receiver *receiver = snapshot_send_receiver(send, from);
     if (receiver != NULL) {
         receiver->asked_ms = replica->now_ms;
         if (ask->offset == 0 && begins_again(replica, receiver)) {
@@ -568,11 +568,6 @@ static bool is_needed(const struct replica *replica)
         }
     }
     return false;
-}
-
-uint64_t snapshot_send_bytes_under_way(const struct replica *replica)
-{
-    return is_needed(replica) ? replica->send->snapshot.bytes : 0;
 }
 
 uint64_t snapshot_send_log_needed_from(const struct replica *replica)

@@ -1,6 +1,7 @@
 /* throttle.c -- see throttle.h. */
 #include "replica/write/throttle.h"
 
+#include "base/min_max.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/log_debt.h"
@@ -12,6 +13,8 @@ enum {
     RATE_QUARTERS = 1, /* of snapshot-log-bytes, a second */
     QUEUES_A_SECOND = 2,
     DELAY_US_MAX = 100 * 1000,
+    TRANSFER_DELAY_US_MAX = 500 * 1000,
+    TIMEOUT_DIVISOR = 8,
     IN_STEP_ENTRIES = 256,
 };
 
@@ -55,12 +58,36 @@ void throttle_turn(struct replica *replica)
         announce_to_all(replica);
     }
     replica->throttle->is_on =
-        replica->status.role == RAFT_LEADER && (is_behind || is_follower_behind(replica));
+        replica->status.role == RAFT_LEADER &&
+        (is_behind || is_follower_behind(replica) || replica->save->retention.write_rate != 0);
 }
 
 bool throttle_holds(const struct replica *replica)
 {
     return replica->throttle->is_on && replica->throttle->next_us / 1000 > replica->now_ms;
+}
+
+static uint64_t delay_at_us(const struct replica *replica, uint64_t bytes, uint64_t rate)
+{
+    const uint64_t needed = (replica->batches.bytes + replica->inbox.bytes) * QUEUES_A_SECOND;
+    return bytes * 1000000 / max_u64(needed, rate);
+}
+
+static uint64_t delay_for_saves_us(const struct replica *replica, uint64_t bytes)
+{
+    if (!replica->self_info.is_save_behind && !is_follower_behind(replica)) {
+        return 0;
+    }
+    uint64_t rate = quarters_bytes(replica, replica->options.snapshot.log_bytes, RATE_QUARTERS);
+    return min_u64(delay_at_us(replica, bytes, rate), DELAY_US_MAX);
+}
+
+static uint64_t delay_for_transfer_us(const struct replica *replica, uint64_t bytes)
+{
+    const uint64_t rate = replica->save->retention.write_rate;
+    const uint64_t timeout_us = (uint64_t)replica->options.request_timeout_ms * 1000;
+    const uint64_t us_max = min_u64(timeout_us / TIMEOUT_DIVISOR, TRANSFER_DELAY_US_MAX);
+    return rate == 0 ? 0 : min_u64(delay_at_us(replica, bytes, rate), us_max);
 }
 
 void throttle_note_cut(struct replica *replica, uint64_t bytes)
@@ -69,10 +96,8 @@ void throttle_note_cut(struct replica *replica, uint64_t bytes)
     if (!throttle->is_on) {
         return;
     }
-    uint64_t rate = quarters_bytes(replica, replica->options.snapshot.log_bytes, RATE_QUARTERS);
-    uint64_t needed = (replica->batches.bytes + replica->inbox.bytes) * QUEUES_A_SECOND;
-    uint64_t delay_us = bytes * 1000000 / (needed > rate ? needed : rate);
-    delay_us = delay_us < DELAY_US_MAX ? delay_us : DELAY_US_MAX;
+    const uint64_t delay_us =
+        max_u64(delay_for_saves_us(replica, bytes), delay_for_transfer_us(replica, bytes));
     uint64_t now_us = replica->now_ms * 1000;
     throttle->next_us = (throttle->next_us > now_us ? throttle->next_us : now_us) + delay_us;
     throttle->delayed_us += delay_us;

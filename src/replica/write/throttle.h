@@ -7,6 +7,9 @@
  * its delayed writes. Nothing is refused, and nothing waits for more than about half a second: the
  * more has gathered, the faster it goes. A follower that is too slow for the log itself holds up
  * nobody. If that is not enough for a node's memory, log_debt.h stops writes.
+ *
+ * Entries are also spaced out while the log that is kept for a snapshot transfer would outgrow its
+ * budget (snapshot/log_retention.h).
  */
 #ifndef QUORUM_REPLICA_WRITE_THROTTLE_H
 #define QUORUM_REPLICA_WRITE_THROTTLE_H

@@ -113,9 +113,9 @@ UNIT_TEST(replica_snapshot_copy, a_copy_is_dropped_30_seconds_after_it_was_last_
 {
     open_with_copy();
     (void)orders_after(3499, REPLICA_ORDER_COPY_DROP);
-    CU_ASSERT_EQUAL(snapshot_send_bytes_under_way(lone), BYTES);
+    CU_ASSERT_NOT_EQUAL(snapshot_send_log_needed_from(lone), UINT64_MAX);
     (void)orders_after(1, REPLICA_ORDER_COPY_DROP);
-    CU_ASSERT_EQUAL(snapshot_send_bytes_under_way(lone), 0);
+    CU_ASSERT_EQUAL(snapshot_send_log_needed_from(lone), UINT64_MAX);
     CU_ASSERT_EQUAL(snapshot_send_deadline_ms(lone), lone->now_ms + 29999);
     CU_ASSERT_EQUAL(orders_after(29998, REPLICA_ORDER_COPY_DROP), 0);
     CU_ASSERT_EQUAL(orders_after(1, REPLICA_ORDER_COPY_DROP), 1);
@@ -230,20 +230,20 @@ static void open_with_absent_member(bool has_asked)
 UNIT_TEST(replica_snapshot_copy, the_copy_waits_for_an_absent_member_that_has_a_part_of_it)
 {
     open_with_absent_member(false);
-    CU_ASSERT_EQUAL(snapshot_send_bytes_under_way(lone), 0);
+    CU_ASSERT_EQUAL(snapshot_send_log_needed_from(lone), UINT64_MAX);
     lone_close();
     open_with_absent_member(true);
     lone_forget();
     (void)orders_after(SNAPSHOT_PATIENCE_MS - 2, REPLICA_ORDER_COPY_DROP);
     CU_ASSERT_EQUAL(lone_take_sent(PEER_MESSAGE_SNAPSHOT_OFFER), 0);
-    CU_ASSERT_EQUAL(snapshot_send_bytes_under_way(lone), BYTES);
+    CU_ASSERT_NOT_EQUAL(snapshot_send_log_needed_from(lone), UINT64_MAX);
     (void)orders_after(1, REPLICA_ORDER_COPY_DROP);
-    CU_ASSERT_EQUAL(snapshot_send_bytes_under_way(lone), 0);
+    CU_ASSERT_EQUAL(snapshot_send_log_needed_from(lone), UINT64_MAX);
     lone_close();
     open_with_absent_member(true);
     replica_set_disk_state(lone, REPLICA_DISK_LOW);
     snapshot_send_turn(lone);
-    CU_ASSERT_EQUAL(snapshot_send_bytes_under_way(lone), 0);
+    CU_ASSERT_EQUAL(snapshot_send_log_needed_from(lone), UINT64_MAX);
     lone_close();
     open_with_absent_member(true);
     CU_ASSERT_TRUE(is_dropped_for_failed_export());
@@ -275,7 +275,7 @@ UNIT_TEST(replica_snapshot_copy, a_backup_keeps_a_dropped_copy_and_its_read_unti
     CU_ASSERT_EQUAL(lone_take_orders(REPLICA_ORDER_COPY_DROP), 0);
     snapshot_send_export_failed(lone);
     CU_ASSERT_EQUAL(orders_after(0, REPLICA_ORDER_COPY_HOLD), 0);
-    CU_ASSERT_EQUAL(snapshot_send_bytes_under_way(lone), 0);
+    CU_ASSERT_EQUAL(snapshot_send_log_needed_from(lone), UINT64_MAX);
     CU_ASSERT_EQUAL(orders_after(58999, REPLICA_ORDER_COPY_RELEASE), 0);
     CU_ASSERT_EQUAL(snapshot_send_deadline_ms(lone), lone->now_ms + 500);
     CU_ASSERT_EQUAL(orders_after(1, REPLICA_ORDER_COPY_RELEASE), 1);

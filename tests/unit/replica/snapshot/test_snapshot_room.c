@@ -60,6 +60,16 @@ UNIT_TEST(snapshot_room, the_old_data_stays_if_both_states_fit)
     expect_convergence(follower);
 }
 
+UNIT_TEST(snapshot_room, rows_are_checked_twice_only_if_the_old_data_must_go)
+{
+    for (uint64_t is_short = 0; is_short < 2; is_short++) {
+        struct lab_node *follower = leave_behind(1, is_short ? LITTLE_BYTES : AMPLE_BYTES);
+        run_to_load(follower);
+        CU_ASSERT_EQUAL(follower->state.row_checks, is_short);
+        expect_convergence(follower);
+    }
+}
+
 UNIT_TEST(snapshot_room, the_old_data_is_freed_before_the_first_row_is_loaded)
 {
     struct lab_node *follower = leave_behind(2, LITTLE_BYTES);

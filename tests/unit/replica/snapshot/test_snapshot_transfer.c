@@ -337,6 +337,7 @@ UNIT_TEST(replica_snapshot_transfer, snapshots_in_short_order)
     struct replica_snapshot_options tight = {
         .log_entries = 20, .log_bytes = 1000, .trailing_bytes = 100};
     SET_OPTION(leader->replica, snapshot, tight);
+    snapshot_save_set_resources(leader->replica, (struct schedule_resources){1000, UINT32_MAX});
     lab_network_heal(&lab.network);
     snapshot_lab_write(&client, 1, 3000);
     CU_ASSERT_TRUE(snapshot_lab_status(leader).raft.first_index > 2000);
@@ -389,7 +390,8 @@ UNIT_TEST(replica_snapshot_transfer, the_log_stays_until_the_receiver_has_caught
     SET_OPTION(leader->replica, snapshot.log_bytes, 8192);
     leader->state.padding_bytes = 3000000;
     struct lab_node *follower = snapshot_lab_leave_behind(&lab, &client);
-    follower->state.delay_ms_max = 1000;
+    follower->state.bytes_per_ms = 1000;
+    follower->disk.bytes_per_ms = 100;
     lab_network_heal(&lab.network);
     lab_run_for(&lab, 50);
     snapshot_lab_write(&client, 200, 700);
@@ -397,7 +399,7 @@ UNIT_TEST(replica_snapshot_transfer, the_log_stays_until_the_receiver_has_caught
     for (int i = 0; i < 60000 && follower->state.installs == 0; i++) {
         lab_run_for(&lab, 1);
     }
-    while (snapshot_send_bytes_under_way(leader->replica) != 0) {
+    while (snapshot_send_log_needed_from(leader->replica) != UINT64_MAX) {
         lab_run_for(&lab, 1);
     }
     for (int round = 0; round < 2; round++) {
