@@ -88,7 +88,8 @@ static void carry_out(struct server *server, const struct replica_order *order)
         snapshot_files_receive_write(files, order->bytes);
         break;
     case REPLICA_ORDER_RECEIVE_VERIFY:
-        snapshot_files_receive_verify(files, order->snapshot.bytes, order->snapshot.hash);
+        snapshot_files_receive_verify(files, order->snapshot.bytes, order->snapshot.hash,
+                                      order->checks_rows);
         break;
     case REPLICA_ORDER_RECEIVE_LOAD:
         snapshot_files_receive_load(files);

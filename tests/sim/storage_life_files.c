@@ -154,7 +154,9 @@ static bool send_pieces(uint64_t end)
 static bool is_verified(bool is_whole)
 {
     struct snapshot_files_outcome outcome;
-    snapshot_files_receive_verify(living.files, living.life->copy.bytes, living.life->copy.hash);
+    const bool checks_rows = is_copy_damaged() || living.life->copied.index % 2 == 0;
+    snapshot_files_receive_verify(living.files, living.life->copy.bytes, living.life->copy.hash,
+                                  checks_rows);
     if (!next_outcome(&outcome) || outcome.type != SNAPSHOT_FILES_VERIFIED) {
         model_fail(living.model, "a verification was not answered");
         return false;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "storage/file/file_copy.h"
@@ -30,8 +31,21 @@ static char *path_in(const char *directory, const char *name)
     return mem_copy_string(path);
 }
 
+static uint64_t take_hash(struct received_file *file)
+{
+    const uint64_t hash = file->hash == NULL ? 0 : hash_stream_finish(file->hash);
+    file->hash = NULL;
+    return hash;
+}
+
+void received_file_forget_hash(struct received_file *file)
+{
+    (void)take_hash(file);
+}
+
 static void close_descriptor(struct received_file *file)
 {
+    received_file_forget_hash(file);
     if (file->descriptor >= 0) {
         (void)close(file->descriptor);
         file->descriptor = -1;
@@ -86,6 +100,7 @@ void received_file_begin(struct received_file *file, const struct snapshot_kept 
     file->descriptor = open(file->path, flags, FILE_MODE);
     file->write_result = file->descriptor >= 0 ? RESULT_OK : failed("create", file->path);
     file->written = 0;
+    file->hash = hash_stream_create(0);
     file->kept = *name;
     file->kept.have = 0;
 }
@@ -115,6 +130,9 @@ void received_file_write(struct received_file *file, struct slice bytes)
         }
     }
     file->written += done;
+    if (file->hash != NULL) {
+        hash_stream_add(file->hash, bytes);
+    }
     uint64_t part = file->kept.bytes / FLUSH_PARTS;
     if (file->written - file->kept.have >= (part < FLUSH_BYTES_MAX ? part : FLUSH_BYTES_MAX)) {
         flush(file);
@@ -127,11 +145,12 @@ enum result received_file_finish(struct received_file *file, uint64_t bytes, uin
         return file->write_result == RESULT_OK ? RESULT_NOT_FOUND : file->write_result;
     }
     flush(file);
+    const bool reads_back = file->hash == NULL;
+    uint64_t found_bytes = file->written;
+    uint64_t found_hash = take_hash(file);
     close_descriptor(file);
-    uint64_t found_bytes = 0;
-    uint64_t found_hash = 0;
     enum result result = file->write_result;
-    if (result == RESULT_OK) {
+    if (result == RESULT_OK && reads_back) {
         result = state_file_hash(file->path, &found_bytes, &found_hash);
     }
     if (result == RESULT_OK && (found_bytes != bytes || found_hash != hash)) {

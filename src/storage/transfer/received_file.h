@@ -15,6 +15,7 @@ struct received_file {
     int descriptor;            /* -1: nothing is being written */
     enum result write_result;  /* the first failure */
     uint64_t written;          /* bytes */
+    struct hash_stream *hash;  /* of all written bytes; NULL: the file has to be read for that */
     struct snapshot_kept kept; /* which one, and how much of it was flushed; index 0: none */
 };
 
@@ -27,8 +28,11 @@ void received_file_begin(struct received_file *file, const struct snapshot_kept 
 /* At the end of it. A failure shows in received_file_finish. */
 void received_file_write(struct received_file *file, struct slice bytes);
 
-/* Flushed, and read back: what counts is what is in the file. RESULT_CORRUPT: it is not what was
- * sent. RESULT_NOT_FOUND: there is none. */
+/* Makes received_file_finish read the file back, as it does after a restart. */
+void received_file_forget_hash(struct received_file *file);
+
+/* Flushes the file, and compares its size and hash. RESULT_CORRUPT: it is not what was sent.
+ * RESULT_NOT_FOUND: there is none. */
 MUST_CHECK enum result received_file_finish(struct received_file *file, uint64_t bytes,
                                             uint64_t hash);
 

@@ -51,6 +51,7 @@ struct job {
     uint64_t bytes;                /* READ */
     struct snapshot_kept snapshot; /* NOTE_COPY, BEGIN; VERIFY: bytes and hash */
     struct blob *piece;            /* WRITE */
+    bool checks_rows;              /* VERIFY */
 };
 
 struct verified {
@@ -144,10 +145,27 @@ static void drop_merged(struct snapshot_files *files)
     }
 }
 
+static enum result read_meta(const char *path, struct verified *out)
+{
+    struct state_db db;
+    enum result result = state_db_open_still(&db, path);
+    if (result == RESULT_OK && db.holds_changes) {
+        result = sqlite_file_corrupt(&db.file, "it is not a full snapshot");
+    }
+    if (result == RESULT_OK) {
+        state_meta_copy(&db.meta, &out->meta, out->replica_state);
+    }
+    state_db_close(&db, true);
+    return result;
+}
+
 static void verify(struct snapshot_files *files, const struct job *job)
 {
     struct verified *verified = mem_alloc_zeroed(1, sizeof(*verified));
     struct snapshot_files_outcome outcome = {.type = SNAPSHOT_FILES_VERIFIED};
+    if (job->checks_rows) {
+        received_file_forget_hash(&files->received);
+    }
     outcome.result =
         received_file_finish(&files->received, job->snapshot.bytes, job->snapshot.hash);
     if (outcome.result == RESULT_OK) {
@@ -155,8 +173,9 @@ static void verify(struct snapshot_files *files, const struct job *job)
             state_bundle_merge(files->received.path, files->merged_path, &files->is_merged);
     }
     if (outcome.result == RESULT_OK) {
-        outcome.result =
-            state_file_verify(whole_path(files), &verified->meta, verified->replica_state);
+        outcome.result = job->checks_rows ? state_file_verify(whole_path(files), &verified->meta,
+                                                              verified->replica_state)
+                                          : read_meta(whole_path(files), verified);
     }
     if (outcome.result == RESULT_OK) {
         outcome.meta = &verified->meta;
@@ -424,9 +443,12 @@ void snapshot_files_receive_write(struct snapshot_files *files, struct slice byt
     submit(files, (struct job){.kind = JOB_WRITE, .piece = blob_copy(bytes)});
 }
 
-void snapshot_files_receive_verify(struct snapshot_files *files, uint64_t bytes, uint64_t hash)
+void snapshot_files_receive_verify(struct snapshot_files *files, uint64_t bytes, uint64_t hash,
+                                   bool checks_rows)
 {
-    submit(files, (struct job){.kind = JOB_VERIFY, .snapshot = {.bytes = bytes, .hash = hash}});
+    submit(files, (struct job){.kind = JOB_VERIFY,
+                               .snapshot = {.bytes = bytes, .hash = hash},
+                               .checks_rows = checks_rows});
 }
 
 void snapshot_files_receive_load(struct snapshot_files *files)

@@ -60,12 +60,14 @@ void snapshot_files_note_copy(struct snapshot_files *files, const struct snapsho
 void snapshot_files_drop_copy(struct snapshot_files *files);
 
 /* Receiving: an empty file for a snapshot of that name (have is 0); bytes at its end (copied); sync
- * and verify: size, hash, format and every row: SNAPSHOT_FILES_VERIFIED; its rows:
+ * and verify: size, hash and format: SNAPSHOT_FILES_VERIFIED; its rows:
  * SNAPSHOT_FILES_ROWS, several times, a few blobs ahead of the caller at most; removal. A write
- * that failed shows in the verdict. */
+ * that failed shows in the verdict. Loading checks every row. With checks_rows, verifying reads
+ * the file back and checks every row too. */
 void snapshot_files_receive_begin(struct snapshot_files *files, const struct snapshot_kept *name);
 void snapshot_files_receive_write(struct snapshot_files *files, struct slice bytes);
-void snapshot_files_receive_verify(struct snapshot_files *files, uint64_t bytes, uint64_t hash);
+void snapshot_files_receive_verify(struct snapshot_files *files, uint64_t bytes, uint64_t hash,
+                                   bool checks_rows);
 void snapshot_files_receive_load(struct snapshot_files *files);
 void snapshot_files_receive_drop(struct snapshot_files *files);
 

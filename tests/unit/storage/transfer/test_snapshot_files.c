@@ -90,12 +90,17 @@ static void send_all(struct transfer *transfer)
     send(transfer, 0, name.bytes);
 }
 
-static void verify(struct transfer *transfer)
+static void verify_with(struct transfer *transfer, bool checks_rows)
 {
     snapshot_files_receive_verify(transfer->files, transfer->state.outcome.copy_bytes,
-                                  transfer->state.outcome.copy_hash);
+                                  transfer->state.outcome.copy_hash, checks_rows);
     next(transfer);
     CU_ASSERT_EQUAL_FATAL(transfer->outcome.type, SNAPSHOT_FILES_VERIFIED);
+}
+
+static void verify(struct transfer *transfer)
+{
+    verify_with(transfer, true);
 }
 
 /* Loads what was received; returns how many rows it had. */
@@ -213,6 +218,32 @@ static void put_many_rows(struct transfer *transfer)
     state_fixture_commit(&transfer->state, 2);
     snapshot_files_drop_copy(transfer->files);
     CU_ASSERT_EQUAL_FATAL(state_fixture_copy(&transfer->state, "snapshot.copy"), RESULT_OK);
+}
+
+UNIT_TEST(snapshot_files, a_single_pass_finds_damage_from_the_link_and_from_the_disk)
+{
+    struct transfer transfer;
+    prepare(&transfer);
+    put_many_rows(&transfer);
+    const struct snapshot_kept name = name_of(&transfer);
+    snapshot_files_receive_begin(transfer.files, &name);
+    send(&transfer, 0, name.bytes - 4);
+    snapshot_files_receive_write(transfer.files, SLICE_LITERAL("link"));
+    verify_with(&transfer, false);
+    CU_ASSERT_EQUAL(transfer.outcome.result, RESULT_CORRUPT);
+    static const char zeros[128 * 1024];
+    for (size_t size = 0; size <= sizeof(zeros); size += sizeof(zeros)) {
+        send_all(&transfer);
+        wait_written(&transfer);
+        int descriptor = open(snapshot_files_received_path(transfer.files), O_WRONLY | O_CLOEXEC);
+        CU_ASSERT_EQUAL(pwrite(descriptor, zeros, size, (off_t)name.bytes / 2), (ssize_t)size);
+        (void)close(descriptor);
+        verify_with(&transfer, false);
+        CU_ASSERT_EQUAL_FATAL(transfer.outcome.result, RESULT_OK); /* No row was read yet. */
+        (void)load(&transfer);
+        CU_ASSERT_EQUAL(transfer.outcome.result, size == 0 ? RESULT_OK : RESULT_CORRUPT);
+    }
+    finish(&transfer);
 }
 
 UNIT_TEST(snapshot_files, a_load_that_nobody_takes_can_be_dropped_and_closed)
