@@ -5,6 +5,7 @@
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
 #include "replica/time/round_trips.h"
+#include "replica/snapshot/snapshot.h"
 #include "replica/write/throttle.h"
 
 /* A slow write with fewer bytes before it is no sign of a backlog. */
@@ -117,6 +118,9 @@ enum bottleneck write_times_find_bottleneck(const struct replica *replica)
 {
     const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
     const uint64_t *us = replica->write_times->recent_us;
+    if (replica->save->retention.write_rate != 0) {
+        return BOTTLENECK_REPLICATION;
+    }
     if (replica->throttle->is_on || replica->self_info.is_save_behind ||
         (leader != NULL && leader->is_save_behind)) {
         return BOTTLENECK_SNAPSHOT;
