@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from lib.cluster import Cluster, Error, eventually, quorumctl, released_build, wait_until
+from lib.cluster import PATIENT, Cluster, Error, eventually, quorumctl, released_build, wait_until
 from lib.disks import Disk
 
 MB = 1 << 20
@@ -148,6 +148,32 @@ def test_overwrites_never_fill_a_disk_of_the_recommended_size(build, tmp_path, s
         assert not any("disk space is low" in node.log() for node in cluster.nodes)
         cluster.running().restart()
         assert_values(cluster.running(), kind, keys, laps - 1)
+
+
+@pytest.mark.long
+@pytest.mark.one_topology(1, "the cases name their topology")
+@pytest.mark.parametrize(("sizes", "options"), [([3], SMALL), ([3, 1, 1], [*SMALL, *COLD, "--maxmemory=24mb"])])
+def test_the_log_for_a_slow_follower_never_fills_a_disk_of_the_recommended_size(build, sizes, options):
+    kind, megabytes = KINDS["medium"], 40
+    cluster = Cluster(build, len(sizes), sizes, [*PATIENT, *options])
+    for node in cluster.nodes:
+        Disk(node, 5 * megabytes + 50)
+    keys = [f"{{b}}{key}" for key in range(megabytes * MB // kind.size)]  # in the first shard
+    with cluster, cluster.leader().client() as client:
+        leader = cluster.leader()
+        follower = next(node for node in cluster.shards[0] if node is not leader)
+        follower.stop()
+        for lap in range(7):
+            if lap == 2:
+                follower.start()
+                follower.wait_for_log("fetching the snapshot")
+            for number, batch in enumerate(batches(kind, keys)):
+                if lap >= 2:
+                    (follower.pause if number % 20 < 19 else follower.resume)()
+                assert not errors_of(client, (("SET", key, kind.value(0, lap)) for key in batch))
+        follower.resume()
+        eventually("the follower has caught up", lambda: follower.ask("GET", keys[-1]) == kind.value(0, lap))
+        assert not any("disk space is low" in node.log() for node in cluster.nodes if node is not follower)
 
 
 @pytest.mark.one_topology(1, "the cases name their topology")
