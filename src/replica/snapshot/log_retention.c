@@ -169,6 +169,9 @@ static void follow_log(const struct replica *replica, struct log_hold *hold, uin
             hold->stage = HOLD_REPLAY;
             hold->replay_bytes = lag_bytes;
         }
+        if (hold->has_overrun && lag_bytes < budget(replica, hold) / 4) {
+            hold->asked_ms = 0; /* From here on, the member must keep up with the full load. */
+        }
     }
 }
 
@@ -253,7 +256,9 @@ static void note_overrun(const struct replica *replica, struct log_hold *hold)
         cause = "that node makes no progress. Check its log and its disk";
     } else if (hold->stage == HOLD_REPLAY && lag_bytes > hold->replay_bytes) {
         cause = "that node is slower than the writes. Give it a faster disk or link, or write less";
-        hold->slow_until_ms = hold->has_overrun ? replica->now_ms + SNAPSHOT_PATIENCE_MS : 0;
+        if (hold->has_overrun && !has_asked_lately(replica, hold)) {
+            hold->slow_until_ms = replica->now_ms + SNAPSHOT_PATIENCE_MS;
+        }
     } else if (memory_budget(replica, hold) < disk_budget(replica)) {
         cause = "this node has no memory for more. Add memory, or write less";
     }
@@ -268,7 +273,7 @@ static void note_overrun(const struct replica *replica, struct log_hold *hold)
  * root of the elapsed time, so it lasts for any duration. UINT64_MAX: there is no limit. */
 static uint64_t write_rate(const struct replica *replica, const struct log_hold *hold)
 {
-    if (hold->stage != HOLD_TRANSFER || !hold->has_overrun || !hold->is_heard ||
+    if (!is_catching_up(hold) || !hold->has_overrun || !hold->is_heard ||
         replica_member_role(replica, hold->member) == RAFT_LEARNER ||
         replica->now_ms < hold->slow_until_ms || !has_asked_lately(replica, hold)) {
         return UINT64_MAX;

@@ -15,8 +15,8 @@
  * of catching-up members begins. The others keep it too, so that a new leader can continue.
  *
  * If the budget did not last for a transfer, the leader slows writes down during the next one
- * (write/throttle.h). It does not do so for a learner, or for a member that has turned out to be
- * slower than the load.
+ * (write/throttle.h), and until the replay has freed most of the budget. It does not do so for a
+ * learner, or for a member that has turned out to be slower than the load.
  */
 #ifndef QUORUM_REPLICA_SNAPSHOT_LOG_RETENTION_H
 #define QUORUM_REPLICA_SNAPSHOT_LOG_RETENTION_H

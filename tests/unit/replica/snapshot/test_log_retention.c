@@ -199,6 +199,20 @@ UNIT_TEST(replica_log_retention, writes_are_slowed_if_disk_or_memory_did_not_las
     }
 }
 
+UNIT_TEST(replica_log_retention, writes_stay_slowed_while_a_replay_starts_slowly)
+{
+    stop_laggard();
+    resources.disk_free_bytes = 250000;
+    start_laggard();
+    laggard->disk.bytes_per_ms = 10;
+    while (laggard->state.installs < 2 && lab.now_ms < 60000) {
+        write_for(100);
+    }
+    write_for(4000);
+    laggard->disk.bytes_per_ms = 120;
+    expect_catch_up(2, true);
+}
+
 UNIT_TEST(replica_log_retention, a_member_that_is_slower_than_the_load_stops_slowing_it)
 {
     stop_laggard();
