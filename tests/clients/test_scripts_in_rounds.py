@@ -20,6 +20,22 @@ for _ = 1, tonumber(ARGV[3]) do
     if cursor == '0' then break end
 end
 return {cursor, seen}"""
+DRAIN = """local count = 0
+while redis.call('LLEN', KEYS[1]) > 0 do
+    local job = redis.call('RPOP', KEYS[1])
+    count = count + redis.call('DEL', job, job .. ':log')
+end
+return count"""
+# Its second branch names more keys than one round locks.
+CLEAN = """redis.call('INCR', KEYS[1])
+for _ = 1, 2000000 do end -- A pass may guess for as long as it has run.
+if redis.call('EXISTS', redis.call('GET', ARGV[1]) or ARGV[1]) == 1 then return 'kept' end
+local keys = {}
+for i = 1, 7000 do keys[i] = ARGV[2] .. i end
+for database = 1, 5 do
+    redis.call('SELECT', database)
+    redis.call('DEL', unpack(keys))
+end"""
 CACHE = """redis.call('INCR', KEYS[1])
 return redis.call('GET', ARGV[1]) or redis.call('GET', ARGV[2])"""
 
@@ -49,6 +65,12 @@ def test_a_scan_loop_deletes_by_pattern_in_few_rounds(cluster, client):
     assert (cursor, sorted(seen)) == (b"0", sorted(doomed))
     assert sorted(client.ask("KEYS", "*")) == sorted(kept)
     assert rounds_of(node) - before < 30
+
+
+def test_a_script_empties_a_long_queue(client):
+    client.ask("RPUSH", "queue", *fill(client, "job:", 20000))
+    assert client.ask("EVAL", DRAIN, 1, "queue") == 20000
+    assert client.ask("DBSIZE") == 0
 
 
 def test_a_client_continues_at_the_cursor_of_a_script(client):
@@ -84,6 +106,8 @@ def test_a_branch_that_is_not_taken_needs_no_shard(new_cluster, fault):
     assert client("EVAL_RO", CACHE.replace("INCR", "GET"), 1, own, hit, spare) == b"cached"
     assert client("EVAL", CACHE, 1, own, hit, spare) == b"cached"
     assert client("GET", own) == b"1"
+    client.ask("SET", hit, hit)
+    assert client("EVAL", CLEAN, 1, own, hit, "{%s}" % spare) == b"kept"
 
 
 @pytest.mark.one_topology(3, "one shard has no rounds")

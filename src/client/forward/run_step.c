@@ -23,7 +23,9 @@ static void send_step(struct run *run, struct share *share)
     const bool is_whole = run->claims_all || (share->flags & CALL_CLAIMS_ALL) != 0;
     const bool adds_keys = buf_size(&share->keys) > 0 && !is_whole;
     const bool is_logged = question.is_logged || adds_keys;
-    share->is_stepping = buf_size(&share->keys) + buf_size(&share->effects) > 0;
+    /* A round may have only guessed keys that were all rejected. It still needs one answer. */
+    const bool is_only_call = run->awaited == 0 && share == run->shares[run->shares_count - 1];
+    share->is_stepping = is_only_call || buf_size(&share->keys) + buf_size(&share->effects) > 0;
     if (share->is_stepping) {
         const struct call call = {
             .kind = is_logged ? CALL_STEP : CALL_READ,
@@ -92,7 +94,7 @@ void run_step_send(struct run *run)
             run_lock(run, share);
         }
     }
-    ASSERT(run->awaited > 0); /* the first thing that a pass lacks is no guess */
+    ASSERT(run->awaited > 0);
 }
 
 static bool take_answer(struct run *run, struct share *share)

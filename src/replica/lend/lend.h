@@ -138,7 +138,7 @@ void lend_list_keys(const struct command_context *given, struct buf *out);
 /* ---- A round ---- */
 
 /* The keys that the last pass has lacked, as a list of struct call_key. The first certain_bytes of
- * it do not rest on a guess. */
+ * it do not rest on a guess. Very many keys are divided among several rounds. */
 struct slice lend_wanted_keys(const struct lend_scratch *scratch, size_t *certain_bytes);
 
 /* Whether the round only tries reads on keys that are lent already, so that it needs no locks. */

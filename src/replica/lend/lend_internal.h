@@ -8,6 +8,7 @@
  *     lend_pieces.c    commands that run in pieces
  *     lend_local.c     commands in the scratch, and what they change
  *     lend_remote.c    commands on a shard: their trials, answers and guesses
+ *     lend_guess.c     how far a pass guesses, and the replies that serve as guesses
  *     lend_scan.c      keys that are read ahead for a loop of SCAN
  *     lend_listed.c    keys that KEYS or SCAN has listed, which need not be lent
  *     lend_query.c     queries, and the rounds that they need
@@ -70,7 +71,7 @@ struct lender {
     int64_t shift_ms; /* from its log clock to that of the scratch */
     struct buf claims;
     uint64_t hidden_count;
-    /* Reads of listed keys, each a u64 ID and an action. They do not depend on the
+    /* Reads of unchanged keys, each a u64 ID and an action. They do not depend on the
      * effects, so rounds go on until all are answered. */
     struct buf queued;
 
@@ -135,11 +136,14 @@ struct listed_keys {
     } samples[8];
 };
 
-enum { LAST_REPLIES = 16 };
+/* A round costs about as much as copying this many bytes. */
+enum { LEND_ROUND_BYTES = 64 * 1024 };
+
+enum { LAST_REPLIES = 32 };
 
 /* What a command has last replied to a script in this pass, before any guess. */
 struct last_reply {
-    const struct command *command; /* NULL: there is none */
+    uint64_t kind; /* a hash of the pass, the command, and perhaps its field */
     struct buf bytes;
 };
 
@@ -171,6 +175,7 @@ struct lend_scratch {
     /* What the passes have shown. */
     uint32_t passes;
     uint64_t repeated_steps;
+    uint64_t last_key_uses; /* of the previous pass */
     const char *refusal;
     bool wants_wider;
     struct lend_width wanted_width;
@@ -195,20 +200,22 @@ struct lend_scratch {
     uint64_t client; /* lend_set_client */
     uint64_t whole_bytes;
     struct key_list changed;
-    struct buf wanted; /* lend_wanted_keys */
+    struct buf wanted; /* the keys that no round has asked for yet */
     size_t certain_bytes;
-    uint64_t wanted_count;
+    uint64_t key_uses; /* calls of lend_use_key */
     uint32_t parts;    /* lend_run */
     uint64_t commands; /* with those of scripts */
     uint64_t script_steps;
     bool is_guessing;
     bool has_guessed_keys;
+    bool is_long_loop;        /* the pass had used many keys before its first miss */
+    uint64_t extensions_left; /* for lend_extend_guess */
     uint64_t guess_commands_end;
     uint64_t guess_steps_end;
     uint64_t guessed_replies;
     bool is_stopped;
     bool has_written; /* the present request, which then may not search */
-    struct last_reply last_replies[LAST_REPLIES]; /* by the ID of their command */
+    struct last_reply last_replies[LAST_REPLIES]; /* by their kind */
     struct scan_window window;
     struct listed_keys listed;
 
@@ -261,6 +268,20 @@ void lend_remember(struct lend_scratch *scratch, uint64_t id, const struct lend_
 MUST_CHECK bool lend_recall(const struct lend_scratch *scratch, uint64_t id,
                             struct lend_answer *out);
 
+/* ---- lend_guess.c ---- */
+
+/* Starts to guess, at the first miss of a pass. */
+void lend_begin_guess(struct lend_scratch *scratch);
+/* Lets a loop over elements guess further, because it has reached a key for the first time. */
+void lend_extend_guess(struct lend_scratch *scratch);
+/* Counts the elements that a script has really received from a large value. */
+void lend_count_elements(struct lend_scratch *scratch, struct slice reply);
+/* Keeps a reply for lend_guess_like_last, once a script has needed several passes. */
+void lend_note_reply(struct lend_scratch *scratch, const struct command_context *run,
+                     struct slice reply);
+/* Appends the command's last reply before the miss, for any key. False: there is none. */
+bool lend_guess_like_last(const struct lend_scratch *scratch, const struct command_context *run);
+
 /* ---- lend_memory.c ---- */
 
 void lend_begin_memory(struct lend_scratch *scratch);
@@ -273,6 +294,8 @@ const char *lend_charge(struct lend_scratch *scratch, uint64_t further_bytes);
 bool lend_afford(struct lend_scratch *scratch, uint64_t further_bytes);
 /* The same for bytes that are about to be added to the effects or to a trial. */
 bool lend_afford_sending(struct lend_scratch *scratch, uint64_t bytes);
+/* Whether half of each budget would stay free. Work that only saves time must check this. */
+bool lend_can_spare(const struct lend_scratch *scratch, uint64_t further_bytes);
 
 #define LEND_SHARD_LACKS_MEMORY                                                                    \
     "OOM a node of another shard has too little memory for this command across shards. Nothing "   \

@@ -31,14 +31,28 @@ struct lent_key *lent_keys_find(const struct lent_keys *table, uint32_t database
                : NULL;
 }
 
+/* Each pass meets its keys in the order of the last one, which saves most hash lookups. */
+static struct lent_key *find_in_order(struct lent_keys *table, uint32_t database, struct slice name)
+{
+    struct lent_key *key = table->next < table->count ? table->keys[table->next] : NULL;
+    if (key == NULL || key->database != database || !slice_equals(key->name, name)) {
+        key = lent_keys_find(table, database, name);
+    }
+    if (key != NULL && key->position >= table->next) {
+        table->next = key->position + 1;
+    }
+    return key;
+}
+
 struct lent_key *lent_keys_add(struct lent_keys *table, uint32_t database, struct slice name)
 {
-    struct lent_key *key = lent_keys_find(table, database, name);
+    struct lent_key *key = find_in_order(table, database, name);
     if (key != NULL) {
         return key;
     }
     key = mem_alloc(sizeof(*key) + name.size);
-    *key = (struct lent_key){.name = slice_of(key + 1, name.size), .database = database};
+    *key = (struct lent_key){
+        .name = slice_of(key + 1, name.size), .database = database, .position = table->count};
     if (name.size > 0) {
         memcpy(key + 1, name.bytes, name.size);
     }

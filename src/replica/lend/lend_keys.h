@@ -25,20 +25,22 @@ struct earlier_change {
 struct lent_key {
     struct slice name;
     uint32_t database;
+    uint32_t position; /* in its table */
 
     /* As it was lent. */
     struct lender *lender; /* NULL: it is not lent yet */
     bool was_absent;
     bool was_stub;
+    bool is_fetching;  /* rounds are bringing the value of that stub */
     uint8_t frequency; /* its LFU counter */
     struct list_ends lent_ends;
     int64_t expiry_ms; /* on the scratch's clock */
     uint64_t data_bytes;
     /* Of such a stub. */
-    uint32_t trials;     /* the passes that have asked for a trial on it */
-    uint32_t trial_pass; /* the last of them */
-    bool is_fetching;
-    struct buf cursor; /* of its pieces */
+    uint32_t trials;        /* the passes that have asked for a trial on it */
+    uint32_t trial_pass;    /* the last of them */
+    uint64_t repeated_uses; /* the uses of any key that those passes have repeated */
+    struct buf cursor;      /* of its pieces */
 
     /* In the present pass. */
     bool is_stub;      /* the value is on the shard, and the scratch has something in its place */
@@ -60,6 +62,7 @@ struct lent_keys {
     struct lent_key **keys;          /* in the order in which they were added */
     uint32_t count;
     uint32_t capacity;
+    uint32_t next;       /* the position that lent_keys_add tries first; any value is valid */
     uint64_t name_bytes; /* of all keys */
     struct container *positions[LIMIT_DATABASES];
 };

@@ -117,6 +117,13 @@ const char *lend_charge(struct lend_scratch *scratch, uint64_t further_bytes)
     return error;
 }
 
+bool lend_can_spare(const struct lend_scratch *scratch, uint64_t further_bytes)
+{
+    const struct lend_memory *memory = &scratch->memory;
+    return scratch->replica->metering->lent_bytes + further_bytes <= memory->budget / 2 &&
+           count_called_bytes(scratch) <= memory->shards_budget / 2;
+}
+
 bool lend_is_crowded_out(const struct lend_scratch *scratch)
 {
     return scratch->refusal == memory_is_in_use;

@@ -321,13 +321,12 @@ void lend_begin_pass(struct lend_scratch *scratch)
     }
     scratch->is_guessing = scratch->has_guessed_keys = scratch->is_stopped = false;
     scratch->events_done = scratch->certain_bytes = 0;
-    scratch->whole_bytes = scratch->wanted_count = 0;
+    scratch->is_long_loop = false;
+    scratch->last_key_uses = scratch->key_uses;
+    scratch->whole_bytes = scratch->key_uses = scratch->extensions_left = 0;
     scratch->commands = scratch->script_steps = scratch->guessed_replies = 0;
-    for (uint32_t i = 0; i < LAST_REPLIES; i++) {
-        scratch->last_replies[i].command = NULL;
-    }
     scratch->window.cursor = 0;
-    scratch->parts = scratch->changed.count = 0;
+    scratch->parts = scratch->changed.count = scratch->lent.next = 0;
     buf_clear(&scratch->wanted);
     replica_meter_read(scratch->replica, &scratch->node_meter);
     meter_init(&scratch->meter, scratch->keyspace, &host, scratch);

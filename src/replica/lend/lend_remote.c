@@ -9,8 +9,8 @@
 enum {
     /* A pass guesses this many replies of trials, and as many again as it has had commands. */
     GUESSED_REPLIES = 64,
-    /* A round costs about as much as copying this many bytes. */
-    ROUND_BYTES = 64 * 1024,
+    /* Repeating a use of a key, here and in a trial, costs as much as copying this many bytes. */
+    KEY_USE_BYTES = 512,
     TRIALS_MIN = 8,
     SAMPLE_BYTES_MAX = 64 * 1024,
     /* Of a value that travels whole, on the shard and here. */
@@ -201,6 +201,15 @@ void lend_guess(struct lend_scratch *scratch, const struct routed *routed)
     scratch->is_stopped |= 2 * scratch->guessed_replies > scratch->commands + GUESSED_REPLIES;
 }
 
+/* Whether the repeated work of the passes has cost more than a copy of a large value. The copy may
+ * have to be written back, so its shard must have room for it. */
+static bool is_copy_cheaper(const struct lend_scratch *scratch, const struct lent_key *key)
+{
+    return key->data_bytes <= key->repeated_uses * KEY_USE_BYTES &&
+           key->data_bytes <= scratch->room_bytes && !lend_is_restricted(scratch) &&
+           lend_can_spare(scratch, 2 * key->data_bytes);
+}
+
 /* Once its trials have cost as much as a copy would, a value is fetched for the next passes. */
 static void count_trial(struct lend_scratch *scratch, struct lent_key *key)
 {
@@ -208,7 +217,14 @@ static void count_trial(struct lend_scratch *scratch, struct lent_key *key)
         return;
     }
     key->trial_pass = scratch->passes;
-    if (++key->trials >= TRIALS_MIN && key->data_bytes <= (uint64_t)key->trials * ROUND_BYTES) {
+    if (++key->trials == 1) {
+        lend_extend_guess(scratch);
+    } else if (key->trials > 2 && key->data_bytes > LEND_ROUND_BYTES) {
+        key->repeated_uses += scratch->last_key_uses;
+    }
+    if ((key->trials >= TRIALS_MIN &&
+         key->data_bytes <= (uint64_t)key->trials * LEND_ROUND_BYTES) ||
+        (key->repeated_uses > 0 && is_copy_cheaper(scratch, key))) {
         fetch(scratch, key);
     }
 }
@@ -235,6 +251,61 @@ static uint64_t find_answer_id(const struct lender *lender, const struct routed 
     return hash_mix(hash_mix(routed->id, routed->run->reply->protocol), lender->shard);
 }
 
+static void queue_read(struct lend_scratch *scratch, struct lender *lender,
+                       const struct routed *routed)
+{
+    struct buf bytes = {0};
+    const struct action action = make_action(scratch, lender, routed, true, &bytes);
+    if (lend_afford(scratch, buf_size(&bytes) * LEND_EFFECT_COPIES)) {
+        const size_t before = buf_size(&lender->queued);
+        bytes_put_u64(&lender->queued, find_answer_id(lender, routed));
+        lend_put_action(&lender->queued, &action);
+        scratch->memory.fetched += buf_size(&lender->queued) - before;
+        lend_miss(scratch);
+    }
+    buf_deinit(&bytes);
+}
+
+/* Returns the only key of a script's command if it is a small stub, or else NULL. A shard lends a
+ * limited amount in a round, so most jobs of a long queue are such stubs. */
+static const struct lent_key *find_small_stub(const struct routed *routed)
+{
+    const struct command_context *run = routed->run;
+    if (!run->is_in_script || routed->keys.count != 1 ||
+        run->command->across != ACROSS_UNDECLARED) {
+        return NULL;
+    }
+    const struct lent_key *key = routed->keys.keys[0];
+    return key->was_stub && key->data_bytes <= LEND_ROUND_BYTES ? key : NULL;
+}
+
+/* Asks the shard for a command's reply, and appends a guess. False: the pass is refused instead. */
+static bool ask_and_guess(struct lend_scratch *scratch, struct lender *lender,
+                          const struct routed *routed)
+{
+    const struct lent_key *small = find_small_stub(routed);
+    if (small != NULL && scratch->is_long_loop && !routed->writes && !small->is_written &&
+        lend_can_spare(scratch, small->data_bytes)) {
+        scratch->memory.fetched += small->data_bytes;
+        queue_read(scratch, lender, routed);
+    } else if (put_command(scratch, lender, routed, true)) {
+        ask(scratch, lender,
+            (struct asked_action){.id = find_answer_id(lender, routed),
+                                  .likeness = find_likeness(routed)},
+            routed->is_window ? lender->scan_begin : end_of_events(lender));
+    } else {
+        reply_null(routed->run->reply);
+        return false;
+    }
+    for (uint32_t i = 0; i < routed->keys.count; i++) {
+        count_trial(scratch, routed->keys.keys[i]);
+    }
+    if (small == NULL || small->trials > 1 || !lend_guess_like_last(scratch, routed->run)) {
+        lend_guess(scratch, routed);
+    }
+    return true;
+}
+
 bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
                        const struct routed *routed)
 {
@@ -246,17 +317,7 @@ bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
         return true;
     }
     if (!lend_recall(scratch, id, &answer)) {
-        if (!put_command(scratch, lender, routed, true)) {
-            reply_null(run->reply);
-            return false;
-        }
-        ask(scratch, lender, (struct asked_action){.id = id, .likeness = find_likeness(routed)},
-            routed->is_window ? lender->scan_begin : end_of_events(lender));
-        for (uint32_t i = 0; i < routed->keys.count; i++) {
-            count_trial(scratch, routed->keys.keys[i]);
-        }
-        lend_guess(scratch, routed);
-        return true;
+        return ask_and_guess(scratch, lender, routed);
     }
     const bool is_refused = !take_answer(run, &answer);
     if (is_refused && reply_is_error(answer.bytes, "OOM with maxdata")) {
@@ -294,21 +355,6 @@ bool lend_reply_failure(struct lend_scratch *scratch, const struct lender *lende
     }
     (void)take_answer(routed->run, &answer);
     return true;
-}
-
-static void queue_read(struct lend_scratch *scratch, struct lender *lender,
-                       const struct routed *routed)
-{
-    struct buf bytes = {0};
-    const struct action action = make_action(scratch, lender, routed, true, &bytes);
-    if (lend_afford(scratch, buf_size(&bytes) * LEND_EFFECT_COPIES)) {
-        const size_t before = buf_size(&lender->queued);
-        bytes_put_u64(&lender->queued, find_answer_id(lender, routed));
-        lend_put_action(&lender->queued, &action);
-        scratch->memory.fetched += buf_size(&lender->queued) - before;
-        lend_miss(scratch);
-    }
-    buf_deinit(&bytes);
 }
 
 /* The key exists, so the best guess is what that command has replied for another listed key. */

@@ -232,9 +232,10 @@ static void drop_fetched(struct key_list *fetches)
 void lend_end_round(struct lend_scratch *scratch)
 {
     bool is_hiding = false;
-    buf_clear(&scratch->wanted);
-    scratch->certain_bytes = 0;
-    scratch->wants_round = false;
+    size_t certain_bytes = 0;
+    buf_consume(&scratch->wanted, lend_wanted_keys(scratch, &certain_bytes).size);
+    scratch->certain_bytes -= certain_bytes;
+    scratch->wants_round = buf_size(&scratch->wanted) > 0;
     for (uint32_t i = 0; i < scratch->lenders_count; i++) {
         struct lender *lender = scratch->lenders[i];
         drop_fetched(&lender->fetches);

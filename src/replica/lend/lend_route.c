@@ -15,8 +15,6 @@
 #include "replica/lend/lend_internal.h"
 #include "replica/service.h"
 
-enum { LIKE_LAST_PASS = 4, LAST_REPLY_BYTES_MAX = 1024 };
-
 #define NOT_ACROSS_SHARDS                                                                          \
     "ERR This command cannot be part of a transaction that combines keys of several shards. "      \
     "Nothing was changed: send it separately"
@@ -131,24 +129,14 @@ static void note_guessed(struct lend_scratch *scratch, const struct routed *rout
     }
 }
 
-static struct last_reply *find_last_reply(struct lend_scratch *scratch,
-                                          const struct command *command)
-{
-    return &scratch->last_replies[command->id % LAST_REPLIES];
-}
-
 /* A key that is not lent counts as absent. That ends many loops at once, such as one that renames
  * keys, so later passes take turns with another guess: that the key is like the last one. */
 static void run_as_guess(struct lend_scratch *scratch, const struct routed *routed)
 {
-    const struct last_reply *last = find_last_reply(scratch, routed->run->command);
     note_guessed(scratch, routed);
     if (routed->needed.count > 0) {
         lend_guess(scratch, routed);
-    } else if (last->command == routed->run->command && scratch->passes >= LIKE_LAST_PASS &&
-               scratch->passes % 2 == 0) {
-        buf_append_slice(routed->run->reply->out, buf_slice(&last->bytes));
-    } else {
+    } else if (scratch->passes % 2 != 0 || !lend_guess_like_last(scratch, routed->run)) {
         (void)lend_run_locally(scratch, routed);
     }
 }
@@ -394,6 +382,12 @@ static bool lacks_disk(const struct lend_scratch *scratch, const struct routed *
     return command_changes_droppable(routed->run);
 }
 
+static struct slice reply_since(const struct command_context *run, size_t start)
+{
+    const struct slice out = buf_slice(run->reply->out);
+    return slice_of(out.bytes + start, out.size - start);
+}
+
 void lend_route_piece(struct lend_scratch *scratch, struct command_context *run, bool is_certain)
 {
     const struct command *form =
@@ -411,6 +405,8 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
         lend_run_on_listed(scratch, &routed)) {
         return;
     }
+    const size_t start = buf_size(run->reply->out);
+    const uint64_t guessed_replies = scratch->guessed_replies;
     gather_keys(scratch, &routed);
     if (command_names_index_and_keys(run->command)) {
         lend_use_index(scratch, run->arguments[1]);
@@ -440,6 +436,10 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
     } else {
         run_here(scratch, &routed);
     }
+    if (run->is_in_script && !routed.is_guessed && scratch->guessed_replies == guessed_replies &&
+        routed.keys.count > 0 && routed.keys.keys[0]->data_bytes > LEND_ROUND_BYTES) {
+        lend_count_elements(scratch, reply_since(run, start));
+    }
     mem_free(routed.keys.keys);
     mem_free(routed.needed.keys);
 }
@@ -462,12 +462,5 @@ void lend_route(struct lend_scratch *scratch, struct command_context *run)
     if (!scratch->is_stopped) {
         (void)lend_afford(scratch, 0);
     }
-    const struct slice out = buf_slice(run->reply->out);
-    if (run->is_in_script && !scratch->is_guessing && scratch->passes >= LIKE_LAST_PASS &&
-        out.size - start <= LAST_REPLY_BYTES_MAX) {
-        struct last_reply *last = find_last_reply(scratch, run->command);
-        last->command = run->command;
-        buf_clear(&last->bytes);
-        buf_append(&last->bytes, out.bytes + start, out.size - start);
-    }
+    lend_note_reply(scratch, run, reply_since(run, start));
 }

@@ -14,12 +14,9 @@
 #include "replica/replica_internal.h"
 #include "script/script.h"
 
-enum {
-    /* After a miss, a pass goes on for this much, and for as much again as it has done before. */
-    GUESS_COMMANDS = 1024,
-    GUESS_STEPS = 200 * 1000,
-    ROUND_KEYS_MIN = 32 * 1024,
-};
+/* A round locks only a part of very many keys, so that it does not hold up a shard for long. It
+ * also rewrites the whole lock, so the part grows with the keys. */
+enum { ROUND_KEYS_MIN = 32 * 1024, KEY_ROUNDS_MAX = 8 };
 
 #define NEEDS_UPGRADE                                                                              \
     "CROSSSLOT The command needs keys that it did not declare, or more than 1 MB of other "        \
@@ -259,24 +256,25 @@ void lend_miss(struct lend_scratch *scratch)
         lend_refuse(scratch, NEEDS_UPGRADE);
     }
     if (!scratch->is_guessing) {
-        scratch->guess_commands_end = 2 * scratch->commands + GUESS_COMMANDS;
-        scratch->guess_steps_end = 2 * scratch->script_steps + GUESS_STEPS;
+        lend_begin_guess(scratch);
     }
-    scratch->is_guessing = true;
     scratch->wants_round = true;
 }
 
 struct lent_key *lend_use_key(struct lend_scratch *scratch, uint32_t database, struct slice name)
 {
+    const uint32_t known_count = scratch->lent.count;
     struct lent_key *key = lent_keys_add(&scratch->lent, database, name);
+    scratch->key_uses++;
     if (key->lender != NULL || key->is_guessed) {
         return key;
     }
     const bool is_certain = !scratch->is_guessing;
     lend_miss(scratch);
     key->is_guessed = scratch->has_guessed_keys = true;
-    if (scratch->wanted_count++ < max_u64(ROUND_KEYS_MIN, scratch->lent.count / 2)) {
-        call_key_put(&scratch->wanted, &(struct call_key){database, false, key->name});
+    call_key_put(&scratch->wanted, &(struct call_key){database, false, key->name});
+    if (scratch->lent.count > known_count) {
+        lend_extend_guess(scratch);
     }
     scratch->certain_bytes = is_certain ? buf_size(&scratch->wanted) : scratch->certain_bytes;
     return key;
@@ -284,8 +282,15 @@ struct lent_key *lend_use_key(struct lend_scratch *scratch, uint32_t database, s
 
 struct slice lend_wanted_keys(const struct lend_scratch *scratch, size_t *certain_bytes)
 {
-    *certain_bytes = scratch->certain_bytes;
-    return buf_slice(&scratch->wanted);
+    struct slice keys = buf_slice(&scratch->wanted);
+    struct bytes_reader reader = bytes_reader_of(keys);
+    uint32_t left = max_u32(ROUND_KEYS_MIN, scratch->lent.count / KEY_ROUNDS_MAX);
+    for (struct call_key key; left > 0 && call_key_next(&reader, &key);) {
+        left--;
+    }
+    keys.size -= bytes_left(&reader);
+    *certain_bytes = min_u64(scratch->certain_bytes, keys.size);
+    return keys;
 }
 
 /* ---- Answers ---- */

@@ -9,6 +9,7 @@
 #include "kv/keyspace/value_digest.h"
 #include "kv/value.h"
 #include "replica/call/calls_internal.h"
+#include "replica/lend/lend_internal.h"
 #include "replica/lend/lend_shard.h"
 
 enum { WORDS_MAX = 256, ROUNDS_MAX = 5000 };
@@ -326,6 +327,8 @@ static struct lend_scratch *try_once(const struct lend_setup *setup, const char 
             lend_begin_pass(scratch);
             (void)run_all(scratch, NULL, commands);
             lend_end_pass(scratch);
+            lend_lab.commands += scratch->commands;
+            lend_lab.last_commands = scratch->commands;
         }
     }
     return scratch;
@@ -337,7 +340,7 @@ const char *lend_lab_run(const char *keys, const char *commands)
     const int64_t applied_us = lone->script_clock.applied_us;
     struct lend_setup setup = {.has_rounds = !lend_lab.lacks_rounds};
     lend_lab.rounds = lend_lab.passes = 0;
-    lend_lab.lent_keys = lend_lab.effects_bytes = 0;
+    lend_lab.lent_keys = lend_lab.effects_bytes = lend_lab.commands = 0;
     struct lend_scratch *scratch = try_once(&setup, keys, commands);
     while (lend_next(scratch) == LEND_WIDER) {
         setup.width.has_all = true;

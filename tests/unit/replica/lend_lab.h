@@ -31,6 +31,8 @@ struct lend_lab {
     bool is_cut;
     uint64_t lent_keys;     /* that the shards were asked for */
     uint64_t effects_bytes; /* of all shards */
+    uint64_t commands;      /* of all passes */
+    uint64_t last_commands; /* of the last pass */
     uint32_t passes;
     bool has_effects[LEND_SHARDS];
     uint32_t rounds;
