@@ -5,11 +5,11 @@
 #include "wire/shard/shard_call.h"
 
 enum { BY_BUCKET, BY_SLOT };
-enum { BUCKET_BITS = 16 };
+enum { BUCKET_BITS_MIN = 16 };
 
 static struct lock_claim **bucket_of(const struct claim_table *table, uint32_t claim)
 {
-    return &table->buckets[(claim * 0x9e3779b1u) >> (32 - BUCKET_BITS)];
+    return &table->buckets[(claim * 0x9e3779b1u) >> (32 - table->bucket_bits)];
 }
 
 static bool is_whole_slot(uint32_t claim)
@@ -33,11 +33,32 @@ static void link_claim(struct lock_claim **first, struct lock_claim *claim, uint
     *first = claim;
 }
 
+/* Splits each bucket in two. The claims keep their order, so no result depends on the size. */
+static void grow(struct claim_table *table)
+{
+    struct lock_claim **old = table->buckets;
+    const size_t old_count = (size_t)1 << table->bucket_bits++;
+    table->buckets = mem_alloc_zeroed(2 * old_count, sizeof(struct lock_claim *));
+    for (size_t i = 0; i < old_count; i++) {
+        struct lock_claim **ends[2] = {&table->buckets[2 * i], &table->buckets[2 * i + 1]};
+        for (struct lock_claim *claim = old[i], *next; claim != NULL; claim = next) {
+            const bool is_second = bucket_of(table, claim->claim) != &table->buckets[2 * i];
+            next = claim->chains[BY_BUCKET].next;
+            link_claim(ends[is_second], claim, BY_BUCKET);
+            ends[is_second] = &claim->chains[BY_BUCKET].next;
+        }
+    }
+    mem_free(old);
+}
+
 bool claim_table_add(struct claim_table *table, struct lock_claim *claim)
 {
     if (table->buckets == NULL) {
-        table->buckets = mem_alloc_zeroed(1u << BUCKET_BITS, sizeof(struct lock_claim *));
+        table->bucket_bits = BUCKET_BITS_MIN;
+        table->buckets = mem_alloc_zeroed(1u << BUCKET_BITS_MIN, sizeof(struct lock_claim *));
         table->slots = mem_alloc_zeroed(HASH_SLOTS, sizeof(struct lock_claim *));
+    } else if (table->count / 2 >= 1u << table->bucket_bits) {
+        grow(table);
     }
     struct lock_claim **bucket = bucket_of(table, claim->claim);
     for (const struct lock_claim *other = *bucket; other != NULL && other->lock == claim->lock;
@@ -48,6 +69,7 @@ bool claim_table_add(struct claim_table *table, struct lock_claim *claim)
     }
     link_claim(bucket, claim, BY_BUCKET);
     link_claim(&table->slots[claim_slot(claim->claim)], claim, BY_SLOT);
+    table->count++;
     table->whole_slots_count += is_whole_slot(claim->claim);
     return true;
 }
@@ -61,6 +83,7 @@ void claim_table_remove(struct claim_table *table, const struct lock_claim *clai
             chain->next->chains[i].previous = chain->previous;
         }
     }
+    table->count--;
     table->whole_slots_count -= is_whole_slot(claim->claim);
 }
 

@@ -23,6 +23,8 @@ struct lock_claim {
 struct claim_table {
     struct lock_claim **buckets;
     struct lock_claim **slots;
+    uint32_t bucket_bits; /* the logarithm of the number of buckets */
+    uint32_t count;
     uint64_t whole_slots_count; /* of the claims of whole slots */
 };
 
