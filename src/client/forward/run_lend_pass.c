@@ -173,6 +173,10 @@ void run_lend_pass(struct run *run)
         }
         run_items(&pass);
     }
+    if (run->lent.waiting.command == NULL) {
+        /* lend_end_pass may pause, and SCRIPT KILL must not find a script that has finished. */
+        run->session->executor->resting->lent.id = 0;
+    }
     lend_end_pass(run->lent.scratch);
     run_tries(run)->excused_ms += replica_now_ms(run->replica) - begin_ms;
     run->deadline_ms += replica_now_ms(run->replica) - begin_ms;

@@ -89,6 +89,7 @@ static void hand_out_events(struct lend_scratch *scratch)
         bytes_put_varint(out, event.database);
         bytes_put_slice(out, event.name);
         bytes_put_slice(out, event.key);
+        pause_after(PAUSE_ELEMENT_BYTES);
     }
     scratch->events_done = buf_size(&scratch->events.tape);
 }
@@ -145,6 +146,7 @@ static void put_record(const struct command *cause, const struct lent_key *key,
     bytes_put_slice(out, slice_of_string(cause->name));
     bytes_put_slice(out, buf_slice(&record));
     buf_deinit(&record);
+    pause_after(PAUSE_ELEMENT_BYTES);
 }
 
 /* If the shifts between the clocks are in doubt, a key rather expires late than early. */

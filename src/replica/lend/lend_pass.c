@@ -366,6 +366,21 @@ bool lend_is_too_heavy(const struct lend_scratch *scratch)
     return scratch->refusal == too_heavy;
 }
 
+/* This takes long for many keys. It pauses, because shards release the locks of a silent origin. */
+static void undo_or_complete(struct lend_scratch *scratch)
+{
+    struct pause_scope scope = {.pause = pause_pass, .context = scratch};
+    struct pause_scope *outer = pause_enter(&scope);
+    if (scratch->is_guessing) {
+        lend_rewind(scratch);
+    } else if (!scratch->is_stopped && !scratch->replica->work->is_ending) {
+        lend_complete_effects(scratch);
+        lend_begin_staging(scratch);
+        scratch->is_complete = true;
+    }
+    (void)pause_enter(outer);
+}
+
 void lend_end_pass(struct lend_scratch *scratch)
 {
     lend_free_garbage(scratch);
@@ -373,13 +388,10 @@ void lend_end_pass(struct lend_scratch *scratch)
         scratch->repeated_steps +=
             scratch->script_steps + scratch->commands * REPEATED_COMMAND_STEPS;
     }
+    undo_or_complete(scratch);
     if (scratch->replica->work->is_ending) {
         scratch->refusal = ABANDONED;
-    } else if (!scratch->is_guessing && !scratch->is_stopped) {
-        lend_complete_effects(scratch);
-        lend_begin_staging(scratch);
-        scratch->is_complete = true;
-    } else if (scratch->repeated_steps > scratch->meter.steps_max) {
+    } else if (!scratch->is_complete && scratch->repeated_steps > scratch->meter.steps_max) {
         scratch->refusal = TOO_MANY_ROUNDS;
     }
 }
