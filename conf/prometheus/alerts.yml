@@ -58,8 +58,18 @@ groups:
         annotations:
           summary: 'One more node failure will make the cluster unavailable.'
           description: >-
-            The leader cannot reach some voters. Run quorumctl status to see which. Restart them, or
-            remove them and add new nodes.
+            Some voters are unreachable or behind. Run quorumctl status to see which, and what to
+            do.
+      - alert: QuorumNodeBehind
+        expr: quorum_raft_lag_seconds > 1 and quorum_raft_is_behind == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} is {{ $value | humanizeDuration }} behind.'
+          description: >-
+            Run quorumctl status to see its progress. If it is not gaining, check its network link,
+            disk and CPU, or reduce the writes.
       - alert: QuorumManyLeaderChanges
         expr: >-
           max without (instance) (increase(quorum_raft_leader_changes_seen_total[15m])) > 3

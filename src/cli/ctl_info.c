@@ -86,6 +86,7 @@ int ctl_info_members(const char *info, struct ctl_member members[LIMIT_MEMBERS])
         part(line, "version", member->version, sizeof(member->version));
         part(line, "https", member->https, sizeof(member->https));
         member->tls_port = number(line, "tls_port");
+        member->is_behind = number(line, "behind") != 0;
         part(line, "zone", member->placement.zone, sizeof(member->placement.zone));
         part(line, "priority", key, sizeof(key));
         member->placement.priority =

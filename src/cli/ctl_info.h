@@ -31,6 +31,7 @@ struct ctl_member {
     /* Of a leader's view of another one: "1", "0"; "" from any other node. */
     char reachable[2];
     uint64_t match; /* the index up to which its log is known to match; with reachable */
+    bool is_behind; /* it cannot stand in for another member */
     char version[LIMIT_NODE_NAME_BYTES]; /* as it told that node last */
     struct placement placement;
     uint64_t round_trip_us; /* from the node that lists it; 0: not measured */

@@ -24,14 +24,18 @@ function names(members) {
 
 const MARK = {isTolerance: true};
 
-/** whole: what these voters form. */
+/** whole: what these voters form. heard: the voters that respond. */
 function judgeTolerance(whole, voters, heard, add) {
-  const spare = heard - (Math.floor(voters / 2) + 1);
+  const behind = heard.filter((member) => member.behind).length;
+  const spare = heard.length - behind - (Math.floor(voters / 2) + 1);
   if (spare > 0) {
     add(WELL, `${whole} tolerates ${spare === 1 ? 'one failure' : `${spare} failures`}`, '', MARK);
   } else if (voters === 1) {
     add(HINT, `${whole} cannot tolerate a failure: it has only one voter`,
       'add two voters to tolerate one failure (quorum --join)', MARK);
+  } else if (spare + behind > 0) {
+    add(WARNING, `one more node failure will stop ${whole}`,
+      'stop no node until the voters that are behind have caught up', MARK);
   } else {
     add(WARNING, `one more node failure will stop ${whole}`, voters === 2
       ? 'add a third voter to tolerate one failure (quorum --join)'
@@ -164,7 +168,7 @@ export function judge({members, info, shards}) {
   const heard = voters.filter(isHeard);
   const isWell = hasLeader(members, info);
   if (isWell) {
-    judgeTolerance(info.shard_number ? `shard ${info.shard_number}` : 'the cluster', voters.length, heard.length, add);
+    judgeTolerance(info.shard_number ? `shard ${info.shard_number}` : 'the cluster', voters.length, heard, add);
   } else {
     const alone = heard.length === 1 ? 'no other voter' : names(heard.filter((member) =>
       member.id !== info.raft_node_id));
@@ -180,6 +184,11 @@ export function judge({members, info, shards}) {
   }
   judgeShards(info, add);
   silent.forEach((member) => judgeSilent(member, isWell, add));
+  for (const member of members.filter((member) => isWell && member.behind && isHeard(member))) {
+    if (member.id !== info.raft_node_id) {
+      add(WARNING, `${member.id} is behind`, 'to see its progress, run: quorumctl status');
+    }
+  }
   judgeNode(info, isWell, add);
   if (shards) {
     judgeOtherShards(shards, info, add);

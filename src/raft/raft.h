@@ -209,6 +209,10 @@ struct raft_heartbeat_reply {
     uint64_t persisted_index; /* the follower's; 0: it was not asked */
 };
 
+/* A read whose context has all these bits only measures its node's lag. No client waits for it, so
+ * the leader may continue to delay that node's entries. Earlier versions treat it as any read. */
+#define RAFT_READ_PROBE (UINT64_C(0xffff) << 48)
+
 struct raft_read {
     uint64_t context; /* the asker's own number, echoed */
     /* The asker's, if its term is durable: then the question is also its word, as a heartbeat reply

@@ -90,7 +90,9 @@ static void answer(struct raft *raft, const struct raft_pending_read *read, bool
     reply.read_reply.index = index;
     struct raft_peer *peer = raft_progress_find(raft, read->from);
     if (confirmed && peer != NULL) {
-        raft_note_clients(raft, peer);
+        if (read->context < RAFT_READ_PROBE) {
+            raft_note_clients(raft, peer);
+        }
         raft_replicate_delayed(raft, peer);
         uint64_t told =
             raft->commit_index < peer->match_index ? raft->commit_index : peer->match_index;

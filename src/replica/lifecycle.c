@@ -12,6 +12,7 @@
 #include "replica/apply/work.h"
 #include "replica/call/calls_turn.h"
 #include "replica/members/copies.h"
+#include "replica/members/lag.h"
 #include "replica/members/leader_priority.h"
 #include "replica/members/membership.h"
 #include "replica/quarantine/divergence.h"
@@ -57,6 +58,7 @@ struct whole_replica {
     struct first_users first_users;
     struct access access;
     struct currency currency;
+    struct lag lag;
     struct snapshot_save save;
     struct snapshot_send send;
     struct snapshot_receive receive;
@@ -100,6 +102,7 @@ static struct replica *allocate(void)
     replica->first_users = &whole->first_users;
     replica->access = &whole->access;
     replica->currency = &whole->currency;
+    replica->lag = &whole->lag;
     replica->save = &whole->save;
     replica->send = &whole->send;
     replica->receive = &whole->receive;
@@ -153,7 +156,8 @@ static void init_parts(struct replica *replica, const struct replica_start *star
     batches_init(&replica->batches);
     loads_init(replica);
     forward_applied(replica);
-    read_rounds_init(&replica->rounds, hash_mix(seed, 1) << 20);
+    /* The contexts of rounds stay below RAFT_READ_PROBE, so that no probe confirms a round. */
+    read_rounds_init(&replica->rounds, (hash_mix(seed, 1) << 20) & INT64_MAX);
     list_init(&replica->inbox.batches);
     prng_init(&replica->prng, hash_mix(seed, 2));
     indexes_create(replica, hash_mix(seed, start->incarnation));

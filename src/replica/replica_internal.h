@@ -38,6 +38,7 @@ struct replica {
     struct first_users *first_users;
     struct access *access;
     struct currency *currency;
+    struct lag *lag;
     struct audience audience;
     struct replica_host host;
     struct replica_options options; /* in force, with defaults filled in */

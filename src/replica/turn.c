@@ -13,6 +13,7 @@
 #include "replica/call/lock_report.h"
 #include "replica/members/announce.h"
 #include "replica/members/copies.h"
+#include "replica/members/lag.h"
 #include "replica/members/leader_priority.h"
 #include "replica/members/membership.h"
 #include "replica/members/node_info.h"
@@ -116,6 +117,8 @@ static enum result take_raft_message(struct replica *replica, const struct raft_
     uint64_t *heard = &replica->health.committed_index;
     if (message->type == RAFT_MESSAGE_APPEND && message->append.commit_index > *heard) {
         *heard = message->append.commit_index;
+    } else if (message->type == RAFT_MESSAGE_READ_REPLY) {
+        lag_on_read_reply(replica, message);
     }
     return RESULT_OK;
 }
@@ -212,6 +215,7 @@ void replica_on_peer_connected(struct replica *replica, uint64_t peer, uint32_t 
     tell_memory(replica, peer, level);
     if (peer == replica->status.leader) {
         forward_resend_at(replica, replica->now_ms);
+        lag_probe_again(replica);
     }
     round_trips_link_changed(replica, peer);
     announce_to(replica, peer); /* what its greeting said may be out of date */
@@ -356,6 +360,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     /* Applying frees batches, and messages to forward borrow from them: so it comes first. */
     bool has_more = turn_work_on_log(replica, answer_and_apply);
     currency_turn(replica);
+    lag_turn(replica);
     memory_guard_turn(replica);
     skip_request_turn(replica);
     skip_survey_turn(replica);

@@ -117,6 +117,8 @@ struct peer_node_info {
     uint64_t state_index; /* its files can rebuild the state up to here; 0: none, or not reported */
     bool is_disk_critical;   /* replica/resources/disk_full.h */
     uint64_t retained_index; /* the first entry that it keeps for a member to catch up; 0: none */
+    bool is_behind;          /* replica/members/lag.h */
+    uint64_t lag_ms;         /* 0: little, or not reported */
 };
 
 /* A snapshot is told from any other by all four together. */

@@ -113,3 +113,28 @@ def test_a_learner_with_a_hung_disk_refuses_after_an_election(build):
         assert REFUSAL in sick.text("INCR", "n")
         fault.unlink()
         assert eventually("the node serves again", lambda: sick.ask("GET", "n")) == b"1"
+
+
+@pytest.mark.parametrize("shards", [1, 3])
+def test_no_failure_is_tolerated_while_a_follower_is_behind(build, shards):
+    with prepare(build, shards, 3) as cluster:
+        leader, key = cluster.leader(), cluster.key_in(0)
+        slow = next(node for node in cluster.shards[0] if node is not leader)
+
+        def tolerates(failures: int) -> bool:
+            return f"\nquorum_raft_failure_tolerance {failures}\n" in cluster.leader().open("/metrics").read().decode()
+
+        eventually("one failure is tolerated", lambda: tolerates(1))
+        fault = hang(slow)
+        slow.ask(*SHORT_TIMEOUT)
+        eventually("the follower is not gaining", lambda: leader.ask("INCR", key) and
+                   slow.info("raft")["raft_catch_up_seconds_left"] == "-1")
+        slow.wait_for_log("catching up: this node")
+        assert cluster.control("ping", "--ready", "-p", slow.port).returncode == 1
+        eventually("no failure is tolerated", lambda: tolerates(0))
+        eventually("the console can see it", lambda: b'"behind":true' in leader.open("/cluster/members").read())
+        for command in ("status", "doctor"):
+            eventually(f"{command} warns", lambda: "stop no node until" in cluster.control(command).stdout)
+        fault.unlink()
+        slow.wait_for_log("this node has caught up")
+        eventually("one failure is tolerated again", lambda: tolerates(1))

@@ -351,6 +351,25 @@ tests:
                 Check the archiver's output, and restart it. If it is gone for good, run quorumctl
                 backup --forget, so that the nodes stop retaining their Raft log for it.
 
+  - name: a node is behind, unless the other nodes share its lag
+    interval: 1m
+    input_series:
+      - {series: 'quorum_raft_lag_seconds{instance="slow"}', values: '9x20'}
+      - {series: 'quorum_raft_is_behind{instance="slow"}', values: '1x20'}
+      - {series: 'quorum_raft_lag_seconds{instance="busy"}', values: '9x20'}
+      - {series: 'quorum_raft_is_behind{instance="busy"}', values: '0x20'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: QuorumNodeBehind}
+      - eval_time: 16m
+        alertname: QuorumNodeBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: slow}
+            exp_annotations:
+              summary: 'Node slow is 9s behind.'
+              description: >-
+                Run quorumctl status to see its progress. If it is not gaining, check its network
+                link, disk and CPU, or reduce the writes.
+
   - name: a backup is old also after a restart, but not without backups or with an archive
     interval: 5m
     input_series:

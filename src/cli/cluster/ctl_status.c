@@ -145,9 +145,10 @@ static void write_level(const struct ctl_survey *survey, struct buf *out)
     buf_append_format(out, "\n");
 }
 
-static void write_archives(const struct ctl_survey *survey, struct buf *out)
+static void write_lags(const struct ctl_survey *survey, struct buf *out)
 {
     struct ctl_findings findings = {0};
+    ctl_verdict_catching_up(survey, &findings);
     ctl_verdict_archives(survey, &findings);
     ctl_findings_write(&findings, out);
     ctl_findings_clear(&findings);
@@ -180,7 +181,7 @@ static void print_table(const struct ctl_survey *survey)
     ctl_quarantine_write(survey, &out);
     write_differences(survey, &out);
     write_level(survey, &out);
-    write_archives(survey, &out);
+    write_lags(survey, &out);
     ctl_text_flush(&out);
     buf_deinit(&out);
 }
@@ -220,6 +221,9 @@ static json_t *json_node(const struct ctl_survey *survey, const struct ctl_node 
     (void)json_object_set_new(out, "last_index", json_number(node->last_index));
     (void)json_object_set_new(out, "commit_index", json_number(node->commit_index));
     (void)json_object_set_new(out, "applied_index", json_number(node->applied_index));
+    if (node->is_behind) {
+        (void)json_object_set_new(out, "behind", json_true());
+    }
     (void)json_object_set_new(out, "lag", json_number(ctl_survey_lag(survey, node)));
     (void)json_object_set_new(out, "snapshot_index", json_number(node->snapshot_index));
     (void)json_object_set_new(out, "commit", json_string(node->commit));

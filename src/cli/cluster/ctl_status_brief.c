@@ -34,6 +34,7 @@ static const char *state_of(const struct ctl_node *node)
            : ctl_quarantine_index(node) != 0  ? "quarantined"
            : ctl_quarantine_lacks_state(node) ? "no state"
            : node->is_disk_low                ? "disk full"
+           : node->is_behind                  ? "behind"
                                               : "ok";
 }
 
@@ -83,7 +84,7 @@ static void add_survey(struct summary *summary, const struct ctl_survey *survey,
         ctl_findings_remedy(&summary->findings, "%s", found.items[i].remedy);
     }
     ctl_findings_clear(&found);
-    const int spare = survey->followers_of_it - (survey->voters / 2 + 1);
+    const int spare = ctl_survey_spare_voters(survey);
     summary->spare = spare < summary->spare ? spare : summary->spare;
     summary->can_serve &= ctl_verdict_can_serve(survey);
 }
@@ -128,7 +129,7 @@ static void write_verdict(const struct summary *summary, uint32_t shards, struct
     if (shards > 1) {
         buf_append_format(out, " in %u shards", shards);
     }
-    if (summary->can_serve && summary->spare == 0) {
+    if (summary->can_serve && summary->spare <= 0) {
         buf_append_format(out, "; %s tolerates no failure", shards > 1 ? "a shard" : "the cluster");
     } else if (summary->can_serve) {
         buf_append_format(out, "; %s tolerates %d failure%s", shards > 1 ? "each" : "the cluster",

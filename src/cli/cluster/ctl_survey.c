@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "replica/members/health.h"
 
 enum {
     ANSWER_SECONDS = 2,
@@ -38,6 +39,10 @@ void ctl_survey_read_node(const char *info, struct ctl_node *node)
     placement->priority =
         (uint32_t)ctl_info_number(info, "raft_leader_priority", PLACEMENT_PRIORITY_DEFAULT);
     (void)ctl_info_value(info, "availability_zone", placement->zone, sizeof(placement->zone));
+    /* Every version names the failed checks of /readyz here. */
+    char reasons[HEALTH_TEXT_BYTES];
+    (void)ctl_info_value(info, "raft_not_ready_reason", reasons, sizeof(reasons));
+    node->is_behind = strstr(reasons, "applied: ") != NULL || strstr(reasons, "stall: ") != NULL;
     node->is_disk_low = ctl_info_disk_is_low(info);
     node->term = ctl_info_number(info, "raft_term", CTL_UNKNOWN);
     node->last_index = ctl_info_number(info, "raft_last_index", CTL_UNKNOWN);
@@ -59,6 +64,17 @@ static bool leads(const struct ctl_node *node)
     return node->is_reachable && strcmp(node->role, "leader") == 0;
 }
 
+static bool is_following_voter(const struct ctl_survey *survey, const struct ctl_node *node)
+{
+    const struct ctl_node *leader = &survey->nodes[survey->leader];
+    bool is_following = node->is_reachable &&
+                        (!leader->is_reachable || node->term == leader->term) &&
+                        strcmp(node->leader, leader->member.id) == 0;
+    bool is_heard =
+        !node->is_reachable && (node == leader || strcmp(node->member.reachable, "1") == 0);
+    return strcmp(node->member.role, "voter") == 0 && (is_following || is_heard);
+}
+
 void ctl_survey_judge(struct ctl_survey *survey)
 {
     survey->leader = -1;
@@ -73,14 +89,24 @@ void ctl_survey_judge(struct ctl_survey *survey)
         }
     }
     for (int i = 0; i < survey->nodes_count && survey->leader >= 0; i++) {
-        const struct ctl_node *node = &survey->nodes[i];
-        const struct ctl_node *leader = &survey->nodes[survey->leader];
-        bool is_following = node->is_reachable && node->term == leader->term &&
-                            strcmp(node->leader, leader->member.id) == 0;
-        bool is_heard = !node->is_reachable && strcmp(node->member.reachable, "1") == 0;
-        survey->followers_of_it +=
-            strcmp(node->member.role, "voter") == 0 && (is_following || is_heard);
+        survey->followers_of_it += is_following_voter(survey, &survey->nodes[i]);
     }
+}
+
+int ctl_survey_voters_behind(const struct ctl_survey *survey)
+{
+    int count = 0;
+    for (int i = 0; i < survey->nodes_count && survey->leader >= 0; i++) {
+        const struct ctl_node *node = &survey->nodes[i];
+        count += is_following_voter(survey, node) &&
+                 (node->is_reachable ? node->is_behind : node->member.is_behind);
+    }
+    return count;
+}
+
+int ctl_survey_spare_voters(const struct ctl_survey *survey)
+{
+    return survey->followers_of_it - ctl_survey_voters_behind(survey) - (survey->voters / 2 + 1);
 }
 
 bool ctl_survey_is_member(const struct ctl_survey *survey, const char *info, struct ctl_node *node)

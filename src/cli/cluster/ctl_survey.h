@@ -38,6 +38,7 @@ struct ctl_node {
     uint64_t level; /* the cluster's, as far as it has applied the log */
     char level_waits_for[LIMIT_NODE_NAME_BYTES]; /* who holds back the next one */
     bool is_disk_low;                            /* it refuses writes that need room */
+    bool is_behind;                              /* it is catching up, or its disk hangs */
     uint64_t term;
     uint64_t last_index;
     uint64_t commit_index;
@@ -77,6 +78,12 @@ void ctl_survey_hear_leader(struct ctl_survey *survey, const char *info);
 
 /* Whether there is a leader that a majority of the voters follows. */
 bool ctl_survey_is_well(const struct ctl_survey *survey);
+
+/* The number of voters that follow the leader, but are too far behind to stand in for another. */
+int ctl_survey_voters_behind(const struct ctl_survey *survey);
+
+/* How many more voters can fail; 0 or less: none. */
+int ctl_survey_spare_voters(const struct ctl_survey *survey);
 
 /* Whether any node has a zone, or a priority other than the default. */
 bool ctl_survey_has_placement(const struct ctl_survey *survey);

@@ -37,8 +37,7 @@ static void suggest_more_voters(const struct ctl_survey *survey, struct ctl_find
 
 static void judge_tolerance(const struct ctl_survey *survey, struct ctl_findings *out)
 {
-    int majority = survey->voters / 2 + 1;
-    int spare = survey->followers_of_it - majority;
+    int spare = ctl_survey_spare_voters(survey);
     if (spare == 1) {
         ctl_findings_add(out, CTL_WELL, "tolerates one failure");
     } else if (spare > 1) {
@@ -50,6 +49,9 @@ static void judge_tolerance(const struct ctl_survey *survey, struct ctl_findings
         ctl_findings_add(out, CTL_WARNING, "one more node failure will stop the cluster");
         if (survey->voters == 2) {
             suggest_more_voters(survey, out);
+        } else if (spare + ctl_survey_voters_behind(survey) > 0) {
+            ctl_findings_remedy(out,
+                                "stop no node until the voters that are behind have caught up");
         } else {
             ctl_findings_remedy(out,
                                 "bring the failed nodes back, or remove them and add new ones");
@@ -173,6 +175,12 @@ static void judge_readiness(const struct ctl_node *node, struct ctl_findings *ou
             out, "free up space on the file system of its data directory; DEL still works");
     } else if (strcmp(is_ready, "no") == 0) {
         ctl_findings_add(out, CTL_WARNING, "%s is not ready: %s", node->member.id, reason);
+        char left[24];
+        (void)ctl_info_value(node->info, "raft_catch_up_seconds_left", left, sizeof(left));
+        if (strcmp(left, "-1") == 0) {
+            ctl_findings_remedy(
+                out, "if this lasts, check its network link, disk and CPU, or reduce the writes");
+        }
     }
 }
 
@@ -315,6 +323,20 @@ void ctl_verdict_archives(const struct ctl_survey *survey, struct ctl_findings *
                          (unsigned long long)(lag_ms / 1000));
         ctl_findings_remedy(out, "check the archiver's output and restart it, or run quorumctl "
                                  "backup --forget if it is gone for good");
+    }
+}
+
+void ctl_verdict_catching_up(const struct ctl_survey *survey, struct ctl_findings *out)
+{
+    const int count = out->count;
+    for (int i = 0; i < survey->nodes_count && ctl_verdict_can_serve(survey); i++) {
+        const struct ctl_node *node = &survey->nodes[i];
+        if (node->is_reachable && node->is_behind && ctl_quarantine_index(node) == 0) {
+            judge_readiness(node, out);
+        }
+    }
+    if (out->count > count) {
+        judge_tolerance(survey, out);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "client/admin/node_quarantine.h"
 #include "kv/keyspace/keyspace.h"
 #include "replica/members/health.h"
+#include "replica/members/lag.h"
 #include "replica/members/leader_priority.h"
 #include "replica/members/member_version.h"
 #include "replica/replica.h"
@@ -50,6 +51,9 @@ static void raft_nodes(struct buf *out, struct replica *replica)
                      progress[j].recently_active);
             }
         }
+        if (lag_is_member_behind(replica, member->id)) {
+            LINE(",behind=1");
+        }
         const struct peer_node_info *told = replica_peer_info(replica, member->id);
         if (told != NULL && told->tls_port != 0) {
             LINE(",tls_port=%u", told->tls_port);
@@ -92,6 +96,11 @@ static void raft_health(struct buf *out, struct replica *replica)
     LINE("raft_is_ready:%s\r\nraft_not_ready_reason:%s\r\n", reasons[0] == '\0' ? "yes" : "no",
          reasons);
     LINE("raft_has_state:%s\r\n", replica_is_state_missing(replica) ? "no" : "yes");
+    const struct lag_report lag = lag_report(replica);
+    LINE("raft_is_behind:%s\r\nraft_lag_ms:%llu\r\nraft_lag_entries:%llu\r\n",
+         lag.is_behind ? "yes" : "no", (u64)lag.ms, (u64)lag.entries);
+    LINE("raft_catch_up_snapshot_percent:%u\r\nraft_catch_up_seconds_left:%lld\r\n",
+         lag.snapshot_percent, (long long)lag.seconds_left);
 }
 
 static void raft_write_times(struct buf *out, const struct write_times *times, uint64_t now_ms)

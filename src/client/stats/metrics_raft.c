@@ -2,6 +2,7 @@
 #include "base/level.h"
 #include "client/stats/client_stats.h"
 #include "client/stats/metrics_internal.h"
+#include "replica/members/lag.h"
 #include "replica/members/leader_priority.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/time/wall_clocks.h"
@@ -27,14 +28,24 @@ static void write_members(struct metrics *metrics)
     struct raft_progress progress[LIMIT_MEMBERS];
     uint32_t count = replica_get_progress(replica, progress, LIMIT_MEMBERS);
     int64_t up = metrics->figures.raft.is_voter;
+    int64_t behind = up && lag_is_member_behind(replica, metrics->figures.self);
     for (uint32_t i = 0; i < count; i++) {
         const struct raft_member *member = raft_configuration_find(configuration, progress[i].id);
-        up += member != NULL && member->role == RAFT_VOTER && progress[i].recently_active;
+        if (member != NULL && member->role == RAFT_VOTER && progress[i].recently_active) {
+            up++;
+            behind +=
+                progress[i].state == RAFT_SNAPSHOT || lag_is_member_behind(replica, member->id);
+        }
     }
-    metric_text_gauge(
-        text, "quorum_raft_failure_tolerance",
-        "Further voters that can fail without loss of the majority. Only the leader reports it.",
-        up - (voters / 2 + 1), METRIC_WHOLE);
+    /* Only a lost majority makes the number negative. */
+    int64_t spare = up - (voters / 2 + 1);
+    if (spare > 0) {
+        spare = spare > behind ? spare - behind : 0;
+    }
+    metric_text_gauge(text, "quorum_raft_failure_tolerance",
+                      "Further voters that can fail without loss of the majority. Voters that are "
+                      "behind do not count. Only the leader reports it.",
+                      spare, METRIC_WHOLE);
 }
 
 static void write_placement(struct metrics *metrics)
@@ -69,6 +80,28 @@ static void write_log(struct metrics *metrics)
         text, "quorum_raft_quarantined_index",
         "Index of the entry that crashed this node twice; 0 if it is not quarantined.",
         quarantined == NULL ? 0 : (int64_t)quarantined->position.index, METRIC_WHOLE);
+}
+
+static void write_lag(struct metrics *metrics)
+{
+    const struct lag_report lag = lag_report(metrics->replica);
+    struct metric_text *text = &metrics->text;
+    metric_text_gauge(text, "quorum_raft_is_behind", "1 while this node is catching up.",
+                      lag.is_behind, METRIC_WHOLE);
+    metric_text_gauge(
+        text, "quorum_raft_lag_seconds",
+        "For how long this node has been waiting to store and apply what the leader had committed.",
+        (int64_t)lag.ms, METRIC_MILLI);
+    metric_text_gauge(text, "quorum_raft_lag_entries",
+                      "Committed entries that this node has yet to store or apply.",
+                      (int64_t)lag.entries, METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_raft_catch_up_snapshot_ratio",
+                      "How much of the snapshot that this node is fetching has arrived.",
+                      (int64_t)lag.snapshot_percent * 10, METRIC_MILLI);
+    metric_text_gauge(text, "quorum_raft_catch_up_remaining_seconds",
+                      "Estimated time until the snapshot has arrived, or else until this node has "
+                      "caught up; -1 if it is not gaining, and -2 without an estimate.",
+                      lag.seconds_left, METRIC_WHOLE);
 }
 
 static void write_proposals(struct metrics *metrics)
@@ -119,6 +152,7 @@ void metrics_write_raft(struct metrics *metrics)
     write_members(metrics);
     write_placement(metrics);
     write_log(metrics);
+    write_lag(metrics);
     write_proposals(metrics);
     metric_text_gauge(text, "quorum_raft_level", "Feature level of the cluster.",
                       keyspace_level(replica_keyspace(replica)), METRIC_WHOLE);

@@ -1,6 +1,7 @@
 /* http_members.c -- /cluster/members, and the routes that change the membership. */
 #include "base/assert.h"
 #include "net/http/http_internal.h"
+#include "replica/members/lag.h"
 #include "replica/members/member_version.h"
 #include "replica/service.h"
 
@@ -57,6 +58,9 @@ static void put_details(const struct http_server *server, struct jsonw *json,
     put_address(json, "redisAddr", member->redis_address, info->redis_address);
     jsonw_text(json, "role", raft_member_role_text(member->role));
     put_progress(json, member->id, status, progress);
+    if (lag_is_member_behind(replica, member->id)) {
+        jsonw_bool(json, "behind", true);
+    }
     if (member->id != status->id) {
         struct host_peer link;
         const struct replica_host *host = replica_host(replica);

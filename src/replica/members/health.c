@@ -11,7 +11,6 @@
 #include "replica/resources/disk_stall.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
-#include "replica/snapshot/snapshot.h"
 
 typedef unsigned long long u64; /* what %llu takes */
 
@@ -90,11 +89,8 @@ static void judge_applied(const struct health_facts *facts, char *reason)
     } else if (facts->quarantine_index != 0) {
         FAIL(reason, "this node is quarantined: it crashed twice in a command of entry %llu",
              (u64)facts->quarantine_index);
-    } else if (facts->is_fetching_state) {
-        FAIL(reason, "the state is being fetched from another node");
-    } else if (facts->committed_index > facts->applied_index + HEALTH_BEHIND_MAX) {
-        FAIL(reason, "%llu committed entries are not applied yet; up to %d is normal",
-             (u64)(facts->committed_index - facts->applied_index), HEALTH_BEHIND_MAX);
+    } else if (facts->lag.is_fetching_state || (facts->lag.is_behind && facts->has_leader)) {
+        lag_describe(&facts->lag, reason);
     } else if (facts->is_catching_up && facts->has_leader) {
         FAIL(reason, "this node has not caught up with the leader since it started");
     }
@@ -210,7 +206,6 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     }
     const struct health_notes *notes = &replica->health;
     const struct raft_status *status = &replica->status;
-    uint64_t heard = notes->committed_index;
     out->has_leader = status->leader != RAFT_ID_NONE;
     out->is_leader_overdue = raft_is_leader_overdue(replica->raft, replica->now_ms);
     out->reaches_leader = reaches_leader(replica);
@@ -221,11 +216,9 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     out->is_unconfirmed = !shard_identity_is_confirmed(replica);
     out->is_shard_joining = shards_route(replica, 0) == SLOT_UNREGISTERED;
     out->is_shard_removed = shards_state(replica)->standing == SHARD_REMOVED;
-    out->is_fetching_state = replica->is_state_missing || replica->receive->phase != RECEIVE_NONE;
+    out->lag = lag_report(replica);
     out->is_catching_up = replica_is_loading(replica);
-    out->applied_index = replica->applied_index;
     out->quarantine_index = replica->quarantine->command.position.index;
-    out->committed_index = heard > replica->commit_index ? heard : replica->commit_index;
     out->is_disk_low = replica->self_info.is_disk_low;
     out->is_disk_full = notes->is_disk_full;
     out->disk_waited_ms = notes->disk_waited_ms;
@@ -249,10 +242,12 @@ bool replica_is_ready_itself(const struct replica *replica)
     struct health_facts facts;
     struct health health;
     replica_get_health_facts(replica, &facts);
+    facts.lag.is_behind = replica->lag->is_behind; /* the first probe may be on its way */
     if (!facts.has_leader || facts.is_leader_overdue) {
         facts.has_leader = true;
         facts.is_leader_overdue = false;
         facts.reaches_leader = true;
+        facts.lag.is_behind = false;
     }
     facts.is_catching_up = false; /* announce.c reports this at once */
     facts.awaits_vote = false;

@@ -4,7 +4,7 @@
  * Alive: a restart would mend nothing. Its event loop turns, for that asks the question, and its
  * disk answers. It says nothing of the cluster: to restart a node that has no leader helps nobody.
  *
- * Ready: reads and writes sent to this node will work. Clients are sent elsewhere meanwhile.
+ * Ready: reads and writes sent to this node will work, also if another node stops.
  */
 #ifndef QUORUM_REPLICA_MEMBERS_HEALTH_H
 #define QUORUM_REPLICA_MEMBERS_HEALTH_H
@@ -13,11 +13,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "replica/members/lag.h"
+
 struct replica;
 
 enum {
-    /* So many committed entries may be unapplied: what piles up under load within some 10 ms. */
-    HEALTH_BEHIND_MAX = 1000,
     /* A disk that has not answered for so long takes no writes; requests are given up after 5 s. */
     HEALTH_DISK_SLOW_MS = 3000,
     /* From then on it is taken for dead. */
@@ -25,7 +25,7 @@ enum {
     /* A leader that has left a request unanswered for so long does not get them. */
     HEALTH_LEADER_SILENT_MS = 3000,
     HEALTH_CHECKS_MAX = 7,
-    HEALTH_REASON_BYTES = 160,
+    HEALTH_REASON_BYTES = LAG_TEXT_BYTES,
     HEALTH_TEXT_BYTES = HEALTH_CHECKS_MAX * (HEALTH_REASON_BYTES + 16), /* of all of them */
 };
 
@@ -40,12 +40,10 @@ struct health_facts {
     bool was_member;  /* it has members, and is none of them */
     bool is_rejected; /* shard/shard_identity.h */
     bool is_unconfirmed;
-    bool is_shard_joining;     /* its cluster waits to become a shard */
-    bool is_shard_removed;     /* its shard is no longer part of the sharded cluster */
-    bool is_fetching_state;    /* a snapshot is on its way, or its own state is of no use */
-    bool is_catching_up;       /* replica_is_loading */
-    uint64_t applied_index;    /* what clients see */
-    uint64_t committed_index;  /* the highest that this node has heard of */
+    bool is_shard_joining; /* its cluster waits to become a shard */
+    bool is_shard_removed; /* its shard is no longer part of the sharded cluster */
+    bool is_catching_up;   /* replica_is_loading */
+    struct lag_report lag;
     uint64_t quarantine_index; /* the entry that it does not apply; 0: none */
     bool is_disk_low;          /* too little room for writes that need some */
     bool is_disk_full;         /* the last write found no room */

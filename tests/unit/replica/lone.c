@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "replica/apply/apply.h"
+#include "replica/members/lag.h"
 #include "replica/read/currency.h"
 #include "replica/settings/settings.h"
 #include "replica/step.h"
@@ -92,6 +93,7 @@ void lone_open_with(const struct lone_setup *setup)
     CU_ASSERT_EQUAL_FATAL(replica_create(&start, BEGIN_MS, LONE_WALL_MS, &lone), RESULT_OK);
     blob_release(first.payload);
     lone->currency->has_caught_up = lone->currency->has_own_data = setup->members > 0;
+    lone->lag->is_measured = true;
     keyspace_set_settings(lone->keyspace, setup->level == 0 ? LEVEL_LATEST : setup->level, 0);
     for (uint64_t id = 2; id <= setup->members; id++) {
         settings_note_peer(lone, id, LEVEL_LATEST);

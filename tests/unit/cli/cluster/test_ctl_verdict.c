@@ -29,6 +29,22 @@ static const char *text(int at)
     return at < findings.count ? findings.items[at].text : "";
 }
 
+#define LAGS                                                                                       \
+    "raft_role:follower\r\nraft_leader_id:a\r\nraft_term:3\r\nraft_is_ready:no\r\n"                \
+    "raft_not_ready_reason:applied: late\r\n"
+
+UNIT_TEST(ctl_verdict, a_voter_that_is_behind_is_no_spare)
+{
+    CU_ASSERT_EQUAL(JUDGE(3, LEADS, LAGS, LAGS "raft_catch_up_seconds_left:-1\r\n"), CTL_WARNING);
+    CU_ASSERT_STRING_EQUAL(text(0), "one more node failure will stop the cluster");
+    EXPECT_TEXT(findings.items[0].remedy, "stop no node until ...");
+    EXPECT_TEXT(findings.items[1].remedy, "");
+    EXPECT_TEXT(findings.items[2].remedy, "if this lasts, ...");
+    CU_ASSERT_EQUAL(JUDGE(5, LEADS, FOLLOWS, FOLLOWS, FOLLOWS, LAGS), CTL_WARNING);
+    CU_ASSERT_STRING_EQUAL(text(0), "tolerates one failure");
+    ctl_findings_clear(&findings);
+}
+
 UNIT_TEST(ctl_verdict, counts_the_failures_that_are_tolerated)
 {
     CU_ASSERT_EQUAL(JUDGE(3, LEADS, FOLLOWS, FOLLOWS), CTL_WELL);

@@ -10,11 +10,8 @@
 #include "unit/replica/snapshot_lab.h"
 #include "unit/replica/three_nodes.h"
 
-static const struct health_facts GOOD = {.has_leader = true,
-                                         .reaches_leader = true,
-                                         .is_member = true,
-                                         .applied_index = 5000,
-                                         .committed_index = 5000};
+static const struct health_facts GOOD = {
+    .has_leader = true, .reaches_leader = true, .is_member = true};
 
 /* Whether exactly these checks fail, named with blanks between them. */
 static bool fails(const struct health *health, const char *names)
@@ -58,24 +55,13 @@ UNIT_TEST(health, a_node_is_ready_when_clients_can_work_with_it)
     facts.is_member = false;
     CU_ASSERT_TRUE(ready_fails(facts, "member"));
     facts = GOOD;
-    facts.is_fetching_state = true;
+    facts.lag.is_fetching_state = true;
     CU_ASSERT_TRUE(ready_fails(facts, "applied"));
     facts = GOOD;
     facts.is_stopping = true;
     CU_ASSERT_TRUE(ready_fails(facts, "clients"));
     facts = (struct health_facts){.is_loading = true};
     CU_ASSERT_TRUE(ready_fails(facts, "leader member applied clients"));
-}
-
-UNIT_TEST(health, a_little_behind_is_usual)
-{
-    struct health_facts facts = GOOD;
-    facts.committed_index = facts.applied_index + HEALTH_BEHIND_MAX;
-    CU_ASSERT_TRUE(ready_fails(facts, ""));
-    facts.committed_index++;
-    CU_ASSERT_TRUE(ready_fails(facts, "applied"));
-    facts.committed_index = 10; /* of a leader that is behind itself */
-    CU_ASSERT_TRUE(ready_fails(facts, ""));
 }
 
 UNIT_TEST(health, a_disk_is_full_or_slow_before_it_is_dead)
@@ -180,7 +166,7 @@ UNIT_TEST(health, a_node_that_comes_back_is_ready_when_it_has_caught_up)
     command[sizeof(command) - 1] = '\0';
     memcpy(command, "SET key ", 8);
     lab_crash(late);
-    for (int i = 0; i < HEALTH_BEHIND_MAX + 1000; i++) {
+    for (int i = 0; i < 2000; i++) {
         lab_client_say(&clients[leader->number], command);
         CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[leader->number], 10), "+OK\r\n");
     }
@@ -195,7 +181,6 @@ UNIT_TEST(health, a_node_that_comes_back_is_ready_when_it_has_caught_up)
     close_three();
 }
 
-/* The node lacks far fewer than HEALTH_BEHIND_MAX entries, so only the fetch makes it unready. */
 UNIT_TEST(health, a_node_is_not_ready_in_any_phase_of_a_snapshot_fetch)
 {
     struct lab_node *leader = snapshot_lab_open_with(&lab, &clients[0], 3, 3);

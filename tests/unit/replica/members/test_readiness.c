@@ -48,7 +48,7 @@ UNIT_TEST(replica_readiness, the_facts_tell_a_new_node_from_a_member_and_name_aw
     lone_close();
     lone_open(3);
     lone_follow(2);
-    CU_ASSERT(facts().is_member && !facts().was_member && !facts().is_fetching_state);
+    CU_ASSERT(facts().is_member && !facts().was_member && !facts().lag.is_fetching_state);
     replica_propose_users(lone, slice_of(NULL, 0));
     replica_describe_health(lone, text);
     CU_ASSERT_STRING_EQUAL(text, "");
@@ -56,10 +56,10 @@ UNIT_TEST(replica_readiness, the_facts_tell_a_new_node_from_a_member_and_name_aw
     replica_describe_health(lone, text);
     CU_ASSERT(unit_begins(text, "clients: the users in this node's configuration"));
     lone->is_state_missing = true;
-    CU_ASSERT(facts().is_fetching_state && !replica_knows_users(lone));
+    CU_ASSERT(facts().lag.is_fetching_state && !replica_knows_users(lone));
     lone->is_state_missing = false;
     snapshot_receive_offer(lone, 2, &(struct peer_snapshot){9, 1, 100, 1});
-    CU_ASSERT_TRUE(facts().is_fetching_state);
+    CU_ASSERT_TRUE(facts().lag.is_fetching_state);
     lone_close();
 }
 
@@ -70,7 +70,7 @@ UNIT_TEST(replica_readiness, each_limit_of_the_judgement_is_itself_still_healthy
         const struct health_facts good = {
             .has_leader = true, .reaches_leader = true, .is_member = true};
         struct health_facts behind = good;
-        behind.committed_index = HEALTH_BEHIND_MAX + over;
+        behind.lag.is_behind = over;
         health_judge_ready(&behind, &health);
         CU_ASSERT_EQUAL(health_is_good(&health), !over);
         struct health_facts slow = good;

@@ -396,6 +396,8 @@ UNIT_TEST(replica_snapshot_transfer, the_log_stays_until_the_receiver_has_caught
     lab_run_for(&lab, 50);
     snapshot_lab_write(&client, 200, 700);
     CU_ASSERT_EQUAL(follower->state.installs, 0);
+    /* The disk is to stall before the entries after the snapshot arrive. */
+    lab_network_set_distance(&lab.network, leader->number, follower->number, 5);
     for (int i = 0; i < 60000 && follower->state.installs == 0; i++) {
         lab_run_for(&lab, 1);
     }
@@ -410,6 +412,7 @@ UNIT_TEST(replica_snapshot_transfer, the_log_stays_until_the_receiver_has_caught
         lab_run_for(&lab, 20000);
         CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 60000));
         snapshot_lab_write(&client, 1, 100); /* after this, the usual limit applies again */
+        lab_run_for(&lab, 5000);             /* the disk works off its queue */
     }
     snapshot_lab_close_with(&lab, &client);
 }
@@ -467,10 +470,7 @@ UNIT_TEST(replica_snapshot_transfer, nothing_is_applied_while_it_takes_its_place
     }
     CU_ASSERT_PTR_EQUAL(snapshot_lab_leave_behind(&lab, &client), follower);
     lab_network_heal(&lab.network);
-    while (follower->replica->receive->phase != RECEIVE_LOADING && lab.now_ms < 60000) {
-        lab_run_for(&lab, 1);
-    }
-    follower->state.delay_ms_max = 1000000;
+    follower->state.delay_ms_max = 1000; /* a phase that takes 0 ms would not be seen */
     while (follower->replica->receive->phase != RECEIVE_INSTALLING && lab.now_ms < 60000) {
         lab_run_for(&lab, 1);
     }
