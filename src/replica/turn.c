@@ -49,6 +49,7 @@
 #include "replica/write/pace.h"
 #include "replica/write/propose.h"
 #include "replica/write/throttle.h"
+#include "replica/write/write_times.h"
 
 /* ---- Events of a turn ---- */
 
@@ -381,6 +382,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
         has_more = snapshot_save_turn(replica, !shard_cut_delays_snapshot(replica)) || has_more;
     }
     throttle_turn(replica);
+    write_times_turn(replica);
     script_permit_turn(replica);
     (void)calls_turn(replica); /* the rest of this turn does what that leaves */
     propose_entries(replica);

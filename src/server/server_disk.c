@@ -206,6 +206,8 @@ void server_disk_watch_speed(struct server *server)
     const struct raft_status *status = replica_raft_status(server->loop.replica);
     uint64_t lag_ms =
         slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index, now_ms);
+    lag_ms = disk_stall_discount_queue(server->loop.replica, lag_ms);
+    disk_stall_note_state_progress(server->loop.replica, state_store_progress());
     uint64_t log_ms = stats.is_full ? waited_ms : min_u64(waited_ms, lag_ms);
     uint64_t snapshot_ms = disk_stall_snapshot_ms(server->loop.replica);
     const uint64_t row_ms = replica_row_waited_ms(server->loop.replica);

@@ -245,6 +245,8 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         batches_note_applied(&replica->batches, own);
         batches_remove(&replica->batches, own);
         forward_applied(replica);
+    } else {
+        replica->batches.foreign_bytes += header->commands_bytes;
     }
 }
 

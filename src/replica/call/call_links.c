@@ -440,7 +440,8 @@ static void ask_all_nodes(struct replica *replica, struct open_call *open)
 /* A report about a LOCK also covers the calls that run under that lock. */
 static bool is_reported(const struct open_call *open, const struct call_answer *report)
 {
-    return (open->is_read == report->is_read && open->reported_number == report->index) ||
+    return (open->is_read == report->is_read &&
+            (open->reported_number == report->index || open->number == report->index)) ||
            (!report->is_read && open->held_lock == report->index);
 }
 

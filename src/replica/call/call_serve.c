@@ -307,6 +307,7 @@ static void report_saving(struct replica *replica, struct caller *caller)
 static void report_backlog(struct replica *replica, struct caller *caller)
 {
     const struct batch *oldest = batches_first_sent(&replica->batches);
+    oldest = oldest != NULL ? oldest : batches_peek_unsent(&replica->batches);
     const uint64_t interval_ms = replica->options.request_timeout_ms / 4;
     if (oldest == NULL || keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS ||
         replica->write_times->backlog_ms <

@@ -7,6 +7,7 @@
 #include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/write_time.h"
+#include "replica/write/write_times.h"
 
 enum {
     REVIEW_MS = 250,
@@ -31,6 +32,18 @@ void disk_stall_note_step(struct replica *replica, const struct raft_event *even
     if (persist->hard_state_changed) {
         stall->term_id = persist->id;
     }
+}
+
+void disk_stall_note_state_progress(struct replica *replica, uint64_t progress)
+{
+    replica->stall->state_progress = progress;
+}
+
+uint64_t disk_stall_discount_queue(const struct replica *replica, uint64_t waited_ms)
+{
+    return write_times_are_slowed(replica) && !replica->debt->holds_writes
+               ? min_u64(waited_ms, replica->stall->log.waited_ms)
+               : waited_ms;
 }
 
 static void run_timer(struct stall_timer *timer, bool is_waiting, uint64_t progress,
@@ -60,7 +73,7 @@ static void run_timers(struct replica *replica)
     run_timer(&stall->snapshot,
               backlog_bytes > 0 || save->phase == SAVE_COMMITTING ||
                   receive->phase == RECEIVE_VERIFYING || receive->phase == RECEIVE_INSTALLING,
-              backlog_bytes + save->index + receive->phase, elapsed_ms);
+              backlog_bytes + stall->state_progress + save->index + receive->phase, elapsed_ms);
     uint64_t known_index = max_u64(replica->status.last_index, replica->health.committed_index);
     run_timer(&stall->commit, known_index > usable_index(replica), usable_index(replica),
               elapsed_ms);

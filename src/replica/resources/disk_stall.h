@@ -37,6 +37,7 @@ struct disk_stall {
     uint64_t completed_id;
     uint64_t term_id; /* of the last write that has a term or a vote */
     uint64_t reviewed_ms;
+    uint64_t state_progress;
     struct stall_timer log;
     struct stall_timer snapshot;
     struct stall_timer commit;
@@ -47,6 +48,13 @@ struct disk_stall {
 /* Call this after each step of Raft, with the write that the step has asked for. */
 void disk_stall_note_step(struct replica *replica, const struct raft_event *event,
                           const struct raft_persist *persist);
+
+/* Takes a number that changes while state files are being written. */
+void disk_stall_note_state_progress(struct replica *replica, uint64_t progress);
+
+/* The part of a wait for the Raft log that shows a slow disk. Under overload, every member has a
+ * queue, so only the time without progress counts, unless this disk's queue stops the writes. */
+uint64_t disk_stall_discount_queue(const struct replica *replica, uint64_t waited_ms);
 
 /* Call this once a turn, after entries are proposed. */
 void disk_stall_turn(struct replica *replica);

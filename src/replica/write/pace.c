@@ -2,6 +2,7 @@
 #include "replica/write/pace.h"
 
 #include "replica/replica_internal.h"
+#include "replica/write/throttle.h"
 
 /* A commit takes one or two flushes and a way there and back; what takes longer is not waited for.
  */
@@ -28,6 +29,7 @@ void pace_note_step(struct replica *replica)
     uint64_t now_us = replica_monotonic_us(replica);
     if (is_persisted) {
         pace->is_persisted = true;
+        throttle_note_flush(replica, now_us - pace->proposed_us);
         recent_min_add(&pace->disk, now_us, now_us - pace->proposed_us);
     }
     if (is_committed) {

@@ -4,6 +4,8 @@
 #include "base/min_max.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
+#include "replica/resources/disk_stall.h"
 #include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
 
@@ -52,7 +54,13 @@ static bool is_follower_behind(const struct replica *replica)
 
 void throttle_turn(struct replica *replica)
 {
-    bool is_behind = is_save_behind(replica) || replica->debt->wants_throttle;
+    /* Writes wait for a save that is behind, but must time out if it hangs. */
+    const bool hangs = max_u64(replica->stall->snapshot.waited_ms, replica->stall->log.waited_ms) >=
+                       replica->options.request_timeout_ms / 2;
+    const bool is_behind =
+        !hangs && (is_save_behind(replica) || replica->debt->wants_throttle ||
+                   (cold_limit_holds_apply(replica) && replica->save->phase != SAVE_IDLE &&
+                    !replica->save->has_failed));
     if (is_behind != replica->self_info.is_save_behind) {
         replica->self_info.is_save_behind = is_behind;
         announce_to_all(replica);
@@ -101,9 +109,25 @@ void throttle_note_cut(struct replica *replica, uint64_t bytes)
     uint64_t now_us = replica->now_ms * 1000;
     throttle->next_us = (throttle->next_us > now_us ? throttle->next_us : now_us) + delay_us;
     throttle->delayed_us += delay_us;
+    throttle->cut_bytes = bytes;
 }
 
 uint64_t throttle_deadline_ms(const struct replica *replica)
 {
     return throttle_holds(replica) ? replica->throttle->next_us / 1000 : UINT64_MAX;
+}
+
+void throttle_note_flush(struct replica *replica, uint64_t took_us)
+{
+    enum { REST_FACTOR = 2, REST_TIMEOUT_DIVISOR = 8 };
+    struct throttle *throttle = replica->throttle;
+    if (!throttle->is_on || throttle->cut_bytes < LIMIT_ENTRY_BYTES_SOFT / 2) {
+        return;
+    }
+    const uint64_t now_us = replica->now_ms * 1000;
+    const uint64_t timeout_us = (uint64_t)replica->options.request_timeout_ms * 1000;
+    const uint64_t until_us =
+        now_us + min_u64(REST_FACTOR * took_us, timeout_us / REST_TIMEOUT_DIVISOR);
+    throttle->delayed_us += minus_u64(until_us, max_u64(throttle->next_us, now_us));
+    throttle->next_us = max_u64(throttle->next_us, until_us);
 }

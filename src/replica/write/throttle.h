@@ -22,6 +22,7 @@ struct replica;
 /* All zero at first. */
 struct throttle {
     bool is_on;
+    uint64_t cut_bytes;  /* of the last entries that were spaced out */
     uint64_t next_us;    /* when the next entry may be cut */
     uint64_t delayed_us; /* by how much entries were spaced out, since the start */
 };
@@ -34,6 +35,10 @@ bool throttle_holds(const struct replica *replica);
 
 /* Entries of so many bytes were cut. */
 void throttle_note_cut(struct replica *replica, uint64_t bytes);
+
+/* The leader's disk has taken this long for new entries. A fixed rate would not slow a bulk load on
+ * a slow disk, so the log then leaves the disk to the snapshot for a multiple of that time. */
+void throttle_note_flush(struct replica *replica, uint64_t took_us);
 
 /* UINT64_MAX: nothing is held. */
 uint64_t throttle_deadline_ms(const struct replica *replica);

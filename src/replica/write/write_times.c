@@ -1,11 +1,13 @@
 /* write_times.c -- see write_times.h. */
 #include "replica/write/write_times.h"
 
+#include "base/level.h"
 #include "base/min_max.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
-#include "replica/time/round_trips.h"
+#include "replica/resources/disk_stall.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/time/round_trips.h"
 #include "replica/write/throttle.h"
 
 /* A slow write with fewer bytes before it is no sign of a backlog. */
@@ -62,6 +64,8 @@ static void adapt_window(struct replica *replica, const struct batch *batch, uin
 {
     const struct window_sample sample = {.bytes = buf_size(&batch->commands),
                                          .total_bytes = batch->bytes_up_to,
+                                         .foreign_bytes =
+                                             replica->batches.foreign_bytes - batch->foreign_bytes,
                                          .took_ms = took_ms,
                                          .distance_ms = round_trips_allowance_ms(replica)};
     if (batch->is_postponed) { /* Its time includes that of later batches. */
@@ -106,6 +110,29 @@ struct write_sample write_times_slowest(const struct write_times *times, uint64_
     return found;
 }
 
+/* Before level 7, a node reports a save as behind even while it hangs. */
+static bool waits_for_snapshot(const struct replica *replica)
+{
+    if (replica->self_info.is_save_behind) {
+        return true;
+    }
+    if (replica->status.role == RAFT_LEADER) {
+        return false;
+    }
+    const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
+    return leader != NULL && leader->is_save_behind &&
+           keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS;
+}
+
+void write_times_turn(struct replica *replica)
+{
+    const struct disk_stall *stall = replica->stall;
+    if (replica->batches.bytes > 0 && replica->status.leader != RAFT_ID_NONE &&
+        stall->snapshot.waited_ms == 0 && waits_for_snapshot(replica)) {
+        replica->write_times->backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
+    }
+}
+
 bool write_times_are_slowed(const struct replica *replica)
 {
     const uint64_t backlog_ms = replica->write_times->backlog_ms;
@@ -116,13 +143,11 @@ bool write_times_are_slowed(const struct replica *replica)
 /* The waiting part is no resource: it grows whichever of the others is slow. */
 enum bottleneck write_times_find_bottleneck(const struct replica *replica)
 {
-    const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
     const uint64_t *us = replica->write_times->recent_us;
     if (replica->save->retention.write_rate != 0) {
         return BOTTLENECK_REPLICATION;
     }
-    if (replica->throttle->is_on || replica->self_info.is_save_behind ||
-        (leader != NULL && leader->is_save_behind)) {
+    if (replica->throttle->is_on || waits_for_snapshot(replica)) {
         return BOTTLENECK_SNAPSHOT;
     }
     if (us[WRITE_APPLY] > max_u64(us[WRITE_LOG], us[WRITE_REPLICATION])) {

@@ -40,7 +40,7 @@ struct write_times {
     uint64_t samples_count;
     struct write_sample slowest[2];  /* by their period */
     uint64_t recent_us[WRITE_PARTS]; /* moving averages */
-    uint64_t backlog_ms; /* when a batch that had waited in a backlog was last applied; 0: never */
+    uint64_t backlog_ms;             /* when a backlog of writes last made progress; 0: never */
 };
 
 /* Raft was stepped, and had that status before. */
@@ -53,6 +53,9 @@ void write_times_note_applied(struct replica *replica, const struct batch *batch
 
 /* The slowest sample of this period and the one before; all zero if there is none. */
 struct write_sample write_times_slowest(const struct write_times *times, uint64_t now_ms);
+
+/* Counts the progress of a snapshot as that of the writes that wait for it. Call it once a turn. */
+void write_times_turn(struct replica *replica);
 
 /* Whether a backlog or the throttle has delayed recent writes. */
 bool write_times_are_slowed(const struct replica *replica);

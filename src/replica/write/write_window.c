@@ -6,24 +6,25 @@
 
 enum {
     WINDOW_BYTES_MIN = 32 * 1024,
-    /* The leader fills one flush while the previous one is being written. */
+    /* The leader fills one flush while the previous one is being written. All nodes share this. */
     FLUSHES_BYTES_MAX = 2 * LIMIT_TURN_ENTRY_BYTES,
     OVERLAPPING_COMMITS = 3,
     RISE_DIVISOR = 8,
 };
 
 /* Queues lengthen commits and round trips. If that widened the window, they would keep growing. The
- * estimates therefore rise only with samples that had little before them. */
-static void estimate_delays(struct write_window *window, const struct window_sample *sample)
+ * estimates therefore rise only while little is in flight. */
+static void estimate_delays(struct write_window *window, const struct window_sample *sample,
+                            uint64_t now_ms)
 {
-    const uint64_t before = minus_u64(sample->total_bytes, sample->bytes);
-    if (before == 0 || sample->distance_ms < window->distance_ms) {
+    if (sample->total_bytes <= sample->bytes || sample->distance_ms < window->distance_ms) {
         window->distance_ms = sample->distance_ms;
     }
     if (sample->took_ms < window->commit_ms) {
         window->commit_ms = sample->took_ms;
-    } else if (before == 0 ||
-               (before < WRITE_WINDOW_FIRST_BYTES && sample->took_ms > 2 * WRITE_WINDOW_QUEUE_MS)) {
+    } else if (window->bytes_max < 2 * WRITE_WINDOW_FIRST_BYTES &&
+               now_ms >= window->raised_ms + sample->took_ms) {
+        window->raised_ms = now_ms;
         window->commit_ms += (sample->took_ms - window->commit_ms) / RISE_DIVISOR;
     }
 }
@@ -36,9 +37,11 @@ static uint64_t bytes_within(const struct window_sample *sample, uint64_t ms)
 void write_window_adapt(struct write_window *window, const struct replica *replica,
                         struct window_sample sample)
 {
-    estimate_delays(window, &sample);
+    estimate_delays(window, &sample, replica->now_ms);
+    const uint64_t share = FLUSHES_BYTES_MAX * sample.total_bytes /
+                           max_u64(sample.total_bytes + sample.foreign_bytes, 1);
     const uint64_t overlap = min_u64(bytes_within(&sample, OVERLAPPING_COMMITS * window->commit_ms),
-                                     max_u64(FLUSHES_BYTES_MAX, sample.bytes));
+                                     max_u64(share, sample.bytes));
     const uint64_t useful = WRITE_WINDOW_FIRST_BYTES + overlap +
                             bytes_within(&sample, WRITE_WINDOW_QUEUE_MS + window->distance_ms);
     const uint64_t quarter_ms = replica->options.request_timeout_ms / 4;

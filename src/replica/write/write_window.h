@@ -24,6 +24,7 @@ struct write_window {
     uint64_t bytes_max;   /* WRITE_WINDOW_FIRST_BYTES until the first sample */
     uint64_t bytes;       /* in flight; the owner counts them */
     uint64_t commit_ms;   /* the estimated time of a write without a backlog */
+    uint64_t raised_ms;   /* when that estimate last rose */
     uint64_t distance_ms; /* of the last sample that had no backlog */
     uint64_t progress_ms; /* when a write last committed */
 };
@@ -31,7 +32,8 @@ struct write_window {
 /* A write that has committed. */
 struct window_sample {
     uint64_t bytes;
-    uint64_t total_bytes; /* of all writes that were in flight with it when it was sent */
+    uint64_t total_bytes;   /* of all writes that were in flight with it when it was sent */
+    uint64_t foreign_bytes; /* that other nodes have committed meanwhile; 0: not known */
     uint64_t took_ms;
     uint64_t distance_ms; /* the part of that time which the round trips explain */
 };

@@ -38,8 +38,9 @@ enum {
      * flushes, which so many commits must share. */
     FOLD_ROW_BYTES = 256 * 1024,
     FOLD_COMMITS_MIN = 48,
-    GROUP_BYTES_MAX = 64 * 1024 * 1024, /* a unit that alone has more is a group of its own */
-    FULL_PAUSE_MS = 100,                /* between two tries on a full disk */
+    /* A slow disk must show progress within a backlog. A larger unit is a group of its own. */
+    GROUP_BYTES_MAX = 4 * 1024 * 1024,
+    FULL_PAUSE_MS = 100, /* between two tries on a full disk */
     /* What a commit may take on a disk that the loop thread waits for. After one that took longer
      * it does not wait for so many times as long, or until so many were quick one after the other.
      */
@@ -147,11 +148,12 @@ static bool file_is_full(const struct log_store *store)
            is_larger_than(store, store->wal_bytes_max * FILE_WALS);
 }
 
-/* Also when there has been no room for another file: else the WAL would go on growing. */
+/* A WAL must not keep growing if there is no space for another file. That of the first file needs a
+ * checkpoint before it is removed, which would stop commits for long if it came all at once. */
 static bool fold_is_due(const struct log_store *store)
 {
     return wal_is_long(store) && !file_is_full(store) &&
-           (store->is_in_one_file || is_worth_folding(store) ||
+           (store->is_in_one_file || store->db.number == 0 || is_worth_folding(store) ||
             is_larger_than(store, store->wal_bytes_max * (2 * FILE_WALS)));
 }
 

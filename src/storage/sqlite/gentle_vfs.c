@@ -2,6 +2,7 @@
 #include "storage/sqlite/gentle_vfs.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "storage/sqlite/vfs_wrapper.h"
 
@@ -15,6 +16,12 @@ struct gentle_file {
 static struct vfs_wrapper gentle_vfs;
 static struct vfs_wrapper gentle_vfs_alone;
 static sqlite3_int64 flush_bytes = GENTLE_VFS_BYTES;
+static atomic_uint flushes_count;
+
+unsigned gentle_vfs_count_flushes(void)
+{
+    return atomic_load(&flushes_count);
+}
 
 void gentle_vfs_set_flush_bytes(unsigned bytes)
 {
@@ -35,6 +42,7 @@ static int file_write(sqlite3_file *file, const void *bytes, int size, sqlite3_i
     if (code == SQLITE_OK && gentle->unsynced_bytes >= flush_bytes) {
         gentle->unsynced_bytes = 0;
         code = real->pMethods->xSync(real, SQLITE_SYNC_NORMAL);
+        (void)atomic_fetch_add(&flushes_count, 1);
     }
     return code;
 }

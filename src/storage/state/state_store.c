@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "storage/sqlite/gentle_vfs.h"
 #include "storage/state/state_store_internal.h"
 
 /* Jobs that are freed in one turn of the loop. */
@@ -167,6 +168,11 @@ void state_store_commit(struct state_store *store, const struct state_meta *meta
     }
     copied->replica_state = slice_of(replica_state, size);
     submit(store, (struct state_job){.kind = JOB_COMMIT, .meta = copied});
+}
+
+uint64_t state_store_progress(void)
+{
+    return gentle_vfs_count_flushes();
 }
 
 uint64_t state_store_backlog(const struct state_store *store)

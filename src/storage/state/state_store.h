@@ -70,6 +70,9 @@ void state_store_begin_whole(struct state_store *store);
  * thread has gathered to be sorted, 64 MiB at most and one put more, does not count. */
 uint64_t state_store_backlog(const struct state_store *store);
 
+/* A number that changes while state files are being written, even within one long job. */
+uint64_t state_store_progress(void);
+
 /* Returns the newest figures, and lets the thread check whether the free space has changed. */
 struct state_space state_store_review_space(struct state_store *store);
 

@@ -215,3 +215,15 @@ UNIT_TEST(backpressure, writes_that_wait_for_a_failed_shard_do_not_keep_the_wind
     CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(0), 0), "+OK\r\n");
     close_load();
 }
+
+/* A leader writes at most LIMIT_TURN_ENTRY_BYTES in one flush. */
+UNIT_TEST(backpressure, slow_flushes_are_filled)
+{
+    open_load(1, LOAD_SET, 1);
+    for (uint32_t i = 0; i < 3; i++) {
+        load_node(i)->disk.bytes_per_ms = 0;
+        load_node(i)->disk.delay_ms_min = 250;
+    }
+    expect_steady_load(360);
+    close_load();
+}

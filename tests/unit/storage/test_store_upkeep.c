@@ -45,6 +45,22 @@ static void open_log(struct fixture *fixture, bool is_in_one_file)
     fixture_reopen(fixture);
 }
 
+static void open_second_file(struct fixture *fixture)
+{
+    fixture_init(fixture);
+    small_log(fixture, "a|b");
+    fixture->options.wal_bytes_max = WAL_BYTES;
+    fixture_reopen(fixture);
+}
+
+UNIT_TEST(store_upkeep, the_first_file_leaves_no_long_checkpoint_for_its_removal)
+{
+    struct fixture fixture;
+    open_log(&fixture, false);
+    CU_ASSERT(append(&fixture, 7, 56 * KIB).wal_bytes < 2 * WAL_BYTES);
+    fixture_deinit(&fixture);
+}
+
 UNIT_TEST(store_upkeep, a_wal_of_small_commits_is_folded_in_once_it_is_long)
 {
     struct fixture fixture;
@@ -58,10 +74,10 @@ UNIT_TEST(store_upkeep, a_wal_of_small_commits_is_folded_in_once_it_is_long)
 UNIT_TEST(store_upkeep, a_wal_of_large_commits_stays_until_its_file_is_full)
 {
     struct fixture fixture;
-    open_log(&fixture, false);
+    open_second_file(&fixture);
     struct log_store_stats stats = append(&fixture, 7, 56 * KIB);
     CU_ASSERT(stats.checkpoints == 0 && stats.wal_bytes > 7 * 56 * KIB);
-    CU_ASSERT(small_exists(&fixture, "raft.db.1"));
+    CU_ASSERT(small_exists(&fixture, "raft.db.2"));
     stats = append(&fixture, 4, 56 * KIB);
     CU_ASSERT(stats.checkpoints == 0 && stats.wal_bytes < 4 * 56 * KIB);
     fixture_deinit(&fixture);
@@ -93,7 +109,7 @@ UNIT_TEST(store_upkeep, a_log_that_has_several_files_goes_on_making_them)
 UNIT_TEST(store_upkeep, without_room_for_another_file_a_very_long_wal_is_folded_in)
 {
     struct fixture fixture;
-    open_log(&fixture, false);
+    open_second_file(&fixture);
     call_faults_arm((struct call_fault){
         .calls = "rename", .error = ENOSPC, .is_lasting = true, .in_any_thread = true});
     CU_ASSERT_EQUAL(append(&fixture, 12, 56 * KIB).checkpoints, 0);

@@ -2,6 +2,7 @@
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "replica/write/pace.h"
+#include "replica/write/throttle.h"
 
 enum { COMMIT_US = 1000, NEAR_US = 100 };
 
@@ -25,6 +26,8 @@ static void init(struct fixture *fixture)
     static const struct replica_host host = {.monotonic_us = host_monotonic_us};
     *fixture = (struct fixture){.replica = {.host = host, .status = {.role = RAFT_LEADER}}};
     fixture->replica.pace = &fixture->pace;
+    static struct throttle no_throttle;
+    fixture->replica.throttle = &no_throttle;
     clock_us = 1000000;
     batches_init(&fixture->replica.batches);
     list_init(&fixture->replica.inbox.batches);

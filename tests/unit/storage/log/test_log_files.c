@@ -397,7 +397,7 @@ UNIT_TEST(log_files, large_entries_are_written_once)
     }
     blob_release(payload);
     log_store_get_stats(fixture.store, &stats);
-    CU_ASSERT_EQUAL(stats.checkpoints, 0);
+    CU_ASSERT(stats.checkpoints <= 4); /* only those of the first file */
     CU_ASSERT(fixture_file_size(&fixture, "raft.db.1") < LONG_WAL_BYTES);
     CU_ASSERT(fixture_file_size(&fixture, "raft.db.1-wal") > LARGE_BYTES);
     fixture_deinit(&fixture);
