@@ -7,6 +7,10 @@
  */
 #include "raft/raft_internal.h"
 
+#include "base/min_max.h"
+
+enum { FLUSH_MS_MAX = 500 };
+
 void raft_transfer_clear(struct raft *raft)
 {
     raft->transfer_to = RAFT_ID_NONE;
@@ -53,6 +57,9 @@ enum result raft_handle_transfer(struct raft *raft, uint64_t id)
      * node's disk, theirs are as slow. */
     if (raft_has_slow_disk(raft) && raft->persistence.persisted_index >= raft->commit_index) {
         raft->transfer_deadline_ms += 3 * (uint64_t)raft->persistence.write_ms;
+    } else if (raft->commit_index < raft_log_last_index(&raft->log)) {
+        /* Under load, the target must first complete the flushes that are under way. */
+        raft->transfer_deadline_ms += 2 * min_u64(raft->persistence.write_ms, FLUSH_MS_MAX);
     }
     raft_replicate_to(raft, peer);
     raft_transfer_continue(raft, peer);

@@ -41,7 +41,8 @@ void disk_stall_note_state_progress(struct replica *replica, uint64_t progress)
 
 uint64_t disk_stall_discount_queue(const struct replica *replica, uint64_t waited_ms)
 {
-    return write_times_are_slowed(replica) && !replica->debt->holds_writes
+    return write_times_are_slowed(replica) && !replica->debt->holds_writes &&
+                   waited_ms < replica->options.request_timeout_ms / 2
                ? min_u64(waited_ms, replica->stall->log.waited_ms)
                : waited_ms;
 }

@@ -53,7 +53,8 @@ void disk_stall_note_step(struct replica *replica, const struct raft_event *even
 void disk_stall_note_state_progress(struct replica *replica, uint64_t progress);
 
 /* The part of a wait for the Raft log that shows a slow disk. Under overload, every member has a
- * queue, so only the time without progress counts, unless this disk's queue stops the writes. */
+ * queue, so only the time without progress counts, unless this disk's queue endangers the writes.
+ */
 uint64_t disk_stall_discount_queue(const struct replica *replica, uint64_t waited_ms);
 
 /* Call this once a turn, after entries are proposed. */

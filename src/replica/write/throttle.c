@@ -8,6 +8,7 @@
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/write/write_times.h"
 
 enum {
     /* Of the snapshot interval. A save begins at 4 quarters at the latest, and hurries from 6. */
@@ -18,6 +19,9 @@ enum {
     TRANSFER_DELAY_US_MAX = 500 * 1000,
     TIMEOUT_DIVISOR = 8,
     IN_STEP_ENTRIES = 256,
+    SAVE_REST_FACTOR = 2,
+    LAG_REST_DIVISOR = 3,
+    LAGGING_MS = 500,
 };
 
 static uint64_t quarters_bytes(const struct replica *replica, uint64_t whole, uint64_t quarters)
@@ -72,7 +76,7 @@ void throttle_turn(struct replica *replica)
 
 bool throttle_holds(const struct replica *replica)
 {
-    return replica->throttle->is_on && replica->throttle->next_us / 1000 > replica->now_ms;
+    return replica->throttle->next_us / 1000 > replica->now_ms;
 }
 
 static uint64_t delay_at_us(const struct replica *replica, uint64_t bytes, uint64_t rate)
@@ -101,6 +105,7 @@ static uint64_t delay_for_transfer_us(const struct replica *replica, uint64_t by
 void throttle_note_cut(struct replica *replica, uint64_t bytes)
 {
     struct throttle *throttle = replica->throttle;
+    throttle->cut_bytes = bytes;
     if (!throttle->is_on) {
         return;
     }
@@ -109,7 +114,6 @@ void throttle_note_cut(struct replica *replica, uint64_t bytes)
     uint64_t now_us = replica->now_ms * 1000;
     throttle->next_us = (throttle->next_us > now_us ? throttle->next_us : now_us) + delay_us;
     throttle->delayed_us += delay_us;
-    throttle->cut_bytes = bytes;
 }
 
 uint64_t throttle_deadline_ms(const struct replica *replica)
@@ -117,17 +121,38 @@ uint64_t throttle_deadline_ms(const struct replica *replica)
     return throttle_holds(replica) ? replica->throttle->next_us / 1000 : UINT64_MAX;
 }
 
+/* Whether a voter lags, and is storing entries. */
+static bool is_voter_catching_up(struct replica *replica)
+{
+    struct throttle *throttle = replica->throttle;
+    struct raft_progress rows[LIMIT_MEMBERS];
+    const uint32_t count = raft_get_progress(replica->raft, rows, LIMIT_MEMBERS);
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (replica_member_role(replica, rows[i].id) == RAFT_VOTER &&
+            write_times_committed_ago_ms(replica, rows[i].match_index + 1) > LAGGING_MS) {
+            sum += rows[i].match_index;
+        }
+    }
+    if (sum != throttle->lagging_sum) {
+        throttle->lagging_sum = sum;
+        throttle->lagging_ms = replica->now_ms;
+    }
+    return sum != 0 && replica->now_ms < throttle->lagging_ms + 2 * LAGGING_MS;
+}
+
 void throttle_note_flush(struct replica *replica, uint64_t took_us)
 {
-    enum { REST_FACTOR = 2, REST_TIMEOUT_DIVISOR = 8 };
     struct throttle *throttle = replica->throttle;
-    if (!throttle->is_on || throttle->cut_bytes < LIMIT_ENTRY_BYTES_SOFT / 2) {
+    if (throttle->cut_bytes < LIMIT_ENTRY_BYTES_SOFT / 2 ||
+        !(throttle->is_on || is_voter_catching_up(replica))) {
         return;
     }
+    const uint64_t rest_us =
+        throttle->is_on ? SAVE_REST_FACTOR * took_us : took_us / LAG_REST_DIVISOR;
     const uint64_t now_us = replica->now_ms * 1000;
     const uint64_t timeout_us = (uint64_t)replica->options.request_timeout_ms * 1000;
-    const uint64_t until_us =
-        now_us + min_u64(REST_FACTOR * took_us, timeout_us / REST_TIMEOUT_DIVISOR);
+    const uint64_t until_us = now_us + min_u64(rest_us, timeout_us / TIMEOUT_DIVISOR);
     throttle->delayed_us += minus_u64(until_us, max_u64(throttle->next_us, now_us));
     throttle->next_us = max_u64(throttle->next_us, until_us);
 }

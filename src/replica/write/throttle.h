@@ -5,8 +5,9 @@
  * tells the others when its log is overlong and a save is under way. While that is so of the
  * leader, or of a follower that is in step with it, entries are spaced out, as RocksDB does with
  * its delayed writes. Nothing is refused, and nothing waits for more than about half a second: the
- * more has gathered, the faster it goes. A follower that is too slow for the log itself holds up
- * nobody. If that is not enough for a node's memory, log_debt.h stops writes.
+ * more has gathered, the faster it goes. A follower that is too slow for the log itself costs a
+ * bulk load at most a quarter of its rate. If that is not enough for a node's memory, log_debt.h
+ * stops writes.
  *
  * Entries are also spaced out while the log that is kept for a snapshot transfer would outgrow its
  * budget (snapshot/log_retention.h).
@@ -22,9 +23,11 @@ struct replica;
 /* All zero at first. */
 struct throttle {
     bool is_on;
-    uint64_t cut_bytes;  /* of the last entries that were spaced out */
-    uint64_t next_us;    /* when the next entry may be cut */
-    uint64_t delayed_us; /* by how much entries were spaced out, since the start */
+    uint64_t cut_bytes;   /* of the last entries */
+    uint64_t lagging_sum; /* of the match indexes of lagging voters */
+    uint64_t lagging_ms;  /* when that sum last changed */
+    uint64_t next_us;     /* when the next entry may be cut */
+    uint64_t delayed_us;  /* by how much entries were spaced out, since the start */
 };
 
 /* Once a turn, behind the save's own. */
@@ -37,7 +40,9 @@ bool throttle_holds(const struct replica *replica);
 void throttle_note_cut(struct replica *replica, uint64_t bytes);
 
 /* The leader's disk has taken this long for new entries. A fixed rate would not slow a bulk load on
- * a slow disk, so the log then leaves the disk to the snapshot for a multiple of that time. */
+ * a slow disk, so the log then leaves the disk to the snapshot for a multiple of that time. It also
+ * rests briefly for a lagging voter, which could never gain on an equal disk that is always busy.
+ */
 void throttle_note_flush(struct replica *replica, uint64_t took_us);
 
 /* UINT64_MAX: nothing is held. */

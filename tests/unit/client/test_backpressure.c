@@ -227,3 +227,37 @@ UNIT_TEST(backpressure, slow_flushes_are_filled)
     expect_steady_load(360);
     close_load();
 }
+
+UNIT_TEST(backpressure, a_transfer_of_leadership_fails_no_write)
+{
+    open_load(1, LOAD_SET, 3);
+    for (uint32_t i = 0; i < 3; i++) {
+        load_node(i)->disk.bytes_per_ms = 4 * RATE;
+    }
+    for (uint32_t i = 0; i < 4; i++) {
+        run_load(3000);
+        struct lab_node *leader = shard_lab_leader(0);
+        leader->disk.stalls_until_ms = leader->lab->now_ms + 1200 * (i % 2);
+        run_load(1000);
+        lab_begin_turn(leader);
+        replica_transfer_leadership(leader->replica);
+        run_load(2000);
+        CU_ASSERT(shard_lab_leader(0) != leader);
+    }
+    expect_steady_load(360);
+    close_load();
+}
+
+UNIT_TEST(backpressure, a_follower_with_an_equal_disk_catches_up_during_a_bulk_load)
+{
+    open_load(1, LOAD_SET, 3);
+    run_load(3000);
+    struct lab_node *follower = lab_follower(shard_lab.labs[0]);
+    follower->disk.stalls_until_ms = follower->lab->now_ms + 3000;
+    run_load(20000);
+    const uint64_t index = lab_disk_last_index(&shard_lab_leader(0)->disk);
+    run_load(1500);
+    CU_ASSERT(lab_disk_last_index(&follower->disk) >= index);
+    expect_steady_load(85);
+    close_load();
+}
