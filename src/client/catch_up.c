@@ -21,12 +21,12 @@ bool catch_up_holds(struct session *session)
     struct replica *replica = session->executor->replica;
     if (needs_round(session)) {
         (void)session_wait_begin(session, WAIT_CATCH_UP, WAIT_NO_DEADLINE);
-        session->wait.round = replica_join_round(replica);
+        session->wait.target = replica_join_round(replica);
     }
     if (!session_waits_for(session, WAIT_CATCH_UP)) {
         return false;
     }
-    if (replica_round_state(replica, session->wait.round) == REPLICA_ROUND_WAITS) {
+    if (replica_round_state(replica, session->wait.target) == REPLICA_ROUND_WAITS) {
         return true;
     }
     session_wait_end(session);

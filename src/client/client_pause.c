@@ -85,6 +85,7 @@ enum execute_result node_client_unpause(struct session *session, const struct sl
     (void)arguments;
     (void)arguments_count;
     session->executor->pause_until_ms = 0;
+    wait_queue_wake(session->executor, QUEUE_CLIENT_PAUSE);
     reply_ok(&session->reply);
     return EXECUTE_TAKEN;
 }

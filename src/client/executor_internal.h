@@ -31,7 +31,9 @@ struct executor {
     uint32_t held_back_count; /* sessions whose command a pause holds back, or did until it ended */
     struct list monitors;     /* sessions in MONITOR, oldest first */
     uint32_t waiting_count;   /* sessions in WAIT, SAVE and the like */
-    uint32_t slot_walks_count;        /* of those, that look through keys in every turn */
+    uint32_t surveys_count;   /* of those, in WAIT_SURVEY */
+    uint32_t slot_walks_count; /* of those, that look through keys in every turn */
+    struct wait_queues *waits;
     struct blocked *blocked;          /* sessions in BLPOP and the like */
     struct blocked_key_table *absent; /* keys that are watched and not there: absences.h */
     struct forwarder *forwarder;
@@ -73,9 +75,8 @@ struct executor {
     int64_t time_us;              /* of the last reply to TIME */
     struct command_events events; /* of the command being applied */
     uint32_t notify_classes;      /* of keyspace events: those that are sent */
-    bool has_stalled_idle;   /* one is stalled by a pause or a bound, not by its own requests */
-    struct buf scratch;      /* replies that nobody wants */
-    struct slice *arguments; /* decoded from a queue; grows */
+    struct buf scratch;           /* replies that nobody wants */
+    struct slice *arguments;      /* decoded from a queue; grows */
     uint32_t arguments_capacity;
     struct prng prng; /* for reads such as RANDOMKEY */
     struct client_stats *stats;
@@ -107,9 +108,6 @@ void executor_resume(struct executor *executor);
 
 /* After answers: wakes the network, and the session if it was stalled. */
 void executor_answered(struct session *session);
-
-/* Wakes sessions that were stalled by something that may have passed: a pause, a bound, WAIT. */
-void executor_wake_stalled(struct executor *executor);
 
 /* A command answered by this node alone. arguments_count was checked. */
 typedef enum execute_result node_command(struct session *session, const struct slice *arguments,

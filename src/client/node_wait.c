@@ -8,6 +8,11 @@
 #include "replica/members/copies.h"
 #include "replica/shard/shards.h"
 
+static enum wait_queue queue_for_more_than(uint64_t count)
+{
+    return (enum wait_queue)(QUEUE_COPIES + min_u64(count, LIMIT_MEMBERS));
+}
+
 /* ---- Copies in other shards ----
  *
  * The question has an index and the number of copies that the asker knows of, as varints. The
@@ -24,10 +29,12 @@ enum asked_outcome node_wait_answer(struct executor *executor, struct asked *ask
         return ASKED_WAITS;
     }
     /* A higher index is from a removed shard that had this number. */
-    uint32_t count =
-        copies_count(executor->replica, min_u64(index, replica_applied_index(executor->replica)));
+    index = min_u64(index, replica_applied_index(executor->replica));
+    uint32_t count = copies_count(executor->replica, index);
     if (count <= known && executor_now_ms(executor) < asked->came_ms + HOLD_MS) {
         copies_watch(executor->replica);
+        wait_entry_park(executor, &asked->parked, queue_for_more_than(known), index);
+        wait_entry_wake_by(executor, &asked->parked, asked->came_ms + HOLD_MS);
         return ASKED_WAITS;
     }
     bytes_put_varint(out, count);
@@ -120,20 +127,33 @@ static uint64_t find_deadline_ms(const struct session *session, uint64_t now_ms,
     return session->kind == SESSION_HTTP && deadline_ms > limit_ms ? limit_ms : deadline_ms;
 }
 
-/* Stalls the session until that is so, or the time is over; the network offers the command again
- * after every turn. */
-static bool waits_on(struct session *session, bool is_enough, int64_t timeout_ms)
+/* Parks the session for what its own shard lacks. If that is nothing, the answers of other shards
+ * wake it, and the last queue only keeps its own count up to date. */
+static void park_for_copies(struct session *session, int64_t wanted, bool lacks_disk)
+{
+    struct replica *replica = session->executor->replica;
+    session->wait.target = own_write_index(session);
+    copies_watch(replica);
+    session_park(session, copies_count(replica, session->wait.target) < wanted
+                              ? queue_for_more_than((uint64_t)wanted - 1)
+                          : lacks_disk ? QUEUE_PERSISTED
+                                       : QUEUE_COPIES_LAST);
+}
+
+/* Returns whether the command waits, because it lacks copies and has time left. */
+static bool waits_on(struct session *session, int64_t count, int64_t wanted, bool lacks_disk,
+                     int64_t timeout_ms)
 {
     uint64_t now_ms = executor_now_ms(session->executor);
     bool is_overdue = session_waits_for(session, WAIT_REPLICAS) && now_ms >= session->wait.until_ms;
     bool is_in_exec = session->requests_count > 0; /* which cannot wait */
-    if (!is_enough && !is_overdue && !is_in_exec) {
-        copies_watch(session->executor->replica);
+    if ((count < wanted || lacks_disk) && !is_overdue && !is_in_exec) {
         if (!session_waits_for(session, WAIT_REPLICAS)) {
-            replica_want_turn(session->executor->replica); /* the next offer asks the shards */
+            (void)questions_await(session, WAIT_REPLICAS,
+                                  find_deadline_ms(session, now_ms, timeout_ms));
+            (void)acknowledged_by(session, wanted); /* now it asks the other shards */
         }
-        (void)questions_await(session, WAIT_REPLICAS,
-                              find_deadline_ms(session, now_ms, timeout_ms));
+        park_for_copies(session, wanted, lacks_disk);
         return true;
     }
     session_wait_end(session);
@@ -148,6 +168,7 @@ static bool unblock_wait(struct session *session, bool is_error)
     }
     session->wait.until_ms = 1; /* long ago */
     session->wait.is_aborted = is_error;
+    session_wake(session);
     return true;
 }
 
@@ -172,7 +193,7 @@ enum execute_result node_wait(struct session *session, const struct slice *argum
         return EXECUTE_TAKEN;
     }
     int64_t acknowledged = acknowledged_by(session, wanted);
-    if (waits_on(session, acknowledged >= wanted, timeout_ms)) {
+    if (waits_on(session, acknowledged, wanted, false, timeout_ms)) {
         return EXECUTE_STALLED;
     }
     reply_integer(&session->reply, acknowledged);
@@ -197,7 +218,7 @@ enum execute_result node_waitaof(struct session *session, const struct slice *ar
     const struct raft_status *status = replica_raft_status(session->executor->replica);
     int64_t here = status->persisted_index >= own_write_index(session);
     int64_t acknowledged = acknowledged_by(session, wanted);
-    if (waits_on(session, here >= wanted_here && acknowledged >= wanted, timeout_ms)) {
+    if (waits_on(session, acknowledged, wanted, here < wanted_here, timeout_ms)) {
         return EXECUTE_STALLED;
     }
     reply_array(&session->reply, 2);

@@ -275,7 +275,10 @@ void session_pop(struct session *session, const struct request *request)
 void executor_answered(struct session *session)
 {
     if (session->requests_count == 0) {
-        session->is_stalled = false;
+        if (session->is_stalled) {
+            session->is_stalled = false;
+            wait_entry_cancel(session->executor, &session->parked);
+        }
         if (session->closing_error != NULL && session->is_open) {
             if (session->reply_mode == SESSION_REPLY_ON) {
                 reply_error_format(&session->reply, "ERR %s", session->closing_error);

@@ -170,6 +170,7 @@ struct session {
     uint64_t answered_index; /* that the newest answer to a read or write shows; 0: none */
     uint64_t least_index;    /* that reads wait for: answer_index.h; 0: for none */
     struct session_wait wait;
+    struct wait_entry parked;
     uint64_t startup_timed_out_ms; /* when a WAIT_STARTUP last timed out; 0: never */
     uint64_t modules_timed_out_ms; /* when a WAIT_MODULES last failed; 0: never */
     struct export_client *export;  /* NULL: it is no replica of Redis's kind */

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/replication/migration.h"
 #include "replica/members/membership.h"
@@ -19,7 +20,9 @@ bool session_wait_begin(struct session *session, enum wait_kind kind, uint64_t u
     session_wait_end(session);
     session->wait.kind = kind;
     session->wait.until_ms = until_ms;
+    session->wait.begun_ms = executor_now_ms(session->executor);
     session->executor->waiting_count++;
+    session->executor->surveys_count += kind == WAIT_SURVEY;
     return true;
 }
 
@@ -66,5 +69,74 @@ void session_wait_end(struct session *session)
     }
     definitions_end_request(wait->definition);
     executor->waiting_count--;
+    executor->surveys_count -= wait->kind == WAIT_SURVEY;
+    session_unpark(session);
     memset(wait, 0, sizeof(*wait));
+}
+
+/* ---- Parking ---- */
+
+static void offer_again(struct executor *executor, struct wait_entry *entry)
+{
+    (void)executor;
+    struct session *session = LIST_MEMBER(entry, struct session, parked);
+    session->is_stalled = false;
+    session_touch(session);
+}
+
+void session_wait_init(struct session *session)
+{
+    session->parked = (struct wait_entry){
+        .place.rank = session->id, .timer.rank = session->id, .wake = offer_again};
+}
+
+void session_wake_by(struct session *session, uint64_t due_ms)
+{
+    /* A command that a pause holds beyond its deadline must not wake in every turn. */
+    if (session->requests_count == 0 && due_ms > executor_now_ms(session->executor)) {
+        wait_entry_wake_by(session->executor, &session->parked, due_ms);
+    }
+}
+
+/* The interval grows with the wait, so that short waits end promptly and long ones cost little. */
+static uint64_t next_poll_ms(const struct session *session)
+{
+    enum { POLL_DIVISOR = 16, POLL_MS_MAX = 20 };
+    const uint64_t now_ms = executor_now_ms(session->executor);
+    return now_ms + min_u64(1 + (now_ms - session->wait.begun_ms) / POLL_DIVISOR, POLL_MS_MAX);
+}
+
+void session_park(struct session *session, enum wait_queue queue)
+{
+    session->is_stalled = true;
+    if (session->requests_count > 0) {
+        return;
+    }
+    wait_entry_park(session->executor, &session->parked, queue, session->wait.target);
+    session_wake_by(session, session->wait.until_ms);
+    if (queue == QUEUE_HOST || queue == QUEUE_ADMIN) {
+        session_wake_by(session, next_poll_ms(session));
+    }
+}
+
+void session_stall(struct session *session)
+{
+#define WAIT_KIND_QUEUE(kind, queue) queue,
+    static const enum wait_queue queues[] = {WAIT_KINDS(WAIT_KIND_QUEUE)};
+    const struct session_wait *wait = &session->wait;
+    if (!wait_entry_is_parked(&session->parked)) {
+        session_park(session, wait->definition != NULL ? QUEUE_SHARD_REPLY : queues[wait->kind]);
+    }
+}
+
+void session_wake(void *session)
+{
+    struct session *woken = session;
+    wait_entry_wake(woken->executor, &woken->parked);
+}
+
+void session_unpark(struct session *session)
+{
+    session->is_stalled = false;
+    wait_entry_cancel(session->executor, &session->parked);
 }

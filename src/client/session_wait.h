@@ -1,8 +1,12 @@
 /* session_wait.h -- private: what a session's current command is waiting for.
  *
- * A command that cannot be answered yet begins a wait and returns EXECUTE_STALLED. The network
- * offers the same command again after every event-loop iteration, until it is taken. A session has
- * at most one wait. Clients in BLPOP and similar commands are handled by blocking/blocked.h.
+ * A command that cannot be answered yet begins a wait, which keeps its state and its deadline, and
+ * returns EXECUTE_STALLED. Its session is then parked on one queue (wait_queue.h). When the queue's
+ * event or the deadline wakes it, the network offers the same command again.
+ *
+ * A command that has not begun needs no state, and is parked without a wait: on QUEUE_CLIENT_PAUSE,
+ * QUEUE_SUSPENSION or QUEUE_ROOM. A session with unanswered requests is never parked, because their
+ * replies wake it. Clients in BLPOP and similar commands are handled by blocking/blocked.h.
  */
 #ifndef QUORUM_CLIENT_SESSION_WAIT_H
 #define QUORUM_CLIENT_SESSION_WAIT_H
@@ -11,6 +15,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "client/wait_queue.h"
 
 struct change_merge;
 struct definition_request;
@@ -20,48 +25,49 @@ struct question_set;
 struct session;
 struct survey;
 
-enum wait_kind {
-    WAIT_NONE,
-    WAIT_STARTUP,       /* the node to learn its feature level and users: startup_wait.h */
-    WAIT_MODULES,       /* a confirmation of json-and-search: module_check.h */
-    WAIT_INDEX,         /* the node to apply the session's least_index: answer_index.h */
-    WAIT_BUILD,         /* EXEC, for the indexes that it searches: build_wait.h */
-    WAIT_PASSWORD,      /* a login: auth/password_check.h */
-    WAIT_REPLICAS,      /* WAIT, WAITAOF */
-    WAIT_LOG_WRITE,     /* CONFIG SET of a cluster-wide option, ACL LOAD */
-    WAIT_FILE,          /* CONFIG REWRITE, ACL SAVE, QUORUM BACKUP READ */
-    WAIT_SNAPSHOT,      /* SAVE, DEBUG RELOAD, QUORUM BACKUP BEGIN */
-    WAIT_CATCH_UP,      /* the writes that other nodes have acknowledged: catch_up.h */
-    WAIT_SCRIPT_KILL,   /* SCRIPT KILL, FUNCTION KILL */
-    WAIT_SKIP,          /* QUORUM SKIP */
-    WAIT_CHANGES,       /* QUORUM CHANGES from a position that this node has not applied */
-    WAIT_MERGE,         /* QUORUM CHANGES, for the first changes of all shards */
-    WAIT_SURVEY,        /* INFO and QUORUM CHANGES, for the answers of all shards */
-    WAIT_MEMBERSHIP,    /* QUORUM ADD and the other membership commands */
-    WAIT_SLOT_WALK,     /* CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT and SLOT-STATS */
-    WAIT_MIGRATION,     /* MIGRATE */
-    WAIT_DEBUG,         /* DEBUG, for the answers of the shards */
-    WAIT_PURGE,         /* MEMORY PURGE */
-    WAIT_SLOT,          /* the end of a move: shard/routing.h */
-    WAIT_EVENTS,        /* the other shards to send their events: forward/forward_events.h */
-    WAIT_SHARD_REQUEST, /* QUORUM MOVE-SLOTS and the other requests to shard 0 */
-    WAIT_DEFINITIONS,   /* a new shard to receive the cluster's users */
-    WAIT_SCRIPT_LOAD,   /* shard/script_sharing.h */
-    WAIT_DEBUGGED_KEYS, /* scripting/script_debug.h */
-};
+/* Each kind of wait, and the queue that wakes it. */
+#define WAIT_KINDS(X)                                                                              \
+    X(WAIT_NONE, QUEUE_ROOM)                                                                       \
+    /* The node's status. */                                                                       \
+    X(WAIT_STARTUP, QUEUE_STATUS)     /* the feature level and the users: startup_wait.h */        \
+    X(WAIT_DEFINITIONS, QUEUE_STATUS) /* a new shard lacks the cluster's users */                  \
+    X(WAIT_SLOT, QUEUE_STATUS)        /* a move, or QUEUE_LOCKS: shard/routing.h */                \
+    /* Read rounds. */                                                                             \
+    X(WAIT_CATCH_UP, QUEUE_ROUND)  /* writes that others acknowledged: catch_up.h */               \
+    X(WAIT_PASSWORD, QUEUE_ROUND)  /* then QUEUE_STATUS or QUEUE_TIME: password_check.h */         \
+    X(WAIT_MODULES, QUEUE_ROUND)   /* or QUEUE_SHARD_REPLY: module_check.h */                      \
+    X(WAIT_SLOT_WALK, QUEUE_ROUND) /* then QUEUE_NEXT_TURN: node_slot_keys.c */                    \
+    /* The progress of the log and of indexes. */                                                  \
+    X(WAIT_INDEX, QUEUE_APPLIED)   /* the session's least_index: answer_index.h */                 \
+    X(WAIT_REPLICAS, QUEUE_COPIES) /* WAIT; WAITAOF also uses QUEUE_PERSISTED */                   \
+    X(WAIT_BUILD, QUEUE_BUILD)     /* an EXEC that searches: build_wait.h */                       \
+    /* Other shards. */                                                                            \
+    X(WAIT_SURVEY, QUEUE_ANSWER)        /* INFO and QUORUM CHANGES: shard/survey.h */              \
+    X(WAIT_SCRIPT_LOAD, QUEUE_ANSWER)   /* then QUEUE_SHARD_REPLY: script_sharing.h */             \
+    X(WAIT_EVENTS, QUEUE_SHARD_REPLY)   /* a subscription: forward_events.h */                     \
+    X(WAIT_DEBUGGED_KEYS, QUEUE_ANSWER) /* its own requests: script_debug.h */                     \
+    /* Administration. A timer also polls these, for their resends and their rarer failures. */    \
+    X(WAIT_FILE, QUEUE_HOST)           /* CONFIG REWRITE, ACL SAVE, QUORUM BACKUP READ */          \
+    X(WAIT_SNAPSHOT, QUEUE_HOST)       /* SAVE, DEBUG RELOAD, backups; a cut uses QUEUE_ADMIN */   \
+    X(WAIT_PURGE, QUEUE_HOST)          /* MEMORY PURGE */                                          \
+    X(WAIT_MIGRATION, QUEUE_HOST)      /* MIGRATE, between QUEUE_ROUND and QUEUE_ADMIN */          \
+    X(WAIT_LOG_WRITE, QUEUE_ADMIN)     /* CONFIG SET, ACL LOAD; on shards QUEUE_SHARD_REPLY */     \
+    X(WAIT_MEMBERSHIP, QUEUE_ADMIN)    /* QUORUM ADD and the other membership commands */          \
+    X(WAIT_SHARD_REQUEST, QUEUE_ADMIN) /* QUORUM MOVE-SLOTS and other requests to shard 0 */       \
+    X(WAIT_SKIP, QUEUE_ADMIN)          /* QUORUM SKIP */                                           \
+    X(WAIT_SCRIPT_KILL, QUEUE_ADMIN)   /* SCRIPT KILL, FUNCTION KILL */                            \
+    X(WAIT_CHANGES, QUEUE_ADMIN)       /* QUORUM CHANGES from a position ahead of this node */     \
+    X(WAIT_MERGE, QUEUE_ADMIN)         /* QUORUM CHANGES, for the first changes of all shards */   \
+    X(WAIT_DEBUG, QUEUE_ADMIN)         /* DEBUG, for the answers of the shards */
+
+#define WAIT_KIND_NAME(kind, queue) kind,
+enum wait_kind { WAIT_KINDS(WAIT_KIND_NAME) };
 
 #define WAIT_NO_DEADLINE UINT64_MAX
 
 struct password_check {
-    uint64_t round; /* 0: the wait for the read round is over */
-    uint64_t begun_ms;
     uint64_t due_ms; /* of a delayed check */
     bool awaits_users;
-};
-
-struct module_wait {
-    uint64_t round;         /* 0: none was joined yet */
-    struct open_call *call; /* to shard 0; owned; may be NULL */
 };
 
 struct snapshot_wait {
@@ -70,8 +76,7 @@ struct snapshot_wait {
 };
 
 struct slot_walk {
-    uint64_t round; /* after this read round the node has every write that preceded the command */
-    bool has_begun; /* the round has completed */
+    bool has_begun; /* the node has every write that preceded the command */
     bool lists;     /* GETKEYSINSLOT */
     uint64_t cursor;
     uint64_t count;
@@ -98,20 +103,21 @@ struct script_target {
 
 struct session_wait {
     enum wait_kind kind;
-    uint64_t until_ms;                          /* the waiting command checks its own deadline */
-    struct definition_request *definition;      /* of a wait for shard 0; owned */
+    uint64_t begun_ms;
+    uint64_t until_ms;                     /* the session wakes then, and its command decides */
+    uint64_t target;                       /* the read round or the index that it awaits; 0: none */
+    struct definition_request *definition; /* of a wait for shard 0; owned */
     void (*release)(struct session_wait *wait); /* frees the member of the union; may be NULL */
     bool is_aborted;                            /* WAIT_REPLICAS: by CLIENT UNBLOCK ... ERROR */
     uint32_t argument;                          /* WAIT_SCRIPT_LOAD: it names the script */
     union {
         struct password_check password;     /* WAIT_PASSWORD */
-        struct module_wait modules;         /* WAIT_MODULES */
+        struct open_call *call;             /* WAIT_MODULES: to shard 0; owned; may be NULL */
         struct question_set *questions;     /* WAIT_REPLICAS, WAIT_DEBUG; owned */
         uint64_t batch;                     /* WAIT_LOG_WRITE */
         struct snapshot_wait snapshot;      /* WAIT_SNAPSHOT */
         struct script_target script;        /* WAIT_SCRIPT_KILL */
         uint64_t skip_request;              /* WAIT_SKIP */
-        uint64_t round;                     /* WAIT_CHANGES, WAIT_CATCH_UP */
         uint64_t ticket;                    /* WAIT_MEMBERSHIP; 0: the outcome has been collected */
         uint64_t purge;                     /* WAIT_PURGE: the ticket of the host */
         struct slot_walk slot_walk;         /* WAIT_SLOT_WALK */
@@ -132,5 +138,24 @@ bool session_wait_for_definitions(struct session *session);
 
 /* Ends or cancels the wait, if there is one, and releases what it holds. */
 void session_wait_end(struct session *session);
+
+/* Prepares the queue entry of a session that has its ID. */
+void session_wait_init(struct session *session);
+
+/* The current command is not taken. Parks the session on the queue of its wait, unless the command
+ * has chosen another with session_park. */
+void session_stall(struct session *session);
+
+/* Parks the session on this queue, with the target and the deadline of its wait. */
+void session_park(struct session *session, enum wait_queue queue);
+
+/* Has a session that is being parked woken by this time, for example to repeat a message. */
+void session_wake_by(struct session *session, uint64_t due_ms);
+
+/* Wakes a session if it is parked. The argument has the type of a callback's context. */
+void session_wake(void *session);
+
+/* The command is being offered again, or is over. */
+void session_unpark(struct session *session);
 
 #endif

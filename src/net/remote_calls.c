@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "net/connection.h"
 #include "net/peer_resolve.h"
+#include "replica/signals.h"
 #include "wire/reply_reader.h"
 
 enum { READ_BYTES = 16 * 1024 };
@@ -46,6 +47,9 @@ static struct remote_call *call_of(struct connection *connection)
 static void finish(struct remote_call *call, enum remote_call_state state)
 {
     call->state = state;
+    if (call->calls->loop->replica != NULL) {
+        replica_signal(call->calls->loop->replica, SIGNAL_HOST);
+    }
     (void)event_del(call->timer);
     connection_close(&call->socket);
 }

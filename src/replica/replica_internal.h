@@ -10,6 +10,7 @@
 #include "replica/read/read_rounds.h"
 #include "replica/replica.h"
 #include "replica/service.h"
+#include "replica/signals.h"
 #include "replica/snapshot/orders.h"
 #include "replica/time/log_clock.h"
 #include "replica/write/batch.h"
@@ -110,6 +111,7 @@ struct replica {
     uint64_t forwarded_us;    /* when the newest batch was first sent to the leader */
     uint64_t refused_wait_ms; /* from a refusal to the next sending */
     struct read_rounds rounds;
+    uint64_t signals[REPLICA_SIGNALS];
     uint64_t give_up_again_ms; /* give_up.c: not before this while a command is paused */
 
     struct inbox inbox;

@@ -188,6 +188,16 @@ void replica_want_turn(struct replica *replica)
     replica->has_new_requests = true;
 }
 
+void replica_signal(struct replica *replica, enum replica_signal signal)
+{
+    replica->signals[signal]++;
+}
+
+uint64_t replica_signal_count(const struct replica *replica, enum replica_signal signal)
+{
+    return replica->signals[signal];
+}
+
 uint64_t replica_now_ms(const struct replica *replica)
 {
     return replica->now_ms;

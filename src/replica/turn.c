@@ -158,6 +158,7 @@ enum result replica_on_message(struct replica *replica, const struct peer_messag
         break;
     case PEER_MESSAGE_CHANGE_REPLY:
         membership_answered(replica, message->from, &message->change_reply);
+        replica_signal(replica, SIGNAL_ADMIN);
         break;
     case PEER_MESSAGE_STATE_HASH:
         divergence_reported(replica, message->from, &message->state_hash);
@@ -181,6 +182,7 @@ enum result replica_on_message(struct replica *replica, const struct peer_messag
     case PEER_MESSAGE_SKIP_REPORT:
     case PEER_MESSAGE_SKIP_NOTICE:
         skip_survey_on_message(replica, message);
+        replica_signal(replica, SIGNAL_ADMIN);
         break;
     case PEER_MESSAGE_KEYS_USED:
         recency_receive(replica, message->from, &message->keys_used);

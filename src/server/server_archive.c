@@ -3,6 +3,7 @@
 
 #include "replica/service.h"
 #include "replica/shard/shard_archives.h"
+#include "replica/signals.h"
 #include "server/server_internal.h"
 #include "storage/log/log_fetch.h"
 #include "storage/transfer/lent_files.h"
@@ -89,6 +90,15 @@ static void end_log(void *context, uint64_t client)
     drop_fetch(find_reader(context, client));
 }
 
+void server_archive_note_fetches(struct server *server)
+{
+    for (uint32_t i = 0; i < ARCHIVE_READERS_MAX; i++) {
+        if (server->archive.readers[i].fetch != NULL) {
+            replica_signal(server->loop.replica, SIGNAL_HOST);
+        }
+    }
+}
+
 void server_archive_retain(struct server *server)
 {
     const struct replica *replica = server->loop.replica;
@@ -105,6 +115,7 @@ static void on_files(evutil_socket_t descriptor, short what, void *context)
     (void)what;
     struct server *server = context;
     loop_wake(&server->loop);
+    replica_signal(server->loop.replica, SIGNAL_HOST);
     lent_files_collect(server->archive.files);
 }
 

@@ -37,4 +37,7 @@ void server_archive_tick(struct server *server);
 /* After the clients and the state store are closed. */
 void server_archive_close(struct server *server);
 
+/* The log store has completed work, which may include entries that a client waits for. */
+void server_archive_note_fetches(struct server *server);
+
 #endif

@@ -1,11 +1,13 @@
 /* server_config.c -- CONFIG, beneath the replies: the options of this node, and in the place of
  * some those of the cluster. */
+#include <event2/event.h>
 #include <string.h>
 
 #include "base/logger.h"
 #include "base/mem.h"
 #include "command/admin/cluster_options.h"
 #include "replica/service.h"
+#include "replica/signals.h"
 #include "server/config/config_cluster.h"
 #include "server/config/config_internal.h"
 #include "server/server_internal.h"
@@ -174,12 +176,38 @@ static void merge_changes(struct slice content, void *context, struct buf *out)
     config_merge_changes(content, &server->rewritten, out);
 }
 
-bool server_rewrite_is_over(struct file_rewrite **rewrite, int *error)
+static void on_rewritten(evutil_socket_t descriptor, short what, void *context)
 {
-    if (*rewrite != NULL && !file_rewrite_end(*rewrite, error)) {
+    (void)descriptor;
+    (void)what;
+    replica_signal(context, SIGNAL_HOST);
+}
+
+bool server_rewrite_begin(struct server *server, struct server_rewrite *rewrite, const char *path,
+                          file_rewriter *rewriter)
+{
+    rewrite->job = file_rewrite_begin(path, rewriter, server);
+    if (rewrite->job == NULL) {
         return false;
     }
-    *rewrite = NULL;
+    rewrite->event = event_new(server->loop.base, file_rewrite_descriptor(rewrite->job), EV_READ,
+                               on_rewritten, server->loop.replica);
+    (void)event_add(rewrite->event, NULL);
+    return true;
+}
+
+bool server_rewrite_is_over(struct server_rewrite *rewrite, int *error)
+{
+    if (rewrite->job == NULL) {
+        return true;
+    }
+    /* The descriptor must stay open for as long as the loop watches it. */
+    if (event_pending(rewrite->event, EV_READ, NULL) != 0 ||
+        !file_rewrite_end(rewrite->job, error)) {
+        return false;
+    }
+    event_free(rewrite->event);
+    *rewrite = (struct server_rewrite){0};
     return true;
 }
 
@@ -200,11 +228,11 @@ static bool host_config_rewrite_begin(void *context, struct reply *reply)
     struct config shown;
     (void)show(server, &shown);
     config_list_changes(&shown, &server->rewritten);
-    server->rewrite = file_rewrite_begin(path, merge_changes, server);
-    if (server->rewrite == NULL) {
+    if (!server_rewrite_begin(server, &server->rewrite, path, merge_changes)) {
         reply_error(reply, "ERR Rewriting config file: cannot start a thread");
+        return false;
     }
-    return server->rewrite != NULL;
+    return true;
 }
 
 static bool host_config_rewrite_end(void *context, struct reply *reply)

@@ -303,8 +303,8 @@ void server_host_init(struct server *server)
 
 void server_host_deinit(struct server *server)
 {
-    file_rewrite_destroy(server->rewrite);
-    file_rewrite_destroy(server->users_rewrite);
+    file_rewrite_destroy(server->rewrite.job);
+    file_rewrite_destroy(server->users_rewrite.job);
     buf_deinit(&server->users_text);
     ignored_users_deinit(&server->ignored_users);
     user_reset_deinit(&server->user_reset);

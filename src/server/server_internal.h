@@ -98,6 +98,11 @@ struct server_release {
     int mapped_block_bytes; /* the heap maps larger blocks by themselves: server_memory_tune_heap */
 };
 
+struct server_rewrite {
+    struct file_rewrite *job; /* NULL: none is under way */
+    struct event *event;      /* for its end */
+};
+
 struct server {
     struct config *config;
     struct config_reload *reload;
@@ -127,10 +132,10 @@ struct server {
     struct replica_host host;
     struct debug_children debugged;
     struct oom_score oom_score;
-    struct file_rewrite *rewrite;       /* CONFIG REWRITE under way, or NULL */
-    struct config_list rewritten;       /* the lines that it puts in */
-    struct file_rewrite *users_rewrite; /* ACL SAVE under way, or NULL */
-    struct buf users_text;              /* what it writes */
+    struct server_rewrite rewrite;       /* CONFIG REWRITE */
+    struct config_list rewritten;        /* the lines that it puts in */
+    struct server_rewrite users_rewrite; /* ACL SAVE */
+    struct buf users_text;               /* what it writes */
     struct ignored_users ignored_users;
     struct user_reset user_reset;
     uint64_t cluster_changes; /* of the cluster's options, up to which this node goes by them */
@@ -312,7 +317,10 @@ const char *server_listen(struct server *server, const struct config *next, unsi
 
 /* server_config.c: whether a file that a client has rewritten is so, or none is under way any more.
  * One whose client has gone is cleared up by the next. */
-bool server_rewrite_is_over(struct file_rewrite **rewrite, int *error);
+bool server_rewrite_is_over(struct server_rewrite *rewrite, int *error);
+/* Begins a rewrite whose end wakes the waiting client. False: its thread cannot be started. */
+bool server_rewrite_begin(struct server *server, struct server_rewrite *rewrite, const char *path,
+                          file_rewriter *rewriter);
 
 /* server_users.c: appends the users that the configuration names, a line each. RESULT_INVALID,
  * logged: they cannot be read. And what the replica asks about them. */

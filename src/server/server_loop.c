@@ -311,6 +311,7 @@ static void on_persisted(evutil_socket_t descriptor, short what, void *context)
     loop_wake(&server->loop);
     take_completed(server, (what & EV_READ) != 0 ? log_store_completed(server->store)
                                                  : log_store_collect(server->store));
+    server_archive_note_fetches(server);
 }
 
 static void on_second(evutil_socket_t descriptor, short what, void *context)
@@ -433,6 +434,8 @@ void server_loop_close(struct server *server)
     free_event(&server->second_event);
     free_event(&server->disk_event);
     free_event(&server->stop_event);
+    free_event(&server->rewrite.event);
+    free_event(&server->users_rewrite.event);
     for (size_t i = 0; i < sizeof(server->signal_events) / sizeof(server->signal_events[0]); i++) {
         free_event(&server->signal_events[i]);
     }

@@ -11,6 +11,7 @@
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "replica/service.h"
+#include "replica/signals.h"
 #include "replica/snapshot/snapshot.h"
 #include "server/server_internal.h"
 
@@ -187,6 +188,7 @@ static uint64_t purge_some(struct server *server)
         server_memory_trim_heap(server);
         release->phase = PURGE_NONE;
         release->purges_done++;
+        replica_signal(server->loop.replica, SIGNAL_HOST);
     }
     return server->loop.now_ms;
 }

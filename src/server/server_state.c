@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/logger.h"
+#include "replica/signals.h"
 #include "replica/snapshot/snapshot_repair.h"
 #include "server/server_internal.h"
 #include "server/state_facts.h"
@@ -192,6 +193,7 @@ static void on_state(evutil_socket_t descriptor, short what, void *context)
     struct server *server = context;
     struct state_store_outcome outcome;
     loop_wake(&server->loop);
+    replica_signal(server->loop.replica, SIGNAL_HOST);
     state_store_completed(server->state, &outcome);
     if (outcome.is_install_done) {
         report_installed(server, &outcome);
@@ -250,6 +252,7 @@ static void on_file(evutil_socket_t descriptor, short what, void *context)
     struct server *server = context;
     struct snapshot_files_outcome outcome;
     loop_wake(&server->loop);
+    replica_signal(server->loop.replica, SIGNAL_HOST);
     while (snapshot_files_next(server->snapshots, &outcome)) {
         if (!report_file(server, &outcome)) {
             return;

@@ -91,11 +91,11 @@ static bool write_users_begin(void *context, struct slice lines, struct reply *r
     }
     buf_clear(&server->users_text);
     buf_append_slice(&server->users_text, lines);
-    server->users_rewrite = file_rewrite_begin(server->config->aclfile, put_lines, server);
-    if (server->users_rewrite == NULL) {
+    if (!server_rewrite_begin(server, &server->users_rewrite, server->config->aclfile, put_lines)) {
         reply_error(reply, "ERR cannot start a thread to write the ACL file");
+        return false;
     }
-    return server->users_rewrite != NULL;
+    return true;
 }
 
 static bool write_users_end(void *context, struct reply *reply)

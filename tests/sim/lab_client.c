@@ -2,10 +2,12 @@
 #include "sim/lab_client.h"
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/mem.h"
+#include "base/min_max.h"
+#include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/pubsub/change_feed.h"
-#include "client/session_internal.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
 
@@ -188,6 +190,45 @@ static void serve(struct lab_client *client)
     }
 }
 
+/* A polled command may be ready some milliseconds before its timer. */
+static bool must_stay_parked(const struct session *session)
+{
+    const struct heap *queues = session->executor->waits->queues;
+    const struct heap *queue = session->parked.place.heap;
+    return session->is_stalled && session->requests_count == 0 &&
+           list_is_empty(&session->touched_link) && queue != &queues[QUEUE_HOST] &&
+           queue != &queues[QUEUE_ADMIN];
+}
+
+/* Offers a parked command that nothing has woken, and fails if it could have run. Half of the
+ * clients are never probed, so that the extra offers cannot hide a missing timer. */
+static void probe(struct lab_client *client)
+{
+    struct lab_node *node = client->node;
+    const struct session *session = client->session;
+    const uint64_t draw = hash_mix(node->lab->options.seed, session->id);
+    if (!must_stay_parked(session) || draw % 2 == 0 || hash_mix(draw, node->turns) % 2 == 0) {
+        return;
+    }
+    const enum wait_kind kind = session->wait.kind;
+    const struct heap *queue = session->parked.place.heap;
+    const struct heap *queues = session->executor->waits->queues;
+    const size_t size = buf_size(&client->waiting);
+    offer(client);
+    const struct slice reply = buf_slice(&session->output);
+    /* A write without room learns of a full disk, or of a lock, only when there is room. */
+    if (queue == &queues[QUEUE_ROOM] &&
+        (reply_is_error(reply, "") || session->forwarding->count > 0)) {
+        return;
+    }
+    if (queue == NULL || buf_size(&client->waiting) != size ||
+        (kind != WAIT_NONE && session->wait.kind != kind)) {
+        lab_fail(node->lab, "node %u has not woken a client with wait %d on queue %d: %.*s",
+                 node->number + 1, (int)kind, queue == NULL ? -1 : (int)(queue - queues),
+                 (int)min_u64(reply.size, 80), reply.size == 0 ? "" : (const char *)reply.bytes);
+    }
+}
+
 void lab_clients_serve(struct lab_node *node)
 {
     struct session *session;
@@ -195,6 +236,9 @@ void lab_clients_serve(struct lab_node *node)
          link = link->next) {
         struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
         client->has_second_run |= !client->has_forwarded && client->session->forwarding->count > 0;
+        if (client->node == node && client->is_stalled) {
+            probe(client);
+        }
         if (client->node == node && client->is_slow) {
             session_refill(client->session);
         }

@@ -430,6 +430,7 @@ void lab_state_complete(struct lab_node *node)
     /* A node with cold values would have to stop, so it is spared this damage. */
     state->is_damaged = state->is_damaged && snapshot_repair(node->replica);
     while (!state->has_crashed && lab_state_due_ms(state) <= node->lab->now_ms) {
+        replica_signal(node->replica, SIGNAL_HOST);
         if (state->copy_due_ms != 0 && state->copy_due_ms <= node->lab->now_ms) {
             state->copy_due_ms = 0;
             replica_on_copy_made(node->replica, RESULT_OK, &state->copy_snapshot);

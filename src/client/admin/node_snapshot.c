@@ -268,6 +268,7 @@ static enum execute_result cut_step(struct session *session,
     enum cut_answer answer = step(replica);
     if (answer == CUT_ANSWER_WAIT) {
         (void)session_wait_begin(session, WAIT_SNAPSHOT, WAIT_NO_DEADLINE);
+        session_park(session, QUEUE_ADMIN);
         return EXECUTE_STALLED;
     }
     if (answer == CUT_ANSWER_BROKEN) {

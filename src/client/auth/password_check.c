@@ -38,28 +38,46 @@ static uint64_t round_ms_max(const struct replica *replica)
     return ms > PASSWORD_ROUND_MS_MAX ? ms : PASSWORD_ROUND_MS_MAX;
 }
 
+static enum password_verdict park_login(struct session *session, enum wait_queue queue,
+                                        uint64_t until_ms)
+{
+    session->wait.until_ms = until_ms;
+    session_park(session, queue);
+    return PASSWORD_WAITS;
+}
+
 bool password_check_waits(struct session *session)
 {
     struct executor *executor = session->executor;
-    struct password_check *check = &session->wait.password;
+    struct session_wait *wait = &session->wait;
+    struct password_check *check = &wait->password;
     uint64_t now_ms = executor_now_ms(executor);
+    session_unpark(session); /* an HTTP login is not a command */
     /* The first users that a node applies may have been changed since, so the check starts over. */
     if (session_wait_begin(session, WAIT_PASSWORD, WAIT_NO_DEADLINE) ||
         (check->awaits_users && !executor_lacks_users(executor))) {
-        *check = (struct password_check){.begun_ms = now_ms};
+        *check = (struct password_check){0};
+        wait->begun_ms = wait->until_ms = now_ms;
         if (is_in_transaction(session) || is_round_hopeless(executor)) {
             return false;
         }
-        check->round = replica_join_round(executor->replica);
+        wait->target = replica_join_round(executor->replica);
     }
-    if (replica_round_state(executor->replica, check->round) != REPLICA_ROUND_WAITS) {
-        check->round = 0;
-    } else if (now_ms - check->begun_ms >= round_ms_max(executor->replica)) {
-        executor->overdue_login_round = check->round;
-        check->round = 0;
+    if (now_ms >= wait->until_ms) { /* round trips may have become longer meanwhile */
+        wait->until_ms = wait->begun_ms + round_ms_max(executor->replica);
     }
-    session->is_stalled = check->round != 0 || now_ms < check->due_ms;
-    return session->is_stalled;
+    if (replica_round_state(executor->replica, wait->target) == REPLICA_ROUND_WAITS) {
+        if (now_ms < wait->until_ms) {
+            session_stall(session);
+            return true;
+        }
+        executor->overdue_login_round = wait->target;
+    }
+    wait->target = 0;
+    if (now_ms < check->due_ms) {
+        (void)park_login(session, QUEUE_TIME, check->due_ms);
+    }
+    return now_ms < check->due_ms;
 }
 
 static void audit_refusal(const struct session *session, struct slice user, const char *reason)
@@ -75,7 +93,8 @@ static bool may_delay(const struct session *session, uint64_t due_ms)
 {
     const struct password_check *check = &session->wait.password;
     bool is_new = check->due_ms == 0;
-    return !is_in_transaction(session) && due_ms - check->begun_ms <= PASSWORD_DELAY_MS_MAX &&
+    return !is_in_transaction(session) &&
+           due_ms - session->wait.begun_ms <= PASSWORD_DELAY_MS_MAX &&
            (!is_new || session->executor->waiting_count <= PASSWORD_WAITING_MAX);
 }
 
@@ -100,13 +119,12 @@ static enum password_verdict await_users(struct session *session, uint64_t now_m
 {
     struct password_check *check = &session->wait.password;
     uint64_t timeout_ms = replica_options(session->executor->replica)->request_timeout_ms;
-    if (is_in_transaction(session) || now_ms - check->begun_ms >= timeout_ms) {
+    if (is_in_transaction(session) || now_ms - session->wait.begun_ms >= timeout_ms) {
         session_wait_end(session);
         return PASSWORD_NO_USERS;
     }
     check->awaits_users = true;
-    session->is_stalled = true;
-    return PASSWORD_WAITS;
+    return park_login(session, QUEUE_STATUS, session->wait.begun_ms + timeout_ms);
 }
 
 /* A delayed check reserves nothing, so a client that disconnects does not lengthen the queue.
@@ -124,8 +142,7 @@ enum password_verdict password_check_decide(struct session *session, struct slic
     uint64_t due_ms = guesses_due_ms(executor->guesses, guess, now_ms);
     if (due_ms > now_ms && may_delay(session, due_ms)) {
         session->wait.password.due_ms = due_ms;
-        session->is_stalled = true;
-        return PASSWORD_WAITS;
+        return park_login(session, QUEUE_TIME, due_ms);
     }
     session_wait_end(session);
     if (due_ms > now_ms) {

@@ -7,6 +7,7 @@
 #include "base/hash_slot.h"
 #include "base/level.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "base/redis_version.h"
 #include "client/blocking/blocked_client.h"
 #include "client/blocking/followers.h"
@@ -49,7 +50,7 @@ void blocked_deinit(struct blocked *blocked)
     ASSERT(blocked->bytes == 0);
     blocked_key_table_deinit(&blocked->keys);
     mem_free(blocked->event_ms);
-    mem_free((void *)blocked->timers);
+    heap_deinit(&blocked->timers);
 }
 
 static struct blocked *blocked_of(const struct session *session)
@@ -117,8 +118,7 @@ static struct blocked_client *create(struct session *session, const struct comma
                                       .arguments_count = count,
                                       .database = run->database,
                                       .state = BLOCKED_ASKING_FOR_IDS,
-                                      .ending = has_room ? BLOCKED_STAYS : BLOCKED_WITHOUT_ROOM,
-                                      .timer_position = BLOCKED_NO_TIMER};
+                                      .ending = has_room ? BLOCKED_STAYS : BLOCKED_WITHOUT_ROOM};
     if (has_room) {
         bool is_good = command_wait_read(run->command, client->arguments, count, &client->wait);
         ASSERT(is_good);
@@ -217,7 +217,7 @@ void blocked_leave(struct session *session)
         client->transport->unwatch(client);
         blocked->groups_count -= client->wait.group != 0;
     }
-    blocked_timers_remove(blocked, client);
+    heap_remove(&client->timer);
     blocked->bytes -= client->bytes;
     mem_free(client->places);
     mem_free(client->arguments);
@@ -298,7 +298,7 @@ static void answer(struct blocked_client *client)
 void blocked_end(struct blocked_client *client, enum blocked_ending ending)
 {
     client->ending = ending;
-    blocked_timers_remove(blocked_of(client->session), client);
+    heap_remove(&client->timer);
     if (client->state != BLOCKED_TRYING_AGAIN) {
         answer(client);
     }
@@ -442,11 +442,22 @@ void blocked_redirect_where(struct session *session,
     }
 }
 
+void blocked_wake_in(struct blocked_client *client, uint64_t wait_ms)
+{
+    struct executor *executor = client->session->executor;
+    uint64_t due_ms = wait_ms == UINT64_MAX ? UINT64_MAX : executor_now_ms(executor) + wait_ms;
+    due_ms = min_u64(due_ms, client->deadline_ms);
+    heap_remove(&client->timer);
+    if (due_ms != UINT64_MAX) {
+        heap_put(&executor->blocked->timers, &client->timer, due_ms);
+    }
+}
+
 uint64_t blocked_due_ms(const struct executor *executor)
 {
     const struct blocked *blocked = executor->blocked;
     if (blocked->has_news) {
         return executor_now_ms(executor);
     }
-    return blocked->timers_count == 0 ? UINT64_MAX : blocked->timers[0]->due_ms;
+    return heap_first_key(&blocked->timers);
 }

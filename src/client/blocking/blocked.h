@@ -30,6 +30,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/heap.h"
 #include "base/list.h"
 #include "client/blocking/blocked_key_table.h"
 #include "command/command_events.h"
@@ -47,10 +48,8 @@ struct session;
 /* Zeroed memory, then blocked_init. */
 struct blocked {
     struct blocked_key_table keys;
-    struct list ready;              /* keys to be looked at */
-    struct blocked_client **timers; /* a heap: who is due earliest comes first */
-    uint32_t timers_count;
-    uint32_t timers_capacity;
+    struct list ready; /* keys to be looked at */
+    struct heap timers;
     uint32_t tries;           /* under way */
     uint64_t stir_index;      /* the entry that set them off */
     uint64_t stir_ms;         /* and when it was applied */

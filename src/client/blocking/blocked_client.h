@@ -46,9 +46,8 @@ struct blocked_client {
     uint32_t moved_slot;   /* BLOCKED_MOVED */
     bool is_silent;        /* does not want the reply */
     uint64_t since_ms;
-    uint64_t deadline_ms;    /* UINT64_MAX: never */
-    uint64_t due_ms;         /* when to look at it: then, or before for what it may claim */
-    uint32_t timer_position; /* in the heap; UINT32_MAX: not in it */
+    uint64_t deadline_ms;   /* UINT64_MAX: never */
+    struct heap_node timer; /* when to look at it: then, or before for what it may claim */
     struct command_wait wait;
     struct buf settled;           /* what stands for "$" in the arguments of XREAD */
     struct blocked_place *places; /* NULL until it is parked */
@@ -56,8 +55,6 @@ struct blocked_client {
     struct blocked_place *tried; /* BLOCKED_TRYING_AGAIN */
     uint64_t tried_events;       /* of that key, when the try began */
 };
-
-#define BLOCKED_NO_TIMER UINT32_MAX
 
 /* blocked_is_parked for a session's client, which may be NULL. */
 static inline bool blocked_has_places(const struct blocked_client *client)
@@ -123,13 +120,9 @@ void blocked_streams_look(struct blocked_client *client, bool is_held);
 enum blocked_ending blocked_streams_find_loss(const struct blocked_client *client,
                                               const struct blocked_key *key);
 
-/* ---- blocked_timers.c ---- */
+/* ---- Timers ---- */
 
 /* Has the client be due after this time, or when its own is over. UINT64_MAX: only then. */
 void blocked_wake_in(struct blocked_client *client, uint64_t wait_ms);
-
-void blocked_timers_add(struct blocked *blocked, struct blocked_client *client);
-/* No effect on a client that is not there. */
-void blocked_timers_remove(struct blocked *blocked, struct blocked_client *client);
 
 #endif

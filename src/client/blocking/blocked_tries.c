@@ -345,9 +345,9 @@ static void look_at_due(struct executor *executor, bool is_held)
     struct blocked *blocked = executor->blocked;
     uint64_t now_ms = executor_now_ms(executor);
     uint32_t looks = 0;
-    while (blocked->timers_count > 0 && blocked->timers[0]->due_ms <= now_ms &&
-           looks < LOOKS_A_TURN) {
-        struct blocked_client *client = blocked->timers[0];
+    while (heap_first_key(&blocked->timers) <= now_ms && looks < LOOKS_A_TURN) {
+        struct blocked_client *client =
+            LIST_MEMBER(heap_first(&blocked->timers), struct blocked_client, timer);
         if (client->ending != BLOCKED_STAYS) {
             blocked_end(client, client->ending);
         } else if (client->deadline_ms <= now_ms) {

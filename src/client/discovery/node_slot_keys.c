@@ -102,13 +102,15 @@ static const char *await_writes(struct session *session)
         return ERROR_STATE_MISSING;
     }
     if (session_wait_begin(session, WAIT_SLOT_WALK, WAIT_NO_DEADLINE)) {
-        *walk = (struct slot_walk){
-            .round = is_in_transaction(session) ? 0 : replica_join_round(executor->replica)};
+        session->wait.target =
+            is_in_transaction(session) ? 0 : replica_join_round(executor->replica);
     }
-    enum replica_round_state state = walk->has_begun || is_in_transaction(session)
-                                         ? REPLICA_ROUND_DONE
-                                         : replica_round_state(executor->replica, walk->round);
+    enum replica_round_state state =
+        walk->has_begun || is_in_transaction(session)
+            ? REPLICA_ROUND_DONE
+            : replica_round_state(executor->replica, session->wait.target);
     if (state == REPLICA_ROUND_DONE) {
+        session_park(session, QUEUE_NEXT_TURN); /* unless this slice ends the wait */
         executor->slot_walks_count += !walk->has_begun;
         walk->has_begun = true;
     }

@@ -239,8 +239,7 @@ static enum execute_result failover(struct question *question)
         }
     }
     session->last_command = transfer;
-    session->is_stalled = !executor_run_node(session, transfer, words, 2);
-    return session->is_stalled ? EXECUTE_STALLED : EXECUTE_TAKEN;
+    return executor_run_node(session, transfer, words, 2) ? EXECUTE_TAKEN : EXECUTE_STALLED;
 }
 
 static enum execute_result answer(struct session *session, const struct slice *arguments,
@@ -363,8 +362,9 @@ enum execute_result sentinel_execute(struct session *session, const struct slice
                        command->container != NULL ? slice_of_string(command->name) : arguments[0]);
     } else if (command_resolve(arguments, arguments_count, &session->reply) != NULL) {
         session->last_command = command;
-        session->is_stalled = !executor_run_node(session, command, arguments, arguments_count);
-        result = session->is_stalled ? EXECUTE_STALLED : EXECUTE_TAKEN; /* a login may wait */
+        result = executor_run_node(session, command, arguments, arguments_count)
+                     ? EXECUTE_TAKEN
+                     : EXECUTE_STALLED; /* a login may wait */
     }
     if (result == EXECUTE_TAKEN) {
         session_touch(session);

@@ -127,17 +127,25 @@ bool forward_holds(struct session *session, bool is_forwarded)
 
 /* ---- The queue ---- */
 
-void forward_make_ready(struct session *session)
+void forward_unschedule(struct session *session)
 {
     list_remove(&session->forwarding->next_link);
+    heap_remove(&session->forwarding->delay);
+}
+
+void forward_make_ready(struct session *session)
+{
+    forward_unschedule(session);
     list_push_back(&session->executor->forwarder->ready, &session->forwarding->next_link);
     replica_want_turn(session->executor->replica);
 }
 
 void forward_delay(struct session *session, uint64_t delay_ms)
 {
-    session->forwarding->wake_ms = executor_now_ms(session->executor) + delay_ms;
-    list_push_back(&session->executor->forwarder->delayed, &session->forwarding->next_link);
+    struct forwarder *forwarder = session->executor->forwarder;
+    session->forwarding->delay.rank = forwarder->delays++;
+    heap_put(&forwarder->delayed, &session->forwarding->delay,
+             executor_now_ms(session->executor) + delay_ms);
 }
 
 void forward_note_room(struct session *session)
@@ -363,7 +371,7 @@ void forward_adopt(struct session *session, const struct command *command, bool 
                                   .is_no_touch = session->is_no_touch,
                                   .was_shown = true},
             given);
-    list_remove(&session->forwarding->next_link);
+    forward_unschedule(session);
     session->forwarding->is_parked = true;
     session->forwarding->has_local = true;
     session->is_unsettled = true;

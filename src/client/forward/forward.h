@@ -39,6 +39,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/heap.h"
 #include "base/list.h"
 #include "client/forward/forward_window.h"
 #include "command/command.h"
@@ -126,11 +127,11 @@ struct forwarding {
     struct buf slots; /* the claims of the slots that it needs whole, likewise */
     struct buf kills; /* the killed scripts of the items: run_kill.c */
     struct search_memo searches;
-    uint64_t progress_ms; /* when a command last succeeded */
-    uint64_t written_ms;  /* when a write was last answered */
-    uint64_t wake_ms;
+    uint64_t progress_ms;   /* when a command last succeeded */
+    uint64_t written_ms;    /* when a write was last answered */
+    struct heap_node delay; /* among those that are delayed, by time */
     struct list link;       /* among the sessions whose queue is not empty */
-    struct list next_link;  /* among those that are ready or delayed */
+    struct list next_link;  /* among those that are ready */
     struct list large_link; /* in forwarder.large_queues */
 };
 
@@ -174,7 +175,8 @@ struct script_habit {
 struct forwarder {
     struct list sessions;
     struct list ready;
-    struct list delayed;
+    struct heap delayed;
+    uint64_t delays;           /* ever; sessions that are due together keep their order */
     struct list large_queues;  /* the sessions with large commands (forward_memory.c) */
     struct list stepping_runs; /* those that have had a round, oldest first */
     struct list unmerged_runs; /* that wait for a place in a joint */

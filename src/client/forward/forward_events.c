@@ -123,12 +123,14 @@ bool forward_events_hold(struct session *session, const struct command *command,
     uint32_t classes =
         is_sharded(executor) ? classes_of_command(session, command, arguments, arguments_count) : 0;
     forward_events_want(executor, classes);
-    if (!shard_events_are_awaited(executor->replica, classes)) {
+    const uint64_t until_ms = shard_events_awaited_until_ms(executor->replica, classes);
+    if (until_ms <= executor_now_ms(executor)) {
         session_wait_end(session);
         return false;
     }
     if (session->requests_count == 0) {
         (void)session_wait_begin(session, WAIT_EVENTS, WAIT_NO_DEADLINE);
+        session_wake_by(session, until_ms);
     }
     return true;
 }

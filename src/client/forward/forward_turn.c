@@ -24,7 +24,6 @@ void forwarder_init(struct forwarder *forwarder)
 {
     list_init(&forwarder->sessions);
     list_init(&forwarder->ready);
-    list_init(&forwarder->delayed);
     list_init(&forwarder->large_queues);
     list_init(&forwarder->stepping_runs);
     list_init(&forwarder->unmerged_runs);
@@ -49,7 +48,7 @@ static void end_queue(struct session *session)
     search_memo_clear(&forwarding->searches);
     backpressure_leave(&forwarding->ticket);
     list_remove(&forwarding->link);
-    list_remove(&forwarding->next_link);
+    forward_unschedule(session);
     list_remove(&forwarding->large_link);
     session_release(session);
 }
@@ -68,6 +67,7 @@ void forwarder_deinit(struct executor *executor)
         joint_destroy(LIST_MEMBER(forwarder->joints.next, struct joint, link));
     }
     run_free_spares(forwarder);
+    heap_deinit(&forwarder->delayed);
     buf_deinit(&forwarder->claims);
     command_arguments_deinit(&forwarder->arguments);
     command_arguments_deinit(&forwarder->parts);
@@ -455,13 +455,9 @@ static void start_run(struct session *session)
 
 static void wake_delayed(struct executor *executor)
 {
-    struct list *delayed = &executor->forwarder->delayed;
-    for (struct list *link = delayed->next; link != delayed;) {
-        struct session *session = LIST_MEMBER(link, struct forwarding, next_link)->session;
-        link = link->next;
-        if (session->forwarding->wake_ms <= executor_now_ms(executor)) {
-            forward_make_ready(session);
-        }
+    const struct heap *delayed = &executor->forwarder->delayed;
+    while (heap_first_key(delayed) <= executor_now_ms(executor)) {
+        forward_make_ready(LIST_MEMBER(heap_first(delayed), struct forwarding, delay)->session);
     }
 }
 
@@ -543,7 +539,6 @@ void forward_give_up(struct executor *executor)
 
 uint64_t forward_due_ms(const struct executor *executor)
 {
-    const struct list *delayed = &executor->forwarder->delayed;
     uint64_t due_ms = list_is_empty(&executor->forwarder->ready) ? UINT64_MAX : 0;
     if (replica_is_paused(executor->replica)) {
         return UINT64_MAX;
@@ -551,10 +546,7 @@ uint64_t forward_due_ms(const struct executor *executor)
     if (!list_is_empty(&executor->forwarder->unmerged_runs)) {
         due_ms = min_u64(due_ms, executor_now_ms(executor) + JOINT_SLOW_MS / 4);
     }
-    for (struct list *link = delayed->next; link != delayed; link = link->next) {
-        due_ms = min_u64(due_ms, LIST_MEMBER(link, struct forwarding, next_link)->wake_ms);
-    }
-    return due_ms;
+    return min_u64(due_ms, heap_first_key(&executor->forwarder->delayed));
 }
 
 bool forward_owes_answers(const struct executor *executor)

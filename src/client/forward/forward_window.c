@@ -183,7 +183,7 @@ void forward_window_turn(struct executor *executor, void (*start)(struct session
         while (!list_is_empty(&shard->queue.tickets) &&
                (!is_window_full(shard) || is_probe_due(executor->replica, shard))) {
             struct session *session = backpressure_grant(&shard->queue, is_other)->session;
-            list_remove(&session->forwarding->next_link);
+            forward_unschedule(session);
             start(session);
         }
     }

@@ -145,7 +145,7 @@ void run_group_start(struct run *run)
 static void release(struct run *guest)
 {
     run_enter(guest, PHASE_OVER);
-    list_remove(&guest->session->forwarding->next_link);
+    forward_unschedule(guest->session);
     list_remove(&guest->link);
     list_push_back(&forwarder_of(guest)->ended_runs, &guest->link);
 }
@@ -204,7 +204,7 @@ static void admit(struct run *host, struct run *guest)
     const uint64_t grace_ms = run_begin_try(guest->replica, run_limit_ms(guest), &deadline_ms);
     host->deadline_ms = min_u64(host->deadline_ms, deadline_ms);
     host->grace_ms = min_u64(host->grace_ms, grace_ms);
-    list_remove(&guest->session->forwarding->next_link);
+    forward_unschedule(guest->session);
     list_remove(&guest->link);
     list_push_back(&host->lent.group.members, &guest->link);
     guest->lent.group.host = host;

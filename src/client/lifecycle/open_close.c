@@ -97,6 +97,7 @@ struct session *session_open(struct executor *executor, const struct session_opt
     (void)snprintf(session->local_address, sizeof(session->local_address), "%s",
                    options->local_address);
     list_init(&session->touched_link);
+    session_wait_init(session);
     pubsub_session_init(session->subscriptions, pubsub_of(session));
     list_init(&session->held_link);
     list_init(&session->resumed_link);
@@ -158,6 +159,7 @@ void session_close(struct session *session)
     pubsub_leave(session);
     change_feed_end(session);
     session_wait_end(session);
+    session_unpark(session);
     export_leave(session);
     node_backup_leave(session);
     client_memory_end(session);

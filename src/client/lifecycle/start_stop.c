@@ -25,6 +25,7 @@
 #include "client/request/applied.h"
 #include "client/request/long_reads.h"
 #include "client/request/readers.h"
+#include "client/request/wake.h"
 #include "client/scripting/remote_scripts.h"
 #include "client/scripting/script_renewals.h"
 #include "client/scripting/script_spans.h"
@@ -55,6 +56,7 @@ struct whole_executor {
     struct held_news held_news;
     struct forwarder forwarder;
     struct readers readers;
+    struct wait_queues waits;
     struct resting resting;
     struct remote_scripts remote_scripts;
     struct long_reads long_reads;
@@ -87,6 +89,8 @@ static struct executor *allocate(void)
     executor->absent = &whole->absent;
     executor->held_news = &whole->held_news;
     executor->forwarder = &whole->forwarder;
+    executor->waits = &whole->waits;
+    executor->waits->read_state = wake_read_state;
     executor->readers = &whole->readers;
     executor->resting = &whole->resting;
     executor->resting->upkeep =
@@ -149,6 +153,7 @@ static void deinit(struct executor *executor)
     sentinel_deinit(executor->sentinel);
     remote_scripts_deinit(executor->remote_scripts);
     questions_deinit(executor->questions);
+    wait_queues_deinit(executor->waits);
     export_deinit(executor->export);
     script_spans_clear(executor->spans);
     held_news_deinit(executor->held_news);
@@ -213,6 +218,7 @@ struct executor *executor_of(const struct replica *replica)
 void executor_set_options(struct executor *executor, const struct replica_options *options)
 {
     replica_set_options(executor->replica, options);
+    wait_queue_wake(executor, QUEUE_STATUS);
     react_to_options(executor);
 }
 

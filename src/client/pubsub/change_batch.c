@@ -168,8 +168,13 @@ enum asked_outcome change_batch_answer(struct executor *executor, struct asked *
     bool may_wait =
         request.may_wait && executor_now_ms(executor) < asked->came_ms + CHANGE_BATCH_WAIT_MS;
     /* This node may only be behind the one that gave the place. A read round tells. */
-    if (is_ahead ? !asked_has_caught_up(executor, asked)
-                 : may_wait && has_no_news(replica, request.place)) {
+    if (is_ahead && !asked_has_caught_up(executor, asked)) {
+        wait_entry_cancel(executor, &asked->parked); /* the entry may come before the round */
+        return ASKED_WAITS;
+    }
+    if (!is_ahead && may_wait && has_no_news(replica, request.place)) {
+        wait_entry_park(executor, &asked->parked, QUEUE_APPLIED, batch.end.index);
+        wait_entry_wake_by(executor, &asked->parked, asked->came_ms + CHANGE_BATCH_WAIT_MS);
         return ASKED_WAITS;
     }
     if (request.tag != shards_tag(shards_catalog(replica), state->number)) {

@@ -99,10 +99,10 @@ static enum execute_result wait_for_log(struct session *session)
 {
     struct replica *replica = session->executor->replica;
     if (session_wait_begin(session, WAIT_CHANGES, WAIT_NO_DEADLINE)) {
-        session->wait.round = replica_join_round(replica);
+        session->wait.target = replica_join_round(replica);
         return EXECUTE_STALLED;
     }
-    enum replica_round_state state = replica_round_state(replica, session->wait.round);
+    enum replica_round_state state = replica_round_state(replica, session->wait.target);
     if (state == REPLICA_ROUND_WAITS) {
         return EXECUTE_STALLED;
     }

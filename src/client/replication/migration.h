@@ -27,7 +27,6 @@ struct migrated_key {
 
 struct migration {
     enum migration_stage stage;
-    uint64_t round;
     struct remote_call *call; /* NULL: there is none yet, or no more */
     struct migrated_key *keys;
     uint32_t keys_count;

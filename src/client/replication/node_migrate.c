@@ -336,6 +336,7 @@ static enum execute_result end_deletes(struct session *session, const struct sli
         migration->batch == 0 ? BATCH_APPLIED : replica_write_outcome(replica, migration->batch);
     switch (outcome) {
     case BATCH_WAITS:
+        session_park(session, QUEUE_ADMIN);
         return EXECUTE_STALLED;
     case BATCH_DROPPED:
         return answer(session, refusal_find_reason(replica));
@@ -468,7 +469,8 @@ static enum execute_result begin(struct session *session, const struct slice *ar
     }
     migration->is_forwarded = forward_is_on(session) && options->keys_count > 0;
     if (!migration->is_forwarded) {
-        migration->round = replica_join_round(replica);
+        session->wait.target = replica_join_round(replica);
+        session_park(session, QUEUE_ROUND);
     } else if (options->copies) {
         (void)forward_exec(session, arguments, MIGRATION_DUMP);
     } else {
@@ -507,8 +509,9 @@ enum execute_result node_migrate(struct session *session, const struct slice *ar
     }
     switch (migration->stage) {
     case MIGRATION_ROUND:
-        switch (replica_round_state(replica, migration->round)) {
+        switch (replica_round_state(replica, session->wait.target)) {
         case REPLICA_ROUND_WAITS:
+            session_park(session, QUEUE_ROUND);
             return EXECUTE_STALLED;
         case REPLICA_ROUND_FAILED:
             return answer(session, refusal_find_reason(replica));

@@ -11,20 +11,17 @@
 #include "client/forward/forward_events.h"
 #include "client/numbering.h"
 #include "client/pubsub/tracking.h"
-#include "client/request/answer_index.h"
 #include "client/request/build_wait.h"
 #include "client/request/checks.h"
 #include "client/request/direct.h"
 #include "client/request/node.h"
 #include "client/request/pipeline.h"
-#include "client/scripting/resting.h"
 #include "client/scripting/script_debug.h"
 #include "client/shard/script_sharing.h"
 #include "client/stats/client_stats.h"
 #include "client/transaction.h"
 #include "command/command_wait.h"
 #include "command/meter.h"
-#include "replica/resources/disk_stall.h"
 
 /* An HTTP request never blocks: it is answered as in a transaction. */
 static bool may_block(const struct session *session, const struct command *command,
@@ -180,8 +177,13 @@ enum execute_result executor_execute(struct executor *executor, struct session *
 {
     ASSERT(arguments_count > 0);
     ASSERT(session->is_open && session->executor == executor);
+    if (session->is_stalled) {
+        session_unpark(session);
+    }
     if (session->kind == SESSION_SENTINEL) {
-        return sentinel_execute(session, arguments, arguments_count);
+        return sentinel_execute(session, arguments, arguments_count) == EXECUTE_TAKEN
+                   ? EXECUTE_TAKEN
+                   : executor_stall(session);
     }
     if (session->blocked != NULL || followers_are_held(session->followers)) {
         return executor_stall(session);
@@ -208,27 +210,4 @@ void executor_protocol_error(struct executor *executor, struct session *session,
     mem_free(session->closing_error);
     session->closing_error = mem_copy_string(error);
     executor_answered(session);
-}
-
-void executor_wake_stalled(struct executor *executor)
-{
-    const struct replica *replica = executor->replica;
-    bool has_room = direct_has_room(replica) || replica_is_stuck(replica) ||
-                    disk_stall_effect(replica) != STALL_NONE;
-    bool is_at_rest =
-        replica_is_paused(replica) && !resting_is_busy(executor) && !replica_is_cut_off(replica);
-    bool is_free = has_room && !is_at_rest && executor_now_ms(executor) >= executor->pause_until_ms;
-    if (executor->waiting_count == 0 && !(executor->has_stalled_idle && is_free)) {
-        return;
-    }
-    executor->has_stalled_idle = executor->has_stalled_idle && !is_free;
-    for (struct list *link = executor->sessions.next; link != &executor->sessions;
-         link = link->next) {
-        struct session *session = LIST_MEMBER(link, struct session, link);
-        if (session->is_stalled && session->requests_count == 0 &&
-            (is_free || session_waits(session)) && !answer_index_is_pending(session)) {
-            session->is_stalled = false;
-            session_touch(session);
-        }
-    }
 }

@@ -40,14 +40,8 @@ enum answer_index_state answer_index_look(struct session *session,
     }
     (void)session_wait_begin(session, WAIT_INDEX,
                              now_ms + replica_options(replica)->request_timeout_ms);
+    session->wait.target = session->least_index;
     return ANSWER_INDEX_WAITS;
-}
-
-bool answer_index_is_pending(const struct session *session)
-{
-    return session_waits_for(session, WAIT_INDEX) &&
-           executor_now_ms(session->executor) < session->wait.until_ms &&
-           session->least_index > replica_shown_index(session->executor->replica);
 }
 
 uint64_t session_answered_index(const struct session *session)

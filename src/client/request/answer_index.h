@@ -24,7 +24,4 @@ enum answer_index_state {
 enum answer_index_state answer_index_look(struct session *session,
                                           char refusal[ANSWER_INDEX_REFUSAL_BYTES]);
 
-/* Whether the session's read would only wait again, so that waking it is useless. */
-bool answer_index_is_pending(const struct session *session);
-
 #endif

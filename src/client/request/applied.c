@@ -30,6 +30,7 @@
 #include "client/request/readers.h"
 #include "client/request/refusal.h"
 #include "client/request/request.h"
+#include "client/request/wake.h"
 #include "client/scripting/resting.h"
 #include "client/scripting/script_calls.h"
 #include "client/scripting/script_renewals.h"
@@ -382,9 +383,9 @@ static bool end_turn(void *context)
         (void)direct_window_turn(executor);
         questions_turn(executor);
         (void)forward_events_turn(executor);
-        (void)blocked_turn(executor);    /* for those whose time is over */
-        executor_wake_stalled(executor); /* to be told that a script is at work */
-        executor_resume(executor);       /* so that their requests fail in time */
+        (void)blocked_turn(executor); /* for those whose time is over */
+        wake_turn(executor);          /* to be told that a script is at work */
+        executor_resume(executor);    /* so that their requests fail in time */
         return true;
     }
     shard_news_turn(executor);
@@ -399,21 +400,20 @@ static bool end_turn(void *context)
     has_more = forward_turn(executor) || has_more;
     has_more = direct_window_turn(executor) || has_more;
     has_more = tracking_turn(executor) || has_more;
+    wake_turn(executor);
     questions_turn(executor);
     has_more = change_feeds_turn(executor) || has_more;
     has_more = script_renewals_turn(executor->renewals, executor->replica) || has_more;
-    executor_wake_stalled(executor);
     if (executor_sample(executor)) {
         audit_sample(executor);
     }
     sentinel_turn(executor);
     fanout_end_turn(executor);
-    return has_more || executor->has_resumed || executor->slot_walks_count > 0;
+    return has_more || executor->has_resumed;
 }
 
 static uint64_t deadline_ms(const void *context)
 {
-    enum { WAITING_LOOK_MS = 20 }; /* a session in WAIT or SAVE is asked again this often */
     const struct executor *executor = context;
     uint64_t now_ms = executor_now_ms(executor);
     uint64_t due_ms = min_u64(blocked_due_ms(executor), blocked_release_ms(executor));
@@ -430,7 +430,7 @@ static uint64_t deadline_ms(const void *context)
     if (executor->pause_until_ms > now_ms) {
         due_ms = min_u64(due_ms, executor->pause_until_ms);
     }
-    return executor->waiting_count > 0 ? min_u64(due_ms, now_ms + WAITING_LOOK_MS) : due_ms;
+    return min_u64(due_ms, executor->waits->due_ms);
 }
 
 struct audience executor_audience(struct executor *executor)

@@ -43,10 +43,7 @@ _Static_assert((int)PUBSUB_REFUSAL_BYTES <= OFFER_ERROR_BYTES &&
 
 enum execute_result executor_stall(struct session *session)
 {
-    session->is_stalled = true;
-    if (session->requests_count == 0 && !session_waits(session)) {
-        session->executor->has_stalled_idle = true;
-    }
+    session_stall(session);
     return EXECUTE_STALLED;
 }
 
@@ -105,6 +102,12 @@ static bool hold(struct offer *offer)
 {
     offer->result = executor_stall(offer->session);
     return false;
+}
+
+static bool hold_on(struct offer *offer, enum wait_queue queue)
+{
+    session_park(offer->session, queue);
+    return hold(offer);
 }
 
 /* Whether an error is due to the state of the cluster, and neither a mistake nor a redirect. */
@@ -248,7 +251,7 @@ static bool check_busy(struct offer *offer)
     }
     bool is_cut_off = replica_is_cut_off(executor->replica);
     if (!is_cut_off && !resting_is_busy(executor)) {
-        return hold(offer);
+        return hold_on(offer, QUEUE_SUSPENSION);
     }
     size_t before = buf_size(&session->output);
     (void)refuse(offer, is_cut_off ? refusal_find_reason(executor->replica)
@@ -291,7 +294,8 @@ static bool check_database(struct offer *offer)
 
 static bool check_pause(struct offer *offer)
 {
-    return !client_pause_holds(offer->session, offer->command, offer->flags) || hold(offer);
+    return !client_pause_holds(offer->session, offer->command, offer->flags) ||
+           hold_on(offer, QUEUE_CLIENT_PAUSE);
 }
 
 static bool check_startup(struct offer *offer)

@@ -75,7 +75,11 @@ static bool admits_read(struct session *session, const struct admitted *read,
     bool is_news = patience_note_read(session->executor->replica, read->command, session->database,
                                       read->arguments, read->arguments_count);
     /* A local read would run at once, before the other nodes have heard of it. */
-    return !is_news || !reads_locally(session) || end(result, executor_stall(session));
+    if (is_news && reads_locally(session)) {
+        session_park(session, QUEUE_NEXT_TURN);
+        return end(result, EXECUTE_STALLED);
+    }
+    return true;
 }
 
 static bool admits_write(struct session *session, const struct admitted *write,

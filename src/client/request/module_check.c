@@ -80,7 +80,7 @@ static bool is_hopeless(struct replica *replica)
 
 static void release_call(struct session_wait *wait)
 {
-    calls_close(wait->modules.call);
+    calls_close(wait->call);
 }
 
 /* Every version answers JSON.GET without arguments after a read round, as an unknown command or
@@ -89,20 +89,20 @@ static enum confirmation ask_first_shard(struct replica *replica, struct session
 {
     if (calls_is_renewing(replica)) { /* the call has been given up, or would be */
         release_call(wait);
-        wait->modules.call = NULL;
+        wait->call = NULL;
         return CONFIRMATION_WAITS;
     }
-    if (wait->modules.call == NULL) {
+    if (wait->call == NULL) {
         struct buf command = {0};
         batch_put_command(&command, 0, &SLICE_LITERAL("JSON.GET"), 1);
-        wait->modules.call = calls_open(replica, SHARD_FIRST, true, NULL);
+        wait->call = calls_open(replica, SHARD_FIRST, true, NULL);
         wait->release = release_call;
-        calls_send(replica, wait->modules.call,
+        calls_send(replica, wait->call,
                    &(struct call){.kind = CALL_READ, .commands = buf_slice(&command)},
                    wait->until_ms);
         buf_deinit(&command);
     }
-    const struct call_answer *answer = calls_answer(wait->modules.call);
+    const struct call_answer *answer = calls_answer(wait->call);
     if (answer == NULL) {
         return CONFIRMATION_WAITS;
     }
@@ -119,10 +119,10 @@ static enum confirmation confirm(struct replica *replica, struct session_wait *w
     if (asks_first_shard(replica)) {
         return ask_first_shard(replica, wait);
     }
-    if (wait->modules.round == 0) {
-        wait->modules.round = replica_join_round(replica);
+    if (wait->target == 0) {
+        wait->target = replica_join_round(replica);
     }
-    enum replica_round_state state = replica_round_state(replica, wait->modules.round);
+    enum replica_round_state state = replica_round_state(replica, wait->target);
     if (state == REPLICA_ROUND_FAILED) {
         return CONFIRMATION_FAILED;
     }
@@ -151,6 +151,11 @@ static enum confirmation await(struct session *session, bool is_needed)
     enum confirmation confirmation = confirm(replica, &session->wait);
     if (confirmation == CONFIRMATION_WAITS && now_ms >= session->wait.until_ms) {
         confirmation = CONFIRMATION_FAILED;
+    }
+    if (confirmation == CONFIRMATION_WAITS &&
+        (asks_first_shard(replica) ||
+         replica_round_state(replica, session->wait.target) != REPLICA_ROUND_WAITS)) {
+        session_park(session, QUEUE_SHARD_REPLY);
     }
     if (confirmation == CONFIRMATION_FAILED && is_needed) {
         session->modules_timed_out_ms = now_ms;

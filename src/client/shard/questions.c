@@ -38,14 +38,16 @@ void questions_init(struct questions *questions, uint64_t seed, asked_function *
 {
     questions->functions = functions;
     list_init(&questions->asked);
+    list_init(&questions->parked);
     questions->serial = (uint32_t)seed; /* answers to an earlier run of this node may still come */
     questions->due_ms = UINT64_MAX;
 }
 
 void questions_deinit(struct questions *questions)
 {
-    while (!list_is_empty(&questions->asked)) {
-        mem_free(LIST_MEMBER(list_pop_front(&questions->asked), struct pending, link));
+    for (struct list *link; (link = list_pop_front(&questions->asked)) != NULL ||
+                            (link = list_pop_front(&questions->parked)) != NULL;) {
+        mem_free(LIST_MEMBER(link, struct pending, link));
     }
     mem_free(questions->open);
     buf_deinit(&questions->free_places);
@@ -119,6 +121,7 @@ struct question_set *questions_await(struct session *session, enum wait_kind kin
     if (session_wait_begin(session, kind, until_ms)) {
         session->wait.questions = mem_alloc_zeroed(1, sizeof(struct question_set));
         session->wait.questions->executor = session->executor;
+        session->wait.questions->session = session;
         session->wait.release = release_set;
     }
     return session->wait.questions;
@@ -137,9 +140,15 @@ struct slice questions_ask(struct question_set *set, uint32_t shard, enum questi
     if (is_due && understands) {
         set->turns[shard] += question->id != 0;
         question->shard = shard;
+        question->wake = session_wake;
+        question->context = set->session;
         question->node = shard_mail_first_node(replica, shard) + set->turns[shard] / SET_NODE_TURNS;
         question_send(set->executor, question, kind, body);
         replica_want_turn(replica);
+    }
+    if (buf_size(&question->answer) == 0) {
+        session_wake_by(set->session, understands ? question->sent_ms + SET_RESEND_MS
+                                                  : replica_now_ms(replica) + LOOK_MS);
     }
     return buf_slice(&question->answer);
 }
@@ -171,11 +180,29 @@ bool asked_has_caught_up(struct executor *executor, struct asked *asked)
     if (asked->round == 0) {
         asked->round = replica_join_round(executor->replica);
     }
-    if (asked->round_ms == 0 &&
-        replica_round_state(executor->replica, asked->round) == REPLICA_ROUND_DONE) {
+    const enum replica_round_state state = replica_round_state(executor->replica, asked->round);
+    if (state !=
+        REPLICA_ROUND_DONE) { /* the success of a later round also counts for a failed one */
+        if (state == REPLICA_ROUND_FAILED) {
+            wait_entry_wake_by(executor, &asked->parked, executor_now_ms(executor) + LOOK_MS);
+        }
+        wait_entry_park(executor, &asked->parked,
+                        state == REPLICA_ROUND_WAITS ? QUEUE_ROUND : QUEUE_TIME, asked->round);
+    } else if (asked->round_ms == 0) {
         asked->round_ms = executor_now_ms(executor);
     }
-    return asked->round_ms != 0;
+    return state == REPLICA_ROUND_DONE;
+}
+
+static void resume_question(struct executor *executor, struct wait_entry *entry)
+{
+    struct questions *questions = executor->questions;
+    struct pending *pending = LIST_MEMBER(entry, struct pending, asked.parked);
+    list_remove(&pending->link);
+    list_push_back(&questions->asked, &pending->link);
+    questions->parked_count--;
+    questions->asked_count++;
+    questions->due_ms = 0;
 }
 
 static void read_mail(void *context, const struct shard_mail *mail)
@@ -196,10 +223,11 @@ static void read_mail(void *context, const struct shard_mail *mail)
         remote_scripts_take_kill(executor, &rest, id);
     } else if (kind == QUESTION_ANSWER) {
         take_answer(questions, mail->shard, id, body);
-    } else if (questions->asked_count < ASKED_MAX) {
+    } else if (questions->asked_count + questions->parked_count < ASKED_MAX) {
         struct pending *pending = mem_alloc(sizeof(*pending) + body.size);
         *pending = (struct pending){.asked = {.body = slice_of(pending->body, body.size),
-                                              .came_ms = executor_now_ms(executor)},
+                                              .came_ms = executor_now_ms(executor),
+                                              .parked.wake = resume_question},
                                     .kind = (enum question_kind)kind,
                                     .id = id,
                                     .shard = mail->shard};
@@ -242,11 +270,19 @@ static uint64_t serve_some(struct executor *executor)
     for (uint32_t left = questions->asked_count; left > 0 && answers < ANSWERS_A_TURN; left--) {
         struct pending *pending =
             LIST_MEMBER(list_pop_front(&questions->asked), struct pending, link);
-        if (serve(executor, pending, &answer) == ASKED_WAITS) {
+        struct asked *asked = &pending->asked;
+        const bool waits = serve(executor, pending, &answer) == ASKED_WAITS;
+        if (waits && wait_entry_is_parked(&asked->parked)) {
+            wait_entry_wake_by(executor, &asked->parked, asked->came_ms + ASKED_MS_MAX + 1);
+            list_push_back(&questions->parked, &pending->link);
+            questions->parked_count++;
+            questions->asked_count--;
+        } else if (waits) {
             list_push_back(&questions->asked, &pending->link);
             wait_ms =
                 pending->asked.round_ms != 0 && pending->kind == QUESTION_SURVEY ? 1 : wait_ms;
         } else {
+            wait_entry_cancel(executor, &asked->parked);
             mem_free(pending);
             questions->asked_count--;
             answers++;
@@ -263,6 +299,7 @@ void questions_turn(struct executor *executor)
     uint64_t now_ms = executor_now_ms(executor);
     if (shard_mail_is_waiting(executor->replica)) {
         shard_mail_take(executor->replica, read_mail, executor);
+        wait_queue_wake(executor, QUEUE_ADMIN);
     }
     remote_scripts_turn(executor);
     if (replica_is_paused(executor->replica)) {

@@ -62,6 +62,7 @@ void question_end(struct executor *executor, struct shard_question *question);
 /* The questions of a command that waits, one for each shard. */
 struct question_set {
     struct executor *executor;
+    struct session *session; /* an answer wakes it, and so does the time to ask again */
     struct shard_question questions[LIMIT_SHARDS];
     uint32_t turns[LIMIT_SHARDS];  /* grows while a shard is silent, and selects another node */
     uint32_t counts[LIMIT_SHARDS]; /* for the owner's use */
@@ -88,16 +89,19 @@ struct asked {
     uint64_t round;    /* 0, or the read round that it waits for */
     uint64_t round_ms; /* 0, or when that was found to be done */
     uint64_t progress; /* 0 at first, and then for the use of the function that answers */
+    struct wait_entry parked;
 };
 
 enum asked_outcome { ASKED_WAITS, ASKED_ANSWERED, ASKED_DROPPED };
 
-/* Appends the answer, if it is ready. */
+/* Appends the answer, if it is ready. A question that waits is tried again in the next turns,
+ * unless the function has parked it. */
 typedef enum asked_outcome asked_function(struct executor *executor, struct asked *asked,
                                           struct buf *out);
 asked_function node_debug_answer, node_wait_answer;
 
-/* Whether a read round that began after the question is done. If it fails, this stays false. */
+/* Whether a read round that began after the question is done. Until then it parks the question.
+ * If the round fails, this stays false. */
 bool asked_has_caught_up(struct executor *executor, struct asked *asked);
 
 /* ---- A node's questions ---- */
@@ -111,6 +115,8 @@ struct questions {
     uint32_t serial;
     struct list asked;
     uint32_t asked_count;
+    struct list parked; /* the questions that are not among those */
+    uint32_t parked_count;
     uint64_t served_ms;
     uint64_t due_ms;
 };

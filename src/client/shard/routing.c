@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/address.h"
+#include "base/hash.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/node_commands.h"
@@ -14,6 +15,7 @@
 #include "command/command_search.h"
 #include "command/command_slots.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/call/calls.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
@@ -173,6 +175,24 @@ static bool has_target_accepted(const struct replica *replica)
     const struct shard_status *target = shards_status(replica, state->move_partner);
     return target != NULL && target->move.number == state->move.number &&
            target->move.phase == MOVE_ACCEPTED;
+}
+
+uint64_t routing_read_state(const struct executor *executor)
+{
+    const struct replica *replica = executor->replica;
+    const struct shard_state *state = shards_state(replica);
+    const struct shard_catalog *catalog = shards_catalog(replica);
+    const uint64_t facts[] = {state->standing,
+                              state->move.number,
+                              state->move.phase,
+                              state->move.phase == MOVE_FROZEN && has_target_accepted(replica),
+                              catalog == NULL ? 0 : catalog->version,
+                              calls_are_needed(replica),
+                              shards_route(replica, 0) == SLOT_UNREGISTERED,
+                              shards_join_problem(replica) != NULL,
+                              shard_identity_is_confirmed(replica),
+                              shard_identity_rejection(replica)};
+    return hash_bytes(0, slice_of(facts, sizeof(facts)));
 }
 
 static enum routing_verdict judge(struct session *session, enum slot_route route, uint32_t slot,
@@ -343,6 +363,7 @@ enum routing_verdict routing_check(struct session *session, const struct command
     }
     /* Once the wait is over, the command meets the lock where it runs, and gets TRYAGAIN. */
     if (meets_lock && waits(session)) {
+        session_park(session, QUEUE_LOCKS);
         return ROUTING_HOLD;
     }
     if (session_waits_for(session, WAIT_SLOT)) {

@@ -41,4 +41,7 @@ bool routing_refuses_read(const struct executor *executor, struct command_contex
 /* A command has run. If it is a PUBLISH of this node's client, the other shards get the message. */
 void routing_note_message(struct executor *executor, const struct command_context *run);
 
+/* A number that changes whenever routing_check may decide differently, apart from locks. */
+uint64_t routing_read_state(const struct executor *executor);
+
 #endif

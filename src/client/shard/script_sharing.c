@@ -46,6 +46,8 @@ static bool is_searching(const struct session *session, struct slice digest)
                                              UINT64_MAX);
             return false;
         }
+        session_wake_by(set->session, replica_now_ms(replica) + SHARD_SILENT_MS_MAX + 1 -
+                                          shards_silent_ms(replica, i));
         is_open |= set->questions[i].id != 0;
     }
     return is_open && replica_now_ms(replica) < session->wait.until_ms;

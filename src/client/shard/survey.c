@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client/executor_internal.h"
 #include "replica/call/calls.h"
+#include "replica/shard/shard_lag.h"
 #include "replica/shard/shard_mail.h"
 #include "replica/shard/shards.h"
 
@@ -27,6 +28,7 @@ struct part {
 
 struct survey {
     struct executor *executor;
+    struct session *session;
     uint64_t catalog_version;
     uint64_t begun_ms; /* this round */
     bool has_changed;  /* some shard is new in this round, or has accepted slots since the last */
@@ -69,6 +71,7 @@ static void begin_round(struct survey *survey)
     survey->has_changed = survey->catalog_version != catalog->version;
     survey->catalog_version = catalog->version;
     survey->begun_ms = executor_now_ms(executor);
+    session_wake_by(survey->session, survey->begun_ms + RESEND_MS);
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         struct part *part = &survey->parts[i];
         question_end(executor, &part->question);
@@ -76,23 +79,18 @@ static void begin_round(struct survey *survey)
         part->is_awaited = part->is_listed;
         if (part->is_listed) {
             part->question.shard = i;
+            part->question.wake = session_wake;
+            part->question.context = survey->session;
             part->question.node = shard_mail_first_node(executor->replica, i);
             question_send(executor, &part->question, QUESTION_SURVEY, slice_of(NULL, 0));
         }
     }
 }
 
-struct survey *survey_create(struct executor *executor)
+static void release_survey(struct session_wait *wait)
 {
-    struct survey *survey = mem_alloc_zeroed(1, sizeof(*survey));
-    survey->executor = executor;
-    begin_round(survey);
-    return survey;
-}
-
-void survey_destroy(struct survey *survey)
-{
-    for (uint32_t i = 0; survey != NULL && i < LIMIT_SHARDS; i++) {
+    struct survey *survey = wait->survey;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         question_end(survey->executor, &survey->parts[i].question);
     }
     mem_free(survey);
@@ -129,6 +127,10 @@ static bool collect(struct survey *survey)
             part->question.node++;
             question_send(executor, &part->question, QUESTION_SURVEY, slice_of(NULL, 0));
         }
+        if (part->is_awaited) {
+            session_wake_by(survey->session, part->question.sent_ms + RESEND_MS +
+                                                 shard_lag_ms(executor->replica, i, NULL));
+        }
     }
     return survey_find_awaited(survey) == SHARD_NONE;
 }
@@ -153,6 +155,8 @@ bool survey_has_counts(struct survey *survey)
     }
     if (executor_now_ms(survey->executor) > survey->begun_ms) {
         begin_round(survey);
+    } else {
+        session_wake_by(survey->session, survey->begun_ms + 1);
     }
     return false;
 }
@@ -195,15 +199,14 @@ uint32_t survey_find_awaited(const struct survey *survey)
     return SHARD_NONE;
 }
 
-static void release_survey(struct session_wait *wait)
-{
-    survey_destroy(wait->survey);
-}
-
 void survey_await(struct session *session, uint64_t until_ms)
 {
     if (session_wait_begin(session, WAIT_SURVEY, until_ms)) {
-        session->wait.survey = survey_create(session->executor);
+        struct survey *survey = mem_alloc_zeroed(1, sizeof(*survey));
+        survey->executor = session->executor;
+        survey->session = session;
+        begin_round(survey);
+        session->wait.survey = survey;
         session->wait.release = release_survey;
     }
 }

@@ -21,15 +21,12 @@ struct survey_answer {
     struct shard_keys keys;
 };
 
-/* For a node that has a catalog. survey_destroy accepts NULL. */
-struct survey *survey_create(struct executor *executor);
-void survey_destroy(struct survey *survey);
-
-/* Begins WAIT_SURVEY with a new survey, unless the session already waits for one. */
+/* Begins WAIT_SURVEY with a new survey, unless the session already waits for one. The node must
+ * have a catalog. */
 void survey_await(struct session *session, uint64_t until_ms);
 
 /* Goes on, and returns whether every shard has answered, with every slot counted once. Call it
- * every few milliseconds. */
+ * whenever the session wakes. */
 bool survey_has_counts(struct survey *survey);
 
 /* Likewise. Returns whether the indexes of all shards form a cut: if it includes the entry in which

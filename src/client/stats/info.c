@@ -102,8 +102,8 @@ static void clients(struct info *info)
          info->executor->clients_count, info->figures.peers_count, info->facts->clients_max);
     LINE("blocked_clients:%u\r\ntracking_clients:%u\r\nclients_in_timeout_table:%u\r\n",
          info->executor->waiting_count + info->executor->blocked->clients_count -
-             info_keyspace_count_waiting(info->executor) + client_pause_count(info->executor),
-         info->executor->tracking->clients_count, info->executor->blocked->timers_count);
+             info->executor->surveys_count + client_pause_count(info->executor),
+         info->executor->tracking->clients_count, info->executor->blocked->timers.count);
     node_count_clients(info->executor, info->out);
     const struct backpressure *backpressure = &info->executor->backpressure;
     LINE("backpressure_cause:%s\r\nbackpressure_clients:%u\r\nbackpressure_wait_ms:%llu\r\n",

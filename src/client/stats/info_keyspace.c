@@ -20,16 +20,6 @@ bool info_keyspace_holds(struct session *session)
     return !survey_has_counts(session->wait.survey) && now_ms < session->wait.until_ms;
 }
 
-uint32_t info_keyspace_count_waiting(const struct executor *executor)
-{
-    uint32_t count = 0;
-    for (struct list *link = executor->sessions.next;
-         executor->waiting_count > 0 && link != &executor->sessions; link = link->next) {
-        count += session_waits_for(LIST_MEMBER(link, struct session, link), WAIT_SURVEY);
-    }
-    return count;
-}
-
 static void add(struct shard_keys *sum, const struct shard_keys *keys)
 {
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {

@@ -18,7 +18,4 @@ bool info_keyspace_holds(struct session *session);
 /* A shard that has not answered counts as in its last report. */
 void info_keyspace_write(const struct session *session, struct buf *out);
 
-/* The clients that wait for the answers of all shards. INFO does not count them as blocked. */
-uint32_t info_keyspace_count_waiting(const struct executor *executor);
-
 #endif

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "base/sort.h"
@@ -428,6 +429,17 @@ uint32_t search_node_indexes_count(const struct search_node *node)
 }
 
 /* The query is not parsed here. It can only use a new field by its name, or as one of the texts. */
+uint64_t search_node_builds_state(const struct search_node *node)
+{
+    uint64_t state = 0;
+    for (uint32_t i = 0; i < node->indexes.count; i++) {
+        const struct live_index *index = node->indexes.items[i];
+        const bool builds = index->build.walk != NULL && !index->build.walk->lacks_memory;
+        state = hash_mix(state, builds ? 1 + index->whole_fields : 0);
+    }
+    return state;
+}
+
 bool search_node_may_wait(const struct search_node *node, struct slice name,
                           struct text_list arguments)
 {

@@ -58,6 +58,9 @@ uint64_t search_node_freeing_bytes(const struct search_node *node);
 bool search_node_may_wait(const struct search_node *node, struct slice name,
                           struct text_list arguments);
 
+/* A number that changes whenever search_node_may_wait may answer differently. */
+uint64_t search_node_builds_state(const struct search_node *node);
+
 typedef void index_state_visitor(void *context, struct slice name, const struct index_state *state);
 void search_node_visit(const struct search_node *node, index_state_visitor *visit, void *context);
 

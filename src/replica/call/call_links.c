@@ -255,6 +255,9 @@ static void note_answered(struct replica *replica, struct open_call *open)
     } else if (open->owner != NULL) {
         list_push_back(&replica->calls->answered, &open->link);
         replica->calls->has_news = true;
+    } else if (open->is_read) {
+        replica_signal(replica, SIGNAL_SHARD_REPLY);
+        replica->calls->has_news = true;
     }
 }
 

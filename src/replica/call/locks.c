@@ -226,6 +226,7 @@ static void put_in_force(struct replica *replica)
     struct locks *locks = &replica->calls->locks;
     replica->metering->reserved_bytes = locks->reserved_bytes;
     replica->has_locks = locks->granted_count > 0;
+    replica_signal(replica, SIGNAL_LOCKS);
     keyspace_set_guard(replica->keyspace, replica->has_locks ? guard_key : NULL, locks);
 }
 

@@ -206,6 +206,14 @@ static void watch_shards(struct replica *replica, struct definition_request *req
     request->due_ms = replica->now_ms + (1u << min_u64(request->attempts++, DOUBLINGS_MAX));
 }
 
+static bool awaits_stalled_shard(const struct replica *replica,
+                                 const struct definition_request *request)
+{
+    return buf_size(&request->reply) > 0
+               ? calls_is_shard_stalled(replica, request->lacking)
+               : !request->may_have_run && calls_is_shard_stalled(replica, SHARD_FIRST);
+}
+
 enum definition_outcome definitions_hear(struct replica *replica,
                                          const struct definition_request *request,
                                          struct reply *reply)
@@ -215,9 +223,7 @@ enum definition_outcome definitions_hear(struct replica *replica,
         buf_append_slice(reply->out, buf_slice(&request->reply));
         return DEFINITION_DONE;
     }
-    const bool is_hopeless =
-        has_run ? calls_is_shard_stalled(replica, request->lacking)
-                : !request->may_have_run && calls_is_shard_stalled(replica, SHARD_FIRST);
+    const bool is_hopeless = awaits_stalled_shard(replica, request);
     if (replica->now_ms < request->until_ms && !is_hopeless) {
         return DEFINITION_WAITS;
     }
@@ -300,6 +306,7 @@ void definitions_request_turn(struct replica *replica)
         struct definition_request *request = LIST_MEMBER(link, struct definition_request, link);
         if (replica->now_ms >= request->until_ms || request->lacking == SHARD_NONE ||
             (!request->may_have_run && calls_is_shard_stalled(replica, SHARD_FIRST))) {
+            replica_signal(replica, SIGNAL_SHARD_REPLY);
             continue;
         }
         if (buf_size(&request->reply) == 0 && request->id == 0) {
@@ -309,6 +316,9 @@ void definitions_request_turn(struct replica *replica)
         }
         if (buf_size(&request->reply) > 0 && request->lacking != SHARD_NONE) {
             watch_shards(replica, request);
+        }
+        if (request->lacking == SHARD_NONE || awaits_stalled_shard(replica, request)) {
+            replica_signal(replica, SIGNAL_SHARD_REPLY);
         }
         shards_wake_at(replica, min_u64(request->due_ms, request->until_ms));
     }

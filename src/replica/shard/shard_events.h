@@ -40,16 +40,16 @@ enum { SHARD_EVENTS_LINGER_MS = 10000 };
 void shard_events_want(struct replica *replica, uint32_t classes);
 uint32_t shard_events_wanted(const struct replica *replica);
 
-/* Whether some shard has yet to begin with one of these wanted classes. One that has not answered
- * for a second is not waited for. */
-bool shard_events_are_awaited(const struct replica *replica, uint32_t classes);
+/* Until when to wait for the shards that have yet to begin with one of these wanted classes; 0:
+ * there is none. Each gets a second to answer. */
+uint64_t shard_events_awaited_until_ms(const struct replica *replica, uint32_t classes);
 
 /* Whether a shard is sending all events of these classes now. */
 bool shard_events_are_heard(const struct replica *replica, uint32_t shard, uint32_t classes);
 
 enum shard_break {
     SHARD_BREAK_BEGUN,      /* the events begin after the index */
-    SHARD_BREAK_BEGUN_LATE, /* likewise, and shard_events_are_awaited had stopped waiting */
+    SHARD_BREAK_BEGUN_LATE, /* they begin after shard_events_awaited_until_ms */
     SHARD_BREAK_LOST,       /* some are missing; they will begin again */
     SHARD_BREAK_SILENT,     /* none have come for seconds; they may go on without a loss */
     SHARD_BREAK_REMOVED,    /* the shard has left the cluster */

@@ -63,17 +63,17 @@ uint32_t shard_events_wanted(const struct replica *replica)
     return replica->shards->follower.classes;
 }
 
-bool shard_events_are_awaited(const struct replica *replica, uint32_t classes)
+uint64_t shard_events_awaited_until_ms(const struct replica *replica, uint32_t classes)
 {
     const struct shards *shards = replica->shards;
+    uint64_t until_ms = 0;
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         const struct event_link *link = &shards->follower.links[shard];
-        if (is_followed(shards, shard) && (classes & ~link->classes) != 0 &&
-            replica->now_ms < link->asked_ms + PATIENCE_MS) {
-            return true;
+        if (is_followed(shards, shard) && (classes & ~link->classes) != 0) {
+            until_ms = max_u64(until_ms, link->asked_ms + PATIENCE_MS);
         }
     }
-    return false;
+    return until_ms;
 }
 
 bool shard_events_are_heard(const struct replica *replica, uint32_t shard, uint32_t classes)
@@ -135,6 +135,9 @@ static void begin(struct replica *replica, const struct shard_listener *listener
     uint32_t classes = complete_after(span, span->to) & follower->classes & ~link->classes;
     bool is_late = replica->now_ms >= link->asked_ms + PATIENCE_MS;
     link->classes |= classes;
+    if (classes != 0) {
+        replica_signal(replica, SIGNAL_SHARD_REPLY);
+    }
     if (classes != 0 && (span->flags & EVENTS_WITHOUT_SLOTS) == 0) {
         listener->note_break(listener->context, (struct shard_place){shard, span->to},
                              is_late ? SHARD_BREAK_BEGUN_LATE : SHARD_BREAK_BEGUN, classes);

@@ -218,6 +218,7 @@ static void receive_from_cluster(struct replica *replica, const struct shard_mes
         }
     } else if (message->type == SHARD_MESSAGE_STATUS) {
         shard_status_receive(replica, message);
+        replica_signal(replica, SIGNAL_ADMIN);
     } else if (message->type == SHARD_MESSAGE_EVENTS) {
         shard_event_follower_receive(replica, message);
     } else if (message->type == SHARD_MESSAGE_FOLLOW) {

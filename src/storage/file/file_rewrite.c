@@ -105,6 +105,7 @@ static void run(struct worker_job *job, void *context)
     worker_lock(rewrite->worker);
     worker_hand_back(rewrite->worker, job, job);
     worker_unlock(rewrite->worker);
+    worker_wake(rewrite->worker);
 }
 
 struct file_rewrite *file_rewrite_begin(const char *path, file_rewriter *rewriter, void *context)
@@ -147,4 +148,9 @@ void file_rewrite_destroy(struct file_rewrite *rewrite)
     worker_destroy(rewrite->worker);
     mem_free(rewrite->path);
     mem_free(rewrite);
+}
+
+int file_rewrite_descriptor(const struct file_rewrite *rewrite)
+{
+    return worker_descriptor(rewrite->worker);
 }

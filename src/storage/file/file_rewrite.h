@@ -24,4 +24,7 @@ bool file_rewrite_end(struct file_rewrite *rewrite, int *error);
 /* Waits until it is over, and frees it. NULL is allowed. */
 void file_rewrite_destroy(struct file_rewrite *rewrite);
 
+/* Becomes readable when the rewrite is over. It is closed together with the rewrite. */
+int file_rewrite_descriptor(const struct file_rewrite *rewrite);
+
 #endif

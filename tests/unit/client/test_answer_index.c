@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "client/executor_internal.h"
+#include "client/request/wake.h"
 #include "lib/unit.h"
 #include "unit/replica/three_nodes.h"
 
@@ -77,7 +78,7 @@ UNIT_TEST(client_answer_index, a_waiting_read_is_not_woken_before_its_entry_is_t
     expect(reader, "CLIENT INDEX 1000000", "+OK\r\n");
     CU_ASSERT_STRING_EQUAL(lab_client_ask(reader, "GET key", 100), "");
     CU_ASSERT_EQUAL(executor->waiting_count, 1);
-    executor_wake_stalled(executor);
+    wake_turn(executor);
     CU_ASSERT_FALSE(executor_has_touched(executor));
     close_three();
 }

@@ -74,7 +74,7 @@ UNIT_TEST(forward_deadlines, a_write_does_not_take_over_the_deadline_of_later_on
     open_lab();
     lab_shards_cut(shard_lab.labs[1], shard_lab.labs[2], true);
     send_writes(0, CLIENTS / 2);
-    run_until(64);
+    run_until(62);
     send_writes(CLIENTS / 2, CLIENTS);
     lab_shards_cut(shard_lab.labs[1], shard_lab.labs[2], false);
     lose_until(CALL_RUN, 158);

@@ -114,6 +114,7 @@ UNIT_TEST(shard_clients, cached_keys_are_invalidated_before_the_target_serves)
     shard_lab_expect_by(&other, "GET a", "_\r\n");
     shard_lab_lose_steps(1 << STEP_ACCEPT);
     (void)shard_lab_begin_move(SLOT, 1);
+    shard_lab_run_to_phase(0, MOVE_FROZEN);
     expect_heard(">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\na\r\n");
     shard_lab_close();
 }
