@@ -350,6 +350,13 @@ static bool is_gathering(const struct replica *replica)
     return sent != NULL && sent->commands_count > 1 && sent->commands_count < PIPELINED;
 }
 
+static void members_turn(struct replica *replica)
+{
+    membership_turn(replica);
+    leader_priority_turn(replica);
+    announce_turn(replica);
+}
+
 enum result replica_end_turn(struct replica *replica, struct replica_ready *ready)
 {
     ASSERT(replica->is_in_turn);
@@ -367,9 +374,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     memory_guard_turn(replica);
     skip_request_turn(replica);
     skip_survey_turn(replica);
-    membership_turn(replica);
-    leader_priority_turn(replica);
-    announce_turn(replica);
+    members_turn(replica);
     shared_options_turn(replica);
     access_turn(replica); /* before provisional logins can be confirmed */
     first_users_turn(replica);
