@@ -16,6 +16,7 @@
 #include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
+#include "client/forward/forward_return.h"
 #include "client/request/transport.h"
 #include "replica/call/calls.h"
 #include "wire/reply_reader.h"
@@ -40,10 +41,12 @@ struct lost_pop {
     struct slice *arguments;
     uint32_t arguments_count;
     uint64_t changed_token; /* POP_AWAITED: of the connection's last write that may change a key */
+    bool knows_reply;       /* POP_AWAITED: its call only tells whether it has taken effect */
     struct buf reply;
     struct buf popped; /* slices of reply: the key, and then what has not been put back yet */
     struct open_call *call;
     struct open_call *fetch; /* POP_AWAITED: asks for the next piece of a large reply */
+    struct return_lock lock;
     uint64_t reply_hash;
     uint32_t sent_count; /* of those slices, in that call */
     uint64_t sent_ms;
@@ -64,6 +67,8 @@ static void forget(struct lost_pop *pop)
     list_remove(&pop->link);
     calls_close(pop->call);
     calls_close(pop->fetch);
+    calls_close(pop->lock.call);
+    calls_close(pop->lock.decision);
     mem_free(pop->arguments);
     buf_deinit(&pop->reply);
     buf_deinit(&pop->popped);
@@ -117,7 +122,9 @@ static bool keep(struct blocked *blocked, struct session *session, const struct 
     if (done->state == REQUEST_UNKNOWN) {
         pop->call = pop->transport->take_late_call(session);
     }
-    buf_append_slice(&pop->reply, request_reply(done));
+    buf_append_slice(&pop->reply,
+                     pop->call == NULL ? request_reply(done) : forward_late_reply(session));
+    pop->knows_reply = buf_size(&pop->reply) > 0;
     return pop->call != NULL || take_reply(pop);
 }
 
@@ -209,11 +216,12 @@ static void put_back(struct replica *replica, struct lost_pop *pop)
     struct slice *arguments = mem_alloc((count_popped(pop) + (size_t)2) * sizeof(*arguments));
     while (count_popped(pop) > 1 && pop->call == NULL) {
         uint32_t count = make_undo(pop, arguments);
-        pop->call = pop->transport->put_back(replica, pop->database, arguments, count);
+        pop->call = pop->state == POP_RETURNING
+                        ? forward_return_push(replica, pop->database, arguments, count, &pop->lock)
+                        : pop->transport->put_back(replica, pop->database, arguments, count);
         if (pop->call == NULL) {
             drop_sent(pop);
         } else { /* the remaining elements follow by calls too, which keeps their order */
-            pop->transport = &forward_transport;
             pop->state = POP_RETURNING;
             pop->sent_ms = replica_now_ms(replica);
         }
@@ -232,10 +240,13 @@ static bool take_late_answer(struct replica *replica, struct lost_pop *pop,
     if (piece == NULL) {
         return false;
     }
-    if (piece->outcome != CALL_DONE || piece->replies.size == 0 ||
+    if (piece->outcome != CALL_DONE || (piece->replies.size == 0 && !pop->knows_reply) ||
         (pop->changed_token != 0 && answer->token <= pop->changed_token)) {
         forget(pop);
         return false;
+    }
+    if (pop->knows_reply) {
+        return take_reply(pop);
     }
     if (piece == answer || piece->whole_hash != pop->reply_hash) {
         buf_clear(&pop->reply);
@@ -268,12 +279,15 @@ static bool take_answer(struct replica *replica, struct lost_pop *pop)
     if (pop->state == POP_AWAITED) {
         return take_late_answer(replica, pop, answer);
     }
+    forward_return_unlock(replica, &pop->lock);
     /* A push that may have taken effect is not repeated. */
     if (answer->outcome == CALL_DONE || answer->outcome == CALL_LOST ||
         answer->outcome == CALL_UNKNOWN) {
         drop_sent(pop);
     } else if (replica_now_ms(replica) < pop->sent_ms + RETRY_MS) {
         return false; /* the heartbeats for the open call cause further turns */
+    } else if (answer->outcome == CALL_LOCKED) {
+        forward_return_lock(replica, popped_of(pop)[0], &pop->lock);
     }
     calls_close(pop->call);
     pop->call = NULL;
@@ -288,7 +302,8 @@ void blocked_give_back(struct executor *executor)
     for (struct list *link = pops->previous; link != pops;) {
         struct lost_pop *pop = LIST_MEMBER(link, struct lost_pop, link);
         link = link->previous;
-        if (pop->call != NULL && !take_answer(executor->replica, pop)) {
+        if ((pop->call != NULL && !take_answer(executor->replica, pop)) ||
+            (pop->lock.call != NULL && calls_answer(pop->lock.call) == NULL)) {
             continue;
         }
         if (pop->sender != sender) {

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "client/auth/identity.h"
 #include "client/forward/forward_events.h"
+#include "client/forward/run_lend.h"
 #include "client/node_commands.h"
 #include "client/numbering.h"
 #include "client/request/request.h"
@@ -380,23 +381,32 @@ void forward_adopt(struct session *session, const struct command *command, bool 
 struct open_call *forward_take_late_call(struct session *session)
 {
     struct run *run = session->forwarding->run;
-    if (run == NULL || run_steps_count(run) != 1) {
+    if (run == NULL || (!run_is_lent(run) && run_steps_count(run) != 1)) {
         return NULL;
     }
+    if (run_is_lent(run)) { /* The members need the decision's present answer. */
+        run_group_end(run);
+    }
     const struct call_origin origin = calls_origin(run->replica);
-    /* A pop with locks runs in its decision: run_compute.c. */
+    /* A pop with locks takes effect in its decision, which another member may have resumed. */
     struct open_call **held = run->form == RUN_LOCKED ? &run->decision : &run->shares[0]->first;
     struct open_call *open = *held;
     const struct call_answer *answer = calls_answer(open);
-    if ((answer->outcome != CALL_UNKNOWN && answer->whole_size == 0) ||
+    if ((!run_is_lent(run) && answer->outcome != CALL_UNKNOWN && answer->whole_size == 0) ||
         calls_is_shard_gone(run->replica, open) || !call_origin_equals(&origin, &run->origin)) {
         return NULL;
     }
     *held = NULL;
-    if (answer->outcome == CALL_UNKNOWN) {
+    if (answer != NULL && answer->outcome == CALL_UNKNOWN) {
         calls_resume(run->replica, open);
     }
     return open;
+}
+
+struct slice forward_late_reply(const struct session *session)
+{
+    const struct run *run = session->forwarding->run;
+    return run_is_lent(run) ? buf_slice(&run->reply) : slice_of(NULL, 0);
 }
 
 bool forward_holds_write_of(const struct executor *executor, uint64_t sender)

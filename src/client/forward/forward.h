@@ -21,6 +21,7 @@
  *     run_merge.c        makes one reply from the replies to such pieces
  *     run_compute.c      commands whose shares follow from a look at locked keys
  *     run_lend.h         commands that run here, on the values that the shards lend
+ *     run_pop.h          how pops and moves avoid locks, or share them
  *     run_search.h       queries, which need a part from every shard
  *     run_define.c       changes that all shards must have before they are answered
  *     run_drive.c        the phases of a run
@@ -76,6 +77,7 @@ struct forward_tries {
     uint32_t old_slot;     /* has a lock that is not about to end */
     bool is_alone;         /* a shard has refused a run, perhaps for another command's sake */
     bool has_tried_first;  /* a pop from several keys has found the first one empty */
+    bool has_given_way;    /* The blocked clients of this node have had their tries first. */
     uint32_t pop_position; /* of the key whose shard is the home of a blocking pop */
     /* Of a lent command. What they have shown of its keys is in forwarding.reach. */
     bool has_reach;
@@ -159,7 +161,7 @@ struct forward_figures {
     uint64_t lent_pipelines;
     uint64_t stale_reads;
     uint64_t grouped_commits; /* runs that committed as members of another client's run */
-    uint64_t idle_polls;      /* scripts that could have written, and took no locks */
+    uint64_t idle_polls;      /* scripts and pops that could have written, and took no locks */
 };
 
 enum { FORWARD_HABITS = 256, FORWARD_HOSTS = 1024 };
@@ -169,6 +171,15 @@ struct script_habit {
     uint64_t hash;
     uint32_t escapes; /* since it last needed only one shard */
     bool is_idle;     /* its last run on lent values has changed nothing */
+};
+
+/* What the last pop or move from some keys has found: run_pop.c. */
+struct pop_habit {
+    uint64_t hash;
+    bool is_idle;       /* It has found no element. */
+    bool wants_group;   /* It has needed locks, and the next one probably will. */
+    uint32_t shard;     /* that had the element */
+    uint64_t locked_ms; /* how long its locks took, if it had any */
 };
 
 /* Of a node. */
@@ -194,6 +205,7 @@ struct forwarder {
     uint32_t spare_runs_count;
     struct forward_figures figures;
     struct script_habit habits[FORWARD_HABITS];
+    struct pop_habit pop_habits[FORWARD_HABITS];
     struct run *hosts[FORWARD_HOSTS];   /* lent runs that take guests, by some of their claims */
     struct command_arguments arguments; /* of an item */
     struct command_arguments parts;     /* of its transaction */
@@ -277,6 +289,8 @@ void forward_adopt(struct session *session, const struct command *command, bool 
 /* The oldest command is a pop that is ending with UNKNOWN. Returns its call, which waits for the
  * answer again or has its first piece. The caller closes it. NULL: no answer will come. */
 struct open_call *forward_take_late_call(struct session *session);
+/* If that pop has run on lent values: the reply that holds if its call succeeds. Else empty. */
+struct slice forward_late_reply(const struct session *session);
 
 /* Whether the session with this ID has writes in its queue, other than blocking commands. */
 bool forward_holds_write_of(const struct executor *executor, uint64_t sender);

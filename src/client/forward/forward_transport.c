@@ -1,12 +1,12 @@
 /* forward_transport.c -- waits and transactions through calls: see request/transport.h. */
 #include "client/request/transport.h"
 
-#include "base/hash_slot.h"
 #include "client/auth/identity.h"
 #include "client/blocking/blocked_client.h"
 #include "client/blocking/followers.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
+#include "client/forward/forward_return.h"
 #include "client/transaction.h"
 #include "replica/shard/shards.h"
 #include "wire/reply_reader.h"
@@ -116,26 +116,10 @@ static void note_loss(struct blocked_client *client, struct slice error)
 
 /* ---- Putting back ---- */
 
-/* The call has no deadline. It names no command flags, so a full shard takes it too. */
 static struct open_call *put_back(struct replica *replica, uint32_t database,
                                   const struct slice *arguments, uint32_t count)
 {
-    const uint32_t shard = calls_find_owner(replica, hash_slot(arguments[1]));
-    uint8_t claim[CLAIM_BYTES];
-    struct buf command = {0};
-    bytes_set_u32(claim, claim_of_key(arguments[1]));
-    batch_put_command_with(&command, database, arguments, count,
-                           &(struct command_tail){.user = SLICE_LITERAL("")});
-    /* Any shard can name the owner. */
-    struct open_call *call =
-        calls_open(replica, shard < LIMIT_SHARDS ? shard : SHARD_FIRST, false, NULL);
-    calls_send(replica, call,
-               &(struct call){.kind = CALL_RUN,
-                              .claims = slice_of(claim, sizeof(claim)),
-                              .commands = buf_slice(&command)},
-               CALLS_NO_DEADLINE);
-    buf_deinit(&command);
-    return call;
+    return forward_return_push(replica, database, arguments, count, &(struct return_lock){0});
 }
 
 /* ---- Transactions ---- */

@@ -3,6 +3,7 @@
 
 #include "client/forward/forward_joint.h"
 #include "client/forward/run_lend.h"
+#include "client/forward/run_pop.h"
 #include <stdio.h>
 
 #include "base/mem_reclaim.h"
@@ -363,13 +364,16 @@ static bool gives_way(struct session *session)
         go_on(session, 1);
         return true;
     }
-    if (!item->waiter.may_block || forwarding->tries.count > 0) {
+    /* A poll takes no element, so it overtakes no client. */
+    if (!item->waiter.may_block || forwarding->tries.has_given_way ||
+        run_pop_choose(session) == POP_POLL) {
         return false;
     }
     const struct command_arguments *arguments =
         forward_decode(session->executor, forward_item_command(forwarding, 0));
     const struct command_context run = run_context(item->command, arguments, NULL, NULL);
     if (!blocked_prepare(session, &run)) {
+        forwarding->tries.has_given_way = true;
         return false;
     }
     forward_make_ready(session);

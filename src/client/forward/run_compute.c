@@ -5,6 +5,8 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/assert.h"
+#include "base/number.h"
+#include "client/forward/run_pop.h"
 #include "command/across/across.h"
 #include "command/command_slots.h"
 #include "replica/apply/run.h"
@@ -71,11 +73,15 @@ static struct across_host host_of(struct computing *computing)
 /* ---- Pops from the first key that has elements ---- */
 
 static void pop_from(const struct computing *computing, struct share *share,
-                     const struct command_context *given, uint32_t position)
+                     const struct command_context *given, uint32_t position, uint32_t end)
 {
     const struct across_layout keys = across_layout_of(given);
     struct slice *words = run_words(computing->run, given->arguments_count);
-    const uint32_t count = across_cut(given, &keys, position, position + 1, words);
+    const uint32_t count = across_cut(given, &keys, position, end, words);
+    char digits[NUMBER_INT64_BYTES];
+    if (keys.first > 1) { /* The number of keys precedes them. */
+        words[keys.first - 1] = slice_of(digits, number_format_uint64(end - position, digits));
+    }
     (void)run_add_step(computing->run, MERGE_FIRST);
     run_add_piece(computing->run, share, &(struct piece){computing->arguments, words, count});
 }
@@ -89,16 +95,22 @@ static uint32_t expected_position(const struct run *run, const struct command *c
     return (command->flags & COMMAND_FLAG_BLOCKING) == 0 ? 0 : tries->pop_position;
 }
 
-/* A busy queue usually has elements at the first key, and that needs no locks. */
+/* A busy queue usually has elements at the first keys, and one shard needs no locks. */
 static void plan_pop(struct computing *computing, const struct command_context *given)
 {
     struct run *run = computing->run;
     const struct across_layout keys = across_layout_of(given);
     const struct slice *names = given->arguments + keys.first;
-    if (!run->session->forwarding->tries.has_tried_first && !run->has_number && !run->queues) {
+    if (run_pop_choose(run->session) == POP_FIRST) {
         run->form = RUN_DIRECT;
         run->strategy = STRATEGY_FIRST_POP;
-        pop_from(computing, run_claim(run, names[0]), given, 0);
+        struct share *share = run_claim(run, names[0]);
+        uint32_t end = 1;
+        while (end < keys.count &&
+               calls_find_owner(run->replica, hash_slot(names[end])) == share->shard) {
+            (void)run_claim(run, names[end++]);
+        }
+        pop_from(computing, share, given, 0, end);
         return;
     }
     struct slice expected = names[expected_position(run, given->command)];
@@ -115,6 +127,7 @@ bool run_is_first_key_empty(struct run *run)
     }
     run_tries(run)->has_tried_first = true;
     run_tries(run)->pop_position = 1;
+    run_tries(run)->needs_locks = false; /* An element that a poll has seen may be gone by now. */
     return true;
 }
 
@@ -134,7 +147,7 @@ static void compute_pop(struct computing *computing, const struct command_contex
         run_refuse(run, CALL_CHANGED, share_of(run, position)->shard);
         return;
     }
-    pop_from(computing, share_of(run, position), given, position);
+    pop_from(computing, share_of(run, position), given, position, position + 1);
 }
 
 /* ---- The commands ---- */

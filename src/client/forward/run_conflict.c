@@ -1,6 +1,8 @@
 /* run_conflict.c -- how the next try avoids the lock or the change that a run has met. */
 #include "client/forward/forward_internal.h"
 
+#include "client/forward/run_pop.h"
+
 enum {
     /* Early queueing would make every other user of a hot key queue too. */
     QUEUE_AFTER_MS = 100,
@@ -76,6 +78,10 @@ static void follow_exclusive(const struct run *run, struct forward_tries *tries)
 uint64_t run_note_conflict(const struct run *run)
 {
     struct forward_tries *tries = &run->session->forwarding->tries;
+    if (run_is_pop(run) && run_pop_awaits_gap(run)) {
+        tries->needs_locks = false;
+        return (replica_now_ms(run->replica) - tries->since_ms) / 2 + 1;
+    }
     if (run->items_count > 1 && (run->reported.met.bits & CALL_MET_OLD) != 0) {
         tries->has_old_slot = true; /* the commands before that key need not wait for it */
         tries->old_slot = run->reported.met.slot;

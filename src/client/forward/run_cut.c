@@ -9,6 +9,7 @@
 #include "base/min_max.h"
 #include "client/auth/login.h"
 #include "client/forward/run_lend.h"
+#include "client/forward/run_pop.h"
 #include "command/acl/acl_user.h"
 #include "command/command_search.h"
 #include "command/command_slots.h"
@@ -21,6 +22,7 @@ enum {
     SPREAD_COMMANDS_MIN = 4,
     /* Below feature level 5, locks are exclusive. Traces with arguments are limited in size. */
     SHORT_COMMANDS_MAX = 32,
+    JOINING_COMMANDS_MAX = 4,
     WAITING_REPLY_BYTES_MAX = 1024 * 1024,
 };
 
@@ -306,7 +308,20 @@ static bool wants_group(const struct run *run, const struct cut_item *first)
     const struct slice claims = buf_slice(&run->session->executor->forwarder->claims);
     return first->needs_dry_run &&
            (run_tries(run)->count > 1 ||
-            run_group_has_host(run, slice_of(claims.bytes, first->claims_end)));
+            run_group_first_host(run, slice_of(claims.bytes, first->claims_end)) != NULL);
+}
+
+/* A push or an acknowledgement that has met the locks of busy workers commits with their pops. */
+static bool joins_workers(const struct run *run, const struct cut_item *first)
+{
+    const struct forward_tries *tries = run_tries(run);
+    if (tries->count == 1 || tries->must_host || tries->group_max != 0 || first->is_read ||
+        !first->can_run_unlent || run->session->forwarding->count > JOINING_COMMANDS_MAX) {
+        return false;
+    }
+    const struct run *host =
+        run_group_first_host(run, buf_slice(&run->session->executor->forwarder->claims));
+    return host != NULL && run_is_pop(host);
 }
 
 void run_cut(struct run *run, struct cut *cut)
@@ -319,8 +334,9 @@ void run_cut(struct run *run, struct cut *cut)
     cut->count = (uint32_t)max_u64(prefixes.local.count, prefixes.independent.count);
     cut->may_share = run->has_rounds && !runs_alone(first) && first->bytes <= RUN_BYTES_MAX;
     /* Lending costs more than a run or two of another kind. */
-    const uint64_t lent_min =
-        wants_group(run, &cut->items[0]) ? 1 : cut->count + max_u64(2, cut->count / 4);
+    const uint64_t lent_min = wants_group(run, &cut->items[0]) || joins_workers(run, &cut->items[0])
+                                  ? 1
+                                  : cut->count + max_u64(2, cut->count / 4);
     const uint32_t lent_count =
         prefixes.lent.count < lent_min ? 0 : count_allowed(run, cut, prefixes.lent.count);
     cut->is_lent = lent_count >= lent_min;

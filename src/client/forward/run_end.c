@@ -5,6 +5,7 @@
 
 #include "base/min_max.h"
 #include "client/forward/run_lend.h"
+#include "client/forward/run_pop.h"
 #include "client/transaction.h"
 #include "replica/quarantine/skips.h"
 #include "wire/reply_reader.h"
@@ -288,6 +289,9 @@ void run_end_item(struct run *run, enum request_state state)
     run_enter(run, PHASE_OVER);
     if (run->row->rejects_reply != NULL && run->row->rejects_reply(run)) {
         return;
+    }
+    if (run_is_pop(run)) {
+        run_pop_note_reply(run);
     }
     if (forward_item_at(forwarding, 0)->command->id == COMMAND_WATCH) {
         keep_watches(run);

@@ -1,4 +1,4 @@
-/* run_group.c -- the scripts of several clients share one lent run (run_lend.h).
+/* run_group.c -- scripts, pops and moves of several clients share one lent run (run_lend.h).
  *
  * Scripts that use the same key would otherwise lock it one after the other, for three commits or
  * more each. A run that finds a host for one of its keys waits as its guest. Just before the host's
@@ -15,7 +15,9 @@
 
 #include "base/hash.h"
 #include "base/level.h"
+#include "client/forward/run_pop.h"
 #include "client/pubsub/tracking.h"
+#include "wire/reply_reader.h"
 
 enum {
     /* A host that takes longer may be waiting for a key or a shard that its guests do not need. */
@@ -40,7 +42,8 @@ static bool may_be_grouped(const struct run *run)
     const struct forward_tries *tries = &forwarding->tries;
     const bool needs_wider =
         tries->has_reach && (tries->locks_all || buf_size(&forwarding->slots) > 0);
-    return (run->is_pipeline || command_runs_script(oldest_item(run)->command)) &&
+    return (run->is_pipeline || run_is_pop(run) ||
+            command_runs_script(oldest_item(run)->command)) &&
            run->has_rounds && !run->has_number && !oldest_item(run)->is_own && !needs_wider &&
            !tries->has_searched && forwarding->done_count == 0 &&
            (!run->session->tracking->is_no_loop ||
@@ -49,9 +52,14 @@ static bool may_be_grouped(const struct run *run)
 
 /* ---- Hosts ---- */
 
+static size_t find_cell(uint32_t claim)
+{
+    return hash_mix(0, claim) % FORWARD_HOSTS;
+}
+
 static struct run **find_place(const struct run *run, uint32_t claim)
 {
-    return &forwarder_of(run)->hosts[hash_mix(0, claim) % FORWARD_HOSTS];
+    return &forwarder_of(run)->hosts[find_cell(claim)];
 }
 
 /* Notes the first claims of each shard, which are those of the declared keys. */
@@ -79,20 +87,19 @@ static bool has_claim(const struct run *run, uint32_t claim)
     return false;
 }
 
-static struct run *find_host(const struct run *run, uint32_t claim)
+struct run *run_group_host_of(const struct forwarder *forwarder, uint32_t claim)
 {
-    struct run *host = *find_place(run, claim);
+    struct run *host = forwarder->hosts[find_cell(claim)];
     return host != NULL && has_claim(host, claim) ? host : NULL;
 }
 
-bool run_group_has_host(const struct run *run, struct slice claims)
+const struct run *run_group_first_host(const struct run *run, struct slice claims)
 {
-    for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
-        if (find_host(run, bytes_read_u32(claims.bytes + at)) != NULL) {
-            return true;
-        }
+    const struct run *host = NULL;
+    for (size_t at = 0; at < claims.size && host == NULL; at += CLAIM_BYTES) {
+        host = run_group_host_of(forwarder_of(run), bytes_read_u32(claims.bytes + at));
     }
-    return false;
+    return host;
 }
 
 static uint64_t find_wait_ms(const struct run *guest)
@@ -108,7 +115,7 @@ bool run_group_find_host(struct run *run)
     }
     collect_claims(run);
     for (uint32_t i = 0; i < group->claims_count && group->host == NULL; i++) {
-        struct run *host = find_host(run, group->claims[i]);
+        struct run *host = run_group_host_of(forwarder_of(run), group->claims[i]);
         /* A host that does not queue would be refused by the lock that this run has met. */
         if (host != NULL && (!run->queues || host->queues || host->phase != PHASE_LOCK)) {
             group->host = host;
@@ -131,6 +138,7 @@ void run_group_start(struct run *run)
         return;
     }
     group->claims_count = 0;
+    group->since_ms = replica_now_ms(run->replica);
     if (!run->is_read && may_be_grouped(run)) {
         collect_claims(run);
         for (uint32_t i = 0; i < group->claims_count; i++) {
@@ -190,6 +198,65 @@ void run_group_stop_waiting(struct run *guest)
     close_host(guest->lent.group.host);
 }
 
+/* ---- Shards that refuse writes ---- */
+
+static bool names_shard(const struct run *run, uint32_t shard)
+{
+    return !run->is_pipeline && (run->lent.named_shards >> shard & 1) != 0;
+}
+
+/* The flags by which a shard admits a LOCK. The run must have a share there. */
+static uint32_t find_demands(const struct run *run, uint32_t shard)
+{
+    return run->shares[run->positions[shard] - 1]->command_flags &
+           (COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM);
+}
+
+/* A pass applies the restrictions of all its shards to each script, so the run must need them. */
+bool run_group_vouches_for(const struct run *host, const struct run *run)
+{
+    for (uint32_t i = 0; i < host->shares_count; i++) {
+        const uint32_t shard = host->shares[i]->shard;
+        if (lend_restrictions(host->lent.scratch, shard) == 0) {
+            continue;
+        }
+        if (names_shard(run, shard) ? (find_demands(run, shard) & ~find_demands(host, shard)) != 0
+                                    : !run_is_pop(run)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool refuses_by_demands(const struct call_answer *answer)
+{
+    return answer != NULL && answer->outcome == CALL_REFUSED &&
+           (reply_is_error(answer->replies, "OOM command") ||
+            reply_is_error(answer->replies, "DISKFULL") ||
+            reply_is_error(answer->replies, "NOREPLICAS"));
+}
+
+/* A guest that began after the LOCK may know that the shard has recovered, so it tries itself. A
+ * pop from several keys may not need that shard. */
+void run_group_share_refusal(struct run *host)
+{
+    const struct list *guests = &host->lent.group.guests;
+    for (uint32_t i = 0; i < host->shares_count; i++) {
+        const struct share *share = host->shares[i];
+        for (struct list *link = guests->next;
+             link != guests && refuses_by_demands(share->answer);) {
+            struct run *guest = LIST_MEMBER(link, struct run, link);
+            link = link->next;
+            if (run_tries(guest)->since_ms < host->lent.group.since_ms &&
+                !run_tries(guest)->has_guessed_shard && names_shard(guest, share->shard) &&
+                find_demands(guest, share->shard) == find_demands(host, share->shard)) {
+                run_end_by(guest, share->answer, share->shard);
+                release(guest);
+            }
+        }
+    }
+}
+
 /* ---- Members ---- */
 
 static uint32_t find_size_max(const struct run *run)
@@ -215,7 +282,8 @@ static void admit(struct run *host, struct run *guest)
 static bool suits(const struct run *host, const struct run *guest)
 {
     return host->items_count + guest->items_count <= GROUP_ITEMS_MAX &&
-           oldest_item(guest)->is_no_touch == oldest_item(host)->is_no_touch;
+           oldest_item(guest)->is_no_touch == oldest_item(host)->is_no_touch &&
+           run_group_vouches_for(host, guest);
 }
 
 struct admission {
@@ -249,7 +317,8 @@ void run_group_admit(struct run *host)
     const struct run_group *group = &host->lent.group;
     struct admission admission = {host, find_size_max(host), host->items_count, false};
     for (uint32_t i = 0; i <= group->claims_count; i++) {
-        const struct run *from = i == 0 ? host : find_host(host, group->claims[i - 1]);
+        const struct run *from =
+            i == 0 ? host : run_group_host_of(forwarder_of(host), group->claims[i - 1]);
         if (from == NULL || (i > 0 && from == host)) {
             continue;
         }
@@ -314,7 +383,10 @@ static void end_member(struct run *member, const struct run *host)
         complete(member, host);
     } else if (member->lent.passed_count > 0 &&
                (outcome == CALL_DONE || outcome == CALL_UNKNOWN || outcome == CALL_LOST)) {
-        run_lend_discard_pass(member);
+        /* The reply and the decision tell a blocking pop what to put back: forward_late_reply. */
+        buf_clear(&member->trace);
+        member->origin = host->origin;
+        member->decision = calls_share(host->decision);
         run_end_by(member, &(struct call_answer){.outcome = CALL_UNKNOWN}, host->shares[0]->shard);
     } else {
         run_lend_discard_pass(member);

@@ -6,6 +6,7 @@
 #include "client/forward/run_lend.h"
 
 #include "base/hash.h"
+#include "client/forward/run_pop.h"
 #include "replica/shard/shard_identity.h"
 
 enum { USUAL_ESCAPES = 2 };
@@ -76,6 +77,9 @@ void run_note_stay(const struct run *run)
 
 bool run_expects_idle(const struct run *run)
 {
+    if (run_is_pop(run)) {
+        return run_pop_choose(run->session) == POP_POLL;
+    }
     uint64_t hash = 0;
     const struct script_habit *habit = find_habit(run, 0, &hash);
     return habit != NULL && habit->hash == hash && habit->is_idle;

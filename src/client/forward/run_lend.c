@@ -2,6 +2,7 @@
 #include "client/forward/run_lend.h"
 
 #include "client/forward/forward_events.h"
+#include "client/forward/run_pop.h"
 #include "client/scripting/trace.h"
 
 /* A read whose keys depend on each other more deeply than this takes locks. */
@@ -66,6 +67,10 @@ bool run_lend_recovers(struct run *run, const struct call_answer *answer)
     const enum call_outcome outcome = answer->outcome;
     const bool is_fault =
         outcome == CALL_UNSENT || outcome == CALL_UNKNOWN || outcome == CALL_REFUSED;
+    const bool is_stuck = outcome == CALL_LOCKED && (answer->met & CALL_MET_OLD) != 0;
+    if (outcome == CALL_REFUSED && run->phase == PHASE_LOCK) {
+        run_group_share_refusal(run);
+    }
     if (outcome == CALL_TOO_LARGE && !run->is_pipeline) {
         return run_waits_for_rounds(run);
     }
@@ -73,7 +78,8 @@ bool run_lend_recovers(struct run *run, const struct call_answer *answer)
         run_lend_separate(run);
         return true;
     }
-    return is_fault && run->phase != PHASE_DECIDE && run_lend_drop_guesses(run);
+    return (is_fault || (is_stuck && run_is_pop(run))) && run->phase != PHASE_DECIDE &&
+           run_lend_drop_guesses(run);
 }
 
 static enum run_progress begin_again_with_locks(struct run *run)
@@ -107,7 +113,7 @@ static bool begin_scratch(struct run *run)
     for (uint32_t i = 0; i < run->shares_count && is_sound; i++) {
         is_sound = run_lend_take(run, run->shares[i]);
     }
-    if (is_sound && !lend_is_restricted(run->lent.scratch)) {
+    if (is_sound && run_group_vouches_for(run, run)) {
         run_group_admit(run);
     }
     return is_sound;
@@ -147,6 +153,9 @@ static enum run_progress take_result(struct run *run)
         each->reported.is_cut |= each->lent.is_cut;
     }
     if (run->lent.is_poll && has_effects) {
+        if (run_is_pop(run) && run_tries(run)->has_tried_first) {
+            run_pop_note_reply(run); /* The element's shard becomes the home of the next try. */
+        }
         return begin_again_with_locks(run);
     }
     run->session->executor->forwarder->figures.idle_polls += run->lent.is_poll;
@@ -181,6 +190,11 @@ static enum run_progress fail(struct run *run, const char *error)
         run_lend_separate(run);
         return RUN_BEGINS_AGAIN;
     }
+    if (run_is_pop(run)) { /* Its shards can run it without lending. */
+        forget_tries(run);
+        run_tries(run)->is_heavy = true;
+        return RUN_BEGINS_AGAIN;
+    }
     refuse(run, error);
     return RUN_IS_READY;
 }
@@ -199,9 +213,27 @@ static enum run_progress ask_for_search(struct run *run)
     return run_tries(run)->has_searched ? RUN_NEEDS_SEARCH : RUN_BEGINS_AGAIN;
 }
 
-/* A shard refuses writes. Only the LOCK of a single command shows whether that concerns it. */
+/* A poll has sent no LOCK, but only a lack of replicas refuses a pop. */
+static bool passes_restrictions(const struct run *run)
+{
+    bool passes = !run->lent.is_poll ||
+                  forward_item_at(run->session->forwarding, 0)->command->across == ACROSS_POP;
+    for (uint32_t i = 0; i < run->shares_count && run->lent.is_poll; i++) {
+        passes &= (lend_restrictions(run->lent.scratch, run->shares[i]->shard) &
+                   BATCH_LACKS_REPLICAS) == 0;
+    }
+    for (const struct run *each = run; each != NULL; each = run_group_next(run, each)) {
+        passes &= run_group_vouches_for(run, each);
+    }
+    return passes;
+}
+
+/* A shard refuses writes. Only a LOCK with a command's flags shows whether that concerns it. */
 static bool avoids_restriction(struct run *run)
 {
+    if (passes_restrictions(run)) {
+        return false;
+    }
     if (run->lent.is_poll) {
         (void)begin_again_with_locks(run);
         return true;
@@ -217,7 +249,8 @@ static bool avoids_restriction(struct run *run)
 /* Other commands hold the node's memory, and will release it soon. */
 static bool waits_for_memory(struct run *run)
 {
-    const bool waits = !has_several(run) && lend_is_crowded_out(run->lent.scratch) &&
+    const bool waits = !has_several(run) && !run_is_pop(run) &&
+                       lend_is_crowded_out(run->lent.scratch) &&
                        replica_now_ms(run->replica) < run_deadline_ms(run);
     if (waits) {
         run_refuse(run, CALL_LATER, run->shares[0]->shard);

@@ -30,7 +30,7 @@ bool run_waits_for_rounds(struct run *run);
 bool run_expects_escape(const struct run *run, size_t at);
 /* The oldest item was lent, and has turned out to need only one shard. */
 void run_note_stay(const struct run *run);
-/* Whether the oldest item is a script whose last run on lent values has changed nothing. */
+/* Whether the oldest item is a script or a pop that will probably change nothing. */
 bool run_expects_idle(const struct run *run);
 void run_note_idle(const struct run *run, bool is_idle);
 
@@ -55,8 +55,10 @@ bool run_lend_drop_guesses(struct run *run);
 
 /* ---- run_group.c ---- */
 
-/* Whether a run with these claims may find a host. */
-bool run_group_has_host(const struct run *run, struct slice claims);
+/* The run that takes guests for a claim, or NULL. */
+struct run *run_group_host_of(const struct forwarder *forwarder, uint32_t claim);
+/* The host of the first of these claims that has one, or NULL. */
+const struct run *run_group_first_host(const struct run *run, struct slice claims);
 /* Returns whether the keys that are planned so far make the run a guest. */
 bool run_group_find_host(struct run *run);
 /* A guest waits for its host. Another run becomes a host if it can, and sends its calls. */
@@ -65,6 +67,10 @@ void run_group_start(struct run *run);
 void run_group_stop_waiting(struct run *guest);
 /* Before the first pass: makes members of the guests that fit. */
 void run_group_admit(struct run *host);
+/* Whether the host's LOCKs prove that the shards that refuse some writes accept this run. */
+bool run_group_vouches_for(const struct run *host, const struct run *run);
+/* A shard has refused the host's LOCK. If it refuses all such writes, guests get that error too. */
+void run_group_share_refusal(struct run *host);
 /* The next groups of the host and its members have half as many runs. */
 void run_group_halve(struct run *host);
 /* Ends the members and guests of a run that is over. They go to forwarder.ended_runs. */

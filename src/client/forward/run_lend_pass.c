@@ -8,6 +8,7 @@
 #include "client/forward/run_lend.h"
 
 #include "client/forward/forward_events.h"
+#include "client/forward/run_pop.h"
 #include "client/forward/run_search.h"
 #include "client/scripting/resting.h"
 #include "client/scripting/script_calls.h"
@@ -139,12 +140,12 @@ static void run_items(struct pass *pass)
          run->lent.passed_count++) {
         const struct step *step =
             run->is_pipeline ? run_step_at(run, run->lent.passed_count) : NULL;
+        const size_t at = step == NULL ? 0 : step->item;
         lend_renew_budget(scratch);
-        if (step != NULL && step->can_run_unlent) {
-            lend_reduce_budget(scratch,
-                               forward_item_at(run->session->forwarding, step->item)->bytes);
+        if (step == NULL ? run_is_pop(run) : step->can_run_unlent) {
+            lend_reduce_budget(scratch, forward_item_at(run->session->forwarding, at)->bytes);
         }
-        run_item(pass, step == NULL ? 0 : step->item);
+        run_item(pass, at);
         if (lend_is_too_heavy(scratch)) {
             pass->host->lent.heavy = run;
             return;

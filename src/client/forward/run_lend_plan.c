@@ -1,6 +1,7 @@
 /* run_lend_plan.c -- which keys and locks a lent run asks for (run_lend.h). */
 #include "client/forward/run_lend.h"
 
+#include "client/forward/run_pop.h"
 #include "client/forward/run_search.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
@@ -60,6 +61,7 @@ bool run_lend_drop_guesses(struct run *run)
     }
     tries->has_guessed_shard = tries->has_reach = false;
     tries->needs_certain_shards = true;
+    tries->must_queue &= !run_is_pop(run); /* Its first key may not be locked. */
     run_lend_discard_pass(run);
     return true;
 }
@@ -198,8 +200,11 @@ void run_lend_widen(struct run *run)
     const struct forwarding *forwarding = run->session->forwarding;
     const struct forward_tries *tries = &forwarding->tries;
     const bool is_first = !tries->has_reach;
-    const bool needs_all = !run->is_exec && !run->is_pipeline &&
+    const bool needs_all = !run->is_exec && !run->is_pipeline && !run_is_pop(run) &&
                            !command_runs_script(forward_item_at(forwarding, 0)->command);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        run->lent.named_shards |= (uint64_t)1 << run->shares[i]->shard;
+    }
     if (run->is_exec) {
         share_demands(run);
     }

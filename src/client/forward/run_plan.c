@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "client/auth/login.h"
 #include "client/forward/run_lend.h"
+#include "client/forward/run_pop.h"
 #include "client/forward/run_search.h"
 #include "client/scripting/remote_scripts.h"
 #include "command/acl/acl_user.h"
@@ -43,7 +44,7 @@ static void plan_command(struct run *run, const struct command *command,
         run_lend_begin(run);
         run_lend_plan(run, command, arguments);
         run_lend_widen(run);
-    } else {
+    } else if (!run_is_pop(run) || !run_pop_lend(run, command, arguments)) {
         run_compute_plan(run, command, arguments);
     }
 }
@@ -131,7 +132,9 @@ void run_plan(struct run *run)
         return;
     }
     note_levels(run);
-    if (!run_search_plan(run) && !run_pipeline_plan(run)) {
+    const bool blocks_in_group = forward_item_at(run->session->forwarding, 0)->waiter.may_block &&
+                                 run_pop_choose(run->session) == POP_GROUP;
+    if (blocks_in_group || (!run_search_plan(run) && !run_pipeline_plan(run))) {
         plan_alone(run);
         run_catalog_review(run);
     }

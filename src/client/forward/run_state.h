@@ -88,7 +88,7 @@ enum run_phase {
 enum run_strategy {
     STRATEGY_PIECES,    /* the shards run the commands, or pieces of them */
     STRATEGY_JOINT,     /* pieces that travel with those of other clients: forward_joint.h */
-    STRATEGY_FIRST_POP, /* a pop from several keys tries the first one alone: run_compute.c */
+    STRATEGY_FIRST_POP, /* a pop from several keys tries the first shard alone: run_compute.c */
     STRATEGY_COMPUTED,  /* the pieces follow from a look at the locked keys: run_compute.c */
     STRATEGY_LENT,      /* this node runs the commands on lent values: run_lend.h */
     STRATEGY_SEARCH,    /* only a search round, so its shares have no calls: run_search.h */
@@ -130,6 +130,7 @@ struct run_group {
     struct run *host;    /* of a guest */
     struct list guests;  /* they wait for the host's first pass, or else for its end */
     struct list members; /* guests whose commands are part of its passes */
+    uint64_t since_ms;   /* when the host sent its first calls */
     uint32_t members_count;
     uint32_t claims_count;
     uint32_t claims[GROUP_CLAIMS_MAX]; /* under which forwarder.hosts has it */
@@ -138,12 +139,13 @@ struct run_group {
 struct lent_state {
     struct lend_scratch *scratch;
     uint64_t charge;        /* lend_keep_charge */
+    uint64_t named_shards;  /* a bit for each shard of a key that its commands name */
     uint32_t call_flags;    /* CALL_LENDS_KEYS and its relatives */
     uint32_t command_flags; /* for the shards that a round adds */
     uint32_t passed_count;  /* the items that the last pass has run */
     bool has_spanning;      /* some of its items need lent values even when they run alone */
     bool is_cut;            /* the reply of the last pass exceeds the client's limit */
-    bool is_poll;           /* its script may write, but is tried as a read */
+    bool is_poll;           /* its command may write, but is tried as a read */
     struct run *heavy; /* If lend_is_too_heavy, the item at this run's passed_count is the cause. */
     struct waiting_script waiting;
     struct run_group group;

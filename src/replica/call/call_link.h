@@ -11,6 +11,7 @@ struct open_call {
     uint64_t number;
     uint32_t target;   /* of the link, when the call was opened */
     uint64_t replaced; /* calls_replacement */
+    uint32_t sharers;  /* calls_share */
     bool is_read;
     bool is_unheard;
     bool is_impatient; /* calls_give_up_when_down */

@@ -220,9 +220,21 @@ static void close_call(struct open_call *open)
     list_push_back(open->to->spares.next, &open->link); /* first, while it is in the caches */
 }
 
+struct open_call *calls_share(struct open_call *open)
+{
+    ASSERT(open->is_answered);
+    list_remove(&open->link);
+    open->sharers++;
+    return open;
+}
+
 void calls_close(struct open_call *open)
 {
     if (open == NULL) {
+        return;
+    }
+    if (open->sharers > 0) {
+        open->sharers--;
         return;
     }
     if (open->probe != NULL) {

@@ -127,6 +127,10 @@ struct clock_offset calls_clock_offset(const struct open_call *open);
 /* Whether it is answered, and calls_take_answered will not return it any more. */
 bool calls_is_taken(const struct open_call *open);
 
+/* Returns the call, which now needs one more calls_close. It must have an answer, and
+ * calls_take_answered will not return it any more. */
+struct open_call *calls_share(struct open_call *open);
+
 /* Frees it. A call without an answer may still take effect. NULL is allowed. */
 void calls_close(struct open_call *open);
 

@@ -93,6 +93,8 @@ enum lend_state lend_next(const struct lend_scratch *scratch);
 const char *lend_refusal(const struct lend_scratch *scratch);
 /* Whether that refusal is only due to the memory that other commands are using. */
 bool lend_is_crowded_out(const struct lend_scratch *scratch);
+/* Why a shard refuses writes: BATCH_IS_FULL and related bits, or 0. */
+uint32_t lend_restrictions(const struct lend_scratch *scratch, uint32_t shard);
 /* Whether one of the shards refuses writes, as when it is full. */
 bool lend_is_restricted(const struct lend_scratch *scratch);
 struct lend_width lend_wanted_width(const struct lend_scratch *scratch);

@@ -66,6 +66,7 @@ struct deletions {
 
 struct lender {
     uint32_t shard;
+    uint32_t conditions;
     bool is_exact; /* LENT_IS_EXACT */
     bool has_shift;
     int64_t shift_ms; /* from its log clock to that of the scratch */

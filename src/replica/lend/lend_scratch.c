@@ -232,6 +232,7 @@ bool lend_take(struct lend_scratch *scratch, const struct lent_values *lent)
     lend_rewind(scratch);
     struct lender *lender = lend_find_lender(scratch, lent->shard);
     lender = lender == NULL ? add_lender(scratch, lent) : lender;
+    lender->conditions |= conditions;
     lender->is_exact = (conditions & LENT_IS_EXACT) != 0;
     if (!lend_take_times(scratch, lender, lent, times)) {
         return false;
@@ -338,9 +339,17 @@ const char *lend_refusal(const struct lend_scratch *scratch)
     return scratch->refusal;
 }
 
+enum { RESTRICTIONS = BATCH_IS_FULL | BATCH_LACKS_REPLICAS | BATCH_DISK_IS_LOW };
+
+uint32_t lend_restrictions(const struct lend_scratch *scratch, uint32_t shard)
+{
+    const struct lender *lender = lend_find_lender(scratch, shard);
+    return lender == NULL ? 0 : lender->conditions & RESTRICTIONS;
+}
+
 bool lend_is_restricted(const struct lend_scratch *scratch)
 {
-    return (scratch->conditions & (BATCH_IS_FULL | BATCH_LACKS_REPLICAS | BATCH_DISK_IS_LOW)) != 0;
+    return (scratch->conditions & RESTRICTIONS) != 0;
 }
 
 struct lend_width lend_wanted_width(const struct lend_scratch *scratch)

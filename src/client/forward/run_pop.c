@@ -1,0 +1,150 @@
+/* run_pop.c -- chooses the plan of a pop or a move: see run_pop.h. */
+#include "client/forward/run_pop.h"
+
+#include "base/hash.h"
+#include "client/forward/run_lend.h"
+#include "command/command_slots.h"
+#include "wire/reply_reader.h"
+
+struct pop_survey {
+    uint64_t shards; /* a bit for each shard of a key */
+    uint32_t first_shard;
+    bool is_spread;
+    bool leads; /* POP_FIRST would try the key that was asked about. */
+    bool has_host;
+    struct pop_habit *place; /* in forwarder.pop_habits; another command may be using it */
+    struct pop_habit habit;
+};
+
+/* Each worker may have its own destination, so only the source identifies the habit of a move. */
+static struct pop_survey survey_pop(const struct session *session, const struct slice *asked)
+{
+    struct executor *executor = session->executor;
+    const struct command *command = forward_item_at(session->forwarding, 0)->command;
+    const struct command_arguments *arguments =
+        forward_decode(executor, forward_item_command(session->forwarding, 0));
+    struct pop_survey survey = {.shards = 0};
+    uint64_t hash = hash_mix(command->id, arguments->database);
+    struct command_slots walk;
+    bool is_first = true;
+    command_slots_begin(&walk, command, arguments->slices, arguments->count);
+    for (struct slice key; command_slots_next(&walk, &key); is_first = false) {
+        const uint32_t claim = claim_of_key(key);
+        const uint32_t shard = calls_find_owner(executor->replica, claim_slot(claim));
+        hash = is_first || command->across == ACROSS_POP ? hash_mix(hash, claim) : hash;
+        survey.shards |= shard < LIMIT_SHARDS ? (uint64_t)1 << shard : 0;
+        survey.first_shard = is_first ? shard : survey.first_shard;
+        survey.is_spread |= shard != survey.first_shard;
+        survey.leads |= asked != NULL && !survey.is_spread && slice_equals(key, *asked);
+        survey.has_host |= run_group_host_of(executor->forwarder, claim) != NULL;
+    }
+    survey.place = &executor->forwarder->pop_habits[hash % FORWARD_HABITS];
+    survey.habit = survey.place->hash == hash ? *survey.place : (struct pop_habit){.hash = hash};
+    return survey;
+}
+
+static enum pop_plan choose_pop_plan(const struct session *session, const struct pop_survey *survey)
+{
+    const struct forward_item *item = forward_item_at(session->forwarding, 0);
+    const struct forward_tries *tries = &session->forwarding->tries;
+    const bool may_lend = session->executor->forwarder->has_rounds && !tries->is_heavy &&
+                          !item->is_confined && item->bytes <= RUN_BYTES_MAX;
+    const bool is_contended = tries->must_queue || (survey->has_host && tries->group_max != 1);
+    const bool may_try_first =
+        item->command->across == ACROSS_POP && !tries->has_tried_first && !tries->must_queue;
+    if (item->number != 0) {
+        return POP_ALONE;
+    }
+    if (!survey->is_spread) { /* A command that cannot block may take a shared lock instead. */
+        return may_lend && item->waiter.may_block && is_contended ? POP_GROUP : POP_ALONE;
+    }
+    if (!may_lend || (may_try_first && tries->needs_certain_shards)) {
+        return may_try_first ? POP_FIRST : POP_ALONE;
+    }
+    /* A woken client expects an element, unless another client has locked the queue first. */
+    const bool expects_nothing =
+        item->was_shown
+            ? tries->count > 1
+            : survey->habit.is_idle || (tries->has_tried_first && !survey->habit.wants_group);
+    if (expects_nothing && !tries->needs_locks && !is_contended) {
+        return POP_POLL;
+    }
+    if (is_contended || survey->habit.wants_group) {
+        return POP_GROUP;
+    }
+    return may_try_first ? POP_FIRST : tries->count > 1 ? POP_GROUP : POP_ALONE;
+}
+
+enum pop_plan run_pop_choose(const struct session *session)
+{
+    if (!run_pop_covers(forward_item_at(session->forwarding, 0)->command)) {
+        return POP_ALONE;
+    }
+    const struct pop_survey survey = survey_pop(session, NULL);
+    return choose_pop_plan(session, &survey);
+}
+
+bool run_pop_lend(struct run *run, const struct command *command,
+                  const struct command_arguments *arguments)
+{
+    const struct pop_survey survey = survey_pop(run->session, NULL);
+    const enum pop_plan plan = choose_pop_plan(run->session, &survey);
+    struct forward_tries *tries = run_tries(run);
+    if (plan != POP_POLL && plan != POP_GROUP) {
+        return false;
+    }
+    /* If only the home changes, the reply needs no FINISH. */
+    if (survey.habit.wants_group && (survey.shards >> survey.habit.shard & 1) != 0) {
+        (void)run_share(run, survey.habit.shard);
+    }
+    /* A pop does not depend on the shards of its later keys while the first one has elements. */
+    tries->has_guessed_shard |= command->across == ACROSS_POP && survey.is_spread &&
+                                !tries->has_tried_first && !tries->needs_certain_shards;
+    run_lend_begin(run);
+    run_lend_plan(run, command, arguments);
+    run_lend_widen(run);
+    return true;
+}
+
+void run_pop_note_reply(const struct run *run)
+{
+    const struct forward_item *item = forward_item_at(run->session->forwarding, 0);
+    const struct slice reply = buf_slice(&run->reply);
+    struct slice rest = reply;
+    const bool names_key = !reply_is_null(reply) && reply_take(&rest).kind == REPLY_KIND_ARRAY;
+    const struct slice key = names_key ? reply_take(&rest).text : SLICE_LITERAL("");
+    const struct pop_survey survey = survey_pop(run->session, &key);
+    if (item->was_shown || !survey.is_spread || reply_is_error(reply, "")) {
+        return;
+    }
+    const struct run *host = !run_is_lent(run) || run->lent.is_poll ? NULL
+                             : run->lent.group.host == NULL         ? run
+                                                                    : run->lent.group.host;
+    struct pop_habit habit = {
+        .hash = survey.habit.hash, .is_idle = reply_is_null(reply), .shard = survey.first_shard};
+    if (habit.is_idle) {
+        habit.locked_ms =
+            host == NULL ? 0 : replica_now_ms(run->replica) - host->lent.group.since_ms;
+    } else if (names_key) {
+        habit.shard = calls_find_owner(run->replica, hash_slot(key));
+        habit.wants_group = !survey.leads;
+    } else {
+        habit.wants_group = host != NULL && run_has_members(host);
+    }
+    habit.wants_group &= habit.shard < LIMIT_SHARDS;
+    *survey.place = habit;
+}
+
+/* If idle workers queued for locks because they have met each other's, the locks would never end.
+ */
+bool run_pop_awaits_gap(const struct run *run)
+{
+    enum { PATIENCE_MS = 100 };
+    const struct pop_survey survey = survey_pop(run->session, NULL);
+    const uint64_t patience_ms = min_u64(PATIENCE_MS + 2 * survey.habit.locked_ms,
+                                         replica_options(run->replica)->request_timeout_ms / 4);
+    return survey.is_spread && run_is_lent(run) && !run->queues &&
+           (run->lent.is_poll || survey.habit.is_idle ||
+            forward_item_at(run->session->forwarding, 0)->was_shown) &&
+           replica_now_ms(run->replica) < run_tries(run)->since_ms + patience_ms;
+}

@@ -1,0 +1,45 @@
+/* run_pop.h -- private: how a pop from several keys, or a move between two, avoids or shares locks.
+ *
+ * The workers of a queue repeat one command, so the node remembers what that command found last
+ * (struct pop_habit), and begins with the plan that would have been cheapest then. Every plan gives
+ * the right result, so a wrong habit only costs another try.
+ */
+#ifndef QUORUM_CLIENT_FORWARD_RUN_POP_H
+#define QUORUM_CLIENT_FORWARD_RUN_POP_H
+
+#include "client/forward/forward_internal.h"
+
+enum pop_plan {
+    POP_ALONE, /* Its only shard runs it, or it takes its own locks (run_compute.c). */
+    POP_FIRST, /* The shard of the first key tries its leading keys, without locks. */
+    POP_POLL,  /* A read without locks confirms that there is no element (run_lend.h). */
+    POP_GROUP, /* It runs on lent values, together with other clients' commands (run_group.c). */
+};
+
+static inline bool run_pop_covers(const struct command *command)
+{
+    return command->across == ACROSS_POP || command->across == ACROSS_LIST_MOVE ||
+           command->across == ACROSS_SET_MOVE;
+}
+
+/* Whether the run's only command is a pop or a move. */
+static inline bool run_is_pop(const struct run *run)
+{
+    return !run->is_pipeline &&
+           run_pop_covers(forward_item_at(run->session->forwarding, 0)->command);
+}
+
+/* Returns the plan for the next try of the oldest command, and POP_ALONE for any other command. */
+enum pop_plan run_pop_choose(const struct session *session);
+
+/* Plans a run with POP_POLL or POP_GROUP. False: it has another plan, and nothing was done. */
+bool run_pop_lend(struct run *run, const struct command *command,
+                  const struct command_arguments *arguments);
+
+/* Updates the habit from run.reply. */
+void run_pop_note_reply(const struct run *run);
+
+/* After a conflict: whether the queue is probably empty, so that the next try is a poll. */
+bool run_pop_awaits_gap(const struct run *run);
+
+#endif
