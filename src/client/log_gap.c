@@ -26,7 +26,7 @@ void log_gap_close_listener(struct session *session)
     tracking_stop(session);
     pubsub_leave(session);
     monitor_end(session);
-    if (session->requests_count > 0 || session->is_stalled) {
+    if (session->requests_count > 0 || session->is_stalled || session->write_ticket.is_waiting) {
         session_kill(session);
     } else {
         session->is_closing = true;

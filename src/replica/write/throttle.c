@@ -76,7 +76,8 @@ void throttle_turn(struct replica *replica)
 
 bool throttle_holds(const struct replica *replica)
 {
-    return replica->throttle->next_us / 1000 > replica->now_ms;
+    return (replica->throttle->is_on || replica->throttle->lagging_sum != 0) &&
+           replica->throttle->next_us / 1000 > replica->now_ms;
 }
 
 static uint64_t delay_at_us(const struct replica *replica, uint64_t bytes, uint64_t rate)
@@ -129,7 +130,7 @@ static bool is_voter_catching_up(struct replica *replica)
     const uint32_t count = raft_get_progress(replica->raft, rows, LIMIT_MEMBERS);
     uint64_t sum = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (replica_member_role(replica, rows[i].id) == RAFT_VOTER &&
+        if (rows[i].recently_active && replica_member_role(replica, rows[i].id) == RAFT_VOTER &&
             write_times_committed_ago_ms(replica, rows[i].match_index + 1) > LAGGING_MS) {
             sum += rows[i].match_index;
         }
