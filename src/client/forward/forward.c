@@ -4,7 +4,6 @@
 #include "base/assert.h"
 #include "client/auth/identity.h"
 #include "client/forward/forward_events.h"
-#include "client/forward/run_lend.h"
 #include "client/node_commands.h"
 #include "client/numbering.h"
 #include "client/request/request.h"
@@ -383,9 +382,6 @@ struct open_call *forward_take_late_call(struct session *session)
     struct run *run = session->forwarding->run;
     if (run == NULL || (!run_is_lent(run) && run_steps_count(run) != 1)) {
         return NULL;
-    }
-    if (run_is_lent(run)) { /* The members need the decision's present answer. */
-        run_group_end(run);
     }
     const struct call_origin origin = calls_origin(run->replica);
     /* A pop with locks takes effect in its decision, which another member may have resumed. */

@@ -304,6 +304,9 @@ static void end_run(struct run *run)
     struct command_events misses = {.wanted = NOTIFY_KEY_MISS};
     forwarding->reads_much = buf_size(&forwarding->replies) > FORWARD_KEEP_BYTES;
     keep_traces(run, &misses);
+    if (run_has_members(run)) { /* They need the decision, which a pop's delivery may take over. */
+        run_group_end(run);
+    }
     forward_deliver(session);
     report_misses(run, &misses);
     if (run->definitions.change != NULL) {
