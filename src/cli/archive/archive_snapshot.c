@@ -40,11 +40,11 @@ bool archive_snapshot_share(struct archive_snapshot *snapshot,
     return offset >= file_bytes;
 }
 
-bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
-                          const struct archive_snapshot *snapshot)
+static bool put_manifest(struct archive *archive, const struct archive_group *group,
+                         const struct archive_snapshot *snapshot, struct archive_object *out)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
-    struct archive_object object = {.key = snapshot->index, .detail = snapshot->set};
+    *out = (struct archive_object){.key = snapshot->index, .detail = snapshot->set};
     struct buf bytes = {0};
     archive_put_header(archive, KIND, &bytes);
     shard_id_encode(&group->id, &bytes);
@@ -57,9 +57,33 @@ bool archive_snapshot_put(struct archive *archive, const struct archive_group *g
         bytes_put_u64(&bytes, snapshot->files[i].hash);
         bytes_put_u64(&bytes, snapshot->files[i].size);
     }
-    bool is_put = archive_tree_put(&tree, &object, buf_slice(&bytes));
+    bool is_put = archive_tree_put(&tree, out, buf_slice(&bytes));
     buf_deinit(&bytes);
     return is_put;
+}
+
+bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
+                          const struct archive_snapshot *snapshot)
+{
+    struct archive_object manifest;
+    return put_manifest(archive, group, snapshot, &manifest);
+}
+
+/* The second check is for a manifest whose upload has waited through an outage. */
+bool archive_snapshot_commit(struct archive *archive, const struct archive_group *group,
+                             const struct archive_snapshot *snapshot)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
+    struct archive_object manifest;
+    if (!archive_snapshot_check_listing(archive, group, snapshot) ||
+        !put_manifest(archive, group, snapshot, &manifest)) {
+        return false;
+    }
+    if (archive_snapshot_check_listing(archive, group, snapshot) || !archive_is_damaged(archive)) {
+        return true;
+    }
+    return archive_tree_delete_all(&tree, &manifest, 1) &&
+           archive_fail(archive, STORE_DAMAGED, "a piece was deleted during the upload");
 }
 
 bool archive_snapshot_load(struct archive *archive, const struct archive_group *group,

@@ -37,6 +37,10 @@ MUST_CHECK bool archive_snapshot_share(struct archive_snapshot *snapshot,
 
 MUST_CHECK bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
                                      const struct archive_snapshot *snapshot);
+/* As archive_snapshot_put, but it leaves no manifest if a piece is missing. Another archiver that
+ * has taken over may have deleted the pieces as abandoned (archive_sweep.h). */
+MUST_CHECK bool archive_snapshot_commit(struct archive *archive, const struct archive_group *group,
+                                        const struct archive_snapshot *snapshot);
 MUST_CHECK bool archive_snapshot_load(struct archive *archive, const struct archive_group *group,
                                       const struct archive_object *object,
                                       struct archive_snapshot *out);

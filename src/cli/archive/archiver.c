@@ -26,6 +26,7 @@ enum {
     REFUSAL_MS = 2000, /* a new cluster needs a moment to choose its feature level */
     DRAIN_MS = 3000,
     HEAP_BLOCK_BYTES = 16 << 20,
+    TRIM_MS = 10 * 1000,
     WORKERS = 4,
 };
 
@@ -36,11 +37,13 @@ struct watch {
     struct shard_id retired;     /* the one before */
     struct archive_group asked;  /* of the node on the command line, at the start */
     bool is_standby;
+    bool was_refused;  /* the last report did not get the lease */
     bool is_unchecked; /* the location's history could not be checked at the start */
     struct archiver_probe probe;
     double led_ms; /* when a leader answered last, or when the program started */
     double connected_ms;
     double reported_ms;
+    double resume_ms; /* a standby does not ask for the lease before then */
     struct complaint complaint;
     struct archive archive;
     pthread_t workers[WORKERS];
@@ -325,6 +328,27 @@ static void follow_new_cluster(struct watch *watch)
     watch->cluster = watch->leader.group;
 }
 
+/* A standby that shares the outage gives the lease back, and waits for the store. The active
+ * archiver then has time to notice the end of the outage, and continues its uploads. */
+static bool declines_lease(struct watch *watch)
+{
+    uint64_t id;
+    bool declines = false;
+    while (!archive_read_id(&watch->archive, &id) && watch->archive.outcome == STORE_UNAVAILABLE) {
+        if (!declines) {
+            archiver_release(watch->archiver, &watch->leader);
+            archiver_warn("%s. The standby takes over only once that works", watch->archive.error);
+        }
+        declines = true;
+        sleep_ms(ARCHIVER_TICK_MS);
+        if (is_signalled()) {
+            break;
+        }
+    }
+    watch->resume_ms = declines ? archiver_now_ms() + OUTAGE_MS + STANDBY_DELAY_MS : 0;
+    return declines;
+}
+
 static void check_cluster(struct watch *watch)
 {
     struct archiver *archiver = watch->archiver;
@@ -343,7 +367,8 @@ static void check_cluster(struct watch *watch)
             return;
         }
     }
-    const bool holds_back = watch->is_standby ? begun_ms < watch->connected_ms + STANDBY_DELAY_MS
+    const bool holds_back = watch->is_standby ? begun_ms < watch->connected_ms + STANDBY_DELAY_MS ||
+                                                    begun_ms < watch->resume_ms
                                               : archiver_outage_ms(archiver) >= OUTAGE_MS &&
                                                     begun_ms < watch->reported_ms + OUTAGE_MS;
     if (leader->context != NULL && holds_back) {
@@ -360,6 +385,12 @@ static void check_cluster(struct watch *watch)
     archiver_lock(archiver);
     archiver->confirmed_ms = begun_ms;
     archiver_unlock(archiver);
+    /* In an outage, the first refusal may be due to a standby that is about to decline. */
+    const bool is_in_doubt = !watch->was_refused && archiver_outage_ms(archiver) >= OUTAGE_MS;
+    watch->was_refused = answer == 0;
+    if (answer == 0 ? is_in_doubt : watch->is_standby && declines_lease(watch)) {
+        return;
+    }
     if (answer == 0 && !watch->is_standby) {
         archiver_say("on standby, because another archiver is writing this archive");
         stop_session(watch);
@@ -505,11 +536,16 @@ static enum ctl_exit watch_cluster(struct watch *watch)
     struct archiver *archiver = watch->archiver;
     enum ctl_exit failure = CTL_OK;
     watch->led_ms = archiver_now_ms();
-    for (double due_ms = 0; failure == CTL_OK && !is_signalled();) {
+    for (double due_ms = 0, trim_ms = 0; failure == CTL_OK && !is_signalled();) {
         if (archiver_now_ms() >= due_ms) {
             const bool is_settled = has_session(watch) && watch->leader.context != NULL;
             due_ms = archiver_now_ms() + ARCHIVER_TICK_MS / (is_settled ? 1.0 : 2.0);
             check_cluster(watch);
+        }
+        /* The heap would otherwise stay as large as the buffers of the busiest moment. */
+        if (archiver_now_ms() >= trim_ms) {
+            trim_ms = archiver_now_ms() + TRIM_MS;
+            (void)malloc_trim(0);
         }
         tend_session(archiver);
         archiver_lock(archiver);

@@ -14,7 +14,8 @@
  * it checks that the holder writes the same location. Both are in archiver_standby.c.
  *
  * A session starts from what the archive holds, so it can end at any moment. No thread buffers a
- * backlog: after a failed upload, it asks a node again.
+ * backlog: after a failed upload, it asks a node again. Only work that takes many requests waits
+ * for the store and then continues, because repeated outages would otherwise never let it finish.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVER_INTERNAL_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVER_INTERNAL_H
@@ -197,6 +198,8 @@ void archiver_relieve(struct complaint *complaint, const char *format, ...) PRIN
 bool archiver_refuse(struct archiver *archiver, enum ctl_exit failure, const char *error);
 /* Takes the result of a use of the store, without the lock, and returns it. */
 bool archiver_note_store(struct archiver *archiver, const struct archive *archive, bool is_done);
+/* An outage_handler that logs the outage, pauses, and always continues. */
+bool archiver_await_store(void *archiver, const struct store_outage *outage);
 /* As archiver_note_store, for reading the archive's newest objects. */
 bool archiver_note_resumption(struct archiver *archiver, struct archive *archive, bool is_done);
 /* Sets due_ms for damage that was found at now_ms, and returns the pause in seconds. */

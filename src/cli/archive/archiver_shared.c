@@ -170,17 +170,28 @@ bool archiver_refuse(struct archiver *archiver, enum ctl_exit failure, const cha
     return is_starting;
 }
 
+static void complain_of_store(struct archiver *archiver, const char *error)
+{
+    archiver_complain(&archiver->session.store_complaint, 0,
+                      "%s. The archiver keeps trying, and the nodes keep the log", error);
+}
+
+bool archiver_await_store(void *archiver, const struct store_outage *outage)
+{
+    complain_of_store(archiver, outage->error);
+    archiver_pause(archiver, ARCHIVER_TICK_MS);
+    return true;
+}
+
 bool archiver_note_store(struct archiver *archiver, const struct archive *archive, bool is_done)
 {
-    struct complaint *complaint = &archiver->session.store_complaint;
     if (is_done || archive->outcome == STORE_STOPPED) {
         return is_done;
     }
     if (archive->outcome == STORE_UNAVAILABLE ||
         !archiver_refuse(archiver, archive_is_damaged(archive) ? CTL_NO : CTL_FAILED,
                          archive->error)) {
-        archiver_complain(complaint, 0, "%s. The archiver keeps trying, and the nodes keep the log",
-                          archive->error);
+        complain_of_store(archiver, archive->error);
     }
     return false;
 }

@@ -522,8 +522,12 @@ static enum follower_shipment ship_large(struct shipment *shipment, const struct
     struct archive_object object = {.key = span->last, .detail = span->first, .size = size};
     upload.rest = slice_of(shipment->bytes.bytes, shipment->head_bytes);
     struct large_upload again = upload;
-    if (!is_read ||
-        !archive_tree_put_large(tree, &object, read_large, (void *const[]){&upload, &again})) {
+    object_store_on_outage(tree->archive->store, archiver_await_store,
+                           shipment->reading.follower->archiver);
+    const bool is_put = is_read && archive_tree_put_large(tree, &object, read_large,
+                                                          (void *const[]){&upload, &again});
+    object_store_on_outage(tree->archive->store, NULL, NULL);
+    if (!is_put) {
         return is_read && tree->archive->outcome != STORE_STOPPED ? SHIPPING_STORE_FAILED
                                                                   : SHIPPING_NODE_FAILED;
     }

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/archive/archive_snapshot.h"
+#include "cli/archive/archive_sweep.h"
 #include "cli/archive/archiver_absence.h"
 #include "cli/ctl_reply.h"
 #include "cli/ctl_text.h"
@@ -23,6 +24,8 @@ enum {
     READ_MS = 60 * 1000,
     PIN_MS = 30 * 1000,
     KEEP_ALIVE_MS = 30 * 1000,
+    /* A node that is short of disk space releases idle files sooner than this, and others later. */
+    OUTAGE_KEEP_ALIVE_MS = 120 * 1000,
     START_MS = 2000,
     AWAIT_MS = 200,
     RETRY_MS = 1000,
@@ -52,6 +55,7 @@ struct upload {
     struct archive_snapshot files; /* as the node has them */
     struct archive_snapshot snapshot;
     uint64_t sent_bytes;
+    bool has_outage;
     /* The position in the node's files, and the piece that begins before it. */
     uint64_t offset;
     uint64_t end;
@@ -110,10 +114,11 @@ static bool is_still_wanted(const struct upload *upload)
     return is_wanted;
 }
 
+static const uint64_t first_byte[] = {0, 1};
+
 /* A node releases the files of an idle client. */
 static void keep_pins(struct pins *pins)
 {
-    static const uint64_t first_byte[] = {0, 1};
     if (archiver_now_ms() >= pins->kept_ms + KEEP_ALIVE_MS) {
         pins->kept_ms = archiver_now_ms();
         for (struct pin *pin = pins->items; pin < pins->items + LIMIT_SHARDS; pin++) {
@@ -324,6 +329,33 @@ static void pin_set(struct archiver *archiver, struct pins *pins)
 
 /* ---- The archive ---- */
 
+/* The nodes keep their files meanwhile, so the upload continues with the same piece. */
+static bool wait_with_files(void *context, const struct store_outage *outage)
+{
+    struct upload *upload = context;
+    if (archiver_now_ms() >= upload->pins->kept_ms + OUTAGE_KEEP_ALIVE_MS) {
+        keep_pins(upload->pins);
+        if (link_send(&upload->link, "READ", first_byte, 2)) {
+            freeReplyObject(await_reply(upload, READ_MS));
+        }
+    }
+    archiver_lock(upload->archiver);
+    const bool is_ended = upload->track->is_ended;
+    archiver_unlock(upload->archiver);
+    upload->has_outage = true;
+    return !is_ended && archiver_await_store(upload->archiver, outage);
+}
+
+/* An outage that stayed on record would let a standby take over. */
+static void note_progress(struct upload *upload, bool is_done)
+{
+    if (is_done && upload->has_outage) {
+        upload->has_outage = false;
+        archiver_relieve(&upload->archiver->session.store_complaint,
+                         "the archive can be written again");
+    }
+}
+
 /* No manifest names the pieces unless the whole file has its hash. */
 static bool put_file(struct upload *upload, const struct archive_object *file)
 {
@@ -343,6 +375,7 @@ static bool put_file(struct upload *upload, const struct archive_object *file)
             is_put = archive_tree_put(&tree, &piece, slice_of(bytes, size));
             archive_snapshot_add(&upload->snapshot, piece);
             upload->sent_bytes += piece.size;
+            note_progress(upload, is_put);
         }
     }
     mem_free(bytes);
@@ -389,8 +422,12 @@ static bool put_snapshot(struct upload *upload)
                  put_file(upload, file);
     }
     mem_free(earlier.files);
-    return is_put && check_own_log(upload) &&
-           archive_snapshot_put(upload->archive, group, snapshot);
+    is_put = is_put && check_own_log(upload) &&
+             archive_snapshot_commit(upload->archive, group, snapshot);
+    if (!is_put && upload->archive->outcome == STORE_DAMAGED && upload->sent_bytes > 0) {
+        upload->archive->outcome = STORE_UNAVAILABLE; /* A new attempt replaces a lost piece. */
+    }
+    return is_put;
 }
 
 /* With the lock held. The hash of the manifest is not needed any more. */
@@ -413,8 +450,8 @@ static void note_snapshot(const struct upload *upload)
     archiver->has_started = true;
 }
 
-/* It is called with the lock held, and releases it meanwhile. */
-static void take_snapshot(struct upload *upload, struct complaint *complaint)
+/* It is called with the lock held, and releases it meanwhile. Returns whether it succeeded. */
+static bool take_snapshot(struct upload *upload, struct complaint *complaint)
 {
     struct archiver *archiver = upload->archiver;
     struct track *track = upload->track;
@@ -439,6 +476,7 @@ static void take_snapshot(struct upload *upload, struct complaint *complaint)
         }
     }
     archiver_unlock(archiver);
+    note_progress(upload, is_stored);
     const bool is_open = is_stored && open_files(upload, is_full);
     is_stored = is_stored && (!is_open || put_snapshot(upload));
     const bool is_done = archiver_note_store(archiver, upload->archive, is_stored) && is_open;
@@ -460,6 +498,36 @@ static void take_snapshot(struct upload *upload, struct complaint *complaint)
     track->retry_ms = archiver_now_ms() + (is_done ? 0 : RETRY_MS);
     track->holders--;
     (void)pthread_cond_broadcast(&archiver->changed);
+    return is_done;
+}
+
+/* The cleanup after an earlier archiver, and after each upload that fails. */
+struct sweeper {
+    double begun_ms; /* of the session */
+    double due_ms;   /* INFINITY: there is nothing to clean up */
+    uint64_t set;    /* the newest complete one at the first attempt; UINT64_MAX before that */
+    struct complaint complaint;
+};
+
+/* It is called with the lock held, and releases it meanwhile. It does not wait for the store,
+ * because a store that cannot delete must still get its snapshots. */
+static void sweep(struct archiver *archiver, struct archive *archive, struct sweeper *sweeper)
+{
+    sweeper->set = min_u64(sweeper->set, archiver->session.complete_set);
+    archiver_unlock(archiver);
+    /* Younger uploads of the log may be this session's. The store counts whole seconds. */
+    const uint64_t age_seconds = (uint64_t)(archiver_now_ms() - sweeper->begun_ms) / 1000 + 2;
+    const bool is_done = archive_sweep(archive, sweeper->set, age_seconds);
+    const bool retries = !is_done && archive->outcome == STORE_UNAVAILABLE;
+    if (is_done) {
+        archiver_relieve(&sweeper->complaint, "interrupted uploads have been cleaned up");
+    } else {
+        archiver_complain(&sweeper->complaint, 0, "cannot clean up after interrupted uploads: %s",
+                          archive->error);
+    }
+    sweeper->due_ms = retries ? archiver_now_ms() + GRACE_MS : INFINITY;
+    sweeper->set = retries ? sweeper->set : UINT64_MAX;
+    archiver_lock(archiver);
 }
 
 void *archiver_take_snapshots(void *context)
@@ -471,8 +539,12 @@ void *archiver_take_snapshots(void *context)
         return NULL;
     }
     struct pins *pins = mem_alloc_zeroed(1, sizeof(*pins));
+    struct sweeper sweeper = {.begun_ms = archiver_now_ms(), .set = UINT64_MAX};
     archiver_lock(archiver);
     while (!archiver_is_stopping()) {
+        if (archiver->session.is_loaded && archiver_now_ms() >= sweeper.due_ms) {
+            sweep(archiver, &archive, &sweeper);
+        }
         struct upload upload = {.archiver = archiver,
                                 .pins = pins,
                                 .archive = &archive,
@@ -482,7 +554,11 @@ void *archiver_take_snapshots(void *context)
             (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
             continue;
         }
-        take_snapshot(&upload, &complaint);
+        object_store_on_outage(archive.store, wait_with_files, &upload);
+        if (!take_snapshot(&upload, &complaint) && upload.sent_bytes > 0) {
+            sweeper.due_ms = 0;
+        }
+        object_store_on_outage(archive.store, NULL, NULL);
         freeReplyObject(upload.piece);
         mem_free(upload.files.files);
         mem_free(upload.snapshot.files);

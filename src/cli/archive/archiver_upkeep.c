@@ -4,6 +4,8 @@
 #include "cli/archive/archive_merge.h"
 #include "cli/archive/archive_retention.h"
 
+#define KEPT_FOR_NOW "old objects are kept for now: %s"
+
 enum {
     EXPIRY_RETRY_MS = 60 * 1000,
     /* A merge costs some listings, so it waits for this many publications of points. */
@@ -11,12 +13,32 @@ enum {
 };
 
 struct upkeep {
+    struct archiver *archiver;
+    uint64_t outage_set; /* the newest complete set when the last outage began */
     struct archive archive;
     struct complaint expiry_complaint;
     struct complaint merge_complaint;
     struct archive_point merged; /* the objects before it are done; number 0: none are */
     uint64_t merge_due;          /* in publications */
 };
+
+/* Retention reads a whole set back, so it waits for the store. It does not wait for an upload,
+ * because a full store needs the deletions. A new set shows that only this request keeps failing.
+ */
+static bool await_store(void *context, const struct store_outage *outage)
+{
+    struct upkeep *upkeep = context;
+    archiver_lock(upkeep->archiver);
+    const uint64_t set = upkeep->archiver->session.complete_set;
+    archiver_unlock(upkeep->archiver);
+    upkeep->outage_set = outage->count == 0 ? set : upkeep->outage_set;
+    if (outage->is_upload || set != upkeep->outage_set) {
+        return false;
+    }
+    archiver_complain(&upkeep->expiry_complaint, 0, KEPT_FOR_NOW, outage->error);
+    archiver_pause(upkeep->archiver, ARCHIVER_TICK_MS);
+    return true;
+}
 
 /* False: it is to be tried again soon. Damage waits for the next set. */
 static bool expire(struct archiver *archiver, struct archive *archive, struct complaint *complaint)
@@ -38,7 +60,7 @@ static bool expire(struct archiver *archiver, struct archive *archive, struct co
     if (is_done || archive->outcome == STORE_STOPPED) {
         archiver_relieve(complaint, "old objects can be deleted again");
     } else {
-        archiver_complain(complaint, 0, "old objects are kept for now: %s", archive->error);
+        archiver_complain(complaint, 0, KEPT_FOR_NOW, archive->error);
     }
     return is_done || archive_is_damaged(archive);
 }
@@ -84,7 +106,7 @@ void *archiver_keep_up(void *context)
 {
     struct archiver *archiver = context;
     const struct archiver_session *session = &archiver->session;
-    struct upkeep upkeep = {.merge_due = 1};
+    struct upkeep upkeep = {.archiver = archiver, .merge_due = 1};
     uint64_t done_set = 0;
     uint64_t tried_set = 0;
     double retry_ms = 0;
@@ -97,7 +119,9 @@ void *archiver_keep_up(void *context)
         const int64_t last_key = archive_merge_last_key(&session->published);
         if (set != done_set && (set != tried_set || archiver_now_ms() >= retry_ms)) {
             archiver_unlock(archiver);
+            object_store_on_outage(upkeep.archive.store, await_store, &upkeep);
             done_set = expire(archiver, &upkeep.archive, &upkeep.expiry_complaint) ? set : done_set;
+            object_store_on_outage(upkeep.archive.store, NULL, NULL);
             tried_set = set;
             retry_ms = archiver_now_ms() + EXPIRY_RETRY_MS;
             archiver_lock(archiver);

@@ -105,6 +105,17 @@ void object_store_close(struct object_store *store)
     mem_free(store);
 }
 
+void object_store_on_outage(struct object_store *store, outage_handler *handler, void *context)
+{
+    store->status.on_outage = handler;
+    store->status.outage_context = context;
+}
+
+bool object_store_handles_outages(const struct object_store *store)
+{
+    return store->status.on_outage != NULL;
+}
+
 const char *object_store_error(const struct object_store *store)
 {
     return store->status.error;
@@ -330,7 +341,13 @@ static bool read_slice(void *context, uint8_t *out, size_t size)
 enum store_outcome object_store_put_bytes(struct object_store *store, const char *name,
                                           struct slice bytes)
 {
-    return object_store_put(store, name, bytes.size, read_slice, &bytes);
+    struct store_outage outage = {.is_upload = true};
+    enum store_outcome outcome;
+    do {
+        struct slice rest = bytes;
+        outcome = object_store_put(store, name, bytes.size, read_slice, &rest);
+    } while (outcome == STORE_UNAVAILABLE && store_outlasts(&store->status, &outage));
+    return outcome;
 }
 
 /* ---- List and delete ---- */

@@ -50,6 +50,11 @@ MUST_CHECK enum store_outcome object_store_clone(const struct object_store *orig
                                                  struct object_store **out);
 void object_store_close(struct object_store *store);
 
+/* Lets long work continue after an outage of any length. The handler, which may be NULL, applies to
+ * every request to S3, and to object_store_put_bytes in a directory. Clones do not inherit it. */
+void object_store_on_outage(struct object_store *store, outage_handler *handler, void *context);
+bool object_store_handles_outages(const struct object_store *store);
+
 /* The cause and the remedy of the last failure, as one line that names the object or the location.
  */
 const char *object_store_error(const struct object_store *store);

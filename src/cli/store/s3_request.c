@@ -292,6 +292,7 @@ enum store_outcome s3_request_send(struct s3_client *client, const struct s3_req
                                    struct s3_reply *reply)
 {
     struct recovery recovery = {0};
+    struct store_outage outage = {.is_upload = strcmp(request->verb, "upload") == 0};
     for (;;) {
         uint64_t delivered = request->download == NULL ? 0 : request->download->delivered;
         enum store_outcome outcome = attempt(client, request, reply);
@@ -303,7 +304,9 @@ enum store_outcome s3_request_send(struct s3_client *client, const struct s3_req
         if (outcome == STORE_UNAVAILABLE && !is_final) {
             outcome = s3_retry_wait(&recovery.retry, client->status,
                                     deserves_patience(client, request, reply));
-            if (outcome != STORE_OK) {
+            if (outcome == STORE_UNAVAILABLE && store_outlasts(client->status, &outage)) {
+                recovery = (struct recovery){0};
+            } else if (outcome != STORE_OK) {
                 return outcome;
             }
         } else if (outcome != STORE_REFUSED || !correct(client, reply, &recovery)) {

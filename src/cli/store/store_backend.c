@@ -65,3 +65,12 @@ void store_children_truncate(struct store_children *children, uint32_t count)
         *children = (struct store_children){0};
     }
 }
+
+bool store_outlasts(const struct store_status *status, struct store_outage *outage)
+{
+    outage->error = status->error;
+    const bool repeats = status->on_outage != NULL && !store_is_stopping(status) &&
+                         status->on_outage(status->outage_context, outage);
+    outage->count++;
+    return repeats;
+}

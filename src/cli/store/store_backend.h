@@ -16,6 +16,8 @@ struct store_status {
     bool (*is_stopping)(void); /* may be NULL */
     bool fails_fast;           /* see object_store_options */
     bool needs_new_upload;     /* see object_store_needs_new_upload */
+    outage_handler *on_outage; /* may be NULL */
+    void *outage_context;
 };
 
 /* Records the error as one printable line, and returns the outcome. The arguments may point to the
@@ -27,6 +29,9 @@ static inline bool store_is_stopping(const struct store_status *status)
 {
     return status->is_stopping != NULL && status->is_stopping();
 }
+
+/* Asks on_outage whether to repeat a request after STORE_UNAVAILABLE, and counts the outage. */
+bool store_outlasts(const struct store_status *status, struct store_outage *outage);
 
 /* Whether the text is a valid name. A folder may be empty, and otherwise ends in "/". */
 bool store_is_valid_name(const char *name, bool is_folder);

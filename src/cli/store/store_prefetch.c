@@ -260,7 +260,8 @@ static struct job *take(struct store_prefetch *prefetch, const char *name)
         until.tv_nsec = (until.tv_nsec + POLL_NS) % SECOND_NS;
         (void)pthread_cond_clockwait(&prefetch->finished, &prefetch->lock, CLOCK_MONOTONIC, &until);
     }
-    if (*link != NULL && (*link)->state == JOB_DONE && (*link)->outcome != STORE_STOPPED) {
+    if (*link != NULL && (*link)->state == JOB_DONE && (*link)->outcome != STORE_STOPPED &&
+        ((*link)->outcome != STORE_UNAVAILABLE || !object_store_handles_outages(prefetch->store))) {
         job = unlink_job(prefetch, link);
     } else if (*link != NULL) {
         forget(prefetch, link);

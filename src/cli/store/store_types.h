@@ -24,6 +24,16 @@ typedef bool object_source(void *context, uint8_t *out, size_t size);
  */
 typedef bool object_sink(void *context, struct slice bytes);
 
+/* A request whose retries have run out. */
+struct store_outage {
+    const char *error;
+    bool is_upload;
+    uint32_t count; /* how often that has happened to this request before */
+};
+
+/* Returns whether to repeat the request. It should pause first, and must not use the store. */
+typedef bool outage_handler(void *context, const struct store_outage *outage);
+
 /* The size of a folder, or of an object whose size the store does not tell. */
 #define STORE_SIZE_UNKNOWN UINT64_MAX
 

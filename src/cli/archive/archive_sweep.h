@@ -1,0 +1,12 @@
+/* archive_sweep.h -- deletes what interrupted uploads of an archiver have left in an archive. */
+#ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_SWEEP_H
+#define QUORUM_CLI_ARCHIVE_ARCHIVE_SWEEP_H
+
+#include "cli/archive/archive.h"
+
+/* Deletes the pieces that no manifest names, from a complete set or from 0 on. The caller must not
+ * be uploading a snapshot. A shard whose manifests are damaged keeps its pieces for a repair.
+ * Unfinished uploads of the log are aborted if they began at least log_age_seconds ago. */
+MUST_CHECK bool archive_sweep(struct archive *archive, uint64_t from_set, uint64_t log_age_seconds);
+
+#endif

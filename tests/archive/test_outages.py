@@ -1,0 +1,125 @@
+"""test_outages.py -- long uploads and retention continue after outages, and leave no pieces behind."""
+
+import os
+import re
+import struct
+
+import pytest
+
+from archives import data_of, settle_sets
+from lib import s3
+from lib.cluster import PATIENT, wait_until
+
+MB = 1 << 20
+ATTEMPTS = 7  # of a request, before the archiver reports an outage
+
+
+@pytest.fixture
+def filled(new_cluster, shards):
+    """The snapshot of the last shard has two pieces."""
+    cluster = new_cluster(1, PATIENT)
+    cluster.running(2).ask("SET", cluster.key_in(2, "large"), os.urandom(5 * MB))
+    return cluster
+
+
+def last_shard(cluster):
+    return f"shard-{len(cluster.shards) - 1:02}"
+
+
+def interrupt(archive, cluster, fault=s3.slow_down):
+    """Starts an archiver whose uploads fail after the first piece of the last shard."""
+    outage = archive.s3.inject(fault, f"PUT .*/{last_shard(cluster)}.*/files/", s3.ALWAYS, skip=1)
+    archiver = archive.follow(cluster)
+    wait_until("the second piece fails", lambda: outage.hits)
+    cluster.running(2).ask("INCR", cluster.key_in(2, "visits"))
+    return archiver, outage
+
+
+def assert_is_clean(archive, cluster):
+    manifests = b"".join(map(archive.contents, archive.names("/snapshots/")))
+    for name in archive.names("/files/"):
+        _, detail, digest, _ = name.split("/")[-1].split("-")
+        assert struct.pack("<QQ", int(detail), int(digest, 16)) in manifests, name
+    archive.catch_up(cluster)
+    assert archive.data() == data_of(cluster.running())
+    archive.verify()
+
+
+@pytest.mark.parametrize("fault", [s3.slow_down, *(pytest.param(fault, marks=pytest.mark.long) for fault in (
+    s3.internal_error, s3.reset, s3.stall))], ids=["503", "500", "reset", "timeout"])
+def test_a_snapshot_continues_after_an_outage(filled, in_s3, fault):
+    archiver, outage = interrupt(in_s3, filled, fault)
+    uploaded = set(in_s3.names("/files/"))
+    archiver.wait_for_log("keeps trying")
+    outage.times = 0
+    archiver.wait_for_set()
+    assert uploaded < set(in_s3.names("/files/"))
+    assert_is_clean(in_s3, filled)
+
+
+@pytest.mark.parametrize("victim", ["archiver", pytest.param("node", marks=pytest.mark.long)])
+def test_a_crash_leaves_no_pieces(filled, in_s3, victim):
+    if victim == "node":  # The archiver must need the node for a third piece.
+        filled.running(2).ask("SET", filled.key_in(2, "more"), os.urandom(4 * MB))
+    archiver, outage = interrupt(in_s3, filled, s3.stall if victim == "archiver" else s3.slow_down)
+    if victim == "node":
+        filled.running(2).restart()
+        outage.times = 0
+    else:
+        archiver.kill()
+        outage.times = 0
+        archiver = in_s3.follow(filled)
+    archiver.wait_for_set()
+    assert_is_clean(in_s3, filled)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", ["files", "snapshots"])
+def test_no_manifest_names_a_piece_that_another_archiver_has_deleted(filled, in_s3, kind):
+    def delete_pieces(exchange):
+        reply = exchange.forward()
+        for name in in_s3.names("/files/"):
+            if last_shard(filled) in name:
+                in_s3.write(name, None)
+        exchange.answer(reply)
+    in_s3.s3.inject(delete_pieces, f"PUT .*/{last_shard(filled)}.*/{kind}/")
+    in_s3.follow(filled).wait_for_set()
+    assert_is_clean(in_s3, filled)
+
+
+@pytest.mark.long
+def test_a_standby_that_shares_the_outage_does_not_take_over(filled, in_s3):
+    active, outage = interrupt(in_s3, filled)
+    standby = in_s3.follow(filled)
+    standby.wait_for_log("on standby")
+    in_s3.s3.is_down = True
+    standby.wait_for_log("takes over only once")
+    in_s3.s3.is_down, outage.times = False, 0
+    active.wait_for_set()
+    assert "on standby" not in active.log()
+    active.kill()
+    standby.wait_for_log("archiving cluster")
+    assert_is_clean(in_s3, filled)
+
+
+@pytest.mark.long
+def test_a_large_entry_continues_with_its_next_part(filled, in_s3):
+    in_s3.follow(filled).wait_for_set()
+    outage = in_s3.s3.inject(s3.reset, "PUT .*partNumber=2", 2 * ATTEMPTS)
+    filled.running(2).ask("SET", filled.key_in(2, "large"), os.urandom(9 * MB))
+    assert_is_clean(in_s3, filled)
+    assert outage.hits == outage.times and not in_s3.s3.uploads()
+    assert sum("partNumber=1" in request for request in in_s3.s3.requests) == 1
+
+
+@pytest.mark.long
+def test_retention_continues_to_check_a_set_after_an_outage(filled, in_s3):
+    archiver = in_s3.follow(filled, "--every", "1s")
+    archiver.wait_for_set(2)
+    archiver.stop()
+    settle_sets(in_s3, filled)
+    in_s3.s3.forget()
+    download = f"GET [^?]*/{last_shard(filled)}[^?]*/files/"
+    outage = in_s3.s3.inject(s3.slow_down, download, 3 * ATTEMPTS, skip=1)
+    in_s3.follow(filled, "--keep", 1).wait_for_log("deleted the archive before")
+    assert sum(bool(re.match(download, request)) for request in in_s3.s3.requests) == outage.times + 2
