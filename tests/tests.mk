@@ -340,7 +340,7 @@ $(BUILD)/bench-json: $(call objects,tests/bench/json/main.c tests/unit/kv/json/j
 $(BUILD)/bench-text: $(call objects,tests/bench/text/main.c) $(call archives,search base)
 	$(call link,)
 BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bench-json bench-text bench-vectors \
-             bare-http bare-majority delay-proxy disk_faults_preload.so)
+             bare-http bare-majority delay-proxy disk_faults_preload.so disk_rate_preload.so)
 bench: bench-$(or $(PHASE),all)          ## benchmark against Redis and etcd (an hour); PHASE=quick runs a part
 bench-all: $(BENCHED)
 	@deps/install.sh build ci bench
@@ -384,6 +384,11 @@ bench-modules: $(addprefix $(BUILD)/,quorum bench-json)
 bench-cold: $(addprefix $(BUILD)/,quorum bench disk_faults_preload.so)
 	@deps/install.sh build ci bench
 	@cd build && ../tests/bench/cold.py $(abspath $(BUILD))
+.PHONY: bench-saturation
+# Measure overload, queues with many workers, and waiting clients (4 minutes)
+bench-saturation: $(addprefix $(BUILD)/,quorum bench disk_faults_preload.so disk_rate_preload.so)
+	@deps/install.sh build ci
+	@tests/bench/saturation.py $(BUILD) build/bench
 .PHONY: bench-steps
 # Compare the prices of metered operations with CPU time, beside Redis
 bench-steps: $(BUILD)/quorum

@@ -1,7 +1,8 @@
 /* latency.c -- the latency of requests that come at a fixed rate, whatever became of those before.
  *
  * PORT, RATE a second (5000; 0: as many as are answered), SECONDS (10), CONNECTIONS (50), KEYS
- * (100000), BYTES (32), READ (0: SET, 1: GET) in the environment.
+ * (100000), BYTES (32), READ (0: SET, 1: GET), and WARM (0) and PENDING (16) of open_loop.h in the
+ * environment.
  */
 #include <stdio.h>
 
@@ -24,6 +25,8 @@ void bench_latency(void)
         .value_bytes = bench_number("BYTES", 32),
         .rate = bench_number("RATE", 5000),
         .seconds = bench_number("SECONDS", 10),
+        .warm_seconds = bench_number("WARM", 0),
+        .pending = bench_number("PENDING", 16),
         .is_reading = bench_number("READ", 0) != 0,
     };
     open_loop_run(&options, &result);

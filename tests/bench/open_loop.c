@@ -48,6 +48,7 @@ struct loop {
     struct connection *connections;
     uint64_t begun_us, end_us;
     uint64_t sent, answered, answered_us;
+    uint64_t warm_successes;
     uint64_t random;
     char *value;
 };
@@ -99,7 +100,11 @@ static void put_due(struct loop *loop, uint64_t at_us)
     for (;;) {
         uint64_t due_us = loop->begun_us + loop->sent * 1000000 / options->rate;
         struct connection *next = &loop->connections[loop->sent % options->connections_count];
-        if (due_us >= until_us || !put_request(loop, next, due_us)) {
+        if (due_us < until_us && options->warm_seconds != 0) {
+            const bool is_put =
+                next->pending_count < options->pending && put_request(loop, next, due_us);
+            loop->sent += !is_put;
+        } else if (due_us >= until_us || !put_request(loop, next, due_us)) {
             return; /* or it is late: its latency counts from when it was due */
         }
     }
@@ -129,7 +134,10 @@ static void take_reply(struct loop *loop, struct connection *connection, uint64_
     struct pending *pending = &connection->pending[connection->first];
     uint64_t us = at_us > pending->due_us ? at_us - pending->due_us : 0;
     histogram_record(pending->is_marked ? &loop->result->marked : &loop->result->plain, us);
-    loop->result->errors += connection->line[0] == '-' && !connection->is_in_value;
+    const bool is_error = connection->line[0] == '-' && !connection->is_in_value;
+    loop->result->errors += is_error;
+    loop->warm_successes +=
+        !is_error && (at_us - loop->begun_us) / 1000000 >= loop->options->warm_seconds;
     connection->first = (connection->first + 1) % PENDING_MAX;
     connection->pending_count--;
     loop->answered++;
@@ -228,13 +236,16 @@ void open_loop_run(const struct open_loop_options *options, struct open_loop_res
     loop.begun_us = loop.answered_us = bench_now_us();
     loop.random = loop.begun_us;
     loop.end_us = loop.begun_us + (uint64_t)options->seconds * 1000000;
-    while (bench_now_us() < loop.end_us || loop.answered < loop.sent) {
+    const bool drains = options->warm_seconds == 0;
+    while (bench_now_us() < loop.end_us || (drains && loop.answered < loop.sent)) {
         turn(&loop);
-        if (loop.answered < loop.sent && bench_now_us() > loop.answered_us + SILENCE_US_MAX) {
+        if (drains && loop.answered < loop.sent &&
+            bench_now_us() > loop.answered_us + SILENCE_US_MAX) {
             FAIL("nothing is answered");
         }
     }
     out->answered_per_second =
-        (double)loop.answered * 1000000 / (double)(loop.answered_us - loop.begun_us);
+        drains ? (double)loop.answered * 1000000 / (double)(loop.answered_us - loop.begun_us)
+               : (double)loop.warm_successes / (options->seconds - options->warm_seconds);
     close_connections(&loop);
 }

@@ -21,6 +21,10 @@ struct open_loop_options {
     uint32_t rate;    /* a second; 0: as many as are answered, and */
     uint32_t pending; /* so many a connection under way; 0: 16 */
     uint32_t seconds;
+    /* Not 0, for a lasting overload: only successes after this time count as answered, a connection
+     * with "pending" requests omits further ones, and the run does not wait for its last replies.
+     */
+    uint32_t warm_seconds;
     bool is_reading;
     bool is_mixed;                /* every request is the one or the other by chance */
     const atomic_bool *is_marked; /* what is due while it is set is counted apart; NULL: nothing */

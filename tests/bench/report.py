@@ -3,7 +3,7 @@ import csv
 import html
 import math
 import statistics
-from typing import Mapping, NamedTuple
+from typing import Iterable, Mapping, NamedTuple
 
 COLUMNS = ("redis a", "redis b", "redis c", "other", "bare", "one node", "quorum")
 HEADS = ("redis (a)", "redis (b)", "redis (c)", "other", "bare", "one node", "quorum")
@@ -171,16 +171,28 @@ def write_svg(path, rows):
 SERIES_COLOURS = ("#1f6fb2", "#e08a1e", "#7a8ca5")
 
 
+def legend(title: str, series: Iterable[str]) -> list[str]:
+    parts, x = [f'<text x="12" y="24" font-size="16">{html.escape(title)}</text>'], 12
+    for name, colour in zip(series, SERIES_COLOURS):
+        parts.append(f'<rect x="{x}" y="37" width="12" height="12" fill="{colour}"/>'
+                     f'<text x="{x + 17}" y="48">{html.escape(name)}</text>')
+        x += 40 + 7 * len(name)
+    return parts
+
+
+def write_parts(path: str, width: int, height: int, parts: list[str]) -> None:
+    with open(path, "w", encoding="utf-8") as out:
+        out.write("\n".join([f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
+                             'font-family="sans-serif" font-size="13">',
+                             '<rect width="100%" height="100%" fill="white"/>', *parts, "</svg>"]) + "\n")
+
+
 def write_bars(path: str, title: str, groups: Mapping[str, Mapping[str, float]], floor: float = 0) -> None:
     """A bar for each series of each group. The scale is linear from 0, or logarithmic from a floor."""
     left, width, bar, gap = 250, 420, 15, 12
     series = list(next(iter(groups.values())))
     largest = max(value for group in groups.values() for value in group.values())
-    parts, x, y = [f'<text x="12" y="24" font-size="16">{html.escape(title)}</text>'], 12, 64
-    for name, colour in zip(series, SERIES_COLOURS):
-        parts.append(f'<rect x="{x}" y="37" width="12" height="12" fill="{colour}"/>'
-                     f'<text x="{x + 17}" y="48">{html.escape(name)}</text>')
-        x += 40 + 7 * len(name)
+    parts, y = legend(title, series), 64
     for label, group in groups.items():
         parts.append(f'<text x="{left - 8}" y="{y + len(series) * bar // 2 + 4}" text-anchor="end">'
                      f'{html.escape(label)}</text>')
@@ -190,7 +202,25 @@ def write_bars(path: str, title: str, groups: Mapping[str, Mapping[str, float]],
                          f'<text x="{left + length + 5:.1f}" y="{y + 11}" font-size="11">{group[name]:.1f}</text>')
             y += bar
         y += gap
-    with open(path, "w", encoding="utf-8") as out:
-        out.write("\n".join([f'<svg xmlns="http://www.w3.org/2000/svg" width="{left + width + 50}" height="{y}" '
-                             'font-family="sans-serif" font-size="13">',
-                             '<rect width="100%" height="100%" fill="white"/>', *parts, "</svg>"]) + "\n")
+    write_parts(path, left + width + 50, y, parts)
+
+
+def write_lines(path: str, title: str, x_label: str, series: Mapping[str, list[tuple[float, float]]]) -> None:
+    """A line through the points of each series. The x axis is logarithmic, and the y axis is linear from 0."""
+    left, width, bottom, height = 60, 620, 300, 230
+    xs, ys = zip(*(point for points in series.values() for point in points))
+    step = 10 * (int(max(ys) / 50) + 1)
+    places = {x: round(left + width * math.log(x / min(xs), max(xs) / min(xs))) for x in xs}
+    parts = legend(title, series)
+    for i in range(6):
+        level = bottom - height * i // 5
+        parts.append(f'<path d="M{left} {level}h{width}" stroke="#ddd"/>'
+                     f'<text x="{left - 10}" y="{level + 4}" text-anchor="end">{i * step:,}</text>')
+    parts += [f'<text x="{at}" y="{bottom + 20}" text-anchor="middle">{x:,.0f}</text>' for x, at in places.items()]
+    parts.append(f'<text x="{left + width // 2}" y="{bottom + 42}" text-anchor="middle">{html.escape(x_label)}</text>')
+    for points, colour in zip(series.values(), SERIES_COLOURS):
+        dots = [(places[x], round(bottom - height * y / (5 * step))) for x, y in points]
+        line = " ".join(f"{x},{y}" for x, y in dots)
+        parts.append(f'<polyline points="{line}" fill="none" stroke="{colour}" stroke-width="2"/>')
+        parts += [f'<circle cx="{x}" cy="{y}" r="4" fill="{colour}"/>' for x, y in dots]
+    write_parts(path, left + width + 40, bottom + 54, parts)

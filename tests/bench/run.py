@@ -29,6 +29,7 @@ import memory
 import modules
 import network
 import pipelines
+import saturation
 import scaling
 import search
 import servers
@@ -69,7 +70,7 @@ class Plan:
                             "amplification", "start", "containers", "snapshots", "network",
                             "pipelines", "writes", "memory", "shards", "forwarding", "spanning",
                             "untagged", "scaling", "archive", "modules", "search", "steady", "commands",
-                            "cold"]
+                            "cold", "saturation"]
 
 
 class Bench:
@@ -499,6 +500,9 @@ class Bench:
 
     def phase_cold(self) -> None:
         self.add(cold.run(self.build, self.directory))
+
+    def phase_saturation(self) -> None:
+        self.add(saturation.run(self.build, self.directory, self.out))
 
     def run(self, phases):
         try:
