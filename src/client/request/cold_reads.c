@@ -6,9 +6,10 @@
 #include "command/command_values.h"
 #include "replica/resources/loads.h"
 #include "replica/service.h"
+#include "replica/snapshot/snapshot_orders.h"
 
 static enum wanted want(const struct session *session, const struct request *request,
-                        const struct slice *arguments)
+                        const struct slice *arguments, enum load_rank rank)
 {
     const struct command_context context = {.keyspace =
                                                 replica_keyspace(session->executor->replica),
@@ -17,7 +18,7 @@ static enum wanted want(const struct session *session, const struct request *req
                                             .arguments = arguments,
                                             .arguments_count = request->arguments_count};
     uint64_t bytes = 0;
-    return command_want_values(&context, LOAD_FOR_CLIENT, &bytes);
+    return command_want_values(&context, rank, &bytes);
 }
 
 void cold_reads_admit(struct session *session, struct request *request,
@@ -26,10 +27,24 @@ void cold_reads_admit(struct session *session, struct request *request,
     const struct keyspace *keyspace = replica_keyspace(session->executor->replica);
     if (session->requests_count == 0) {
         session->cold.coolings = keyspace_coolings(keyspace);
+        session->cold.is_pipeline = false;
     }
-    request->is_cold =
-        keyspace_has_stubs(keyspace) && want(session, request, arguments) != WANTED_IS_THERE;
+    request->is_cold = keyspace_has_stubs(keyspace) &&
+                       want(session, request, arguments, LOAD_AHEAD) != WANTED_IS_THERE;
     session->cold.count += request->is_cold;
+    session->cold.is_pipeline |= session->cold.count > 1;
+}
+
+static bool has_values(struct session *session, const struct request *request)
+{
+    struct replica *replica = session->executor->replica;
+    struct load_wait *wait = &session->cold.loads;
+    const bool is_lone =
+        !session->cold.is_pipeline && loads_is_small(request->command, request->arguments_count);
+    const enum load_rank rank = loads_begin_look(replica, wait, is_lone);
+    const enum wanted wanted = want(session, request, session_arguments(session, request, 0), rank);
+    loads_end_look(replica, wait, is_lone);
+    return wanted == WANTED_IS_THERE;
 }
 
 enum cold_verdict cold_reads_judge(struct session *session, const struct request *request)
@@ -41,17 +56,16 @@ enum cold_verdict cold_reads_judge(struct session *session, const struct request
         (!request->is_cold && reads->coolings == keyspace_coolings(keyspace))) {
         return COLD_READY;
     }
-    if (reads->orders > 2 * (uint64_t)request->arguments_count) {
+    if (reads->loads.orders > 2 * (uint64_t)request->arguments_count) {
         return COLD_PAUSES;
     }
-    const uint64_t orders = loads_of(replica)->orders;
-    if (want(session, request, session_arguments(session, request, 0)) == WANTED_IS_THERE) {
+    if (!loads_are_queued(replica, &reads->loads) && has_values(session, request)) {
         return COLD_READY;
     }
     const uint64_t now_ms = executor_now_ms(session->executor);
-    reads->orders += loads_of(replica)->orders - orders;
     reads->since_ms =
         reads->since_ms == 0 ? max_u64(request->taken_ms, reads->free_ms) : reads->since_ms;
+    reads->since_ms = max_u64(reads->since_ms, minus_u64(now_ms, replica_row_waited_ms(replica)));
     return now_ms < reads->since_ms + replica_options(replica)->request_timeout_ms ? COLD_WAITS
                                                                                    : COLD_OVERDUE;
 }

@@ -10,17 +10,20 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "replica/resources/loads.h"
+
 struct request;
 struct session;
 struct slice;
 
 /* Of a session. Zeroed memory does not wait. */
 struct cold_reads {
-    uint64_t coolings; /* keyspace_coolings when the queue was last empty */
-    uint64_t orders;   /* of the read at the head of the queue, since it got there */
-    uint64_t since_ms; /* from when its timeout counts; 0: it has not waited for a value */
-    uint64_t free_ms;  /* until then, the queue waited for the client or for earlier cold reads */
-    uint32_t count;    /* of the queued reads that were cold when they were admitted */
+    uint64_t coolings;      /* keyspace_coolings when the queue was last empty */
+    struct load_wait loads; /* of the read at the head of the queue, since it got there */
+    uint64_t since_ms;      /* from when its timeout counts; 0: it has not waited for a value */
+    uint64_t free_ms; /* until then, the queue waited for the client or for earlier cold reads */
+    uint32_t count;   /* of the queued reads that were cold when they were admitted */
+    bool is_pipeline; /* several reads have been cold since the queue was last empty */
 };
 
 #define COLD_READS_ERROR                                                                           \
@@ -35,7 +38,7 @@ enum cold_verdict {
     COLD_READY,
     COLD_WAITS,   /* ask again in the next turn */
     COLD_PAUSES,  /* run it where the node can pause */
-    COLD_OVERDUE, /* it has waited for request-timeout */
+    COLD_OVERDUE, /* the disk has made no progress for request-timeout */
 };
 
 /* For the read at the head of the queue. */
@@ -46,7 +49,7 @@ static inline void cold_reads_pass_on(struct cold_reads *reads, bool was_cold, u
 {
     reads->free_ms = reads->since_ms != 0 ? now_ms : reads->free_ms;
     reads->count -= was_cold;
-    reads->orders = 0;
+    reads->loads = (struct load_wait){0};
     reads->since_ms = 0;
 }
 

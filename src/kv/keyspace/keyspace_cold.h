@@ -30,7 +30,15 @@ enum {
 };
 
 /* Who needs a value. Later ranks may use fewer of the loads that can be under way. */
-enum load_rank { LOAD_FOR_LOG, LOAD_FOR_CLIENT, LOAD_IN_BACKGROUND, LOAD_RANKS };
+enum load_rank {
+    LOAD_FOR_LOG,
+    LOAD_FOR_CLIENT,
+    LOAD_FOR_LONE_READ, /* it passes the queue of the next two ranks */
+    LOAD_FOR_READ,
+    LOAD_AHEAD, /* for a read that cannot run yet */
+    LOAD_IN_BACKGROUND,
+    LOAD_RANKS
+};
 
 struct loader {
     void *context; /* first argument of each */

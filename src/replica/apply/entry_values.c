@@ -23,7 +23,8 @@ struct look {
 
 static bool is_over(const struct look *look)
 {
-    return look->worst == WANTED_LATER || look->bytes >= loads_bytes_max(look->replica);
+    return look->worst == WANTED_LATER ||
+           (look->rank != LOAD_FOR_READ && look->bytes >= loads_bytes_max(look->replica));
 }
 
 static void want_command(struct look *look, const struct command_arguments *arguments)
@@ -71,16 +72,41 @@ static void want_commands(struct look *look, struct slice commands, uint32_t dep
     command_arguments_deinit(&arguments);
 }
 
-bool entry_values_await(struct replica *replica, struct slice commands, uint64_t *orders)
+bool entry_values_prefetch(struct replica *replica, struct slice commands, enum load_rank rank)
+{
+    struct look look = {.replica = replica, .rank = rank};
+    if (keyspace_has_stubs(replica->keyspace)) {
+        want_commands(&look, commands, 1);
+    }
+    return look.worst != WANTED_LATER;
+}
+
+static bool is_lone_read(struct slice commands)
+{
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    const struct command *command =
+        batch_get_command(&reader, &arguments) == RESULT_OK && bytes_left(&reader) == 0
+            ? command_lookup_words(arguments.slices, arguments.count)
+            : NULL;
+    const bool is_lone = command != NULL && loads_is_small(command, arguments.count);
+    command_arguments_deinit(&arguments);
+    return is_lone;
+}
+
+bool entry_values_await(struct replica *replica, struct slice commands, struct load_wait *wait)
 {
     if (!keyspace_has_stubs(replica->keyspace)) {
         return false;
     }
-    struct look look = {.replica = replica, .rank = LOAD_FOR_CLIENT};
-    const uint64_t before = replica->loads->orders;
+    if (loads_are_queued(replica, wait)) {
+        return true;
+    }
+    const bool is_lone = replica->loads->queued_count > 0 && is_lone_read(commands);
+    struct look look = {.replica = replica, .rank = loads_begin_look(replica, wait, is_lone)};
     want_commands(&look, commands, 1);
-    *orders += replica->loads->orders - before;
-    return look.worst != WANTED_IS_THERE && *orders <= look.arguments;
+    loads_end_look(replica, wait, is_lone);
+    return look.worst != WANTED_IS_THERE && wait->orders <= look.arguments;
 }
 
 static void want_entry(struct look *look, const struct raft_entry *entry)

@@ -10,6 +10,7 @@
 #include "kv/keyspace/keyspace_cold.h"
 #include "wire/entry_payload.h"
 
+struct load_wait;
 struct replica;
 
 /* Zeroed memory has looked at nothing. */
@@ -25,9 +26,13 @@ void entry_values_order(struct replica *replica);
 /* Whether the entry after the applied one has to wait for a value. */
 bool entry_values_are_awaited(const struct replica *replica);
 
-/* For a read of another shard: orders the values of commands as batch_put_command writes them, and
- * counts the new loads in *orders. Returns whether the read should wait for a later turn. If its
- * values are dropped again as fast as they come, it runs instead, and pauses for them. */
-bool entry_values_await(struct replica *replica, struct slice commands, uint64_t *orders);
+/* For a call from another shard: orders the values of commands as batch_put_command writes them.
+ * False: there was no room for all of them. */
+bool entry_values_prefetch(struct replica *replica, struct slice commands, enum load_rank rank);
+
+/* As entry_values_prefetch, for a read that could run now. Returns whether the read should wait for
+ * a later turn. If its values are dropped again as fast as they come, it runs instead, and pauses
+ * for them. */
+bool entry_values_await(struct replica *replica, struct slice commands, struct load_wait *wait);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "command/command_modules.h"
 #include "command/command_search.h"
 #include "command/command_support.h"
@@ -22,6 +23,7 @@
 #include "replica/quarantine/divergence.h"
 #include "replica/read/due_reads.h"
 #include "replica/resources/disk_stall.h"
+#include "replica/resources/loads.h"
 #include "replica/time/patience.h"
 
 enum {
@@ -39,7 +41,9 @@ struct waiting_read {
     struct due_wait due;
     struct query_call *query; /* with CALL_SEARCHES, once the round is done */
     bool has_run;             /* that query, at the last look at it */
-    uint64_t cold_orders;     /* loads that it has begun */
+    struct load_wait loads;
+    uint64_t cold_ms; /* when it began to wait for values; 0: it has not */
+    bool is_split;    /* its parts have to come again one by one, and queue for the disk */
     size_t size;
     struct call call; /* borrows from the bytes that follow */
 };
@@ -66,6 +70,14 @@ static void mark_orphan(struct calls *calls, const struct call_origin *origin, u
             read->call.flags |= CALL_IS_ORPHAN;
         }
     }
+}
+
+static bool has_several_parts(const struct call *call)
+{
+    struct bytes_reader parts = bytes_reader_of(call->keys);
+    struct call_part first;
+    return (call->flags & CALL_HAS_PARTS) != 0 && call_part_next(&parts, &first) &&
+           bytes_left(&parts) > 0;
 }
 
 bool call_read_add(struct replica *replica, const struct call_origin *origin,
@@ -104,8 +116,12 @@ bool call_read_add(struct replica *replica, const struct call_origin *origin,
     ASSERT(is_same);
     calls->reads_bytes += read->size;
     announce_effort(replica, read->call.commands);
-    read->cold_orders = 0;
-    (void)entry_values_await(replica, read->call.commands, &read->cold_orders);
+    read->loads = (struct load_wait){0};
+    read->cold_ms = 0;
+    read->is_split =
+        !entry_values_prefetch(replica, read->call.commands,
+                               call->kind == CALL_READ ? LOAD_AHEAD : LOAD_FOR_CLIENT) &&
+        has_several_parts(call);
     if (call->kind == CALL_READ) {
         read->round = replica_join_round(replica);
         list_push_back(&calls->reads, &read->link);
@@ -301,7 +317,7 @@ static bool look_at_part(struct replica *replica, const struct call *part, uint6
     return !answer->is_over_budget && buf_size(out) < CALL_PIECE_BYTES / 2;
 }
 
-static void look_at_parts(struct replica *replica, const struct call *call,
+static void look_at_parts(struct replica *replica, const struct call *call, bool has_room,
                           struct call_answer *answer)
 {
     struct calls *calls = replica->calls;
@@ -310,7 +326,6 @@ static void look_at_parts(struct replica *replica, const struct call *call,
     struct bytes_reader commands = bytes_reader_of(call->commands);
     struct call own = {.kind = CALL_READ, .definitions = call->definitions, .token = call->token};
     const uint64_t begin_us = replica_monotonic_us(replica);
-    bool has_room = true;
     calls->ahead = commands;
     buf_clear_and_shrink(&calls->replies, CALL_KEEP_BYTES);
     buf_clear_and_shrink(&calls->trace, CALL_KEEP_BYTES);
@@ -384,7 +399,11 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
     } else if (has_parts || admits_read(replica, &read->call, &answer)) {
         due_reads_begin(replica, &read->due, read->since_ms, false);
         replica->calls->locks.is_reading = true;
-        (has_parts ? look_at_parts : look)(replica, &read->call, &answer);
+        if (has_parts) {
+            look_at_parts(replica, &read->call, !read->is_split, &answer);
+        } else {
+            look(replica, &read->call, &answer);
+        }
         replica->calls->locks.is_reading = false;
         must_wait = due_reads_end(replica, &read->due);
     }
@@ -459,18 +478,29 @@ static bool serve_query(struct replica *replica, struct waiting_read *read)
     return read->has_run && answer_read(replica, read, NULL);
 }
 
+/* While a read waits for values, since_ms follows the disk's progress. */
+static bool is_queued_for_disk(const struct replica *replica, const struct waiting_read *read)
+{
+    return read->cold_ms != 0 && read->since_ms > read->cold_ms &&
+           replica->now_ms - read->since_ms < replica->options.request_timeout_ms / 2 &&
+           keyspace_level(replica->keyspace) >= LEVEL_CALIBRATED_STEPS;
+}
+
 void call_read_report_queries(struct replica *replica, const struct call_origin *origin,
                               struct buf *message)
 {
     const struct list *reads = &replica->calls->reads;
     for (struct list *link = reads->next; link != reads; link = link->next) {
         const struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
-        if (read->query != NULL && !call_query_awaits_expiry(read->query) &&
+        if ((read->query != NULL ? !call_query_awaits_expiry(read->query)
+                                 : is_queued_for_disk(replica, read)) &&
             call_origin_equals(&read->origin, origin)) {
             call_serve_put_progress(replica,
                                     &(struct running_call){.name.number = read->call.number,
                                                            .is_read = true,
-                                                           .since_ms = read->since_ms},
+                                                           .since_ms = read->query != NULL
+                                                                           ? read->since_ms
+                                                                           : read->cold_ms},
                                     message);
         }
     }
@@ -501,7 +531,10 @@ static bool serve_read(struct replica *replica, struct waiting_read *read)
     if ((read->call.flags & CALL_SEARCHES) != 0) {
         return serve_query(replica, read);
     }
-    if (entry_values_await(replica, read->call.commands, &read->cold_orders)) {
+    if (!read->is_split && entry_values_await(replica, read->call.commands, &read->loads)) {
+        read->cold_ms = read->cold_ms == 0 ? replica->now_ms : read->cold_ms;
+        read->since_ms =
+            max_u64(read->since_ms, minus_u64(replica->now_ms, replica_row_waited_ms(replica)));
         return replica->now_ms - read->since_ms > replica->options.request_timeout_ms;
     }
     enum due_state state;

@@ -205,7 +205,7 @@ bool call_gate_defers(struct replica *replica, const struct call_origin *origin,
  * origin has to send it again. */
 bool call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes);
-/* Appends a progress report for each query of an origin that is under way. */
+/* Appends a progress report for each query or cold read of an origin that is under way. */
 void call_read_report_queries(struct replica *replica, const struct call_origin *origin,
                               struct buf *message);
 void call_read_destroy(struct calls *calls);

@@ -18,11 +18,17 @@ enum {
     BYTES_MIN = 1024 * 1024,
     BYTES_DIVISOR = 8, /* of the memory for values */
     SHARES = 8,
+    QUEUED_MAX = 8 * LOADS_MAX,
+    LONE_MAX = 4,
+    WINDOW_MIN = 16, /* It keeps all threads of the host busy. */
+    PROMPT_US = 20 * 1000,
+    PROMPT_TURNS = 2,
 };
 
 /* Of SHARES. The log always finds some loads free, and clients do during background work. */
 static const uint32_t shares[LOAD_RANKS] = {
-    [LOAD_FOR_LOG] = 8, [LOAD_FOR_CLIENT] = 6, [LOAD_IN_BACKGROUND] = 1};
+    [LOAD_FOR_LOG] = 8,  [LOAD_FOR_CLIENT] = 6, [LOAD_FOR_LONE_READ] = 6,
+    [LOAD_FOR_READ] = 5, [LOAD_AHEAD] = 6,      [LOAD_IN_BACKGROUND] = 1};
 
 struct load {
     struct load *next; /* in by_hash */
@@ -30,7 +36,10 @@ struct load {
     struct list log_link;
     uint64_t entry_index;
     uint64_t bytes;
+    uint64_t ticket; /* 0: the host has it */
     uint64_t since_us;
+    uint64_t since_turn;
+    enum load_rank rank;
     bool is_void; /* it is for an earlier keyspace */
     struct row_name name;
     uint8_t key[];
@@ -52,35 +61,82 @@ uint64_t loads_bytes_max(const struct replica *replica)
     return min_u64(max_u64(replica->cold->values_bytes_max / BYTES_DIVISOR, BYTES_MIN), BYTES_MAX);
 }
 
-static struct load *begin(struct replica *replica, const struct row_name *name, uint64_t bytes,
-                          enum load_rank rank)
+static bool is_within_share(const struct replica *replica, enum load_rank rank, uint32_t count,
+                            uint64_t bytes)
+{
+    return count < LOADS_MAX / SHARES * shares[rank] &&
+           bytes < loads_bytes_max(replica) / SHARES * shares[rank];
+}
+
+/* The queue takes all bytes as soon as they are free, so each rank may have one load beside it. */
+static bool can_start(const struct replica *replica, enum load_rank rank)
+{
+    const struct loads *loads = replica->loads;
+    const uint32_t count_max = rank == LOAD_FOR_READ        ? loads->window
+                               : rank == LOAD_FOR_LONE_READ ? LONE_MAX
+                                                            : LOADS_MAX;
+    const bool is_starved = loads->counts[rank] == 0 && loads->queued_count > 0;
+    return loads->counts[rank] < count_max &&
+           is_within_share(replica, rank, loads->count, is_starved ? 0 : loads->bytes);
+}
+
+static struct load *enqueue(struct replica *replica, const struct row_name *name, uint64_t bytes)
 {
     struct loads *loads = replica->loads;
-    if (loads->is_detached || loads->count >= LOADS_MAX / SHARES * shares[rank] ||
-        loads->bytes >= loads_bytes_max(replica) / SHARES * shares[rank]) {
-        return NULL;
-    }
     struct load *load = mem_alloc(sizeof(*load) + name->key.size);
     struct load **bucket = bucket_of(replica, name);
-    *load = (struct load){
-        .next = *bucket, .bytes = bytes, .since_us = replica_monotonic_us(replica), .name = *name};
+    *load =
+        (struct load){.next = *bucket, .bytes = bytes, .ticket = ++loads->orders, .name = *name};
     if (name->key.size > 0) {
         memcpy(load->key, name->key.bytes, name->key.size);
     }
     load->name.key.bytes = load->key;
     *bucket = load;
     list_init(&load->log_link);
+    list_push_back(&loads->queue, &load->link);
+    loads->queued_count++;
+    loads->queued_bytes += bytes;
+    return load;
+}
+
+/* Moves a load from the queue to the host. */
+static void start(struct replica *replica, struct load *load, enum load_rank rank)
+{
+    struct loads *loads = replica->loads;
+    load->ticket = 0;
+    load->rank = rank;
+    load->since_us = replica_monotonic_us(replica);
+    load->since_turn = loads->arrival_turns;
+    list_remove(&load->link);
     list_push_back(&loads->all, &load->link);
     while (loads->by_number[loads->next_number] != NULL) {
         loads->next_number = (loads->next_number + 1) % LOADS_MAX;
     }
     loads->by_number[loads->next_number] = load;
+    loads->oldest_us = loads->count == 0 ? load->since_us : loads->oldest_us;
+    loads->queued_count--;
+    loads->queued_bytes -= load->bytes;
     loads->count++;
-    loads->bytes += bytes;
-    loads->orders++;
+    loads->counts[rank]++;
+    loads->bytes += load->bytes;
     replica->host.order_row(replica->host.context, loads->next_number, &load->name,
-                            rank == LOAD_FOR_LOG);
-    return load;
+                            rank == LOAD_FOR_LOG || rank == LOAD_FOR_LONE_READ);
+}
+
+static void serve_queue(struct replica *replica)
+{
+    const struct list *queue = &replica->loads->queue;
+    while (!list_is_empty(queue) && can_start(replica, LOAD_FOR_READ)) {
+        start(replica, LIST_MEMBER(queue->next, struct load, link), LOAD_FOR_READ);
+    }
+}
+
+static bool can_queue(const struct replica *replica, enum load_rank rank)
+{
+    const struct loads *loads = replica->loads;
+    return rank == LOAD_FOR_READ || rank == LOAD_FOR_LONE_READ ||
+           (rank == LOAD_AHEAD && is_within_share(replica, rank, loads->count + loads->queued_count,
+                                                  loads->bytes + loads->queued_bytes));
 }
 
 static bool order(void *context, const struct row_name *name, uint64_t bytes, enum load_rank rank)
@@ -91,12 +147,44 @@ static bool order(void *context, const struct row_name *name, uint64_t bytes, en
     while (load != NULL && !is_for(load, name)) {
         load = load->next;
     }
-    load = load != NULL ? load : begin(replica, name, bytes, rank);
-    if (load != NULL && loads->entry_index != 0 && list_is_empty(&load->log_link)) {
+    if (load == NULL || load->ticket != 0) {
+        const bool passes = rank != LOAD_FOR_READ && rank != LOAD_AHEAD && can_start(replica, rank);
+        if (loads->is_detached || (!passes && !can_queue(replica, rank))) {
+            return false;
+        }
+        load = load != NULL ? load : enqueue(replica, name, bytes);
+        if (passes) {
+            start(replica, load, rank);
+        }
+        serve_queue(replica);
+        loads->ticket = max_u64(loads->ticket, load->ticket);
+    }
+    if (loads->entry_index != 0 && list_is_empty(&load->log_link)) {
         load->entry_index = loads->entry_index;
         list_push_back(&loads->for_log, &load->log_link);
     }
-    return load != NULL;
+    return true;
+}
+
+/* A load that arrives within few turns was late because of the event loop, and not the disk. */
+static void note_arrival(struct replica *replica, const struct load *load)
+{
+    struct loads *loads = replica->loads;
+    const uint64_t now_us = replica_monotonic_us(replica);
+    const uint64_t turn_us = replica->host.turn_us(replica->host.context);
+    loads->arrival_turns += turn_us != loads->arrival_us;
+    loads->arrival_us = turn_us;
+    loads->oldest_us = loads->all.next == &load->link ? now_us : loads->oldest_us;
+    histogram_add(&loads->durations_us, now_us - load->since_us);
+    if (load->rank != LOAD_FOR_READ) {
+        return;
+    }
+    if (now_us - load->since_us > PROMPT_US &&
+        loads->arrival_turns - load->since_turn > PROMPT_TURNS) {
+        loads->window -= loads->window > WINDOW_MIN;
+    } else {
+        loads->window += loads->queued_count > 0 && loads->counts[LOAD_FOR_READ] >= loads->window;
+    }
 }
 
 bool loads_hold_entry(const struct loads *loads, uint64_t index)
@@ -111,11 +199,12 @@ enum result replica_on_row_read(struct replica *replica, uint64_t number, const 
     ASSERT(number < LOADS_MAX && loads->by_number[number] != NULL);
     struct load *load = loads->by_number[number];
     loads->by_number[number] = NULL;
+    note_arrival(replica, load);
     loads->count--;
+    loads->counts[load->rank]--;
     loads->bytes -= load->bytes;
     list_remove(&load->link);
     list_remove(&load->log_link);
-    histogram_add(&loads->durations_us, replica_monotonic_us(replica) - load->since_us);
     if (load->is_void) {
         load->name.slot = STATE_ROW_LIBRARY_SLOT; /* only the arrival counts */
     } else {
@@ -127,16 +216,56 @@ enum result replica_on_row_read(struct replica *replica, uint64_t number, const 
     }
     const enum result result = keyspace_install(replica->keyspace, &load->name, value);
     mem_free(load);
+    serve_queue(replica);
     return result;
 }
 
+/* The oldest load waits for no other, so this is the disk's own time. */
 uint64_t replica_row_waited_ms(const struct replica *replica)
 {
-    const struct list *all = &replica->loads->all;
-    return list_is_empty(all) ? 0
-                              : minus_u64(replica->host.turn_us(replica->host.context),
-                                          LIST_MEMBER(all->next, struct load, link)->since_us) /
-                                    1000;
+    const struct loads *loads = replica->loads;
+    return loads->count == 0
+               ? 0
+               : minus_u64(replica->host.turn_us(replica->host.context), loads->oldest_us) / 1000;
+}
+
+/* ---- Read commands ---- */
+
+bool loads_is_small(const struct command *command, uint32_t arguments_count)
+{
+    return arguments_count <= 1 + LONE_MAX ||
+           (command->first_key > 0 && command->last_key == command->first_key);
+}
+
+bool loads_are_queued(const struct replica *replica, const struct load_wait *wait)
+{
+    const struct list *queue = &replica->loads->queue;
+    return !list_is_empty(queue) &&
+           LIST_MEMBER(queue->next, struct load, link)->ticket <= wait->ticket;
+}
+
+/* A read queues all of its values or none. Otherwise its first values could be dropped again while
+ * the others wait. For the same reason, a read that has had its turn does not queue again. */
+enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait, bool is_lone)
+{
+    struct loads *loads = replica->loads;
+    loads->ticket = 0;
+    wait->orders -= loads->orders;
+    if (wait->ticket != 0) {
+        return LOAD_FOR_CLIENT;
+    }
+    return is_lone                            ? LOAD_FOR_LONE_READ
+           : loads->queued_count < QUEUED_MAX ? LOAD_FOR_READ
+                                              : LOAD_AHEAD;
+}
+
+/* A lone read keeps looking for its chance to pass the queue. */
+void loads_end_look(const struct replica *replica, struct load_wait *wait, bool is_lone)
+{
+    wait->orders += replica->loads->orders;
+    if (!is_lone && wait->ticket == 0) {
+        wait->ticket = replica->loads->ticket;
+    }
 }
 
 /* ---- Waiting ---- */
@@ -196,8 +325,17 @@ void loads_init(struct replica *replica)
 {
     struct loads *loads = replica->loads;
     loads->loader = (struct loader){replica, order, can_wait, wait_a_turn, is_suspended, read_now};
+    loads->window = WINDOW_MIN;
     list_init(&loads->all);
+    list_init(&loads->queue);
     list_init(&loads->for_log);
+}
+
+static void free_loads(struct list *list)
+{
+    for (struct list *link; (link = list_pop_front(list)) != NULL;) {
+        mem_free(LIST_MEMBER(link, struct load, link));
+    }
 }
 
 void loads_attach(struct replica *replica)
@@ -206,15 +344,17 @@ void loads_attach(struct replica *replica)
     for (struct list *link = loads->all.next; link != &loads->all; link = link->next) {
         struct load *load = LIST_MEMBER(link, struct load, link);
         load->is_void = true;
-        *bucket_of(replica, &load->name) = NULL;
         list_remove(&load->log_link);
     }
+    memset(loads->by_hash, 0, sizeof(loads->by_hash));
+    free_loads(&loads->queue);
+    loads->queued_count = 0;
+    loads->queued_bytes = 0;
     keyspace_set_loader(replica->keyspace, replica->host.read_row == NULL ? NULL : &loads->loader);
 }
 
 void loads_deinit(struct loads *loads)
 {
-    for (struct list *link; (link = list_pop_front(&loads->all)) != NULL;) {
-        mem_free(LIST_MEMBER(link, struct load, link));
-    }
+    free_loads(&loads->all);
+    free_loads(&loads->queue);
 }

@@ -1,8 +1,11 @@
 /* loads.h -- private: the reads of cold values that are under way (kv/keyspace/keyspace_cold.h).
  *
  * This is the keyspace's loader. The host reads rows in other threads, and reports each one through
- * replica_on_row_read. Their number and their bytes are bounded, and there is no queue: whoever is
- * refused asks again in a later turn.
+ * replica_on_row_read. Their number and their bytes are bounded.
+ *
+ * The loads of read commands wait in a queue, first come, first served. The host gets only as many
+ * of them as the disk completes promptly, so that all other loads pass them. Those other loads are
+ * not queued: a caller that is refused asks again in a later turn.
  */
 #ifndef QUORUM_REPLICA_RESOURCES_LOADS_H
 #define QUORUM_REPLICA_RESOURCES_LOADS_H
@@ -11,6 +14,7 @@
 #include "base/list.h"
 #include "kv/keyspace/keyspace_cold.h"
 
+struct command;
 struct load;
 struct replica;
 
@@ -20,21 +24,44 @@ struct loads {
     struct loader loader;
     struct load *by_number[LOADS_MAX];
     struct load *by_hash[LOADS_MAX];
-    struct list all;     /* the oldest first */
+    struct list all; /* those that the host has, the oldest first */
+    struct list queue;
     struct list for_log; /* those that entries wait for, in the order of the entries */
     bool is_detached;
     uint32_t count;
     uint32_t next_number;
     uint64_t bytes;
-    uint64_t entry_index; /* whose values are being ordered; 0: none */
-    uint64_t orders;      /* ever */
-    uint64_t pauses;      /* turns in which a command waited for a value */
+    uint32_t counts[LOAD_RANKS];
+    uint32_t window; /* how many loads from the queue the host may have */
+    uint32_t queued_count;
+    uint64_t queued_bytes;
+    uint64_t ticket;        /* the last one that the current look waits for */
+    uint64_t oldest_us;     /* when the first of all became the first */
+    uint64_t arrival_us;    /* the last turn in which a row arrived */
+    uint64_t arrival_turns; /* the number of such turns */
+    uint64_t entry_index;   /* whose values are being ordered; 0: none */
+    uint64_t orders;        /* ever */
+    uint64_t pauses;        /* turns in which a command waited for a value */
     uint64_t
         blocking_reads; /* that have held up the event loop of a running node, apart from digests */
     struct histogram durations_us;
 };
 
 const struct loads *loads_of(const struct replica *replica);
+
+/* A read that waits for values. Zeroed memory has not looked for them yet. */
+struct load_wait {
+    uint64_t orders; /* loads that it has caused */
+    uint64_t ticket; /* its last load's position in the queue */
+};
+
+/* Whether a read that is its client's only request is small enough to pass the queue. */
+bool loads_is_small(const struct command *command, uint32_t arguments_count);
+/* Whether the read's loads are still queued, so that a look at its values would be in vain. */
+bool loads_are_queued(const struct replica *replica, const struct load_wait *wait);
+/* Between these two calls, a read that could run orders its values with the returned rank. */
+enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait, bool is_lone);
+void loads_end_look(const struct replica *replica, struct load_wait *wait, bool is_lone);
 
 /* For a forked process, which has no threads: from now on, every load blocks. */
 void loads_detach(struct replica *replica);

@@ -135,7 +135,7 @@ void replica_on_log_read(struct replica *replica, const struct raft_entry *entri
 MUST_CHECK enum result replica_on_row_read(struct replica *replica, uint64_t number,
                                            const struct slice *value);
 
-/* How long the oldest row that is being read has taken so far. */
+/* How long the oldest row that is being read has taken, without its wait for earlier rows. */
 uint64_t replica_row_waited_ms(const struct replica *replica);
 
 /* COPY_MAKE ended. snapshot is of what was copied; only read on RESULT_OK. */
