@@ -475,9 +475,7 @@ static void take_progress(struct replica *replica, const struct window *window,
             open->deadline_ms =
                 max_u64(open->deadline_ms, now_ms + replica->options.request_timeout_ms);
             open->waiting_ms = now_ms;
-            if (report->is_read) { /* After a queue for the disk, it may need another try. */
-                open->excused_ms = max_u64(open->excused_ms, report->took_us / 1000);
-            }
+            open->excused_ms = max_u64(open->excused_ms, report->is_read * report->took_us / 1000);
         }
     }
 }
