@@ -1,5 +1,4 @@
-/* bottleneck.h -- the resources that can slow writes, as INFO, the metrics and quorumctl name them.
- */
+/* bottleneck.h -- the resources that can slow writes, as named in INFO, metrics and quorumctl. */
 #ifndef QUORUM_BASE_BOTTLENECK_H
 #define QUORUM_BASE_BOTTLENECK_H
 

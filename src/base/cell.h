@@ -69,7 +69,7 @@ void *cell_resize(void *memory, size_t size, size_t new_size)
  * returns the new address. Otherwise returns memory. It reads the cell only if it moves it. */
 void *cell_compact(void *memory, size_t size) __attribute__((returns_nonnull, warn_unused_result));
 
-/* Whether each new cell that is too large for a slab gets its own mapping; at first not. */
+/* Sets whether each new cell that is too large for a slab gets its own mapping. Off by default. */
 void cell_map_large(bool is_on);
 
 /* For tests: while this is on, cell_compact moves every cell of up to 256 KiB and overwrites the

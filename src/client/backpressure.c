@@ -5,7 +5,7 @@
 #include "client/executor_internal.h"
 #include "replica/write/write_times.h"
 
-/* A larger write would otherwise wait until every other connection has sent as much. */
+/* Caps a write's rank, so that a huge write need not wait until all others have sent as much. */
 enum { RANKED_BYTES_MAX = 1024 * 1024 };
 
 static struct write_ticket *ticket_at(struct list *link)

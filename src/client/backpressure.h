@@ -20,7 +20,7 @@ struct executor;
 struct session;
 
 enum {
-    /* A connection that has no more than this in flight never waits. */
+    /* A write of up to this size does not wait, unless its connection has other writes pending. */
     BACKPRESSURE_EXEMPT_BYTES = 1024,
     /* While connections wait, their deadlines are checked this often. */
     BACKPRESSURE_CHECK_MS = 20,
@@ -33,7 +33,7 @@ struct write_ticket {
     bool is_waiting;
     bool is_granted;   /* Its turn has come, and it has not used it yet. */
     bool is_overdue;   /* It has left the queue because nothing committed for request-timeout. */
-    uint64_t bytes;    /* that it has asked for */
+    uint64_t bytes;    /* the size of its turn; direct writes use it up as credit */
     uint64_t rank;     /* served_rank when it joined, plus those bytes */
     uint64_t since_ms; /* when it began to wait, or was last found overdue */
 };
@@ -49,7 +49,7 @@ struct backpressure {
     uint32_t waiting_count;
     uint64_t waited_ms;       /* the sum over all connections */
     uint64_t recent_until_ms; /* The last wait is reported until then. */
-    bool is_for_other_shard;  /* of the last wait */
+    bool is_for_other_shard;  /* The last wait was for another shard. */
 };
 
 void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, uint64_t bytes);

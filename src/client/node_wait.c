@@ -127,8 +127,9 @@ static uint64_t find_deadline_ms(const struct session *session, uint64_t now_ms,
     return session->kind == SESSION_HTTP && deadline_ms > limit_ms ? limit_ms : deadline_ms;
 }
 
-/* Parks the session for what its own shard lacks. If that is nothing, the answers of other shards
- * wake it, and the last queue only keeps its own count up to date. */
+/* Parks the session until its own shard has enough copies, or this node has stored the write. If
+ * only other shards lack copies, their answers wake it. QUEUE_COPIES_LAST never reaches its target,
+ * but keeps the local count of copies up to date. */
 static void park_for_copies(struct session *session, int64_t wanted, bool lacks_disk)
 {
     struct replica *replica = session->executor->replica;

@@ -149,13 +149,14 @@ void session_stall(struct session *session);
 /* Parks the session on this queue, with the target and the deadline of its wait. */
 void session_park(struct session *session, enum wait_queue queue);
 
-/* Has a session that is being parked woken by this time, for example to repeat a message. */
+/* Sets the latest time at which a session that is being parked wakes, for example to resend a
+ * message. A time that is not in the future is ignored. */
 void session_wake_by(struct session *session, uint64_t due_ms);
 
 /* Wakes a session if it is parked. The argument has the type of a callback's context. */
 void session_wake(void *session);
 
-/* The command is being offered again, or is over. */
+/* Removes the session from its queue without waking it, when its command is retried or ends. */
 void session_unpark(struct session *session);
 
 #endif

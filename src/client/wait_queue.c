@@ -1,4 +1,4 @@
-/* wait_queue.c -- see wait_queue.h. This file calls no feature. */
+/* wait_queue.c -- see wait_queue.h. The events of the queues are defined in request/wake.c. */
 #include "client/wait_queue.h"
 
 #include "base/min_max.h"
@@ -32,7 +32,7 @@ void wait_entry_wake(struct executor *executor, struct wait_entry *entry)
     }
 }
 
-/* Whether the commands of a queue may give up, or go on, because a long command is suspended. */
+/* Whether the commands of a queue may fail or continue because a long command is suspended. */
 static bool depends_on_suspension(enum wait_queue queue)
 {
     return queue == QUEUE_ROUND || queue == QUEUE_ANSWER || queue == QUEUE_SHARD_REPLY ||

@@ -17,7 +17,7 @@ struct executor;
 enum wait_queue {
     /* All entries wake when a state changes, or a signal (replica/signals.h) is raised. */
     QUEUE_STATUS,       /* the node's leader, health, users, level or slots; wakes every queue */
-    QUEUE_SUSPENSION,   /* a long command is suspended or ends; also wakes those that look at it */
+    QUEUE_SUSPENSION,   /* a long command is suspended or ends; see depends_on_suspension */
     QUEUE_CLIENT_PAUSE, /* CLIENT PAUSE ends */
     QUEUE_BUILD,        /* the build of a search index ends, or the data changes */
     QUEUE_LOCKS,        /* SIGNAL_LOCKS */
@@ -56,7 +56,7 @@ struct wait_queues {
     uint64_t states[WAIT_STATE_QUEUES]; /* in which the entries were parked */
     uint32_t parked_count;
     uint64_t due_ms; /* of the next turn */
-    uint64_t wakes;  /* ever */
+    uint64_t wakes;  /* the total number of wake-ups */
 };
 
 void wait_queues_deinit(struct wait_queues *waits);

@@ -18,8 +18,7 @@ uint64_t ctl_verdict_archive_lag_ms(const struct ctl_survey *survey);
 
 enum { CTL_ARCHIVE_LAG_MS_MAX = 60 * 1000 };
 
-/* The part of ctl_verdict about nodes that are catching up, and the failures tolerated meanwhile.
- */
+/* The part of ctl_verdict that reports lagging nodes and the remaining failure tolerance. */
 void ctl_verdict_catching_up(const struct ctl_survey *survey, struct ctl_findings *out);
 
 /* The part of ctl_verdict that warns of an archive that lags more. */

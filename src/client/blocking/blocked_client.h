@@ -47,7 +47,7 @@ struct blocked_client {
     bool is_silent;        /* does not want the reply */
     uint64_t since_ms;
     uint64_t deadline_ms;   /* UINT64_MAX: never */
-    struct heap_node timer; /* when to look at it: then, or before for what it may claim */
+    struct heap_node timer; /* due at the deadline, or earlier to claim stream entries */
     struct command_wait wait;
     struct buf settled;           /* what stands for "$" in the arguments of XREAD */
     struct blocked_place *places; /* NULL until it is parked */

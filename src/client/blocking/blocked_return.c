@@ -41,7 +41,7 @@ struct lost_pop {
     struct slice *arguments;
     uint32_t arguments_count;
     uint64_t changed_token; /* POP_AWAITED: of the connection's last write that may change a key */
-    bool knows_reply;       /* POP_AWAITED: its call only tells whether it has taken effect */
+    bool knows_reply;       /* POP_AWAITED: the reply is known, but the outcome is not */
     struct buf reply;
     struct buf popped; /* slices of reply: the key, and then what has not been put back yet */
     struct open_call *call;

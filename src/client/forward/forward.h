@@ -187,7 +187,7 @@ struct forwarder {
     struct list sessions;
     struct list ready;
     struct heap delayed;
-    uint64_t delays;           /* ever; sessions that are due together keep their order */
+    uint64_t delays;           /* counts delays, so that sessions due together keep their order */
     struct list large_queues;  /* the sessions with large commands (forward_memory.c) */
     struct list stepping_runs; /* those that have had a round, oldest first */
     struct list unmerged_runs; /* that wait for a place in a joint */
@@ -289,7 +289,8 @@ void forward_adopt(struct session *session, const struct command *command, bool 
 /* The oldest command is a pop that is ending with UNKNOWN. Returns its call, which waits for the
  * answer again or has its first piece. The caller closes it. NULL: no answer will come. */
 struct open_call *forward_take_late_call(struct session *session);
-/* If that pop has run on lent values: the reply that holds if its call succeeds. Else empty. */
+/* For a late pop that ran on lent values, returns the reply that is valid if its call succeeds.
+ * Returns an empty slice for other pops. */
 struct slice forward_late_reply(const struct session *session);
 
 /* Whether the session with this ID has writes in its queue, other than blocking commands. */

@@ -7,7 +7,8 @@
 #include "replica/time/round_trips.h"
 
 /* Runs may fill a window while they wait for a lock or a failed shard. After this time, one more
- * run begins as a probe. If it overtakes them, they no longer take room. */
+ * run begins as a probe. If it finishes first, the older runs no longer count against the
+ * window. */
 static uint64_t probe_interval_ms(const struct replica *replica)
 {
     return replica_options(replica)->request_timeout_ms / 16;

@@ -32,7 +32,7 @@ void forward_window_init(struct forwarder *forwarder);
 /* Whether the session's next run has to wait. Otherwise the caller must begin that run. */
 bool forward_window_holds(struct session *session);
 
-/* A planned run is about to send its calls, or has ended. */
+/* Charge a planned run to its window before it sends its calls, and release it when it ends. */
 void forward_window_charge(const struct run *run);
 void forward_window_release(const struct run *run);
 

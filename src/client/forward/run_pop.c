@@ -135,8 +135,7 @@ void run_pop_note_reply(const struct run *run)
     *survey.place = habit;
 }
 
-/* If idle workers queued for locks because they have met each other's, the locks would never end.
- */
+/* Idle workers retry instead of queueing for each other's locks, or the keys would stay locked. */
 bool run_pop_awaits_gap(const struct run *run)
 {
     enum { PATIENCE_MS = 100 };

@@ -11,12 +11,11 @@
 enum {
     /* A pipeline gets at least this much at a time, so that small commands do not queue singly. */
     PIPELINE_TURN_BYTES = 16 * 1024,
-    /* A write that follows a timeout within this time belongs to the same pipeline, and fails too.
-     */
+    /* A write this soon after a timeout counts as part of the same pipeline, and fails too. */
     SAME_PIPELINE_MS = 100,
 };
 
-/* A part of the memory for pending writes remains for those that never wait. */
+/* A quarter of the memory for pending writes is reserved for writes that bypass the window. */
 static uint64_t find_window_bytes(const struct replica *replica)
 {
     return min_u64(replica_write_window(replica)->bytes_max,

@@ -100,8 +100,8 @@ typedef enum asked_outcome asked_function(struct executor *executor, struct aske
                                           struct buf *out);
 asked_function node_debug_answer, node_wait_answer;
 
-/* Whether a read round that began after the question is done. Until then it parks the question.
- * If the round fails, this stays false. */
+/* Whether a read round that began after the question has succeeded. Until then, this parks the
+ * question. After a failed round, it stays false until a later round succeeds. */
 bool asked_has_caught_up(struct executor *executor, struct asked *asked);
 
 /* ---- A node's questions ---- */
@@ -115,7 +115,7 @@ struct questions {
     uint32_t serial;
     struct list asked;
     uint32_t asked_count;
-    struct list parked; /* the questions that are not among those */
+    struct list parked; /* received questions that are on a wait queue */
     uint32_t parked_count;
     uint64_t served_ms;
     uint64_t due_ms;

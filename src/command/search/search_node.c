@@ -428,7 +428,6 @@ uint32_t search_node_indexes_count(const struct search_node *node)
     return node->indexes.count;
 }
 
-/* The query is not parsed here. It can only use a new field by its name, or as one of the texts. */
 uint64_t search_node_builds_state(const struct search_node *node)
 {
     uint64_t state = 0;
@@ -440,6 +439,7 @@ uint64_t search_node_builds_state(const struct search_node *node)
     return state;
 }
 
+/* The query is not parsed here. It can only use a new field by its name, or as one of the texts. */
 bool search_node_may_wait(const struct search_node *node, struct slice name,
                           struct text_list arguments)
 {

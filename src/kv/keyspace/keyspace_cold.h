@@ -108,7 +108,7 @@ bool keyspace_drop_some(struct keyspace *keyspace);
 /* For work that loads or writes much within one turn: drops values to make up for that. */
 void keyspace_make_room(struct keyspace *keyspace);
 
-/* The keys whose values a command may have borrowed. Other words among them do no harm. */
+/* The keys whose values a command may have borrowed. The list may include other arguments. */
 struct borrowed_keys {
     uint32_t database;
     uint32_t count;

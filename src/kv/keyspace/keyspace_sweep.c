@@ -288,7 +288,8 @@ void keyspace_make_room(struct keyspace *keyspace)
     }
 }
 
-/* The sweep passes over values without ITEM_IS_LOOSE. Nothing else may run while they lack it. */
+/* Protects the borrowed values by clearing ITEM_IS_LOOSE, so that the sweep skips them. No other
+ * code may run until the flags are restored. */
 static void displace_others(struct keyspace *keyspace, uint64_t bytes,
                             struct borrowed_keys borrowed)
 {

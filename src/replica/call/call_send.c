@@ -102,8 +102,7 @@ bool call_send_is_advancing(const struct open_call *open)
     if (open->sendings == 0) {
         return lowest[0] != 0 || lowest[1] != 0;
     }
-    /* A node serves calls in their order, so the answer to an earlier one brings this one nearer.
-     */
+    /* A node serves calls in order, so an answer to an earlier call counts as progress. */
     return lowest[open->is_read] != 0 && lowest[open->is_read] < open->number;
 }
 

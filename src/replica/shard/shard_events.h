@@ -40,8 +40,8 @@ enum { SHARD_EVENTS_LINGER_MS = 10000 };
 void shard_events_want(struct replica *replica, uint32_t classes);
 uint32_t shard_events_wanted(const struct replica *replica);
 
-/* Until when to wait for the shards that have yet to begin with one of these wanted classes; 0:
- * there is none. Each gets a second to answer. */
+/* Returns the deadline for the shards that have not begun to send one of these classes, or 0 if all
+ * have begun. Each shard gets one second to answer. */
 uint64_t shard_events_awaited_until_ms(const struct replica *replica, uint32_t classes);
 
 /* Whether a shard is sending all events of these classes now. */

@@ -30,7 +30,7 @@ struct batch {
     uint64_t generation; /* counts batches opened on this node */
     uint64_t opened_ms;  /* when its first command came */
     uint64_t opened_us;
-    uint64_t foreign_bytes; /* batches.foreign_bytes at that time */
+    uint64_t foreign_bytes; /* batches.foreign_bytes when it was opened */
     uint64_t sent_us;       /* when it got its sequence */
     struct buf commands;    /* as batch_put_command */
     uint32_t commands_count;

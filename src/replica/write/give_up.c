@@ -85,8 +85,8 @@ void give_up_held(struct replica *replica)
     }
 }
 
-/* When a batch times out. The time does not run while a backlog before it is committing, which the
- * write window cannot prevent if a disk suddenly slows down. */
+/* When a batch times out. The timeout restarts whenever a backlog makes progress, because the write
+ * window cannot prevent a backlog if a disk suddenly slows down. */
 static uint64_t deadline_of(const struct replica *replica, const struct batch *batch)
 {
     return max_u64(batch->opened_ms, replica->write_times->backlog_ms) +

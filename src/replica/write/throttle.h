@@ -39,10 +39,9 @@ bool throttle_holds(const struct replica *replica);
 /* Entries of so many bytes were cut. */
 void throttle_note_cut(struct replica *replica, uint64_t bytes);
 
-/* The leader's disk has taken this long for new entries. A fixed rate would not slow a bulk load on
- * a slow disk, so the log then leaves the disk to the snapshot for a multiple of that time. It also
- * rests briefly for a lagging voter, which could never gain on an equal disk that is always busy.
- */
+/* Takes the duration of the leader's last log flush, and delays the next entry of a bulk load.
+ * While the throttle is on, the delay is twice that duration, because a fixed rate would not limit
+ * a slow disk. While a voter lags, it is a third, so that an equally fast disk can catch up. */
 void throttle_note_flush(struct replica *replica, uint64_t took_us);
 
 /* UINT64_MAX: nothing is held. */

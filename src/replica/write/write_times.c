@@ -151,7 +151,7 @@ bool write_times_are_slowed(const struct replica *replica)
            replica->throttle->is_on;
 }
 
-/* The waiting part is no resource: it grows whichever of the others is slow. */
+/* The time before a batch is sent is ignored, because it grows whichever resource is slow. */
 enum bottleneck write_times_find_bottleneck(const struct replica *replica)
 {
     const uint64_t *us = replica->write_times->recent_us;

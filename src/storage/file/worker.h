@@ -28,7 +28,7 @@ struct worker_calls {
     const char *name;   /* of the thread; at most 15 characters */
     int niceness;       /* of the thread, beside that of the process: what can wait gives way */
     bool yields;        /* see worker_note_written */
-    size_t stack_bytes; /* 0: the default. All of it counts against ulimit -d and -v. */
+    size_t stack_bytes; /* 0: 1 MB. All of it counts against ulimit -d and -v. */
     /* Works a chain off; every job goes back by worker_hand_back. */
     void (*on_jobs)(struct worker_job *first, void *context);
     /* NULL, or does a bounded piece of work and returns whether there may be more. Not called any

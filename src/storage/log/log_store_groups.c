@@ -148,8 +148,9 @@ static bool file_is_full(const struct log_store *store)
            is_larger_than(store, store->wal_bytes_max * FILE_WALS);
 }
 
-/* A WAL must not keep growing if there is no space for another file. That of the first file needs a
- * checkpoint before it is removed, which would stop commits for long if it came all at once. */
+/* A WAL must not keep growing if there is no space for another file. The first file's WAL needs a
+ * checkpoint before it is removed. It gets several small ones, because one large checkpoint would
+ * stall commits. */
 static bool fold_is_due(const struct log_store *store)
 {
     return wal_is_long(store) && !file_is_full(store) &&

@@ -16,7 +16,7 @@
  * meanwhile. Call it before any thread opens a file. */
 void gentle_vfs_set_flush_bytes(unsigned bytes);
 
-/* How many of those flushes this process has completed. Any thread may ask. */
+/* The number of intermediate flushes that this VFS has completed. Any thread may call this. */
 unsigned gentle_vfs_count_flushes(void);
 
 /* Registers it, if need be, and returns its name for sqlite3_open_v2. Any thread. */
