@@ -24,7 +24,7 @@ enum {
     READ_MS = 60 * 1000,
     PIN_MS = 30 * 1000,
     KEEP_ALIVE_MS = 30 * 1000,
-    /* A node that is short of disk space releases idle files sooner than this, and others later. */
+    /* This interval keeps a node's files pinned, unless the node is short of disk space. */
     OUTAGE_KEEP_ALIVE_MS = 120 * 1000,
     START_MS = 2000,
     AWAIT_MS = 200,

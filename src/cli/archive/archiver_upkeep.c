@@ -22,9 +22,9 @@ struct upkeep {
     uint64_t merge_due;          /* in publications */
 };
 
-/* Retention reads a whole set back, so it waits for the store. It does not wait for an upload,
- * because a full store needs the deletions. A new set shows that only this request keeps failing.
- */
+/* Retention reads a whole set back, so it waits through outages instead of starting again. It does
+ * not retry an upload, because a full store needs the deletions first. It also stops waiting when a
+ * new set is complete, which shows that the store works and only this request fails. */
 static bool await_store(void *context, const struct store_outage *outage)
 {
     struct upkeep *upkeep = context;

@@ -43,7 +43,7 @@ struct waiting_read {
     bool has_run;             /* that query, at the last look at it */
     struct load_wait loads;
     uint64_t cold_ms; /* when it began to wait for values; 0: it has not */
-    bool is_split;    /* its parts have to come again one by one, and queue for the disk */
+    bool is_split;    /* the origin must resend its parts singly, to queue for the disk */
     size_t size;
     struct call call; /* borrows from the bytes that follow */
 };

@@ -68,7 +68,7 @@ static bool is_within_share(const struct replica *replica, enum load_rank rank, 
            bytes < loads_bytes_max(replica) / SHARES * shares[rank];
 }
 
-/* The queue takes all bytes as soon as they are free, so each rank may have one load beside it. */
+/* Queued loads can use up the byte budget, so a rank with no load in flight ignores that budget. */
 static bool can_start(const struct replica *replica, enum load_rank rank)
 {
     const struct loads *loads = replica->loads;

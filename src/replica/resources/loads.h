@@ -35,8 +35,8 @@ struct loads {
     uint32_t window; /* how many loads from the queue the host may have */
     uint32_t queued_count;
     uint64_t queued_bytes;
-    uint64_t ticket;        /* the last one that the current look waits for */
-    uint64_t oldest_us;     /* when the first of all became the first */
+    uint64_t ticket;        /* the highest ticket awaited since loads_begin_look */
+    uint64_t oldest_us;     /* when the oldest load in flight became the oldest */
     uint64_t arrival_us;    /* the last turn in which a row arrived */
     uint64_t arrival_turns; /* the number of such turns */
     uint64_t entry_index;   /* whose values are being ordered; 0: none */
@@ -57,7 +57,7 @@ struct load_wait {
 
 /* Whether a read that is its client's only request is small enough to pass the queue. */
 bool loads_is_small(const struct command *command, uint32_t arguments_count);
-/* Whether the read's loads are still queued, so that a look at its values would be in vain. */
+/* Whether the read's loads are still queued, so that its values need not be checked yet. */
 bool loads_are_queued(const struct replica *replica, const struct load_wait *wait);
 /* Between these two calls, a read that could run orders its values with the returned rank. */
 enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait, bool is_lone);
