@@ -321,6 +321,15 @@ static void open_state(void)
     living.state = store;
 }
 
+void life_set_state_options(void)
+{
+    living.state_options = (struct state_store_options){.directory = SIMVFS_ROOT,
+                                                        .node_name = "node-1",
+                                                        .node_id = MODEL_NODE_ID,
+                                                        .reserve = living.reserve,
+                                                        .slack_bytes_max = SLACK_BYTES_MAX};
+}
+
 static void start(void)
 {
     static struct raft_configuration bootstrap;
@@ -340,11 +349,7 @@ static void start(void)
     options.wal_bytes_max = (uint32_t)(WAL_BYTES_MIN << prng_below(&living.prng, 6));
     living.keep_days = (uint32_t)prng_below(&living.prng, 2);
     options.keep_days = living.keep_days;
-    living.state_options = (struct state_store_options){.directory = SIMVFS_ROOT,
-                                                        .node_name = "node-1",
-                                                        .node_id = MODEL_NODE_ID,
-                                                        .reserve = living.reserve,
-                                                        .slack_bytes_max = SLACK_BYTES_MAX};
+    life_set_state_options();
     if (life->is_log_damaged || life->is_state_damaged || life->is_moving) {
         move_damage_aside(&options);
     }
@@ -393,6 +398,10 @@ _Noreturn void life_run(struct life *life)
     logger_set_sink(keep_line, life);
     life->had_full_disk = false;
     life->is_installing = false;
+    if (life->only_overwrites) {
+        life_overwrite();
+        _exit(LIFE_KILLED);
+    }
     start();
     for (uint32_t i = 0; i < life->steps; i++) {
         if (life->is_fixed && !life_fixed_step(i)) {

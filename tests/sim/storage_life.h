@@ -29,6 +29,8 @@ struct life {
     bool is_fixed;   /* the short scenario of the exhaustive runs instead of chance */
     bool ends_clean; /* else killed behind the last step */
     bool is_quiet;   /* nothing is injected, the disk is large */
+    /* Each step saves a snapshot on a small disk: storage_life_merges.c. */
+    bool only_overwrites;
     uint64_t failing_allocation;
     bool fails_for_ever;
     /* What becomes of the directory at the next start. */

@@ -32,6 +32,12 @@ struct living {
 
 extern struct living living;
 
+/* Fills living.state_options, once the reserve is open. */
+void life_set_state_options(void);
+
+/* Runs all steps of a life with only_overwrites. */
+void life_overwrite(void);
+
 /* Takes in what the stores report. */
 void life_collect(void);
 

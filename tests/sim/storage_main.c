@@ -19,6 +19,7 @@
 #include "storage/log/log_end.h"
 
 enum { LIVES_MIN = 2, LIVES_RANGE = 5, STEPS_MAX = 40, CALLS_TO_CRASH = 1200, FLOOR = 5 };
+enum { OVERWRITES_EVERY = 5 }; /* seeds */
 /* How many seeds in LAB_FLOOR_RUNS may need these exceptions of the model. */
 enum { LOST_TAILS_CEILING = 20, STALE_PAGES_CEILING = 20 };
 
@@ -39,6 +40,7 @@ static struct {
     uint64_t snapshots;
     uint64_t copies;
     uint64_t rewrites;
+    uint64_t overwrites;
     uint64_t installs;
     uint64_t resumed;
     uint64_t reads;
@@ -177,6 +179,30 @@ static bool run_seed(uint64_t seed)
     return sim_heal(prng_next(&prng));
 }
 
+/* Kills and power losses interrupt the merges, whose leftovers must not use up the disk. */
+static bool run_overwrites(uint64_t seed)
+{
+    enum { LIVES = 4, SNAPSHOTS = 12 };
+    struct prng prng;
+    prng_init(&prng, seed);
+    sim_begin(seed);
+    sim_life->only_overwrites = true;
+    sim_life->steps = SNAPSHOTS;
+    for (uint32_t i = 1; i <= LIVES; i++) {
+        struct simvfs_plan plan = sim_quiet_plan();
+        plan.crash_at_call = i == LIVES ? 0 : 1 + prng_below(&prng, CALLS_TO_CRASH);
+        sim_life->seed = prng_next(&prng);
+        if (!sim_live(&plan)) {
+            return false;
+        }
+        if (prng_below(&prng, 2) == 0) {
+            simvfs_disk_lose_power();
+        }
+    }
+    sums.overwrites += sim_life->snapshots_reported;
+    return true;
+}
+
 /* Runs a seed and returns a hash of what was done, what went wrong, and what came of it. Not of the
  * files' bytes: SQLite leaves some of its pages' as malloc gave them. */
 static uint64_t trace_of(uint64_t seed)
@@ -214,7 +240,7 @@ static uint64_t run_seeds(const struct arguments *arguments, uint64_t *failed)
     uint64_t passed = 0;
     for (uint64_t i = 0; i < arguments->seeds; i++) {
         uint64_t seed = arguments->seed + i;
-        if (run_seed(seed)) {
+        if ((seed % OVERWRITES_EVERY != 0 || run_overwrites(seed)) && run_seed(seed)) {
             passed++;
         } else {
             (*failed)++;
@@ -273,6 +299,7 @@ static uint64_t print_counts(bool has_floors, uint64_t seeds)
     (void)printf("%" PRIu64 " snapshots given up on a full disk, %" PRIu64
                  " steps while the log waited for room\n",
                  sums.given_up, sums.stalls);
+    (void)printf("%" PRIu64 " snapshots on a disk of five times the data\n", sums.overwrites);
     (void)printf("%" PRIu64 " damaged directories set aside\n", sums.moved_aside);
     failed +=
         lab_ceiling_print(LOST_TAILS_CEILING, "seeds in which damage looked like a torn write",
