@@ -130,6 +130,8 @@ bool run_pipeline_plan(struct run *run);
 
 /* For a run that has met a lock or a change. Returns how long the next try waits. */
 uint64_t run_note_conflict(const struct run *run);
+/* Whether a call that did not queue was refused by a lock that will probably end soon. */
+bool run_has_met_young_lock(const struct run *run);
 
 /* ---- run_split.c ---- */
 

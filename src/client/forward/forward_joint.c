@@ -298,8 +298,11 @@ static void judge_home(const struct joint *joint, enum call_outcome outcome)
 {
     const uint64_t now_ms = replica_now_ms(replica_of(joint));
     const uint64_t took_ms = now_ms - joint->locked_ms;
+    /* Any home is slow then, and the locks of a second one would conflict with those of the first.
+     */
+    const bool is_overloaded = joint->executor->backpressure.waiting_count > 0;
     if (outcome == CALL_UNKNOWN || outcome == CALL_UNSENT || outcome == CALL_FROZEN ||
-        (took_ms >= SLOW_DECISION_MS &&
+        (took_ms >= SLOW_DECISION_MS && !is_overloaded &&
          took_ms > SLOW_DECISION_FACTOR * (joint->locked_ms - joint->begun_ms))) {
         joint->executor->forwarder->shunned_ms[joint->home] = now_ms + SHUNNED_MS;
     }

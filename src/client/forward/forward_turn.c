@@ -157,6 +157,12 @@ static bool deserves_own_try(const struct run *run)
            !(tries->is_alone && tries->is_separate);
 }
 
+/* Under load, the tries that do not queue can use up request-timeout although no lock is stuck. */
+static bool deserves_queueing(const struct run *run)
+{
+    return run_has_met_young_lock(run) && replica_now_ms(run->replica) < run_limit_ms(run);
+}
+
 /* Returns how long the next try waits. */
 static uint64_t follow_refusal(const struct run *run)
 {
@@ -174,7 +180,7 @@ static uint64_t follow_refusal(const struct run *run)
         tries->is_alone = tries->is_separate = true;
         return 0;
     }
-    if (now_ms >= run_deadline_ms(run) || is_stalled(run)) {
+    if ((now_ms >= run_deadline_ms(run) && !deserves_queueing(run)) || is_stalled(run)) {
         time_out(run);
         return 0;
     }

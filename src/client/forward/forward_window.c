@@ -85,7 +85,11 @@ bool forward_window_holds(struct session *session)
     }
     charge->has_waited = ticket->is_granted;
     if (ticket->is_granted || ticket->is_overdue) {
-        forward_restart_timeout(forwarding, charge->of->window.progress_ms);
+        struct replica *replica = session->executor->replica;
+        const bool is_moving =
+            calls_are_locks_advancing(replica, forward_find_first_place(forwarding));
+        forward_restart_timeout(forwarding, is_moving ? replica_now_ms(replica)
+                                                      : charge->of->window.progress_ms);
         backpressure_leave(ticket);
         return false;
     }

@@ -17,6 +17,19 @@ static bool has_met_shared(const struct run *run)
     return (run->reported.met.bits & CALL_MET_SHARED) != 0;
 }
 
+bool run_has_met_young_lock(const struct run *run)
+{
+    const bool is_guest = run_is_lent(run) && run->lent.group.host != NULL;
+    const bool was_extending = run_is_lent(run) && run->lent.scratch != NULL;
+    return run->refusal == CALL_LOCKED && (!run->queues || was_extending) && !is_guest &&
+           run->has_rounds && (run->reported.met.bits & CALL_MET_OLD) == 0;
+}
+
+static bool has_tried_long(const struct run *run)
+{
+    return replica_now_ms(run->replica) - run_tries(run)->since_ms >= QUEUE_AFTER_MS;
+}
+
 /* False: that lock's home cannot be used. */
 static bool adopt_home(const struct run *run, struct forward_tries *tries)
 {
@@ -38,8 +51,11 @@ static void follow_direct(const struct run *run, struct forward_tries *tries)
     } else if (has_met_shared(run) && (run->reported.met.bits & CALL_MET_JOINERS) == 0 &&
                adopt_home(run, tries)) {
         tries->must_share = true;
-    } else {
-        tries->must_queue |= replica_now_ms(run->replica) - tries->since_ms >= QUEUE_AFTER_MS;
+    } else if (has_tried_long(run)) {
+        /* Exclusive locks would serve the waiting commands one at a time, and each of them would
+         * make further commands wait this long. */
+        tries->must_queue = true;
+        tries->must_share |= run->may_share;
     }
 }
 
@@ -47,6 +63,7 @@ static void follow_direct(const struct run *run, struct forward_tries *tries)
 static void follow_shared(const struct run *run, struct forward_tries *tries)
 {
     tries->must_queue |= ++tries->conflicts >= LOCKED_TRIES ||
+                         (has_tried_long(run) && !has_met_shared(run)) ||
                          (has_met_shared(run) &&
                           (run->reported.met.home > run->merged.home || !adopt_home(run, tries)));
 }
@@ -86,7 +103,7 @@ uint64_t run_note_conflict(const struct run *run)
         tries->has_old_slot = true; /* the commands before that key need not wait for it */
         tries->old_slot = run->reported.met.slot;
         tries->must_queue = false;
-    } else if (run->items_count > 1 && run->queues && run->has_rounds) {
+    } else if (run->items_count > 1 && run->queues && run->has_rounds && tries->restarts == 0) {
         tries->must_queue = false; /* a refusal will tell which key it has waited for */
     } else if (run->form == RUN_DIRECT) {
         follow_direct(run, tries);

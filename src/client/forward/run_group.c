@@ -5,7 +5,8 @@
  * first pass, the guests become members: their commands follow the host's in every pass, each with
  * its own user, protocol and budget, and commit with them. Guests that come later begin again when
  * the host ends, and the first of them is the next host. A guest that has waited for
- * request-timeout is refused, because running a backlog one by one would make it grow.
+ * request-timeout without progress is refused, because running a backlog one by one would make it
+ * grow.
  *
  * Members are never answered with the host's refusal. They begin again, and if one of them may be
  * the cause, they do so in groups of half the size. A member that needs no lent values has a small
@@ -116,8 +117,10 @@ bool run_group_find_host(struct run *run)
     collect_claims(run);
     for (uint32_t i = 0; i < group->claims_count && group->host == NULL; i++) {
         struct run *host = run_group_host_of(forwarder_of(run), group->claims[i]);
-        /* A host that does not queue would be refused by the lock that this run has met. */
-        if (host != NULL && (!run->queues || host->queues || host->phase != PHASE_LOCK)) {
+        /* A host that does not queue would be refused by the lock that this run has met. One
+         * with fewer restarts would have to find the same keys again. */
+        if (host != NULL && run_tries(host)->restarts >= run_tries(run)->restarts &&
+            (!run->queues || host->queues || host->phase != PHASE_LOCK)) {
             group->host = host;
         }
     }
@@ -131,6 +134,7 @@ bool run_group_find_host(struct run *run)
 void run_group_start(struct run *run)
 {
     struct run_group *group = &run->lent.group;
+    group->since_ms = replica_now_ms(run->replica);
     if (group->host != NULL) {
         run_enter(run, PHASE_GUEST);
         list_push_back(&group->host->lent.group.guests, &run->link);
@@ -138,7 +142,6 @@ void run_group_start(struct run *run)
         return;
     }
     group->claims_count = 0;
-    group->since_ms = replica_now_ms(run->replica);
     if (!run->is_read && may_be_grouped(run)) {
         collect_claims(run);
         for (uint32_t i = 0; i < group->claims_count; i++) {
@@ -168,10 +171,39 @@ static uint32_t find_awaited_shard(const struct run *host)
     return host->refusal == CALL_DONE ? host->shares[0]->shard : host->refusing_shard;
 }
 
+static void excuse_wait(struct run *guest)
+{
+    run_excuse(guest, replica_now_ms(guest->replica) - guest->lent.group.since_ms);
+    guest->lent.group.since_ms = replica_now_ms(guest->replica);
+}
+
+/* False: the host may only be slow because of the load on the shard that it waits for. */
+static bool seems_stuck(const struct run *guest, uint32_t shard)
+{
+    const struct run *host = guest->lent.group.host;
+    if (host->refusal != CALL_DONE) {
+        return !run_has_met_young_lock(host);
+    }
+    return calls_is_shard_down(guest->replica, shard) ||
+           calls_is_shard_stalled(guest->replica, shard) ||
+           (host->phase == PHASE_LOCK && host->queues && run_tries(guest)->excused_ms == 0);
+}
+
+/* As for a LOCK, request-timeout does not run while the transactions ahead are committing. */
 static void refuse_if_late(struct run *guest)
 {
-    if (run_tries(guest)->count > 1 && replica_now_ms(guest->replica) >= run_deadline_ms(guest)) {
-        run_refuse(guest, CALL_LOCKED, find_awaited_shard(guest->lent.group.host));
+    const struct run *host = guest->lent.group.host;
+    const uint32_t shard = find_awaited_shard(host);
+    const uint64_t now_ms = replica_now_ms(guest->replica);
+    const struct call_answer *decision = calls_answer(host->decision);
+    if (decision != NULL && decision->outcome == CALL_DONE) {
+        forward_restart_timeout(guest->session->forwarding, now_ms);
+    } else if (calls_are_locks_advancing(guest->replica, shard)) {
+        excuse_wait(guest);
+    }
+    if (run_tries(guest)->count > 1 &&
+        now_ms >= (seems_stuck(guest, shard) ? run_deadline_ms(guest) : run_limit_ms(guest))) {
+        run_refuse(guest, CALL_LOCKED, shard);
     }
 }
 
@@ -192,6 +224,12 @@ static void close_host(struct run *host)
 
 void run_group_stop_waiting(struct run *guest)
 {
+    /* A further host would only lengthen a queue for the locks that is moving. */
+    if (calls_are_locks_advancing(guest->replica, find_awaited_shard(guest->lent.group.host))) {
+        excuse_wait(guest);
+        forward_delay(guest->session, find_wait_ms(guest));
+        return;
+    }
     list_remove(&guest->link);
     run_enter(guest, PHASE_OVER);
     refuse_if_late(guest);
@@ -286,6 +324,31 @@ static bool suits(const struct run *host, const struct run *guest)
            run_group_vouches_for(host, guest);
 }
 
+static bool holds_claim(const struct share *share, uint32_t claim)
+{
+    const struct slice claims = buf_slice(&share->claims);
+    bool holds = (share->flags & CALL_CLAIMS_ALL) != 0;
+    for (size_t at = 0; at < claims.size && !holds; at += CLAIM_BYTES) {
+        holds = bytes_read_u32(claims.bytes + at) == claim;
+    }
+    return holds;
+}
+
+/* A lock that is extended cannot queue. If each try had new members with further contended keys,
+ * none would commit. */
+static bool risks_restart(const struct run *host, const struct run *guest)
+{
+    const struct run_group *wanted = &guest->lent.group;
+    for (uint32_t i = 0; run_tries(host)->restarts > 0 && i < wanted->claims_count; i++) {
+        const uint32_t shard = calls_find_owner(host->replica, claim_slot(wanted->claims[i]));
+        if (shard >= LIMIT_SHARDS || host->positions[shard] == 0 ||
+            !holds_claim(host->shares[host->positions[shard] - 1], wanted->claims[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct admission {
     struct run *host;
     uint32_t size_max;
@@ -303,7 +366,8 @@ static void consider(struct admission *admission, struct run *guest)
         admission->has_successor = true;
     } else if (host->lent.group.members_count + 2 <= size_max &&
                admission->items_count + guest->items_count <= GROUP_ITEMS_MAX &&
-               guest->definitions.version == host->definitions.version) {
+               guest->definitions.version == host->definitions.version &&
+               !risks_restart(host, guest)) {
         admission->size_max = size_max;
         admission->items_count += guest->items_count;
         admit(host, guest);

@@ -63,7 +63,7 @@ const struct run *run_group_first_host(const struct run *run, struct slice claim
 bool run_group_find_host(struct run *run);
 /* A guest waits for its host. Another run becomes a host if it can, and sends its calls. */
 void run_group_start(struct run *run);
-/* The wait of a guest has timed out. */
+/* The timer of a guest has expired. It leaves its host, unless the queue for the locks moves. */
 void run_group_stop_waiting(struct run *guest);
 /* Before the first pass: makes members of the guests that fit. */
 void run_group_admit(struct run *host);

@@ -130,7 +130,7 @@ struct run_group {
     struct run *host;    /* of a guest */
     struct list guests;  /* they wait for the host's first pass, or else for its end */
     struct list members; /* guests whose commands are part of its passes */
-    uint64_t since_ms;   /* when the host sent its first calls */
+    uint64_t since_ms; /* when the host sent its first calls, or a guest's wait was last excused */
     uint32_t members_count;
     uint32_t claims_count;
     uint32_t claims[GROUP_CLAIMS_MAX]; /* under which forwarder.hosts has it */

@@ -55,6 +55,8 @@ uint64_t calls_map_changes(struct replica *replica);
 
 /* False while none of a shard's nodes responds. Asking makes this node try to reach one. */
 bool calls_can_reach(struct replica *replica, uint32_t shard);
+/* Whether a shard has last reported that its locks wait only for work that makes progress. */
+bool calls_are_locks_advancing(struct replica *replica, uint32_t shard);
 /* The estimated round trip to a shard, without the time in queues. */
 uint64_t calls_round_trip_ms(struct replica *replica, uint32_t shard);
 

@@ -68,6 +68,48 @@ UNIT_TEST(forward_hot_keys, connection_commands_and_modes_do_not_prevent_a_group
     }
 }
 
+UNIT_TEST(forward_hot_keys, writes_that_have_waited_for_a_lock_commit_together)
+{
+    open_writers(0, "PING");
+    struct lab_client *holder = forward_lab_exclusive_client(2);
+    forward_lab_lose_calls(2, 1 << CALL_RUN);
+    (void)forward_lab_say(holder, "DEL b c");
+    forward_lab_run_to_lock(1);
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        (void)forward_lab_say(&writers[i], "INCR c");
+    }
+    shard_lab_run(200);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&writers[0], 0), "");
+    forward_lab_heal();
+    expect_few_entries();
+    forward_lab_expect(shard_lab_client(0), "GET c", "$2 40");
+    close_writers();
+}
+
+/* The transactions ahead of the scripts take longer than request-timeout together. */
+UNIT_TEST(forward_hot_keys, scripts_wait_as_one_group_while_the_queue_for_their_locks_moves)
+{
+    enum { SCRIPTS = 8 };
+    open_writers(2, "PING");
+    shard_lab_leader(0)->disk.delay_ms_min = shard_lab_leader(1)->disk.delay_ms_min = 150;
+    for (uint32_t i = SCRIPTS; i < WRITERS; i++) {
+        (void)forward_lab_say(&writers[i], "MSETNX b 1 c 1");
+    }
+    shard_lab_run(1000);
+    for (uint32_t i = 0; i < SCRIPTS; i++) {
+        (void)forward_lab_say(&writers[i], "EVAL return(redis.call('INCR','c')) 2 b c");
+    }
+    shard_lab_run(6000);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&writers[0], 0), "");
+    for (uint32_t ms = 0; writers[0].replies_count == 1 && ms < 20000; ms++) {
+        shard_lab_run(1);
+    }
+    for (uint32_t i = 0; i < SCRIPTS; i++) {
+        CU_ASSERT_EQUAL(lab_client_hear(&writers[i], 0)[0], ':');
+    }
+    close_writers();
+}
+
 /* Each client changes a key that only it tracks. Half of those values are too large to be lent. */
 UNIT_TEST(forward_hot_keys, a_group_tracks_the_reads_and_changes_of_each_client)
 {
