@@ -9,7 +9,7 @@
 # Files that several programs link are not grouped.
 GROUPED += $(shell find $(wildcard tests/unit tests/integration) -name 'test_*.c' | LC_ALL=C sort) \
            $(sort $(wildcard tests/sim/sim_*.c))
-APART   += %/sim_client.c %/sim_route.c %/test_listed.c %/shard_owners.c
+APART   += %/sim_client.c %/sim_liveness.c %/sim_route.c %/test_listed.c %/shard_owners.c
 # tidy.sh reads the simulator's objects, and needs a separate object for each of these files.
 ifeq ($(MODE),sim)
 APART   += src/client/% $(shell sed -n 's|^[a-z]*\(/[a-z_]*\) .*|%\1.c|p' tests/tidy/library_calls.txt)
@@ -134,10 +134,10 @@ $(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c
                       src/cli/data/shard_owners.c) \
                     $(call archives,$(LAYERS_client))
 	$(call link,)
-sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3] [COLD=1]
+sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3] [COLD=1 or LIVENESS=1]
 	+@$(MAKE_SIM) $(SIM_BUILD)/simulator
 	@SEED=$(SEED) SEEDS=$(SEEDS) JOBS=$(JOBS) HISTORY=$(HISTORY) CLOCKS=$(CLOCKS) COLD=$(COLD) $(call by_shards,WITH_SHARDS=1) \
-	    $(SIM_BUILD)/simulator
+	    LIVENESS=$(LIVENESS) $(SIM_BUILD)/simulator
 
 # The storage code on a simulated disk: its own file calls and waits are wrapped by the linker.
 comma := ,

@@ -160,6 +160,8 @@ def _searches() -> Iterator[Program]:
     yield _simulation("quick", 300, Tier.TEST)
     yield _simulation("quick-shards", 50, Tier.TEST, settings=shards)
     yield _simulation("quick-cold", 20, Tier.TEST, settings="COLD=1")
+    yield _simulation("quick-liveness", 14, Tier.TEST, settings="LIVENESS=1")
+    yield _simulation("quick-liveness-shards", 16, Tier.TEST, settings=f"LIVENESS=1 {shards}")
     yield _simulation("1-shard", 1500, Tier.CI)
     yield _simulation("shards", 400, Tier.CI, settings=shards)
     yield _simulation("cold", 150, Tier.CI, settings="COLD=1")
@@ -171,10 +173,13 @@ def _searches() -> Iterator[Program]:
     yield _simulation("long-shards", 1000, Tier.LONG, settings=shards)
     yield _simulation("long-cold", 5000, Tier.LONG, settings="COLD=1")
     yield _simulation("long-cold-shards", 5000, Tier.LONG, settings=f"COLD=1 {shards}")
+    yield _simulation("long-liveness", 1000, Tier.LONG, settings="LIVENESS=1")
+    yield _simulation("long-liveness-shards", 1000, Tier.LONG, settings=f"LIVENESS=1 {shards}")
     yield _simulation("long-cold-asan", 100, Tier.LONG, "asan", "COLD=1")
     yield _simulation("long-asan", 300, Tier.LONG, "asan")
     settings = {"sim": "", "sim-shards": shards, "sim-leases": "CLOCKS=wild", "sim-cold": "COLD=1",
-                "sim-cold-shards": f"COLD=1 {shards}"}
+                "sim-cold-shards": f"COLD=1 {shards}", "sim-liveness": "LIVENESS=1",
+                "sim-liveness-shards": f"LIVENESS=1 {shards}"}
     regressions = (ROOT / "tests/sim/regressions.txt").read_text()
     for kind, seed in re.findall(r"^(sim(?!-storage)\S*) (\d+)", regressions, re.MULTILINE):
         yield _computed(f"sim/regression/{kind}-{seed}", f"SEED={seed} SEEDS=1 {settings[kind]} $BUILD/simulator",

@@ -91,11 +91,13 @@ struct lab_options {
     uint32_t clocks_differ; /* monotonic clocks are wrong by up to so many thousandths */
     bool has_worst_clocks;  /* by that much: the first is slow, and all others are fast */
     bool uses_leases;       /* reads lease, on all nodes */
+    bool has_many_clients;  /* to save time, none may be slow, and has_second_run is not kept */
     struct raft_timers timers;
     uint32_t outdated;             /* a bit for each node that begins with LEVEL_FIRST */
     uint64_t incarnation_step_max; /* of a start over the one before, by chance; 0: one */
     uint32_t withhold_ms;          /* as in struct raft_start */
     uint32_t script_part_steps;    /* as in struct replica_options */
+    uint32_t write_window_bytes;   /* as in struct replica_options */
     struct replica_snapshot_options snapshot;
     struct placement placements[LAB_NODES_MAX]; /* by node; read at each start */
     /* For one of several shards (lab_shards.h). The last two are read at each start. */

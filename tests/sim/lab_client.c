@@ -232,8 +232,8 @@ static void probe(struct lab_client *client)
 void lab_clients_serve(struct lab_node *node)
 {
     struct session *session;
-    for (struct list *link = node->lab->clients.next; link != &node->lab->clients;
-         link = link->next) {
+    for (struct list *link = node->lab->clients.next;
+         link != &node->lab->clients && !node->lab->options.has_many_clients; link = link->next) {
         struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
         client->has_second_run |= !client->has_forwarded && client->session->forwarding->count > 0;
         if (client->node == node && client->is_stalled) {
@@ -251,7 +251,8 @@ void lab_clients_serve(struct lab_node *node)
 bool lab_clients_have_room(const struct lab_node *node)
 {
     struct list *clients = &node->lab->clients;
-    for (struct list *link = clients->next; link != clients; link = link->next) {
+    for (struct list *link = clients->next; link != clients && !node->lab->options.has_many_clients;
+         link = link->next) {
         const struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
         if (client->node == node && client->is_slow &&
             (client->session->has_held_replies || client->session->forwarding->is_held)) {

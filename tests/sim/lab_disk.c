@@ -97,6 +97,15 @@ void lab_disk_submit(struct lab_disk *disk, const struct raft_persist *persist, 
     }
 }
 
+void lab_disk_stall(struct lab_disk *disk, uint64_t now_ms, uint64_t ms)
+{
+    disk->stalls_until_ms = now_ms + ms;
+    disk->free_us += ms * 1000;
+    for (uint32_t i = 0; i < disk->units_count; i++) {
+        disk->units[i].due_ms += ms;
+    }
+}
+
 uint64_t lab_disk_due_ms(const struct lab_disk *disk)
 {
     return disk->units_count == 0 ? UINT64_MAX : disk->units[0].due_ms;

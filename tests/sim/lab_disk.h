@@ -53,6 +53,9 @@ void lab_disk_deinit(struct lab_disk *disk);
 void lab_disk_submit(struct lab_disk *disk, const struct raft_persist *persist, uint64_t now_ms,
                      struct prng *prng);
 
+/* The disk does nothing for ms, which also delays the units under way. */
+void lab_disk_stall(struct lab_disk *disk, uint64_t now_ms, uint64_t ms);
+
 /* The entries up to index are not needed any more. */
 void lab_disk_compact(struct lab_disk *disk, uint64_t index);
 

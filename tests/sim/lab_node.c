@@ -144,6 +144,7 @@ static struct replica *create_replica(struct lab_node *node, uint64_t incarnatio
                     .slowlog_threshold_us = 10000,
                     .slowlog_entries_max = 128,
                     .script_part_steps = lab->options.script_part_steps,
+                    .write_window_bytes = lab->options.write_window_bytes,
                     .snapshot = lab->options.snapshot,
                     .limits = container_limits_default,
                     .memory = {.policy = EVICT_NOTHING}},

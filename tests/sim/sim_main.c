@@ -8,6 +8,7 @@
  *          SIM_LOGGER=1             shows what the nodes log
  *          CLOCKS=wild              runs for leases alone: with clocks that they allow for no read
  *                                   may be stale, with others the checker must find one
+ *          LIVENESS=1               checks recovery under load instead (sim_liveness.h)
  *     make sim-shards ...           the same with several shards (sim_shards.h), but for CLOCKS
  *
  * SIGINT ends it after the present run. The first line names seed and commit, the last one says how
@@ -65,6 +66,7 @@ struct plan {
 };
 
 static bool has_shards;
+static bool checks_liveness;
 static struct job *own_job; /* for signal handlers */
 static volatile sig_atomic_t is_stopped;
 
@@ -138,6 +140,9 @@ static int try_clocks(const struct plan *plan)
 
 static const char *target_name(void)
 {
+    if (checks_liveness) {
+        return has_shards ? "sim-shards LIVENESS=1" : "sim LIVENESS=1";
+    }
     if (lab_rows_are_drawn) {
         return has_shards ? "sim-shards COLD=1" : "sim COLD=1";
     }
@@ -148,7 +153,9 @@ static uint64_t run_seed(uint64_t seed, struct sim_totals *totals, struct buf *h
 {
     slab_trim_silently();
     uint64_t trace;
-    if (has_shards) {
+    if (checks_liveness) {
+        trace = sim_liveness_run(seed, has_shards, totals);
+    } else if (has_shards) {
         trace = sim_shards_run(seed, totals, history);
         trace ^= sim_replace_run(seed, totals);
     } else {
@@ -190,6 +197,9 @@ static void add(struct sim_totals *sum, const struct sim_totals *one)
     for (int i = 0; i < LAB_FAULTS; i++) {
         sum->faults.counts[i] += one->faults.counts[i];
         sum->squares.counts[i] += one->squares.counts[i];
+    }
+    for (int i = 0; i < LIVE_EVENTS; i++) {
+        sum->live[i] += one->live[i];
     }
     for (int i = 0; i < LAB_EXCUSES; i++) {
         sum->excused[i] += one->excused[i];
@@ -320,6 +330,21 @@ static uint32_t print_faults(const struct sim_totals *totals)
     return under;
 }
 
+/* Returns how many floors and ceilings the search has violated. */
+static uint32_t print_safety(const struct sim_totals *totals)
+{
+    printf("%" PRIu64 " operations judged (at most %" PRIu64 " configurations a run)\n",
+           totals->judged, totals->configurations_max);
+    printf("%" PRIu64 " commands of all types, %" PRIu64 " transactions in ledgers, %" PRIu64
+           " increments in JSON and sketches\n",
+           totals->typed, totals->entered, totals->sketched);
+    if (!has_shards) {
+        printf("%" PRIu64 " points of archives restored\n", totals->points);
+    }
+    uint32_t violations = has_shards ? sim_shards_print(totals) : print_faults(totals);
+    return violations + lab_excuse_print(totals->excused, totals->runs);
+}
+
 static uint32_t print_summary(const struct plan *plan)
 {
     struct sim_totals totals = {0};
@@ -342,16 +367,8 @@ static uint32_t print_summary(const struct plan *plan)
     printf("%" PRIu64 " snapshots, %" PRIu64 " fetched, %" PRIu64
            " entries read back for followers, %" PRIu64 " replays compared\n",
            totals.snapshots, totals.installs, totals.log_reads, totals.replays);
-    printf("%" PRIu64 " operations judged (at most %" PRIu64 " configurations a run)\n",
-           totals.judged, totals.configurations_max);
-    printf("%" PRIu64 " commands of all types, %" PRIu64 " transactions in ledgers, %" PRIu64
-           " increments in JSON and sketches\n",
-           totals.typed, totals.entered, totals.sketched);
-    if (!has_shards) {
-        printf("%" PRIu64 " points of archives restored\n", totals.points);
-    }
-    uint32_t violations = has_shards ? sim_shards_print(&totals) : print_faults(&totals);
-    violations += lab_excuse_print(totals.excused, totals.runs);
+    const uint32_t violations =
+        checks_liveness ? sim_liveness_print(&totals, has_shards) : print_safety(&totals);
     bool has_failed = has_any_failed(plan);
     printf("%" PRIu64 " passed, %d failed\n", totals.runs - (totals.runs > 0 && has_failed),
            (has_failed || violations > 0) ? 1 : 0);
@@ -381,7 +398,8 @@ int main(void)
     (void)mallopt(M_MMAP_THRESHOLD, 16 << 20);
     (void)mallopt(M_TRIM_THRESHOLD, 256 << 20);
     has_shards = number_from("WITH_SHARDS", 0) != 0;
-    lab_rows_are_drawn = number_from("COLD", 0) != 0;
+    checks_liveness = number_from("LIVENESS", 0) != 0;
+    lab_rows_are_drawn = !checks_liveness && number_from("COLD", 0) != 0;
     plan.base = number_from("SEED", 0);
     plan.base = plan.base == 0 ? draw_seed() : plan.base;
     plan.jobs_count = (uint32_t)number_from("JOBS", 1);

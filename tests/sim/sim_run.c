@@ -520,15 +520,10 @@ static void finish(struct run *run, struct sim_totals *totals)
     sim_run_judge(&run->record, totals);
 }
 
-void sim_run_count(struct sim_totals *totals, const struct sim_chaos *chaos)
+void sim_run_count_lab(struct sim_totals *totals, const struct lab *lab)
 {
-    const struct lab *lab = &chaos->sim->lab;
-    totals->replies += chaos->sim->replies;
-    totals->unknowns += chaos->sim->unknowns;
-    totals->refusals += chaos->sim->refusals;
     totals->packets += lab->network.packets_sent + lab->inbound.packets_sent;
     totals->replays += lab->replays;
-    totals->changes += chaos->oper.done;
     totals->entries += lab->oracle.committed_count;
     for (uint32_t i = 0; i < lab->nodes_count; i++) {
         totals->turns += lab->nodes[i].turns;
@@ -539,6 +534,15 @@ void sim_run_count(struct sim_totals *totals, const struct sim_chaos *chaos)
     for (int i = 0; i < LAB_FAULTS; i++) {
         totals->faults.counts[i] += lab->faults.counts[i];
     }
+}
+
+void sim_run_count(struct sim_totals *totals, const struct sim_chaos *chaos)
+{
+    totals->replies += chaos->sim->replies;
+    totals->unknowns += chaos->sim->unknowns;
+    totals->refusals += chaos->sim->refusals;
+    totals->changes += chaos->oper.done;
+    sim_run_count_lab(totals, &chaos->sim->lab);
 }
 
 static void count(struct sim_totals *totals, const struct run *run)

@@ -9,6 +9,7 @@
 #include "sim/lab_fault.h"
 #include "sim/sim_chaos.h"
 #include "sim/sim_clocks.h"
+#include "sim/sim_liveness.h"
 #include "wire/shard/shard_state.h"
 
 /* What runs with shards (sim_shards.h) have exercised. */
@@ -98,6 +99,7 @@ struct sim_totals {
     uint64_t points;   /* restored, without shards */
     uint64_t configurations_max;
     uint64_t shards[SIM_SHARD_COUNTS];
+    uint64_t live[LIVE_EVENTS];
     struct lab_faults faults;
     uint64_t excused[LAB_EXCUSES]; /* seeds */
     /* The squares of each run's counts, summed: for lab_floor.h. */
@@ -117,7 +119,8 @@ void sim_run_draw_snapshots(struct prng *prng, struct lab_options *options);
 /* Fails the run unless its history is linearizable. */
 void sim_run_judge(struct sim_record *record, struct sim_totals *totals);
 
-/* Adds the figures of one lab. */
+/* These add the figures of one lab, without and with those of its clients and its operator. */
+void sim_run_count_lab(struct sim_totals *totals, const struct lab *lab);
 void sim_run_count(struct sim_totals *totals, const struct sim_chaos *chaos);
 
 /* Frees the history, appends its text to out unless that is NULL, and mixes it into the trace. */

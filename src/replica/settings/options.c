@@ -34,6 +34,7 @@ static void fill_defaults(struct replica_options *options)
     DEFAULT(options->bulk_bytes_max, LIMIT_BULK_BYTES);
     DEFAULT(options->redis_version, REDIS_VERSION_7_4);
     DEFAULT(options->script_part_steps, SCRIPT_PART_STEPS_DEFAULT);
+    DEFAULT(options->write_window_bytes, WRITE_WINDOW_FIRST_BYTES);
     DEFAULT(options->memory.samples, SAMPLES_DEFAULT);
     DEFAULT(snapshot->log_bytes, LOG_BYTES_DEFAULT);
     DEFAULT(snapshot->log_entries, LOG_ENTRIES_DEFAULT);

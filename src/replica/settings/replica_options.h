@@ -59,6 +59,7 @@ struct replica_options {
     bool refuses_stale_reads;           /* replica-serve-stale-data no */
     bool is_unconfigured;               /* neither id, peers nor join is set */
     uint64_t clients_bytes_max;         /* maxmemory-clients; 0: no limit */
+    uint64_t write_window_bytes;        /* write_window.h: its fixed part; for tests; 0: 256 KiB */
     uint64_t
         script_part_steps; /* script_permit.h; for tests, the same on all nodes; 0: 20 million */
 #define OPTION_replica(type, field) option_##type field;

@@ -10,8 +10,7 @@
 #include "replica/time/round_trips.h"
 #include "replica/write/throttle.h"
 
-/* A slow write with fewer bytes before it is no sign of a backlog. */
-enum { QUEUE_BYTES_MIN = 256 * 1024, AVERAGED_SAMPLES = 16 };
+enum { AVERAGED_SAMPLES = 16 };
 
 static struct entry_times *times_of(struct replica *replica, uint64_t index)
 {
@@ -84,7 +83,8 @@ static void adapt_window(struct replica *replica, const struct batch *batch, uin
         return;
     }
     write_window_adapt(&replica->batches.clients, replica, sample);
-    if (sample.total_bytes >= sample.bytes + QUEUE_BYTES_MIN &&
+    /* A slow write with few bytes before it is no sign of a backlog. */
+    if (sample.total_bytes >= sample.bytes + replica->options.write_window_bytes &&
         took_ms > WRITE_WINDOW_QUEUE_MS + sample.distance_ms) {
         replica->write_times->backlog_ms = replica->now_ms;
     }
