@@ -401,12 +401,6 @@ bool calls_can_reach(struct replica *replica, uint32_t shard)
     return !link->is_down;
 }
 
-bool calls_are_locks_advancing(struct replica *replica, uint32_t shard)
-{
-    return shard < LIMIT_SHARDS && link_of(replica, shard)->node.is_delayed &&
-           !link_of(replica, shard)->is_down;
-}
-
 uint64_t calls_round_trip_ms(struct replica *replica, uint32_t shard)
 {
     return link_of(replica, shard)->round_trip_ms;

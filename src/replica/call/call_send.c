@@ -382,3 +382,9 @@ void call_send_note_answers(struct replica *replica, struct call_link *link,
         measure_round_trip(replica, link, flow->echo_ms);
     }
 }
+
+bool calls_are_locks_advancing(struct replica *replica, uint32_t shard)
+{
+    const struct call_link *link = shard < LIMIT_SHARDS ? replica->calls->links[shard] : NULL;
+    return link != NULL && link->node.is_delayed && !link->is_down;
+}
