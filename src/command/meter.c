@@ -237,7 +237,8 @@ bool command_may_grow(const struct command_context *context, uint64_t bytes)
         return meter_refuse(meter, METER_NO_MEMORY);
     }
     keyspace_reclaim(context->keyspace, bytes);
-    if (context->command->id != COMMAND_SORT) { /* Its patterns borrow the values of any keys. */
+    /* The patterns of SORT borrow the values of any keys. */
+    if (context->command != NULL && context->command->id != COMMAND_SORT) {
         keyspace_make_room_for(context->keyspace, bytes,
                                (struct borrowed_keys){context->database, context->arguments_count,
                                                       context->arguments});
