@@ -15,6 +15,7 @@
 #include "net/http/http_internal.h"
 #include "net/transport.h"
 #include "replica/settings/settings.h"
+#include "replica/signals.h"
 
 enum { TURNS_MAX = 20000 };
 
@@ -66,6 +67,7 @@ void http_lab_turn(struct http_lab *node)
     ASSERT(failed >= 0);
     if (node->report != NULL) {
         node->report();
+        replica_signal(node->loop.replica, SIGNAL_HOST);
     }
     if (!node->is_held && node->persist_id > 0) {
         replica_on_persisted(node->loop.replica, node->persist_id);
