@@ -4,6 +4,8 @@ import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from lib.cluster import PATIENT, Cluster, wait_until
 
 WRITERS, VALUE = 40, bytes(200_000)
@@ -40,3 +42,20 @@ def test_a_bulk_load_is_slowed_and_reported(build, shards, tmp_path):
         for writer in writers:
             writer.result()
         assert int(origin.info()["backpressure_wait_ms"]) > 0
+
+
+@pytest.mark.long
+def test_snapshots_on_a_slow_disk_fail_no_write(build, shards):
+    cluster = Cluster(build, shards, [3, 1, 1], ["--maxmemory=100mb", "--maxdata=5gb"])
+    for node in cluster.shards[0]:
+        node.environment = {"LD_PRELOAD": f"{build}/disk_rate_preload.so", "DISK_RATE": "8"}
+
+    def write(number):
+        with cluster.nodes[number % len(cluster.nodes)].client() as client:
+            return {reply for lap in range(5) for reply in client.pipeline(
+                ("SET", f"{{{tag}}}{number}:{lap}:{i}", VALUE) for i in range(2))}
+
+    with cluster, ThreadPoolExecutor(100) as pool:
+        tag = cluster.key_in(0)
+        assert set().union(*pool.map(write, range(100))) == {b"OK"}
+        assert not any("has made no progress" in node.log() for node in cluster.nodes)

@@ -75,6 +75,15 @@ static bool is_window_full(const struct shard_window *shard)
     return shard->window.bytes >= shard->window.bytes_max;
 }
 
+/* Runs outlast request-timeout only while their shard reports progress, as during a snapshot. Until
+ * one of them fails, the waiting writes therefore keep half of their time. */
+static uint64_t find_progress_ms(const struct replica *replica, const struct shard_window *shard)
+{
+    const uint64_t half_ms = replica_options(replica)->request_timeout_ms / 2;
+    return max_u64(shard->window.progress_ms,
+                   shard->is_failing ? 0 : minus_u64(replica_now_ms(replica), half_ms));
+}
+
 bool forward_window_holds(struct session *session)
 {
     struct forwarding *forwarding = session->forwarding;
@@ -89,7 +98,7 @@ bool forward_window_holds(struct session *session)
         const bool is_moving =
             calls_are_locks_advancing(replica, forward_find_first_place(forwarding));
         forward_restart_timeout(forwarding, is_moving ? replica_now_ms(replica)
-                                                      : charge->of->window.progress_ms);
+                                                      : find_progress_ms(replica, charge->of));
         backpressure_leave(ticket);
         return false;
     }
@@ -162,6 +171,10 @@ void forward_window_release(const struct run *run)
         const uint64_t age_ms =
             max_u64(probe_interval_ms(run->replica), 2 * charge->sample.took_ms);
         end_charges_before(charge->of, minus_u64(replica_now_ms(run->replica), age_ms));
+        charge->of->is_failing = false;
+    } else if (run->refusal == CALL_UNSENT ||
+               replica_now_ms(run->replica) >= run_deadline_ms(run)) {
+        charge->of->is_failing = true;
     }
     charge->sample.bytes = 0;
 }
@@ -183,7 +196,8 @@ void forward_window_turn(struct executor *executor, void (*start)(struct session
         if (list_is_empty(&shard->queue.tickets)) {
             continue;
         }
-        backpressure_expire(executor, &shard->queue, shard->window.progress_ms, forward_make_ready);
+        backpressure_expire(executor, &shard->queue, find_progress_ms(executor->replica, shard),
+                            forward_make_ready);
         const bool is_other = i != shards_state(executor->replica)->number;
         while (!list_is_empty(&shard->queue.tickets) &&
                (!is_window_full(shard) || is_probe_due(executor->replica, shard))) {

@@ -15,6 +15,7 @@ struct shard_window {
     struct write_window window;
     struct write_queue queue;
     uint64_t charged_ms; /* when the newest run began */
+    bool is_failing;     /* A run has timed out or found no shard since the last commit. */
     struct list charges; /* the oldest first */
 };
 

@@ -154,6 +154,8 @@ void throttle_note_flush(struct replica *replica, uint64_t took_us)
     const uint64_t now_us = replica->now_ms * 1000;
     const uint64_t timeout_us = (uint64_t)replica->options.request_timeout_ms * 1000;
     const uint64_t until_us = now_us + min_u64(rest_us, timeout_us / TIMEOUT_DIVISOR);
-    throttle->delayed_us += minus_u64(until_us, max_u64(throttle->next_us, now_us));
+    if (throttle->is_on) {
+        throttle->delayed_us += minus_u64(until_us, max_u64(throttle->next_us, now_us));
+    }
     throttle->next_us = max_u64(throttle->next_us, until_us);
 }

@@ -5,7 +5,9 @@
 #include "base/min_max.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
 #include "replica/resources/disk_stall.h"
+#include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/round_trips.h"
 #include "replica/write/throttle.h"
@@ -135,11 +137,22 @@ static bool waits_for_snapshot(const struct replica *replica)
            keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS;
 }
 
+/* Without a backlog, a write is more likely lost than held back, and must time out. */
+static bool is_held_by_snapshot(const struct replica *replica)
+{
+    const uint64_t bytes =
+        replica->batches.bytes + replica->inbox.bytes + replica->debt->waiting_bytes;
+    return bytes >= min_u64(replica->batches.clients.bytes_max, QUEUE_BYTES_MIN) &&
+           waits_for_snapshot(replica) &&
+           (replica->status.role != RAFT_LEADER || replica->debt->holds_writes ||
+            cold_limit_holds_apply(replica));
+}
+
 void write_times_turn(struct replica *replica)
 {
     const struct disk_stall *stall = replica->stall;
     if (replica->batches.bytes > 0 && replica->status.leader != RAFT_ID_NONE &&
-        stall->snapshot.waited_ms == 0 && waits_for_snapshot(replica)) {
+        stall->snapshot.waited_ms == 0 && is_held_by_snapshot(replica)) {
         replica->write_times->backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
     }
 }
