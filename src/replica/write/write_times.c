@@ -142,7 +142,8 @@ static bool is_held_by_snapshot(const struct replica *replica)
 {
     const uint64_t bytes =
         replica->batches.bytes + replica->inbox.bytes + replica->debt->waiting_bytes;
-    return bytes >= min_u64(replica->batches.clients.bytes_max, QUEUE_BYTES_MIN) &&
+    return bytes >=
+               min_u64(replica->batches.clients.bytes_max, replica->options.write_window_bytes) &&
            waits_for_snapshot(replica) &&
            (replica->status.role != RAFT_LEADER || replica->debt->holds_writes ||
             cold_limit_holds_apply(replica));
