@@ -47,6 +47,8 @@ struct share *run_share(struct run *run, uint32_t shard);
 struct share *run_claim(struct run *run, struct slice key);
 
 void run_refuse(struct run *run, enum call_outcome outcome, uint32_t shard);
+/* Whether a call that did not queue was refused by a lock that will probably end soon. */
+bool run_has_met_young_lock(const struct run *run);
 
 /* Notes a key for the operator, if the run takes exclusive locks. */
 void run_name_key(const struct run *run, struct share *share, struct slice key);
@@ -130,8 +132,6 @@ bool run_pipeline_plan(struct run *run);
 
 /* For a run that has met a lock or a change. Returns how long the next try waits. */
 uint64_t run_note_conflict(const struct run *run);
-/* Whether a call that did not queue was refused by a lock that will probably end soon. */
-bool run_has_met_young_lock(const struct run *run);
 
 /* ---- run_split.c ---- */
 

@@ -201,6 +201,14 @@ void run_refuse(struct run *run, enum call_outcome outcome, uint32_t shard)
     }
 }
 
+bool run_has_met_young_lock(const struct run *run)
+{
+    const bool is_guest = run_is_lent(run) && run->lent.group.host != NULL;
+    const bool was_extending = run_is_lent(run) && run->lent.scratch != NULL;
+    return run->refusal == CALL_LOCKED && (!run->queues || was_extending) && !is_guest &&
+           run->has_rounds && (run->reported.met.bits & CALL_MET_OLD) == 0;
+}
+
 bool run_can_use(const struct run *run, uint32_t shard)
 {
     if (run_is_logged(run) && calls_is_shard_stalled(run->replica, shard)) {

@@ -17,14 +17,6 @@ static bool has_met_shared(const struct run *run)
     return (run->reported.met.bits & CALL_MET_SHARED) != 0;
 }
 
-bool run_has_met_young_lock(const struct run *run)
-{
-    const bool is_guest = run_is_lent(run) && run->lent.group.host != NULL;
-    const bool was_extending = run_is_lent(run) && run->lent.scratch != NULL;
-    return run->refusal == CALL_LOCKED && (!run->queues || was_extending) && !is_guest &&
-           run->has_rounds && (run->reported.met.bits & CALL_MET_OLD) == 0;
-}
-
 static bool has_tried_long(const struct run *run)
 {
     return replica_now_ms(run->replica) - run_tries(run)->since_ms >= QUEUE_AFTER_MS;

@@ -40,7 +40,7 @@ UNIT_TEST(ctl_verdict, a_voter_that_is_behind_is_no_spare)
     EXPECT_TEXT(findings.items[0].remedy, "stop no node until ...");
     EXPECT_TEXT(findings.items[1].remedy, "");
     EXPECT_TEXT(findings.items[2].remedy, "if this lasts, ...");
-    CU_ASSERT_EQUAL(JUDGE(5, LEADS, FOLLOWS, FOLLOWS, FOLLOWS, LAGS), CTL_WARNING);
+    CU_ASSERT_EQUAL(JUDGE(5, LEADS, FOLLOWS, FOLLOWS, FOLLOWS, (LAGS)), CTL_WARNING);
     CU_ASSERT_STRING_EQUAL(text(0), "tolerates one failure");
     ctl_findings_clear(&findings);
 }
