@@ -2,13 +2,15 @@
 
 import os
 import re
+import signal
 import struct
+import threading
 
 import pytest
 
 from archives import data_of, settle_sets
 from lib import s3
-from lib.cluster import PATIENT, wait_until
+from lib.cluster import PATIENCE_SECONDS, PATIENT, wait_until
 
 MB = 1 << 20
 ATTEMPTS = 7  # of a request, before the archiver reports an outage
@@ -36,17 +38,19 @@ def interrupt(archive, cluster, fault=s3.slow_down):
 
 
 def assert_is_clean(archive, cluster):
-    manifests = b"".join(map(archive.contents, archive.names("/snapshots/")))
-    for name in archive.names("/files/"):
-        _, detail, digest, _ = name.split("/")[-1].split("-")
-        assert struct.pack("<QQ", int(detail), int(digest, 16)) in manifests, name
+    def are_all_named():
+        manifests = b"".join(map(archive.contents, archive.names("/snapshots/")))
+        pieces = (name.split("/")[-1].split("-") for name in archive.names("/files/"))
+        return all(struct.pack("<QQ", int(detail), int(digest, 16)) in manifests for _, detail, digest, _ in pieces)
+    wait_until("every piece belongs to a snapshot", are_all_named)
     archive.catch_up(cluster)
     assert archive.data() == data_of(cluster.running())
     archive.verify()
 
 
-@pytest.mark.parametrize("fault", [s3.slow_down, *(pytest.param(fault, marks=pytest.mark.long) for fault in (
-    s3.internal_error, s3.reset, s3.stall))], ids=["503", "500", "reset", "timeout"])
+@pytest.mark.long
+@pytest.mark.parametrize("fault", [s3.slow_down, s3.internal_error, s3.reset, s3.stall],
+                         ids=["503", "500", "reset", "timeout"])
 def test_a_snapshot_continues_after_an_outage(filled, in_s3, fault):
     archiver, outage = interrupt(in_s3, filled, fault)
     uploaded = set(in_s3.names("/files/"))
@@ -57,7 +61,8 @@ def test_a_snapshot_continues_after_an_outage(filled, in_s3, fault):
     assert_is_clean(in_s3, filled)
 
 
-@pytest.mark.parametrize("victim", ["archiver", pytest.param("node", marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize("victim", ["archiver", "node"])
 def test_a_crash_leaves_no_pieces(filled, in_s3, victim):
     if victim == "node":  # The archiver must need the node for a third piece.
         filled.running(2).ask("SET", filled.key_in(2, "more"), os.urandom(4 * MB))
@@ -76,14 +81,45 @@ def test_a_crash_leaves_no_pieces(filled, in_s3, victim):
 @pytest.mark.long
 @pytest.mark.parametrize("kind", ["files", "snapshots"])
 def test_no_manifest_names_a_piece_that_another_archiver_has_deleted(filled, in_s3, kind):
+    def tag_of(name):
+        return int(name.split("-")[-3]) & 0xffff
+    deleted_tags = set()
+
     def delete_pieces(exchange):
         reply = exchange.forward()
         for name in in_s3.names("/files/"):
             if last_shard(filled) in name:
                 in_s3.write(name, None)
+                deleted_tags.add(tag_of(name))
         exchange.answer(reply)
     in_s3.s3.inject(delete_pieces, f"PUT .*/{last_shard(filled)}.*/{kind}/")
     in_s3.follow(filled).wait_for_set()
+    assert_is_clean(in_s3, filled)
+    assert deleted_tags.isdisjoint(map(tag_of, in_s3.names("/files/")))  # A late deletion would hit nothing.
+
+
+@pytest.mark.long
+def test_an_archiver_without_a_renewed_lease_deletes_nothing(filled, in_s3):
+    first, outage = interrupt(in_s3, filled, s3.stall)
+    first.kill()
+    outage.times = 0
+    pieces = set(in_s3.names("/files/"))
+    release = threading.Event()
+
+    def delay(exchange):
+        release.wait(PATIENCE_SECONDS)
+        exchange.answer(exchange.forward())
+    listing = in_s3.s3.inject(delay, f"{s3.LISTING}.*{last_shard(filled)}[^&]*files")
+    second = in_s3.follow(filled)
+    wait_until("the cleanup lists the pieces", lambda: listing.hits)
+    leader = filled.running(0).process
+    leader.send_signal(signal.SIGSTOP)
+    try:
+        release.set()
+        second.wait_for_log("has not renewed the lease")
+        assert pieces <= set(in_s3.names("/files/"))
+    finally:
+        leader.send_signal(signal.SIGCONT)
     assert_is_clean(in_s3, filled)
 
 

@@ -22,6 +22,16 @@ uint64_t archive_piece_detail(uint64_t file_hash, uint64_t offset)
     return hash_mix(file_hash, offset) >> 1;
 }
 
+uint64_t archive_piece_tag(uint64_t detail, uint16_t tag)
+{
+    return UINT64_C(1) << 63 | (detail & ~(uint64_t)UINT16_MAX) | tag;
+}
+
+bool archive_piece_is_tagged(const struct archive_object *piece)
+{
+    return piece->detail >> 63 != 0;
+}
+
 bool archive_snapshot_share(struct archive_snapshot *snapshot,
                             const struct archive_snapshot *earlier, uint64_t file_bytes,
                             uint64_t file_hash)
@@ -31,7 +41,9 @@ bool archive_snapshot_share(struct archive_snapshot *snapshot,
     for (uint32_t i = 0; i < earlier->count && offset < file_bytes; i++) {
         const struct archive_object *piece = &earlier->files[i];
         const bool is_whole = offset == 0 && piece->size == file_bytes && piece->hash == file_hash;
-        if (is_whole || piece->detail == archive_piece_detail(file_hash, offset)) {
+        const uint64_t detail = archive_piece_detail(file_hash, offset);
+        if (is_whole || piece->detail == detail ||
+            piece->detail == archive_piece_tag(detail, (uint16_t)piece->detail)) {
             archive_snapshot_add(snapshot, *piece);
             offset += is_whole ? file_bytes : ARCHIVE_PIECE_BYTES;
         }
@@ -82,7 +94,12 @@ bool archive_snapshot_commit(struct archive *archive, const struct archive_group
     if (archive_snapshot_check_listing(archive, group, snapshot) || !archive_is_damaged(archive)) {
         return true;
     }
-    return archive_tree_delete_all(&tree, &manifest, 1) &&
+    /* Without a tag, an older archiver could write the same pieces and manifest again. */
+    bool has_tag = false;
+    for (uint32_t i = 0; i < snapshot->count; i++) {
+        has_tag |= archive_piece_is_tagged(&snapshot->files[i]);
+    }
+    return has_tag && archive_tree_delete_all(&tree, &manifest, 1) &&
            archive_fail(archive, STORE_DAMAGED, "a piece was deleted during the upload");
 }
 
@@ -150,7 +167,7 @@ bool archive_snapshot_find_older(struct archive *archive, const struct archive_g
 }
 
 static bool find_files(const struct archive_tree *tree, const struct archive_snapshot *snapshot,
-                       bool checks_sizes, bool *is_present)
+                       bool fails_on_size, bool *is_present)
 {
     struct archive_cursor cursor;
     struct archive_object object;
@@ -158,10 +175,11 @@ static bool find_files(const struct archive_tree *tree, const struct archive_sna
     while (archive_cursor_next(&cursor, &object) && object.key == snapshot->set) {
         for (uint32_t i = 0; i < snapshot->count; i++) {
             const bool is_it = memcmp(&snapshot->files[i], &object, sizeof(object)) == 0;
-            if (is_it && checks_sizes && !archive_cursor_check_size(&cursor)) {
+            const bool is_intact = is_it && archive_cursor_check_size(&cursor);
+            if (is_it && !is_intact && fails_on_size) {
                 return false;
             }
-            is_present[i] |= is_it;
+            is_present[i] |= is_intact;
         }
     }
     return !cursor.has_failed;

@@ -4,8 +4,10 @@
  * set share their files, so all but the first are incremental. Sets share nothing.
  *
  * Files are stored in pieces, which are compressed and downloaded independently. The detail of a
- * piece comes from the hash of its file and its offset. Version 0.4.0 stored each file whole and
- * uncompressed, with its size as the detail.
+ * piece comes from the hash of its file and its offset. Its highest bit is set, and its lowest 16
+ * bits are a tag that changes with each upload, so a delayed deletion misses a later upload of the
+ * same file. Version 0.5.0 wrote no tag. Version 0.4.0 stored each file whole and uncompressed,
+ * with its size as the detail.
  *
  * A manifest has the header of archive.h with the kind 's', and the group's ID. The rest are u64:
  * the index, the set, 0, the size of all files, and then the detail, the hash and the size of each
@@ -30,6 +32,9 @@ struct archive_snapshot {
 
 void archive_snapshot_add(struct archive_snapshot *snapshot, struct archive_object piece);
 uint64_t archive_piece_detail(uint64_t file_hash, uint64_t offset);
+/* Adds an upload's tag to a result of archive_piece_detail. */
+uint64_t archive_piece_tag(uint64_t detail, uint16_t tag);
+bool archive_piece_is_tagged(const struct archive_object *piece);
 /* Adds the pieces of a file that the earlier snapshot has completely. False: it added nothing. */
 MUST_CHECK bool archive_snapshot_share(struct archive_snapshot *snapshot,
                                        const struct archive_snapshot *earlier, uint64_t file_bytes,
@@ -56,7 +61,7 @@ MUST_CHECK bool archive_snapshot_find_older(struct archive *archive,
                                             const struct archive_group *group, uint64_t set_min,
                                             struct archive_object *object);
 
-/* Loads the newest snapshot of a set, without the pieces that the archive lacks. It has none if
+/* Loads the newest snapshot of a set, without its missing and truncated pieces. It has none if
  * there is no such snapshot, or if its manifest is damaged. */
 MUST_CHECK bool archive_snapshot_load_present(struct archive *archive,
                                               const struct archive_group *group, uint64_t set,

@@ -32,25 +32,43 @@ static bool spare_named(struct archive *archive, const struct archive_group *gro
     return is_loaded;
 }
 
-/* The pieces are listed first, so that a snapshot that is completed meanwhile keeps its pieces. */
-static bool sweep_pieces(struct archive *archive, const struct archive_group *group, uint64_t set)
+static bool spare_all_named(struct archive *archive, const struct archive_group *group,
+                            uint64_t set, struct archive_snapshot *candidates)
+{
+    const struct archive_tree manifests = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
+    struct archive_cursor cursor;
+    struct archive_object object;
+    bool is_done = true;
+    archive_cursor_begin(&cursor, &manifests, 0);
+    while (is_done && candidates->count > 0 && archive_cursor_next(&cursor, &object)) {
+        is_done = object.detail < set || spare_named(archive, group, &object, candidates);
+    }
+    return is_done && !cursor.has_failed;
+}
+
+/* The order matters. A lease that is granted after the listing proves that no candidate belongs to
+ * a successor, however late the deletion happens. The manifests are then read again, so that a
+ * snapshot that is completed meanwhile keeps its pieces. */
+static bool sweep_pieces(struct archive *archive, const struct archive_sweep *sweep,
+                         const struct archive_group *group, uint64_t set)
 {
     const struct archive_tree files = archive_tree_of(archive, ARCHIVE_FILES, group);
-    const struct archive_tree manifests = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
     struct archive_snapshot candidates = {.count = 0};
     struct archive_cursor cursor;
     struct archive_object object;
     archive_cursor_begin(&cursor, &files, set);
     while (archive_cursor_next(&cursor, &object)) {
-        archive_snapshot_add(&candidates, object);
+        if (archive_piece_is_tagged(&object)) {
+            archive_snapshot_add(&candidates, object);
+        }
     }
-    bool is_done = !cursor.has_failed;
-    archive_cursor_begin(&cursor, &manifests, 0);
-    while (is_done && candidates.count > 0 && archive_cursor_next(&cursor, &object)) {
-        is_done = object.detail < set || spare_named(archive, group, &object, &candidates);
+    bool is_done = !cursor.has_failed && spare_all_named(archive, group, set, &candidates);
+    if (is_done && candidates.count > 0) {
+        is_done = (sweep->confirm_lease(sweep->context) ||
+                   archive_fail(archive, STORE_UNAVAILABLE, "shard 0 has not renewed the lease")) &&
+                  spare_all_named(archive, group, set, &candidates) &&
+                  archive_tree_delete_all(&files, candidates.files, candidates.count);
     }
-    is_done = is_done && !cursor.has_failed &&
-              archive_tree_delete_all(&files, candidates.files, candidates.count);
     mem_free(candidates.files);
     return is_done || archive_is_damaged(archive);
 }
@@ -72,24 +90,24 @@ static bool lacks_manifest(struct archive *archive, const struct archive_part *p
             manifest.key == 0);
 }
 
-bool archive_sweep(struct archive *archive, uint64_t from_set, uint64_t log_age_seconds)
+bool archive_sweep(struct archive *archive, const struct archive_sweep *sweep)
 {
     const struct archive_tree sets = archive_tree_of(archive, ARCHIVE_SETS, NULL);
     struct archive_object set;
     struct archive_point point = {.count = 0};
     struct archive_groups groups;
     bool is_done = archive_list_groups(archive, &groups) &&
-                   archive_tree_find_last(&sets, from_set, &set) &&
+                   archive_tree_find_last(&sets, sweep->from_set, &set) &&
                    (set.key == 0 || archive_set_load(archive, &set, &point));
     for (uint32_t i = 0; i < groups.count && is_done; i++) {
         const struct archive_group *group = &groups.items[i];
         const bool spares_set =
             lacks_manifest(archive, archive_point_group_part(&point, group), set.key);
-        is_done = sweep_pieces(archive, group, set.key + spares_set);
+        is_done = sweep_pieces(archive, sweep, group, set.key + spares_set);
     }
     for (uint32_t i = 0; i < groups.count && is_done; i++) {
-        is_done = abort_uploads_in(archive, ARCHIVE_FILES, &groups.items[i], 0) &&
-                  abort_uploads_in(archive, ARCHIVE_LOG, &groups.items[i], log_age_seconds);
+        is_done = abort_uploads_in(archive, ARCHIVE_FILES, &groups.items[i], sweep->age_seconds) &&
+                  abort_uploads_in(archive, ARCHIVE_LOG, &groups.items[i], sweep->age_seconds);
     }
     mem_free(groups.items);
     return is_done || archive_is_damaged(archive);

@@ -55,6 +55,7 @@ struct upload {
     struct archive_snapshot files; /* as the node has them */
     struct archive_snapshot snapshot;
     uint64_t sent_bytes;
+    uint16_t tag;
     bool has_outage;
     /* The position in the node's files, and the piece that begins before it. */
     uint64_t offset;
@@ -367,8 +368,9 @@ static bool put_file(struct upload *upload, const struct archive_object *file)
     bool is_put = true;
     for (uint64_t at = 0; at < file->size && is_read && is_put; at += ARCHIVE_PIECE_BYTES) {
         const size_t size = min_u64(file->size - at, ARCHIVE_PIECE_BYTES);
-        struct archive_object piece = {.key = upload->snapshot.set,
-                                       .detail = archive_piece_detail(file->hash, at)};
+        struct archive_object piece = {
+            .key = upload->snapshot.set,
+            .detail = archive_piece_tag(archive_piece_detail(file->hash, at), upload->tag)};
         is_read = read_file(upload, bytes, size);
         if (is_read) {
             hash_stream_add(hash, slice_of(bytes, size));
@@ -408,6 +410,16 @@ static bool check_own_log(struct upload *upload)
            archive_fail(upload->archive, STORE_STOPPED, "%s", upload->link.error);
 }
 
+/* A successor may be deleting these pieces, so a lapsed lease gets time to end the session. The
+ * upload continues without an answer, because the other shards need snapshots while shard 0 is
+ * down. */
+static bool check_session(struct upload *upload)
+{
+    return archiver_await_lease(upload->archiver, archiver_now_ms() - ARCHIVER_RENEWAL_MS) ||
+           !archiver_is_stopping() ||
+           archive_fail(upload->archive, STORE_STOPPED, "the session has ended");
+}
+
 static bool put_snapshot(struct upload *upload)
 {
     struct archive_snapshot *snapshot = &upload->snapshot;
@@ -422,7 +434,7 @@ static bool put_snapshot(struct upload *upload)
                  put_file(upload, file);
     }
     mem_free(earlier.files);
-    is_put = is_put && check_own_log(upload) &&
+    is_put = is_put && check_session(upload) && check_own_log(upload) &&
              archive_snapshot_commit(upload->archive, group, snapshot);
     if (!is_put && upload->archive->outcome == STORE_DAMAGED && upload->sent_bytes > 0) {
         upload->archive->outcome = STORE_UNAVAILABLE; /* A new attempt replaces a lost piece. */
@@ -459,6 +471,7 @@ static bool take_snapshot(struct upload *upload, struct complaint *complaint)
     const uint64_t replay_bytes = track->replay_bytes;
     upload->index_min = max_u64(track->start, before == NULL ? 0 : before->key);
     upload->link.target = track->node;
+    upload->tag = (uint16_t)((archiver->id >> 1) + archiver->uploads++);
     track->holders++;
     archiver_unlock(archiver);
     bool is_stored = archiver_read_sets(archiver, upload->archive);
@@ -501,6 +514,11 @@ static bool take_snapshot(struct upload *upload, struct complaint *complaint)
     return is_done;
 }
 
+static bool confirm_lease(void *archiver)
+{
+    return archiver_await_lease(archiver, archiver_now_ms());
+}
+
 /* The cleanup after an earlier archiver, and after each upload that fails. */
 struct sweeper {
     double begun_ms; /* of the session */
@@ -515,9 +533,10 @@ static void sweep(struct archiver *archiver, struct archive *archive, struct swe
 {
     sweeper->set = min_u64(sweeper->set, archiver->session.complete_set);
     archiver_unlock(archiver);
-    /* Younger uploads of the log may be this session's. The store counts whole seconds. */
+    /* Younger uploads may be this session's or a successor's. The store counts whole seconds. */
     const uint64_t age_seconds = (uint64_t)(archiver_now_ms() - sweeper->begun_ms) / 1000 + 2;
-    const bool is_done = archive_sweep(archive, sweeper->set, age_seconds);
+    const struct archive_sweep request = {sweeper->set, age_seconds, confirm_lease, archiver};
+    const bool is_done = archive_sweep(archive, &request);
     const bool retries = !is_done && archive->outcome == STORE_UNAVAILABLE;
     if (is_done) {
         archiver_relieve(&sweeper->complaint, "interrupted uploads have been cleaned up");

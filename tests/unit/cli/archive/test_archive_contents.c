@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "cli/archive/archive_downloads.h"
 #include "cli/archive/archive_snapshot.h"
+#include "cli/archive/archive_sweep.h"
 #include "cli/store/store_zstd.h"
 #include "lib/unit.h"
 #include "unit/storage/fixture.h"
@@ -201,4 +202,72 @@ UNIT_TEST(archive_snapshot, shares_only_files_whose_pieces_are_all_there)
     CU_ASSERT(archive_snapshot_share(&snapshot, &earlier, 500, 6) && snapshot.count == 3);
     mem_free(earlier.files);
     mem_free(snapshot.files);
+}
+
+static const struct archive_group first_group = {0, {{7}}};
+
+static struct archive_object put_piece(uint64_t detail)
+{
+    struct archive_object piece = {.key = 1, .detail = detail};
+    tree = archive_tree_of(&archive, ARCHIVE_FILES, &first_group);
+    CU_ASSERT(archive_tree_put(&tree, &piece, slice_of("piece", 5)));
+    return piece;
+}
+
+static bool commit_piece(struct archive_object *piece, uint64_t index)
+{
+    return archive_snapshot_commit(&archive, &first_group,
+                                   &(struct archive_snapshot){index, 1, 5, piece, 1, 1});
+}
+
+static bool can_share_file(void)
+{
+    struct archive_snapshot earlier;
+    struct archive_snapshot snapshot = {.count = 0};
+    CU_ASSERT(archive_snapshot_load_present(&archive, &first_group, 1, &earlier));
+    const bool is_shared = archive_snapshot_share(&snapshot, &earlier, 5, 7);
+    mem_free(earlier.files);
+    mem_free(snapshot.files);
+    return is_shared;
+}
+
+UNIT_TEST(archive_snapshot, a_truncated_piece_is_uploaded_again)
+{
+    char name[ARCHIVE_NAME_BYTES];
+    char path[2 * PATH_MAX];
+    begin();
+    struct archive_object piece = put_piece(archive_piece_tag(archive_piece_detail(7, 0), 1));
+    CU_ASSERT(commit_piece(&piece, 1) && can_share_file());
+    (void)snprintf(path, sizeof(path), "%s/%s", fixture.directory,
+                   archive_tree_name(&tree, &piece, name));
+    CU_ASSERT(truncate(path, 1) == 0 && !can_share_file());
+    piece = put_piece(archive_piece_tag(archive_piece_detail(7, 0), 2));
+    CU_ASSERT(commit_piece(&piece, 2) && can_share_file());
+    end();
+}
+
+/* Other archivers commit the piece and upload another meanwhile. NULL refuses the lease. */
+static bool confirm_lease(void *context)
+{
+    struct archive_object *pieces = context;
+    if (pieces != NULL) {
+        CU_ASSERT(commit_piece(&pieces[0], 1));
+        pieces[1] = put_piece(archive_piece_tag(0, 3));
+    }
+    return pieces != NULL;
+}
+
+UNIT_TEST(archive_sweep, deletes_only_abandoned_pieces_and_only_with_the_lease)
+{
+    begin();
+    const struct archive_object abandoned = put_piece(archive_piece_tag(0, 1));
+    struct archive_object kept[] = {put_piece(archive_piece_tag(0, 2)), {.key = 0}, put_piece(9)};
+    CU_ASSERT_FALSE(archive_sweep(&archive, &(struct archive_sweep){0, 0, confirm_lease, NULL}));
+    CU_ASSERT(archive_tree_get(&tree, &abandoned, NULL, NULL));
+    CU_ASSERT(archive_sweep(&archive, &(struct archive_sweep){0, 0, confirm_lease, kept}));
+    CU_ASSERT_FALSE(archive_tree_get(&tree, &abandoned, NULL, NULL));
+    for (int i = 0; i < 3; i++) {
+        CU_ASSERT(archive_tree_get(&tree, &kept[i], NULL, NULL));
+    }
+    end();
 }
