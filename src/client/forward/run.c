@@ -186,8 +186,11 @@ uint64_t run_begin_try(const struct replica *replica, uint64_t limit_ms, uint64_
 void run_excuse(struct run *run, uint64_t excused_ms)
 {
     struct forward_tries *tries = &run->session->forwarding->tries;
+    const uint64_t before_ms = tries->excused_ms;
     tries->excused_ms =
         min_u64(tries->excused_ms + excused_ms, replica_now_ms(run->replica) - tries->since_ms);
+    /* A late try has a deadline of its own (run_begin_try), which its further calls still need. */
+    run->deadline_ms += minus_u64(tries->excused_ms, before_ms);
     run->deadline_ms = max_u64(run->deadline_ms, run_deadline_ms(run));
 }
 

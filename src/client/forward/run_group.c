@@ -335,11 +335,17 @@ static bool holds_claim(const struct share *share, uint32_t claim)
 }
 
 /* A lock that is extended cannot queue. If each try had new members with further contended keys,
- * none would commit. */
+ * none would commit. A pipeline has many keys, so a host that has queued for long does not risk its
+ * first try for one either. Scripts are worth that risk, because they depend on groups. */
 static bool risks_restart(const struct run *host, const struct run *guest)
 {
     const struct run_group *wanted = &guest->lent.group;
-    for (uint32_t i = 0; run_tries(host)->restarts > 0 && i < wanted->claims_count; i++) {
+    const uint64_t waited_ms = replica_now_ms(host->replica) - host->lent.group.since_ms;
+    const bool has_queued_long = host->queues && waited_ms >= find_wait_ms(host);
+    const bool is_careful =
+        run_tries(host)->restarts > 0 || (has_queued_long && guest->items_count > 1 &&
+                                          !command_runs_script(oldest_item(guest)->command));
+    for (uint32_t i = 0; is_careful && i < wanted->claims_count; i++) {
         const uint32_t shard = calls_find_owner(host->replica, claim_slot(wanted->claims[i]));
         if (shard >= LIMIT_SHARDS || host->positions[shard] == 0 ||
             !holds_claim(host->shares[host->positions[shard] - 1], wanted->claims[i])) {

@@ -1,6 +1,7 @@
 /* test_forward_hot_keys.c -- with maxdata, transactions on the same keys commit together. */
 #include <stdio.h>
 
+#include "client/forward/forward_internal.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
@@ -86,24 +87,66 @@ UNIT_TEST(forward_hot_keys, writes_that_have_waited_for_a_lock_commit_together)
     close_writers();
 }
 
-/* The transactions ahead of the scripts take longer than request-timeout together. */
-UNIT_TEST(forward_hot_keys, scripts_wait_as_one_group_while_the_queue_for_their_locks_moves)
+enum { SCRIPTS = 8 };
+
+/* These transactions take longer than request-timeout together. The first writers stay idle. */
+static void open_lock_queue(void)
 {
-    enum { SCRIPTS = 8 };
     open_writers(2, "PING");
     shard_lab_leader(0)->disk.delay_ms_min = shard_lab_leader(1)->disk.delay_ms_min = 150;
     for (uint32_t i = SCRIPTS; i < WRITERS; i++) {
         (void)forward_lab_say(&writers[i], "MSETNX b 1 c 1");
     }
     shard_lab_run(1000);
+}
+
+static void await_first_writer(void)
+{
+    for (uint32_t ms = 0; writers[0].replies_count == 1 && ms < 30000; ms++) {
+        shard_lab_run(1);
+    }
+}
+
+UNIT_TEST(forward_hot_keys, a_late_try_has_time_for_its_second_lock_after_a_moving_queue)
+{
+    open_lock_queue();
+    (void)forward_lab_say(&writers[0], "EVAL return(redis.call('INCR','c')) 2 b c");
+    shard_lab_run(10);
+    /* The command has used up its time before the try that queues. */
+    struct forwarding *forwarding = writers[0].session->forwarding;
+    forwarding->progress_ms = 0;
+    forward_item_at(forwarding, 0)->taken_ms -=
+        shard_lab_leader(2)->replica->options.request_timeout_ms;
+    await_first_writer();
+    CU_ASSERT_EQUAL(lab_client_hear(&writers[0], 0)[0], ':');
+    close_writers();
+}
+
+UNIT_TEST(forward_hot_keys, a_host_that_has_queued_for_long_locks_no_further_keys_for_a_pipeline)
+{
+    open_lock_queue();
+    (void)forward_lab_say(&writers[0], "EVAL return(redis.call('INCR','c')) 2 b c");
+    shard_lab_run(1000);
+    for (uint32_t i = 0; i < 3; i++) {
+        (void)forward_lab_say(&writers[1], "MSETNX b 1 {c}other 1");
+    }
+    await_first_writer();
+    CU_ASSERT_EQUAL(lab_client_hear(&writers[0], 0)[0], ':');
+    CU_ASSERT_EQUAL(writers[0].session->executor->forwarder->figures.grouped_commits, 0);
+    shard_lab_run(5000);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&writers[1], 0), ":0\r\n:0\r\n:0\r\n");
+    close_writers();
+}
+
+UNIT_TEST(forward_hot_keys, scripts_wait_as_one_group_while_the_queue_for_their_locks_moves)
+{
+    open_lock_queue();
     for (uint32_t i = 0; i < SCRIPTS; i++) {
         (void)forward_lab_say(&writers[i], "EVAL return(redis.call('INCR','c')) 2 b c");
     }
     shard_lab_run(6000);
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&writers[0], 0), "");
-    for (uint32_t ms = 0; writers[0].replies_count == 1 && ms < 20000; ms++) {
-        shard_lab_run(1);
-    }
+    await_first_writer();
     for (uint32_t i = 0; i < SCRIPTS; i++) {
         CU_ASSERT_EQUAL(lab_client_hear(&writers[i], 0)[0], ':');
     }
