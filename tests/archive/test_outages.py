@@ -2,15 +2,13 @@
 
 import os
 import re
-import signal
 import struct
-import threading
 
 import pytest
 
 from archives import data_of, settle_sets
 from lib import s3
-from lib.cluster import PATIENCE_SECONDS, PATIENT, wait_until
+from lib.cluster import PATIENT, wait_until
 
 MB = 1 << 20
 ATTEMPTS = 7  # of a request, before the archiver reports an outage
@@ -62,18 +60,12 @@ def test_a_snapshot_continues_after_an_outage(filled, in_s3, fault):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("victim", ["archiver", "node"])
-def test_a_crash_leaves_no_pieces(filled, in_s3, victim):
-    if victim == "node":  # The archiver must need the node for a third piece.
-        filled.running(2).ask("SET", filled.key_in(2, "more"), os.urandom(4 * MB))
-    archiver, outage = interrupt(in_s3, filled, s3.stall if victim == "archiver" else s3.slow_down)
-    if victim == "node":
-        filled.running(2).restart()
-        outage.times = 0
-    else:
-        archiver.kill()
-        outage.times = 0
-        archiver = in_s3.follow(filled)
+def test_a_restart_of_the_node_leaves_no_pieces(filled, in_s3):
+    # The archiver must need the node for a third piece.
+    filled.running(2).ask("SET", filled.key_in(2, "more"), os.urandom(4 * MB))
+    archiver, outage = interrupt(in_s3, filled, s3.slow_down)
+    filled.running(2).restart()
+    outage.times = 0
     archiver.wait_for_set()
     assert_is_clean(in_s3, filled)
 
@@ -99,28 +91,13 @@ def test_no_manifest_names_a_piece_that_another_archiver_has_deleted(filled, in_
 
 
 @pytest.mark.long
-def test_an_archiver_without_a_renewed_lease_deletes_nothing(filled, in_s3):
+def test_an_archiver_leaves_the_pieces_of_its_predecessor_to_retention(filled, in_s3):
     first, outage = interrupt(in_s3, filled, s3.stall)
     first.kill()
     outage.times = 0
     pieces = set(in_s3.names("/files/"))
-    release = threading.Event()
-
-    def delay(exchange):
-        release.wait(PATIENCE_SECONDS)
-        exchange.answer(exchange.forward())
-    listing = in_s3.s3.inject(delay, f"{s3.LISTING}.*{last_shard(filled)}[^&]*files")
-    second = in_s3.follow(filled)
-    wait_until("the cleanup lists the pieces", lambda: listing.hits)
-    leader = filled.running(0).process
-    leader.send_signal(signal.SIGSTOP)
-    try:
-        release.set()
-        second.wait_for_log("has not renewed the lease")
-        assert pieces <= set(in_s3.names("/files/"))
-    finally:
-        leader.send_signal(signal.SIGCONT)
-    assert_is_clean(in_s3, filled)
+    in_s3.follow(filled).wait_for_set()
+    assert pieces <= set(in_s3.names("/files/"))
 
 
 @pytest.mark.long

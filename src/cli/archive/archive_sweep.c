@@ -58,7 +58,8 @@ static bool sweep_pieces(struct archive *archive, const struct archive_sweep *sw
     struct archive_object object;
     archive_cursor_begin(&cursor, &files, set);
     while (archive_cursor_next(&cursor, &object)) {
-        if (archive_piece_is_tagged(&object)) {
+        if (archive_piece_is_tagged(&object) &&
+            (uint16_t)(object.detail - sweep->first_tag) < sweep->tags_count) {
             archive_snapshot_add(&candidates, object);
         }
     }

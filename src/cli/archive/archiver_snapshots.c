@@ -535,7 +535,9 @@ static void sweep(struct archiver *archiver, struct archive *archive, struct swe
     archiver_unlock(archiver);
     /* Younger uploads may be this session's or a successor's. The store counts whole seconds. */
     const uint64_t age_seconds = (uint64_t)(archiver_now_ms() - sweeper->begun_ms) / 1000 + 2;
-    const struct archive_sweep request = {sweeper->set, age_seconds, confirm_lease, archiver};
+    const struct archive_sweep request = {
+        sweeper->set,     age_seconds, confirm_lease, archiver, (uint16_t)(archiver->id >> 1),
+        archiver->uploads};
     const bool is_done = archive_sweep(archive, &request);
     const bool retries = !is_done && archive->outcome == STORE_UNAVAILABLE;
     if (is_done) {

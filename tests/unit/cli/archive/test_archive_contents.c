@@ -261,12 +261,16 @@ UNIT_TEST(archive_sweep, deletes_only_abandoned_pieces_and_only_with_the_lease)
 {
     begin();
     const struct archive_object abandoned = put_piece(archive_piece_tag(0, 1));
-    struct archive_object kept[] = {put_piece(archive_piece_tag(0, 2)), {.key = 0}, put_piece(9)};
-    CU_ASSERT_FALSE(archive_sweep(&archive, &(struct archive_sweep){0, 0, confirm_lease, NULL}));
+    struct archive_object kept[] = {put_piece(archive_piece_tag(0, 2)),
+                                    {.key = 0},
+                                    put_piece(9),
+                                    put_piece(archive_piece_tag(0, 4))};
+    CU_ASSERT_FALSE(
+        archive_sweep(&archive, &(struct archive_sweep){0, 0, confirm_lease, NULL, 1, 3}));
     CU_ASSERT(archive_tree_get(&tree, &abandoned, NULL, NULL));
-    CU_ASSERT(archive_sweep(&archive, &(struct archive_sweep){0, 0, confirm_lease, kept}));
+    CU_ASSERT(archive_sweep(&archive, &(struct archive_sweep){0, 0, confirm_lease, kept, 1, 3}));
     CU_ASSERT_FALSE(archive_tree_get(&tree, &abandoned, NULL, NULL));
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < 4; i++) {
         CU_ASSERT(archive_tree_get(&tree, &kept[i], NULL, NULL));
     }
     end();
