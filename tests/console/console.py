@@ -128,6 +128,17 @@ class Person:
         self.node.ask("JSON.SET", "order", "$", '{"2":9007199254740993,"1":3.0,%s:{"to":"\u202e,<b>"},'
                       '"none":[],"long":"%s","ids":%s,"wide":%s}' % (odd, "x" * 300_000, list(range(20_000)),
                       json.dumps({f"k{i}": i for i in range(5001)})))
+        # This records the replies to all commands except INFO, which the page polls.
+        browser.evaluate("""{ const plain = window.fetch; window.largestReply = 0;
+            window.stopRecording = () => { window.fetch = plain; return largestReply; };
+            window.fetch = async (address, options) => {
+              const reply = await plain(address, options);
+              if (String(address).includes('cmd?') && !options.body.includes(`"${btoa('INFO')}"`)) {
+                const {size} = await reply.clone().blob();
+                largestReply = Math.max(largestReply, size);
+              }
+              return reply;
+            }; } true""")
         browser.choose("Key type", "JSON")
         browser.reads("\n1 key\n")
         browser.click("order")
@@ -142,9 +153,7 @@ class Person:
             browser.click(branch)
         browser.reads("19999: 19999")
         browser.reads('"k5000": 5000')
-        largest = "Math.max(...performance.getEntriesByType('resource').filter(({name}) => " \
-                  "name.includes('cmd?')).map((reply) => reply.decodedBodySize))"
-        assert 0 < browser.evaluate(largest) < 10_000
+        assert 0 < browser.evaluate("stopRecording()") < 10_000
         browser.click('"long": string, 293 KB')
         browser.reads("xxx …")
         browser.click("Edit")
