@@ -66,12 +66,18 @@ static void leave_behind(struct cluster *cluster, const struct load *load)
         }
         redisContext *client = redis_client_open(cluster->nodes[node].redis_port);
         expect(client, "+OK", "SAVE");
-        redisFree(client);
-        struct patience patience = patience_begin(cluster, PATIENCE_IDLE_MS);
-        while (cluster_get_number(cluster, node, "raft_first_index") <= last + 1) {
-            CHECK(patience_lasts(&patience));
+        /* The log is kept for a stopped node until it is larger than the data. */
+        for (uint32_t polls = 1; cluster_get_number(cluster, node, "raft_first_index") <= last + 1;
+             polls++) {
+            enum { LAP_POLLS = 10, LAPS_MAX = 40 };
+            CHECK(polls < LAP_POLLS * LAPS_MAX);
             check_sleep_ms(SLOW_POLL_MS);
+            if (polls % LAP_POLLS == 0) {
+                load_write(cluster, cluster_wait_leader(cluster), load);
+                expect(client, "+OK", "SAVE");
+            }
         }
+        redisFree(client);
     }
 }
 
