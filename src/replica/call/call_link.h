@@ -31,6 +31,7 @@ struct open_call {
     struct clock_offset offset;
     /* For call_send.c. */
     bool is_lock;
+    bool is_plain_read;      /* Its progress reports mean a queue for the disk, never a lock. */
     bool is_decision;        /* calls_open_decision */
     struct open_call *probe; /* the empty read of a decision, which owns it; or NULL */
     uint32_t sendings;

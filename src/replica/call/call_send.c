@@ -53,6 +53,7 @@ void call_send_queue(struct replica *replica, struct open_call *open, const stru
     /* Decisions and the calls after them must pass a full window, so that locks always end. */
     const bool is_decision = open->is_decision || (call->flags & CALL_HOLDS_LOCK) != 0;
     open->is_lock = call->kind == CALL_LOCK;
+    open->is_plain_read = open->is_read && (call->flags & CALL_SEARCHES) == 0;
     bool is_held = (open->is_read && !call_is_probe(call)) || open->is_lock ||
                    (call->kind == CALL_RUN && !is_decision) || call->kind == CALL_STEP;
     struct call_link *link = open->to;

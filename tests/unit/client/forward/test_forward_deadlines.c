@@ -131,3 +131,19 @@ UNIT_TEST(forward_deadlines, a_script_that_needs_wider_locks_is_not_excused_twic
     CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&clients[0], 0), "-TRYAGAIN", 9);
     close_lab();
 }
+
+/* A shard reports progress for a query even while that query waits for a lock. */
+UNIT_TEST(forward_deadlines, a_query_that_waits_for_a_stuck_lock_times_out)
+{
+    open_lab();
+    shard_lab_expect(1, "FT.CREATE index SCHEMA title TEXT", "+OK");
+    struct lab_client *holder = forward_lab_exclusive_client(0);
+    forward_lab_lose_calls(0, 1u << CALL_FINISH);
+    lab_client_say(holder, "MSET b 1 a 1");
+    forward_lab_run_to_lock(2);
+    begin_ms = shard_lab.labs[0]->now_ms;
+    lab_client_say(&clients[0], "FT.SEARCH index word");
+    run_until(LIMIT);
+    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&clients[0], 0), "-TRYAGAIN", 9);
+    close_lab();
+}
