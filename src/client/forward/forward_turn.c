@@ -157,10 +157,12 @@ static bool deserves_own_try(const struct run *run)
            !(tries->is_alone && tries->is_separate);
 }
 
-/* Under load, the tries that do not queue can use up request-timeout although no lock is stuck. */
+/* Under load, the tries that do not queue can use up request-timeout although no lock is stuck.
+ * A query does not queue, and its shard has already waited for the lock. */
 static bool deserves_queueing(const struct run *run)
 {
-    return run_has_met_young_lock(run) && replica_now_ms(run->replica) < run_limit_ms(run);
+    return run_has_met_young_lock(run) && run->strategy != STRATEGY_SEARCH &&
+           replica_now_ms(run->replica) < run_limit_ms(run);
 }
 
 /* Returns how long the next try waits. */

@@ -143,7 +143,7 @@ UNIT_TEST(forward_deadlines, a_query_that_waits_for_a_stuck_lock_times_out)
     forward_lab_run_to_lock(2);
     begin_ms = shard_lab.labs[0]->now_ms;
     lab_client_say(&clients[0], "FT.SEARCH index word");
-    run_until(LIMIT);
+    run_until(110);
     CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&clients[0], 0), "-TRYAGAIN", 9);
     close_lab();
 }
