@@ -388,7 +388,13 @@ UNIT_TEST(log_files, large_entries_are_written_once)
     CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture), RESULT_OK);
     struct blob *payload = blob_create(LARGE_BYTES);
     memset(payload->bytes, 'l', payload->size);
-    for (uint64_t index = 1; index <= COUNT; index++) {
+    struct log_store_stats first = {0}; /* The first file needs checkpoints for its removal. */
+    for (uint64_t index = 1, count = 0; count < COUNT; index++) {
+        count += count > 0 || fixture_file_size(&fixture, "raft.db.1-wal") > 2 * LARGE_BYTES;
+        if (count <= 1) {
+            CU_ASSERT_FATAL(index < COUNT);
+            log_store_get_stats(fixture.store, &first);
+        }
         struct raft_entry entry = {.index = index, .type = RAFT_ENTRY_COMMAND, .payload = payload};
         struct raft_persist persist = {
             .id = ++fixture.persist_id, .entries = &entry, .entries_count = 1};
@@ -397,7 +403,7 @@ UNIT_TEST(log_files, large_entries_are_written_once)
     }
     blob_release(payload);
     log_store_get_stats(fixture.store, &stats);
-    CU_ASSERT(stats.checkpoints <= 4); /* only those of the first file */
+    CU_ASSERT_EQUAL(stats.checkpoints - first.checkpoints, 0);
     CU_ASSERT(fixture_file_size(&fixture, "raft.db.1") < LONG_WAL_BYTES);
     CU_ASSERT(fixture_file_size(&fixture, "raft.db.1-wal") > LARGE_BYTES);
     fixture_deinit(&fixture);
