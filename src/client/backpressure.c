@@ -3,7 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/executor_internal.h"
-#include "replica/write/write_times.h"
+#include "replica/write/backlog.h"
 
 /* Caps a write's rank, so that a huge write need not wait until all others have sent as much. */
 enum { RANKED_BYTES_MAX = 1024 * 1024 };
@@ -62,7 +62,7 @@ struct write_ticket *backpressure_grant(struct write_queue *queue, bool is_for_o
     queue->served_rank +=
         min_u64(ticket->bytes, RANKED_BYTES_MAX) / (executor->backpressure.waiting_count + 1) + 1;
     if (now_ms > ticket->since_ms) {
-        executor->backpressure.recent_until_ms = now_ms + WRITE_TIMES_SLOWED_MS;
+        executor->backpressure.recent_until_ms = now_ms + BACKLOG_REPORTED_MS;
         executor->backpressure.is_for_other_shard = is_for_other_shard;
     }
     return ticket;
@@ -93,9 +93,9 @@ enum bottleneck backpressure_find_bottleneck(const struct executor *executor)
 {
     const struct backpressure *backpressure = &executor->backpressure;
     const bool have_waited = executor_now_ms(executor) < backpressure->recent_until_ms;
-    if (write_times_are_slowed(executor->replica) ||
+    if (backlog_slows_writes(executor->replica) ||
         (have_waited && !backpressure->is_for_other_shard)) {
-        return write_times_find_bottleneck(executor->replica);
+        return backlog_find_bottleneck(executor->replica);
     }
     return have_waited ? BOTTLENECK_SHARD : BOTTLENECK_NONE;
 }

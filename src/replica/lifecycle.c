@@ -43,6 +43,7 @@
 #include "replica/time/round_trips.h"
 #include "replica/time/wall_clocks.h"
 #include "replica/turn.h"
+#include "replica/write/commit_time.h"
 #include "replica/write/fair_share.h"
 #include "replica/write/forward.h"
 #include "replica/write/give_up.h"
@@ -78,6 +79,7 @@ struct whole_replica {
     struct recency recency;
     struct pace pace;
     struct write_times write_times;
+    struct commit_time commit_time;
     struct throttle throttle;
     struct log_debt debt;
     struct loads loads;
@@ -122,6 +124,7 @@ static struct replica *allocate(void)
     replica->recency = &whole->recency;
     replica->pace = &whole->pace;
     replica->write_times = &whole->write_times;
+    replica->commit_time = &whole->commit_time;
     replica->throttle = &whole->throttle;
     replica->debt = &whole->debt;
     replica->loads = &whole->loads;

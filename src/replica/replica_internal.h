@@ -117,6 +117,7 @@ struct replica {
     struct inbox inbox;
     struct pace *pace;
     struct write_times *write_times;
+    struct commit_time *commit_time;
     struct throttle *throttle;
     struct log_debt *debt;
     struct loads *loads;

@@ -6,6 +6,7 @@
 #include "replica/replica_internal.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/time/patience.h"
+#include "replica/write/commit_time.h"
 #include "replica/write/pace.h"
 #include "replica/write/write_times.h"
 
@@ -47,6 +48,7 @@ enum result replica_step(struct replica *replica, const struct raft_event *event
     replica->commit_index = ready.commit_index;
     pace_note_step(replica);
     write_times_note_step(replica, &before, &ready);
+    commit_time_note_step(replica, &ready.persist);
     disk_stall_note_step(replica, event, &ready.persist);
     skips_note_step(replica, &ready);
     outbox_take_raft(&replica->outbox, &ready);

@@ -44,12 +44,12 @@
 #include "replica/time/patience.h"
 #include "replica/time/round_trips.h"
 #include "replica/time/wall_clocks.h"
+#include "replica/write/backlog.h"
 #include "replica/write/forward.h"
 #include "replica/write/give_up.h"
 #include "replica/write/pace.h"
 #include "replica/write/propose.h"
 #include "replica/write/throttle.h"
-#include "replica/write/write_times.h"
 
 /* ---- Events of a turn ---- */
 
@@ -389,7 +389,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
         has_more = snapshot_save_turn(replica, !shard_cut_delays_snapshot(replica)) || has_more;
     }
     throttle_turn(replica);
-    write_times_turn(replica);
+    backlog_turn(replica);
     script_permit_turn(replica);
     (void)calls_turn(replica); /* the rest of this turn does what that leaves */
     propose_entries(replica);

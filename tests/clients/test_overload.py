@@ -59,3 +59,47 @@ def test_snapshots_on_a_slow_disk_fail_no_write(build, shards):
         tag = cluster.key_in(0)
         assert set().union(*pool.map(write, range(100))) == {b"OK"}
         assert not any("has made no progress" in node.log() for node in cluster.nodes)
+
+
+@pytest.mark.long
+def test_leader_changes_under_a_bulk_load_fail_no_write(build, shards):
+    """The clients keep twice as much outstanding as the disks store within request-timeout."""
+    cluster, stop = Cluster(build, shards, [3, 1, 1]), threading.Event()
+    value, laps, killed = b"x" * 100_000, [0] * 250, []
+    origins = [cluster.nodes[number % len(cluster.nodes)] for number in range(len(laps))]
+    for node in cluster.shards[0]:
+        node.environment = {"LD_PRELOAD": f"{build}/disk_rate_preload.so", "DISK_RATE": "10"}
+
+    def write(number, origin):
+        depth = (0, 1, 10)[number // len(cluster.nodes) % 3]
+        try:
+            with origin.client() as client:
+                while not stop.is_set():
+                    if depth:
+                        assert client.pipeline([("SET", key, value)] * depth) == [b"OK"] * depth
+                    else:
+                        origin.open("/cmd", b'["SET", "%s", "%s"]' % (key.encode(), value)).read()
+                    laps[number] += 1
+        except OSError:
+            if origin not in killed:
+                raise
+
+    def await_progress():
+        before = sum(laps)
+        wait_until("the load advances", lambda: sum(laps) > before + len(laps))
+
+    with cluster, ThreadPoolExecutor(len(laps)) as pool:
+        key = cluster.key_in(0)
+        writers = [pool.submit(write, *pair) for pair in enumerate(origins)]
+        try:
+            for _ in range(2):
+                await_progress()
+                wait_until("the leader hands over", lambda: cluster.control("transfer").returncode == 0)
+            await_progress()
+            killed.append(cluster.leader())
+            killed[0].kill()
+            await_progress()
+        finally:
+            stop.set()
+        for writer in writers:
+            writer.result()

@@ -153,6 +153,19 @@ static void end_charges_before(struct shard_window *shard, uint64_t begun_ms)
     }
 }
 
+static void time_run(const struct run *run, struct window_charge *charge)
+{
+    struct window_sample *sample = &charge->sample;
+    sample->took_ms = replica_now_ms(run->replica) - charge->begun_ms;
+    sample->distance_ms = round_trips_allowance_ms(run->replica);
+    sample->commit_ms = 0;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        const struct shard_status *status = shards_status(run->replica, run->shares[i]->shard);
+        sample->commit_ms += status == NULL ? 0 : status->commit_ms;
+        sample->distance_ms += calls_round_trip_ms(run->replica, run->shares[i]->shard);
+    }
+}
+
 void forward_window_release(const struct run *run)
 {
     struct forwarding *forwarding = run->session->forwarding;
@@ -162,11 +175,7 @@ void forward_window_release(const struct run *run)
     }
     end_charge(charge);
     if (forward_item_at(forwarding, 0)->state == REQUEST_RAN) {
-        charge->sample.took_ms = replica_now_ms(run->replica) - charge->begun_ms;
-        charge->sample.distance_ms = round_trips_allowance_ms(run->replica);
-        for (uint32_t i = 0; i < run->shares_count; i++) {
-            charge->sample.distance_ms += calls_round_trip_ms(run->replica, run->shares[i]->shard);
-        }
+        time_run(run, charge);
         write_window_adapt(&charge->of->window, run->replica, charge->sample);
         const uint64_t age_ms =
             max_u64(probe_interval_ms(run->replica), 2 * charge->sample.took_ms);

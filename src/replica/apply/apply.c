@@ -39,6 +39,7 @@
 #include "replica/time/expiry_pace.h"
 #include "replica/time/patience.h"
 #include "replica/time/wall_clocks.h"
+#include "replica/write/backlog.h"
 #include "replica/write/fair_share.h"
 #include "replica/write/forward.h"
 #include "replica/write/origin.h"
@@ -234,19 +235,17 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         metering_note_steps(replica, outcome.steps);
         if ((is_write || is_call) && fair_share_charge(replica, header, outcome.steps)) {
             if (own != NULL) {
-                write_times_note_applied(replica, own);
+                backlog_note_applied(replica, own, write_times_note_applied(replica, own));
                 fair_share_requeue(replica, i + 1, client);
             }
             return;
         }
     }
     if (own != NULL) {
-        write_times_note_applied(replica, own);
+        backlog_note_applied(replica, own, write_times_note_applied(replica, own));
         batches_note_applied(&replica->batches, own);
         batches_remove(&replica->batches, own);
         forward_applied(replica);
-    } else {
-        replica->batches.foreign_bytes += header->commands_bytes;
     }
 }
 

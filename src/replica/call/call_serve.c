@@ -22,7 +22,6 @@
 #include "replica/resources/memory_guard.h"
 #include "replica/shard/definitions.h"
 #include "replica/snapshot/snapshot.h"
-#include "replica/write/write_times.h"
 #include "script/script.h"
 
 enum { AWAITED_MS = 1000, FORGET_MS = 60 * 1000, REFUSAL_BYTES = 512 };
@@ -310,7 +309,7 @@ static void report_backlog(struct replica *replica, struct caller *caller)
     oldest = oldest != NULL ? oldest : batches_peek_unsent(&replica->batches);
     const uint64_t interval_ms = replica->options.request_timeout_ms / 4;
     if (oldest == NULL || keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS ||
-        replica->write_times->backlog_ms <
+        replica->batches.backlog_ms <
             max_u64(oldest->opened_ms, caller->backlog_reported_ms) + interval_ms) {
         return;
     }

@@ -7,7 +7,7 @@
 #include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/write_time.h"
-#include "replica/write/write_times.h"
+#include "replica/write/backlog.h"
 
 enum {
     REVIEW_MS = 250,
@@ -41,7 +41,7 @@ void disk_stall_note_state_progress(struct replica *replica, uint64_t progress)
 
 uint64_t disk_stall_discount_queue(const struct replica *replica, uint64_t waited_ms)
 {
-    return write_times_are_slowed(replica) && !replica->debt->holds_writes &&
+    return backlog_slows_writes(replica) && !replica->debt->holds_writes &&
                    waited_ms < replica->options.request_timeout_ms / 2
                ? min_u64(waited_ms, replica->stall->log.waited_ms)
                : waited_ms;

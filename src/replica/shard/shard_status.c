@@ -19,6 +19,7 @@
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/settings/access.h"
+#include "replica/write/commit_time.h"
 
 enum {
     IDLE_EVERY_MS = 3000,
@@ -153,6 +154,7 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
         .needs_maxdata = cold_limit_is_needed(replica),
         .operations = reported->operations,
         .words_fingerprint = replica->self_info.words_fingerprint,
+        .commit_ms = (uint32_t)replica->commit_time->ms,
         .has_access = true,
         .access = replica->access->members.rules,
         .is_access_complete = replica->access->members.is_complete};

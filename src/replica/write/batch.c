@@ -67,7 +67,6 @@ static struct batch *open_batch(struct batches *batches)
     batch->generation = ++batches->generations;
     batch->opened_ms = batches->now_ms;
     batch->opened_us = batches->now_us;
-    batch->foreign_bytes = batches->foreign_bytes;
     batches->open = batch;
     return batch;
 }

@@ -30,9 +30,8 @@ struct batch {
     uint64_t generation; /* counts batches opened on this node */
     uint64_t opened_ms;  /* when its first command came */
     uint64_t opened_us;
-    uint64_t foreign_bytes; /* batches.foreign_bytes when it was opened */
-    uint64_t sent_us;       /* when it got its sequence */
-    struct buf commands;    /* as batch_put_command */
+    uint64_t sent_us;    /* when it got its sequence */
+    struct buf commands; /* as batch_put_command */
     uint32_t commands_count;
     uint64_t arguments_count; /* of all of them */
     uint64_t bytes_up_to;   /* of all commands held with the last of these, batches before it too */
@@ -56,7 +55,7 @@ struct batches {
     uint64_t bytes; /* of all commands held */
     /* This counts the commands that have a client. Calls count on the node that sends them. */
     struct write_window clients;
-    uint64_t foreign_bytes; /* of all applied batches of other nodes */
+    uint64_t backlog_ms; /* when a backlog last made progress (backlog.h); 0: never */
     struct list sent;
     uint32_t sent_count;
     uint32_t window; /* how many may be in flight: fair_share.h */

@@ -15,7 +15,6 @@
 #include "replica/write/batch_requeue.h"
 #include "replica/write/fair_share.h"
 #include "replica/write/forward.h"
-#include "replica/write/write_times.h"
 #include "script/script.h"
 
 enum { TELL_AGAIN_MS = 60000, PAUSED_LOOK_MS = 20, STALLED_ROUND_MS = 2 };
@@ -89,7 +88,7 @@ void give_up_held(struct replica *replica)
  * window cannot prevent a backlog if a disk suddenly slows down. */
 static uint64_t deadline_of(const struct replica *replica, const struct batch *batch)
 {
-    return max_u64(batch->opened_ms, replica->write_times->backlog_ms) +
+    return max_u64(batch->opened_ms, replica->batches.backlog_ms) +
            replica->options.request_timeout_ms +
            write_time_find_extra_ms(replica, batch->bytes_up_to);
 }

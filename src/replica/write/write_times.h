@@ -3,10 +3,8 @@
 #ifndef QUORUM_REPLICA_WRITE_WRITE_TIMES_H
 #define QUORUM_REPLICA_WRITE_WRITE_TIMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bottleneck.h"
 #include "base/histogram.h"
 #include "base/write_parts.h"
 
@@ -16,8 +14,6 @@ struct raft_status;
 struct replica;
 
 enum { WRITE_TIMES_ENTRIES = 512, WRITE_TIMES_RECENT_MS = 60 * 1000 };
-/* Slowed writes are reported for this long. */
-enum { WRITE_TIMES_SLOWED_MS = 2000 };
 
 /* When this node learned each fact about an entry; 0: not yet. */
 struct entry_times {
@@ -40,7 +36,6 @@ struct write_times {
     uint64_t samples_count;
     struct write_sample slowest[2];  /* by their period */
     uint64_t recent_us[WRITE_PARTS]; /* moving averages */
-    uint64_t backlog_ms;             /* when a backlog of writes last made progress; 0: never */
 };
 
 /* Raft was stepped, and had that status before. */
@@ -48,22 +43,13 @@ void write_times_note_step(struct replica *replica, const struct raft_status *be
                            const struct raft_ready *ready);
 
 /* A batch of this node was applied, whole or up to its fair share, in the entry after the applied
- * index. Its time also adapts the write window. */
-void write_times_note_applied(struct replica *replica, const struct batch *batch);
+ * index. Returns its time in milliseconds. */
+uint64_t write_times_note_applied(struct replica *replica, const struct batch *batch);
 
 /* The slowest sample of this period and the one before; all zero if there is none. */
 struct write_sample write_times_slowest(const struct write_times *times, uint64_t now_ms);
 
 /* How long ago an entry was committed. 0: it is not. UINT64_MAX: it is too old to be known. */
 uint64_t write_times_committed_ago_ms(struct replica *replica, uint64_t index);
-
-/* Counts the progress of a snapshot as that of the writes that wait for it. Call it once a turn. */
-void write_times_turn(struct replica *replica);
-
-/* Whether a backlog or the throttle has delayed recent writes. */
-bool write_times_are_slowed(const struct replica *replica);
-
-/* The resource for which recent writes have waited longest. */
-enum bottleneck write_times_find_bottleneck(const struct replica *replica);
 
 #endif

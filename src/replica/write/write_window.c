@@ -6,27 +6,21 @@
 
 enum {
     MINIMUM_DIVISOR = 8, /* of the fixed part */
-    /* The leader fills one flush while the previous one is being written. All nodes share this. */
-    FLUSHES_FACTOR = 2 * LIMIT_TURN_ENTRY_BYTES / WRITE_WINDOW_FIRST_BYTES,
-    OVERLAPPING_COMMITS = 3,
-    RISE_DIVISOR = 8,
+    OVERLAPPING_COMMITS = 4,
 };
 
-/* Queues lengthen commits and round trips. If that widened the window, they would keep growing. The
- * estimates therefore rise only while little is in flight. */
-static void estimate_delays(struct write_window *window, const struct window_sample *sample,
-                            uint64_t now_ms, uint64_t fixed_bytes)
+/* Queues lengthen round trips, and would keep growing if the window followed them fully. A rise
+ * under load therefore explains at most three quarters of a write's time. */
+static uint64_t estimate_distance_ms(struct write_window *window,
+                                     const struct window_sample *sample, uint64_t now_ms)
 {
-    if (sample->total_bytes <= sample->bytes || sample->distance_ms < window->distance_ms) {
+    const bool was_idle = sample->total_bytes <= sample->bytes &&
+                          (sample->bytes < window->bytes_max / 2 ||
+                           now_ms > window->progress_ms + 2 * sample->took_ms);
+    if (was_idle || sample->distance_ms < window->distance_ms) {
         window->distance_ms = sample->distance_ms;
     }
-    if (sample->took_ms < window->commit_ms) {
-        window->commit_ms = sample->took_ms;
-    } else if (window->bytes_max < 2 * fixed_bytes &&
-               now_ms >= window->raised_ms + sample->took_ms) {
-        window->raised_ms = now_ms;
-        window->commit_ms += (sample->took_ms - window->commit_ms) / RISE_DIVISOR;
-    }
+    return max_u64(window->distance_ms, min_u64(sample->distance_ms, sample->took_ms) * 3 / 4);
 }
 
 static uint64_t bytes_within(const struct window_sample *sample, uint64_t ms)
@@ -38,13 +32,14 @@ void write_window_adapt(struct write_window *window, const struct replica *repli
                         struct window_sample sample)
 {
     const uint64_t fixed_bytes = replica->options.write_window_bytes;
-    estimate_delays(window, &sample, replica->now_ms, fixed_bytes);
-    const uint64_t share = FLUSHES_FACTOR * fixed_bytes * sample.total_bytes /
-                           max_u64(sample.total_bytes + sample.foreign_bytes, 1);
-    const uint64_t overlap = min_u64(bytes_within(&sample, OVERLAPPING_COMMITS * window->commit_ms),
-                                     max_u64(share, sample.bytes));
+    const uint64_t target_ms = WRITE_WINDOW_QUEUE_MS + OVERLAPPING_COMMITS * sample.commit_ms +
+                               estimate_distance_ms(window, &sample, replica->now_ms);
+    const uint64_t share = fixed_bytes * WRITE_WINDOW_QUEUE_MS /
+                           (WRITE_WINDOW_QUEUE_MS + minus_u64(sample.took_ms, target_ms));
+    /* A large write overlaps with the next one, however long it takes. */
     const uint64_t useful =
-        fixed_bytes + overlap + bytes_within(&sample, WRITE_WINDOW_QUEUE_MS + window->distance_ms);
+        max_u64(bytes_within(&sample, target_ms) + share,
+                fixed_bytes / MINIMUM_DIVISOR + (sample.bytes > fixed_bytes ? sample.bytes : 0));
     const uint64_t quarter_ms = replica->options.request_timeout_ms / 4;
     const uint64_t safe_ms = quarter_ms + min_u64(window->distance_ms, quarter_ms);
     uint64_t safe = fixed_bytes / MINIMUM_DIVISOR + bytes_within(&sample, safe_ms);

@@ -151,6 +151,7 @@ void shard_status_encode(const struct shard_status *status, struct buf *out)
         bytes_put_varint(out, status->refuses_safe_eviction);
         bytes_put_varint(out, status->needs_maxdata);
         bytes_put_varint(out, status->words_fingerprint);
+        bytes_put_varint(out, status->commit_ms);
     }
 }
 
@@ -198,6 +199,7 @@ bool shard_status_decode(struct slice bytes, struct shard_status *out)
         out->refuses_safe_eviction = bytes_get_varint(&reader) != 0;
         out->needs_maxdata = bytes_left(&reader) > 0 && bytes_get_varint(&reader) != 0;
         out->words_fingerprint = bytes_left(&reader) > 0 ? (uint32_t)bytes_get_varint(&reader) : 0;
+        out->commit_ms = bytes_left(&reader) > 0 ? (uint32_t)bytes_get_varint(&reader) : 0;
     }
     if (reader.bad) {
         shard_roster_deinit(&out->roster);

@@ -107,8 +107,7 @@ static void expect_steady_load(uint32_t percent)
     load.acknowledged = 0;
     run_load(10000);
     const uint32_t reached = load.acknowledged * LOAD_BYTES / (RATE * 100);
-    const uint32_t slowest_ms =
-        max_u32(time_other_write("{a}own", 10), time_other_write("{a}own", 4000));
+    const uint32_t slowest_ms = max_u32(time_other_write("a", 10), time_other_write("a", 4000));
     if (load.failed > 0 || reached < percent || slowest_ms > 3000) {
         printf("%u failed, %u %% of the rate, %u ms\n", load.failed, reached, slowest_ms);
         CU_FAIL("the load is not served well");
@@ -125,6 +124,24 @@ UNIT_TEST(backpressure, a_bulk_load_gets_the_rate_of_the_disk_on_leader_and_foll
     CU_ASSERT_EQUAL(memcmp(load.sent, load.answered, sizeof(load.sent)), 0);
     CU_ASSERT_EQUAL(bottleneck_of(0), BOTTLENECK_NONE);
     close_load();
+}
+
+/* A write to a key that transactions keep locked needs up to three commits. */
+UNIT_TEST(backpressure, the_queue_before_a_small_write_stays_short_after_a_stall)
+{
+    for (uint32_t shards = 1; shards <= 3; shards += 2) {
+        open_load(shards, shards == 1 ? LOAD_SET : LOAD_MSET, 3);
+        for (uint32_t i = 0; i < 3; i++) {
+            load_node(i)->disk.bytes_per_ms = 4 * RATE;
+            load_node(i)->disk.stalls_until_ms = shard_lab.labs[0]->now_ms + 2000;
+        }
+        run_load(4000);
+        for (uint32_t i = 0; i < 15; i++) {
+            CU_ASSERT(time_other_write("{a}own", 10) <= 300);
+            CU_ASSERT(time_other_write("a", 10) <= 500);
+        }
+        close_load();
+    }
 }
 
 UNIT_TEST(backpressure, slow_followers_are_reported_as_replication)
@@ -224,6 +241,15 @@ UNIT_TEST(backpressure, slow_flushes_are_filled)
         load_node(i)->disk.bytes_per_ms = 0;
         load_node(i)->disk.delay_ms_min = 250;
     }
+    expect_steady_load(360);
+    close_load();
+}
+
+UNIT_TEST(backpressure, slow_flushes_of_another_shard_are_filled)
+{
+    open_load(3, LOAD_SET, 1);
+    load_node(2)->disk.bytes_per_ms = 0;
+    load_node(2)->disk.delay_ms_min = 250;
     expect_steady_load(360);
     close_load();
 }

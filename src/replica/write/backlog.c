@@ -1,0 +1,96 @@
+/* backlog.c -- see backlog.h. */
+#include "replica/write/backlog.h"
+
+#include "base/level.h"
+#include "base/min_max.h"
+#include "replica/members/node_info.h"
+#include "replica/replica_internal.h"
+#include "replica/resources/cold_limit.h"
+#include "replica/resources/disk_stall.h"
+#include "replica/resources/log_debt.h"
+#include "replica/snapshot/snapshot.h"
+#include "replica/time/round_trips.h"
+#include "replica/write/commit_time.h"
+#include "replica/write/throttle.h"
+#include "replica/write/write_times.h"
+
+/* Fewer waiting bytes than this are no backlog. */
+static uint64_t find_backlog_bytes(const struct replica *replica)
+{
+    return min_u64(replica->batches.clients.bytes_max / 2, replica->options.write_window_bytes);
+}
+
+void backlog_note_applied(struct replica *replica, const struct batch *batch, uint64_t took_ms)
+{
+    const struct window_sample sample = {.bytes = buf_size(&batch->commands),
+                                         .total_bytes = batch->bytes_up_to,
+                                         .commit_ms = replica->commit_time->ms,
+                                         .took_ms = took_ms,
+                                         .distance_ms = round_trips_allowance_ms(replica)};
+    if (batch->is_postponed) { /* Its time includes that of later batches. */
+        replica->batches.clients.progress_ms = replica->now_ms;
+        return;
+    }
+    write_window_adapt(&replica->batches.clients, replica, sample);
+    /* A slow write with few bytes before it is no sign of a backlog. */
+    if (sample.total_bytes >= sample.bytes + find_backlog_bytes(replica) &&
+        took_ms > WRITE_WINDOW_QUEUE_MS + sample.distance_ms) {
+        replica->batches.backlog_ms = replica->now_ms;
+    }
+}
+
+/* Before level 7, a node reports a save as behind even while it hangs. */
+static bool waits_for_snapshot(const struct replica *replica)
+{
+    if (replica->self_info.is_save_behind) {
+        return true;
+    }
+    if (replica->status.role == RAFT_LEADER) {
+        return false;
+    }
+    const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
+    return leader != NULL && leader->is_save_behind &&
+           keyspace_level(replica->keyspace) >= LEVEL_WHOLE_TRANSACTIONS;
+}
+
+/* Without a backlog, a write is more likely lost than held back, and must time out. */
+static bool is_held_by_snapshot(const struct replica *replica)
+{
+    const uint64_t bytes =
+        replica->batches.bytes + replica->inbox.bytes + replica->debt->waiting_bytes;
+    return bytes >= find_backlog_bytes(replica) && waits_for_snapshot(replica) &&
+           (replica->status.role != RAFT_LEADER || replica->debt->holds_writes ||
+            cold_limit_holds_apply(replica));
+}
+
+void backlog_turn(struct replica *replica)
+{
+    const struct disk_stall *stall = replica->stall;
+    if (replica->batches.bytes > 0 && replica->status.leader != RAFT_ID_NONE &&
+        stall->snapshot.waited_ms == 0 && is_held_by_snapshot(replica)) {
+        replica->batches.backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
+    }
+}
+
+bool backlog_slows_writes(const struct replica *replica)
+{
+    const uint64_t backlog_ms = replica->batches.backlog_ms;
+    return (backlog_ms != 0 && replica->now_ms < backlog_ms + BACKLOG_REPORTED_MS) ||
+           replica->throttle->is_on;
+}
+
+/* The time before a batch is sent is ignored, because it grows whichever resource is slow. */
+enum bottleneck backlog_find_bottleneck(const struct replica *replica)
+{
+    const uint64_t *us = replica->write_times->recent_us;
+    if (replica->save->retention.write_rate != 0) {
+        return BOTTLENECK_REPLICATION;
+    }
+    if (replica->throttle->is_on || waits_for_snapshot(replica)) {
+        return BOTTLENECK_SNAPSHOT;
+    }
+    if (us[WRITE_APPLY] > max_u64(us[WRITE_LOG], us[WRITE_REPLICATION])) {
+        return BOTTLENECK_EXECUTION;
+    }
+    return us[WRITE_LOG] >= us[WRITE_REPLICATION] ? BOTTLENECK_DISK : BOTTLENECK_REPLICATION;
+}

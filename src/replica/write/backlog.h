@@ -1,0 +1,32 @@
+/* backlog.h -- whether this node's writes queue for a resource, and for which one.
+ *
+ * The progress of a backlog is recorded in batches.backlog_ms, and restarts the timeouts of the
+ * writes that wait in it.
+ */
+#ifndef QUORUM_REPLICA_WRITE_BACKLOG_H
+#define QUORUM_REPLICA_WRITE_BACKLOG_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/bottleneck.h"
+
+struct batch;
+struct replica;
+
+/* Slowed writes are reported for this long. */
+enum { BACKLOG_REPORTED_MS = 2000 };
+
+/* A batch of this node was applied after this time, which also adapts the write window. */
+void backlog_note_applied(struct replica *replica, const struct batch *batch, uint64_t took_ms);
+
+/* Counts the progress of a snapshot as that of the writes that wait for it. Call it once a turn. */
+void backlog_turn(struct replica *replica);
+
+/* Whether a backlog or the throttle has delayed recent writes. */
+bool backlog_slows_writes(const struct replica *replica);
+
+/* The resource for which recent writes have waited longest. */
+enum bottleneck backlog_find_bottleneck(const struct replica *replica);
+
+#endif
