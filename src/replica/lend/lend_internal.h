@@ -7,6 +7,7 @@
  *     lend_route.c     where each command runs: here, in pieces, or on its shard
  *     lend_pieces.c    commands that run in pieces
  *     lend_local.c     commands in the scratch, and what they change
+ *     lend_ends.c      commands on the ends of a list that stays on its shard
  *     lend_remote.c    commands on a shard: their trials, answers and guesses
  *     lend_guess.c     how far a pass guesses, and the replies that serve as guesses
  *     lend_scan.c      keys that are read ahead for a loop of SCAN
@@ -377,6 +378,13 @@ void lend_run_without_stubs(struct lend_scratch *scratch, const struct routed *r
 /* Runs a command without noting its changes or events, because its shard will run it too. Returns
  * whether it has changed anything. */
 bool lend_run_unnoted(struct lend_scratch *scratch, const struct routed *routed);
+/* Runs a command with the random numbers of its ID. Returns false if a budget has refused it. */
+bool lend_run_seeded(const struct routed *routed, struct command_events *events);
+
+/* ---- lend_ends.c ---- */
+
+/* If a command needs an element at an end that is used up, adds that element or a guess at it. */
+void lend_refill_end(struct lend_scratch *scratch, struct routed *routed);
 /* Whether a command needs only the known ends of its list. */
 bool lend_fits_ends(const struct routed *routed);
 /* Runs such a command on those ends. Returns whether it has changed the list. */
@@ -396,6 +404,9 @@ bool lend_reply_failure(struct lend_scratch *scratch, const struct lender *lende
                         const struct routed *routed);
 /* The number of shards on which the trial of their piece of that command has failed. */
 uint32_t lend_count_failures(const struct lend_scratch *scratch, const struct routed *routed);
+/* Finds the answer to a read that ignores the pass's writes. False: a round has to bring it. */
+bool lend_read_as_locked(struct lend_scratch *scratch, struct lender *lender,
+                         const struct routed *routed, struct lend_answer *out);
 /* Runs a read of a listed key. */
 void lend_read_listed(struct lend_scratch *scratch, struct lender *lender,
                       const struct routed *routed);

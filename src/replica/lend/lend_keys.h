@@ -14,6 +14,7 @@ struct list_ends {
     uint64_t missing; /* the elements that the scratch lacks */
     uint64_t head;    /* how many of the first ones are right */
     uint64_t tail;
+    uint64_t gap_at; /* the index of the first unknown element in the list as it was locked */
 };
 
 /* WATCH, tracking and the change feed notice a change although a later one replaces its value. */

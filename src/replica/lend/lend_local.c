@@ -3,7 +3,6 @@
 #include "base/hash.h"
 #include "replica/lend/lend_internal.h"
 #include "replica/replica_internal.h"
-#include "wire/reply_reader.h"
 
 /* ---- What commands do to the scratch ---- */
 
@@ -99,8 +98,7 @@ void lend_listen(struct lend_scratch *scratch)
 
 /* ---- Running ---- */
 
-/* Returns false if a budget has refused the command. */
-static bool run_seeded(const struct routed *routed, struct command_events *events)
+bool lend_run_seeded(const struct routed *routed, struct command_events *events)
 {
     struct command_context run = *routed->run;
     struct meter *meter = run.meter;
@@ -124,7 +122,7 @@ static bool run_seeded(const struct routed *routed, struct command_events *event
 bool lend_run_locally(struct lend_scratch *scratch, const struct routed *routed)
 {
     scratch->running = routed->run->command;
-    const bool has_run = run_seeded(routed, &scratch->events);
+    const bool has_run = lend_run_seeded(routed, &scratch->events);
     scratch->running = NULL;
     return has_run;
 }
@@ -133,7 +131,7 @@ bool lend_run_unnoted(struct lend_scratch *scratch, const struct routed *routed)
 {
     const uint64_t hash = keyspace_state_hash(scratch->keyspace);
     struct command_events events = {.wanted = NOTIFY_ALL};
-    (void)run_seeded(routed, &events);
+    (void)lend_run_seeded(routed, &events);
     const bool has_events = buf_size(&events.tape) > 0;
     command_events_deinit(&events);
     return has_events || keyspace_state_hash(scratch->keyspace) != hash;
@@ -150,69 +148,9 @@ void lend_run_without_stubs(struct lend_scratch *scratch, const struct routed *r
         }
     }
     if (routed->keys.count > 0 || !routed->writes) {
-        (void)run_seeded(routed, NULL);
+        (void)lend_run_seeded(routed, NULL);
     } else {
         reply_ok(routed->run->reply);
     }
     command_undo_revert(&section);
-}
-
-/* ---- The ends of a list ----
- *
- * A job queue is used at its ends, so its commands need no trial however long it is.
- */
-
-static bool is_push(enum command_id id)
-{
-    return id == COMMAND_LPUSH || id == COMMAND_RPUSH || id == COMMAND_LPUSHX ||
-           id == COMMAND_RPUSHX;
-}
-
-static uint64_t *end_of(const struct routed *routed)
-{
-    const struct command_context *run = routed->run;
-    const enum command_id id = run->command->id;
-    struct list_ends *ends = &routed->keys.keys[0]->ends;
-    const bool is_head = id == COMMAND_LINDEX
-                             ? slice_equals(run->arguments[2], SLICE_LITERAL("0"))
-                             : id == COMMAND_LPUSH || id == COMMAND_LPUSHX || id == COMMAND_LPOP;
-    return is_head ? &ends->head : &ends->tail;
-}
-
-bool lend_fits_ends(const struct routed *routed)
-{
-    const struct command_context *run = routed->run;
-    const enum command_id id = run->command->id;
-    if (routed->keys.count != 1 || !routed->keys.keys[0]->ends.is_known) {
-        return false;
-    }
-    const bool takes_one =
-        id == COMMAND_LINDEX
-            ? slice_equals(run->arguments[2], SLICE_LITERAL("0")) ||
-                  slice_equals(run->arguments[2], SLICE_LITERAL("-1"))
-            : (id == COMMAND_LPOP || id == COMMAND_RPOP) && run->arguments_count == 2;
-    return takes_one ? *end_of(routed) > 0 : is_push(id) || id == COMMAND_LLEN;
-}
-
-bool lend_run_on_ends(const struct routed *routed)
-{
-    const struct command_context *run = routed->run;
-    const enum command_id id = run->command->id;
-    struct buf *out = run->reply->out;
-    const size_t start = buf_size(out);
-    if (!run_seeded(routed, NULL)) {
-        return false;
-    }
-    if ((is_push(id) || id == COMMAND_LLEN) && !run->reply->is_cut) {
-        struct slice reply = slice_of(buf_slice(out).bytes + start, buf_size(out) - start);
-        const int64_t length = reply_take(&reply).integer;
-        buf_truncate(out, start);
-        reply_integer(run->reply, length + (int64_t)routed->keys.keys[0]->ends.missing);
-    }
-    if (is_push(id)) {
-        *end_of(routed) += run->arguments_count - 2;
-    } else if (routed->writes) {
-        --*end_of(routed);
-    }
-    return routed->writes;
 }

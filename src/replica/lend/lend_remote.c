@@ -266,6 +266,16 @@ static void queue_read(struct lend_scratch *scratch, struct lender *lender,
     buf_deinit(&bytes);
 }
 
+bool lend_read_as_locked(struct lend_scratch *scratch, struct lender *lender,
+                         const struct routed *routed, struct lend_answer *out)
+{
+    const bool is_known = lend_recall(scratch, find_answer_id(lender, routed), out);
+    if (!is_known) {
+        queue_read(scratch, lender, routed);
+    }
+    return is_known;
+}
+
 /* Returns the only key of a script's command if it is a small stub, or else NULL. A shard lends a
  * limited amount in a round, so most jobs of a long queue are such stubs. */
 static const struct lent_key *find_small_stub(const struct routed *routed)
@@ -366,7 +376,7 @@ void lend_read_listed(struct lend_scratch *scratch, struct lender *lender,
     const size_t at = run->command->id % (sizeof(listed->samples) / sizeof(listed->samples[0]));
     const uint64_t id = find_answer_id(lender, routed);
     struct lend_answer answer;
-    if (lend_recall(scratch, id, &answer)) {
+    if (lend_read_as_locked(scratch, lender, routed, &answer)) {
         if (take_answer(run, &answer) && !reply_is_error(answer.bytes, "") &&
             answer.bytes.size <= SAMPLE_BYTES_MAX) {
             listed->samples[at].command = run->command;
@@ -374,7 +384,6 @@ void lend_read_listed(struct lend_scratch *scratch, struct lender *lender,
         }
         return;
     }
-    queue_read(scratch, lender, routed);
     if (listed->samples[at].command == run->command &&
         lend_recall(scratch, listed->samples[at].id, &answer)) {
         put_reply(run, answer.bytes);

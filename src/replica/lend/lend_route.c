@@ -254,11 +254,11 @@ static void run_on_groups(struct lend_scratch *scratch, const struct routed *rou
 
 /* ---- Pieces ---- */
 
-/* Within one shard too, the pieces of LMOVE need only the ends of the lists. */
+/* Within one shard too, the pieces of LMOVE and BLPOP need only the ends of the lists. */
 static bool has_pieces(const struct routed *routed)
 {
     const enum across across = routed->run->command->across;
-    return across == ACROSS_LIST_MOVE ||
+    return across == ACROSS_LIST_MOVE || (across == ACROSS_POP && routed->keys.count > 1) ||
            (routed->is_spread && (across == ACROSS_SPLIT || across >= ACROSS_POP));
 }
 
@@ -411,7 +411,9 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
     if (command_names_index_and_keys(run->command)) {
         lend_use_index(scratch, run->arguments[1]);
     }
-    if (lacks_disk(scratch, &routed)) {
+    const bool has_disk = !lacks_disk(scratch, &routed);
+    lend_refill_end(scratch, &routed);
+    if (!has_disk) {
         lend_refuse(scratch, command_values_error(METER_NO_DISK));
         reply_null(run->reply);
     } else if (run->command->id == COMMAND_SCAN && run->is_in_script) {
@@ -427,7 +429,7 @@ void lend_route_piece(struct lend_scratch *scratch, struct command_context *run,
         lend_run_in_pieces(scratch, run);
     } else if (routed.is_guessed) {
         run_as_guess(scratch, &routed);
-    } else if (routed.needed.count > 0 && lend_fits_ends(&routed)) {
+    } else if (lend_fits_ends(&routed)) {
         run_on_ends(scratch, &routed);
     } else if (routed.needed.count > 0 && may_run_on_shard(scratch, &routed)) {
         run_on_shard(scratch, &routed);

@@ -16,7 +16,7 @@
 
 /* A round locks only a part of very many keys, so that it does not hold up a shard for long. It
  * also rewrites the whole lock, so the part grows with the keys. */
-enum { ROUND_KEYS_MIN = 32 * 1024, KEY_ROUNDS_MAX = 8 };
+enum { ROUND_KEYS_MIN = 16 * 1024, KEY_ROUNDS_MAX = 64 };
 
 #define NEEDS_UPGRADE                                                                              \
     "CROSSSLOT The command needs keys that it did not declare, or more than 1 MB of other "        \
@@ -202,7 +202,7 @@ static bool take_stubs(struct lend_scratch *scratch, struct slice stubs)
         if (length > 0) {
             struct list_ends *ends = &key->lent_ends;
             ends->is_known = true;
-            ends->head = bytes_get_varint(&reader);
+            ends->gap_at = ends->head = bytes_get_varint(&reader);
             ends->tail = bytes_get_varint(&reader);
             ends->missing = length - ends->head - ends->tail - 1;
         }
