@@ -260,7 +260,7 @@ static void note_answered(struct replica *replica, struct open_call *open)
     open->is_answered = true;
     open->excused_ms =
         min_u64(open->excused_ms + open->to->lag_ms, replica->now_ms - open->queued_ms);
-    call_send_end(open);
+    call_send_complete(replica, open);
     if (open->is_unheard) {
         open->to->is_probing &= !open->is_read;
         calls_close(open);

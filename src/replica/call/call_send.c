@@ -22,6 +22,8 @@ enum {
     RESEND_MS = 300,
     RESEND_DOUBLINGS_MAX = 3,
     ROUND_TRIP_MS_MAX = 2000,
+    SLOW_COMMIT_MS = 100,
+    LOADED_MS = 1000, /* after such a commit */
     /* After this many bytes of answers, the acknowledgement does not wait for a heartbeat. */
     ACKNOWLEDGE_BYTES = CALL_WINDOW_BYTES / 8,
     /* Fewer answered bytes are no sign of a full window, and extend no deadline. */
@@ -80,6 +82,15 @@ static void leave_window(struct open_call *open)
 {
     open->to->unanswered_bytes -= open->window_bytes;
     open->window_bytes = 0;
+}
+
+void call_send_complete(struct replica *replica, struct open_call *open)
+{
+    call_send_end(open);
+    if (!open->is_read && !open->is_unheard && open->answer.outcome == CALL_DONE &&
+        replica->now_ms - open->queued_ms >= SLOW_COMMIT_MS + open->to->round_trip_ms) {
+        replica->calls->delayed_ms = replica->now_ms + LOADED_MS;
+    }
 }
 
 void call_send_end(struct open_call *open)

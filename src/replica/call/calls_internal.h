@@ -51,7 +51,7 @@ struct calls {
     uint8_t *owners;      /* of all slots, as of catalog version owners_version */
     uint64_t owners_version;
     uint64_t owners_changes;
-    uint64_t delayed_ms; /* until then, its messages say that one of its links is busy */
+    uint64_t delayed_ms; /* until then, its messages report a busy link or slow commits */
 
     /* As a node of the called shard. */
     struct list callers;

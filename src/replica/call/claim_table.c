@@ -51,7 +51,8 @@ static void grow(struct claim_table *table)
     mem_free(old);
 }
 
-bool claim_table_add(struct claim_table *table, struct lock_claim *claim)
+/* False: the lock has just added that claim already. */
+static bool add_claim(struct claim_table *table, struct lock_claim *claim)
 {
     if (table->buckets == NULL) {
         table->bucket_bits = BUCKET_BITS_MIN;
@@ -74,7 +75,7 @@ bool claim_table_add(struct claim_table *table, struct lock_claim *claim)
     return true;
 }
 
-void claim_table_remove(struct claim_table *table, const struct lock_claim *claim)
+static void remove_claim(struct claim_table *table, const struct lock_claim *claim)
 {
     for (uint32_t i = 0; i < 2; i++) {
         const struct claim_chain *chain = &claim->chains[i];
@@ -85,6 +86,33 @@ void claim_table_remove(struct claim_table *table, const struct lock_claim *clai
     }
     table->count--;
     table->whole_slots_count -= is_whole_slot(claim->claim);
+}
+
+void claim_table_unlink(struct claim_table *table, struct claim_list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        remove_claim(table, &list->items[i]);
+    }
+    mem_free(list->items);
+    *list = (struct claim_list){.items = NULL};
+}
+
+void claim_table_link(struct claim_table *table, struct claim_list *list, const struct lock *lock,
+                      struct slice claims)
+{
+    const size_t count = claims.size / CLAIM_BYTES;
+    if (count > list->capacity) { /* Spare capacity keeps the cost of many extensions linear. */
+        const size_t capacity = list->count == 0 ? count : 2 * count;
+        claim_table_unlink(table, list);
+        list->items = mem_alloc(capacity * sizeof(*list->items));
+        list->capacity = capacity;
+    }
+    for (; list->linked_bytes < claims.size; list->linked_bytes += CLAIM_BYTES) {
+        struct lock_claim *claim = &list->items[list->count];
+        claim->lock = lock;
+        claim->claim = bytes_read_u32(claims.bytes + list->linked_bytes);
+        list->count += add_claim(table, claim);
+    }
 }
 
 bool claim_table_has_slot(const struct claim_table *table, uint32_t slot)

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/slice.h"
+
 struct lock;
 struct lock_claim;
 
@@ -19,6 +21,14 @@ struct lock_claim {
     uint32_t claim;
 };
 
+/* The claims of one lock. Zeroed memory is an empty list. */
+struct claim_list {
+    struct lock_claim *items;
+    size_t count; /* without repetitions */
+    size_t capacity;
+    size_t linked_bytes; /* of the encoded claims */
+};
+
 /* Zeroed memory is an empty table. */
 struct claim_table {
     struct lock_claim **buckets;
@@ -30,10 +40,11 @@ struct claim_table {
 
 void claim_table_deinit(struct claim_table *table);
 
-/* Links a claim whose lock and claim are set. A lock adds all its claims in a row. False: it has
- * added that one already. */
-bool claim_table_add(struct claim_table *table, struct lock_claim *claim);
-void claim_table_remove(struct claim_table *table, const struct lock_claim *claim);
+/* Links the encoded claims of a lock. They must begin with those of the list's previous call. */
+void claim_table_link(struct claim_table *table, struct claim_list *list, const struct lock *lock,
+                      struct slice claims);
+/* Removes the claims from the table, and empties the list. */
+void claim_table_unlink(struct claim_table *table, struct claim_list *list);
 
 bool claim_table_has_slot(const struct claim_table *table, uint32_t slot);
 

@@ -98,10 +98,9 @@ static bool is_old(const struct replica *replica, const struct lock *lock)
     return replica->now_ms >= lock->held_since_ms + OLD_MS;
 }
 
-static bool spans_shards(const struct lock *lock, const void *context)
+static bool spans_shards(const struct lock *lock, const void *met)
 {
-    (void)context;
-    return lock_is_shared(lock) && (lock->call.flags & CALL_ONLY_JOINS) == 0;
+    return lock_is_shared(lock) == lock_is_shared(met) && (lock->call.flags & CALL_ONLY_JOINS) == 0;
 }
 
 bool locks_conflict(const struct replica *replica, const struct call *call,
@@ -117,9 +116,12 @@ bool locks_conflict(const struct replica *replica, const struct call *call,
     }
     answer->slot = claim_slot(claim);
     answer->met = is_old(replica, lock) ? CALL_MET_OLD : 0;
+    if (!spans_shards(lock, lock) &&
+        claim_table_find(&locks->claims, claim, spans_shards, lock) == NULL) {
+        answer->met |= CALL_MET_JOINERS;
+    }
     if (lock_is_shared(lock)) {
-        const bool is_joined = claim_table_find(&locks->claims, claim, spans_shards, NULL) == NULL;
-        answer->met |= CALL_MET_SHARED | (is_joined ? CALL_MET_JOINERS : 0);
+        answer->met |= CALL_MET_SHARED;
         answer->owner = lock->call.shard;
     }
     return true;
@@ -245,32 +247,10 @@ static struct lock *create(const struct replica *replica, const struct call_name
     return lock;
 }
 
-static void link_claims(struct locks *locks, struct lock *lock)
-{
-    const struct slice claims = lock->call.claims;
-    lock->claims = mem_alloc(claims.size / CLAIM_BYTES * sizeof(*lock->claims));
-    lock->claims_count = 0;
-    for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
-        struct lock_claim *claim = &lock->claims[lock->claims_count];
-        claim->lock = lock;
-        claim->claim = bytes_read_u32(claims.bytes + at);
-        lock->claims_count += claim_table_add(&locks->claims, claim);
-    }
-    locks->hiding_count += lock->call.token != 0;
-}
-
-static void unlink_claims(struct locks *locks, struct lock *lock)
-{
-    locks->hiding_count -= lock->call.token != 0;
-    for (uint32_t i = 0; i < lock->claims_count; i++) {
-        claim_table_remove(&locks->claims, &lock->claims[i]);
-    }
-    mem_free(lock->claims);
-}
-
 static void link_lock(struct locks *locks, struct lock *lock)
 {
-    link_claims(locks, lock);
+    claim_table_link(&locks->claims, &lock->claims, lock, lock->call.claims);
+    locks->hiding_count += lock->call.token != 0;
     call_table_add(&locks->table, &lock->record);
     locks->granted_count += lock->granted_ms != 0;
     locks->reserved_bytes += lock_limits_reserved_bytes(lock);
@@ -281,7 +261,8 @@ static void link_lock(struct locks *locks, struct lock *lock)
 
 static void free_lock(struct locks *locks, struct lock *lock)
 {
-    unlink_claims(locks, lock);
+    claim_table_unlink(&locks->claims, &lock->claims);
+    locks->hiding_count -= lock->call.token != 0;
     call_table_remove(&locks->table, &lock->record);
     locks->granted_count -= lock->granted_ms != 0;
     locks->reserved_bytes -= lock_limits_reserved_bytes(lock);
@@ -376,6 +357,7 @@ void locks_extend(struct replica *replica, struct lock *lock, struct slice claim
     if (claims.size == 0 && step->token <= lock->call.token && step->request == 0) {
         return;
     }
+    struct locks *locks = &replica->calls->locks;
     struct buf *all = call_scratch(replica);
     struct buf bytes = {0};
     struct call call = lock->call;
@@ -385,13 +367,13 @@ void locks_extend(struct replica *replica, struct lock *lock, struct slice claim
     call.token = max_u64(call.token, step->token);
     call.request += step->request != 0;
     call_encode(&call, &bytes);
-    unlink_claims(&replica->calls->locks, lock);
+    locks->hiding_count += lock->call.token == 0 && call.token != 0;
     buf_deinit(&lock->extended);
     lock->extended = bytes;
     lock->bytes = buf_slice(&lock->extended);
     bool is_call = call_decode(lock->bytes, &lock->call);
     ASSERT(is_call);
-    link_claims(&replica->calls->locks, lock);
+    claim_table_link(&locks->claims, &lock->claims, lock, lock->call.claims);
     note_slots(replica, &(struct call){.claims = claims});
     locks_store(replica, lock);
 }

@@ -33,8 +33,7 @@ struct lock {
     struct call call;       /* borrows from bytes */
     struct slice bytes;
     struct buf extended; /* has the bytes after a CALL_STEP */
-    struct lock_claim *claims;
-    uint32_t claims_count; /* without repetitions */
+    struct claim_list claims;
 };
 
 struct locks {

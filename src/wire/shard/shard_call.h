@@ -152,7 +152,7 @@ enum {
      * FINISH with this flag that names the lock. Such a FINISH is refused with CALL_LATER while the
      * lock that its keys name is still there. */
     CALL_IS_SHARED = 1 << 20,
-    CALL_ONLY_JOINS = 1 << 21, /* shared LOCK: each of its parts uses only this shard */
+    CALL_ONLY_JOINS = 1 << 21, /* LOCK: each of its commands uses only this shard */
     CALL_AWAITS = 1 << 22,     /* FINISH: is not logged, and gets the replies of a shared lock */
     CALL_ONLY_READS = 1 << 23, /* LOCK: its transaction writes nothing in any shard */
     /* READ: is refused with CALL_STALE if a key has changed after the index in token. */
