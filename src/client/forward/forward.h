@@ -68,6 +68,7 @@ struct forward_tries {
     bool was_deferred; /* with shared locks: see cut_item.needs_own_commit */
     bool is_heavy;     /* This command alone is too costly for a shared lock or a group. */
     bool was_unsent;   /* the last try could not reach unsent_shard, and no other has begun */
+    bool was_frozen;   /* The last try has met a frozen slot. */
     bool has_home;
     bool has_old_slot;
     uint8_t copies; /* how many copies of a large command this node holds; 0: not counted yet */
@@ -182,6 +183,12 @@ struct pop_habit {
     uint64_t locked_ms; /* how long its locks took, if it had any */
 };
 
+/* A slot in which a lock has refused a large write: run_conflict.c. */
+struct busy_slot {
+    uint32_t slot;
+    uint64_t until_ms;
+};
+
 /* Of a node. */
 struct forwarder {
     struct list sessions;
@@ -205,6 +212,7 @@ struct forwarder {
     uint32_t spare_runs_count;
     struct forward_figures figures;
     struct script_habit habits[FORWARD_HABITS];
+    struct busy_slot busy_slots[FORWARD_HABITS];
     struct pop_habit pop_habits[FORWARD_HABITS];
     struct run *hosts[FORWARD_HOSTS];   /* lent runs that take guests, by some of their claims */
     struct command_arguments arguments; /* of an item */

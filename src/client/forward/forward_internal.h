@@ -102,6 +102,9 @@ static inline uint32_t run_join_places(uint32_t a, uint32_t b)
 /* The shard of a command's keys, or one of those two. */
 uint32_t run_place_of(const struct run *run, const struct command *command,
                       const struct command_arguments *arguments);
+/* Joins a place with the shards of a command's keys. */
+uint32_t run_add_key_places(struct replica *replica, uint32_t place, const struct command *command,
+                            const struct command_arguments *arguments);
 bool run_concerns_all_shards(const struct run *run, const struct command *command,
                              const struct command_arguments *arguments);
 /* Where an item without keys runs. */
@@ -132,6 +135,8 @@ bool run_pipeline_plan(struct run *run);
 
 /* For a run that has met a lock or a change. Returns how long the next try waits. */
 uint64_t run_note_conflict(const struct run *run);
+/* Has a large write of one shard queue at its first try if its claims were locked a moment ago. */
+void run_expect_conflict(const struct run *run, struct slice claims);
 
 /* ---- run_split.c ---- */
 
@@ -240,6 +245,9 @@ uint64_t run_queue_deadline_ms(const struct replica *replica, uint64_t deadline_
 /* The next three set PHASE_OVER once the run has ended its items, or is refused. */
 /* Sends the first calls of its form. */
 void run_start(struct run *run);
+/* Returns true if the run only asks whether its slots are still frozen. Refused writes would fill
+ * the log, and so delay the transactions that the move waits for. */
+bool run_check_frozen(struct run *run);
 /* One of its calls has been answered. */
 void run_note_answer(struct run *run);
 /* The context of FT.CURSOR for the functions about cursors in command/search/search_node.h. */

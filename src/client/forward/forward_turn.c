@@ -195,6 +195,7 @@ static uint64_t follow_refusal(const struct run *run)
                          : delay_ms;
     }
     tries->was_unsent = run->refusal == CALL_UNSENT && run->refusing_shard < LIMIT_SHARDS;
+    tries->was_frozen = run->refusal == CALL_FROZEN;
     tries->unsent_shard = run->refusing_shard;
     tries->unsent_ms = now_ms;
     executor->forwarder->figures.redirections += run->refusal == CALL_MOVED;
@@ -451,15 +452,15 @@ static void start_run(struct session *session)
     if (run->form != RUN_DIRECT && forwarding->tries.since_us == 0) {
         forwarding->tries.since_us = executor_clock_us(executor);
     }
-    if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
+    if (run->refusal != CALL_DONE || forward_item_at(forwarding, 0)->state != REQUEST_PENDING) {
+        run_enter(run, PHASE_OVER);
+    } else if (!run_check_frozen(run)) {
         count_locks(run);
         forward_window_charge(run);
         run->row->start(run);
         if (run->phase == PHASE_SEARCH && run->awaited == 0) {
             run_continue_search(run);
         }
-    } else {
-        run_enter(run, PHASE_OVER);
     }
     if (run->phase == PHASE_OVER) {
         end_run(run);

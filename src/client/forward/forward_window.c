@@ -3,7 +3,6 @@
 
 #include "base/min_max.h"
 #include "client/forward/forward_internal.h"
-#include "command/command_slots.h"
 #include "replica/time/round_trips.h"
 
 /* Runs may fill a window while they wait for a lock or a failed shard. After this time, one more
@@ -23,18 +22,6 @@ void forward_window_init(struct forwarder *forwarder)
     }
 }
 
-static uint32_t add_key_places(struct replica *replica, uint32_t place,
-                               const struct command *command,
-                               const struct command_arguments *arguments)
-{
-    struct command_slots walk;
-    command_slots_begin(&walk, command, arguments->slices, arguments->count);
-    for (struct slice key; place != PLACE_SEVERAL && command_slots_next(&walk, &key);) {
-        place = run_join_places(place, calls_find_owner(replica, hash_slot(key)));
-    }
-    return place;
-}
-
 uint32_t forward_find_first_place(const struct forwarding *forwarding)
 {
     struct executor *executor = forwarding->session->executor;
@@ -42,12 +29,12 @@ uint32_t forward_find_first_place(const struct forwarding *forwarding)
     const struct command_arguments *arguments =
         forward_decode(executor, forward_item_command(forwarding, 0));
     if (command->id != COMMAND_EXEC) {
-        return add_key_places(executor->replica, PLACE_ANY, command, arguments);
+        return run_add_key_places(executor->replica, PLACE_ANY, command, arguments);
     }
     uint32_t place = PLACE_ANY;
     struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
     while (place != PLACE_SEVERAL && (command = forward_next_part(executor, &parts)) != NULL) {
-        place = add_key_places(executor->replica, place, command, &executor->forwarder->parts);
+        place = run_add_key_places(executor->replica, place, command, &executor->forwarder->parts);
     }
     return place;
 }

@@ -136,7 +136,7 @@ void run_enter(struct run *run, enum run_phase phase)
     /* Any phase may also lead to PHASE_OVER. */
     static const uint32_t next[PHASE_OVER + 1] = {
         [PHASE_PLAN] = TO(DIRECT) | TO(READ) | TO(PROBE) | TO(LOCK) | TO(RECORD) | TO(SEARCH) |
-                       TO(JOINT) | TO(GUEST),
+                       TO(JOINT) | TO(GUEST) | TO(FROZEN),
         [PHASE_DIRECT] = TO(RECORD) | TO(KEEP),
         [PHASE_READ] = TO(RECHECK) | TO(STEP) | TO(SEARCH),
         [PHASE_RECHECK] = TO(SEARCH),

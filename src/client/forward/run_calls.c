@@ -159,6 +159,10 @@ void run_lock(struct run *run, struct share *share)
     struct call call = run_first_call(run, share, CALL_LOCK);
     call.flags |= run->queues && run->phase == PHASE_LOCK ? CALL_QUEUES : 0;
     call.flags |= run->is_read ? CALL_ONLY_READS : 0;
+    if (run_is_lent(run) && run->has_rounds && run->shares_count == 1 &&
+        !run->planning.has_scripts) {
+        call.flags |= CALL_ONLY_JOINS;
+    }
     /* A resent script must not run again, and a participant cannot refuse after the commit. */
     if (share == run_number_share(run) && (run_is_lent(run) || run->number_position != 0)) {
         run_add_number(run, &call);

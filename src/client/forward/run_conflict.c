@@ -10,6 +10,9 @@ enum {
     LOCKED_TRIES = 3,
     /* Later ones wait a little, or their refusals would fill a fast log. */
     PROMPT_TRIES = 8,
+    /* Large writes queue at once for this many times as long as a refusal has taken. */
+    BUSY_FACTOR = 16,
+    BUSY_MS_MAX = 4000,
 };
 
 static bool has_met_shared(const struct run *run)
@@ -31,6 +34,50 @@ static bool adopt_home(const struct run *run, struct forward_tries *tries)
     return tries->has_home;
 }
 
+/* Exclusive locks would serve the waiting commands one at a time. A shared lock at its own home
+ * also refuses no later command, so the queue ends with the transactions that have caused it. */
+static void queue_on_shard(const struct run *run, uint32_t shard)
+{
+    struct forward_tries *tries = run_tries(run);
+    tries->must_queue = true;
+    tries->must_share |= run->may_share;
+    tries->has_home = shard < LIMIT_SHARDS;
+    tries->home = shard;
+}
+
+/* A refused write costs its shard's log as much as one that runs, but a queued one is logged once.
+ */
+static bool is_large_write(const struct run *run)
+{
+    return run->may_share && !run->is_read && run->session->routing != FORWARD_UNORDERED &&
+           forward_item_at(run->session->forwarding, 0)->bytes > BACKPRESSURE_EXEMPT_BYTES;
+}
+
+static void note_busy_slot(const struct run *run)
+{
+    struct busy_slot *busy =
+        &run->session->executor->forwarder->busy_slots[run->reported.met.slot % FORWARD_HABITS];
+    const uint64_t now_ms = replica_now_ms(run->replica);
+    const uint64_t lost_ms = now_ms - run_tries(run)->since_ms;
+    *busy = (struct busy_slot){run->reported.met.slot,
+                               now_ms + min_u64(BUSY_FACTOR * lost_ms, BUSY_MS_MAX)};
+}
+
+void run_expect_conflict(const struct run *run, struct slice claims)
+{
+    if (run_tries(run)->count > 1 || !is_large_write(run)) {
+        return;
+    }
+    for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
+        const uint32_t slot = claim_slot(bytes_read_u32(claims.bytes + at));
+        const struct busy_slot *busy =
+            &run->session->executor->forwarder->busy_slots[slot % FORWARD_HABITS];
+        if (busy->slot == slot && replica_now_ms(run->replica) < busy->until_ms) {
+            queue_on_shard(run, calls_find_owner(run->replica, slot));
+        }
+    }
+}
+
 /* Commands of one shard could keep a key locked for ever by joining each other. */
 static void follow_direct(const struct run *run, struct forward_tries *tries)
 {
@@ -43,12 +90,23 @@ static void follow_direct(const struct run *run, struct forward_tries *tries)
     } else if (has_met_shared(run) && (run->reported.met.bits & CALL_MET_JOINERS) == 0 &&
                adopt_home(run, tries)) {
         tries->must_share = true;
+    } else if (is_large_write(run)) {
+        note_busy_slot(run);
+        queue_on_shard(run, run->refusing_shard);
     } else if (has_tried_long(run)) {
-        /* Exclusive locks would serve the waiting commands one at a time, and each of them would
-         * make further commands wait this long. */
-        tries->must_queue = true;
-        tries->must_share |= run->may_share;
+        queue_on_shard(run, run->refusing_shard);
     }
+}
+
+/* Workers whose keys are in one shard take locks only because they have met a lock. If they queued
+ * for each other's locks, the keys would stay locked for as long as the load lasts. */
+static bool lets_queue_drain(const struct run *run)
+{
+    const uint64_t timeout_ms = replica_options(run->replica)->request_timeout_ms;
+    return run->form == RUN_DIRECT && !run->may_share &&
+           run_pop_covers(forward_item_at(run->session->forwarding, 0)->command) &&
+           run->reported.met.bits == CALL_MET_JOINERS &&
+           replica_now_ms(run->replica) < run_tries(run)->since_ms + 2 * timeout_ms;
 }
 
 /* A higher home is not adopted, so that all origins come to agree on the lowest one. */
@@ -90,6 +148,11 @@ uint64_t run_note_conflict(const struct run *run)
     if (run_is_pop(run) && run_pop_awaits_gap(run)) {
         tries->needs_locks = false;
         return (replica_now_ms(run->replica) - tries->since_ms) / 2 + 1;
+    }
+    if (lets_queue_drain(run)) {
+        const uint64_t now_ms = replica_now_ms(run->replica);
+        forward_restart_timeout(run->session->forwarding, now_ms);
+        return min_u64((now_ms - tries->since_ms) / 2 + 1, QUEUE_AFTER_MS);
     }
     if (run->items_count > 1 && (run->reported.met.bits & CALL_MET_OLD) != 0) {
         tries->has_old_slot = true; /* the commands before that key need not wait for it */

@@ -311,12 +311,14 @@ static bool wants_group(const struct run *run, const struct cut_item *first)
             run_group_first_host(run, slice_of(claims.bytes, first->claims_end)) != NULL);
 }
 
-/* A push or an acknowledgement that has met the locks of busy workers commits with their pops. */
+/* A push or an acknowledgement that has met the locks of busy workers commits with their pops.
+ * A large one does not, because the group would hold its locks while it logs those bytes. */
 static bool joins_workers(const struct run *run, const struct cut_item *first)
 {
     const struct forward_tries *tries = run_tries(run);
     if (tries->count == 1 || tries->must_host || tries->group_max != 0 || first->is_read ||
-        !first->can_run_unlent || run->session->forwarding->count > JOINING_COMMANDS_MAX) {
+        !first->can_run_unlent || run->session->forwarding->count > JOINING_COMMANDS_MAX ||
+        forward_item_at(run->session->forwarding, 0)->bytes > BACKPRESSURE_EXEMPT_BYTES) {
         return false;
     }
     const struct run *host =

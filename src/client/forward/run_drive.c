@@ -384,6 +384,37 @@ static void after_decision(struct run *run)
     }
 }
 
+/* ---- Frozen slots ---- */
+
+bool run_check_frozen(struct run *run)
+{
+    const bool was_frozen = run_tries(run)->was_frozen;
+    run_tries(run)->was_frozen = false;
+    if (!was_frozen || run->is_read || run->claims_all || run->shares_count == 0 ||
+        (run->form == RUN_DIRECT && run->shares_count > 1)) {
+        return false;
+    }
+    run_enter(run, PHASE_FROZEN);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        share->call =
+            run_send(run, share->shard,
+                     &(struct call){.kind = CALL_READ, .claims = buf_slice(&share->claims)});
+    }
+    return true;
+}
+
+static void after_frozen(struct run *run)
+{
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        const enum call_outcome outcome = calls_answer(run->shares[i]->call)->outcome;
+        if (outcome != CALL_DONE && outcome != CALL_LOCKED) {
+            run_refuse(run, outcome == CALL_UNKNOWN ? CALL_UNSENT : outcome, run->shares[i]->shard);
+        }
+    }
+    run_enter(run, PHASE_OVER);
+}
+
 /* ---- Any run ---- */
 
 void run_continue_search(struct run *run)
@@ -458,6 +489,9 @@ void run_note_answer(struct run *run)
         return;
     case PHASE_PROBE:
         after_probes(run);
+        return;
+    case PHASE_FROZEN:
+        after_frozen(run);
         return;
     case PHASE_LOCK:
         after_locks(run);

@@ -460,7 +460,7 @@ static void end_member(struct run *member, const struct run *host)
         run_end_by(member, &(struct call_answer){.outcome = CALL_UNKNOWN}, host->shares[0]->shard);
     } else {
         run_lend_discard_pass(member);
-        if (host->refusal != CALL_DONE) {
+        if (host->refusal != CALL_DONE || outcome == CALL_DONE) {
             refuse_if_late(member);
         }
     }

@@ -98,6 +98,10 @@ static void choose_form(struct run *run, const struct cut *cut)
     /* A part of one command is no progress. */
     run->may_stop = !cut->is_lent && (run->is_read || !is_spread) &&
                     !(run->is_read && cut->count == 1 && cut->items[0].kind == ITEM_SPLIT);
+    if (!is_spread) {
+        const struct slice claims = buf_slice(&run->session->executor->forwarder->claims);
+        run_expect_conflict(run, slice_of(claims.bytes, cut->items[0].claims_end));
+    }
     run_choose_form(run, is_spread);
     if (run->may_share &&
         (tries->must_share || (is_spread && (!run->is_read || tries->must_queue)))) {

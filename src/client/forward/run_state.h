@@ -69,6 +69,7 @@ enum run_phase {
     PHASE_READ,
     PHASE_RECHECK,
     PHASE_PROBE,
+    PHASE_FROZEN, /* run_check_frozen */
     PHASE_LOCK,
     PHASE_STEP,
     PHASE_DECIDE,

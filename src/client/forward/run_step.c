@@ -3,6 +3,10 @@
 
 #include "base/assert.h"
 
+/* The rounds of a large script can outlast request-timeout. They restart it, so that the script can
+ * begin again if it loses its locks. Later tries do not, so that it ends. */
+enum { EXCUSED_TRIES = 4 };
+
 /* From now on, the keys and claims of a share are those that the round adds. */
 static void want_keys(struct run *run)
 {
@@ -126,5 +130,8 @@ const struct share *run_step_take(struct run *run)
         share->is_stepping = false;
     }
     lend_end_round(run->lent.scratch);
+    if (run_tries(run)->count <= EXCUSED_TRIES) {
+        forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
+    }
     return NULL;
 }

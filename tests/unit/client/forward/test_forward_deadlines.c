@@ -74,6 +74,8 @@ UNIT_TEST(forward_deadlines, a_write_does_not_take_over_the_deadline_of_later_on
     open_lab();
     lab_shards_cut(shard_lab.labs[1], shard_lab.labs[2], true);
     send_writes(0, CLIENTS / 2);
+    /* The lab loses whole messages. At some other times, the LOCK of the first writes travels with
+     * a decision of the later ones. They then send no decision, and their next try succeeds. */
     run_until(62);
     send_writes(CLIENTS / 2, CLIENTS);
     lab_shards_cut(shard_lab.labs[1], shard_lab.labs[2], false);

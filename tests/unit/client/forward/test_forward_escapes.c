@@ -114,6 +114,29 @@ UNIT_TEST(forward_escapes, a_script_that_meets_a_lock_begins_again_and_queues)
     forward_lab_close();
 }
 
+/* On a busy machine, the node of a large script can be silent for so long that it loses its locks.
+ */
+UNIT_TEST(forward_escapes, a_script_whose_rounds_outlast_the_timeout_can_begin_again)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    struct lab_node *origin = shard_lab_leader(0);
+    forward_lab_expect(client, "EVAL for\ti=1,40\tdo\tredis.call('SET','{a}'..i,i+1)end 1 a",
+                       "$-1");
+    shard_lab_leader(2)->disk.delay_ms_min = shard_lab_leader(2)->disk.delay_ms_max = 200;
+    (void)forward_lab_say(client,
+                          "EVAL local\tn=1\tfor\ti=1,40\tdo\tn=redis.call('GET','{a}'..n)end\t"
+                          "return(redis.call('INCRBY','c',n)) 2 a c");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, origin->replica->options.request_timeout_ms),
+                           "");
+    lab_pause(origin);
+    shard_lab_run(2000);
+    lab_resume(origin);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 20000), ":41\r\n");
+    CU_ASSERT_EQUAL(figures_of(0)->script_restarts, 1);
+    forward_lab_close();
+}
+
 UNIT_TEST(forward_escapes, a_script_that_needs_a_dead_shard_changes_nothing)
 {
     forward_lab_open(1);

@@ -5,6 +5,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "lib/unit_text.h"
+#include "replica/replica_internal.h"
 #include "replica/service.h"
 #include "unit/client/forward/forward_lab.h"
 
@@ -103,6 +104,144 @@ UNIT_TEST(forward_queues, pops_and_moves_share_their_commits)
         forward_lab_expect(&workers[0], "EXISTS a", i % 2 == 0 ? ":0" : ":1");
         close_workers();
     }
+}
+
+UNIT_TEST(forward_queues, a_group_reads_the_elements_of_a_long_list_without_a_log_entry)
+{
+    static const char *const takes[] = {"BLPOP c {a}2 a 0", "BLMOVE a c LEFT LEFT 0"};
+    for (uint32_t i = 0; i < 2; i++) {
+        open_workers(1);
+        fill_queue("a", "'RPUSH','a'", LONG_QUEUE);
+        forward_lab_heal();
+        send_from_all(takes[i]);
+        expect_first_jobs(WORKERS);
+        CU_ASSERT_EQUAL(forward_lab_count(CALL_STEP), 0);
+        close_workers();
+    }
+}
+
+/* Runs a random transaction on the list a, which is too large to be lent, and appends all replies.
+ */
+static void use_ends(uint64_t seed, const char *other, struct buf *out)
+{
+    static const char *const commands[] = {"LPOP a",         "RPOP a",      "BLPOP a 0",
+                                           "BRPOP {a}2 a 0", "BLPOP a x",   "RPOPLPUSH a a",
+                                           "LINDEX a 0",     "LINDEX a -1", "LLEN a",
+                                           "LPUSH a left",   "EXISTS a",    "RPOPLPUSH a {a}3"};
+    struct buf text = {0};
+    struct prng prng;
+    prng_init(&prng, seed);
+    buf_append_format(&text,
+                      "EVAL for\ti=1,%u\tdo\tredis.call('RPUSH','a',"
+                      "i..('x'):rep(900))end 1 a%c",
+                      10 + (uint32_t)prng_below(&prng, 20), 0);
+    forward_lab_expect(shard_lab_client(2), (const char *)text.bytes, "$-1");
+    buf_clear(&text);
+    buf_append_format(&text, "MULTI;RPOPLPUSH a %s;", other);
+    for (uint32_t i = 0; i < 50; i++) {
+        buf_append_format(
+            &text, "%s;",
+            prng_below(&prng, 60) == 0
+                ? "LSET a 1 set"
+                : commands[prng_below(&prng, sizeof(commands) / sizeof(commands[0]))]);
+    }
+    buf_append_format(&text, "EXEC%c", 0);
+    buf_append_slice(
+        out, slice_of_string(forward_lab_ask(shard_lab_client(0), (const char *)text.bytes)));
+    buf_append_slice(out, slice_of_string(forward_lab_ask(
+                              shard_lab_client(2), "LRANGE a 0 -1;LRANGE {a}3 0 -1;DEL a {a}3")));
+    buf_deinit(&text);
+}
+
+UNIT_TEST(forward_queues, the_ends_of_a_list_behave_as_on_one_shard)
+{
+    forward_lab_open(1);
+    for (uint64_t seed = 0; seed < 60; seed++) {
+        struct buf replies[2] = {{0}, {0}};
+        use_ends(seed, "{a}4", &replies[0]);
+        use_ends(seed, "c", &replies[1]);
+        CU_ASSERT(slice_equals(buf_slice(&replies[0]), buf_slice(&replies[1])));
+        buf_deinit(&replies[0]);
+        buf_deinit(&replies[1]);
+    }
+    CU_ASSERT(figures_of_workers()->script_rounds >= 30);
+    forward_lab_close();
+}
+
+/* Keeps the key a locked until forward_lab_heal. */
+static void lock_queue(void)
+{
+    struct lab_client *holder = forward_lab_exclusive_client(1);
+    forward_lab_lose_calls(1, 1u << CALL_FINISH);
+    (void)forward_lab_say(holder, "MULTI;SET c 1;RPUSH a job0;EXEC");
+    shard_lab_run(50);
+}
+
+static void push_large_job(struct lab_client *client)
+{
+    static const uint8_t job[4096];
+    const struct slice words[] = {SLICE_LITERAL("RPUSH"), SLICE_LITERAL("a"),
+                                  slice_of(job, sizeof(job))};
+    lab_client_send(client, words, 3);
+}
+
+UNIT_TEST(forward_queues, large_pushes_do_not_fill_the_log_with_refused_tries)
+{
+    open_workers(1);
+    lock_queue();
+    const uint32_t before = forward_lab_count(CALL_RUN);
+    for (uint32_t i = 0; i < WORKERS; i++) {
+        push_large_job(&workers[i]);
+        shard_lab_run(5);
+    }
+    shard_lab_run(200);
+    CU_ASSERT(forward_lab_count(CALL_RUN) - before <= WORKERS / 2);
+    forward_lab_heal();
+    expect_from_all(":...", 2000);
+    close_workers();
+}
+
+UNIT_TEST(forward_queues, a_push_to_a_frozen_slot_is_refused_in_the_log_only_once)
+{
+    open_workers(1);
+    shard_lab_lose_steps(1u << STEP_ACCEPT);
+    (void)shard_lab_begin_move(SHARD_LAB_SLOT_A, 1);
+    shard_lab_run_to_phase(2, MOVE_FROZEN);
+    const uint64_t index = shard_lab_leader(2)->replica->applied_index;
+    push_large_job(&workers[0]);
+    EXPECT_TEXT(lab_client_hear(&workers[0], 500), "");
+    CU_ASSERT(shard_lab_leader(2)->replica->applied_index - index <= 3);
+    shard_lab_lose_steps(0);
+    EXPECT_TEXT(lab_client_hear(&workers[0], 3000), ":1\r\n");
+    close_workers();
+}
+
+static void keep_popping(uint64_t ms)
+{
+    for (; ms > 0; ms--) {
+        for (uint32_t i = 0; i < WORKERS; i++) {
+            if (*lab_client_hear(&workers[i], 0) != '\0') {
+                (void)forward_lab_say(&workers[i], "BLPOP a 0");
+            }
+        }
+        shard_lab_run(1);
+    }
+}
+
+UNIT_TEST(forward_queues, workers_of_one_shard_stop_locking_once_the_cause_has_gone)
+{
+    open_workers(3);
+    fill_queue("a", "'RPUSH','a'", LONG_QUEUE);
+    lock_queue();
+    shard_lab_leader(2)->disk.delay_ms_min = shard_lab_leader(2)->disk.delay_ms_max = 60;
+    send_from_all("BLPOP a 0");
+    keep_popping(300);
+    forward_lab_heal();
+    keep_popping(3000);
+    forward_lab_heal();
+    keep_popping(1000);
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_LOCK), 0);
+    close_workers();
 }
 
 UNIT_TEST(forward_queues, idle_workers_write_nothing_and_a_push_wakes_one_for_each_element)
