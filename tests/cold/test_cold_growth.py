@@ -2,7 +2,7 @@
 
 import pytest
 
-from lib.cluster import Error, wait_until
+from lib.cluster import Error, eventually, wait_until
 from test_cold_limits import MB, transact, with_large_values
 from test_cold_transactions import read_status
 
@@ -11,20 +11,26 @@ WRITES = {
     "filters": lambda key: [("BF.RESERVE", f"{key}.{i}", 0.01, 60_000) for i in range(1200)],
     "sketch": lambda key: [("CMS.INITBYDIM", f"{key}.0", 2_500_000, 10)],
     "strings": lambda key: [("EVAL", FILL, 1, key, 0, 3999, b"y" * 25_000)],
+    "sort": lambda key: [("RPUSH", f"{key}.0", *[b"z" * 1000] * 2000),
+                         ("SORT", f"{key}.0", "ALPHA", *["GET", "#"] * 45, "STORE", f"{key}.1")],
 }
+
+
+def fill_cache(client, key: str, size: int, megabytes: int) -> None:
+    step = MB // size
+    for first in range(0, megabytes * step, step):
+        fill = ("EVAL", FILL, 1, key, first, first + step - 1, b"x" * size)
+        wait_until("the values are stored", lambda fill=fill: client.pipeline([fill]) == [None])
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("size, write", [(50_000, "filters"), (50_000, "sketch"), (50_000, "strings"),
-                                         (2000, "filters")])
+                                         (50_000, "sort"), (2000, "filters")])
 def test_a_large_write_takes_the_memory_of_cached_values(new_cluster, size, write):
     cluster, (key, *_) = with_large_values(new_cluster, 1, "--maxmemory=100mb")
     node = cluster.shards[-1][0]
-    step = MB // size
     with cluster.client() as client:
-        for first in range(0, 130 * step, step):
-            fill = ("EVAL", FILL, 1, key, first, first + step - 1, b"x" * size)
-            wait_until("the values are stored", lambda fill=fill: client.pipeline([fill]) == [None])
+        fill_cache(client, key, size, 130)
         node.ask("SAVE")
         before = read_status(node, "VmData")
         replies = transact(client, WRITES[write](key))
@@ -32,3 +38,19 @@ def test_a_large_write_takes_the_memory_of_cached_values(new_cluster, size, writ
         assert read_status(node, "VmHWM") < before + 50 * MB
         assert read_status(node, "VmData") < before + 50 * MB
         assert client.ask("GET", key) == b"v" * MB
+
+
+@pytest.mark.long
+def test_a_node_survives_a_replacement_while_unsaved_values_occupy_its_slabs(new_cluster):
+    cluster, (key, *_) = with_large_values(new_cluster, 1, "--maxmemory=100mb")
+    node = cluster.shards[-1][0]
+    targets = [f"{key}.{i}" for i in range(190)]
+    with node.client() as client:
+        for target in targets:
+            eventually("the value is stored", lambda target=target: client.ask("SETRANGE", target, MB - 1, "x"))
+        fill_cache(client, key, 2000, 130)
+        node.ask("SAVE")
+        client.pipeline(("SETRANGE", f"{key}:{i}", 0, "y") for i in range(0, 130 * (MB // 2000), 12))
+        assert any(transact(client, [("COPY", key, target, "REPLACE") for target in targets[:count]]) == [1] * count
+                   for count in range(190, 0, -10))
+        assert client.pipeline([("SAVE",), ("GETRANGE", targets[0], -1, -1)]) == [b"OK", b"v"]

@@ -14,6 +14,7 @@
 #include "command/element_texts.h"
 #include "command/listed.h"
 #include "command/meter.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -367,6 +368,10 @@ static void store_result(struct command_context *context, const struct slice *te
     struct slice element = text == NULL ? slice_of(NULL, 0) : *text;
     if (command_may_add(context, into, element)) {
         list_value_push(list_value_of(into), false, element);
+        /* No value that a pattern has found is needed any longer. */
+        keyspace_make_room_for(
+            context->keyspace, container_data_bytes(into),
+            (struct borrowed_keys){context->database, 1, context->arguments + 1});
     }
 }
 
