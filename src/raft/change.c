@@ -310,14 +310,27 @@ static bool record_disks(struct raft *raft)
     return true;
 }
 
+/* Thesis 4.2.1: a new member catches up in rounds, and the last round must be short. On a slow
+ * disk, even a few entries could hold the next commits up for seconds. */
+static bool has_ended_short_round(const struct raft *raft, struct raft_peer *peer)
+{
+    enum { ROUND_MS = 1000 };
+    if (raft->now_ms >= peer->joining_until_ms) {
+        peer->joining_index = raft->commit_index;
+        peer->joining_until_ms = raft->now_ms + ROUND_MS + raft_timeout_ms_with(raft, peer->id);
+    }
+    return peer->match_index >= peer->joining_index ||
+           raft_progress_missing_bytes(&raft->log, peer->match_index) <= LIMIT_APPEND_BYTES;
+}
+
 static bool promote_one(struct raft *raft)
 {
     for (uint32_t i = 0; i < raft->peers_count; i++) {
-        const struct raft_peer *peer = &raft->peers[i];
+        struct raft_peer *peer = &raft->peers[i];
         const struct raft_member *joining =
             raft_configuration_find(&raft->membership.latest, peer->id);
         if (joining == NULL || joining->role != RAFT_JOINING ||
-            !raft_progress_has_caught_up(raft, peer)) {
+            !raft_progress_has_caught_up(raft, peer) || !has_ended_short_round(raft, peer)) {
             continue;
         }
         struct raft_configuration next = raft->membership.latest;

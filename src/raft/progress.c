@@ -280,19 +280,21 @@ bool raft_progress_is_active(const struct raft *raft, const struct raft_peer *pe
     return raft->now_ms - peer->disk_contact_ms < raft_timeout_ms_with(raft, peer->id);
 }
 
+uint64_t raft_progress_missing_bytes(const struct raft_log *log, uint64_t match_index)
+{
+    uint64_t bytes = 0;
+    uint64_t index = match_index < log->snapshot_index ? log->snapshot_index : match_index;
+    while (index < raft_log_last_index(log)) {
+        bytes += raft_entry_bytes(raft_log_at(log, ++index));
+    }
+    return bytes;
+}
+
 /* Whether a member's log lacks little. */
 static bool is_close(const struct raft_log *log, uint64_t match_index)
 {
-    uint64_t last_index = raft_log_last_index(log);
-    uint64_t bytes = 0;
-    if (match_index + RAFT_CAUGHT_UP_ENTRIES < last_index) {
-        return false;
-    }
-    uint64_t index = match_index < log->snapshot_index ? log->snapshot_index : match_index;
-    while (index < last_index) {
-        bytes += raft_entry_bytes(raft_log_at(log, ++index));
-    }
-    return bytes <= RAFT_CAUGHT_UP_BYTES;
+    return match_index + RAFT_CAUGHT_UP_ENTRIES >= raft_log_last_index(log) &&
+           raft_progress_missing_bytes(log, match_index) <= RAFT_CAUGHT_UP_BYTES;
 }
 
 bool raft_progress_has_caught_up(const struct raft *raft, const struct raft_peer *peer)

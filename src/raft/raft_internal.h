@@ -166,6 +166,8 @@ struct raft_peer {
     uint64_t announce_index;    /* tell of its commit at once; 0: nothing asked */
     uint64_t commit_told;       /* the highest commit index sent that it can act upon */
     uint64_t reported_index;    /* of the newest RAFT_MESSAGE_DURABLE sent to it */
+    uint64_t joining_index;     /* a joining member must store this index before its promotion */
+    uint64_t joining_until_ms;  /* when a later index replaces joining_index */
     uint64_t round_persisted_index; /* from its answer to read_round; 0: it was not asked */
     uint64_t in_flight[LIMIT_APPENDS_IN_FLIGHT]; /* last index of each append, oldest first */
     uint32_t in_flight_head;
@@ -460,6 +462,8 @@ bool raft_progress_counts(const struct raft_peer *peer);
 void raft_progress_contact(const struct raft *raft, struct raft_peer *peer, uint64_t disk_id);
 /* Its disk was heard from within an election timeout. */
 bool raft_progress_is_active(const struct raft *raft, const struct raft_peer *peer);
+/* The size of the entries after match_index. It visits each of them. */
+uint64_t raft_progress_missing_bytes(const struct raft_log *log, uint64_t match_index);
 bool raft_progress_has_caught_up(const struct raft *raft, const struct raft_peer *peer);
 enum raft_reply_worth {
     RAFT_REPLY_STALE,      /* proves nothing */
