@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "replica/members/health.h"
 
 enum {
     ANSWER_SECONDS = 2,
@@ -18,6 +17,17 @@ enum {
 static void copy_text(char *out, size_t out_bytes, const char *text)
 {
     (void)snprintf(out, out_bytes, "%s", text);
+}
+
+/* The member list also covers a hung disk and older versions, but it can be out of date. */
+static bool is_behind(const char *info, const struct ctl_node *node)
+{
+    char ready[8];
+    char behind[8];
+    (void)ctl_info_value(info, "raft_is_ready", ready, sizeof(ready));
+    (void)ctl_info_value(info, "raft_is_behind", behind, sizeof(behind));
+    return node->leader[0] != '\0' && strcmp(ready, "no") == 0 &&
+           (strcmp(behind, "yes") == 0 || node->member.is_behind);
 }
 
 void ctl_survey_read_node(const char *info, struct ctl_node *node)
@@ -39,10 +49,7 @@ void ctl_survey_read_node(const char *info, struct ctl_node *node)
     placement->priority =
         (uint32_t)ctl_info_number(info, "raft_leader_priority", PLACEMENT_PRIORITY_DEFAULT);
     (void)ctl_info_value(info, "availability_zone", placement->zone, sizeof(placement->zone));
-    /* Every version names the failed checks of /readyz here. */
-    char reasons[HEALTH_TEXT_BYTES];
-    (void)ctl_info_value(info, "raft_not_ready_reason", reasons, sizeof(reasons));
-    node->is_behind = strstr(reasons, "applied: ") != NULL || strstr(reasons, "stall: ") != NULL;
+    node->is_behind = is_behind(info, node);
     node->is_disk_low = ctl_info_disk_is_low(info);
     node->term = ctl_info_number(info, "raft_term", CTL_UNKNOWN);
     node->last_index = ctl_info_number(info, "raft_last_index", CTL_UNKNOWN);

@@ -31,7 +31,7 @@ static const char *text(int at)
 
 #define LAGS                                                                                       \
     "raft_role:follower\r\nraft_leader_id:a\r\nraft_term:3\r\nraft_is_ready:no\r\n"                \
-    "raft_not_ready_reason:applied: late\r\n"
+    "raft_is_behind:yes\r\nraft_not_ready_reason:applied: late\r\n"
 
 UNIT_TEST(ctl_verdict, a_voter_that_is_behind_is_no_spare)
 {
