@@ -18,6 +18,8 @@ enum {
     LIMIT_MS_MIN = 2 * PROBE_EVERY_MS,
     /* Nodes finish a long command, and announce their lag, at slightly different times. */
     GRACE_MS = 1000,
+    /* Equal lags can appear to differ by two probe intervals. */
+    BACKLOG_MS_MIN = 5 * PROBE_EVERY_MS / 2,
     ESTIMATE_AFTER_MS = 2000,
     ESTIMATE_WINDOW_MS = 5000,
     LOG_EVERY_MS = 10000,
@@ -157,6 +159,8 @@ static void finish_probes(struct replica *replica)
     struct lag *lag = replica->lag;
     while (lag->probes_count > 0 && lag->probes[0].index <= done_index(replica)) {
         lag->done_ms = lag->probes[0].sent_ms;
+        lag->took_ms = replica->now_ms - lag->advanced_ms;
+        lag->advanced_ms = replica->now_ms;
         lag->is_measured = true;
         remove_probe(lag, 0);
     }
@@ -275,6 +279,14 @@ bool lag_is_member_behind(const struct replica *replica, uint64_t id)
     return info != NULL && (info->is_behind || (info->is_out_of_service && !info->is_disk_low));
 }
 
+bool lag_is_member_lagging(const struct replica *replica, uint64_t id)
+{
+    const struct peer_node_info *info = replica_peer_info(replica, id);
+    const enum raft_member_role role = replica_member_role(replica, id);
+    return role == RAFT_JOINING ||
+           (info != NULL && (info->is_behind || (role == RAFT_VOTER && info->lag_ms != 0)));
+}
+
 static bool is_in_contact(const struct replica *replica, uint64_t id)
 {
     struct raft_progress rows[LIMIT_MEMBERS];
@@ -309,10 +321,40 @@ static uint64_t excess_lag_ms(const struct replica *replica)
     return own_ms - min_u64(own_ms, best_ms);
 }
 
+/* The time to work off a lag, if each of its probes takes as long as the latest ones. */
+static uint64_t backlog_ms(const struct replica *replica, uint64_t lag_ms)
+{
+    const struct lag *lag = replica->lag;
+    return lag_ms * max_u64(lag->took_ms, replica->now_ms - lag->advanced_ms) / PROBE_EVERY_MS;
+}
+
+static bool has_long_backlog(const struct replica *replica, uint64_t excess_ms, uint64_t limit_ms)
+{
+    const struct lag *lag = replica->lag;
+    return excess_ms > BACKLOG_MS_MIN && backlog_ms(replica, excess_ms) > limit_ms / 2 * 3 &&
+           !is_nearly_done(replica, max_u64(lag->probes[0].index, lag->leader_index));
+}
+
+/* A long command or a suspended process, here or on the leader, is no sign of a backlog. */
+static void discount_pauses(struct replica *replica)
+{
+    struct lag *lag = replica->lag;
+    if (lag->last_index != replica->status.last_index) {
+        lag->last_index = replica->status.last_index;
+        lag->appended_ms = replica->now_ms;
+    }
+    if (lag->probes_count == 0 || replica_is_paused(replica) ||
+        replica->now_ms - lag->probed_ms > GRACE_MS ||
+        (lag->probes[0].index == UINT64_MAX && replica->now_ms - lag->appended_ms > GRACE_MS)) {
+        lag->advanced_ms = replica->now_ms;
+        lag->took_ms = 0;
+    }
+}
+
 static void judge_lag(struct replica *replica, uint64_t limit_ms)
 {
     struct lag *lag = replica->lag;
-    uint64_t excess_ms = own_lag_ms(replica) > limit_ms / 2 ? excess_lag_ms(replica) : 0;
+    uint64_t excess_ms = own_lag_ms(replica) >= PROBE_EVERY_MS ? excess_lag_ms(replica) : 0;
     if (excess_ms <= limit_ms) {
         lag->behind_at_ms = 0;
     } else if (lag->behind_at_ms == 0) {
@@ -320,8 +362,10 @@ static void judge_lag(struct replica *replica, uint64_t limit_ms)
     }
     if (excess_ms > limit_ms / 2) {
         lag->is_behind = counts_as_behind(replica) ||
+                         has_long_backlog(replica, excess_ms, limit_ms) ||
                          (lag->behind_at_ms != 0 && replica->now_ms >= lag->behind_at_ms);
-    } else if (lag->is_behind && lag->is_measured && !is_fetching_state(replica)) {
+    } else if (lag->is_behind && lag->is_measured && !is_fetching_state(replica) &&
+               backlog_ms(replica, excess_ms) <= limit_ms) {
         lag->is_behind = false;
         lag->log_at_ms = 0;
         logger_log(LOGGER_NOTICE, "this node has caught up");
@@ -343,6 +387,7 @@ void lag_turn(struct replica *replica)
     if (since_ms > limit_ms && since_ms > round_trips_timers(replica).election_ms_max) {
         interrupt_probes(replica);
     }
+    discount_pauses(replica);
     const bool is_due =
         since_ms >= probe_interval_ms(replica) || lag->probed_term != replica->status.term;
     if (is_due) {
@@ -352,7 +397,7 @@ void lag_turn(struct replica *replica)
     finish_probes(replica);
     judge_lag(replica, limit_ms);
     struct peer_node_info *info = &replica->self_info;
-    const uint64_t lag_ms = own_lag_ms(replica) > limit_ms / 2 ? own_lag_ms(replica) : 0;
+    const uint64_t lag_ms = own_lag_ms(replica) >= PROBE_EVERY_MS ? own_lag_ms(replica) : 0;
     if (info->is_behind != counts_as_behind(replica) || (is_due && info->lag_ms != lag_ms)) {
         info->is_behind = counts_as_behind(replica);
         info->lag_ms = lag_ms;

@@ -8,7 +8,9 @@
  *
  * Members announce their lag, and only the excess over the best other voter counts. A load that
  * slows all nodes alike therefore leaves none behind. A node falls behind when the excess stays
- * above half of request-timeout, and has caught up at a quarter. After a start or a long
+ * above half of request-timeout, and has caught up at a quarter. A sudden backlog takes longer to
+ * work off than its age shows. Above a quarter, the node therefore falls behind at once if its
+ * probes finish too slowly to end the backlog well within request-timeout. After a start or a long
  * interruption, a follower also counts as behind until a probe is done.
  */
 #ifndef QUORUM_REPLICA_MEMBERS_LAG_H
@@ -43,6 +45,10 @@ struct lag {
     uint64_t probed_ms;
     uint64_t probed_term;  /* 0: the next probe is due at once */
     uint64_t done_ms;      /* when the newest probe that is done was sent */
+    uint64_t advanced_ms;  /* since when the node has been working on the oldest probe */
+    uint64_t took_ms;      /* how long it worked on the previous probe */
+    uint64_t last_index;   /* of the log */
+    uint64_t appended_ms;  /* when that index last changed */
     uint64_t leader_index; /* the newest answer */
     uint64_t behind_at_ms; /* when the excess will have lasted too long; 0: there is none */
     uint64_t log_at_ms;
@@ -79,5 +85,9 @@ void lag_describe(const struct lag_report *report, char out[LAG_TEXT_BYTES]);
 
 /* Whether a member, which may be this node, is known to be unable to stand in for another one. */
 bool lag_is_member_behind(const struct replica *replica, uint64_t id);
+
+/* Whether another member lags by more than its role allows. A voter may lag by half a second, and a
+ * learner until it is behind. A joining member always lags, because it is promoted otherwise. */
+bool lag_is_member_lagging(const struct replica *replica, uint64_t id);
 
 #endif

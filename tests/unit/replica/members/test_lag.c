@@ -19,7 +19,8 @@ enum bottleneck { LINK, DISK, BOTTLENECKS };
 
 static struct lab_node *leader;
 static struct lab_node *slow;
-static uint32_t changes[3]; /* of each node's readiness */
+static uint64_t load_factor; /* 1 or 10 */
+static uint32_t changes[3];  /* of each node's readiness */
 
 static const char *reasons_of(const struct lab_node *node)
 {
@@ -36,6 +37,7 @@ static bool is_ready(const struct lab_node *node)
 static void begin(void)
 {
     leader = open_three(2);
+    load_factor = 1;
     slow = lab_follower(&lab);
     lab_run_for(&lab, 1000);
     memset(changes, 0, sizeof(changes));
@@ -55,7 +57,7 @@ static void write_for(uint64_t ms)
     const struct slice words[] = {SLICE_LITERAL("SET"), SLICE_LITERAL("k"),
                                   slice_of(value, sizeof(value))};
     for (uint64_t at_ms = 0; at_ms < ms; at_ms += 10) {
-        if (at_ms % STEP_MS == 0) {
+        if (at_ms % (STEP_MS / load_factor) == 0) {
             lab_client_send(&clients[leader->number], words, 3);
         }
         /* Only the link to the slow node builds up a queue. */
@@ -103,6 +105,35 @@ UNIT_TEST(lag, a_slow_follower_is_unready_once_and_until_it_has_caught_up)
         CU_ASSERT_EQUAL(changes[0] + changes[1] + changes[2], 2);
         close_three();
     }
+}
+
+UNIT_TEST(lag, a_backlog_beyond_request_timeout_ends_readiness_within_three_probes)
+{
+    for (enum bottleneck bottleneck = 0; bottleneck < BOTTLENECKS; bottleneck++) {
+        for (uint64_t percent = 10; percent <= 70; percent += 10) {
+            begin();
+            load_factor = 10;
+            limit(bottleneck, percent * load_factor);
+            uint64_t ms = 0;
+            for (; !lag_report(slow->replica).is_behind && ms < 20000; ms += STEP_MS) {
+                write_for(STEP_MS);
+            }
+            const uint64_t too_long_at_ms = 5000 * percent / (100 - percent);
+            CU_ASSERT(ms <= too_long_at_ms + 1500);
+            write_for(2000);
+            CU_ASSERT_EQUAL(changes[0] + changes[1] + changes[2], 1);
+            close_three();
+        }
+    }
+}
+
+UNIT_TEST(lag, a_short_stall_without_a_backlog_leaves_a_follower_ready)
+{
+    begin();
+    slow->disk.stalls_until_ms = lab.now_ms + 2200;
+    write_for(5000);
+    CU_ASSERT_EQUAL(changes[slow->number], 0);
+    close_three();
 }
 
 UNIT_TEST(lag, a_follower_that_was_away_is_not_ready_before_it_has_caught_up)
