@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "base/min_max.h"
 #include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "client/session_internal.h"
@@ -23,6 +24,7 @@ enum {
     CYCLES = 2,
     /* A follower learns that all have caught up from announcements, of which some are lost. */
     RELEASE_MS = 30 * 1000,
+    REVIEWED_MS = 1000,
 };
 
 static void check_raft(struct lab_node *node)
@@ -93,11 +95,27 @@ static bool may_retain_log(struct lab_node *node)
     return retains && lab->now_ms < node->state.lagged_ms + RELEASE_MS;
 }
 
+/* The log may take two thirds of the space that a merge leaves, and its headers a quarter of the
+ * memory for the log. */
+static uint64_t retention_budget(const struct replica *replica, uint64_t largest_bytes)
+{
+    const struct schedule_resources *resources = &replica->save->schedule.resources;
+    const struct raft_log *log = &replica->raft->log;
+    uint64_t space = resources->disk_free_bytes;
+    for (uint64_t index = raft_log_first_index(log); index <= raft_log_last_index(log); index++) {
+        space += bytes_of(raft_log_at(log, index));
+    }
+    const uint64_t spare = space - min_u64(log_retention_data_bytes(replica), space / 2);
+    return min_u64(spare / 3 * 2,
+                   resources->memory_bytes / 4 / sizeof(struct raft_entry) * largest_bytes);
+}
+
 /* Checks how much of the log stays for followers, although the last snapshot covers it. */
 static void check_kept_log(struct lab_node *node)
 {
     const struct replica *replica = node->replica;
-    if (may_retain_log(node) || replica->save->saves == 0) {
+    const bool may_retain = may_retain_log(node);
+    if (replica->save->saves == 0) {
         return;
     }
     const struct replica_snapshot_options *options = &replica->options.snapshot;
@@ -119,7 +137,20 @@ static void check_kept_log(struct lab_node *node)
     }
     uint64_t limit = options->log_bytes * HELD_FACTOR;
     limit = limit > options->trailing_bytes ? limit : options->trailing_bytes;
-    if (bytes > CYCLES * (limit + largest)) {
+    limit = CYCLES * (limit + largest);
+    if (may_retain) {
+        limit = max_u64(limit, retention_budget(replica, largest));
+    }
+    /* A node reviews its budget only a few times a second, and only while it can apply entries. */
+    if (bytes <= limit || !lab_is_live(node) || replica_is_paused(replica) ||
+        snapshot_receive_holds_apply(replica)) {
+        node->state.excess_ms = 0;
+    } else if (node->state.excess_ms == 0) {
+        node->state.excess_ms = node->lab->now_ms;
+    }
+    const bool has_lasted =
+        node->state.excess_ms != 0 && node->lab->now_ms > node->state.excess_ms + REVIEWED_MS;
+    if (may_retain ? has_lasted : bytes > limit) {
         lab_fail(node->lab,
                  "node %u keeps %" PRIu64 " bytes of log behind its snapshot of index %" PRIu64
                  ", not %" PRIu64,

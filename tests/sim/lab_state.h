@@ -39,6 +39,7 @@ struct lab_state {
     bool is_whole;
     struct buf copy;
     struct buf held_copy;
+    uint64_t excess_ms; /* since when its log is known to exceed its budget; 0: it does not */
     uint64_t lagged_ms; /* when the node last had a reason to keep log for another */
     struct peer_snapshot copy_snapshot;
     struct buf received;
