@@ -39,6 +39,7 @@
 #include "replica/settings/shared_options.h"
 #include "replica/shard/shard_cut.h"
 #include "replica/shard/shards_turn.h"
+#include "replica/snapshot/catch_up.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/step.h"
 #include "replica/time/patience.h"
@@ -357,6 +358,21 @@ static void members_turn(struct replica *replica)
     announce_turn(replica);
 }
 
+/* Advances transfers and saves, and adapts the throttle. Returns whether a save has more to do. */
+static bool run_snapshots(struct replica *replica)
+{
+    bool has_more = false;
+    snapshot_receive_turn(replica);
+    snapshot_send_turn(replica);
+    log_debt_turn(replica);
+    if (!replica_is_paused(replica)) {
+        has_more = snapshot_save_turn(replica, !shard_cut_delays_snapshot(replica));
+    }
+    catch_up_turn(replica);
+    throttle_turn(replica);
+    return has_more;
+}
+
 enum result replica_end_turn(struct replica *replica, struct replica_ready *ready)
 {
     ASSERT(replica->is_in_turn);
@@ -382,13 +398,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     replicas_up_turn(replica);
     copies_turn(replica);
     recency_turn(replica);
-    snapshot_receive_turn(replica);
-    snapshot_send_turn(replica);
-    log_debt_turn(replica);
-    if (!replica_is_paused(replica)) {
-        has_more = snapshot_save_turn(replica, !shard_cut_delays_snapshot(replica)) || has_more;
-    }
-    throttle_turn(replica);
+    has_more = run_snapshots(replica) || has_more;
     backlog_turn(replica);
     script_permit_turn(replica);
     (void)calls_turn(replica); /* the rest of this turn does what that leaves */

@@ -6,6 +6,7 @@
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
+#include "replica/resources/disk_stall.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/patience.h"
@@ -26,6 +27,8 @@ enum {
     DISK_DIVISOR = 3,
     DISK_BUDGET_MIN = 2 * 1024 * 1024,
     LOW_DISK_BUDGET = 8 * 1024 * 1024, /* for deletions */
+    /* Of the snapshot interval. A save begins at 4 quarters at the latest, and hurries from 6. */
+    OVERLONG_QUARTERS = 7,
 };
 
 static uint64_t bytes_at(const struct replica *replica, uint64_t index)
@@ -86,11 +89,17 @@ static uint64_t debt_bytes(const struct replica *replica)
            (save->phase == SAVE_IDLE ? 0 : save->leaving_bytes);
 }
 
+/* Waiting does not help a save that has failed for lack of space. */
+static bool has_begun_save(const struct replica *replica)
+{
+    return replica->save->phase != SAVE_IDLE && !replica->save->has_failed;
+}
+
 /* A suspended script stops the snapshot, and may need further entries to end. */
 static bool is_saving(const struct replica *replica)
 {
-    return replica->save->phase != SAVE_IDLE && !replica->save->has_failed &&
-           !replica_is_paused(replica) && !snapshot_receive_holds_apply(replica);
+    return has_begun_save(replica) && !replica_is_paused(replica) &&
+           !snapshot_receive_holds_apply(replica);
 }
 
 /* Whether the waiting entries become fewer without any further entry. */
@@ -133,6 +142,23 @@ void log_debt_turn(struct replica *replica)
     debt->holds_writes = is_disk_behind || (bytes > budget && is_saving(replica));
     debt->holds_appends = debt->holds_writes || (is_much_waiting && is_working_off(replica)) ||
                           snapshot_space_holds_appends(replica);
+}
+
+bool log_debt_is_save_behind(const struct replica *replica)
+{
+    const struct snapshot_save *save = replica->save;
+    const struct replica_snapshot_options *options = &replica->options.snapshot;
+    /* Writes wait for a save that is behind, but must time out if it hangs. */
+    const bool hangs = max_u64(replica->stall->snapshot.waited_ms, replica->stall->log.waited_ms) >=
+                       replica->options.request_timeout_ms / 2;
+    if (hangs || !has_begun_save(replica)) {
+        return false;
+    }
+    const uint64_t overlong_bytes =
+        schedule_running_bytes(&save->schedule, options) / 4 * OVERLONG_QUARTERS;
+    return save->log_bytes - save->saved_log_bytes >
+               max_u64(overlong_bytes, options->throttle_bytes) ||
+           replica->debt->wants_throttle || cold_limit_holds_apply(replica);
 }
 
 bool log_debt_wants_space(const struct replica *replica)

@@ -95,7 +95,7 @@ static bool is_catching_up(const struct log_hold *hold)
     return hold->stage == HOLD_TRANSFER || hold->stage == HOLD_REPLAY;
 }
 
-static bool has_asked_lately(const struct replica *replica, const struct log_hold *hold)
+bool log_retention_has_asked_lately(const struct replica *replica, const struct log_hold *hold)
 {
     return hold->asked_ms != 0 && replica->now_ms < hold->asked_ms + ASKED_MS + load_ms(replica);
 }
@@ -104,7 +104,7 @@ static bool has_asked_lately(const struct replica *replica, const struct log_hol
 static bool has_expired(const struct replica *replica, const struct log_hold *hold)
 {
     const struct peer_node_info *info = replica_peer_info(replica, hold->member);
-    return (info != NULL && info->is_disk_low && !has_asked_lately(replica, hold)) ||
+    return (info != NULL && info->is_disk_low && !log_retention_has_asked_lately(replica, hold)) ||
            replica->now_ms >= hold->progress_ms + SNAPSHOT_PATIENCE_MS + load_ms(replica);
 }
 
@@ -129,8 +129,6 @@ static uint64_t useful_bytes(const struct replica *replica, const struct log_hol
 static void note_up_to_date(const struct replica *replica, struct log_hold *hold)
 {
     hold->stage = HOLD_FOLLOWING;
-    hold->has_overrun = false;
-    hold->slow_until_ms = 0;
     hold->progress_ms = replica->now_ms;
     hold->data_bytes = log_retention_data_bytes(replica);
 }
@@ -147,6 +145,7 @@ static void follow_transfer(const struct replica *replica, struct log_hold *hold
         hold->transfer_ms = hold->progress_ms = replica->now_ms;
         seek(replica, &hold->after, index);
     }
+    hold->catch_up.wants_newer_copy &= receiver->asked_ms == 0;
     hold->replay_bytes = bytes_after(replica, hold->after);
     hold->asked_ms = max_u64(hold->asked_ms, receiver->asked_ms);
     hold->progress_ms = max_u64(hold->progress_ms, hold->asked_ms);
@@ -168,9 +167,6 @@ static void follow_log(const struct replica *replica, struct log_hold *hold, uin
             (hold->stage == HOLD_FOLLOWING && lag_bytes > stalled_bytes_max(replica) / 2)) {
             hold->stage = HOLD_REPLAY;
             hold->replay_bytes = lag_bytes;
-        }
-        if (hold->has_overrun && lag_bytes < budget(replica, hold) / 4) {
-            hold->asked_ms = 0; /* From here on, the member must keep up with the full load. */
         }
     }
 }
@@ -198,6 +194,7 @@ static void follow_leader(const struct replica *replica, struct log_hold *hold)
 {
     const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
     hold->is_heard = false;
+    hold->catch_up = (struct catch_up){0};
     if (replica->status.leader == RAFT_ID_NONE || leader == NULL) {
         return;
     }
@@ -256,40 +253,21 @@ static void note_overrun(const struct replica *replica, struct log_hold *hold)
         cause = "that node makes no progress. Check its log and its disk";
     } else if (hold->stage == HOLD_REPLAY && lag_bytes > hold->replay_bytes) {
         cause = "that node is slower than the writes. Give it a faster disk or link, or write less";
-        if (hold->has_overrun && !has_asked_lately(replica, hold)) {
-            hold->slow_until_ms = replica->now_ms + SNAPSHOT_PATIENCE_MS;
-        }
     } else if (memory_budget(replica, hold) < disk_budget(replica)) {
         cause = "this node has no memory for more. Add memory, or write less";
     }
-    hold->has_overrun = true;
+    hold->catch_up.has_overrun = true;
     logger_log(LOGGER_WARNING,
                "%s needs a new snapshot: the %" PRIu64
                " MB of Raft log that it lacks are dropped, because %s",
                replica_node_name(replica, hold->member), lag_bytes >> 20, cause);
 }
 
-/* The duration of a transfer is unknown. At this rate the remaining budget shrinks with the square
- * root of the elapsed time, so it lasts for any duration. UINT64_MAX: there is no limit. */
-static uint64_t write_rate(const struct replica *replica, const struct log_hold *hold)
-{
-    if (!is_catching_up(hold) || !hold->has_overrun || !hold->is_heard ||
-        replica_member_role(replica, hold->member) == RAFT_LEARNER ||
-        replica->now_ms < hold->slow_until_ms || !has_asked_lately(replica, hold)) {
-        return UINT64_MAX;
-    }
-    const uint64_t quarter = budget(replica, hold) / 4;
-    const uint64_t lag_bytes = bytes_after(replica, hold->after);
-    const uint64_t elapsed_ms = replica->now_ms - hold->transfer_ms + REVIEW_MS;
-    return lag_bytes < quarter ? UINT64_MAX
-                               : 1 + minus_u64(3 * quarter, lag_bytes) * 1000 / (2 * elapsed_ms);
-}
-
 static bool exceeds_limit(const struct replica *replica, const struct log_hold *hold)
 {
     return hold->stage != HOLD_NONE && hold->after.index < replica->save->retention.covered_index &&
            bytes_after(replica, hold->after) >
-               min_u64(useful_bytes(replica, hold), budget(replica, hold));
+               min_u64(useful_bytes(replica, hold), hold->budget_bytes);
 }
 
 /* Returns whether the first member has begun to catch up, or the last one has ended. */
@@ -308,14 +286,18 @@ static void review(struct replica *replica, bool compacts)
     struct log_retention *retention = &replica->save->retention;
     uint64_t index = retention->covered_index;
     uint64_t retained_index = UINT64_MAX;
-    uint64_t rate = UINT64_MAX;
+    retention->has_news = true;
     follow_members(replica);
     for (uint32_t i = 0; i < retention->holds_count; i++) {
         struct log_hold *hold = &retention->holds[i];
+        hold->budget_bytes = budget(replica, hold);
         if (exceeds_limit(replica, hold)) {
             if (is_catching_up(hold) && replica->status.role == RAFT_LEADER) {
                 note_overrun(replica, hold);
             }
+            hold->stage = HOLD_NONE;
+            compacts = true;
+        } else if (hold->stage == HOLD_TRANSFER && hold->catch_up.wants_newer_copy) {
             hold->stage = HOLD_NONE;
             compacts = true;
         }
@@ -325,9 +307,7 @@ static void review(struct replica *replica, bool compacts)
         if (is_catching_up(hold)) {
             retained_index = min_u64(retained_index, hold->after.index + 1);
         }
-        rate = min_u64(rate, write_rate(replica, hold));
     }
-    retention->write_rate = rate == UINT64_MAX ? 0 : rate;
     retention->review_at_ms = replica->now_ms + REVIEW_MS;
     compacts |= announce_retained(replica, retained_index == UINT64_MAX ? 0 : retained_index);
     if ((compacts || index == retention->covered_index) && index > retention->base.index) {

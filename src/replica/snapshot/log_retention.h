@@ -14,9 +14,7 @@
  * the budget also bounds the memory for the headers of entries. The leader announces where the log
  * of catching-up members begins. The others keep it too, so that a new leader can continue.
  *
- * If the budget did not last for a transfer, the leader slows writes down during the next one
- * (write/throttle.h), and until the replay has freed most of the budget. It does not do so for a
- * learner, or for a member that has turned out to be slower than the load.
+ * catch_up.h slows writes down for a member that cannot catch up otherwise.
  */
 #ifndef QUORUM_REPLICA_SNAPSHOT_LOG_RETENTION_H
 #define QUORUM_REPLICA_SNAPSHOT_LOG_RETENTION_H
@@ -25,6 +23,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "replica/snapshot/catch_up_state.h"
 
 struct replica;
 
@@ -41,13 +40,13 @@ struct log_hold {
     enum hold_stage stage;
     struct log_position after; /* the member needs the entries after this one */
     bool is_heard;
-    bool has_overrun;       /* it has lost its hold, and has not caught up since */
-    uint64_t progress_ms;   /* when it last advanced, or was up to date */
-    uint64_t data_bytes;    /* the size of the data when it was last up to date */
-    uint64_t asked_ms;      /* when it last asked for a piece of any snapshot */
-    uint64_t transfer_ms;   /* when the transfer began */
-    uint64_t replay_bytes;  /* its lag when the replay began, or so far in a transfer */
-    uint64_t slow_until_ms; /* no write is slowed for it before this time */
+    uint64_t progress_ms;  /* when it last advanced, or was up to date */
+    uint64_t data_bytes;   /* the size of the data when it was last up to date */
+    uint64_t asked_ms;     /* when it last asked for a piece of any snapshot */
+    uint64_t transfer_ms;  /* when the transfer began */
+    uint64_t replay_bytes; /* its lag when the replay began, or so far in a transfer */
+    uint64_t budget_bytes; /* at the last review */
+    struct catch_up catch_up;
 };
 
 struct log_retention {
@@ -56,7 +55,8 @@ struct log_retention {
     struct log_hold holds[LIMIT_MEMBERS];
     uint32_t holds_count;
     uint64_t review_at_ms;
-    uint64_t write_rate; /* the bytes a second to which writes should be slowed; 0: no limit */
+    bool has_news; /* the holds were reviewed since the pace was set */
+    struct catch_up_pace pace;
 };
 
 /* Forgets all holds. The next entry that snapshot_save.log_bytes counts follows index. */
@@ -67,6 +67,9 @@ void log_retention_compact(struct replica *replica, uint64_t index);
 
 /* Reviews the holds a few times a second, and raises compact_to when one has ended. */
 void log_retention_turn(struct replica *replica);
+
+/* Whether a hold's member has asked for a snapshot so recently that it may still be loading it. */
+bool log_retention_has_asked_lately(const struct replica *replica, const struct log_hold *hold);
 
 /* The size of the data, including cold values. */
 uint64_t log_retention_data_bytes(const struct replica *replica);

@@ -76,14 +76,14 @@ bool backlog_slows_writes(const struct replica *replica)
 {
     const uint64_t backlog_ms = replica->batches.backlog_ms;
     return (backlog_ms != 0 && replica->now_ms < backlog_ms + BACKLOG_REPORTED_MS) ||
-           replica->throttle->is_on;
+           replica->throttle->is_on || replica->save->retention.pace.write_rate != 0;
 }
 
 /* The time before a batch is sent is ignored, because it grows whichever resource is slow. */
 enum bottleneck backlog_find_bottleneck(const struct replica *replica)
 {
     const uint64_t *us = replica->write_times->recent_us;
-    if (replica->save->retention.write_rate != 0) {
+    if (replica->save->retention.pace.write_rate != 0) {
         return BOTTLENECK_REPLICATION;
     }
     if (replica->throttle->is_on || waits_for_snapshot(replica)) {

@@ -1,16 +1,12 @@
-/* throttle.h -- private: a leader takes writes more slowly while saves do not keep up with them.
+/* throttle.h -- private: a leader spaces its entries out while saves or members do not keep up.
  *
- * The log goes only behind a save. Where a disk takes entries faster than rows, each save has more
- * to write than the one before, and the log grows to many times what its option says. So a node
- * tells the others when its log is overlong and a save is under way. While that is so of the
- * leader, or of a follower that is in step with it, entries are spaced out, as RocksDB does with
- * its delayed writes. Nothing is refused, and nothing waits for more than about half a second: the
- * more has gathered, the faster it goes. A follower that is too slow for the log itself costs a
- * bulk load at most a quarter of its rate. If that is not enough for a node's memory, log_debt.h
- * stops writes.
+ * The log is compacted only after a save. If a disk takes entries faster than rows, each save has
+ * more to write than the one before. A node therefore announces that its save is behind
+ * (resources/log_debt.h). While the leader or an up-to-date voter does so, entries are spaced out,
+ * like the delayed writes of RocksDB. snapshot/catch_up.h asks for the same for a lagging member.
  *
- * Entries are also spaced out while the log that is kept for a snapshot transfer would outgrow its
- * budget (snapshot/log_retention.h).
+ * No write is refused. The rate rises with the queue, so that a write waits for about half a second
+ * at most. That wait shrinks the write windows, and with them the queue (write_window.h).
  */
 #ifndef QUORUM_REPLICA_WRITE_THROTTLE_H
 #define QUORUM_REPLICA_WRITE_THROTTLE_H
@@ -22,12 +18,10 @@ struct replica;
 
 /* All zero at first. */
 struct throttle {
-    bool is_on;
-    uint64_t cut_bytes;   /* of the last entries */
-    uint64_t lagging_sum; /* of the match indexes of lagging voters */
-    uint64_t lagging_ms;  /* when that sum last changed */
-    uint64_t next_us;     /* when the next entry may be cut */
-    uint64_t delayed_us;  /* by how much entries were spaced out, since the start */
+    bool is_on;          /* a save is behind */
+    uint64_t cut_bytes;  /* of the last entries */
+    uint64_t next_us;    /* when the next entry may be cut */
+    uint64_t delayed_us; /* the total delay for saves since the start */
 };
 
 /* Once a turn, behind the save's own. */
@@ -40,8 +34,8 @@ bool throttle_holds(const struct replica *replica);
 void throttle_note_cut(struct replica *replica, uint64_t bytes);
 
 /* Takes the duration of the leader's last log flush, and delays the next entry of a bulk load.
- * While the throttle is on, the delay is twice that duration, because a fixed rate would not limit
- * a slow disk. While a voter lags, it is a third, so that an equally fast disk can catch up. */
+ * While a save is behind, the delay is twice that duration, because a fixed rate would not limit
+ * a slow disk. For a lagging member, it is a third, so that an equally fast disk can catch up. */
 void throttle_note_flush(struct replica *replica, uint64_t took_us);
 
 /* UINT64_MAX: nothing is held. */

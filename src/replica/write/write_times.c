@@ -33,17 +33,6 @@ void write_times_note_step(struct replica *replica, const struct raft_status *be
     }
 }
 
-uint64_t write_times_committed_ago_ms(struct replica *replica, uint64_t index)
-{
-    const struct entry_times *entry = times_of(replica, index);
-    if (index > replica->commit_index || (entry->index == index && entry->committed_us == 0)) {
-        return 0;
-    }
-    return entry->index != index
-               ? UINT64_MAX
-               : minus_u64(replica_monotonic_us(replica), entry->committed_us) / 1000;
-}
-
 static struct write_sample split(struct replica *replica, const struct batch *batch)
 {
     uint64_t now_us = max_u64(replica_monotonic_us(replica), batch->sent_us);

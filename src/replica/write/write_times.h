@@ -49,7 +49,4 @@ uint64_t write_times_note_applied(struct replica *replica, const struct batch *b
 /* The slowest sample of this period and the one before; all zero if there is none. */
 struct write_sample write_times_slowest(const struct write_times *times, uint64_t now_ms);
 
-/* How long ago an entry was committed. 0: it is not. UINT64_MAX: it is too old to be known. */
-uint64_t write_times_committed_ago_ms(struct replica *replica, uint64_t index);
-
 #endif

@@ -5,7 +5,9 @@
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/write/backlog.h"
 #include "replica/write/throttle.h"
+#include "sim/lab_bounds.h"
 #include "unit/replica/snapshot_lab.h"
 
 enum { VALUE_BYTES = 1000, WRITE_MS = 20, LOG_BYTES = 10000, SHORT_LOG_BYTES = 3 * LOG_BYTES };
@@ -16,6 +18,7 @@ static struct lab_node *leader;
 static struct lab_node *laggard;
 static struct schedule_resources resources; /* of the leader, if its log were empty */
 static uint64_t peak_bytes;                 /* of the leader's log */
+static bool was_slowed;
 
 static uint64_t log_bytes_of(const struct lab_node *node)
 {
@@ -43,6 +46,8 @@ static void write_for(uint64_t ms)
         left.disk_free_bytes = minus_u64(left.disk_free_bytes, bytes);
         snapshot_save_set_resources(leader->replica, left);
         peak_bytes = max_u64(peak_bytes, bytes);
+        was_slowed |= backlog_slows_writes(leader->replica);
+        lab_check_memory(leader);
     }
 }
 
@@ -61,6 +66,7 @@ static void open_cluster(uint32_t nodes_count, uint64_t trailing_bytes)
     lab_client_open(&client, leader, NULL);
     resources = (struct schedule_resources){UINT32_MAX, UINT32_MAX};
     peak_bytes = 0;
+    was_slowed = false;
     snapshot_lab_write(&client, 1, 400);
     (void)lab_client_hear(&client, 200);
 }
@@ -95,13 +101,14 @@ static void expect_catch_up(uint64_t installs_max, bool is_slowed)
         write_for(100);
     }
     CU_ASSERT(laggard->state.installs <= installs_max);
-    CU_ASSERT_EQUAL(leader->replica->throttle->delayed_us > 0, is_slowed);
+    CU_ASSERT_EQUAL(was_slowed, is_slowed);
+    CU_ASSERT_EQUAL(leader->replica->throttle->delayed_us, 0); /* It counts only saves. */
     lab_run_for(&lab, 5000); /* The space returns without further writes. */
     for (uint32_t i = 0; i < lab.nodes_count; i++) {
         const struct lab_node *node = &lab.nodes[i];
         CU_ASSERT(node == laggard || !lab_is_live(node) || log_bytes_of(node) < SHORT_LOG_BYTES);
     }
-    CU_ASSERT_FALSE(leader->replica->throttle->is_on);
+    CU_ASSERT_FALSE(backlog_slows_writes(leader->replica));
     CU_ASSERT(snapshot_lab_converge(&lab, 1000));
     snapshot_lab_close_with(&lab, &client);
 }
@@ -129,14 +136,11 @@ static void add_learner(void)
     start_laggard();
 }
 
-UNIT_TEST(replica_log_retention, no_write_is_slowed_for_a_learner)
+UNIT_TEST(replica_log_retention, a_learner_catches_up_on_a_tight_disk)
 {
     add_learner();
     resources.disk_free_bytes = 250000;
-    write_for(25000);
-    CU_ASSERT(leader->state.copies > 2);
-    resources.disk_free_bytes = UINT32_MAX;
-    expect_catch_up(laggard->state.installs + 2, false);
+    expect_catch_up(2, true);
 }
 
 UNIT_TEST(replica_log_retention, one_snapshot_is_enough_for_a_learner)
@@ -220,9 +224,10 @@ UNIT_TEST(replica_log_retention, a_member_that_is_slower_than_the_load_stops_slo
     start_laggard();
     laggard->disk.bytes_per_ms = 20;
     write_for(40000);
-    const uint64_t delayed_us = leader->replica->throttle->delayed_us;
+    CU_ASSERT_TRUE(was_slowed);
+    was_slowed = false;
     write_for(20000);
-    CU_ASSERT(delayed_us > 0 && leader->replica->throttle->delayed_us == delayed_us);
+    CU_ASSERT_FALSE(was_slowed);
     snapshot_lab_close_with(&lab, &client);
 }
 

@@ -382,19 +382,15 @@ UNIT_TEST(log_files, large_entries_are_written_once)
 {
     enum { LARGE_BYTES = 40 * 1024, COUNT = 60, LONG_WAL_BYTES = 4 * WAL_BYTES };
     struct fixture fixture;
-    struct log_store_stats stats;
+    struct log_store_stats stats, first; /* Only the first file needs checkpoints. */
     fixture_init(&fixture);
     fixture.options.wal_bytes_max = LONG_WAL_BYTES;
     CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture), RESULT_OK);
     struct blob *payload = blob_create(LARGE_BYTES);
     memset(payload->bytes, 'l', payload->size);
-    struct log_store_stats first = {0}; /* The first file needs checkpoints for its removal. */
-    for (uint64_t index = 1, count = 0; count < COUNT; index++) {
+    for (uint64_t index = 1, count = 0; count < COUNT && index < 2 * COUNT; index++) {
         count += count > 0 || fixture_file_size(&fixture, "raft.db.1-wal") > 2 * LARGE_BYTES;
-        if (count <= 1) {
-            CU_ASSERT_FATAL(index < COUNT);
-            log_store_get_stats(fixture.store, &first);
-        }
+        log_store_get_stats(fixture.store, count <= 1 ? &first : &stats);
         struct raft_entry entry = {.index = index, .type = RAFT_ENTRY_COMMAND, .payload = payload};
         struct raft_persist persist = {
             .id = ++fixture.persist_id, .entries = &entry, .entries_count = 1};

@@ -1,0 +1,24 @@
+/* catch_up.h -- private: decides when a leader slows writes down so that a member can catch up.
+ *
+ * A member that could follow the load can still stay behind for two reasons:
+ *
+ *   - A bulk load keeps an equally fast disk busy, so the member never gains. The leader then rests
+ *     between flushes. If the member does not gain from that, the rests end. They resume only after
+ *     the member has kept up with the full load. A learner must show that before the first rest.
+ *
+ *   - The log outgrows its budget during a snapshot transfer (log_retention.h). The leader then
+ *     limits the write rate during the next transfer, and until the replay has freed most of the
+ *     budget. After an attempt that fails, it runs at full speed for 16 times as long as all
+ *     attempts have taken. A learner that fetches far more slowly than clients write gets none.
+ *
+ * members/lag.h judges who lags, and write/throttle.h delays the writes.
+ */
+#ifndef QUORUM_REPLICA_SNAPSHOT_CATCH_UP_H
+#define QUORUM_REPLICA_SNAPSHOT_CATCH_UP_H
+
+struct replica;
+
+/* Sets log_retention.pace after each review of the holds. Call it once a turn, after the save's. */
+void catch_up_turn(struct replica *replica);
+
+#endif
