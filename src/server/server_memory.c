@@ -160,7 +160,6 @@ void server_memory_watch(struct server *server)
     if (server->memory.limit_bytes != 0) {
         struct memory_measurement memory = server->memory;
         memory.free_bytes += server_reclaim_query_bytes(server);
-        memory_guard_note_slabs(server->loop.replica, slab_active_bytes());
         memory_guard_measured(server->loop.replica, &memory);
         server_reclaim_watch(server);
     }

@@ -41,7 +41,8 @@ def test_a_large_write_takes_the_memory_of_cached_values(new_cluster, size, writ
 
 
 @pytest.mark.long
-def test_a_node_survives_a_replacement_while_unsaved_values_occupy_its_slabs(new_cluster):
+@pytest.mark.parametrize("is_one_transaction", [False, True])
+def test_unsaved_values_do_not_keep_the_slabs_of_dropped_ones(new_cluster, is_one_transaction):
     cluster, (key, *_) = with_large_values(new_cluster, 1, "--maxmemory=100mb")
     node = cluster.shards[-1][0]
     targets = [f"{key}.{i}" for i in range(190)]
@@ -50,7 +51,13 @@ def test_a_node_survives_a_replacement_while_unsaved_values_occupy_its_slabs(new
             eventually("the value is stored", lambda target=target: client.ask("SETRANGE", target, MB - 1, "x"))
         fill_cache(client, key, 2000, 130)
         node.ask("SAVE")
-        client.pipeline(("SETRANGE", f"{key}:{i}", 0, "y") for i in range(0, 130 * (MB // 2000), 12))
-        assert any(transact(client, [("COPY", key, target, "REPLACE") for target in targets[:count]]) == [1] * count
-                   for count in range(190, 0, -10))
+        changes = [("SETRANGE", f"{key}:{i}", 0, "y") for i in range(0, 130 * (MB // 2000), 20)]
+        if not is_one_transaction:
+            client.pipeline(changes)
+            changes = []
+        copies = [("COPY", key, target, "REPLACE") for target in targets]
+        assert "OOM" in transact(client, changes + copies)
+        assert client.ask("GET", f"{key}:20") == (b"x" if is_one_transaction else b"y") + b"x" * 1999
+        wait_until("the memory of the refused transaction is free again",
+                   lambda: transact(client, changes + copies[:90]) == [2000] * len(changes) + [1] * 90)
         assert client.pipeline([("SAVE",), ("GETRANGE", targets[0], -1, -1)]) == [b"OK", b"v"]

@@ -412,11 +412,16 @@ void item_truncate_box(struct item *item, uint64_t size)
     }
 }
 
-struct item *item_compact(struct item *item)
+void item_compact_box(struct item *item)
 {
     struct item_box *box = item_box(item);
     if (box != NULL) {
         set_word(item, cell_compact(box, item_box_bytes(box)));
     }
+}
+
+struct item *item_compact(struct item *item)
+{
+    item_compact_box(item);
     return cell_compact(item, cell_size(item_size(item)));
 }

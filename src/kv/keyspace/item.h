@@ -145,6 +145,8 @@ void item_truncate_box(struct item *item, uint64_t size);
 /* Passes the item and its box to cell_compact, and returns the item's address. The caller repairs
  * the pointers to the item. */
 struct item *item_compact(struct item *item);
+/* Passes only the box, if there is one, to cell_compact. */
+void item_compact_box(struct item *item);
 
 static inline struct item_volatile *item_volatile(struct item *item)
 {

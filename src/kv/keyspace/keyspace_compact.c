@@ -34,6 +34,16 @@ static struct container *compact_container(struct compact_walk *walk, struct con
     return container;
 }
 
+void keyspace_compact_value(struct item *item)
+{
+    struct compact_walk walk = {0};
+    item_compact_box(item);
+    for (bool has_more = item_container(item) != NULL; has_more; has_more = walk.cursor != 0) {
+        item_set_container(item,
+                           compact_container(&walk, item_container(item), &(uint32_t){UINT32_MAX}));
+    }
+}
+
 /* Returns whether the chain is finished. */
 static bool compact_chain(struct compact_walk *walk, struct database *database, struct item **link,
                           uint32_t *budget)

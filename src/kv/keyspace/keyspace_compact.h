@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct item;
 struct keyspace;
 
 /* How far the walk has come. Zeroed memory is its start. */
@@ -27,6 +28,10 @@ struct compact_walk {
 /* Passes about cells_max cells to cell_compact. Returns false when the walk has reached its end;
  * the next step then starts a new one. */
 bool keyspace_compact_step(struct keyspace *keyspace, uint32_t cells_max);
+
+/* Compacts the whole value of one item, which stays where it is. A command may be under way, if it
+ * has not borrowed that value. */
+void keyspace_compact_value(struct item *item);
 
 /* Makes the next step start a new walk. */
 void keyspace_compact_rewind(struct keyspace *keyspace);

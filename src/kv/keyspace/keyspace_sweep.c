@@ -171,6 +171,9 @@ static void sweep_step(struct keyspace *keyspace, bool spares_source)
                 cold->idle_rounds = 0; /* Housekeeping can still drop it. */
             } else if (is_saved(keyspace, database, item)) {
                 sample[count++] = (struct candidate){item, merit_of(keyspace, item)};
+            } else if (cold->displaced_bytes > 0) {
+                /* One unsaved value would keep the slab of many dropped ones from being freed. */
+                keyspace_compact_value(item);
             }
         }
     }
@@ -239,11 +242,18 @@ static void make_up_for_loads(struct keyspace *keyspace)
     const struct cold_state *cold = &keyspace->cold;
     /* Twice what was loaded, so that an excess shrinks, but in a bounded time. */
     free_removed(keyspace, 2 * cold->loaded_bytes);
+    const bool begins_pass = cold->displaced_bytes > 0 && !slab_statistics().is_compacting;
+    if (begins_pass) {
+        slab_begin_compaction();
+    }
     const uint64_t goal =
         minus_u64(keyspace_cold_figures(keyspace).loose_bytes, 2 * cold->loaded_bytes);
     for (uint32_t i = 0; i < 4 * LIMIT_DATABASES && drop_some(keyspace, true) &&
                          keyspace_cold_figures(keyspace).loose_bytes > goal;
          i++) {
+    }
+    if (begins_pass) {
+        slab_end_compaction();
     }
     /* The new values may be too large for the slabs that have become empty. */
     while ((cold->displaced_bytes > 0 || cold->written_bytes > cold->bytes_max) && slab_trim()) {
@@ -251,8 +261,8 @@ static void make_up_for_loads(struct keyspace *keyspace)
 }
 
 /* How far the limit still has to fall for the running writes, plus coming_bytes. Dropped values
- * leave holes that other sizes cannot use until a whole slab is empty, and no compaction runs
- * during an entry. So a large write displaces a multiple of its size. */
+ * leave holes that other sizes cannot use until a whole slab is empty, and saved values are not
+ * compacted during an entry. So a large write displaces a multiple of its size. */
 static uint64_t find_shortfall(const struct keyspace *keyspace, uint64_t coming_bytes)
 {
     enum { HOLES_FACTOR = 2 };

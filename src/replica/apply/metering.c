@@ -95,12 +95,9 @@ static uint64_t values_bytes_max(uint64_t string_bytes_max)
 static uint64_t find_spare_bytes(const struct replica *replica, uint64_t allowed_bytes)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
-    const uint64_t pinned = cold_limit_pinned_bytes(replica);
-    const uint64_t unsaved = keyspace_cold_figures(replica->keyspace).unsaved_bytes;
-    /* Unsaved values share slabs with cached values, and keep those slabs from being freed. */
-    enum { SCATTER_FACTOR = 8 };
-    const uint64_t slabs = min_u64(guard->slab_bytes, pinned + SCATTER_FACTOR * unsaved);
-    const uint64_t used = max_u64(pinned + unsaved, slabs) + 2 * guard->longest_string_bytes;
+    const uint64_t used = cold_limit_pinned_bytes(replica) +
+                          keyspace_cold_figures(replica->keyspace).unsaved_bytes +
+                          2 * guard->longest_string_bytes;
     return guard->is_known ? minus_u64(guard->peak_bytes, used + allowed_bytes) : UINT64_MAX;
 }
 

@@ -184,11 +184,6 @@ void memory_guard_measured(struct replica *replica, const struct memory_measurem
     }
 }
 
-void memory_guard_note_slabs(struct replica *replica, uint64_t bytes)
-{
-    replica->eviction->guard.slab_bytes = bytes;
-}
-
 bool memory_guard_fits_snapshot(const struct replica *replica, uint64_t file_bytes)
 {
     const struct peer_memory *memory = &replica->self_info.memory;

@@ -53,7 +53,6 @@ struct memory_guard {
     uint64_t available_bytes; /* the lowest size that a member's free memory allows the data */
     uint64_t peak_bytes;      /* what the data may take until a snapshot lets values leave memory */
     uint64_t full_bytes;      /* where writes are refused: safe_bytes, or more under eviction */
-    uint64_t slab_bytes;      /* of this node, as last measured */
     uint64_t longest_string_bytes;
     uint64_t data_bytes;        /* memory_guard_data_bytes */
     uint64_t resident_bytes;    /* what the data takes, with the indexes */
@@ -89,9 +88,6 @@ const char *memory_guard_source_name(enum peer_memory_source source);
 
 /* Takes a new measurement of this node, and reports it to the other members if it matters. */
 void memory_guard_measured(struct replica *replica, const struct memory_measurement *measurement);
-
-/* Records the memory of the slabs that this node has in use. */
-void memory_guard_note_slabs(struct replica *replica, uint64_t bytes);
 
 /* Reviews the members' limits and the size of the data: once a turn, after entries are applied. */
 void memory_guard_turn(struct replica *replica);
