@@ -3,12 +3,13 @@
 import os
 import re
 import struct
+import threading
 
 import pytest
 
 from archives import data_of, settle_sets
 from lib import s3
-from lib.cluster import PATIENT, wait_until
+from lib.cluster import PATIENCE_SECONDS, PATIENT, released_build, wait_until
 
 MB = 1 << 20
 ATTEMPTS = 7  # of a request, before the archiver reports an outage
@@ -71,8 +72,7 @@ def test_a_restart_of_the_node_leaves_no_pieces(filled, in_s3):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("kind", ["files", "snapshots"])
-def test_no_manifest_names_a_piece_that_another_archiver_has_deleted(filled, in_s3, kind):
+def test_no_manifest_names_a_piece_that_was_deleted_during_the_upload(filled, in_s3):
     def tag_of(name):
         return int(name.split("-")[-3]) & 0xffff
     deleted_tags = set()
@@ -84,20 +84,50 @@ def test_no_manifest_names_a_piece_that_another_archiver_has_deleted(filled, in_
                 in_s3.write(name, None)
                 deleted_tags.add(tag_of(name))
         exchange.answer(reply)
-    in_s3.s3.inject(delete_pieces, f"PUT .*/{last_shard(filled)}.*/{kind}/")
+    in_s3.s3.inject(delete_pieces, f"PUT .*/{last_shard(filled)}.*/files/")
     in_s3.follow(filled).wait_for_set()
     assert_is_clean(in_s3, filled)
     assert deleted_tags.isdisjoint(map(tag_of, in_s3.names("/files/")))  # A late deletion would hit nothing.
 
 
 @pytest.mark.long
-def test_an_archiver_leaves_the_pieces_of_its_predecessor_to_retention(filled, in_s3):
+def test_a_killed_archiver_leaves_no_pieces(filled, in_s3):
     first, outage = interrupt(in_s3, filled, s3.stall)
     first.kill()
     outage.times = 0
-    pieces = set(in_s3.names("/files/"))
     in_s3.follow(filled).wait_for_set()
-    assert pieces <= set(in_s3.names("/files/"))
+    assert_is_clean(in_s3, filled)
+    in_s3.build = released_build("680aa60e") or pytest.skip("the history lacks version 0.5.0")
+    in_s3.verify()  # That version knows neither tags nor the folder "abandoned".
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("last_piece", ["before the sweep", "during the sweep"])
+def test_a_late_manifest_finds_all_its_pieces(filled, in_s3, last_piece):
+    release, arrived = threading.Event(), threading.Event()
+
+    def delay(exchange):
+        release.wait(PATIENCE_SECONDS)
+        exchange.forward()
+        arrived.set()
+    manifest = in_s3.s3.inject(delay, f"PUT .*/{last_shard(filled)}.*/snapshots/", s3.ALWAYS)
+    first = in_s3.follow(filled)
+    wait_until("the manifest is on its way", lambda: manifest.hits)
+    first.kill()
+    manifest.times = 0
+    if last_piece == "during the sweep":
+        last, = (name for name in in_s3.names("/files/") if last_shard(filled) in name and int(name.split("-")[-3]) % 2)
+        stored = in_s3.read(last)
+        in_s3.write(last, None)
+
+        def complete_upload(exchange):
+            in_s3.write(last, stored)
+            exchange.answer(exchange.forward())
+        in_s3.s3.inject(complete_upload, "PUT .*/abandoned/")
+    in_s3.follow(filled).wait_for_set()
+    release.set()
+    wait_until("the manifest arrives", arrived.is_set)
+    assert_is_clean(in_s3, filled)
 
 
 @pytest.mark.long

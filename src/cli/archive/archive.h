@@ -10,6 +10,7 @@
  *             log/.../...            segments of the Raft log (archive_log.h)
  *             snapshots/...          the manifests of snapshots (archive_snapshot.h)
  *             files/...              their state files
+ *             abandoned/...          notes on uploads that must not commit (archive_sweep.h)
  *             forks/...              notes with the address of a node that has another log
  *
  * archive_tree.h defines the names within these folders. Objects never change. A manifest is

@@ -228,6 +228,7 @@ static bool delete_before(struct archive *archive, const struct archive_point *p
         const struct archive_group *group = &groups.items[i];
         is_done = delete_from(archive, ARCHIVE_SNAPSHOTS, group, UINT64_MAX, point->set) &&
                   delete_from(archive, ARCHIVE_FILES, group, point->set, UINT64_MAX) &&
+                  delete_from(archive, ARCHIVE_ABANDONED, group, point->set, UINT64_MAX) &&
                   delete_from(archive, ARCHIVE_LOG, group, log_ends[i], UINT64_MAX) &&
                   (log_ends[i] == 0 || log_ends[i] == UINT64_MAX ||
                    archive_log_trim(archive, group, log_ends[i]));

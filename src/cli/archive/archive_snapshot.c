@@ -52,11 +52,24 @@ bool archive_snapshot_share(struct archive_snapshot *snapshot,
     return offset >= file_bytes;
 }
 
-static bool put_manifest(struct archive *archive, const struct archive_group *group,
-                         const struct archive_snapshot *snapshot, struct archive_object *out)
+uint32_t archive_snapshot_find_last_new(const struct archive_snapshot *files,
+                                        const struct archive_snapshot *earlier)
+{
+    struct archive_snapshot shared = {.count = 0};
+    uint32_t at = files->count - 1;
+    while (at > 0 &&
+           archive_snapshot_share(&shared, earlier, files->files[at].size, files->files[at].hash)) {
+        at--;
+    }
+    mem_free(shared.files);
+    return at;
+}
+
+bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
+                          const struct archive_snapshot *snapshot)
 {
     const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
-    *out = (struct archive_object){.key = snapshot->index, .detail = snapshot->set};
+    struct archive_object manifest = {.key = snapshot->index, .detail = snapshot->set};
     struct buf bytes = {0};
     archive_put_header(archive, KIND, &bytes);
     shard_id_encode(&group->id, &bytes);
@@ -69,38 +82,26 @@ static bool put_manifest(struct archive *archive, const struct archive_group *gr
         bytes_put_u64(&bytes, snapshot->files[i].hash);
         bytes_put_u64(&bytes, snapshot->files[i].size);
     }
-    bool is_put = archive_tree_put(&tree, out, buf_slice(&bytes));
+    bool is_put = archive_tree_put(&tree, &manifest, buf_slice(&bytes));
     buf_deinit(&bytes);
     return is_put;
 }
 
-bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
-                          const struct archive_snapshot *snapshot)
-{
-    struct archive_object manifest;
-    return put_manifest(archive, group, snapshot, &manifest);
-}
-
-/* The second check is for a manifest whose upload has waited through an outage. */
 bool archive_snapshot_commit(struct archive *archive, const struct archive_group *group,
-                             const struct archive_snapshot *snapshot)
+                             const struct archive_snapshot *snapshot, uint16_t tag)
 {
-    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
-    struct archive_object manifest;
-    if (!archive_snapshot_check_listing(archive, group, snapshot) ||
-        !put_manifest(archive, group, snapshot, &manifest)) {
-        return false;
+    const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_ABANDONED, group);
+    struct archive_cursor cursor;
+    struct archive_object note;
+    archive_cursor_begin(&cursor, &notes, snapshot->set);
+    while (archive_cursor_next(&cursor, &note) && note.key == snapshot->set) {
+        if (note.detail == tag) {
+            return archive_fail(archive, STORE_UNAVAILABLE,
+                                "another archiver has cancelled the upload of a snapshot");
+        }
     }
-    if (archive_snapshot_check_listing(archive, group, snapshot) || !archive_is_damaged(archive)) {
-        return true;
-    }
-    /* Without a tag, an older archiver could write the same pieces and manifest again. */
-    bool has_tag = false;
-    for (uint32_t i = 0; i < snapshot->count; i++) {
-        has_tag |= archive_piece_is_tagged(&snapshot->files[i]);
-    }
-    return has_tag && archive_tree_delete_all(&tree, &manifest, 1) &&
-           archive_fail(archive, STORE_DAMAGED, "a piece was deleted during the upload");
+    return !cursor.has_failed && archive_snapshot_check_listing(archive, group, snapshot) &&
+           archive_snapshot_put(archive, group, snapshot);
 }
 
 bool archive_snapshot_load(struct archive *archive, const struct archive_group *group,

@@ -6,8 +6,8 @@
  * Files are stored in pieces, which are compressed and downloaded independently. The detail of a
  * piece comes from the hash of its file and its offset. Its highest bit is set, and its lowest 16
  * bits are a tag that changes with each upload, so a delayed deletion misses a later upload of the
- * same file. Version 0.5.0 wrote no tag. Version 0.4.0 stored each file whole and uncompressed,
- * with its size as the detail.
+ * same file. Tags are even, and the last piece of an upload adds ARCHIVE_TAG_LAST. Version 0.5.0
+ * wrote no tag. Version 0.4.0 stored each file whole and uncompressed, with its size as the detail.
  *
  * A manifest has the header of archive.h with the kind 's', and the group's ID. The rest are u64:
  * the index, the set, 0, the size of all files, and then the detail, the hash and the size of each
@@ -18,7 +18,7 @@
 
 #include "cli/archive/archive_tree.h"
 
-enum { ARCHIVE_PIECE_BYTES = 4 << 20 };
+enum { ARCHIVE_PIECE_BYTES = 4 << 20, ARCHIVE_TAG_LAST = 1, ARCHIVE_TAG_STEP = 2 };
 
 /* The owner frees files, also after a failure. */
 struct archive_snapshot {
@@ -39,13 +39,16 @@ bool archive_piece_is_tagged(const struct archive_object *piece);
 MUST_CHECK bool archive_snapshot_share(struct archive_snapshot *snapshot,
                                        const struct archive_snapshot *earlier, uint64_t file_bytes,
                                        uint64_t file_hash);
+/* Returns the position of the last of these whole files that the earlier snapshot lacks, or 0. */
+uint32_t archive_snapshot_find_last_new(const struct archive_snapshot *files,
+                                        const struct archive_snapshot *earlier);
 
 MUST_CHECK bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
                                      const struct archive_snapshot *snapshot);
-/* As archive_snapshot_put, but it leaves no manifest if a piece is missing. Another archiver that
- * has taken over may have deleted the pieces as abandoned (archive_sweep.h). */
+/* Writes the manifest after the last piece of the upload with this tag. Fails if a piece is
+ * missing, or if another archiver has abandoned the upload (archive_sweep.h). */
 MUST_CHECK bool archive_snapshot_commit(struct archive *archive, const struct archive_group *group,
-                                        const struct archive_snapshot *snapshot);
+                                        const struct archive_snapshot *snapshot, uint16_t tag);
 MUST_CHECK bool archive_snapshot_load(struct archive *archive, const struct archive_group *group,
                                       const struct archive_object *object,
                                       struct archive_snapshot *out);

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "cli/archive/archive_point.h"
 #include "cli/archive/archive_snapshot.h"
 
 static int compare_pieces(const void *one, const void *other)
@@ -46,31 +45,82 @@ static bool spare_all_named(struct archive *archive, const struct archive_group 
     return is_done && !cursor.has_failed;
 }
 
-/* The order matters. A lease that is granted after the listing proves that no candidate belongs to
- * a successor, however late the deletion happens. The manifests are then read again, so that a
- * snapshot that is completed meanwhile keeps its pieces. */
-static bool sweep_pieces(struct archive *archive, const struct archive_sweep *sweep,
-                         const struct archive_group *group, uint64_t set)
+/* Lists the tagged pieces that no manifest names: either the caller's own, or all others. */
+static bool list_unnamed(struct archive *archive, const struct archive_sweep *sweep,
+                         const struct archive_group *group, bool wants_own,
+                         struct archive_snapshot *out)
 {
     const struct archive_tree files = archive_tree_of(archive, ARCHIVE_FILES, group);
-    struct archive_snapshot candidates = {.count = 0};
     struct archive_cursor cursor;
-    struct archive_object object;
-    archive_cursor_begin(&cursor, &files, set);
-    while (archive_cursor_next(&cursor, &object)) {
-        if (archive_piece_is_tagged(&object) &&
-            (uint16_t)(object.detail - sweep->first_tag) < sweep->tags_count) {
-            archive_snapshot_add(&candidates, object);
+    struct archive_object piece;
+    out->count = 0;
+    archive_cursor_begin(&cursor, &files, sweep->from_set);
+    while (archive_cursor_next(&cursor, &piece)) {
+        const bool is_own = (uint16_t)(piece.detail - sweep->first_tag) <
+                            (uint16_t)(sweep->end_tag - sweep->first_tag);
+        if (archive_piece_is_tagged(&piece) && is_own == wants_own) {
+            archive_snapshot_add(out, piece);
         }
     }
-    bool is_done = !cursor.has_failed && spare_all_named(archive, group, set, &candidates);
-    if (is_done && candidates.count > 0) {
-        is_done = (sweep->confirm_lease(sweep->context) ||
-                   archive_fail(archive, STORE_UNAVAILABLE, "shard 0 has not renewed the lease")) &&
-                  spare_all_named(archive, group, set, &candidates) &&
-                  archive_tree_delete_all(&files, candidates.files, candidates.count);
+    return !cursor.has_failed && spare_all_named(archive, group, sweep->from_set, out);
+}
+
+/* This writes no note, so it also frees a store that is full. */
+static bool sweep_own(struct archive *archive, const struct archive_sweep *sweep,
+                      const struct archive_group *group)
+{
+    const struct archive_tree files = archive_tree_of(archive, ARCHIVE_FILES, group);
+    struct archive_snapshot pieces = {.count = 0};
+    const bool is_done = list_unnamed(archive, sweep, group, true, &pieces) &&
+                         archive_tree_delete_all(&files, pieces.files, pieces.count);
+    mem_free(pieces.files);
+    return is_done || archive_is_damaged(archive);
+}
+
+static uint16_t tag_of(const struct archive_object *piece)
+{
+    return (uint16_t)(piece->detail & ~(uint64_t)ARCHIVE_TAG_LAST);
+}
+
+/* Moves the pieces of one upload to out. Returns whether its last piece is among them. */
+static bool take_upload(struct archive_snapshot *pieces, struct archive_object member,
+                        struct archive_snapshot *out)
+{
+    bool is_complete = false;
+    out->count = 0;
+    for (uint32_t i = pieces->count; i-- > 0;) {
+        struct archive_object *piece = &pieces->files[i];
+        if (piece->key == member.key && tag_of(piece) == tag_of(&member)) {
+            is_complete |= (piece->detail & ARCHIVE_TAG_LAST) != 0;
+            archive_snapshot_add(out, *piece);
+            *piece = pieces->files[--pieces->count];
+        }
     }
-    mem_free(candidates.files);
+    return is_complete;
+}
+
+static bool sweep_others(struct archive *archive, struct archive_sweep *sweep,
+                         const struct archive_group *group)
+{
+    const struct archive_tree files = archive_tree_of(archive, ARCHIVE_FILES, group);
+    const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_ABANDONED, group);
+    struct archive_snapshot before = {.count = 0};
+    struct archive_snapshot after = {.count = 0};
+    struct archive_snapshot upload = {.count = 0};
+    bool is_done = list_unnamed(archive, sweep, group, false, &before);
+    while (is_done && before.count > 0) {
+        const struct archive_object piece = before.files[0];
+        if (!take_upload(&before, piece, &upload)) {
+            sweep->has_abandoned = true;
+            is_done = archive_tree_put_note(&notes, piece.key, tag_of(&piece), "") &&
+                      list_unnamed(archive, sweep, group, false, &after) &&
+                      (take_upload(&after, piece, &upload) ||
+                       archive_tree_delete_all(&files, upload.files, upload.count));
+        }
+    }
+    mem_free(before.files);
+    mem_free(after.files);
+    mem_free(upload.files);
     return is_done || archive_is_damaged(archive);
 }
 
@@ -82,31 +132,17 @@ static bool abort_uploads_in(struct archive *archive, enum archive_kind kind,
                          object_store_abort_uploads(archive->store, tree.folder, age_seconds));
 }
 
-/* The pieces of a snapshot whose manifest was lost look abandoned. */
-static bool lacks_manifest(struct archive *archive, const struct archive_part *part, uint64_t set)
+bool archive_sweep(struct archive *archive, struct archive_sweep *sweep)
 {
-    struct archive_object manifest;
-    return part != NULL &&
-           (!archive_snapshot_find(archive, &part->group, part->cut, set, &manifest) ||
-            manifest.key == 0);
-}
-
-bool archive_sweep(struct archive *archive, const struct archive_sweep *sweep)
-{
-    const struct archive_tree sets = archive_tree_of(archive, ARCHIVE_SETS, NULL);
-    struct archive_object set;
-    struct archive_point point = {.count = 0};
     struct archive_groups groups;
-    bool is_done = archive_list_groups(archive, &groups) &&
-                   archive_tree_find_last(&sets, sweep->from_set, &set) &&
-                   (set.key == 0 || archive_set_load(archive, &set, &point));
-    for (uint32_t i = 0; i < groups.count && is_done; i++) {
-        const struct archive_group *group = &groups.items[i];
-        const bool spares_set =
-            lacks_manifest(archive, archive_point_group_part(&point, group), set.key);
-        is_done = sweep_pieces(archive, sweep, group, set.key + spares_set);
+    bool is_done = archive_list_groups(archive, &groups);
+    for (uint32_t i = 0; i < groups.count && is_done && sweep->first_tag != sweep->end_tag; i++) {
+        is_done = sweep_own(archive, sweep, &groups.items[i]);
     }
-    for (uint32_t i = 0; i < groups.count && is_done; i++) {
+    for (uint32_t i = 0; i < groups.count && is_done && sweep->includes_others; i++) {
+        is_done = sweep_others(archive, sweep, &groups.items[i]);
+    }
+    for (uint32_t i = 0; i < groups.count && is_done && sweep->includes_others; i++) {
         is_done = abort_uploads_in(archive, ARCHIVE_FILES, &groups.items[i], sweep->age_seconds) &&
                   abort_uploads_in(archive, ARCHIVE_LOG, &groups.items[i], sweep->age_seconds);
     }

@@ -1,23 +1,31 @@
-/* archive_sweep.h -- deletes what interrupted uploads of an archiver have left in an archive. */
+/* archive_sweep.h -- deletes the pieces of interrupted snapshot uploads.
+ *
+ * Another archiver may only be suspended, and continue its upload at any time. Each side therefore
+ * writes before it reads, so that at least one sees the other:
+ *
+ *     the uploader  writes its last piece, and commits unless it then finds a note in "abandoned"
+ *     the sweep     writes that note, and deletes the pieces unless it then finds the last one
+ *
+ * A manifest thus never names a deleted piece, however late any request arrives. The notes expire
+ * with their set. Pieces without a tag are never swept, because older archivers ignore the notes.
+ */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_SWEEP_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_SWEEP_H
 
 #include "cli/archive/archive.h"
 
 struct archive_sweep {
-    uint64_t from_set;    /* a complete set, or 0 for all sets */
-    uint64_t age_seconds; /* Younger unfinished uploads are not aborted. */
-    /* Returns whether a request for the lease that began after this call was granted. */
-    bool (*confirm_lease)(void *context);
-    void *context;
-    uint16_t first_tag; /* The caller has used tags_count tags, beginning with this one. */
-    uint16_t tags_count;
+    uint64_t from_set;
+    /* The caller's own uploads with tags in this range have ended. The range may wrap around. */
+    uint16_t first_tag;
+    uint16_t end_tag;
+    bool includes_others; /* also abandon the incomplete uploads of other archivers, */
+    uint64_t age_seconds; /* and abort the store's unfinished uploads of at least this age */
+    bool has_abandoned;   /* a result: another archiver may still add pieces to such an upload */
 };
 
-/* Deletes the caller's pieces that no manifest names, in from_set and all later sets, and aborts
- * unfinished uploads. The caller must not be uploading a snapshot. A shard whose manifests are
- * damaged keeps its pieces for a repair. The pieces of other archivers are left to retention,
- * because nothing can stop a suspended archiver from committing them later. */
-MUST_CHECK bool archive_sweep(struct archive *archive, const struct archive_sweep *sweep);
+/* Sweeps from_set and all later sets. A piece that a manifest names always stays, and a shard whose
+ * manifests are damaged keeps all its pieces for a repair. */
+MUST_CHECK bool archive_sweep(struct archive *archive, struct archive_sweep *sweep);
 
 #endif

@@ -28,6 +28,7 @@ static const struct layout {
     [ARCHIVE_LOG] = {"log", 2, {10000000, 20000}},
     [ARCHIVE_SNAPSHOTS] = {"snapshots", 0, {0}},
     [ARCHIVE_FILES] = {"files", 0, {0}},
+    [ARCHIVE_ABANDONED] = {"abandoned", 0, {0}},
     [ARCHIVE_FORKS] = {"forks", 0, {0}},
     [ARCHIVE_POINTS] = {"points", 2, {86400000, 600000}},
     [ARCHIVE_SETS] = {"sets", 0, {0}},

@@ -10,6 +10,7 @@
  *     log        the last index           the first index
  *     snapshots  the index                the set
  *     files      the set                  the piece (archive_snapshot.h)
+ *     abandoned  the set                  the tag of the upload
  *     points     the last point's key     the first point's key
  *     sets       the set                  its point's key
  *     expiring   the oldest set to keep   0
@@ -29,6 +30,7 @@ enum archive_kind {
     ARCHIVE_LOG,
     ARCHIVE_SNAPSHOTS,
     ARCHIVE_FILES,
+    ARCHIVE_ABANDONED,
     ARCHIVE_FORKS,
     /* Of the cluster. */
     ARCHIVE_POINTS,

@@ -384,7 +384,6 @@ static void check_cluster(struct watch *watch)
     archiver_relieve(&watch->complaint, "shard 0 has a leader again");
     archiver_lock(archiver);
     archiver->confirmed_ms = begun_ms;
-    archiver->granted_ms = answer > 0 ? begun_ms : archiver->granted_ms;
     archiver_unlock_changed(archiver);
     /* In an outage, the first refusal may be due to a standby that is about to decline. */
     const bool is_in_doubt = !watch->was_refused && archiver_outage_ms(archiver) >= OUTAGE_MS;

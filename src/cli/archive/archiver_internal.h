@@ -29,7 +29,6 @@
 
 enum {
     ARCHIVER_TICK_MS = 1000,
-    ARCHIVER_RENEWAL_MS = 2 * ARCHIVER_TICK_MS,
     ARCHIVER_EVERY_SECONDS = 24 * 3600, /* without --every */
     /* Followers take turns at these store handles, which also bounds their buffers. */
     ARCHIVER_HANDLES = 8,
@@ -99,7 +98,6 @@ struct archiver {
     bool has_started;      /* it has uploaded something, so errors no longer end it */
     struct ctl_shards view;
     double confirmed_ms; /* when shard 0's leader last proved to be of the session's cluster */
-    double granted_ms;   /* when the last successful request for the lease began */
     uint16_t uploads;    /* counts the attempts at snapshots, for their tags */
     struct archiver_repairs repairs;
     double set_clock_offset_ms; /* from archiver_now_ms */
@@ -214,8 +212,6 @@ double archiver_outage_ms(struct archiver *archiver);
 
 /* Sends QUORUM BACKUP ARCHIVED for a shard. Returns the reply, or -1 after a failure. */
 int archiver_report(struct archiver *archiver, struct archiver_link *leader);
-/* Without the lock: waits up to ARCHIVER_RENEWAL_MS for a lease requested after since_ms. */
-bool archiver_await_lease(struct archiver *archiver, double since_ms);
 /* Gives up the lease. If that fails, the lease runs out by itself. */
 void archiver_release(const struct archiver *archiver, struct archiver_link *leader);
 

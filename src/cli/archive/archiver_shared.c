@@ -287,17 +287,6 @@ int archiver_report(struct archiver *archiver, struct archiver_link *leader)
     return answer;
 }
 
-bool archiver_await_lease(struct archiver *archiver, double since_ms)
-{
-    const double until_ms = archiver_now_ms() + ARCHIVER_RENEWAL_MS;
-    archiver_lock(archiver);
-    while (archiver->granted_ms <= since_ms && archiver_wait(archiver, until_ms)) {
-    }
-    const bool is_granted = archiver->granted_ms > since_ms;
-    archiver_unlock(archiver);
-    return is_granted;
-}
-
 void archiver_release(const struct archiver *archiver, struct archiver_link *leader)
 {
     const uint64_t numbers[] = {archiver->archive_id, archiver->id};

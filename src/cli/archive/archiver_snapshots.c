@@ -358,7 +358,7 @@ static void note_progress(struct upload *upload, bool is_done)
 }
 
 /* No manifest names the pieces unless the whole file has its hash. */
-static bool put_file(struct upload *upload, const struct archive_object *file)
+static bool put_file(struct upload *upload, const struct archive_object *file, bool is_last)
 {
     const struct archive_tree tree =
         archive_tree_of(upload->archive, ARCHIVE_FILES, &upload->track->group);
@@ -368,9 +368,11 @@ static bool put_file(struct upload *upload, const struct archive_object *file)
     bool is_put = true;
     for (uint64_t at = 0; at < file->size && is_read && is_put; at += ARCHIVE_PIECE_BYTES) {
         const size_t size = min_u64(file->size - at, ARCHIVE_PIECE_BYTES);
+        const uint16_t tag =
+            upload->tag | (is_last && at + size == file->size ? ARCHIVE_TAG_LAST : 0);
         struct archive_object piece = {
             .key = upload->snapshot.set,
-            .detail = archive_piece_tag(archive_piece_detail(file->hash, at), upload->tag)};
+            .detail = archive_piece_tag(archive_piece_detail(file->hash, at), tag)};
         is_read = read_file(upload, bytes, size);
         if (is_read) {
             hash_stream_add(hash, slice_of(bytes, size));
@@ -410,32 +412,23 @@ static bool check_own_log(struct upload *upload)
            archive_fail(upload->archive, STORE_STOPPED, "%s", upload->link.error);
 }
 
-/* A successor may be deleting these pieces, so a lapsed lease gets time to end the session. The
- * upload continues without an answer, because the other shards need snapshots while shard 0 is
- * down. */
-static bool check_session(struct upload *upload)
-{
-    return archiver_await_lease(upload->archiver, archiver_now_ms() - ARCHIVER_RENEWAL_MS) ||
-           !archiver_is_stopping() ||
-           archive_fail(upload->archive, STORE_STOPPED, "the session has ended");
-}
-
 static bool put_snapshot(struct upload *upload)
 {
     struct archive_snapshot *snapshot = &upload->snapshot;
     const struct archive_group *group = &upload->track->group;
     struct archive_snapshot earlier;
     bool is_put = archive_snapshot_load_present(upload->archive, group, snapshot->set, &earlier);
+    const uint32_t last = archive_snapshot_find_last_new(&upload->files, &earlier);
     for (uint32_t i = 0; i < upload->files.count && is_put; i++) {
         const struct archive_object *file = &upload->files.files[i];
         upload->offset = upload->end;
         upload->end += file->size;
         is_put = archive_snapshot_share(snapshot, &earlier, file->size, file->hash) ||
-                 put_file(upload, file);
+                 put_file(upload, file, i == last);
     }
     mem_free(earlier.files);
-    is_put = is_put && check_session(upload) && check_own_log(upload) &&
-             archive_snapshot_commit(upload->archive, group, snapshot);
+    is_put = is_put && check_own_log(upload) &&
+             archive_snapshot_commit(upload->archive, group, snapshot, upload->tag);
     if (!is_put && upload->archive->outcome == STORE_DAMAGED && upload->sent_bytes > 0) {
         upload->archive->outcome = STORE_UNAVAILABLE; /* A new attempt replaces a lost piece. */
     }
@@ -471,7 +464,7 @@ static bool take_snapshot(struct upload *upload, struct complaint *complaint)
     const uint64_t replay_bytes = track->replay_bytes;
     upload->index_min = max_u64(track->start, before == NULL ? 0 : before->key);
     upload->link.target = track->node;
-    upload->tag = (uint16_t)((archiver->id >> 1) + archiver->uploads++);
+    upload->tag = (uint16_t)(((archiver->id >> 1) + archiver->uploads++) * ARCHIVE_TAG_STEP);
     track->holders++;
     archiver_unlock(archiver);
     bool is_stored = archiver_read_sets(archiver, upload->archive);
@@ -514,31 +507,32 @@ static bool take_snapshot(struct upload *upload, struct complaint *complaint)
     return is_done;
 }
 
-static bool confirm_lease(void *archiver)
-{
-    return archiver_await_lease(archiver, archiver_now_ms());
-}
-
-/* The cleanup after an earlier archiver, and after each upload that fails. */
+/* A session sweeps after each of its uploads that fails. It includes other archivers' uploads only
+ * at its start and after a new set, so that two archivers cannot keep cancelling each other. */
 struct sweeper {
     double begun_ms; /* of the session */
     double due_ms;   /* INFINITY: there is nothing to clean up */
-    uint64_t set;    /* the newest complete one at the first attempt; UINT64_MAX before that */
+    struct archive_sweep request;
     struct complaint complaint;
 };
 
 /* It is called with the lock held, and releases it meanwhile. It does not wait for the store,
  * because a store that cannot delete must still get its snapshots. */
-static void sweep(struct archiver *archiver, struct archive *archive, struct sweeper *sweeper)
+static void sweep_if_due(struct archiver *archiver, struct archive *archive,
+                         struct sweeper *sweeper)
 {
-    sweeper->set = min_u64(sweeper->set, archiver->session.complete_set);
+    struct archive_sweep *request = &sweeper->request;
+    const uint64_t set = archiver->session.complete_set;
+    if (isinf(sweeper->due_ms) && request->has_abandoned && set > request->from_set) {
+        request->includes_others = true;
+    } else if (!archiver->session.is_loaded || archiver_now_ms() < sweeper->due_ms) {
+        return;
+    }
     archiver_unlock(archiver);
+    request->from_set = min_u64(request->from_set, set);
     /* Younger uploads may be this session's or a successor's. The store counts whole seconds. */
-    const uint64_t age_seconds = (uint64_t)(archiver_now_ms() - sweeper->begun_ms) / 1000 + 2;
-    const struct archive_sweep request = {
-        sweeper->set,     age_seconds, confirm_lease, archiver, (uint16_t)(archiver->id >> 1),
-        archiver->uploads};
-    const bool is_done = archive_sweep(archive, &request);
+    request->age_seconds = (uint64_t)(archiver_now_ms() - sweeper->begun_ms) / 1000 + 2;
+    const bool is_done = archive_sweep(archive, request);
     const bool retries = !is_done && archive->outcome == STORE_UNAVAILABLE;
     if (is_done) {
         archiver_relieve(&sweeper->complaint, "interrupted uploads have been cleaned up");
@@ -547,7 +541,9 @@ static void sweep(struct archiver *archiver, struct archive *archive, struct swe
                           archive->error);
     }
     sweeper->due_ms = retries ? archiver_now_ms() + GRACE_MS : INFINITY;
-    sweeper->set = retries ? sweeper->set : UINT64_MAX;
+    if (!retries) {
+        *request = (struct archive_sweep){.from_set = set, .has_abandoned = request->has_abandoned};
+    }
     archiver_lock(archiver);
 }
 
@@ -560,12 +556,11 @@ void *archiver_take_snapshots(void *context)
         return NULL;
     }
     struct pins *pins = mem_alloc_zeroed(1, sizeof(*pins));
-    struct sweeper sweeper = {.begun_ms = archiver_now_ms(), .set = UINT64_MAX};
+    struct sweeper sweeper = {.begun_ms = archiver_now_ms(),
+                              .request = {.from_set = UINT64_MAX, .includes_others = true}};
     archiver_lock(archiver);
     while (!archiver_is_stopping()) {
-        if (archiver->session.is_loaded && archiver_now_ms() >= sweeper.due_ms) {
-            sweep(archiver, &archive, &sweeper);
-        }
+        sweep_if_due(archiver, &archive, &sweeper);
         struct upload upload = {.archiver = archiver,
                                 .pins = pins,
                                 .archive = &archive,
@@ -577,6 +572,9 @@ void *archiver_take_snapshots(void *context)
         }
         object_store_on_outage(archive.store, wait_with_files, &upload);
         if (!take_snapshot(&upload, &complaint) && upload.sent_bytes > 0) {
+            struct archive_sweep *own = &sweeper.request;
+            own->first_tag = own->first_tag == own->end_tag ? upload.tag : own->first_tag;
+            own->end_tag = (uint16_t)(upload.tag + ARCHIVE_TAG_STEP);
             sweeper.due_ms = 0;
         }
         object_store_on_outage(archive.store, NULL, NULL);

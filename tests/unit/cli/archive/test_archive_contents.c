@@ -217,7 +217,8 @@ static struct archive_object put_piece(uint64_t detail)
 static bool commit_piece(struct archive_object *piece, uint64_t index)
 {
     return archive_snapshot_commit(&archive, &first_group,
-                                   &(struct archive_snapshot){index, 1, 5, piece, 1, 1});
+                                   &(struct archive_snapshot){index, 1, 5, piece, 1, 1},
+                                   (uint16_t)piece->detail);
 }
 
 static bool can_share_file(void)
@@ -246,32 +247,29 @@ UNIT_TEST(archive_snapshot, a_truncated_piece_is_uploaded_again)
     end();
 }
 
-/* Other archivers commit the piece and upload another meanwhile. NULL refuses the lease. */
-static bool confirm_lease(void *context)
+static bool exists(const struct archive_object *piece)
 {
-    struct archive_object *pieces = context;
-    if (pieces != NULL) {
-        CU_ASSERT(commit_piece(&pieces[0], 1));
-        pieces[1] = put_piece(archive_piece_tag(0, 3));
-    }
-    return pieces != NULL;
+    return archive_tree_get(&tree, piece, NULL, NULL);
 }
 
-UNIT_TEST(archive_sweep, deletes_only_abandoned_pieces_and_only_with_the_lease)
+UNIT_TEST(archive_sweep, an_upload_either_keeps_its_pieces_or_cannot_commit)
 {
     begin();
-    const struct archive_object abandoned = put_piece(archive_piece_tag(0, 1));
-    struct archive_object kept[] = {put_piece(archive_piece_tag(0, 2)),
-                                    {.key = 0},
-                                    put_piece(9),
-                                    put_piece(archive_piece_tag(0, 4))};
-    CU_ASSERT_FALSE(
-        archive_sweep(&archive, &(struct archive_sweep){0, 0, confirm_lease, NULL, 1, 3}));
-    CU_ASSERT(archive_tree_get(&tree, &abandoned, NULL, NULL));
-    CU_ASSERT(archive_sweep(&archive, &(struct archive_sweep){0, 0, confirm_lease, kept, 1, 3}));
-    CU_ASSERT_FALSE(archive_tree_get(&tree, &abandoned, NULL, NULL));
+    struct archive_object own = put_piece(archive_piece_tag(0, ARCHIVE_TAG_LAST));
+    struct archive_object incomplete = put_piece(archive_piece_tag(0, 2));
+    struct archive_object kept[] = {put_piece(archive_piece_tag(0, 4)),
+                                    put_piece(archive_piece_tag(0, 4 | ARCHIVE_TAG_LAST)),
+                                    put_piece(archive_piece_tag(0, 6)), put_piece(8)};
+    CU_ASSERT(commit_piece(&kept[2], 1));
+    struct archive_sweep sweep = {.first_tag = UINT16_MAX - 1, .end_tag = 2};
+    CU_ASSERT(archive_sweep(&archive, &sweep) && !exists(&own) && exists(&incomplete));
+    sweep.includes_others = true;
+    CU_ASSERT(archive_sweep(&archive, &sweep) && !exists(&incomplete));
     for (int i = 0; i < 4; i++) {
-        CU_ASSERT(archive_tree_get(&tree, &kept[i], NULL, NULL));
+        CU_ASSERT(exists(&kept[i]));
     }
+    incomplete = put_piece(incomplete.detail); /* as if its deletion were delayed */
+    CU_ASSERT_FALSE(commit_piece(&incomplete, 2));
+    CU_ASSERT(commit_piece(&kept[0], 2));
     end();
 }
