@@ -41,6 +41,30 @@ enum asked_outcome node_wait_answer(struct executor *executor, struct asked *ask
     return ASKED_ANSWERED;
 }
 
+/* A later write never has more copies than an earlier one. So among the clients whose answer has
+ * brought nothing new, only the one with the earliest write keeps asking, and its news wakes all.
+ * The others ask only rarely, in case that client is not being served. */
+static bool relies_on_other(struct session *session, struct shard_question *question,
+                            uint64_t count, bool has_no_news)
+{
+    enum { RELY_MS = 10 * 1000 };
+    struct heap *line =
+        &session->executor->questions->copies[question->shard][min_u64(count, LIMIT_MEMBERS - 1)];
+    for (struct heap *old = question->place.heap; old != NULL && old != line && old->count > 0;) {
+        session_wake(LIST_MEMBER(heap_first(old), struct shard_question, place)->context);
+        heap_remove(heap_first(old));
+    }
+    if (has_no_news) {
+        question->place.rank = session->id;
+        heap_put(line, &question->place, session->forwarding->write_indexes[question->shard]);
+    }
+    if (question->place.heap == NULL || heap_first(line) == &question->place) {
+        return false;
+    }
+    session_wake_by(session, question->sent_ms + RELY_MS);
+    return executor_now_ms(session->executor) < question->sent_ms + RELY_MS;
+}
+
 /* A commit proves copies on a majority of the voters. A client that waits asks the shard for more.
  */
 static uint64_t count_in_shard(struct session *session, uint32_t shard, int64_t wanted)
@@ -55,13 +79,17 @@ static uint64_t count_in_shard(struct session *session, uint32_t shard, int64_t 
     }
     struct question_set *set = session->wait.questions;
     struct shard_question *question = &set->questions[shard];
-    if (buf_size(&question->answer) > 0) {
+    const uint64_t known = max_u64(voters / 2, set->counts[shard]);
+    const bool has_answer = buf_size(&question->answer) > 0;
+    if (has_answer) {
         struct bytes_reader reader = bytes_reader_of(buf_slice(&question->answer));
         set->counts[shard] = (uint32_t)bytes_get_varint(&reader);
         question_end(session->executor, question);
     }
     uint64_t count = max_u64(voters / 2, set->counts[shard]);
-    if ((int64_t)count < wanted) {
+    const bool lacks = (int64_t)count < wanted;
+    if (!relies_on_other(session, question, count, lacks && has_answer && count == known) &&
+        lacks) {
         struct buf body = {0};
         bytes_put_varint(&body, session->forwarding->write_indexes[shard]);
         bytes_put_varint(&body, count);

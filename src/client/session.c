@@ -125,16 +125,11 @@ void session_touch(struct session *session)
     }
 }
 
-void session_resume_next_turn(struct session *session)
+void session_resume_later(struct session *session)
 {
     if (session->is_open && list_is_empty(&session->resumed_link)) {
         list_push_back(&session->executor->resumed, &session->resumed_link);
     }
-}
-
-void session_resume_later(struct session *session)
-{
-    session_resume_next_turn(session);
     session->executor->has_resumed = true;
 }
 
@@ -264,6 +259,9 @@ uint32_t session_prefetch(const struct session *session, const struct keyspace *
 void session_pop(struct session *session, const struct request *request)
 {
     note_answered(session);
+    if (wait_entry_is_parked(&session->parked_read)) {
+        wait_entry_cancel(session->executor, &session->parked_read);
+    }
     cold_reads_pass_on(&session->cold, request->is_cold, executor_now_ms(session->executor));
     due_reads_pass_on(session->executor->replica, &session->due);
     buf_consume(&session->requests, sizeof(*request) + request->bytes);

@@ -160,8 +160,10 @@ struct session {
     uint32_t database;   /* of the next command that is taken */
     uint64_t selected_after;  /* writes_taken at the last SELECT outside a transaction */
     uint64_t selecting_write; /* writes_taken after the last EXEC that may change the database */
-    struct list resumed_link; /* of those that continue after the entries of this turn */
-    struct due_wait due;      /* of the read at the head of the queue */
+    struct wait_entry parked_read;   /* session_park_read */
+    struct wait_entry parked_writes; /* those that blocking/followers.h keeps */
+    struct list resumed_link;        /* of those that continue after the entries of this turn */
+    struct due_wait due;             /* of the read at the head of the queue */
     struct cold_reads cold;
     struct session_queries queries;
     struct write_ticket write_ticket; /* request/direct_window.h */
@@ -265,8 +267,6 @@ void session_touch(struct session *session);
 
 /* Has the queue answered again once the entries of this turn are applied. */
 void session_resume_later(struct session *session);
-/* As session_resume_later, but causes no further turn: something else has to. */
-void session_resume_next_turn(struct session *session);
 
 /* Has the connection closed as soon as the network looks at it. */
 void session_kill(struct session *session);

@@ -84,10 +84,41 @@ static void offer_again(struct executor *executor, struct wait_entry *entry)
     session_touch(session);
 }
 
+static void resume_read(struct executor *executor, struct wait_entry *entry)
+{
+    (void)executor;
+    session_resume_later(LIST_MEMBER(entry, struct session, parked_read));
+}
+
+/* A query has its own timeout, so the time that it has waited for its job does not count. */
+static void resume_query(struct executor *executor, struct wait_entry *entry)
+{
+    LIST_MEMBER(entry, struct session, parked_read)->queries.waited_ms = executor_now_ms(executor);
+    resume_read(executor, entry);
+}
+
+static void resume_writes(struct executor *executor, struct wait_entry *entry)
+{
+    (void)executor;
+    session_resume_later(LIST_MEMBER(entry, struct session, parked_writes));
+}
+
+void session_park_read(struct session *session, enum wait_queue queue, uint64_t due_ms)
+{
+    if (session->is_open) {
+        session->parked_read.wake = queue == QUEUE_QUERY ? resume_query : resume_read;
+        wait_entry_park(session->executor, &session->parked_read, queue,
+                        (uint64_t)session->due.clock_ms);
+        wait_entry_wake_by(session->executor, &session->parked_read, due_ms);
+    }
+}
+
 void session_wait_init(struct session *session)
 {
     session->parked = (struct wait_entry){
         .place.rank = session->id, .timer.rank = session->id, .wake = offer_again};
+    session->parked_read = session->parked_writes = session->parked;
+    session->parked_writes.wake = resume_writes;
 }
 
 void session_wake_by(struct session *session, uint64_t due_ms)

@@ -7,6 +7,12 @@
  * A command that has not begun needs no state, and is parked without a wait: on QUEUE_CLIENT_PAUSE,
  * QUEUE_SUSPENSION or QUEUE_ROOM. A session with unanswered requests is never parked, because their
  * replies wake it. Clients in BLPOP and similar commands are handled by blocking/blocked.h.
+ *
+ * Requests that were already taken wait on the same queues, with entries of their own:
+ *
+ *     the next read       session_park_read: QUEUE_VALUES, _EXPIRY, _QUERY or _SUSPENSION
+ *     kept writes         followers_send: QUEUE_CLIENT_PAUSE or _ROOM
+ *     forwarded commands  forward_await: QUEUE_QUERY, _POPS, _MEMORY or _SHARD_REPLY
  */
 #ifndef QUORUM_CLIENT_SESSION_WAIT_H
 #define QUORUM_CLIENT_SESSION_WAIT_H
@@ -139,7 +145,7 @@ bool session_wait_for_definitions(struct session *session);
 /* Ends or cancels the wait, if there is one, and releases what it holds. */
 void session_wait_end(struct session *session);
 
-/* Prepares the queue entry of a session that has its ID. */
+/* Prepares the queue entries of a session that has its ID. */
 void session_wait_init(struct session *session);
 
 /* The current command is not taken. Parks the session on the queue of its wait, unless the command
@@ -148,6 +154,9 @@ void session_stall(struct session *session);
 
 /* Parks the session on this queue, with the target and the deadline of its wait. */
 void session_park(struct session *session, enum wait_queue queue);
+
+/* Parks the oldest queued request. The queue's event or the deadline calls session_resume_later. */
+void session_park_read(struct session *session, enum wait_queue queue, uint64_t due_ms);
 
 /* Sets the latest time at which a session that is being parked wakes, for example to resend a
  * message. A time that is not in the future is ignored. */

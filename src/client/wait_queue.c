@@ -36,7 +36,7 @@ void wait_entry_wake(struct executor *executor, struct wait_entry *entry)
 static bool depends_on_suspension(enum wait_queue queue)
 {
     return queue == QUEUE_ROUND || queue == QUEUE_ANSWER || queue == QUEUE_SHARD_REPLY ||
-           queue == QUEUE_HOST || queue == QUEUE_ADMIN;
+           queue == QUEUE_QUERY || queue == QUEUE_HOST || queue == QUEUE_ADMIN;
 }
 
 void wait_queue_wake(struct executor *executor, enum wait_queue queue)
@@ -50,7 +50,7 @@ void wait_queue_wake(struct executor *executor, enum wait_queue queue)
     }
 }
 
-static void follow_state(struct executor *executor, enum wait_queue queue)
+void wait_queue_follow(struct executor *executor, enum wait_queue queue)
 {
     struct wait_queues *waits = executor->waits;
     const uint64_t state = waits->read_state(executor, queue);
@@ -75,10 +75,10 @@ void wait_entry_park(struct executor *executor, struct wait_entry *entry, enum w
     executor->waits->parked_count += !wait_entry_is_parked(entry);
     heap_remove(&entry->place);
     /* The entry has seen the present state, which may change back before the turn ends. */
-    follow_state(executor, QUEUE_STATUS);
-    follow_state(executor, QUEUE_SUSPENSION);
+    wait_queue_follow(executor, QUEUE_STATUS);
+    wait_queue_follow(executor, QUEUE_SUSPENSION);
     if (queue > QUEUE_SUSPENSION && queue < WAIT_STATE_QUEUES) {
-        follow_state(executor, queue);
+        wait_queue_follow(executor, queue);
     }
     heap_put(&executor->waits->queues[queue], &entry->place, target);
     want_turn_by(executor, executor_now_ms(executor) + STATE_CHECK_MS);
@@ -104,7 +104,7 @@ void wait_queues_turn(struct executor *executor)
     }
     for (enum wait_queue queue = 0; queue < WAIT_STATE_QUEUES; queue++) {
         if (queue <= QUEUE_SUSPENSION || waits->queues[queue].count > 0) {
-            follow_state(executor, queue);
+            wait_queue_follow(executor, queue);
         }
     }
     const uint64_t now_ms = executor_now_ms(executor);

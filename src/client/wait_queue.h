@@ -20,6 +20,8 @@ enum wait_queue {
     QUEUE_SUSPENSION,   /* a long command is suspended or ends; see depends_on_suspension */
     QUEUE_CLIENT_PAUSE, /* CLIENT PAUSE ends */
     QUEUE_BUILD,        /* the build of a search index ends, or the data changes */
+    QUEUE_QUERY,        /* the job of a search query completes */
+    QUEUE_POPS,         /* the blocked clients that a push has woken are served */
     QUEUE_LOCKS,        /* SIGNAL_LOCKS */
     QUEUE_SHARD_REPLY,  /* SIGNAL_SHARD_REPLY, or shard 0 goes down */
     QUEUE_HOST,         /* SIGNAL_HOST; polled */
@@ -34,8 +36,11 @@ enum wait_queue {
     QUEUE_ROOM,      /* the node has room for writes, or refuses them */
     QUEUE_NEXT_TURN, /* the command does a slice of its work in each turn */
 
-    /* Entries wake one at a time. */
+    /* The module that owns the event wakes these entries. */
     QUEUE_ANSWER, /* shard/questions.c has an answer for the entry */
+    QUEUE_VALUES, /* replica/resources/loads.c has read the cold values */
+    QUEUE_EXPIRY, /* executor_resume finds that the log has expired the keys */
+    QUEUE_MEMORY, /* a large forwarded command ends its try */
     QUEUE_TIME,   /* its deadline comes */
 
     WAIT_QUEUES,
@@ -80,6 +85,9 @@ static inline bool wait_entry_is_parked(const struct wait_entry *entry)
 }
 
 void wait_queue_wake(struct executor *executor, enum wait_queue queue);
+
+/* Wakes one of the WAIT_STATE_QUEUES if its state has changed. */
+void wait_queue_follow(struct executor *executor, enum wait_queue queue);
 
 /* Wakes the entries whose deadline has come, or whose state has changed. Sets due_ms. */
 void wait_queues_turn(struct executor *executor);

@@ -11,6 +11,12 @@
 
 enum { HOLD_MS_MAX = 20 };
 
+uint64_t blocked_hold_end_ms(const struct executor *executor)
+{
+    const struct blocked *blocked = executor->blocked;
+    return blocked->tries > 0 || blocked->has_news ? blocked->stir_ms + HOLD_MS_MAX : 0;
+}
+
 /* A shard sends the events of a write before its answer, so the write ends after the stir began. */
 static bool is_held(const struct session *session, bool is_watched)
 {
@@ -18,8 +24,8 @@ static bool is_held(const struct session *session, bool is_watched)
     bool has_stirred = session->forwarding->count > 0
                            ? is_watched || session->forwarding->written_ms >= blocked->stir_ms
                            : session->write_index >= blocked->stir_index;
-    return (blocked->tries > 0 || blocked->has_news) && has_stirred &&
-           executor_now_ms(session->executor) < blocked->stir_ms + HOLD_MS_MAX;
+    return has_stirred &&
+           executor_now_ms(session->executor) < blocked_hold_end_ms(session->executor);
 }
 
 void blocked_note_stir(struct executor *executor)

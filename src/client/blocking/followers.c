@@ -256,7 +256,11 @@ bool followers_send(struct session *session)
     }
     if (!takes_writes(session->executor)) {
         followers->is_stalled = true;
-        return false;
+        struct executor *executor = session->executor;
+        const bool is_paused = executor->pause_until_ms > executor_now_ms(executor);
+        wait_entry_park(executor, &session->parked_writes,
+                        is_paused ? QUEUE_CLIENT_PAUSE : QUEUE_ROOM, 0);
+        return true;
     }
     if (followers->is_stalled) { /* as for any stalled command, the timeout begins afterwards */
         followers->is_stalled = false;

@@ -94,7 +94,7 @@ void followers_hold(struct session *session, const struct waiter *waiter, struct
                     uint32_t arguments_count);
 
 /* Sends kept writes again, as far as no blocking command is before them. False: the next one cannot
- * be sent or refused now, so call again later. */
+ * be refused until earlier writes have ended, so call again in the next turn. */
 bool followers_send(struct session *session);
 
 #endif

@@ -131,6 +131,9 @@ void forward_unschedule(struct session *session)
 {
     list_remove(&session->forwarding->next_link);
     heap_remove(&session->forwarding->delay);
+    if (wait_entry_is_parked(&session->forwarding->awaiting)) {
+        wait_entry_cancel(session->executor, &session->forwarding->awaiting);
+    }
 }
 
 void forward_make_ready(struct session *session)
@@ -146,6 +149,22 @@ void forward_delay(struct session *session, uint64_t delay_ms)
     session->forwarding->delay.rank = forwarder->delays++;
     heap_put(&forwarder->delayed, &session->forwarding->delay,
              executor_now_ms(session->executor) + delay_ms);
+}
+
+static void end_await(struct executor *executor, struct wait_entry *entry)
+{
+    (void)executor;
+    forward_make_ready(LIST_MEMBER(entry, struct forwarding, awaiting)->session);
+}
+
+void forward_await(struct session *session, enum wait_queue queue, uint64_t delay_ms)
+{
+    struct wait_entry *entry = &session->forwarding->awaiting;
+    entry->wake = end_await;
+    wait_entry_park(session->executor, entry, queue, session->executor->forwarder->delays++);
+    if (delay_ms > 0) {
+        forward_delay(session, delay_ms);
+    }
 }
 
 void forward_note_room(struct session *session)
@@ -423,6 +442,7 @@ bool forward_holds_write_of(const struct executor *executor, uint64_t sender)
 
 void forward_leave(struct session *session)
 {
+    wait_entry_wake(session->executor, &session->forwarding->awaiting);
     forward_note_room(session);
     if (session->forwarding->is_parked) {
         forward_end_wait(session, SLICE_LITERAL("*-1\r\n"));

@@ -43,6 +43,7 @@
 #include "base/heap.h"
 #include "base/list.h"
 #include "client/forward/forward_window.h"
+#include "client/wait_queue.h"
 #include "command/command.h"
 #include "replica/lend/search_memo.h"
 #include "wire/entry_payload.h"
@@ -130,12 +131,13 @@ struct forwarding {
     struct buf slots; /* the claims of the slots that it needs whole, likewise */
     struct buf kills; /* the killed scripts of the items: run_kill.c */
     struct search_memo searches;
-    uint64_t progress_ms;   /* when a command last succeeded */
-    uint64_t written_ms;    /* when a write was last answered */
-    struct heap_node delay; /* among those that are delayed, by time */
-    struct list link;       /* among the sessions whose queue is not empty */
-    struct list next_link;  /* among those that are ready */
-    struct list large_link; /* in forwarder.large_queues */
+    uint64_t progress_ms;       /* when a command last succeeded */
+    uint64_t written_ms;        /* when a write was last answered */
+    struct wait_entry awaiting; /* forward_await */
+    struct heap_node delay;     /* among those that are delayed, by time */
+    struct list link;           /* among the sessions whose queue is not empty */
+    struct list next_link;      /* among those that are ready */
+    struct list large_link;     /* in forwarder.large_queues */
 };
 
 /* Counted on the node that has the client, since it started. */

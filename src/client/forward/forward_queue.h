@@ -90,6 +90,8 @@ static inline bool forward_output_is_full(const struct session *session)
 void forward_make_ready(struct session *session);
 /* The same after this time. The session must be neither ready nor delayed. */
 void forward_delay(struct session *session, uint64_t delay_ms);
+/* Makes the session ready when the queue wakes, or after delay_ms unless that is 0. */
+void forward_await(struct session *session, enum wait_queue queue, uint64_t delay_ms);
 /* Makes the session neither ready nor delayed. */
 void forward_unschedule(struct session *session);
 

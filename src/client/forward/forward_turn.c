@@ -4,6 +4,7 @@
 #include "client/forward/forward_joint.h"
 #include "client/forward/run_lend.h"
 #include "client/forward/run_pop.h"
+#include "client/forward/run_search.h"
 #include <stdio.h>
 
 #include "base/mem_reclaim.h"
@@ -19,6 +20,7 @@
 #include "replica/resources/disk_stall.h"
 
 enum { DELAY_MS_MAX = 32, TURN_RUNS_MAX = 4096 };
+enum { RECHECK_MS = 20 }; /* No event reports free memory, or the timeout of a definition. */
 enum { BACKOFF_TRIES = 6, BACKOFF_DIVISOR = 4, BACKOFF_MS_MAX = 64 };
 
 void forwarder_init(struct forwarder *forwarder)
@@ -290,8 +292,11 @@ static void end_run(struct run *run)
     struct forwarding *forwarding = session->forwarding;
     uint64_t delay_ms = 0;
     if (run_define_waits(run)) {
-        go_on(session, 1);
+        forward_await(session, QUEUE_SHARD_REPLY, RECHECK_MS);
         return;
+    }
+    if (!list_is_empty(&forwarding->large_link)) {
+        wait_queue_wake(session->executor, QUEUE_MEMORY);
     }
     count_run(run);
     forward_window_release(run);
@@ -348,7 +353,7 @@ static void follow_run(struct run *run)
     if (run->phase == PHASE_OVER) {
         end_run(run);
     } else if (run->phase == PHASE_MERGE) {
-        go_on(run->session, 1);
+        run_search_await(run);
     }
     end_merged_runs(forwarder);
 }
@@ -373,7 +378,8 @@ static bool gives_way(struct session *session)
         forward_decode(session->executor, forward_item_command(forwarding, 0))->slices[1].size > 0;
     if ((item->command->class == COMMAND_CLASS_READ || is_watched) &&
         blocked_holds_read(session, is_watched)) {
-        go_on(session, 1);
+        forward_await(session, QUEUE_POPS,
+                      blocked_hold_end_ms(session->executor) - executor_now_ms(session->executor));
         return true;
     }
     /* A poll takes no element, so it overtakes no client. */
@@ -431,8 +437,12 @@ static void start_run(struct session *session)
         go_on(session, 0);
         return;
     }
-    if (calls_is_renewing(executor->replica) || forward_waits_for_memory(session)) {
-        go_on(session, 1);
+    if (calls_is_renewing(executor->replica)) {
+        forward_await(session, QUEUE_SHARD_REPLY, 0);
+        return;
+    }
+    if (forward_waits_for_memory(session)) {
+        forward_await(session, QUEUE_MEMORY, RECHECK_MS);
         return;
     }
     if (gives_way(session) || forward_window_holds(session)) {
@@ -465,7 +475,7 @@ static void start_run(struct session *session)
     if (run->phase == PHASE_OVER) {
         end_run(run);
     } else if (run->phase == PHASE_MERGE) {
-        go_on(session, 1);
+        run_search_await(run);
     }
 }
 

@@ -41,5 +41,7 @@ enum search_progress {
 
 /* Call it after each answer, and again and again in PHASE_MERGE. */
 enum search_progress run_search_advance(struct run *run);
+/* In PHASE_MERGE: makes the session ready when the merge can continue. */
+void run_search_await(const struct run *run);
 
 #endif

@@ -169,6 +169,8 @@ void session_close(struct session *session)
     list_remove(&session->touched_link);
     list_remove(&session->held_link);
     list_remove(&session->resumed_link);
+    wait_entry_cancel(session->executor, &session->parked_read);
+    wait_entry_cancel(session->executor, &session->parked_writes);
     followers_deinit(session->followers);
     buf_deinit(&session->output);
     session_release(session);
@@ -183,6 +185,7 @@ void session_release(struct session *session)
     ASSERT(!session->is_open);
     ASSERT(list_is_empty(&session->monitor_link));
     ASSERT(!session->is_held_back);
+    load_wait_cancel(&session->cold.loads);
     transaction_reset(session);
     buf_deinit(&session->requests);
     buf_deinit(&session->output);

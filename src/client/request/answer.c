@@ -245,7 +245,8 @@ static enum fate judge_due(struct session *session, enum drain_mode mode)
         return FATE_RUN;
     }
     if (state == DUE_WAITS && may_wait(mode)) {
-        session_resume_next_turn(session);
+        session_park_read(session, QUEUE_EXPIRY,
+                          due_reads_until_ms(session->executor->replica, &session->due));
         return FATE_WAIT;
     }
     return session->due.is_local ? FATE_RUN : FATE_FAIL;
@@ -281,7 +282,7 @@ static bool query_waits(struct session *session, enum drain_mode mode)
         return true;
     }
     if (session->queries.job != NULL && !search_job_is_done(session->queries.job)) {
-        session_resume_next_turn(session);
+        session_park_read(session, QUEUE_QUERY, WAIT_NO_DEADLINE);
         return true;
     }
     return false;
@@ -297,7 +298,8 @@ static bool awaits_values(struct session *session, const struct request *request
     }
     *fate = verdict == COLD_OVERDUE ? FATE_FAIL_COLD : *fate;
     if (verdict == COLD_WAITS) {
-        session_resume_next_turn(session);
+        const uint64_t timeout_ms = replica_options(session->executor->replica)->request_timeout_ms;
+        session_park_read(session, QUEUE_VALUES, session->cold.since_ms + timeout_ms);
     } else if (verdict == COLD_PAUSES && !replica_can_pause(session->executor->replica)) {
         session_resume_later(session);
     } else {
@@ -387,7 +389,7 @@ void executor_drain(struct session *session, enum drain_mode mode)
     executor_answered(session);
 }
 
-/* Returns false if the session has to be resumed again, because a script is suspended. */
+/* Returns false if the session has to be resumed again, because its own script is suspended. */
 static bool resume_queue(struct session *session)
 {
     struct executor *executor = session->executor;
@@ -400,18 +402,38 @@ static bool resume_queue(struct session *session)
     }
     uint64_t since_ms = session->transaction->queued_watches > 0 ? session->transaction->queued_ms
                                                                  : session->followers->since_ms;
+    cold_reads_note_progress(session);
     since_ms = max_u64(since_ms, session->cold.since_ms);
     since_ms = max_u64(since_ms, max_u64(session->due.since_ms, session->queries.waited_ms));
-    if (executor_now_ms(executor) <
-        since_ms + replica_options(executor->replica)->request_timeout_ms) {
-        return false;
+    const uint64_t due_ms = since_ms + replica_options(executor->replica)->request_timeout_ms;
+    if (executor_now_ms(executor) < due_ms) {
+        session_park_read(session, QUEUE_SUSPENSION, due_ms);
+    } else {
+        executor_drain(session, DRAIN_GIVE_UP);
     }
-    executor_drain(session, DRAIN_GIVE_UP);
     return true;
+}
+
+/* The end of the turn would be too late for this, because the next turn may suspend again. */
+static void wake_reads(struct executor *executor)
+{
+    const struct heap *due = &executor->waits->queues[QUEUE_EXPIRY];
+    wait_queue_follow(executor, QUEUE_SUSPENSION);
+    wait_queue_follow(executor, QUEUE_QUERY);
+    while (due->count > 0) {
+        struct session *session = LIST_MEMBER(heap_first(due), struct session, parked_read.place);
+        if (due_reads_state(executor->replica, &session->due) == DUE_WAITS) {
+            break;
+        }
+        wait_entry_wake(executor, &session->parked_read);
+    }
 }
 
 void executor_resume(struct executor *executor)
 {
+    if (executor->waits->parked_count > 0 && !replica_is_paused(executor->replica)) {
+        wake_reads(executor);
+    }
     uint32_t count = 0;
     for (struct list *link = executor->resumed.next; link != &executor->resumed;
          link = link->next) {
@@ -422,6 +444,7 @@ void executor_resume(struct executor *executor)
     while (count-- > 0 && (link = list_pop_front(&executor->resumed)) != NULL) {
         struct session *session = LIST_MEMBER(link, struct session, resumed_link);
         session_reference(session);
+        wait_entry_cancel(executor, &session->parked_read);
         bool is_done = resume_queue(session);
         /* Also while a script is suspended: a write's timeout runs only once it is in a batch. */
         is_done = followers_send(session) && is_done;

@@ -6,7 +6,6 @@
 #include "command/command_values.h"
 #include "replica/resources/loads.h"
 #include "replica/service.h"
-#include "replica/snapshot/snapshot_orders.h"
 
 static enum wanted want(const struct session *session, const struct request *request,
                         const struct slice *arguments, enum load_rank rank)
@@ -32,7 +31,7 @@ void cold_reads_admit(struct session *session, struct request *request,
     request->is_cold = keyspace_has_stubs(keyspace) &&
                        want(session, request, arguments, LOAD_AHEAD) != WANTED_IS_THERE;
     session->cold.count += request->is_cold;
-    session->cold.is_pipeline |= session->cold.count > 1;
+    session->cold.is_pipeline |= session->cold.count > LOADS_LONE_MAX;
 }
 
 static bool has_values(struct session *session, const struct request *request)
@@ -47,6 +46,22 @@ static bool has_values(struct session *session, const struct request *request)
     return wanted == WANTED_IS_THERE;
 }
 
+void cold_reads_note_progress(struct session *session)
+{
+    struct cold_reads *reads = &session->cold;
+    if (load_wait_is_parked(&reads->loads)) {
+        reads->since_ms = loads_progress_ms(session->executor->replica, reads->since_ms);
+    }
+}
+
+static void wake(struct replica *replica, struct load_wait *wait)
+{
+    (void)replica;
+    struct session *session = LIST_MEMBER(wait, struct session, cold.loads);
+    cold_reads_note_progress(session);
+    session_resume_later(session);
+}
+
 enum cold_verdict cold_reads_judge(struct session *session, const struct request *request)
 {
     struct replica *replica = session->executor->replica;
@@ -59,13 +74,19 @@ enum cold_verdict cold_reads_judge(struct session *session, const struct request
     if (reads->loads.orders > 2 * (uint64_t)request->arguments_count) {
         return COLD_PAUSES;
     }
-    if (!loads_are_queued(replica, &reads->loads) && has_values(session, request)) {
-        return COLD_READY;
+    if (!load_wait_is_parked(&reads->loads)) {
+        if (has_values(session, request)) {
+            return COLD_READY;
+        }
+        if (!loads_park(replica, &reads->loads, wake)) {
+            return COLD_PAUSES;
+        }
     }
-    const uint64_t now_ms = executor_now_ms(session->executor);
     reads->since_ms =
         reads->since_ms == 0 ? max_u64(request->taken_ms, reads->free_ms) : reads->since_ms;
-    reads->since_ms = max_u64(reads->since_ms, minus_u64(now_ms, replica_row_waited_ms(replica)));
-    return now_ms < reads->since_ms + replica_options(replica)->request_timeout_ms ? COLD_WAITS
-                                                                                   : COLD_OVERDUE;
+    cold_reads_note_progress(session);
+    return executor_now_ms(session->executor) <
+                   reads->since_ms + replica_options(replica)->request_timeout_ms
+               ? COLD_WAITS
+               : COLD_OVERDUE;
 }

@@ -23,7 +23,7 @@ struct cold_reads {
     uint64_t since_ms;      /* from when its timeout counts; 0: it has not waited for a value */
     uint64_t free_ms; /* until then, the queue waited for the client or for earlier cold reads */
     uint32_t count;   /* of the queued reads that were cold when they were admitted */
-    bool is_pipeline; /* several reads have been cold since the queue was last empty */
+    bool is_pipeline; /* many reads have been cold since the queue was last empty */
 };
 
 #define COLD_READS_ERROR                                                                           \
@@ -36,7 +36,7 @@ void cold_reads_admit(struct session *session, struct request *request,
 
 enum cold_verdict {
     COLD_READY,
-    COLD_WAITS,   /* ask again in the next turn */
+    COLD_WAITS,   /* the arrival of its values resumes the session */
     COLD_PAUSES,  /* run it where the node can pause */
     COLD_OVERDUE, /* the disk has made no progress for request-timeout */
 };
@@ -44,11 +44,15 @@ enum cold_verdict {
 /* For the read at the head of the queue. */
 enum cold_verdict cold_reads_judge(struct session *session, const struct request *request);
 
+/* Brings since_ms of a waiting read up to the disk's last progress. */
+void cold_reads_note_progress(struct session *session);
+
 /* That read leaves the queue. */
 static inline void cold_reads_pass_on(struct cold_reads *reads, bool was_cold, uint64_t now_ms)
 {
     reads->free_ms = reads->since_ms != 0 ? now_ms : reads->free_ms;
     reads->count -= was_cold;
+    load_wait_cancel(&reads->loads);
     reads->loads = (struct load_wait){0};
     reads->since_ms = 0;
 }

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/level.h"
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "client/request/direct.h"
 #include "client/scripting/resting.h"
@@ -67,6 +68,10 @@ uint64_t wake_read_state(const struct executor *executor, enum wait_queue queue)
     case QUEUE_BUILD: /* an entry may change an alias, or a key that the transaction watches */
         return hash_mix(search_node_builds_state(replica_search(replica)),
                         replica_applied_index(replica));
+    case QUEUE_QUERY:
+        return search_node_completions(replica_search(replica));
+    case QUEUE_POPS:
+        return blocked_hold_end_ms(executor);
     case QUEUE_LOCKS: /* at a higher level, the command may queue for the lock as a call */
         return replica_signal_count(replica, SIGNAL_LOCKS) * 4 +
                shard_identity_heard_at_level_5(replica) * 2u +

@@ -49,6 +49,9 @@ void questions_deinit(struct questions *questions)
                             (link = list_pop_front(&questions->parked)) != NULL;) {
         mem_free(LIST_MEMBER(link, struct pending, link));
     }
+    for (uint32_t i = 0; i < LIMIT_SHARDS * LIMIT_MEMBERS; i++) {
+        heap_deinit(&questions->copies[i / LIMIT_MEMBERS][i % LIMIT_MEMBERS]);
+    }
     mem_free(questions->open);
     buf_deinit(&questions->free_places);
 }
@@ -110,7 +113,13 @@ void question_end(struct executor *executor, struct shard_question *question)
 static void release_set(struct session_wait *wait)
 {
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
-        question_end(wait->questions->executor, &wait->questions->questions[i]);
+        struct shard_question *question = &wait->questions->questions[i];
+        const struct heap *line = question->place.heap;
+        question_end(wait->questions->executor, question);
+        heap_remove(&question->place);
+        if (line != NULL && line->count > 0) { /* The next client may have to ask for the others. */
+            session_wake(LIST_MEMBER(heap_first(line), struct shard_question, place)->context);
+        }
     }
     mem_free(wait->questions);
 }

@@ -45,7 +45,8 @@ struct shard_question {
     void *context;
     uint64_t id; /* 0: it is not open */
     uint64_t sent_ms;
-    struct buf answer; /* without bytes: none has come */
+    struct buf answer;      /* without bytes: none has come */
+    struct heap_node place; /* in questions.copies */
 };
 
 /* Opens a question, or sends an open one again. The first answer closes it. */
@@ -117,6 +118,8 @@ struct questions {
     uint32_t asked_count;
     struct list parked; /* received questions that are on a wait queue */
     uint32_t parked_count;
+    /* The questions of long WAITs (node_wait.c), by shard, known copies, and index. */
+    struct heap copies[LIMIT_SHARDS][LIMIT_MEMBERS];
     uint64_t served_ms;
     uint64_t due_ms;
 };

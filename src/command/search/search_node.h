@@ -106,6 +106,8 @@ void search_node_set_brief(struct search_node *node, const struct slice *brief);
 
 /* search_node_turn makes a job progress, and ends its waits at request-timeout. */
 bool search_job_is_done(const struct search_job *job);
+/* Grows whenever a job becomes done. */
+uint64_t search_node_completions(const struct search_node *node);
 
 /* The inquiry that a job of search_merge holds. */
 const struct search_inquiry *search_job_inquiry(const struct search_job *job);

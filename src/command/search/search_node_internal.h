@@ -36,6 +36,7 @@ struct search_node {
     uint64_t optional_bytes;   /* the part of job_bytes in optional rounds */
     uint64_t hurried_until_us; /* short queries have lately met paused ones */
     uint64_t paused_at_us;     /* the end of the last slice of those */
+    uint64_t completions;      /* search_node_completions */
     bool has_completed;        /* a job has become done in this turn */
 
     const struct slice *brief; /* of the handler that is running; NULL: it has none */

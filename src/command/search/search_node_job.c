@@ -230,6 +230,7 @@ static void end_stage(struct search_job *job)
     job->task.work.bytes = 0;
     job->must_give_way = false;
     job->state = JOB_DONE;
+    job->node->completions++;
 }
 
 /* Returns whether it has paused. */
@@ -465,6 +466,11 @@ void search_job_take_inquiry(struct search_job *job, struct search_inquiry *inqu
     job->inquiry = search_inquiry_take(inquiry);
     job->is_optional = search_inquiry_is_optional(&job->inquiry);
     job->node->optional_bytes += job->is_optional ? job->counted_bytes : 0;
+}
+
+uint64_t search_node_completions(const struct search_node *node)
+{
+    return node->completions;
 }
 
 bool search_job_is_done(const struct search_job *job)

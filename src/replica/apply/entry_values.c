@@ -3,7 +3,9 @@
 
 #include "command/command_support.h"
 #include "command/command_values.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "replica/apply/exec_entry.h"
+#include "replica/lend/lend_shard.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/loads.h"
@@ -16,6 +18,7 @@ struct look {
     bool skips_reads;    /* only another node has a client for their replies */
     uint32_t skip_count; /* commands that an earlier look has dealt with */
     uint32_t count;
+    uint64_t counted_max; /* of loads.counted; 0: there is no limit */
     uint64_t arguments;
     uint64_t bytes;
     enum wanted worst;
@@ -23,6 +26,10 @@ struct look {
 
 static bool is_over(const struct look *look)
 {
+    if (look->rank == LOAD_COUNT_ONLY) {
+        return look->counted_max != 0 && (look->replica->loads->counted >= look->counted_max ||
+                                          look->bytes >= loads_bytes_max(look->replica) / 2);
+    }
     return look->worst == WANTED_LATER ||
            (look->rank != LOAD_FOR_READ && look->bytes >= loads_bytes_max(look->replica));
 }
@@ -49,8 +56,9 @@ static void want_command(struct look *look, const struct command_arguments *argu
     look->count += look->worst != WANTED_LATER;
 }
 
-/* A call may hold transactions, and nothing nests more deeply. */
-static void want_commands(struct look *look, struct slice commands, uint32_t depth)
+/* A call may hold transactions, and nothing nests more deeply. Returns the bytes that it has read.
+ */
+static size_t want_commands(struct look *look, struct slice commands, uint32_t depth)
 {
     enum { DEPTH_MAX = 2 };
     struct command_arguments arguments = {0};
@@ -61,50 +69,60 @@ static void want_commands(struct look *look, struct slice commands, uint32_t dep
         if (depth == 0 && call_entry_get(&arguments, &entry)) {
             const bool skips_reads = look->skips_reads;
             look->skips_reads = false;
-            want_commands(look, entry.call.commands, 1);
+            (void)want_commands(look, entry.call.commands, 1);
             look->skips_reads = skips_reads;
         } else if (depth < DEPTH_MAX && exec_is_entry(&arguments)) {
-            want_commands(look, arguments.slices[2], DEPTH_MAX);
+            (void)want_commands(look, arguments.slices[2], DEPTH_MAX);
         } else {
             want_command(look, &arguments);
         }
     }
     command_arguments_deinit(&arguments);
+    return commands.size - bytes_left(&reader);
 }
 
-bool entry_values_prefetch(struct replica *replica, struct slice commands, enum load_rank rank)
+static size_t want_call(struct look *look, const struct call *call)
 {
-    struct look look = {.replica = replica, .rank = rank};
-    if (keyspace_has_stubs(replica->keyspace)) {
-        want_commands(&look, commands, 1);
+    struct keyspace *keyspace = look->replica->keyspace;
+    struct bytes_reader keys = bytes_reader_of(call->keys);
+    const size_t size = want_commands(look, call->commands, 1);
+    for (struct call_key key; (call->flags & CALL_LENDS_KEYS) != 0 &&
+                              look->bytes <= LEND_BYTES_MAX && call_key_next(&keys, &key);) {
+        const struct item *item =
+            key.is_overwritten ? NULL : keyspace_peek_stored(keyspace, key.database, key.name);
+        const enum wanted wanted = keyspace_want(keyspace, key.database, item, look->rank);
+        look->arguments += 2; /* as for a GET */
+        look->bytes += wanted == WANTED_COMES ? keyspace_item_loadable_bytes(item) : 0;
+        look->worst = wanted > look->worst ? wanted : look->worst;
     }
-    return look.worst != WANTED_LATER;
+    return size;
 }
 
-static bool is_lone_read(struct slice commands)
+struct call_values entry_values_count(struct replica *replica, const struct call *call,
+                                      uint64_t count_max)
 {
-    struct command_arguments arguments = {0};
-    struct bytes_reader reader = bytes_reader_of(commands);
-    const struct command *command =
-        batch_get_command(&reader, &arguments) == RESULT_OK && bytes_left(&reader) == 0
-            ? command_lookup_words(arguments.slices, arguments.count)
-            : NULL;
-    const bool is_lone = command != NULL && loads_is_small(command, arguments.count);
-    command_arguments_deinit(&arguments);
-    return is_lone;
+    struct look look = {.replica = replica,
+                        .rank = LOAD_COUNT_ONLY,
+                        .counted_max = (call->flags & CALL_MAY_STOP) != 0 ? count_max : 0};
+    replica->loads->counted = 0;
+    const size_t size =
+        keyspace_has_stubs(replica->keyspace) ? want_call(&look, call) : call->commands.size;
+    return (struct call_values){replica->loads->counted, size};
 }
 
-bool entry_values_await(struct replica *replica, struct slice commands, struct load_wait *wait)
+void entry_values_prefetch(struct replica *replica, const struct call *call, enum load_rank rank)
+{
+    (void)want_call(&(struct look){.replica = replica, .rank = rank}, call);
+}
+
+bool entry_values_await(struct replica *replica, const struct call *call, bool is_lone,
+                        struct load_wait *wait)
 {
     if (!keyspace_has_stubs(replica->keyspace)) {
         return false;
     }
-    if (loads_are_queued(replica, wait)) {
-        return true;
-    }
-    const bool is_lone = replica->loads->queued_count > 0 && is_lone_read(commands);
     struct look look = {.replica = replica, .rank = loads_begin_look(replica, wait, is_lone)};
-    want_commands(&look, commands, 1);
+    (void)want_call(&look, call);
     loads_end_look(replica, wait, is_lone);
     return look.worst != WANTED_IS_THERE && wait->orders <= look.arguments;
 }
@@ -124,7 +142,7 @@ static void want_entry(struct look *look, const struct raft_entry *entry)
          i++) {
         look->skips_reads = batch.origin != look->replica->self;
         if (!eviction_is_batch(&batch)) {
-            want_commands(look, commands, 0);
+            (void)want_commands(look, commands, 0);
         }
     }
 }

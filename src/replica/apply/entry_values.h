@@ -10,6 +10,7 @@
 #include "kv/keyspace/keyspace_cold.h"
 #include "wire/entry_payload.h"
 
+struct call;
 struct load_wait;
 struct replica;
 
@@ -26,13 +27,22 @@ void entry_values_order(struct replica *replica);
 /* Whether the entry after the applied one has to wait for a value. */
 bool entry_values_are_awaited(const struct replica *replica);
 
-/* For a call from another shard: orders the values of commands as batch_put_command writes them.
- * False: there was no room for all of them. */
-bool entry_values_prefetch(struct replica *replica, struct slice commands, enum load_rank rank);
+/* The cold values that a call from another shard reads or lends. */
+struct call_values {
+    uint64_t count;
+    size_t commands_size; /* of the commands that were counted */
+};
 
-/* As entry_values_prefetch, for a read that could run now. Returns whether the read should wait for
- * a later turn. If its values are dropped again as fast as they come, it runs instead, and pauses
- * for them. */
-bool entry_values_await(struct replica *replica, struct slice commands, struct load_wait *wait);
+/* Orders nothing. With CALL_MAY_STOP, it stops after the command that reaches count_max values, or
+ * half of the bytes that may be in flight. */
+struct call_values entry_values_count(struct replica *replica, const struct call *call,
+                                      uint64_t count_max);
+
+void entry_values_prefetch(struct replica *replica, const struct call *call, enum load_rank rank);
+
+/* Orders the values of a call that could run now, and returns whether it should wait for them. If
+ * they are dropped again as fast as they come, it runs instead, and pauses for them. */
+bool entry_values_await(struct replica *replica, const struct call *call, bool is_lone,
+                        struct load_wait *wait);
 
 #endif

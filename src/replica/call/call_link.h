@@ -136,5 +136,8 @@ void call_send_note_answers(struct replica *replica, struct call_link *link,
                             const struct shard_message *message, bool has_answers);
 /* After its answers were taken: queues the decisions that are no longer doubted. */
 void call_send_end_doubts(struct replica *replica, struct call_link *link);
+/* Extends the deadline of an awaited call if the report of progress is about it. */
+void call_send_note_progress(struct replica *replica, struct open_call *open,
+                             const struct call_answer *report);
 
 #endif

@@ -452,30 +452,13 @@ static void ask_all_nodes(struct replica *replica, struct open_call *open)
     open->deadline_ms = min_u64(open->deadline_ms, replica->now_ms + ASK_ALL_MS);
 }
 
-/* A report about a LOCK also covers the calls that run under that lock. */
-static bool is_reported(const struct open_call *open, const struct call_answer *report)
-{
-    return (open->is_read == report->is_read &&
-            (open->reported_number == report->index || open->number == report->index)) ||
-           (!report->is_read && open->held_lock == report->index);
-}
-
 static void take_progress(struct replica *replica, const struct window *window,
                           const struct call_answer *report)
 {
-    uint64_t now_ms = replica->now_ms;
-    const uint64_t took_ms = report->took_us / 1000;
     for (uint64_t i = 0; i < window_size(window); i++) {
         struct open_call *open = *window_at(window, i);
-        if (open == NULL || !open->is_awaited || !is_reported(open, report)) {
-            continue;
-        }
-        /* A read whose answer is lost runs again, which could extend the wait without end. */
-        if (!report->is_read || now_ms <= open->first_deadline_ms + open->to->lag_ms + took_ms) {
-            open->deadline_ms =
-                max_u64(open->deadline_ms, now_ms + replica->options.request_timeout_ms);
-            open->waiting_ms = now_ms;
-            open->excused_ms = max_u64(open->excused_ms, open->is_plain_read ? took_ms : 0);
+        if (open != NULL && open->is_awaited) {
+            call_send_note_progress(replica, open, report);
         }
     }
 }

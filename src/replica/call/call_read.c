@@ -11,19 +11,18 @@
 #include "command/command_support.h"
 #include "kv/keyspace/keyspace_history.h"
 #include "kv/keyspace/keyspace_peek.h"
-#include "replica/apply/entry_values.h"
 #include "replica/apply/prefetch.h"
 #include "replica/apply/retries.h"
 #include "replica/apply/run.h"
 #include "replica/apply/watches.h"
 #include "replica/apply/work.h"
+#include "replica/call/call_loads.h"
 #include "replica/call/call_query.h"
 #include "replica/call/call_time.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/read/due_reads.h"
 #include "replica/resources/disk_stall.h"
-#include "replica/resources/loads.h"
 #include "replica/time/patience.h"
 
 enum {
@@ -31,21 +30,6 @@ enum {
     STOP_US = 20 * 1000, /* CALL_MAY_STOP */
     TURN_US = 2000,
     FORGET_MS = 60 * 1000,
-};
-
-struct waiting_read {
-    struct list link;
-    struct call_origin origin;
-    uint64_t round;
-    uint64_t since_ms;
-    struct due_wait due;
-    struct query_call *query; /* with CALL_SEARCHES, once the round is done */
-    bool has_run;             /* that query, at the last look at it */
-    struct load_wait loads;
-    uint64_t cold_ms; /* when it began to wait for values; 0: it has not */
-    bool is_split;    /* the origin must resend its parts singly, to queue for the disk */
-    size_t size;
-    struct call call; /* borrows from the bytes that follow */
 };
 
 /* A leader tells its followers of a read that may take long (patience.h). */
@@ -70,14 +54,6 @@ static void mark_orphan(struct calls *calls, const struct call_origin *origin, u
             read->call.flags |= CALL_IS_ORPHAN;
         }
     }
-}
-
-static bool has_several_parts(const struct call *call)
-{
-    struct bytes_reader parts = bytes_reader_of(call->keys);
-    struct call_part first;
-    return (call->flags & CALL_HAS_PARTS) != 0 && call_part_next(&parts, &first) &&
-           bytes_left(&parts) > 0;
 }
 
 bool call_read_add(struct replica *replica, const struct call_origin *origin,
@@ -105,23 +81,14 @@ bool call_read_add(struct replica *replica, const struct call_origin *origin,
         bytes = buf_slice(bare);
     }
     struct waiting_read *read = mem_alloc(sizeof(*read) + bytes.size);
-    read->origin = *origin;
-    read->since_ms = replica->now_ms;
-    read->due = (struct due_wait){0};
-    read->query = NULL;
-    read->has_run = false;
-    read->size = sizeof(*read) + bytes.size;
+    *read = (struct waiting_read){
+        .origin = *origin, .since_ms = replica->now_ms, .size = sizeof(*read) + bytes.size};
     memcpy(read + 1, bytes.bytes, bytes.size);
     bool is_same = call_decode(slice_of(read + 1, bytes.size), &read->call);
     ASSERT(is_same);
     calls->reads_bytes += read->size;
     announce_effort(replica, read->call.commands);
-    read->loads = (struct load_wait){0};
-    read->cold_ms = 0;
-    read->is_split =
-        !entry_values_prefetch(replica, read->call.commands,
-                               call->kind == CALL_READ ? LOAD_AHEAD : LOAD_FOR_CLIENT) &&
-        has_several_parts(call);
+    call_loads_admit(replica, read);
     if (call->kind == CALL_READ) {
         read->round = replica_join_round(replica);
         list_push_back(&calls->reads, &read->link);
@@ -137,6 +104,7 @@ static void free_read(struct calls *calls, struct waiting_read *read)
     call_serve_end_read(calls, &read->origin, &read->call);
     calls->reads_bytes -= read->size;
     list_remove(&read->link);
+    load_wait_cancel(&read->loads);
     call_query_end(read->query);
     mem_free(read);
 }
@@ -144,6 +112,7 @@ static void free_read(struct calls *calls, struct waiting_read *read)
 void call_read_destroy(struct calls *calls)
 {
     for (struct list *link; (link = list_pop_front(&calls->reads)) != NULL ||
+                            (link = list_pop_front(&calls->cold_reads)) != NULL ||
                             (link = list_pop_front(&calls->lock_reads)) != NULL;) {
         free_read(calls, LIST_MEMBER(link, struct waiting_read, link));
     }
@@ -403,6 +372,7 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
             look_at_parts(replica, &read->call, !read->is_split, &answer);
         } else {
             look(replica, &read->call, &answer);
+            answer.is_over_budget |= read->is_shortened && !answer.has_escaped;
         }
         replica->calls->locks.is_reading = false;
         must_wait = due_reads_end(replica, &read->due);
@@ -424,7 +394,7 @@ static bool serve_lock(struct replica *replica, struct waiting_read *read)
     const struct call_name name = {read->origin, read->call.number};
     const struct lock *lock = locks_find(replica, &name);
     if (lock != NULL && lock->granted_ms != 0) {
-        return answer_read(replica, read, lock);
+        return !call_loads_park(replica, read) && answer_read(replica, read, lock);
     }
     if (lock != NULL || !call_origins_is_used(replica, &name)) {
         return replica->now_ms - read->since_ms > FORGET_MS;
@@ -453,6 +423,24 @@ static bool serve_finish(struct replica *replica, const struct waiting_read *rea
     return true;
 }
 
+static bool serve_step(struct replica *replica, struct waiting_read *read)
+{
+    if (call_loads_park(replica, read)) {
+        return false;
+    }
+    call_serve_propose(replica, &read->origin, &read->call,
+                       slice_of(read + 1, read->size - sizeof(*read)));
+    return true;
+}
+
+static void put_aside_if_cold(struct calls *calls, struct waiting_read *read)
+{
+    if (load_wait_is_parked(&read->loads)) {
+        list_remove(&read->link);
+        list_push_back(&calls->cold_reads, &read->link);
+    }
+}
+
 static void serve_locks(struct replica *replica)
 {
     struct calls *calls = replica->calls;
@@ -460,11 +448,14 @@ static void serve_locks(struct replica *replica)
     for (struct list *link = calls->lock_reads.next;
          link != &calls->lock_reads && !replica->work->is_ending;) {
         struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
-        bool is_done = (read->call.kind == CALL_LOCK ? serve_lock(replica, read)
-                                                     : serve_finish(replica, read));
+        bool is_done = (read->call.kind == CALL_LOCK   ? serve_lock(replica, read)
+                        : read->call.kind == CALL_STEP ? serve_step(replica, read)
+                                                       : serve_finish(replica, read));
         link = link->next;
         if (is_done) {
             free_read(calls, read);
+        } else {
+            put_aside_if_cold(calls, read);
         }
     }
 }
@@ -478,32 +469,22 @@ static bool serve_query(struct replica *replica, struct waiting_read *read)
     return read->has_run && answer_read(replica, read, NULL);
 }
 
-/* While a read waits for values, since_ms follows the disk's progress. */
-static bool is_queued_for_disk(const struct replica *replica, const struct waiting_read *read)
-{
-    return read->cold_ms != 0 && read->since_ms > read->cold_ms &&
-           replica->now_ms - read->since_ms < replica->options.request_timeout_ms / 2 &&
-           keyspace_level(replica->keyspace) >= LEVEL_CALIBRATED_STEPS;
-}
-
 void call_read_report_queries(struct replica *replica, const struct call_origin *origin,
                               struct buf *message)
 {
     const struct list *reads = &replica->calls->reads;
     for (struct list *link = reads->next; link != reads; link = link->next) {
         const struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
-        if ((read->query != NULL ? !call_query_awaits_expiry(read->query)
-                                 : is_queued_for_disk(replica, read)) &&
+        if (read->query != NULL && !call_query_awaits_expiry(read->query) &&
             call_origin_equals(&read->origin, origin)) {
             call_serve_put_progress(replica,
                                     &(struct running_call){.name.number = read->call.number,
                                                            .is_read = true,
-                                                           .since_ms = read->query != NULL
-                                                                           ? read->since_ms
-                                                                           : read->cold_ms},
+                                                           .since_ms = read->since_ms},
                                     message);
         }
     }
+    call_loads_report(replica, origin, message);
 }
 
 /* For a read whose round is done. Returns whether it needs no further answer. */
@@ -531,11 +512,8 @@ static bool serve_read(struct replica *replica, struct waiting_read *read)
     if ((read->call.flags & CALL_SEARCHES) != 0) {
         return serve_query(replica, read);
     }
-    if (!read->is_split && entry_values_await(replica, read->call.commands, &read->loads)) {
-        read->cold_ms = read->cold_ms == 0 ? replica->now_ms : read->cold_ms;
-        read->since_ms =
-            max_u64(read->since_ms, minus_u64(replica->now_ms, replica_row_waited_ms(replica)));
-        return replica->now_ms - read->since_ms > replica->options.request_timeout_ms;
+    if (call_loads_park(replica, read)) {
+        return false;
     }
     enum due_state state;
     while ((state = due_reads_state(replica, &read->due)) == DUE_READY) {
@@ -572,6 +550,7 @@ static bool serve_reads(struct replica *replica)
         if (is_done) {
             free_read(calls, read);
         } else if (!read->has_run) {
+            put_aside_if_cold(calls, read);
             continue;
         }
         if (replica_monotonic_us(replica) - begin_us > TURN_US) {
@@ -581,6 +560,21 @@ static bool serve_reads(struct replica *replica)
     return false;
 }
 
+/* The origins have given up on a disk that hangs. */
+static void drop_overdue_reads(struct replica *replica)
+{
+    struct calls *calls = replica->calls;
+    for (struct list *link = calls->cold_reads.next; link != &calls->cold_reads;) {
+        struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
+        if (replica->now_ms - loads_progress_ms(replica, read->since_ms) <=
+            replica->options.request_timeout_ms) {
+            break;
+        }
+        link = link->next;
+        free_read(calls, read);
+    }
+}
+
 bool calls_answer_reads(struct replica *replica)
 {
     struct calls *calls = replica->calls;
@@ -588,6 +582,7 @@ bool calls_answer_reads(struct replica *replica)
         replica->divergence->has_diverged) {
         return false;
     }
+    drop_overdue_reads(replica);
     if (calls->lock_reads_index != replica->applied_index) {
         serve_locks(replica);
     }

@@ -400,3 +400,33 @@ bool calls_are_locks_advancing(struct replica *replica, uint32_t shard)
     const struct call_link *link = shard < LIMIT_SHARDS ? replica->calls->links[shard] : NULL;
     return link != NULL && link->node.is_delayed && !link->is_down;
 }
+
+/* A report about a LOCK also covers the calls that run under that lock. */
+static bool is_reported(const struct open_call *open, const struct call_answer *report)
+{
+    return (open->is_read == report->is_read &&
+            (open->reported_number == report->index || open->number == report->index)) ||
+           (!report->is_read && open->held_lock == report->index);
+}
+
+void call_send_note_progress(struct replica *replica, struct open_call *open,
+                             const struct call_answer *report)
+{
+    const uint64_t now_ms = replica->now_ms;
+    const uint64_t took_ms = report->took_us / 1000;
+    if (!is_reported(open, report)) {
+        return;
+    }
+    /* The transaction keeps its locks on other shards meanwhile, so their waiters need time. */
+    if ((open->is_lock || open->held_lock != 0) && open->to->node.is_delayed &&
+        !open->to->node.is_paused) {
+        replica->calls->delayed_ms = now_ms + SHARD_LINK_SILENT_MS;
+    }
+    /* A read whose answer is lost runs again, which could extend the wait without end. */
+    if (!report->is_read || now_ms <= open->first_deadline_ms + open->to->lag_ms + took_ms) {
+        open->deadline_ms =
+            max_u64(open->deadline_ms, now_ms + replica->options.request_timeout_ms);
+        open->waiting_ms = now_ms;
+        open->excused_ms = max_u64(open->excused_ms, open->is_plain_read ? took_ms : 0);
+    }
+}

@@ -10,7 +10,9 @@
 #include "base/level.h"
 #include "base/mem.h"
 #include "base/mem_reclaim.h"
+#include "replica/apply/entry_values.h"
 #include "replica/apply/work.h"
+#include "replica/call/call_loads.h"
 #include "replica/call/number_set.h"
 #include "replica/members/replicas_up.h"
 #include "replica/quarantine/divergence.h"
@@ -238,7 +240,9 @@ static void send_message(struct replica *replica, struct caller *caller)
     caller->flow.is_stalled =
         keyspace_level(replica->keyspace) >= LEVEL_DETOURS && disk_stall_blocks_commits(replica);
     caller->flow.is_delayed =
-        locks_are_advancing(replica) || are_locks_delayed(replica) || works_on_transaction(replica);
+        locks_are_advancing(replica) || are_locks_delayed(replica) ||
+        works_on_transaction(replica) ||
+        (call_loads_hold_locks(replica) && replica_row_waited_ms(replica) < AWAITED_MS);
     if (caller->address[0] == '\0') {
         call_links_receive(replica, &(struct shard_message){.sent_ms = replica->now_ms,
                                                             .flow = caller->flow,
@@ -430,6 +434,28 @@ void call_serve_answer_again(struct replica *replica, const struct call_name *na
     }
 }
 
+static void propose_once(struct replica *replica, struct caller *caller,
+                         const struct call_header *header, const struct call *call,
+                         struct slice bytes)
+{
+    if (replica_unanswered_bytes(replica) < memory_guard_pending_bytes_max(replica) &&
+        number_set_add(&caller->proposed, call->number)) {
+        caller->proposed_end = max_u64(caller->proposed_end, call->number + 1);
+        propose(replica, header, call, bytes);
+    }
+}
+
+void call_serve_propose(struct replica *replica, const struct call_origin *origin,
+                        const struct call *call, struct slice bytes)
+{
+    struct caller *caller = find_caller(replica->calls, origin);
+    if (caller != NULL && call_serve_is_ready(replica)) {
+        const struct call_header header = {
+            .origin = *origin, .target = caller->target, .mark = caller->floor};
+        propose_once(replica, caller, &header, call, bytes);
+    }
+}
+
 static void take_call(struct replica *replica, struct caller *caller,
                       const struct call_header *header, struct slice bytes)
 {
@@ -445,21 +471,21 @@ static void take_call(struct replica *replica, struct caller *caller,
         return;
     }
     const bool is_logged = !is_read && (call.flags & CALL_AWAITS) == 0;
-    if ((!is_logged || call.kind == CALL_LOCK) &&
+    const struct call_name name = {caller->origin, call.number};
+    /* In the log, a step would pause the node for the cold values that it lends. */
+    const bool loads_first = call.kind == CALL_STEP && !call_origins_is_used(replica, &name) &&
+                             !number_set_has(&caller->proposed, call.number) &&
+                             entry_values_count(replica, &call, 0).count > 0;
+    if ((!is_logged || loads_first || call.kind == CALL_LOCK) &&
         !number_set_has(&caller->queued[is_read], call.number) &&
         call_read_add(replica, &caller->origin, &call, bytes)) {
         (void)number_set_add(&caller->queued[is_read], call.number);
     }
-    if (!is_logged) {
+    if (!is_logged || loads_first) {
         return;
     }
-    const struct call_name name = {caller->origin, call.number};
     if (!call_origins_is_used(replica, &name)) {
-        if (replica_unanswered_bytes(replica) < memory_guard_pending_bytes_max(replica) &&
-            number_set_add(&caller->proposed, call.number)) {
-            caller->proposed_end = max_u64(caller->proposed_end, call.number + 1);
-            propose(replica, header, &call, bytes);
-        }
+        propose_once(replica, caller, header, &call, bytes);
     } else if (call.kind == CALL_RUN || call.kind == CALL_STEP) {
         call_serve_answer_again(replica, &name);
     } else if (call.kind != CALL_LOCK) { /* the other kinds may be repeated */

@@ -16,6 +16,7 @@ void calls_create(struct replica *replica, uint64_t incarnation, uint64_t now_ms
     list_init(&calls->answered);
     list_init(&calls->callers);
     list_init(&calls->reads);
+    list_init(&calls->cold_reads);
     list_init(&calls->lock_reads);
     list_init(&calls->recoveries);
     list_init(&calls->locks.table.records);

@@ -57,7 +57,8 @@ struct calls {
     struct list callers;
     struct list reads;           /* that wait for a round, oldest first */
     struct list lock_reads;      /* that wait for their lock */
-    uint64_t reads_bytes;        /* of both */
+    struct list cold_reads;      /* that wait for the disk: call_loads.h */
+    uint64_t reads_bytes;        /* of all three */
     uint64_t lock_reads_index;   /* the applied index at the last look at them; 0: look again */
     const struct call *applying; /* the logged call that is being applied, or NULL */
     struct running_call running;
@@ -162,6 +163,9 @@ void call_serve_answer(struct replica *replica, const struct call_origin *origin
                        const struct call_answer *answer);
 /* The same for a CALL_RUN or CALL_STEP that was applied before. */
 void call_serve_answer_again(struct replica *replica, const struct call_name *name);
+/* Proposes a CALL_STEP whose cold values call_read.c has loaded. */
+void call_serve_propose(struct replica *replica, const struct call_origin *origin,
+                        const struct call *call, struct slice bytes);
 /* Appends a progress report to a message of answers. */
 void call_serve_put_progress(struct replica *replica, const struct running_call *running,
                              struct buf *message);

@@ -86,6 +86,12 @@ enum due_state due_reads_state(struct replica *replica, const struct due_wait *w
     return DUE_WAITS;
 }
 
+uint64_t due_reads_until_ms(const struct replica *replica, const struct due_wait *wait)
+{
+    return wait->is_local ? (uint64_t)(wait->clock_ms + LOCAL_WAIT_MS - clock_at(replica, 0))
+                          : wait->since_ms + replica->options.request_timeout_ms;
+}
+
 /* A follower that asks nothing learns of a commit only with the next entry or heartbeat. */
 void due_reads_turn(struct replica *replica)
 {

@@ -19,7 +19,7 @@ enum {
     BYTES_DIVISOR = 8, /* of the memory for values */
     SHARES = 8,
     QUEUED_MAX = 8 * LOADS_MAX,
-    LONE_MAX = 4,
+    ROOM_WINDOWS = 4,
     WINDOW_MIN = 16, /* It keeps all threads of the host busy. */
     PROMPT_US = 20 * 1000,
     PROMPT_TURNS = 2,
@@ -34,6 +34,8 @@ struct load {
     struct load *next; /* in by_hash */
     struct list link;
     struct list log_link;
+    struct list lone_link;
+    struct list waits;
     uint64_t entry_index;
     uint64_t bytes;
     uint64_t ticket; /* 0: the host has it */
@@ -73,7 +75,7 @@ static bool can_start(const struct replica *replica, enum load_rank rank)
 {
     const struct loads *loads = replica->loads;
     const uint32_t count_max = rank == LOAD_FOR_READ        ? loads->window
-                               : rank == LOAD_FOR_LONE_READ ? LONE_MAX
+                               : rank == LOAD_FOR_LONE_READ ? LOADS_LONE_MAX
                                                             : LOADS_MAX;
     const bool is_starved = loads->counts[rank] == 0 && loads->queued_count > 0;
     return loads->counts[rank] < count_max &&
@@ -93,6 +95,8 @@ static struct load *enqueue(struct replica *replica, const struct row_name *name
     load->name.key.bytes = load->key;
     *bucket = load;
     list_init(&load->log_link);
+    list_init(&load->lone_link);
+    list_init(&load->waits);
     list_push_back(&loads->queue, &load->link);
     loads->queued_count++;
     loads->queued_bytes += bytes;
@@ -108,6 +112,7 @@ static void start(struct replica *replica, struct load *load, enum load_rank ran
     load->since_us = replica_monotonic_us(replica);
     load->since_turn = loads->arrival_turns;
     list_remove(&load->link);
+    list_remove(&load->lone_link);
     list_push_back(&loads->all, &load->link);
     while (loads->by_number[loads->next_number] != NULL) {
         loads->next_number = (loads->next_number + 1) % LOADS_MAX;
@@ -126,6 +131,10 @@ static void start(struct replica *replica, struct load *load, enum load_rank ran
 static void serve_queue(struct replica *replica)
 {
     const struct list *queue = &replica->loads->queue;
+    const struct list *lone = &replica->loads->lone;
+    while (!list_is_empty(lone) && can_start(replica, LOAD_FOR_LONE_READ)) {
+        start(replica, LIST_MEMBER(lone->next, struct load, lone_link), LOAD_FOR_LONE_READ);
+    }
     while (!list_is_empty(queue) && can_start(replica, LOAD_FOR_READ)) {
         start(replica, LIST_MEMBER(queue->next, struct load, link), LOAD_FOR_READ);
     }
@@ -143,6 +152,10 @@ static bool order(void *context, const struct row_name *name, uint64_t bytes, en
 {
     struct replica *replica = context;
     struct loads *loads = replica->loads;
+    if (rank == LOAD_COUNT_ONLY) {
+        loads->counted++;
+        return true;
+    }
     struct load *load = *bucket_of(replica, name);
     while (load != NULL && !is_for(load, name)) {
         load = load->next;
@@ -155,9 +168,13 @@ static bool order(void *context, const struct row_name *name, uint64_t bytes, en
         load = load != NULL ? load : enqueue(replica, name, bytes);
         if (passes) {
             start(replica, load, rank);
+        } else if (rank == LOAD_FOR_LONE_READ && list_is_empty(&load->lone_link)) {
+            list_push_back(&loads->lone, &load->lone_link);
         }
         serve_queue(replica);
-        loads->ticket = max_u64(loads->ticket, load->ticket);
+    }
+    if (loads->awaited == NULL || load->ticket >= loads->awaited->ticket) {
+        loads->awaited = load;
     }
     if (loads->entry_index != 0 && list_is_empty(&load->log_link)) {
         load->entry_index = loads->entry_index;
@@ -193,6 +210,19 @@ bool loads_hold_entry(const struct loads *loads, uint64_t index)
            LIST_MEMBER(loads->for_log.next, struct load, log_link)->entry_index <= index;
 }
 
+/* Wakes the reads that wait for the load. replica is NULL if the node is stopping. */
+static void free_load(struct replica *replica, struct load *load)
+{
+    while (!list_is_empty(&load->waits)) {
+        struct load_wait *wait = LIST_MEMBER(load->waits.next, struct load_wait, link);
+        if (replica != NULL) {
+            wait->wake(replica, wait);
+        }
+        load_wait_cancel(wait);
+    }
+    mem_free(load);
+}
+
 enum result replica_on_row_read(struct replica *replica, uint64_t number, const struct slice *value)
 {
     struct loads *loads = replica->loads;
@@ -215,7 +245,8 @@ enum result replica_on_row_read(struct replica *replica, uint64_t number, const 
         *link = load->next;
     }
     const enum result result = keyspace_install(replica->keyspace, &load->name, value);
-    mem_free(load);
+    loads->awaited = NULL;
+    free_load(replica, load);
     serve_queue(replica);
     return result;
 }
@@ -233,15 +264,13 @@ uint64_t replica_row_waited_ms(const struct replica *replica)
 
 bool loads_is_small(const struct command *command, uint32_t arguments_count)
 {
-    return arguments_count <= 1 + LONE_MAX ||
+    return arguments_count <= 1 + LOADS_LONE_MAX ||
            (command->first_key > 0 && command->last_key == command->first_key);
 }
 
-bool loads_are_queued(const struct replica *replica, const struct load_wait *wait)
+uint64_t loads_room(const struct replica *replica)
 {
-    const struct list *queue = &replica->loads->queue;
-    return !list_is_empty(queue) &&
-           LIST_MEMBER(queue->next, struct load, link)->ticket <= wait->ticket;
+    return minus_u64((uint64_t)ROOM_WINDOWS * replica->loads->window, replica->loads->queued_count);
 }
 
 /* A read queues all of its values or none. Otherwise its first values could be dropped again while
@@ -249,9 +278,9 @@ bool loads_are_queued(const struct replica *replica, const struct load_wait *wai
 enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait, bool is_lone)
 {
     struct loads *loads = replica->loads;
-    loads->ticket = 0;
+    loads->awaited = NULL;
     wait->orders -= loads->orders;
-    if (wait->ticket != 0) {
+    if (wait->passes_queue) {
         return LOAD_FOR_CLIENT;
     }
     return is_lone                            ? LOAD_FOR_LONE_READ
@@ -259,13 +288,33 @@ enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait,
                                               : LOAD_AHEAD;
 }
 
-/* A lone read keeps looking for its chance to pass the queue. */
 void loads_end_look(const struct replica *replica, struct load_wait *wait, bool is_lone)
 {
-    wait->orders += replica->loads->orders;
-    if (!is_lone && wait->ticket == 0) {
-        wait->ticket = replica->loads->ticket;
+    const struct loads *loads = replica->loads;
+    wait->orders += loads->orders;
+    wait->passes_queue |= !is_lone && loads->awaited != NULL && loads->awaited->ticket != 0;
+}
+
+/* A read that got no load looks again when those that are now in flight have made room. */
+bool loads_park(struct replica *replica, struct load_wait *wait,
+                void (*wake)(struct replica *replica, struct load_wait *wait))
+{
+    const struct loads *loads = replica->loads;
+    if (loads->count == 0) {
+        return false;
     }
+    struct load *load = loads->awaited != NULL
+                            ? loads->awaited
+                            : LIST_MEMBER(loads->all.previous, struct load, link);
+    load_wait_cancel(wait);
+    wait->wake = wake;
+    list_push_back(&load->waits, &wait->link);
+    return true;
+}
+
+uint64_t loads_progress_ms(const struct replica *replica, uint64_t since_ms)
+{
+    return max_u64(since_ms, minus_u64(replica->now_ms, replica_row_waited_ms(replica)));
 }
 
 /* ---- Waiting ---- */
@@ -328,13 +377,14 @@ void loads_init(struct replica *replica)
     loads->window = WINDOW_MIN;
     list_init(&loads->all);
     list_init(&loads->queue);
+    list_init(&loads->lone);
     list_init(&loads->for_log);
 }
 
-static void free_loads(struct list *list)
+static void free_loads(struct replica *replica, struct list *list)
 {
     for (struct list *link; (link = list_pop_front(list)) != NULL;) {
-        mem_free(LIST_MEMBER(link, struct load, link));
+        free_load(replica, LIST_MEMBER(link, struct load, link));
     }
 }
 
@@ -347,7 +397,9 @@ void loads_attach(struct replica *replica)
         list_remove(&load->log_link);
     }
     memset(loads->by_hash, 0, sizeof(loads->by_hash));
-    free_loads(&loads->queue);
+    free_loads(replica, &loads->queue);
+    list_init(&loads->lone);
+    loads->awaited = NULL;
     loads->queued_count = 0;
     loads->queued_bytes = 0;
     keyspace_set_loader(replica->keyspace, replica->host.read_row == NULL ? NULL : &loads->loader);
@@ -355,6 +407,6 @@ void loads_attach(struct replica *replica)
 
 void loads_deinit(struct loads *loads)
 {
-    free_loads(&loads->all);
-    free_loads(&loads->queue);
+    free_loads(NULL, &loads->all);
+    free_loads(NULL, &loads->queue);
 }

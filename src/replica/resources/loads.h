@@ -5,7 +5,8 @@
  *
  * The loads of read commands wait in a queue, first come, first served. The host gets only as many
  * of them as the disk completes promptly, so that all other loads pass them. Those other loads are
- * not queued: a caller that is refused asks again in a later turn.
+ * not queued: a caller that is refused asks again in a later turn. A few loads of small reads may
+ * pass the queue too. A waiting read is attached to one load, whose arrival wakes it.
  */
 #ifndef QUORUM_REPLICA_RESOURCES_LOADS_H
 #define QUORUM_REPLICA_RESOURCES_LOADS_H
@@ -18,7 +19,10 @@ struct command;
 struct load;
 struct replica;
 
-enum { LOADS_MAX = 1024 };
+enum { LOADS_MAX = 1024, LOADS_LONE_MAX = 4 /* the cold values of a small read */ };
+
+/* A rank that orders nothing, and only adds to loads.counted. */
+#define LOAD_COUNT_ONLY LOAD_RANKS
 
 struct loads {
     struct loader loader;
@@ -26,6 +30,7 @@ struct loads {
     struct load *by_hash[LOADS_MAX];
     struct list all; /* those that the host has, the oldest first */
     struct list queue;
+    struct list lone;    /* the queued loads of small reads */
     struct list for_log; /* those that entries wait for, in the order of the entries */
     bool is_detached;
     uint32_t count;
@@ -35,7 +40,8 @@ struct loads {
     uint32_t window; /* how many loads from the queue the host may have */
     uint32_t queued_count;
     uint64_t queued_bytes;
-    uint64_t ticket;        /* the highest ticket awaited since loads_begin_look */
+    struct load *awaited; /* the load that should arrive last, since loads_begin_look */
+    uint64_t counted;
     uint64_t oldest_us;     /* when the oldest load in flight became the oldest */
     uint64_t arrival_us;    /* the last turn in which a row arrived */
     uint64_t arrival_turns; /* the number of such turns */
@@ -51,17 +57,41 @@ const struct loads *loads_of(const struct replica *replica);
 
 /* A read that waits for values. Zeroed memory has not looked for them yet. */
 struct load_wait {
-    uint64_t orders; /* loads that it has caused */
-    uint64_t ticket; /* its last load's position in the queue */
+    uint64_t orders;   /* loads that it has caused */
+    bool passes_queue; /* it has had its turn, or it holds locks */
+    struct list link;  /* among the waits of a load */
+    void (*wake)(struct replica *replica, struct load_wait *wait); /* NULL: it is not parked */
 };
 
 /* Whether a read that is its client's only request is small enough to pass the queue. */
 bool loads_is_small(const struct command *command, uint32_t arguments_count);
-/* Whether the read's loads are still queued, so that its values need not be checked yet. */
-bool loads_are_queued(const struct replica *replica, const struct load_wait *wait);
+/* How many more loads the queue can take and still start them soon. */
+uint64_t loads_room(const struct replica *replica);
 /* Between these two calls, a read that could run orders its values with the returned rank. */
 enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait, bool is_lone);
 void loads_end_look(const struct replica *replica, struct load_wait *wait, bool is_lone);
+
+/* Call this directly after a look that has missed values. wake is called once, when another look is
+ * worthwhile, and must only schedule that. False: no load is in flight, so nothing would wake it.
+ */
+MUST_CHECK bool loads_park(struct replica *replica, struct load_wait *wait,
+                           void (*wake)(struct replica *replica, struct load_wait *wait));
+
+static inline bool load_wait_is_parked(const struct load_wait *wait)
+{
+    return wait->wake != NULL;
+}
+
+static inline void load_wait_cancel(struct load_wait *wait)
+{
+    if (load_wait_is_parked(wait)) {
+        list_remove(&wait->link);
+        wait->wake = NULL;
+    }
+}
+
+/* Returns the later of since_ms and the disk's last progress. A read's timeout counts from then. */
+uint64_t loads_progress_ms(const struct replica *replica, uint64_t since_ms);
 
 /* For a forked process, which has no threads: from now on, every load blocks. */
 void loads_detach(struct replica *replica);

@@ -3,7 +3,7 @@
 
 #include "client/executor_internal.h"
 #include "client/shard/questions.h"
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "unit/client/forward/forward_lab.h"
 #include "unit/replica/three_nodes.h"
 
@@ -72,6 +72,27 @@ UNIT_TEST(client_wait_queues, wait_for_another_shard_is_parked_on_both_nodes)
     crowd_hears("+OK\r\n");
     shard_lab_run(2000);
     crowd_hears(":0\r\n");
+    shard_lab_close();
+}
+
+UNIT_TEST(client_wait_queues, one_client_asks_another_shard_for_all_that_wait_long)
+{
+    forward_lab_open(3);
+    struct lab_node *node = shard_lab_leader(0);
+    struct lab_node *down = &shard_lab.labs[2]->nodes[(shard_lab_leader(2)->number + 1) % 3];
+    shard_lab_run(1000);
+    lab_crash(down);
+    (void)forward_lab_say(shard_lab_client(0), "SET a 1;WAIT 2 3000");
+    shard_lab_run(BUSY_MS);
+    crowd_says(node, "SET a 1", "WAIT 2 0");
+    shard_lab_run(2000);
+    const uint64_t wakes = executor_of(node->replica)->waits->wakes;
+    EXPECT_TEXT(lab_client_hear(shard_lab_client(0), 3000), "+OK\r\n:1\r\n");
+    CU_ASSERT(executor_of(node->replica)->waits->wakes - wakes < CROWD);
+    crowd_hears("+OK\r\n");
+    lab_start(down);
+    shard_lab_run(1000);
+    crowd_hears(":2\r\n");
     shard_lab_close();
 }
 

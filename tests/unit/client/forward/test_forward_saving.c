@@ -1,7 +1,4 @@
 /* test_forward_saving.c -- commands wait while a shard saves or loads its cold values. */
-#include <stdio.h>
-
-#include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/scripting/resting.h"
 #include "lib/unit_text.h"
@@ -59,9 +56,13 @@ UNIT_TEST(forward_saving, a_pause_to_lend_a_value_is_not_attributed_to_the_previ
 {
     struct lab_node *node = open_with_cold_value();
     const struct resting *resting = executor_of(node->replica)->resting;
-    node->rows.delay_ms = 1000;
+    /* Lending pauses only for values that displace each other. */
+    forward_lab_expect(shard_lab_client(0), "COPY c {c}1;COPY c {c}2;COPY c {c}3", ":1 :1 :1");
+    shard_lab_run(1000);
+    node->rows.delay_ms = node->state.delay_ms_max = 100;
     shard_lab_expect(1, "EVAL_RO return(7) 1 {c}other", ":7");
-    lab_client_say(shard_lab_client(0), "EVAL_RO return(#redis.call('GET','c')) 2 b c");
+    lab_client_say(shard_lab_client(0),
+                   "EVAL_RO return(#redis.call('GET','c')) 5 b c {c}1 {c}2 {c}3");
     for (uint32_t ms = 0; !replica_is_paused(node->replica); ms++) {
         CU_ASSERT_FATAL(ms < 1000);
         shard_lab_run(1);
@@ -113,61 +114,4 @@ UNIT_TEST(forward_saving, a_read_does_not_drop_the_value_that_it_has_waited_for)
     CU_ASSERT_EQUAL(node->replica->loads->orders, 1);
     CU_ASSERT_EQUAL(node->replica->loads->pauses, 0);
     forward_lab_close();
-}
-
-enum { READ_MS = 20, READERS = 100, READS = 8 };
-static uint64_t disk_free_ms;
-
-/* This disk reads one row at a time. */
-static void order_in_turn(void *context, uint64_t number, const struct row_name *name,
-                          bool is_urgent)
-{
-    struct lab_node *node = context;
-    disk_free_ms = max_u64(disk_free_ms, node->lab->now_ms) + READ_MS;
-    node->rows.delay_ms = disk_free_ms - node->lab->now_ms;
-    lab_rows_order(node, number, name, is_urgent);
-}
-
-/* The backlog lasts for several times request-timeout. */
-static void overload_disk_through(uint32_t shard)
-{
-    static struct lab_client readers[READERS];
-    struct lab_node *node = open_with_cold_value();
-    shard_lab_expect(1, "EVAL for\ti=0,800\tdo\tredis.call('SETRANGE','{c}'..i,999,'x')end 1 c",
-                     "$-1");
-    shard_lab_run(1000);
-    node->replica->options.memory.value_bytes_max = 200 * 1000;
-    node->replica->host.order_row = order_in_turn;
-    disk_free_ms = 0;
-    for (uint32_t i = 0; i < READERS * READS; i++) {
-        char line[64];
-        if (i % READS == 0) {
-            lab_client_open(&readers[i / READS], shard_lab_leader(shard), NULL);
-        }
-        (void)snprintf(line, sizeof(line), "GETBIT {c}%u 0", i + 1);
-        lab_client_say(&readers[i / READS], line);
-    }
-    shard_lab_run(2000);
-    CU_ASSERT(replica_row_waited_ms(node->replica) <= 2 * (uint64_t)READ_MS);
-    lab_client_say(shard_lab_client(shard), "GETBIT {c}0 0");
-    EXPECT_TEXT(lab_client_hear(shard_lab_client(shard), 30 * READ_MS), ":0\r\n");
-    shard_lab_run(READERS * READS * READ_MS);
-    for (uint32_t i = 0; i < READERS; i++) {
-        EXPECT_TEXT(lab_client_hear(&readers[i], 0),
-                    ":0\r\n:0\r\n:0\r\n:0\r\n:0\r\n:0\r\n:0\r\n:0\r\n");
-        lab_client_deinit(&readers[i]);
-    }
-    CU_ASSERT(node->replica->loads->orders >= (uint64_t)READERS * READS);
-    CU_ASSERT_EQUAL(node->replica->loads->pauses, 0);
-    forward_lab_close();
-}
-
-UNIT_TEST(forward_saving, a_queue_for_the_disk_fails_no_read_and_lets_a_single_one_pass)
-{
-    overload_disk_through(1);
-}
-
-UNIT_TEST(forward_saving, a_queue_for_the_disk_of_another_shard_fails_no_read)
-{
-    overload_disk_through(0);
 }

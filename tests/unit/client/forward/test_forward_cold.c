@@ -1,0 +1,127 @@
+/* test_forward_cold.c -- clients ask for more cold values than the disk of shard 1 delivers. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/min_max.h"
+#include "client/executor_internal.h"
+#include "lib/unit_text.h"
+#include "replica/replica_internal.h"
+#include "replica/resources/loads.h"
+#include "unit/client/forward/forward_lab.h"
+
+/* The backlog lasts for several times request-timeout, and has twice the size of the cache. */
+enum { READ_MS = 20, KEYS = 800, CACHE_BYTES = 4 << 20, READERS_MAX = 400 };
+
+static uint64_t disk_free_ms;
+static struct lab_client readers[READERS_MAX];
+static uint32_t readers_count;
+
+/* This disk reads one row at a time. */
+static void order_in_turn(void *context, uint64_t number, const struct row_name *name,
+                          bool is_urgent)
+{
+    struct lab_node *node = context;
+    disk_free_ms = max_u64(disk_free_ms, node->lab->now_ms) + READ_MS;
+    node->rows.delay_ms = disk_free_ms - node->lab->now_ms;
+    lab_rows_order(node, number, name, is_urgent);
+}
+
+/* The clients of a shard's node send the commands once for each cold key, which comes last. */
+static void begin_overload(uint32_t shard, uint32_t count, const char *commands)
+{
+    forward_lab_open(1);
+    struct replica *replica = shard_lab_leader(1)->replica;
+    replica->options.memory.value_bytes_max = 1000;
+    shard_lab_expect(1, "EVAL for\ti=0,801\tdo\tredis.call('SETRANGE','{c}'..i,9999,'x')end 1 c",
+                     "$-1");
+    shard_lab_run(1000);
+    replica->options.memory.value_bytes_max = CACHE_BYTES;
+    replica->host.order_row = order_in_turn;
+    disk_free_ms = 0;
+    readers_count = count;
+    for (uint32_t i = 0; i < KEYS; i++) {
+        char line[128];
+        if (i < count) {
+            lab_client_open(&readers[i], shard_lab_leader(shard), NULL);
+        }
+        (void)snprintf(line, sizeof(line), "%s {c}%u", commands, i);
+        (void)forward_lab_say(&readers[i % count], line);
+    }
+    shard_lab_run(2000);
+    CU_ASSERT(replica_row_waited_ms(replica) <= 2 * (uint64_t)READ_MS);
+}
+
+static void expect_prompt(uint32_t shard, const char *commands, const char *replies)
+{
+    (void)forward_lab_say(shard_lab_client(shard), commands);
+    EXPECT_TEXT(lab_client_hear(shard_lab_client(shard), 30 * READ_MS), replies);
+}
+
+static void end_overload(const char *replies)
+{
+    const struct loads *loads = shard_lab_leader(1)->replica->loads;
+    shard_lab_run(2 * KEYS * READ_MS);
+    for (uint32_t i = 0; i < readers_count; i++) {
+        const char *text = lab_client_hear(&readers[i], 0);
+        uint32_t count = 0;
+        for (; unit_begins(text, replies); text += strlen(replies)) {
+            count++;
+        }
+        EXPECT_TEXT(text, "");
+        CU_ASSERT_EQUAL(count, KEYS / readers_count);
+        lab_client_deinit(&readers[i]);
+    }
+    CU_ASSERT(loads->orders >= KEYS && loads->orders < 2 * (uint64_t)KEYS);
+    CU_ASSERT_EQUAL(loads->pauses, 0);
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_cold, a_queue_for_the_disk_fails_no_read_and_lets_small_ones_pass)
+{
+    for (uint32_t shard = 0; shard < 2; shard++) {
+        begin_overload(shard, 100, "BITCOUNT");
+        expect_prompt(shard, "BITCOUNT {c}800;BITCOUNT {c}801", ":4\r\n:4\r\n");
+        end_overload(":4\r\n");
+    }
+}
+
+UNIT_TEST(forward_cold, waiting_reads_are_not_polled)
+{
+    begin_overload(1, READERS_MAX, "CLIENT ROUTING SHARD;BITCOUNT");
+    const struct executor *executor = executor_of(shard_lab_leader(1)->replica);
+    const uint64_t wakes = executor->waits->wakes;
+    expect_prompt(1, "INCR c", ":1\r\n");
+    CU_ASSERT(executor->waits->queues[QUEUE_VALUES].count > READERS_MAX / 2);
+    CU_ASSERT(list_is_empty(&executor->resumed) && executor->waits->wakes == wakes);
+    end_overload("+OK\r\n:4\r\n");
+}
+
+UNIT_TEST(forward_cold, pipelines_that_exceed_the_cache_take_turns)
+{
+    begin_overload(0, 2, "BITCOUNT");
+    shard_lab_run(2000);
+    CU_ASSERT(readers[0].replies_count > 0 && readers[1].replies_count > 0);
+    end_overload(":4\r\n");
+}
+
+UNIT_TEST(forward_cold, pipelines_over_two_shards_do_not_wait_for_each_other)
+{
+    begin_overload(0, 100, "BITCOUNT b;BITCOUNT");
+    CU_ASSERT(readers[0].replies_count > 0);
+    expect_prompt(0, "BITCOUNT b;BITCOUNT {c}800", ":0\r\n:4\r\n");
+    end_overload(":0\r\n:4\r\n");
+}
+
+UNIT_TEST(forward_cold, a_script_without_locks_does_not_pause_the_lending_node)
+{
+    begin_overload(0, READERS_MAX, "EVAL_RO return(#redis.call('GET',KEYS[2])) 2 b");
+    expect_prompt(1, "INCR c", ":1\r\n");
+    end_overload(":10000\r\n");
+}
+
+UNIT_TEST(forward_cold, scripts_that_lock_one_key_wait_for_the_disk_and_for_each_other)
+{
+    begin_overload(0, READERS_MAX, "EVAL return(#redis.call('GET',KEYS[2])) 2 b");
+    expect_prompt(1, "INCR c", ":1\r\n");
+    end_overload(":10000\r\n");
+}
