@@ -103,8 +103,11 @@ bool call_query_waits(struct replica *replica, struct query_call *query)
     return due_reads_state(replica, &query->due) == DUE_WAITS;
 }
 
-bool call_query_awaits_expiry(const struct query_call *query)
+bool call_query_is_held_up(const struct replica *replica, const struct query_call *query)
 {
+    if (buf_size(&query->locks) > 0) { /* The first reports leave time for CALL_LOCKED to arrive. */
+        return replica->now_ms >= query->begun_ms + replica->options.request_timeout_ms / 4;
+    }
     return query->job == NULL && query->due.clock_ms != 0;
 }
 

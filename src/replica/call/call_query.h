@@ -20,8 +20,8 @@ void call_query_end(struct query_call *query);
 /* Whether it waits for a transaction, a job or an expiry. Ask again in every turn. */
 bool call_query_waits(struct replica *replica, struct query_call *query);
 
-/* That wait is no progress, so the origin's deadline applies to it. */
-bool call_query_awaits_expiry(const struct query_call *query);
+/* Whether the query waits for an expiry or an old lock, which does not count as progress. */
+bool call_query_is_held_up(const struct replica *replica, const struct query_call *query);
 
 /* Runs a call that does not wait. True: the answer is complete. Its replies lie in calls.replies,
  * and its trace in the query. */

@@ -475,7 +475,7 @@ void call_read_report_queries(struct replica *replica, const struct call_origin 
     const struct list *reads = &replica->calls->reads;
     for (struct list *link = reads->next; link != reads; link = link->next) {
         const struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
-        if (read->query != NULL && !call_query_awaits_expiry(read->query) &&
+        if (read->query != NULL && !call_query_is_held_up(replica, read->query) &&
             call_origin_equals(&read->origin, origin)) {
             call_serve_put_progress(replica,
                                     &(struct running_call){.name.number = read->call.number,
