@@ -279,6 +279,16 @@ static bool keeps_locks(struct run *run, const struct share *failed)
     return false;
 }
 
+/* A decision that times out has an unknown outcome. It therefore gets back the time that the locks
+ * took, as far as its share of the grace allows. */
+static void allow_time_to_decide(struct run *run)
+{
+    const uint64_t now_ms = replica_now_ms(run->replica);
+    const uint64_t full_ms = now_ms + replica_options(run->replica)->request_timeout_ms;
+    const uint64_t latest_ms = max_u64(run->deadline_ms, now_ms) + run->grace_ms / 4;
+    run->deadline_ms = max_u64(run->deadline_ms, min_u64(full_ms, latest_ms));
+}
+
 /* All that was asked for is locked. */
 static void use_locks(struct run *run)
 {
@@ -289,7 +299,7 @@ static void use_locks(struct run *run)
     } else if (progress == RUN_NEEDS_SEARCH) {
         run_search_send(run);
     } else if (keeps_locks(run, NULL) && progress == RUN_IS_READY) { /* a pass may have paused */
-        run_allow_time(run, 4);
+        allow_time_to_decide(run);
         run_commit_decide(run);
     } else if (run->phase != PHASE_OVER) {
         run_step_send(run);

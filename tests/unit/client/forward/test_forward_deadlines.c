@@ -149,3 +149,15 @@ UNIT_TEST(forward_deadlines, a_query_that_waits_for_a_stuck_lock_times_out)
     CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&clients[0], 0), "-TRYAGAIN", 9);
     close_lab();
 }
+
+UNIT_TEST(forward_deadlines, a_decision_gets_further_time_after_slow_locks)
+{
+    open_lab();
+    lab_client_say(&clients[0], "EVAL return(redis.call('INCR','a')+redis.call('INCR','b')) 2 a b");
+    lose_until(CALL_LOCK, 50);
+    lose_until(CALL_RUN, 102);
+    forward_lab_heal();
+    run_until(125);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[0], 0), ":2\r\n");
+    close_lab();
+}
