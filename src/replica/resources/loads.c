@@ -213,8 +213,9 @@ bool loads_hold_entry(const struct loads *loads, uint64_t index)
 /* Wakes the reads that wait for the load. replica is NULL if the node is stopping. */
 static void free_load(struct replica *replica, struct load *load)
 {
-    while (!list_is_empty(&load->waits)) {
-        struct load_wait *wait = LIST_MEMBER(load->waits.next, struct load_wait, link);
+    for (struct list *link = load->waits.next; link != &load->waits;) {
+        struct load_wait *wait = LIST_MEMBER(link, struct load_wait, link);
+        link = link->next;
         if (replica != NULL) {
             wait->wake(replica, wait);
         }

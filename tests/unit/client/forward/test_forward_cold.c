@@ -39,7 +39,7 @@ static void begin_overload(uint32_t shard, uint32_t count, const char *commands)
     replica->host.order_row = order_in_turn;
     disk_free_ms = 0;
     readers_count = count;
-    for (uint32_t i = 0; i < KEYS; i++) {
+    for (uint32_t i = 0; i < KEYS && count > 0; i++) {
         char line[128];
         if (i < count) {
             lab_client_open(&readers[i], shard_lab_leader(shard), NULL);
