@@ -197,16 +197,29 @@ void server_disk_guard_files(struct server *server)
     log_store_flush_end(server->store);
 }
 
+/* The other members commit at their full rate while this one writes a snapshot. If its log fell
+ * seconds behind, the next leader change would wait that long for its term and vote. A log that is
+ * further behind than request-timeout is on a slower disk, which yielding cannot make up for. */
+static void prefer_log(const struct server *server, const struct log_store_stats *stats)
+{
+    enum { QUEUED_MS_MIN = 200 };
+    const uint64_t waited_ms = stats->oldest_unit_us / 1000;
+    if (!stats->is_full && waited_ms > QUEUED_MS_MIN &&
+        waited_ms < replica_options(server->loop.replica)->request_timeout_ms) {
+        state_store_yield_disk();
+    }
+}
+
 void server_disk_watch_speed(struct server *server)
 {
     uint64_t limit_ms = server->config->slow_disk_ms;
     const struct log_store_stats stats = report_log(server);
+    prefer_log(server, &stats);
     uint64_t waited_ms = stats.oldest_unit_us / 1000;
     uint64_t now_ms = server->loop.now_ms;
     const struct raft_status *status = replica_raft_status(server->loop.replica);
     uint64_t lag_ms =
         slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index, now_ms);
-    lag_ms = disk_stall_discount_queue(server->loop.replica, lag_ms);
     disk_stall_note_state_progress(server->loop.replica, state_store_progress());
     uint64_t log_ms = stats.is_full ? waited_ms : min_u64(waited_ms, lag_ms);
     uint64_t snapshot_ms = disk_stall_snapshot_ms(server->loop.replica);

@@ -63,8 +63,11 @@ def test_snapshots_on_a_slow_disk_fail_no_write(build, shards):
 
 @pytest.mark.long
 def test_leader_changes_under_a_bulk_load_fail_no_write(build, shards):
-    """The clients keep twice as much outstanding as the disks store within request-timeout."""
-    cluster, stop = Cluster(build, shards, [3, 1, 1]), threading.Event()
+    """The clients keep twice as much outstanding as the disks store within request-timeout.
+
+    Only the first leader saves a snapshot, so the others could leave its log far behind.
+    """
+    cluster, stop = Cluster(build, shards, [3, 1, 1], ["--snapshot-log-bytes=4gb"]), threading.Event()
     value, laps, killed = b"x" * 100_000, [0] * 250, []
     origins = [cluster.nodes[number % len(cluster.nodes)] for number in range(len(laps))]
     for node in cluster.shards[0]:
@@ -86,15 +89,20 @@ def test_leader_changes_under_a_bulk_load_fail_no_write(build, shards):
 
     def await_progress():
         before = sum(laps)
-        wait_until("the load advances", lambda: sum(laps) > before + len(laps))
+        wait_until("the load advances", lambda: sum(laps) > before + len(laps)
+                   or any(writer.result() for writer in writers if writer.done()))
 
     with cluster, ThreadPoolExecutor(len(laps)) as pool:
         key = cluster.key_in(0)
+        for number in range(200):
+            cluster.running().ask("SETRANGE", f"{{{key}}}{number}", 1_000_000, "x")
         writers = [pool.submit(write, *pair) for pair in enumerate(origins)]
         try:
-            for _ in range(2):
+            await_progress()
+            cluster.leader().ask("BGSAVE")
+            for _ in range(5):
                 await_progress()
-                wait_until("the leader hands over", lambda: cluster.control("transfer").returncode == 0)
+            wait_until("the leader hands over", lambda: cluster.control("transfer").returncode == 0)
             await_progress()
             killed.append(cluster.leader())
             killed[0].kill()

@@ -7,7 +7,6 @@
 #include "replica/resources/log_debt.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/write_time.h"
-#include "replica/write/backlog.h"
 
 enum {
     REVIEW_MS = 250,
@@ -37,14 +36,6 @@ void disk_stall_note_step(struct replica *replica, const struct raft_event *even
 void disk_stall_note_state_progress(struct replica *replica, uint64_t progress)
 {
     replica->stall->state_progress = progress;
-}
-
-uint64_t disk_stall_discount_queue(const struct replica *replica, uint64_t waited_ms)
-{
-    return backlog_slows_writes(replica) && !replica->debt->holds_writes &&
-                   waited_ms < replica->options.request_timeout_ms / 2
-               ? min_u64(waited_ms, replica->stall->log.waited_ms)
-               : waited_ms;
 }
 
 static void run_timer(struct stall_timer *timer, bool is_waiting, uint64_t progress,

@@ -52,11 +52,6 @@ void disk_stall_note_step(struct replica *replica, const struct raft_event *even
 /* Takes a number that changes while state files are being written. */
 void disk_stall_note_state_progress(struct replica *replica, uint64_t progress);
 
-/* Returns the part of a wait for the Raft log that indicates a slow disk. Under overload, every
- * member has a queue, so only the time without progress counts. The whole wait counts once it
- * reaches half of request-timeout, or while log_debt.h holds writes back. */
-uint64_t disk_stall_discount_queue(const struct replica *replica, uint64_t waited_ms);
-
 /* Call this once a turn, after entries are proposed. */
 void disk_stall_turn(struct replica *replica);
 uint64_t disk_stall_deadline_ms(const struct replica *replica);

@@ -3,20 +3,37 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <time.h>
 
+#include "base/min_max.h"
 #include "storage/sqlite/vfs_wrapper.h"
 
 enum { TRUNCATE_BYTES = 4 * GENTLE_VFS_BYTES };
+enum { YIELD_MS = 500, REST_FACTOR = 4, REST_MS_MAX = 500 };
 
 struct gentle_file {
     struct vfs_wrapper_file base;
     sqlite3_int64 unsynced_bytes;
+    uint64_t begun_ms; /* when the first of those bytes was written */
 };
 
 static struct vfs_wrapper gentle_vfs;
 static struct vfs_wrapper gentle_vfs_alone;
 static sqlite3_int64 flush_bytes = GENTLE_VFS_BYTES;
 static atomic_uint flushes_count;
+static _Atomic uint64_t yields_until_ms;
+
+static uint64_t read_clock_ms(void)
+{
+    struct timespec now;
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+void gentle_vfs_yield(void)
+{
+    atomic_store(&yields_until_ms, read_clock_ms() + YIELD_MS);
+}
 
 unsigned gentle_vfs_count_flushes(void)
 {
@@ -43,6 +60,21 @@ static int file_write(sqlite3_file *file, const void *bytes, int size, sqlite3_i
         gentle->unsynced_bytes = 0;
         code = real->pMethods->xSync(real, SQLITE_SYNC_NORMAL);
         (void)atomic_fetch_add(&flushes_count, 1);
+    }
+    return code;
+}
+
+static int file_write_and_yield(sqlite3_file *file, const void *bytes, int size,
+                                sqlite3_int64 offset)
+{
+    struct gentle_file *gentle = gentle_of(file);
+    if (gentle->unsynced_bytes == 0) {
+        gentle->begun_ms = read_clock_ms();
+    }
+    const int code = file_write(file, bytes, size, offset);
+    if (gentle->unsynced_bytes == 0 && read_clock_ms() < atomic_load(&yields_until_ms)) {
+        const uint64_t took_ms = read_clock_ms() - gentle->begun_ms;
+        (void)sqlite3_sleep((int)min_u64(REST_FACTOR * took_ms, REST_MS_MAX));
     }
     return code;
 }
@@ -81,6 +113,7 @@ static void register_once(void)
 {
     make(&gentle_vfs, "quorum-gentle");
     make(&gentle_vfs_alone, "quorum-gentle-alone");
+    gentle_vfs_alone.methods.xWrite = file_write_and_yield;
     vfs_wrapper_take_long_paths(&gentle_vfs_alone);
 }
 

@@ -19,6 +19,10 @@ void gentle_vfs_set_flush_bytes(unsigned bytes);
 /* The number of intermediate flushes that this VFS has completed. Any thread may call this. */
 unsigned gentle_vfs_count_flushes(void);
 
+/* For half a second, writers that use gentle_vfs_name_alone rest after each flush, for up to four
+ * fifths of their time. Any thread may call this. */
+void gentle_vfs_yield(void);
+
 /* Registers it, if need be, and returns its name for sqlite3_open_v2. Any thread. */
 const char *gentle_vfs_name(void);
 

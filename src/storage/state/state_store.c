@@ -170,6 +170,11 @@ void state_store_commit(struct state_store *store, const struct state_meta *meta
     submit(store, (struct state_job){.kind = JOB_COMMIT, .meta = copied});
 }
 
+void state_store_yield_disk(void)
+{
+    gentle_vfs_yield();
+}
+
 uint64_t state_store_progress(void)
 {
     return gentle_vfs_count_flushes();

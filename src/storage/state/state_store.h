@@ -70,6 +70,9 @@ void state_store_begin_whole(struct state_store *store);
  * thread has gathered to be sorted, 64 MiB at most and one put more, does not count. */
 uint64_t state_store_backlog(const struct state_store *store);
 
+/* Makes snapshots and merges leave most of the disk to the Raft log for half a second. */
+void state_store_yield_disk(void);
+
 /* A number that changes while state files are being written, even within one long job. */
 uint64_t state_store_progress(void);
 
