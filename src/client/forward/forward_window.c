@@ -147,10 +147,14 @@ static void time_run(const struct run *run, struct window_charge *charge)
     sample->distance_ms = round_trips_allowance_ms(run->replica);
     sample->commit_ms = 0;
     for (uint32_t i = 0; i < run->shares_count; i++) {
-        const struct shard_status *status = shards_status(run->replica, run->shares[i]->shard);
-        sample->commit_ms += status == NULL ? 0 : status->commit_ms;
-        sample->distance_ms += calls_round_trip_ms(run->replica, run->shares[i]->shard);
+        const uint32_t shard = run->shares[i]->shard;
+        const struct shard_status *status = shards_status(run->replica, shard);
+        sample->commit_ms =
+            max_u64(sample->commit_ms, calls_least_trip_ms(run->replica, shard) +
+                                           (status == NULL ? 0 : status->commit_ms));
+        sample->distance_ms += calls_round_trip_ms(run->replica, shard);
     }
+    sample->commit_ms *= run->shares_count > 1 ? 2 : 1; /* A transaction commits its locks first. */
 }
 
 void forward_window_release(const struct run *run)

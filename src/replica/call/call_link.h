@@ -48,6 +48,8 @@ struct window {
 
 /* The node that has the link's calls. */
 struct called_node {
+    uint64_t least_trip_ms; /* the shortest round trip since the link was last idle */
+    uint64_t echoed_ms;     /* when a round trip was last measured; 0: never */
     char address[LIMIT_ADDRESS_BYTES];
     enum { FLOW_UNKNOWN, FLOW_CONTROLLED, FLOW_ABSENT } flow; /* absent in version 0.3.0 */
     bool is_paused;

@@ -22,6 +22,7 @@ enum {
     RESEND_MS = 300,
     RESEND_DOUBLINGS_MAX = 3,
     ROUND_TRIP_MS_MAX = 2000,
+    IDLE_LINK_MS = 1000,
     SLOW_COMMIT_MS = 100,
     LOADED_MS = 1000, /* after such a commit */
     /* After this many bytes of answers, the acknowledgement does not wait for a heartbeat. */
@@ -359,6 +360,16 @@ static void measure_round_trip(struct replica *replica, struct call_link *link, 
     uint64_t sample_ms =
         min_u64(minus_u64(minus_u64(replica->now_ms, echo_ms), lag_ms), ROUND_TRIP_MS_MAX);
     link->round_trip_ms = min_u64(sample_ms, (7 * link->round_trip_ms + sample_ms) / 8);
+    struct called_node *node = &link->node;
+    const bool was_idle = node->echoed_ms == 0 || echo_ms > node->echoed_ms + IDLE_LINK_MS;
+    node->least_trip_ms = was_idle ? sample_ms : min_u64(node->least_trip_ms, sample_ms);
+    node->echoed_ms = replica->now_ms;
+}
+
+uint64_t calls_least_trip_ms(const struct replica *replica, uint32_t shard)
+{
+    const struct call_link *link = replica->calls->links[shard];
+    return link == NULL ? 0 : link->node.least_trip_ms;
 }
 
 void call_send_note_answers(struct replica *replica, struct call_link *link,

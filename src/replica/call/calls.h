@@ -59,6 +59,8 @@ bool calls_can_reach(struct replica *replica, uint32_t shard);
 bool calls_are_locks_advancing(struct replica *replica, uint32_t shard);
 /* The estimated round trip to a shard, without the time in queues. */
 uint64_t calls_round_trip_ms(struct replica *replica, uint32_t shard);
+/* The shortest round trip to a shard since its link was last idle, which a queue cannot raise. */
+uint64_t calls_least_trip_ms(const struct replica *replica, uint32_t shard);
 
 /* Whether a hung disk keeps this node from writing to it: the disk of its leader or of too many
  * followers, or for the own shard that of this node. Reads may still work. */

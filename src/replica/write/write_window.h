@@ -34,7 +34,7 @@ struct window_sample {
     uint64_t bytes;
     uint64_t total_bytes; /* of all writes that were in flight with it when it was sent */
     uint64_t took_ms;
-    uint64_t commit_ms;   /* of the logs that it needed (commit_time.h) */
+    uint64_t commit_ms;   /* its time without any queue (commit_time.h) */
     uint64_t distance_ms; /* the part of that time which the round trips explain */
 };
 

@@ -254,6 +254,22 @@ UNIT_TEST(backpressure, slow_flushes_of_another_shard_are_filled)
     close_load();
 }
 
+/* Without a window, 1,200 of these writes commit in ten round trips. */
+UNIT_TEST(backpressure, distant_shards_get_a_wide_window)
+{
+    open_load(3, LOAD_MSET, 1);
+    for (uint32_t i = 0; i < 3; i++) {
+        load_node(i)->disk.bytes_per_ms = 0;
+        shard_lab.labs[i]->inbound.delay_ms_min = shard_lab.labs[i]->inbound.delay_ms_max = 150;
+    }
+    shard_lab_run(12000);
+    run_load(3000);
+    load.acknowledged = 0;
+    run_load(3000);
+    CU_ASSERT(load.acknowledged >= 1100);
+    close_load();
+}
+
 UNIT_TEST(backpressure, a_transfer_of_leadership_fails_no_write)
 {
     open_load(1, LOAD_SET, 3);
