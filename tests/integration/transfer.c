@@ -30,6 +30,8 @@ static const struct load bulk = {"bulk", 1, 2400, STATE_BYTES / 2400};
 static void start(struct cluster *cluster, struct tcp_proxy *proxies[CLUSTER_NODES_MAX])
 {
     cluster_add_option(cluster, "--snapshot-log-bytes=1mb");
+    /* Without this option, a stopped node needs a snapshot only after all data is rewritten. */
+    cluster_add_option(cluster, "--snapshot-trailing-bytes=512kb");
     cluster_add_option(cluster, CLUSTER_PATIENT_REQUESTS);
     /* So that a machine that is busy with other things unseats no leader. */
     cluster_add_option(cluster, "--election-timeout-min=500");
@@ -66,7 +68,7 @@ static void leave_behind(struct cluster *cluster, const struct load *load)
         }
         redisContext *client = redis_client_open(cluster->nodes[node].redis_port);
         expect(client, "+OK", "SAVE");
-        /* The log is kept for a stopped node until it is larger than the data. */
+        /* A node that has stopped during a transfer keeps its hold on the log for longer. */
         for (uint32_t polls = 1; cluster_get_number(cluster, node, "raft_first_index") <= last + 1;
              polls++) {
             enum { LAP_POLLS = 10, LAPS_MAX = 40 };
