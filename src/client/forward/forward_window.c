@@ -157,6 +157,21 @@ static void time_run(const struct run *run, struct window_charge *charge)
     sample->commit_ms *= run->shares_count > 1 ? 2 : 1; /* A transaction commits its locks first. */
 }
 
+/* A write that queues for its key waits for several commits of other transactions, however small
+ * the window is. The window must grow all the same once writes wait long for it. If it grew
+ * earlier, the producers of a queue would take the disk from its workers. */
+static struct window_sample discount_lock_wait(const struct run *run, struct window_sample sample)
+{
+    enum { AWAITED_COMMITS = 8 };
+    const uint64_t late_ms = forward_item_at(run->session->forwarding, 0)->taken_ms +
+                             replica_options(run->replica)->request_timeout_ms / 2;
+    if (run->queues && run->form == RUN_SHARED && run->shares_count == 1 &&
+        run_tries(run)->since_ms > late_ms) {
+        sample.took_ms /= AWAITED_COMMITS;
+    }
+    return sample;
+}
+
 void forward_window_release(const struct run *run)
 {
     struct forwarding *forwarding = run->session->forwarding;
@@ -167,7 +182,8 @@ void forward_window_release(const struct run *run)
     end_charge(charge);
     if (forward_item_at(forwarding, 0)->state == REQUEST_RAN) {
         time_run(run, charge);
-        write_window_adapt(&charge->of->window, run->replica, charge->sample);
+        write_window_adapt(&charge->of->window, run->replica,
+                           discount_lock_wait(run, charge->sample));
         const uint64_t age_ms =
             max_u64(probe_interval_ms(run->replica), 2 * charge->sample.took_ms);
         end_charges_before(charge->of, minus_u64(replica_now_ms(run->replica), age_ms));
