@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "command/acl/acl_users.h"
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "replica/call/calls.h"
@@ -64,6 +65,11 @@ bool session_is_busy(const struct session *session)
 bool session_is_put_off(const struct session *session)
 {
     return session_waits(session) || session->is_held_back || session->queries.job != NULL;
+}
+
+bool session_awaits_turn(const struct session *session)
+{
+    return session->write_ticket.is_waiting || session->forwarding->ticket.is_waiting;
 }
 
 bool session_is_closing(const struct session *session)

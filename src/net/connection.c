@@ -5,6 +5,7 @@
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -524,4 +525,10 @@ uint64_t connection_untaken_bytes(const struct connection *connection)
 {
     int bytes = 0;
     return ioctl(connection->descriptor, SIOCOUTQ, &bytes) == 0 && bytes > 0 ? (uint64_t)bytes : 0;
+}
+
+bool connection_is_hung_up(const struct connection *connection)
+{
+    struct pollfd question = {.fd = connection->descriptor, .events = POLLRDHUP};
+    return poll(&question, 1, 0) > 0 && (question.revents & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
 }

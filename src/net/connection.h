@@ -156,6 +156,9 @@ void connection_shut(struct connection *connection);
  * other side may lose the last of what was sent to it (RFC 9112, section 9.6). */
 void connection_drop_input(struct connection *connection);
 
+/* Whether the other side has closed or reset the connection, even if unread bytes remain. */
+bool connection_is_hung_up(const struct connection *connection);
+
 /* Whether to read on. */
 void connection_want_input(struct connection *connection, bool is_wanted);
 

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib.cluster import PATIENT, Cluster, wait_until
+from lib.cluster import PATIENT, Cluster, eventually, wait_until
 
 WRITERS, VALUE = 40, bytes(200_000)
 
@@ -42,6 +42,28 @@ def test_a_bulk_load_is_slowed_and_reported(build, shards, tmp_path):
         for writer in writers:
             writer.result()
         assert int(origin.info()["backpressure_wait_ms"]) > 0
+
+
+def test_clients_that_hang_up_while_they_wait_do_not_fill_maxclients(build, shards, tmp_path):
+    cluster = Cluster(build, shards, 1, [*PATIENT, "--maxclients=50"])
+    slow, origin = cluster.nodes[0], cluster.nodes[-1]
+    slow.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so", "DISK_FAULTS": f"{tmp_path}/"}
+
+    def write_and_hang_up():
+        with origin.client() as client:
+            client.ask("PING")
+            client.send("SET", key, VALUE[:30_000])
+        return True
+
+    with cluster, origin.client() as patient:
+        key = cluster.key_in(0)
+        (tmp_path / str(slow.pid)).write_text("HANG")
+        patient.send("SET", key, bytes(8_000_000))
+        wait_until("that write fills the window", lambda: int(origin.info()["total_net_input_bytes"]) > 8_000_000)
+        for _ in range(120):
+            eventually("the node accepts a client", write_and_hang_up)
+        (tmp_path / str(slow.pid)).unlink()
+        assert patient.read() == b"OK"
 
 
 @pytest.mark.long

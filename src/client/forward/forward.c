@@ -229,7 +229,8 @@ void forward_push(struct session *session, const struct admitted *given,
                                 .is_no_touch = session->is_no_touch,
                                 .has_searches = command->id == COMMAND_EXEC &&
                                                 session->transaction->has_searches};
-    item.tries_queries = item.has_searches && session->transaction->may_write;
+    item.only_reads = command->id == COMMAND_EXEC ? !session->transaction->may_write
+                                                  : command->class == COMMAND_CLASS_READ;
     /* On lent values, it runs with this node's copy of the script. */
     item.has_escaped = session->forwarding->has_unshared_script &&
                        shard_identity_heard_at_level_5(session->executor->replica);

@@ -225,7 +225,7 @@ struct forwarder {
     struct buf read_keys; /* forward_gather_reads */
     bool lacks_read_keys;
     bool has_read_patterns;
-    struct shard_window windows[LIMIT_SHARDS + 1]; /* The last is for commands that span shards. */
+    struct shard_window windows[FORWARD_WINDOWS];
 };
 
 void forwarder_init(struct forwarder *forwarder);

@@ -102,9 +102,6 @@ static inline uint32_t run_join_places(uint32_t a, uint32_t b)
 /* The shard of a command's keys, or one of those two. */
 uint32_t run_place_of(const struct run *run, const struct command *command,
                       const struct command_arguments *arguments);
-/* Joins a place with the shards of a command's keys. */
-uint32_t run_add_key_places(struct replica *replica, uint32_t place, const struct command *command,
-                            const struct command_arguments *arguments);
 bool run_concerns_all_shards(const struct run *run, const struct command *command,
                              const struct command_arguments *arguments);
 /* Where an item without keys runs. */

@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/forward/forward_internal.h"
+#include "command/command_slots.h"
 #include "replica/time/round_trips.h"
 
 /* Runs may fill a window while they wait for a lock or a failed shard. After this time, one more
@@ -15,28 +16,58 @@ static uint64_t probe_interval_ms(const struct replica *replica)
 
 void forward_window_init(struct forwarder *forwarder)
 {
-    for (uint32_t i = 0; i <= LIMIT_SHARDS; i++) {
+    for (uint32_t i = 0; i < FORWARD_WINDOWS; i++) {
         forwarder->windows[i].window.bytes_max = WRITE_WINDOW_FIRST_BYTES;
         list_init(&forwarder->windows[i].queue.tickets);
         list_init(&forwarder->windows[i].charges);
     }
 }
 
-uint32_t forward_find_first_place(const struct forwarding *forwarding)
+/* Returns a bit for each shard of a command's keys. A slot without a known owner sets all bits. */
+static uint64_t find_key_shards(struct replica *replica, const struct command *command,
+                                const struct command_arguments *arguments)
+{
+    uint64_t shards = 0;
+    struct command_slots walk;
+    command_slots_begin(&walk, command, arguments->slices, arguments->count);
+    for (struct slice key; command_slots_next(&walk, &key);) {
+        const uint32_t owner = calls_find_owner(replica, hash_slot(key));
+        shards |= owner < LIMIT_SHARDS ? UINT64_C(1) << owner : UINT64_MAX;
+    }
+    return shards;
+}
+
+static uint64_t find_first_shards(const struct forwarding *forwarding)
 {
     struct executor *executor = forwarding->session->executor;
     const struct command *command = forward_item_at(forwarding, 0)->command;
     const struct command_arguments *arguments =
         forward_decode(executor, forward_item_command(forwarding, 0));
     if (command->id != COMMAND_EXEC) {
-        return run_add_key_places(executor->replica, PLACE_ANY, command, arguments);
+        return find_key_shards(executor->replica, command, arguments);
     }
-    uint32_t place = PLACE_ANY;
+    uint64_t shards = 0;
     struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
-    while (place != PLACE_SEVERAL && (command = forward_next_part(executor, &parts)) != NULL) {
-        place = run_add_key_places(executor->replica, place, command, &executor->forwarder->parts);
+    while ((command = forward_next_part(executor, &parts)) != NULL) {
+        shards |= find_key_shards(executor->replica, command, &executor->forwarder->parts);
     }
-    return place;
+    return shards;
+}
+
+uint32_t forward_find_first_place(const struct forwarding *forwarding)
+{
+    const uint64_t shards = find_first_shards(forwarding);
+    return shards == 0                    ? PLACE_ANY
+           : (shards & (shards - 1)) != 0 ? PLACE_SEVERAL
+                                          : (uint32_t)__builtin_ctzll(shards);
+}
+
+static struct shard_window *choose_window(const struct forwarding *forwarding)
+{
+    const uint64_t shards = find_first_shards(forwarding);
+    struct shard_window *windows = forwarding->session->executor->forwarder->windows;
+    return __builtin_popcountll(shards) == 1 ? &windows[__builtin_ctzll(shards)]
+                                             : &windows[LIMIT_SHARDS + shards % SPANNING_WINDOWS];
 }
 
 /* The size of the writes among the first commands, as far as one run can take them. */
@@ -50,7 +81,7 @@ static uint64_t count_write_bytes(const struct forwarding *forwarding, uint32_t 
             break;
         }
         if (item->state == REQUEST_PENDING) {
-            bytes += item->command->class == COMMAND_CLASS_READ ? 0 : item->bytes;
+            bytes += item->only_reads ? 0 : item->bytes;
             count--;
         }
     }
@@ -93,8 +124,7 @@ bool forward_window_holds(struct session *session)
         charge->of = NULL;
         return false;
     }
-    const uint32_t place = min_u32(forward_find_first_place(forwarding), LIMIT_SHARDS);
-    charge->of = &session->executor->forwarder->windows[place];
+    charge->of = choose_window(forwarding);
     /* A further try does not wait again, because its timeout is running. */
     if (forwarding->tries.count > 0 ||
         (!is_window_full(charge->of) && list_is_empty(&charge->of->queue.tickets))) {
@@ -106,6 +136,23 @@ bool forward_window_holds(struct session *session)
         backpressure_join(&charge->of->queue, ticket, bytes);
     }
     return charge->has_waited;
+}
+
+void forward_window_abandon(struct session *session)
+{
+    struct forwarding *forwarding = session->forwarding;
+    if (!forwarding->ticket.is_waiting) {
+        return;
+    }
+    for (size_t at = 0; at < buf_size(&forwarding->items);
+         at += forward_item_size(forward_item_at(forwarding, at))) {
+        const struct forward_item *item = forward_item_at(forwarding, at);
+        if (item->state == REQUEST_PENDING && !item->is_own) {
+            forward_item_fail(forwarding, at, REQUEST_NOT_RUN, "ERR the connection is closed");
+        }
+    }
+    backpressure_leave(&forwarding->ticket);
+    forward_make_ready(session);
 }
 
 void forward_window_charge(const struct run *run)
@@ -207,7 +254,7 @@ static bool is_probe_due(const struct replica *replica, const struct shard_windo
 
 void forward_window_turn(struct executor *executor, void (*start)(struct session *session))
 {
-    for (uint32_t i = 0; i <= LIMIT_SHARDS && executor->backpressure.waiting_count > 0; i++) {
+    for (uint32_t i = 0; i < FORWARD_WINDOWS && executor->backpressure.waiting_count > 0; i++) {
         struct shard_window *shard = &executor->forwarder->windows[i];
         if (list_is_empty(&shard->queue.tickets)) {
             continue;

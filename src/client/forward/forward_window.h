@@ -1,15 +1,19 @@
 /* forward_window.h -- private: backpressure (client/backpressure.h) for runs that write.
  *
  * Each shard has its own window, so that a slow one does not hold up the others. A run belongs to
- * the shard of its first command. Commands that span shards share one further window.
+ * the shard of its first command. Commands that span shards have a few further windows, which
+ * their set of shards selects. More of them would together flood a slow shard.
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_WINDOW_H
 #define QUORUM_CLIENT_FORWARD_FORWARD_WINDOW_H
 
+#include "base/limits.h"
 #include "client/backpressure.h"
 
 struct forwarder;
 struct run;
+
+enum { SPANNING_WINDOWS = 7, FORWARD_WINDOWS = LIMIT_SHARDS + SPANNING_WINDOWS };
 
 struct shard_window {
     struct write_window window;
@@ -32,6 +36,9 @@ void forward_window_init(struct forwarder *forwarder);
 
 /* Whether the session's next run has to wait. Otherwise the caller must begin that run. */
 bool forward_window_holds(struct session *session);
+
+/* Fails the session's commands if they are waiting for a window. */
+void forward_window_abandon(struct session *session);
 
 /* Charge a planned run to its window before it sends its calls, and release it when it ends. */
 void forward_window_charge(const struct run *run);

@@ -47,7 +47,7 @@ static uint32_t place_of_part(const struct run *run, const struct command *part,
 static bool is_searched_first(const struct run *run, const struct command *part)
 {
     return command_uses_cursor(part) ||
-           (command_is_query(part) && !forward_item_at(run->session->forwarding, 0)->tries_queries);
+           (command_is_query(part) && forward_item_at(run->session->forwarding, 0)->only_reads);
 }
 
 static struct survey survey_parts(struct run *run, struct slice commands)

@@ -12,17 +12,6 @@ bool run_concerns_all_shards(const struct run *run, const struct command *comman
            run_split_find_slot(command, arguments) == HASH_SLOTS;
 }
 
-uint32_t run_add_key_places(struct replica *replica, uint32_t place, const struct command *command,
-                            const struct command_arguments *arguments)
-{
-    struct command_slots walk;
-    command_slots_begin(&walk, command, arguments->slices, arguments->count);
-    for (struct slice key; place != PLACE_SEVERAL && command_slots_next(&walk, &key);) {
-        place = run_join_places(place, calls_find_owner(replica, hash_slot(key)));
-    }
-    return place;
-}
-
 uint32_t run_place_of(const struct run *run, const struct command *command,
                       const struct command_arguments *arguments)
 {
@@ -31,7 +20,13 @@ uint32_t run_place_of(const struct run *run, const struct command *command,
                    ? shards_state(run->replica)->number
                    : calls_find_owner(run->replica, run_split_find_slot(command, arguments));
     }
-    return run_add_key_places(run->replica, PLACE_ANY, command, arguments);
+    uint32_t place = PLACE_ANY;
+    struct command_slots walk;
+    command_slots_begin(&walk, command, arguments->slices, arguments->count);
+    for (struct slice key; place != PLACE_SEVERAL && command_slots_next(&walk, &key);) {
+        place = run_join_places(place, calls_find_owner(run->replica, hash_slot(key)));
+    }
+    return place;
 }
 
 /* The number of a write is checked by the shard of its first key, or else always by shard 0. A

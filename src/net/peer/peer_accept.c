@@ -276,7 +276,7 @@ static bool is_of_another(const struct peer_conn *older, const struct peer_hello
 {
     return older->hello.incarnation != hello->incarnation &&
            older->net->loop->now_ms - older->socket.active_ms < LIVE_MS &&
-           !peer_socket_is_hung_up(older->socket.descriptor);
+           !connection_is_hung_up(&older->socket);
 }
 
 /* The newer connection is the one its peer uses: it dials only after it gave up the older one. But
@@ -365,7 +365,7 @@ static void identify(struct peer_conn *conn)
     }
     /* Dials that a stopped process finds in its backlog when it goes on: their dialler has long
      * given them up, they must not replace the one that lives. */
-    if (peer_socket_is_hung_up(conn->socket.descriptor)) {
+    if (connection_is_hung_up(&conn->socket)) {
         peer_conn_close(conn);
         return;
     }

@@ -521,9 +521,6 @@ void peer_socket_tune_accepted(const struct connection *socket);
  * sender is silent for as long as an acknowledgement may be delayed, 40 ms. */
 void peer_socket_delay_acks(int descriptor);
 
-/* Whether the other side has closed or reset the connection, unread bytes or not. */
-bool peer_socket_is_hung_up(int descriptor);
-
 /* Whether a socket is connected to itself, which TCP allows when a free local port is dialled. */
 bool peer_socket_is_own_echo(int descriptor);
 

@@ -9,7 +9,6 @@
  */
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -44,12 +43,6 @@ void peer_socket_tune_accepted(const struct connection *socket)
 void peer_socket_delay_acks(int descriptor)
 {
     set_option(descriptor, IPPROTO_TCP, TCP_QUICKACK, 0);
-}
-
-bool peer_socket_is_hung_up(int descriptor)
-{
-    struct pollfd question = {.fd = descriptor, .events = POLLRDHUP};
-    return poll(&question, 1, 0) > 0 && (question.revents & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
 }
 
 bool peer_socket_is_own_echo(int descriptor)

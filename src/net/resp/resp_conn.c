@@ -29,6 +29,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "client/auth/audit.h"
+#include "client/forward/forward_window.h"
 #include "net/resp/resp_conn_internal.h"
 #include "net/resp/resp_guard.h"
 
@@ -198,6 +199,16 @@ void resp_conn_tick(struct resp_conn *conn)
     connection_trim(&conn->socket);
     resp_input_note_buffers(conn);
     set_output_bounds(conn); /* CONFIG SET may have changed them */
+}
+
+void resp_conn_close_if_abandoned(struct resp_conn *conn)
+{
+    if (!conn->is_left && session_awaits_turn(conn->session) &&
+        connection_is_hung_up(&conn->socket)) {
+        forward_window_abandon(conn->session);
+        (void)resp_conn_close_with(conn,
+                                   "closed at maxclients, it hung up while its write was waiting");
+    }
 }
 
 void resp_conn_drain(struct resp_conn *conn)

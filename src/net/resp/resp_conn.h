@@ -50,6 +50,10 @@ void resp_conn_open(struct resp_common *common, int descriptor, const struct tls
 /* As resp_server_serve; the connection may be gone afterwards. */
 void resp_conn_serve(struct resp_conn *conn);
 
+/* Closes the connection if its client has hung up while a write waits for its turn. That write is
+ * not run. */
+void resp_conn_close_if_abandoned(struct resp_conn *conn);
+
 /* Once a second: time limits, memory to give back. The connection may be gone afterwards. */
 void resp_conn_tick(struct resp_conn *conn);
 

@@ -22,11 +22,22 @@ struct resp_server {
     struct listener *listeners[DOORS_COUNT]; /* NULL: no further clients that way */
     uint16_t ports[DOORS_COUNT];
     struct listener *unix_listener;
+    uint64_t sweep_ms; /* the earliest time of the next search for abandoned connections */
 };
 
 void resp_warn(struct resp_common *common, const char *what, const char *address)
 {
     client_warn(&common->warnings, common->loop->now_ms, address, what);
+}
+
+static void for_each_conn(struct resp_server *server, void (*visit)(struct resp_conn *conn))
+{
+    struct list *end = &server->common.conns;
+    struct list *next = NULL;
+    for (struct list *link = end->next; link != end; link = next) {
+        next = link->next;
+        visit(resp_conn_at(link));
+    }
 }
 
 /* ---- Letting in ---- */
@@ -67,6 +78,21 @@ void resp_audit_protected(struct executor *executor, const char *address)
     audit_note_refusal(executor, &refusal);
 }
 
+/* Under overload, clients that time out and reconnect would fill maxclients with their old
+ * connections. Those are kept until then, because a half-closed client looks the same. */
+static bool has_room_for_client(struct resp_server *server)
+{
+    enum { SWEEP_INTERVAL_MS = 100 };
+    const struct resp_common *common = &server->common;
+    const struct executor *executor = executor_of(common->loop->replica);
+    if (executor_clients_count(executor) >= common->options.clients_max &&
+        common->loop->now_ms >= server->sweep_ms) {
+        server->sweep_ms = common->loop->now_ms + SWEEP_INTERVAL_MS;
+        for_each_conn(server, resp_conn_close_if_abandoned);
+    }
+    return executor_clients_count(executor) < common->options.clients_max;
+}
+
 static void let_in(struct resp_server *server, enum door door, int descriptor,
                    const struct sockaddr *address)
 {
@@ -80,7 +106,7 @@ static void let_in(struct resp_server *server, enum door door, int descriptor,
         listener_format_address(address, address_text);
     }
     common->stats.connections_received++;
-    if (executor_clients_count(executor) >= common->options.clients_max) {
+    if (!has_room_for_client(server)) {
         char text[64];
         (void)snprintf(text, sizeof(text), "refused, maxclients is reached (%u)",
                        common->options.clients_max);
@@ -203,16 +229,6 @@ void resp_server_serve(struct resp_server *server, struct session *session)
 }
 
 /* Calls visit for every connection; it may close the one it is given. */
-static void for_each_conn(struct resp_server *server, void (*visit)(struct resp_conn *conn))
-{
-    struct list *end = &server->common.conns;
-    struct list *next = NULL;
-    for (struct list *link = end->next; link != end; link = next) {
-        next = link->next;
-        visit(resp_conn_at(link));
-    }
-}
-
 void resp_server_tick(struct resp_server *server)
 {
     for_each_conn(server, resp_conn_tick);

@@ -174,6 +174,28 @@ UNIT_TEST(backpressure, an_overloaded_shard_does_not_slow_the_others)
     close_load();
 }
 
+UNIT_TEST(backpressure, reads_and_writes_across_other_shards_pass_a_load_across_shards)
+{
+    static const char value[LOAD_BYTES];
+    const struct slice large = slice_of(value, sizeof(value));
+    open_load(3, LOAD_MSET, 1);
+    struct lab_client *client = shard_lab_client(0);
+    run_load(3000);
+    lab_client_send(client,
+                    (struct slice[]){SLICE_LITERAL("MSET"), SLICE_LITERAL("{b}1"), large,
+                                     SLICE_LITERAL("{c}1"), large},
+                    5);
+    run_load(200);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "+OK\r\n");
+    (void)forward_lab_say(client, "MULTI;EXISTS {a}2");
+    lab_client_send(client,
+                    (struct slice[]){SLICE_LITERAL("HEXISTS"), SLICE_LITERAL("{c}2"), large}, 3);
+    lab_client_say(client, "EXEC");
+    run_load(200);
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(client, 0), "*2\r\n:0\r\n:0\r\n"));
+    close_load();
+}
+
 UNIT_TEST(backpressure, writes_across_shards_do_not_fail)
 {
     for (enum load_shape shape = LOAD_PIPELINE; shape <= LOAD_MSET; shape++) {
