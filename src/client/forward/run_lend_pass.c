@@ -130,13 +130,15 @@ static void run_items(struct pass *pass)
 {
     struct run *run = pass->run;
     struct lend_scratch *scratch = pass->host->lent.scratch;
+    /* The elements of a backlog must not crowd out the workers' acknowledgements. */
+    const size_t stop_bytes =
+        run->is_pipeline && run_is_pop(pass->host) ? 2 * CALL_STOP_BYTES : CALL_STOP_BYTES;
     pass->reply = run_begin_reply(run);
     pass->reply.bytes_max = run->is_pipeline ? 0 : run->session->reply.bytes_max;
     buf_clear(&run->trace);
-    for (run->lent.passed_count = 0;
-         run->lent.passed_count < run->items_count &&
-         pass->earlier_bytes + buf_size(&run->reply) < CALL_STOP_BYTES &&
-         replica_now_ms(run->replica) < pass->stop_ms;
+    for (run->lent.passed_count = 0; run->lent.passed_count < run->items_count &&
+                                     pass->earlier_bytes + buf_size(&run->reply) < stop_bytes &&
+                                     replica_now_ms(run->replica) < pass->stop_ms;
          run->lent.passed_count++) {
         const struct step *step =
             run->is_pipeline ? run_step_at(run, run->lent.passed_count) : NULL;
