@@ -162,6 +162,9 @@ void forward_window_charge(const struct run *run)
         return;
     }
     charge->sample.bytes = count_write_bytes(run->session->forwarding, run->items_count);
+    if (charge->sample.bytes == 0) { /* forward_window_release would not unlink it. */
+        return;
+    }
     charge->of->window.bytes += charge->sample.bytes;
     charge->sample.total_bytes = charge->of->window.bytes;
     charge->begun_ms = charge->of->charged_ms = replica_now_ms(run->replica);
