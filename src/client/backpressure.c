@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/executor_internal.h"
+#include "replica/resources/memory_guard.h"
 #include "replica/write/backlog.h"
 
 /* Caps a write's rank, so that a huge write need not wait until all others have sent as much. */
@@ -38,6 +39,7 @@ void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, u
     ticket->since_ms = executor_now_ms(executor);
     list_push_back(find_successor(&queue->tickets, ticket->rank), &ticket->link);
     executor->backpressure.waiting_count++;
+    executor->backpressure.waiting_bytes += bytes;
     replica_want_turn(executor->replica);
 }
 
@@ -46,6 +48,7 @@ void backpressure_leave(struct write_ticket *ticket)
     if (ticket->is_waiting) {
         struct executor *executor = ticket->session->executor;
         executor->backpressure.waiting_count--;
+        executor->backpressure.waiting_bytes -= ticket->bytes;
         executor->backpressure.waited_ms += executor_now_ms(executor) - ticket->since_ms;
     }
     list_remove(&ticket->link);
@@ -98,4 +101,13 @@ enum bottleneck backpressure_find_bottleneck(const struct executor *executor)
         return backlog_find_bottleneck(executor->replica);
     }
     return have_waited ? BOTTLENECK_SHARD : BOTTLENECK_NONE;
+}
+
+/* A request can take twice its size in buffers, and replies need memory too. */
+uint64_t executor_intake_bytes(const struct executor *executor)
+{
+    enum { INTAKE_DIVISOR = 8 };
+    const uint64_t option = replica_options(executor->replica)->clients_bytes_max;
+    const uint64_t limit = option != 0 ? option : memory_guard_clients_bytes_max(executor->replica);
+    return minus_u64(limit / INTAKE_DIVISOR + 1, executor->backpressure.waiting_bytes);
 }

@@ -47,6 +47,7 @@ struct write_queue {
 /* The statistics of all queues of a node. */
 struct backpressure {
     uint32_t waiting_count;
+    uint64_t waiting_bytes;
     uint64_t waited_ms;       /* the sum over all connections */
     uint64_t recent_until_ms; /* The last wait is reported until then. */
     bool is_for_other_shard;  /* The last wait was for another shard. */

@@ -387,6 +387,7 @@ void connection_init(struct connection *connection, struct loop *loop,
     list_init(&connection->read_link);
     list_init(&connection->write_link);
     list_init(&connection->tls_link);
+    list_init(&connection->intake.link);
 }
 
 /* An option that a system lacks costs time, and nothing else. */
@@ -478,6 +479,7 @@ void connection_close(struct connection *connection)
     if (connection->tls != NULL) {
         connection_tls_close(connection);
     }
+    intake_end(connection);
     list_remove(&connection->read_link);
     list_remove(&connection->write_link);
     set_pending(&connection->read_event, &connection->is_reading, false);

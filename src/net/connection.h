@@ -31,6 +31,7 @@
 #include "base/list.h"
 #include "base/slice.h"
 #include "net/descriptor_ranges.h"
+#include "net/intake.h"
 #include "net/loop.h"
 #include "net/transport.h"
 #include "tls/tls_context.h"
@@ -85,6 +86,7 @@ struct connection {
     uint64_t active_ms; /* when bytes were moved last, of either direction */
     uint64_t received_bytes;
     uint64_t sent_bytes;
+    struct intake_entry intake;
 
     struct transport *transport;
     const struct connection_protocol *protocol;

@@ -28,6 +28,7 @@ struct transport {
     bool has_put_off_readers;   /* in the last one that had any */
     struct list openers;        /* with TLS: more text to be had, without a further read */
     struct list writers[TRANSPORT_LANES_COUNT];
+    struct intake intake;
     /* In the system call under way, or whose protocols are told of it; NULL: closed meanwhile. */
     struct connection *batched[SOCKET_BATCH_MAX];
 };

@@ -128,6 +128,9 @@ void transport_flush(struct transport *transport, enum transport_lane lane)
     while (!list_is_empty(&transport->writers[lane])) {
         write_together(transport, &transport->writers[lane]);
     }
+    if (lane == TRANSPORT_CLIENTS) {
+        intake_turn(transport);
+    }
 }
 
 /* ---- Life ---- */
@@ -140,6 +143,8 @@ struct transport *transport_create(struct loop *loop)
     transport->scratch = mem_alloc(CONNECTION_SCRATCH_BYTES);
     list_init(&transport->readers);
     list_init(&transport->openers);
+    list_init(&transport->intake.queued);
+    list_init(&transport->intake.arriving);
     for (int lane = 0; lane < TRANSPORT_LANES_COUNT; lane++) {
         list_init(&transport->writers[lane]);
     }

@@ -67,6 +67,24 @@ def test_clients_that_hang_up_while_they_wait_do_not_fill_maxclients(build, shar
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("protocol", ["resp", "http"])
+def test_waiting_writes_may_exceed_the_memory_of_the_node(build, shards, protocol):
+    cluster, value, start = Cluster(build, shards, 1, PATIENT), b"x" * 1_000_000, threading.Barrier(300)
+    slow, origin = cluster.nodes[0], cluster.nodes[-1]
+    slow.environment = {"LD_PRELOAD": f"{build}/disk_rate_preload.so", "DISK_RATE": "40"}
+    origin.wrapper = ["prlimit", f"--data={256 << 20}"]
+
+    def write(_):
+        start.wait()
+        return origin.ask("SET", key, value) if protocol == "resp" else origin.open("/cmd", body).read()
+
+    with cluster, ThreadPoolExecutor(start.parties) as pool:
+        key = cluster.key_in(0)
+        body = b'["SET", "%s", "%s"]' % (key.encode(), value)
+        assert all(b"OK" in reply for reply in pool.map(write, range(start.parties)))
+
+
+@pytest.mark.long
 def test_snapshots_on_a_slow_disk_fail_no_write(build, shards):
     cluster = Cluster(build, shards, [3, 1, 1], ["--maxmemory=100mb", "--maxdata=5gb"])
     for node in cluster.shards[0]:

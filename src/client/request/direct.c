@@ -104,8 +104,12 @@ static bool admits_write(struct session *session, const struct admitted *write,
         return end(result, executor_refuse(session, command, refusal_find_reason(replica)));
     }
     if (!direct_has_room(replica)) {
-        return end(result, replica_is_stuck(replica)
-                               ? executor_refuse(session, command, refusal_find_reason(replica))
+        if (replica_is_stuck(replica)) {
+            return end(result, executor_refuse(session, command, refusal_find_reason(replica)));
+        }
+        /* The window's queue is fair and counts the memory of its writes, so it is preferred. */
+        return end(result, direct_window_check(session, write) == WINDOW_HOLDS
+                               ? EXECUTE_STALLED
                                : executor_stall(session));
     }
     if (write->may_block) {

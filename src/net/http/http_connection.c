@@ -17,6 +17,7 @@
 
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/auth/audit.h"
 #include "net/http/http_internal.h"
 
@@ -129,6 +130,7 @@ static void take_step(struct http_connection *connection, const struct http_fron
     }
     if (step->ends_request) {
         connection->is_skipping = false;
+        intake_end(&connection->socket);
         if (connection->request != NULL) {
             connection->request->is_whole = true;
             http_route_run(connection->request);
@@ -216,6 +218,14 @@ static void leave(struct http_connection *connection)
     }
 }
 
+/* The least size of the body that is being read into memory, or 0. */
+static uint64_t count_body_bytes(const struct http_connection *connection)
+{
+    const bool is_kept =
+        connection->request != NULL && connection->request->body != NULL && !is_held(connection);
+    return is_kept ? max_u64(connection->front.head.length, connection->front.body_bytes) : 0;
+}
+
 /* Closes, or waits for what is to come next. */
 static void settle(struct http_connection *connection)
 {
@@ -233,14 +243,15 @@ static void settle(struct http_connection *connection)
     if (connection->socket.has_ended || connection->is_shut) {
         leave(connection);
     }
-    if (!http_front_is_amid(&connection->front) || has_waiting_request(connection)) {
+    const bool is_queued = !intake_admits(&connection->socket, count_body_bytes(connection));
+    if (is_queued || !http_front_is_amid(&connection->front) || has_waiting_request(connection)) {
         http_pace_end(&connection->asking);
     } else if (!connection->asking.is_on) {
         http_pace_begin(&connection->asking, connection->server->loop->now_ms);
     }
     size_t held_bytes = buf_size(&connection->socket.input);
     connection_want_input(&connection->socket,
-                          !is_held(connection) || held_bytes < HTTP_HELD_BYTES_MAX);
+                          is_held(connection) ? held_bytes < HTTP_HELD_BYTES_MAX : !is_queued);
 }
 
 void http_connection_go_on(struct http_connection *connection)
@@ -360,7 +371,7 @@ void http_connection_check(struct http_connection *connection)
         return;
     }
     http_pace_end(&connection->taking);
-    if (has_waiting_request(connection)) {
+    if (has_waiting_request(connection) || connection->socket.intake.state == INTAKE_QUEUED) {
         connection->waited_ms = connection->server->loop->now_ms;
         return;
     }

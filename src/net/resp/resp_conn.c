@@ -173,6 +173,7 @@ void resp_conn_tick(struct resp_conn *conn)
     uint64_t now = resp_conn_now_ms(conn);
     uint64_t idle_ms = conn->common->options.idle_timeout_seconds * UINT64_C(1000);
     bool is_waiting = session_unanswered(conn->session) > 0 || conn->hold == HOLD_STALLED ||
+                      conn->socket.intake.state == INTAKE_QUEUED ||
                       session_is_listener(conn->session);
     if (idle_ms > 0 && !is_waiting && now - conn->socket.active_ms >= idle_ms) {
         logger_log(LOGGER_VERBOSE, "Client %s: closed, it was idle.", conn->address);
@@ -203,7 +204,8 @@ void resp_conn_tick(struct resp_conn *conn)
 
 void resp_conn_close_if_abandoned(struct resp_conn *conn)
 {
-    if (!conn->is_left && session_awaits_turn(conn->session) &&
+    if (!conn->is_left &&
+        (session_awaits_turn(conn->session) || conn->socket.intake.state == INTAKE_QUEUED) &&
         connection_is_hung_up(&conn->socket)) {
         forward_window_abandon(conn->session);
         (void)resp_conn_close_with(conn,

@@ -123,7 +123,9 @@ static size_t execute(struct resp_conn *conn, struct slice bytes)
  * more than maxmemory-clients is closed at once, not when the node holds it all. */
 static void note_input(struct resp_conn *conn, size_t bytes)
 {
-    uint64_t announced = bytes == 0 ? 0 : bytes + resp_parser_missing_bytes(conn->parser);
+    uint64_t announced = bytes == 0 || conn->socket.intake.state == INTAKE_QUEUED
+                             ? 0
+                             : bytes + resp_parser_missing_bytes(conn->parser);
     session_note_input(conn->session, bytes, max_u64(conn->socket.input.capacity, announced));
 }
 
@@ -144,6 +146,9 @@ size_t resp_input_take(struct connection *connection, struct slice bytes)
     note_input(conn, bytes.size);
     size_t done = execute(conn, bytes);
     size_t left = bytes.size - done;
+    if (done > 0) {
+        intake_end(connection);
+    }
     if (left >= RESP_LARGE_BYTES) {
         session_note_large(conn->session, left + resp_parser_missing_bytes(conn->parser));
     }
@@ -171,6 +176,15 @@ void resp_input_tick(struct resp_conn *conn)
     }
 }
 
+/* The least size of the command that has begun to arrive and could run next, or 0. */
+static uint64_t count_arriving_bytes(const struct resp_conn *conn)
+{
+    const size_t kept = buf_size(&conn->socket.input);
+    return kept == 0 || conn->hold != HOLD_NONE || session_is_blocked(conn->session)
+               ? 0
+               : kept + resp_parser_missing_bytes(conn->parser);
+}
+
 void resp_input_update(struct resp_conn *conn)
 {
     /* A disconnect shows only after all the input before it. A blocked client that has left must
@@ -180,7 +194,12 @@ void resp_input_update(struct resp_conn *conn)
                       (conn->is_read_ahead && has_room_ahead(conn));
     bool is_wanted = session_is_blocked(conn->session) ||
                      ((conn->hold == HOLD_NONE || is_watched) && !conn->is_finished);
-    connection_want_input(&conn->socket, is_wanted && !conn->common->is_draining);
+    is_wanted &= !conn->common->is_draining;
+    if (!intake_admits(&conn->socket, is_wanted ? count_arriving_bytes(conn) : 0)) {
+        resp_input_note_buffers(conn);
+        is_wanted = false;
+    }
+    connection_want_input(&conn->socket, is_wanted);
 }
 
 /* Behind the begin of a command: what it certainly lacks, but never more than doubles what the
@@ -190,7 +209,7 @@ size_t resp_input_room(struct connection *connection)
     const struct resp_conn *conn = resp_conn_of(connection);
     size_t kept = buf_size(&connection->input);
     if (kept == 0) {
-        return RESP_READ_BYTES;
+        return intake_is_full(connection->transport) ? RESP_READ_BYTES_MIN : RESP_READ_BYTES;
     }
     uint64_t least = connection->is_streaming ? RESP_READ_BYTES : RESP_READ_BYTES_MIN;
     uint64_t trusted = max_u64(kept, least);
