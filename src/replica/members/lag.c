@@ -282,9 +282,8 @@ bool lag_is_member_behind(const struct replica *replica, uint64_t id)
 bool lag_is_member_lagging(const struct replica *replica, uint64_t id)
 {
     const struct peer_node_info *info = replica_peer_info(replica, id);
-    const enum raft_member_role role = replica_member_role(replica, id);
-    return role == RAFT_JOINING ||
-           (info != NULL && (info->is_behind || (role == RAFT_VOTER && info->lag_ms != 0)));
+    return replica_member_role(replica, id) == RAFT_JOINING ||
+           (info != NULL && (info->is_behind || info->lag_ms != 0));
 }
 
 static bool is_in_contact(const struct replica *replica, uint64_t id)

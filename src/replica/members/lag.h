@@ -86,8 +86,8 @@ void lag_describe(const struct lag_report *report, char out[LAG_TEXT_BYTES]);
 /* Whether a member, which may be this node, is known to be unable to stand in for another one. */
 bool lag_is_member_behind(const struct replica *replica, uint64_t id);
 
-/* Whether another member lags by more than its role allows. A voter may lag by half a second, and a
- * learner until it is behind. A joining member always lags, because it is promoted otherwise. */
+/* Whether another member lags by half a second or more. A joining member always lags, because it is
+ * promoted otherwise. */
 bool lag_is_member_lagging(const struct replica *replica, uint64_t id);
 
 #endif

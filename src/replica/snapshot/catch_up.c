@@ -14,8 +14,6 @@ enum {
      * rests, and 100 without them. */
     GAINING_PERCENT = 110,
     FOLLOWING_PERCENT = 97,
-    /* This is low because a download competes with the load for the leader's disk. */
-    FETCHING_PERCENT = 25,
     OFFER_MS = 1000,           /* An idle member accepts a snapshot within this time. */
     TRANSFER_MS_MIN = 5000,    /* The rate assumes that a transfer takes at least this long. */
     SLOW_START_MS = 10 * 1000, /* A replay begins while the member frees its old state. */
@@ -23,11 +21,6 @@ enum {
     /* The leader forgets the failures of a member that has not lagged for this long. */
     CALM_MS = 15 * 1000,
 };
-
-static bool is_learner(const struct replica *replica, const struct log_hold *hold)
-{
-    return replica_member_role(replica, hold->member) == RAFT_LEARNER;
-}
 
 static struct catch_up_mark mark_at(const struct replica *replica, uint64_t member_bytes)
 {
@@ -50,7 +43,7 @@ static void run_trial(const struct replica *replica, struct log_hold *hold)
     const uint32_t doublings =
         state->gets_rests ? 0 : min_u32(state->failed_trials, TRIAL_DOUBLINGS_MAX);
     if (state->trial.at_ms == 0) {
-        state->gets_rests |= state->failed_trials == 0 && !is_learner(replica, hold);
+        state->gets_rests |= state->failed_trials == 0;
         state->trial = now;
     } else if (now.at_ms >= state->trial.at_ms + ((uint64_t)TRIAL_MS << doublings)) {
         const bool has_passed = reaches_percent(
@@ -77,7 +70,7 @@ static bool wants_rests(const struct replica *replica, struct log_hold *hold, bo
 
 /* ---- The rate limit ---- */
 
-static void measure_fetch(const struct replica *replica, struct log_hold *hold)
+static void watch_offer(const struct replica *replica, struct log_hold *hold)
 {
     struct catch_up *state = &hold->catch_up;
     const struct snapshot_receiver *receiver = snapshot_send_receiver(replica->send, hold->member);
@@ -85,20 +78,6 @@ static void measure_fetch(const struct replica *replica, struct log_hold *hold)
         state->offered_ms = 0;
     } else if (state->offered_ms < hold->transfer_ms || replica->send->phase != COPY_READY) {
         state->offered_ms = replica->now_ms;
-    }
-    if (receiver == NULL || receiver->asked_ms == 0) {
-        state->fetch.at_ms = 0;
-        return;
-    }
-    /* The member asks for up to a window of pieces beyond those that it has received. */
-    const struct catch_up_mark now =
-        mark_at(replica, minus_u64(receiver->asked_bytes,
-                                   (uint64_t)RECEIVE_WINDOW_MAX * PEER_SNAPSHOT_PIECE_BYTES));
-    if (state->fetch.at_ms == 0) {
-        state->fetch = now;
-    } else {
-        state->fetches_slowly =
-            !receiver->has_ended && !reaches_percent(state->fetch, now, FETCHING_PERCENT);
     }
 }
 
@@ -145,14 +124,17 @@ static void note_overrun(const struct replica *replica, struct log_hold *hold)
     struct catch_up *state = &hold->catch_up;
     state->has_overrun = false;
     /* A member that has stopped during an attempt has not shown that it is too slow. */
-    state->gets_limit = (state->gets_limit && !hold->is_heard) ||
-                        (replica->now_ms >= state->retry_ms &&
-                         !(state->fetches_slowly && is_learner(replica, hold)));
+    state->gets_limit =
+        (state->gets_limit && !hold->is_heard) || replica->now_ms >= state->retry_ms;
 }
 
 static void review(const struct replica *replica, struct log_hold *hold, struct catch_up_pace *pace)
 {
     struct catch_up *state = &hold->catch_up;
+    if (replica_member_role(replica, hold->member) == RAFT_LEARNER) {
+        *state = (struct catch_up){0};
+        return;
+    }
     const bool lags =
         hold->after.index < replica->applied_index && lag_is_member_lagging(replica, hold->member);
     if (!lags && hold->stage == HOLD_FOLLOWING && replica->now_ms >= state->lagged_ms + CALM_MS) {
@@ -161,7 +143,7 @@ static void review(const struct replica *replica, struct log_hold *hold, struct 
     if (state->has_overrun) {
         note_overrun(replica, hold);
     }
-    measure_fetch(replica, hold);
+    watch_offer(replica, hold);
     limit_rate(replica, hold, pace);
     state->wants_newer_copy = wants_newer_copy(replica, hold);
     pace->wants_rests |= wants_rests(replica, hold, lags);

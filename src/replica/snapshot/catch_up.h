@@ -4,12 +4,14 @@
  *
  *   - A bulk load keeps an equally fast disk busy, so the member never gains. The leader then rests
  *     between flushes. If the member does not gain from that, the rests end. They resume only after
- *     the member has kept up with the full load. A learner must show that before the first rest.
+ *     the member has kept up with the full load.
  *
  *   - The log outgrows its budget during a snapshot transfer (log_retention.h). The leader then
  *     limits the write rate during the next transfer, and until the replay has freed most of the
  *     budget. After an attempt that fails, it runs at full speed for 16 times as long as all
- *     attempts have taken. A learner that fetches far more slowly than clients write gets none.
+ *     attempts have taken.
+ *
+ * Writes are never slowed for a learner, which docs/zones.md guarantees.
  *
  * members/lag.h judges who lags, and write/throttle.h delays the writes.
  */

@@ -21,9 +21,7 @@ struct catch_up {
     uint32_t failed_trials;     /* with rests */
     bool gets_rests;
 
-    struct catch_up_mark fetch; /* the start of its current download of a snapshot */
     uint64_t offered_ms; /* since when it has left an offered snapshot unused; 0: it has not */
-    bool fetches_slowly;
     bool gets_limit;
     bool has_overrun;      /* it has just lost its hold while it was catching up */
     bool wants_newer_copy; /* its hold should end at the next review */

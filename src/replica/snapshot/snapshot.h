@@ -197,7 +197,6 @@ struct snapshot_receiver {
     /* Of the copy that there is: */
     uint64_t offered_ms;   /* 0: never */
     uint64_t asked_ms;     /* 0: never */
-    uint64_t asked_bytes;  /* the offset of the last piece that it asked for */
     bool has_ended;        /* it asked for the last piece */
     bool is_offered_again; /* after that */
 };

@@ -373,7 +373,6 @@ void snapshot_send_asked(struct replica *replica, uint64_t from,
     struct snapshot_receiver *receiver = snapshot_send_receiver(send, from);
     if (receiver != NULL) {
         receiver->asked_ms = replica->now_ms;
-        receiver->asked_bytes = ask->offset;
         if (ask->offset == 0 && begins_again(replica, receiver)) {
             send->wants_merge = true;
             drop_copy(replica);

@@ -95,13 +95,15 @@ UNIT_TEST(replica_catch_up, a_slower_voter_does_not_slow_the_load_for_long)
     }
 }
 
-UNIT_TEST(replica_catch_up, a_learner_is_waited_for_only_if_it_is_fast_enough)
+UNIT_TEST(replica_catch_up, a_learner_never_slows_the_load)
 {
     open_load(1, "QUORUM ADD node-2 10.0.0.2:9000 LEARNER");
     snapshot_lab_start(member);
     member->disk.bytes_per_ms = RATE * 7 / 10;
     CU_ASSERT(run_load(20000) >= 95);
     member->disk.bytes_per_ms = RATE;
+    CU_ASSERT(run_load(20000) >= 95);
+    member->disk.bytes_per_ms = 2 * RATE;
     expect_catch_up(60000);
     snapshot_lab_close_with(&lab, &client);
 }
@@ -139,7 +141,7 @@ static void expect_long_transfer(void)
 
 UNIT_TEST(replica_catch_up, a_deep_pipeline_leaves_the_space_for_a_long_transfer)
 {
-    open_load(1, "QUORUM ADD node-2 10.0.0.2:9000 LEARNER");
+    open_load(1, "QUORUM ADD node-2 10.0.0.2:9000");
     expect_long_transfer();
 }
 
@@ -152,18 +154,4 @@ UNIT_TEST(replica_catch_up, a_pipeline_through_a_follower_leaves_the_space_for_a
     lab_client_open(&client, &lab.nodes[3 - leader->number - member->number],
                     &(struct lab_client_hooks){.on_reply = count_reply});
     expect_long_transfer();
-}
-
-UNIT_TEST(replica_catch_up, no_write_is_slowed_for_a_learner_with_a_narrow_link)
-{
-    open_load(1, "QUORUM ADD node-2 10.0.0.2:9000 LEARNER");
-    disk_bytes = 30 * MB;
-    leader->disk.bytes_per_ms = 4 * RATE;
-    leader->state.padding_bytes = 20 * MB;
-    lab.network.bytes_per_ms = RATE / 2;
-    (void)run_load(3000);
-    snapshot_lab_start(member);
-    CU_ASSERT(run_load(16000) >= 380);
-    CU_ASSERT(leader->state.copies > 1);
-    snapshot_lab_close_with(&lab, &client);
 }

@@ -136,11 +136,14 @@ static void add_learner(void)
     start_laggard();
 }
 
-UNIT_TEST(replica_log_retention, a_learner_catches_up_on_a_tight_disk)
+UNIT_TEST(replica_log_retention, no_write_is_slowed_for_a_learner)
 {
     add_learner();
     resources.disk_free_bytes = 250000;
-    expect_catch_up(2, true);
+    write_for(25000);
+    CU_ASSERT(leader->state.copies > 2);
+    resources.disk_free_bytes = UINT32_MAX;
+    expect_catch_up(laggard->state.installs + 2, false);
 }
 
 UNIT_TEST(replica_log_retention, one_snapshot_is_enough_for_a_learner)
