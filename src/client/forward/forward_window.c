@@ -73,7 +73,7 @@ static struct shard_window *choose_window(const struct forwarding *forwarding)
 /* The size of the writes among the first commands, as far as one run can take them. */
 static uint64_t count_write_bytes(const struct forwarding *forwarding, uint32_t count)
 {
-    uint64_t bytes = 0;
+    uint64_t bytes = forwarding->tries.effects_bytes;
     for (size_t at = 0; at < buf_size(&forwarding->items) && count > 0;
          at += forward_item_size(forward_item_at(forwarding, at))) {
         const struct forward_item *item = forward_item_at(forwarding, at);
@@ -91,6 +91,11 @@ static uint64_t count_write_bytes(const struct forwarding *forwarding, uint32_t 
 static bool is_window_full(const struct shard_window *shard)
 {
     return shard->window.bytes >= shard->window.bytes_max;
+}
+
+static bool is_window_free(const struct shard_window *shard)
+{
+    return !is_window_full(shard) && list_is_empty(&shard->queue.tickets);
 }
 
 /* Runs outlast request-timeout only while their shard reports progress, as during a snapshot. Until
@@ -120,14 +125,14 @@ bool forward_window_holds(struct session *session)
         backpressure_leave(ticket);
         return false;
     }
-    if (buf_size(&forwarding->items) <= BACKPRESSURE_EXEMPT_BYTES) {
+    if (buf_size(&forwarding->items) + forwarding->tries.effects_bytes <=
+        BACKPRESSURE_EXEMPT_BYTES) {
         charge->of = NULL;
         return false;
     }
     charge->of = choose_window(forwarding);
     /* A further try does not wait again, because its timeout is running. */
-    if (forwarding->tries.count > 0 ||
-        (!is_window_full(charge->of) && list_is_empty(&charge->of->queue.tickets))) {
+    if (forwarding->tries.count > 0 || is_window_free(charge->of)) {
         return false;
     }
     const uint64_t bytes = count_write_bytes(forwarding, RUN_COMMANDS_MAX);
@@ -169,6 +174,31 @@ void forward_window_charge(const struct run *run)
     charge->sample.total_bytes = charge->of->window.bytes;
     charge->begun_ms = charge->of->charged_ms = replica_now_ms(run->replica);
     list_push_back(&charge->of->charges, &charge->link);
+}
+
+bool forward_window_admits_effects(const struct run *run)
+{
+    enum { EFFECTS_BYTES_MIN = 32 * 1024 };
+    struct forwarding *forwarding = run->session->forwarding;
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        bytes += buf_size(&run->shares[i]->effects);
+    }
+    /* Commands that compete for a key already take turns, and must not lose their place. */
+    if (bytes < EFFECTS_BYTES_MIN || forwarding->charge.of != NULL || !run_is_lent(run) ||
+        run->is_read || run->queues || run_has_members(run) ||
+        !list_is_empty(&run->lent.group.guests) || forwarding->tries.count > 1 ||
+        forward_item_at(forwarding, 0)->was_shown) {
+        return true;
+    }
+    forwarding->tries.effects_bytes = bytes;
+    forwarding->charge.of = choose_window(forwarding);
+    if (!is_window_free(forwarding->charge.of)) {
+        forwarding->tries.count = 0; /* Only a first try waits for the window. */
+        return false;
+    }
+    forward_window_charge(run);
+    return true;
 }
 
 static void end_charge(struct window_charge *charge)

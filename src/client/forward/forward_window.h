@@ -44,6 +44,10 @@ void forward_window_abandon(struct session *session);
 void forward_window_charge(const struct run *run);
 void forward_window_release(const struct run *run);
 
+/* A short command such as COPY can send large values, which shows only under its locks. This
+ * charges them. False: the window is full, so the run must unlock, and its next try waits. */
+bool forward_window_admits_effects(const struct run *run);
+
 /* Calls start for waiting sessions while their windows have room. */
 void forward_window_turn(struct executor *executor, void (*start)(struct session *session));
 
