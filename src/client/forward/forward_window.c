@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/forward/forward_internal.h"
+#include "client/forward/run_lend.h"
 #include "command/command_slots.h"
 #include "replica/time/round_trips.h"
 
