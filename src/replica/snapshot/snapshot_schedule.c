@@ -61,8 +61,11 @@ void schedule_note_data(struct snapshot_schedule *schedule, uint64_t data_bytes,
     if (!schedule->is_shrunk) {
         schedule->shrunk_ms = now_ms;
     }
-    schedule->is_shrunk =
-        schedule->data_peak_bytes - data_bytes > max_u64(data_bytes, SCHEDULE_SHRUNK_BYTES_MIN);
+    /* Deleted data should not take more disk space than the log of one interval may. */
+    const uint64_t least = schedule->interval_bytes == 0
+                               ? SCHEDULE_SHRUNK_BYTES_MIN
+                               : min_u64(schedule->interval_bytes, SCHEDULE_SHRUNK_BYTES_MIN);
+    schedule->is_shrunk = schedule->data_peak_bytes - data_bytes > max_u64(data_bytes, least);
 }
 
 uint32_t schedule_shrunk_percent(const struct snapshot_schedule *schedule, uint64_t data_bytes)

@@ -27,7 +27,7 @@ enum {
     SCHEDULE_GROWN_BYTES_MAX = 1024 * 1024 * 1024,
     /* Anchors recur, because restarts and slow snapshots move the members' intervals. */
     SCHEDULE_ANCHOR_ENTRIES = 1 << 18,
-    /* Less than this is not worth a snapshot. */
+    /* Less than this is not worth a snapshot, unless the interval is smaller. */
     SCHEDULE_SHRUNK_BYTES_MIN = 8 * 1024 * 1024,
     /* The snapshot waits this long, for further deletions or for the data to grow again. */
     SCHEDULE_SHRUNK_MS = 3000,
