@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "client/executor_internal.h"
-#include "client/forward/forward.h"
 #include "command/acl/acl_users.h"
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "replica/call/calls.h"
@@ -69,7 +68,7 @@ bool session_is_put_off(const struct session *session)
 
 bool session_awaits_turn(const struct session *session)
 {
-    return session->write_ticket.is_waiting || session->forwarding->ticket.is_waiting;
+    return session->write_ticket.is_waiting;
 }
 
 bool session_is_closing(const struct session *session)

@@ -98,7 +98,7 @@ uint64_t session_answered_index(const struct session *session);
  * slow query). */
 bool session_is_put_off(const struct session *session);
 
-/* Whether its next write waits for its turn because of overload (backpressure.h). */
+/* Whether its next direct write waits for its turn because of overload (backpressure.h). */
 bool session_awaits_turn(const struct session *session);
 
 /* Whether it is subscribed to channels: it has output limits of its own. */

@@ -31,7 +31,6 @@
 #include "base/list.h"
 #include "base/slice.h"
 #include "net/descriptor_ranges.h"
-#include "net/intake.h"
 #include "net/loop.h"
 #include "net/transport.h"
 #include "tls/tls_context.h"
@@ -71,6 +70,16 @@ struct connection_protocol {
 struct connection_traffic {
     uint64_t input_bytes;
     uint64_t output_bytes;
+};
+
+enum intake_state { INTAKE_NONE, INTAKE_QUEUED, INTAKE_ADMITTED };
+
+/* The current request of one connection (connection_intake.c). */
+struct intake_entry {
+    struct list link; /* It is unlinked if the request is neither queued nor counted. */
+    enum intake_state state;
+    uint64_t bytes;
+    uint64_t admitted_ms;
 };
 
 /* The protocol reads the first part, and writes none of it; of the others only rest and
@@ -163,6 +172,16 @@ bool connection_is_hung_up(const struct connection *connection);
 
 /* Whether to read on. */
 void connection_want_input(struct connection *connection, bool is_wanted);
+
+/* Whether the connection may read the rest of a request of at least this size. Otherwise its
+ * protocol must stop reading, and intake_turn resumes that. Pass 0 if no request is arriving. */
+bool intake_admits(struct connection *connection, uint64_t bytes);
+
+/* Ends the connection's request, if it has one. */
+void intake_end(struct connection *connection);
+
+/* Whether requests are queued, so that a connection should begin with a small read. */
+bool intake_is_full(const struct transport *transport);
 
 /* Shows the protocol again what was kept. */
 void connection_take_kept(struct connection *connection);

@@ -17,6 +17,12 @@ enum {
 _Static_assert(SOCKET_BATCH_MAX *CONNECTION_SHARED_READ_BYTES <= CONNECTION_RECORDS_BYTES,
                "the second half is free while they are read together");
 
+struct intake {
+    struct list queued;
+    struct list arriving; /* the oldest first */
+    uint64_t arriving_bytes;
+};
+
 struct transport {
     struct loop *loop;
     struct socket_batch *batch; /* NULL: none */
@@ -88,5 +94,8 @@ bool connection_tls_greet(struct connection *connection, struct slice bytes);
 /* Tells the other side that this was all, if the socket takes it at once. */
 void connection_tls_say_end(struct connection *connection);
 void connection_tls_close(struct connection *connection);
+
+/* Admits queued requests while the budget allows. Call it at the end of each turn. */
+void intake_turn(struct transport *transport);
 
 #endif

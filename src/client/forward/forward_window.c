@@ -3,7 +3,6 @@
 
 #include "base/min_max.h"
 #include "client/forward/forward_internal.h"
-#include "client/forward/run_lend.h"
 #include "command/command_slots.h"
 #include "replica/time/round_trips.h"
 
@@ -144,6 +143,11 @@ bool forward_window_holds(struct session *session)
     return charge->has_waited;
 }
 
+bool forward_window_is_awaited(const struct session *session)
+{
+    return session->forwarding->ticket.is_waiting;
+}
+
 void forward_window_abandon(struct session *session)
 {
     struct forwarding *forwarding = session->forwarding;
@@ -187,7 +191,7 @@ bool forward_window_admits_effects(const struct run *run)
     }
     /* Commands that compete for a key already take turns, and must not lose their place. */
     if (bytes < EFFECTS_BYTES_MIN || forwarding->charge.of != NULL || !run_is_lent(run) ||
-        run->is_read || run->queues || run_has_members(run) ||
+        run->is_read || run->queues || run->lent.group.members_count > 0 ||
         !list_is_empty(&run->lent.group.guests) || forwarding->tries.count > 1 ||
         forward_item_at(forwarding, 0)->was_shown) {
         return true;

@@ -37,6 +37,9 @@ void forward_window_init(struct forwarder *forwarder);
 /* Whether the session's next run has to wait. Otherwise the caller must begin that run. */
 bool forward_window_holds(struct session *session);
 
+/* Whether the session's commands are waiting for a window. */
+bool forward_window_is_awaited(const struct session *session);
+
 /* Fails the session's commands if they are waiting for a window. */
 void forward_window_abandon(struct session *session);
 

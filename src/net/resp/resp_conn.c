@@ -205,7 +205,8 @@ void resp_conn_tick(struct resp_conn *conn)
 void resp_conn_close_if_abandoned(struct resp_conn *conn)
 {
     if (!conn->is_left &&
-        (session_awaits_turn(conn->session) || conn->socket.intake.state == INTAKE_QUEUED) &&
+        (session_awaits_turn(conn->session) || forward_window_is_awaited(conn->session) ||
+         conn->socket.intake.state == INTAKE_QUEUED) &&
         connection_is_hung_up(&conn->socket)) {
         forward_window_abandon(conn->session);
         (void)resp_conn_close_with(conn,

@@ -1,6 +1,11 @@
-/* intake.c -- see intake.h. */
-#include "net/intake.h"
-
+/* connection_intake.c -- limits the memory of large requests that are arriving or waiting.
+ *
+ * Backpressure (client/backpressure.h) holds a write only once all of it has arrived. Hundreds of
+ * large writes would exhaust a small node that way. While they fill their budget, the node
+ * therefore leaves further large requests in their sockets, and reads them later in the order of
+ * arrival. A slow sender soon stops counting against the budget, so that it cannot hold up the
+ * others.
+ */
 #include "client/executor.h"
 #include "net/connection_internal.h"
 
