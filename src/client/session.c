@@ -71,6 +71,11 @@ bool session_awaits_turn(const struct session *session)
     return session->write_ticket.is_waiting;
 }
 
+bool session_may_be_slowed(const struct session *session)
+{
+    return session->write_ticket.since_ms != 0 || session->executor->backpressure.waiting_count > 0;
+}
+
 bool session_is_closing(const struct session *session)
 {
     return session->is_closing && session->requests_count == 0 && session->closing_error == NULL;

@@ -274,19 +274,29 @@ static void consume_sent(struct connection *connection, size_t sent)
     connection->rest = slice_of(connection->rest.bytes + of_rest, connection->rest.size - of_rest);
 }
 
+static bool discards_output(struct connection *connection, ssize_t done)
+{
+    return (done == -EPIPE || done == -ECONNRESET) && !connection->has_ended &&
+           connection->protocol->outlives_reset != NULL &&
+           connection->protocol->outlives_reset(connection);
+}
+
 void connection_sent(struct connection *connection, const struct socket_transfer *transfer)
 {
     struct buf *output = connection->output;
-    if (transfer->done < 0 && !is_for_later(transfer->done)) {
-        connection->protocol->on_broken(connection, (int)-transfer->done);
+    const ssize_t done = discards_output(connection, transfer->done)
+                             ? (ssize_t)(transfer->size + connection->rest.size)
+                             : transfer->done;
+    if (done < 0 && !is_for_later(done)) {
+        connection->protocol->on_broken(connection, (int)-done);
         return;
     }
-    if (transfer->done > 0) {
-        connection_note_sent(connection, (size_t)transfer->done);
+    if (done > 0) {
+        connection_note_sent(connection, (size_t)done);
         if (connection->tls == NULL) {
-            consume_sent(connection, (size_t)transfer->done);
+            consume_sent(connection, (size_t)done);
         } else {
-            connection_tls_sent(connection, (size_t)transfer->done);
+            connection_tls_sent(connection, (size_t)done);
         }
     }
     const struct connection_protocol *protocol = connection->protocol;

@@ -64,6 +64,8 @@ struct connection_protocol {
     /* Whether more output follows at once. An empty output buffer then keeps its memory until
      * connection_trim, because fresh pages cost more than filling them. May be NULL. */
     bool (*has_more)(struct connection *connection);
+    /* Whether to read the rest of the input, and discard the output, after a reset. May be NULL. */
+    bool (*outlives_reset)(struct connection *connection);
 };
 
 /* Of all connections of a protocol. */

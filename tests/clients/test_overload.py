@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from lib.cluster import PATIENT, Cluster, eventually, wait_until
+from lib.resp import encode
 
 WRITERS, VALUE = 40, bytes(200_000)
 
@@ -36,6 +37,9 @@ def test_a_bulk_load_is_slowed_and_reported(build, shards, tmp_path):
                 rf'quorum_backpressure{{cause="{cause}"}} 1', origin.open("/metrics").read().decode()))
             wait_until("doctor names it", lambda: "being slowed by its disk" in cluster.control("doctor").stdout)
             assert origin.ask("INCR", f"{{{key}}}visits") == 1
+            with origin.client() as client:  # It closes without reading, so its first reply causes a reset.
+                client.socket.sendall(encode("RPUSH", f"{{{key}}}list", VALUE[:1000]) * 50)
+            wait_until("a closed client's writes have run", lambda: origin.ask("LLEN", f"{{{key}}}list") == 50)
         finally:
             stop.set()
             (tmp_path / str(slow.pid)).unlink()
@@ -81,7 +85,12 @@ def test_waiting_writes_may_exceed_the_memory_of_the_node(build, shards, protoco
     with cluster, ThreadPoolExecutor(start.parties) as pool:
         key = cluster.key_in(0)
         body = b'["SET", "%s", "%s"]' % (key.encode(), value)
-        assert all(b"OK" in reply for reply in pool.map(write, range(start.parties)))
+        writes, visits = [pool.submit(write, number) for number in range(start.parties)], 0
+        while sum(write.done() for write in writes) < 250:
+            origin.ask("INCR", f"{{{key}}}visits")
+            visits += sum(write.done() for write in writes) > 50
+        assert visits >= 5, "small writes must pass the queue"
+        assert all(b"OK" in write.result() for write in writes)
 
 
 @pytest.mark.long

@@ -91,6 +91,10 @@ bool direct_window_turn(struct executor *executor)
     if (!replica_has_leader(replica)) {
         return false;
     }
+    /* Small writes that have waited for memory get it first. */
+    if (heap_first(&executor->waits->queues[QUEUE_ROOM]) != NULL) {
+        return false;
+    }
     bool has_woken = false;
     for (uint64_t bytes = window->bytes + count_promised_bytes(executor);
          bytes < find_window_bytes(replica) && !list_is_empty(&queue->tickets);) {

@@ -94,6 +94,13 @@ static bool has_more(struct connection *connection)
            !session_is_blocked(conn->session);
 }
 
+/* A client may close without reading. Without backpressure, its pipeline would have been taken
+ * before the first reply. */
+static bool outlives_reset(struct connection *connection)
+{
+    return session_may_be_slowed(resp_conn_of(connection)->session);
+}
+
 static const struct connection_protocol RESP_PROTOCOL = {
     .lane = TRANSPORT_CLIENTS,
     .kept_bytes = RESP_BUFFER_KEPT_BYTES,
@@ -105,6 +112,7 @@ static const struct connection_protocol RESP_PROTOCOL = {
     .on_sent = resp_output_on_sent,
     .on_broken = on_broken,
     .has_more = has_more,
+    .outlives_reset = outlives_reset,
 };
 
 static void keep_alive(const struct resp_conn *conn)
