@@ -67,8 +67,8 @@ void executor_evict_clients(struct executor *executor);
 /* RESP sessions open now. */
 uint32_t executor_clients_count(const struct executor *executor);
 
-/* The memory that arriving requests may take beside the writes that wait for their turn. It is at
- * least 1 if no write waits. */
+/* The memory budget for arriving requests, minus the writes that backpressure holds. It is at least
+ * 1 if no write waits. */
 uint64_t executor_intake_bytes(const struct executor *executor);
 
 /* Whether clients may give commands without a password, as the user "default". */

@@ -41,9 +41,10 @@ enum asked_outcome node_wait_answer(struct executor *executor, struct asked *ask
     return ASKED_ANSWERED;
 }
 
-/* A later write never has more copies than an earlier one. So among the clients whose answer has
- * brought nothing new, only the one with the earliest write keeps asking, and its news wakes all.
- * The others ask only rarely, in case that client is not being served. */
+/* Returns whether this WAIT can leave the polling of a shard to another client. A later write never
+ * has more copies than an earlier one. Among the clients whose count has not changed, only the
+ * client with the earliest write therefore keeps polling, and wakes the others when its count
+ * changes. The others poll every RELY_MS, in case that client is not being served. */
 static bool relies_on_other(struct session *session, struct shard_question *question,
                             uint64_t count, bool has_no_news)
 {

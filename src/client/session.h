@@ -100,7 +100,7 @@ bool session_is_put_off(const struct session *session);
 
 /* Whether its next direct write waits for its turn because of overload (backpressure.h). */
 bool session_awaits_turn(const struct session *session);
-/* Whether one of its direct writes has ever waited so, or any write on this node is waiting. */
+/* Whether backpressure has ever held one of its direct writes, or now holds any client's write. */
 bool session_may_be_slowed(const struct session *session);
 
 /* Whether it is subscribed to channels: it has output limits of its own. */

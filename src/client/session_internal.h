@@ -161,7 +161,7 @@ struct session {
     uint64_t selected_after;  /* writes_taken at the last SELECT outside a transaction */
     uint64_t selecting_write; /* writes_taken after the last EXEC that may change the database */
     struct wait_entry parked_read;   /* session_park_read */
-    struct wait_entry parked_writes; /* those that blocking/followers.h keeps */
+    struct wait_entry parked_writes; /* for the writes that blocking/followers.h keeps */
     struct list resumed_link;        /* of those that continue after the entries of this turn */
     struct due_wait due;             /* of the read at the head of the queue */
     struct cold_reads cold;

@@ -237,7 +237,7 @@ bool command_may_grow(const struct command_context *context, uint64_t bytes)
         return meter_refuse(meter, METER_NO_MEMORY);
     }
     keyspace_reclaim(context->keyspace, bytes);
-    /* The patterns of SORT borrow the values of any keys, so it makes room by itself. */
+    /* The patterns of SORT borrow the values of any keys, so SORT frees memory itself. */
     if (context->command != NULL && context->command->id != COMMAND_SORT) {
         keyspace_make_room_for(context->keyspace, bytes,
                                (struct borrowed_keys){context->database, context->arguments_count,

@@ -175,8 +175,8 @@ bool connection_is_hung_up(const struct connection *connection);
 /* Whether to read on. */
 void connection_want_input(struct connection *connection, bool is_wanted);
 
-/* Whether the connection may read the rest of a request of at least this size. Otherwise its
- * protocol must stop reading, and intake_turn resumes that. Pass 0 if no request is arriving. */
+/* Whether the connection may read the rest of a request of at least this size. If not, its protocol
+ * must stop reading until intake_turn admits the request. Pass 0 if no request is arriving. */
 bool intake_admits(struct connection *connection, uint64_t bytes);
 
 /* Ends the connection's request, if it has one. */

@@ -197,9 +197,10 @@ void server_disk_guard_files(struct server *server)
     log_store_flush_end(server->store);
 }
 
-/* The other members commit at their full rate while this one writes a snapshot. If its log fell
- * seconds behind, the next leader change would wait that long for its term and vote. A log that is
- * further behind than request-timeout is on a slower disk, which yielding cannot make up for. */
+/* Gives the Raft log priority over snapshots and merges. The other members commit at their full
+ * rate while this node writes a snapshot. If its log fell seconds behind, the next election would
+ * wait that long for it to persist its term and vote. A lag beyond request-timeout means that the
+ * disk is too slow, and yielding would not help. */
 static void prefer_log(const struct server *server, const struct log_store_stats *stats)
 {
     enum { QUEUED_MS_MIN = 200 };

@@ -65,7 +65,7 @@ static bool list_unnamed(struct archive *archive, const struct archive_sweep *sw
     return !cursor.has_failed && spare_all_named(archive, group, sweep->from_set, out);
 }
 
-/* This writes no note, so it also frees a store that is full. */
+/* Deletes the caller's abandoned pieces. It writes no note, so it also works on a full store. */
 static bool sweep_own(struct archive *archive, const struct archive_sweep *sweep,
                       const struct archive_group *group)
 {

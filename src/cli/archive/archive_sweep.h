@@ -6,8 +6,9 @@
  *     the uploader  writes its last piece, and commits unless it then finds a note in "abandoned"
  *     the sweep     writes that note, and deletes the pieces unless it then finds the last one
  *
- * A manifest thus never names a deleted piece, however late any request arrives. The notes expire
- * with their set. Pieces without a tag are never swept, because older archivers ignore the notes.
+ * A manifest thus never names a piece that another archiver has swept, however late any request
+ * arrives. An archiver sweeps its own failed uploads without a note. The notes expire with their
+ * set. Pieces without a tag are never swept, because older archivers ignore the notes.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_SWEEP_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_SWEEP_H
@@ -19,9 +20,9 @@ struct archive_sweep {
     /* The caller's own uploads with tags in this range have ended. The range may wrap around. */
     uint16_t first_tag;
     uint16_t end_tag;
-    bool includes_others; /* also abandon the incomplete uploads of other archivers, */
-    uint64_t age_seconds; /* and abort the store's unfinished uploads of at least this age */
-    bool has_abandoned;   /* a result: another archiver may still add pieces to such an upload */
+    bool includes_others; /* also sweep the incomplete uploads of other archivers */
+    uint64_t age_seconds; /* includes_others also aborts multipart uploads of at least this age */
+    bool has_abandoned;   /* output: it has cancelled an upload, which may still add pieces */
 };
 
 /* Sweeps from_set and all later sets. A piece that a manifest names always stays, and a shard whose

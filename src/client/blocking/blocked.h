@@ -166,7 +166,7 @@ bool blocked_holds_read(struct session *session, bool is_watched);
 void blocked_release_reads(struct executor *executor);
 /* When the next ones have, or UINT64_MAX. */
 uint64_t blocked_release_ms(const struct executor *executor);
-/* The latest time until which blocked_holds_read holds a read; 0: it holds none. */
+/* The time at which blocked_holds_read stops holding reads at the latest, or 0 if it holds none. */
 uint64_t blocked_hold_end_ms(const struct executor *executor);
 
 #endif

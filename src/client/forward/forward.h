@@ -60,7 +60,7 @@ struct waiter;
 struct forward_tries {
     uint64_t since_ms; /* of the first; 0: there was none */
     uint64_t since_us;
-    uint64_t effects_bytes; /* as forward_window_admits_effects has found them */
+    uint64_t effects_bytes; /* the size of the effects (forward_window_admits_effects) */
     uint64_t excused_ms;    /* the time that busy links and long commands have cost them */
     uint32_t count;
     uint32_t conflicts;

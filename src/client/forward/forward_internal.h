@@ -132,7 +132,8 @@ bool run_pipeline_plan(struct run *run);
 
 /* For a run that has met a lock or a change. Returns how long the next try waits. */
 uint64_t run_note_conflict(const struct run *run);
-/* Has a large write of one shard queue at its first try if its claims were locked a moment ago. */
+/* Makes a large single-shard write queue for locks on its first try, if a lock has recently refused
+ * a large write in one of its slots. */
 void run_expect_conflict(const struct run *run, struct slice claims);
 
 /* ---- run_split.c ---- */
@@ -242,8 +243,9 @@ uint64_t run_queue_deadline_ms(const struct replica *replica, uint64_t deadline_
 /* The next three set PHASE_OVER once the run has ended its items, or is refused. */
 /* Sends the first calls of its form. */
 void run_start(struct run *run);
-/* Returns true if the run only asks whether its slots are still frozen. Refused writes would fill
- * the log, and so delay the transactions that the move waits for. */
+/* If the last try met a frozen slot, may send reads that check the slots instead of the write, and
+ * then returns true. Refused writes would fill the Raft log, and so delay the transactions that the
+ * slot migration waits for. */
 bool run_check_frozen(struct run *run);
 /* One of its calls has been answered. */
 void run_note_answer(struct run *run);

@@ -24,7 +24,7 @@ struct forward_item {
     bool has_escaped;    /* from its shard, so this node runs it on lent values */
     bool is_confined;   /* a cluster client's: its scripts and keyless commands stay in its shard */
     bool has_searches;  /* among the commands of its transaction */
-    bool only_reads;    /* Otherwise the queries of a transaction run under its locks. */
+    bool only_reads;    /* If false, a transaction runs its queries under its locks. */
     uint32_t last_kill; /* its newest entry in forwarding.kills, from 1; 0: it has none */
 
     enum request_state state;

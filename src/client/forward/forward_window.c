@@ -242,9 +242,10 @@ static void time_run(const struct run *run, struct window_charge *charge)
     sample->commit_ms *= run->shares_count > 1 ? 2 : 1; /* A transaction commits its locks first. */
 }
 
-/* A write that queues for its key waits for several commits of other transactions, however small
- * the window is. The window must grow all the same once writes wait long for it. If it grew
- * earlier, the producers of a queue would take the disk from its workers. */
+/* A write that queues for a lock waits for several commits of other transactions, however small the
+ * window is. That time is discounted once a write has waited half of request-timeout for the
+ * window, so that the window grows. If it grew earlier, the producers of a job queue would take
+ * disk bandwidth from its workers. */
 static struct window_sample discount_lock_wait(const struct run *run, struct window_sample sample)
 {
     enum { AWAITED_COMMITS = 8 };

@@ -1,8 +1,8 @@
 /* forward_window.h -- private: backpressure (client/backpressure.h) for runs that write.
  *
  * Each shard has its own window, so that a slow one does not hold up the others. A run belongs to
- * the shard of its first command. Commands that span shards have a few further windows, which
- * their set of shards selects. More of them would together flood a slow shard.
+ * the shard of its first command. Commands that span shards use one of a few further windows,
+ * chosen by their set of shards. With more such windows, their sum would flood a slow shard.
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_WINDOW_H
 #define QUORUM_CLIENT_FORWARD_FORWARD_WINDOW_H
@@ -47,8 +47,9 @@ void forward_window_abandon(struct session *session);
 void forward_window_charge(const struct run *run);
 void forward_window_release(const struct run *run);
 
-/* A short command such as COPY can send large values, which shows only under its locks. This
- * charges them. False: the window is full, so the run must unlock, and its next try waits. */
+/* Charges a run's effects to its window. A short command such as COPY can send large values, whose
+ * size is known only once it holds its locks. Returns false if the window is full or has a queue.
+ * The run must then unlock, and its next try waits. */
 bool forward_window_admits_effects(const struct run *run);
 
 /* Calls start for waiting sessions while their windows have room. */

@@ -10,7 +10,8 @@ enum {
     LOCKED_TRIES = 3,
     /* Later ones wait a little, or their refusals would fill a fast log. */
     PROMPT_TRIES = 8,
-    /* Large writes queue at once for this many times as long as a refusal has taken. */
+    /* After a refusal, large writes to its slot queue at once for this multiple of the time
+     * lost. */
     BUSY_FACTOR = 16,
     BUSY_MS_MAX = 4000,
 };
@@ -34,8 +35,9 @@ static bool adopt_home(const struct run *run, struct forward_tries *tries)
     return tries->has_home;
 }
 
-/* Exclusive locks would serve the waiting commands one at a time. A shared lock at its own home
- * also refuses no later command, so the queue ends with the transactions that have caused it. */
+/* Makes the next try queue for a lock, if possible a shared one. Exclusive locks would serve the
+ * waiting commands one at a time. A shared lock on its home shard also refuses no later command, so
+ * the queue drains once the transactions that caused it have ended. */
 static void queue_on_shard(const struct run *run, uint32_t shard)
 {
     struct forward_tries *tries = run_tries(run);
@@ -45,8 +47,7 @@ static void queue_on_shard(const struct run *run, uint32_t shard)
     tries->home = shard;
 }
 
-/* A refused write costs its shard's log as much as one that runs, but a queued one is logged once.
- */
+/* Each refused try writes the whole command to the Raft log. A queued write is logged once. */
 static bool is_large_write(const struct run *run)
 {
     return run->may_share && !run->is_read && run->session->routing != FORWARD_UNORDERED &&

@@ -279,8 +279,8 @@ static bool keeps_locks(struct run *run, const struct share *failed)
     return false;
 }
 
-/* A decision that times out has an unknown outcome. It therefore gets back the time that the locks
- * took, as far as its share of the grace allows. */
+/* A decision that times out has an unknown outcome. Its deadline is therefore extended towards a
+ * full request-timeout from now, by at most a quarter of grace_ms. */
 static void allow_time_to_decide(struct run *run)
 {
     const uint64_t now_ms = replica_now_ms(run->replica);

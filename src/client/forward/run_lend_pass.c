@@ -130,7 +130,7 @@ static void run_items(struct pass *pass)
 {
     struct run *run = pass->run;
     struct lend_scratch *scratch = pass->host->lent.scratch;
-    /* The elements of a backlog must not crowd out the workers' acknowledgements. */
+    /* Popped jobs can fill the reply limit, so the workers' acknowledgements get a higher one. */
     const size_t stop_bytes =
         run->is_pipeline && run_is_pop(pass->host) ? 2 * CALL_STOP_BYTES : CALL_STOP_BYTES;
     pass->reply = run_begin_reply(run);

@@ -3,8 +3,9 @@
 
 #include "base/assert.h"
 
-/* The rounds of a large script can outlast request-timeout. They restart it, so that the script can
- * begin again if it loses its locks. Later tries do not, so that it ends. */
+/* The rounds of a large script can outlast request-timeout. During this many tries, each round
+ * restarts the timeout, so that the script can retry if it loses its locks. Later tries do not
+ * restart it, which bounds the total time. */
 enum { EXCUSED_TRIES = 4 };
 
 /* From now on, the keys and claims of a share are those that the round adds. */

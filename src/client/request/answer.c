@@ -414,7 +414,8 @@ static bool resume_queue(struct session *session)
     return true;
 }
 
-/* The end of the turn would be too late for this, because the next turn may suspend again. */
+/* Wakes the parked reads that can run now. Waking them at the end of the turn would be too late,
+ * because the next turn may suspend a long command again. */
 static void wake_reads(struct executor *executor)
 {
     const struct heap *due = &executor->waits->queues[QUEUE_EXPIRY];

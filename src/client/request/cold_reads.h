@@ -23,7 +23,7 @@ struct cold_reads {
     uint64_t since_ms;      /* from when its timeout counts; 0: it has not waited for a value */
     uint64_t free_ms; /* until then, the queue waited for the client or for earlier cold reads */
     uint32_t count;   /* of the queued reads that were cold when they were admitted */
-    bool is_pipeline; /* many reads have been cold since the queue was last empty */
+    bool is_pipeline; /* count has exceeded LOADS_LONE_MAX since the queue was last empty */
 };
 
 #define COLD_READS_ERROR                                                                           \
@@ -44,7 +44,7 @@ enum cold_verdict {
 /* For the read at the head of the queue. */
 enum cold_verdict cold_reads_judge(struct session *session, const struct request *request);
 
-/* Brings since_ms of a waiting read up to the disk's last progress. */
+/* Advances since_ms of a waiting read to the time of the disk's last progress. */
 void cold_reads_note_progress(struct session *session);
 
 /* That read leaves the queue. */

@@ -368,7 +368,7 @@ static void store_result(struct command_context *context, const struct slice *te
     struct slice element = text == NULL ? slice_of(NULL, 0) : *text;
     if (command_may_add(context, into, element)) {
         list_value_push(list_value_of(into), false, element);
-        /* No value that a pattern has found is needed any longer. */
+        /* The element is copied, so the values that patterns have read may now leave memory. */
         keyspace_make_room_for(
             context->keyspace, container_data_bytes(into),
             (struct borrowed_keys){context->database, 1, context->arguments + 1});

@@ -29,8 +29,8 @@ struct compact_walk {
  * the next step then starts a new one. */
 bool keyspace_compact_step(struct keyspace *keyspace, uint32_t cells_max);
 
-/* Compacts the whole value of one item, which stays where it is. A command may be under way, if it
- * has not borrowed that value. */
+/* Compacts the whole value of one item, without moving the item. It may be called during a command,
+ * unless that command has borrowed the value. */
 void keyspace_compact_value(struct item *item);
 
 /* Makes the next step start a new walk. */

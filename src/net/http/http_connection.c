@@ -218,7 +218,7 @@ static void leave(struct http_connection *connection)
     }
 }
 
-/* The least size of the body that is being read into memory, or 0. */
+/* A lower bound on the size of the body that is being read into memory, or 0. */
 static uint64_t count_body_bytes(const struct http_connection *connection)
 {
     const bool is_kept =

@@ -94,8 +94,8 @@ static bool has_more(struct connection *connection)
            !session_is_blocked(conn->session);
 }
 
-/* A client may close without reading. Without backpressure, its pipeline would have been taken
- * before the first reply. */
+/* A client may send a pipeline and close without reading, so the first reply causes a reset. The
+ * rest of the pipeline must still run, as it would have without backpressure. */
 static bool outlives_reset(struct connection *connection)
 {
     return session_may_be_slowed(resp_conn_of(connection)->session);

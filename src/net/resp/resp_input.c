@@ -176,7 +176,7 @@ void resp_input_tick(struct resp_conn *conn)
     }
 }
 
-/* The least size of the command that has begun to arrive and could run next, or 0. */
+/* A lower bound on the size of the partly received command that could run next, or 0. */
 static uint64_t count_arriving_bytes(const struct resp_conn *conn)
 {
     const size_t kept = buf_size(&conn->socket.input);

@@ -30,6 +30,7 @@ void resp_warn(struct resp_common *common, const char *what, const char *address
     client_warn(&common->warnings, common->loop->now_ms, address, what);
 }
 
+/* Calls visit for every connection; it may close the one it is given. */
 static void for_each_conn(struct resp_server *server, void (*visit)(struct resp_conn *conn))
 {
     struct list *end = &server->common.conns;
@@ -79,7 +80,8 @@ void resp_audit_protected(struct executor *executor, const char *address)
 }
 
 /* Under overload, clients that time out and reconnect would fill maxclients with their old
- * connections. Those are kept until then, because a half-closed client looks the same. */
+ * connections. These are closed only at that limit, because they look like half-closed connections
+ * whose clients still wait for replies. */
 static bool has_room_for_client(struct resp_server *server)
 {
     enum { SWEEP_INTERVAL_MS = 100 };
@@ -228,7 +230,6 @@ void resp_server_serve(struct resp_server *server, struct session *session)
     resp_conn_serve(session_owner(session));
 }
 
-/* Calls visit for every connection; it may close the one it is given. */
 void resp_server_tick(struct resp_server *server)
 {
     for_each_conn(server, resp_conn_tick);

@@ -56,8 +56,7 @@ static void want_command(struct look *look, const struct command_arguments *argu
     look->count += look->worst != WANTED_LATER;
 }
 
-/* A call may hold transactions, and nothing nests more deeply. Returns the bytes that it has read.
- */
+/* A call may hold transactions, and nothing nests more deeply. Returns the bytes parsed. */
 static size_t want_commands(struct look *look, struct slice commands, uint32_t depth)
 {
     enum { DEPTH_MAX = 2 };

@@ -33,15 +33,17 @@ struct call_values {
     size_t commands_size; /* of the commands that were counted */
 };
 
-/* Orders nothing. With CALL_MAY_STOP, it stops after the command that reaches count_max values, or
- * half of the bytes that may be in flight. */
+/* Counts a call's cold values without loading them. With CALL_MAY_STOP and a nonzero count_max, it
+ * stops after the command that reaches count_max values, or half of the bytes that may be in
+ * flight. */
 struct call_values entry_values_count(struct replica *replica, const struct call *call,
                                       uint64_t count_max);
 
 void entry_values_prefetch(struct replica *replica, const struct call *call, enum load_rank rank);
 
-/* Orders the values of a call that could run now, and returns whether it should wait for them. If
- * they are dropped again as fast as they come, it runs instead, and pauses for them. */
+/* Requests the cold values of a call that could run now, and returns whether it should wait for
+ * them. If they are dropped as fast as they arrive, the call runs instead, and pauses to load
+ * them. */
 bool entry_values_await(struct replica *replica, const struct call *call, bool is_lone,
                         struct load_wait *wait);
 

@@ -114,9 +114,8 @@ static inline bool call_link_is_own(const struct replica *replica, const struct 
 void call_send_queue(struct replica *replica, struct open_call *open, const struct call *call);
 /* The call is answered or closed. It leaves its list and the window. */
 void call_send_end(struct open_call *open);
-/* Ends an answered call. If it has committed slowly, the origin reports that it is delayed. Under
- * load, its transactions hold their locks for seconds, and shards must not take them for stuck
- * ones. */
+/* Ends an answered call. After a slow commit, this node reports itself as delayed. Under load, its
+ * transactions hold their locks for seconds, and shards must not treat them as stuck. */
 void call_send_complete(struct replica *replica, struct open_call *open);
 
 /* Whether the last message with this call has left the network, as far as the origin can tell. */

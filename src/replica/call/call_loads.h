@@ -26,11 +26,11 @@ struct waiting_read {
     struct call call; /* borrows from the bytes that follow */
 };
 
-/* For a call that has just arrived: decides how much of it runs, and orders those values. */
+/* Decides how much of a newly arrived call runs, and requests the cold values of that part. */
 void call_loads_admit(struct replica *replica, struct waiting_read *read);
 
 /* Returns whether a call that could run has to wait for values. The caller then moves it to
- * calls.cold_reads, from where their arrival moves it back. */
+ * calls.cold_reads. It returns to its previous list when the values arrive. */
 bool call_loads_park(struct replica *replica, struct waiting_read *read);
 
 /* Whether transactions that hold locks are probably waiting for values. */

@@ -560,7 +560,8 @@ static bool serve_reads(struct replica *replica)
     return false;
 }
 
-/* The origins have given up on a disk that hangs. */
+/* Drops the calls that have waited request-timeout for a hung disk. Their origins have timed
+ * out. */
 static void drop_overdue_reads(struct replica *replica)
 {
     struct calls *calls = replica->calls;

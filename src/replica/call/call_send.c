@@ -24,7 +24,7 @@ enum {
     ROUND_TRIP_MS_MAX = 2000,
     IDLE_LINK_MS = 1000,
     SLOW_COMMIT_MS = 100,
-    LOADED_MS = 1000, /* after such a commit */
+    LOADED_MS = 1000, /* how long a slow commit is reported */
     /* After this many bytes of answers, the acknowledgement does not wait for a heartbeat. */
     ACKNOWLEDGE_BYTES = CALL_WINDOW_BYTES / 8,
     /* Fewer answered bytes are no sign of a full window, and extend no deadline. */

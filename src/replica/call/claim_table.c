@@ -51,7 +51,8 @@ static void grow(struct claim_table *table)
     mem_free(old);
 }
 
-/* False: the lock has just added that claim already. */
+/* Returns false for a duplicate. It misses a duplicate if another lock has since added a claim to
+ * the same bucket. */
 static bool add_claim(struct claim_table *table, struct lock_claim *claim)
 {
     if (table->buckets == NULL) {

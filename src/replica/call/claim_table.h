@@ -24,7 +24,7 @@ struct lock_claim {
 /* The claims of one lock. Zeroed memory is an empty list. */
 struct claim_list {
     struct lock_claim *items;
-    size_t count; /* without repetitions */
+    size_t count; /* Duplicates are skipped, but an extension may add some. */
     size_t capacity;
     size_t linked_bytes; /* of the encoded claims */
 };
@@ -40,7 +40,8 @@ struct claim_table {
 
 void claim_table_deinit(struct claim_table *table);
 
-/* Links the encoded claims of a lock. They must begin with those of the list's previous call. */
+/* Adds the encoded claims of a lock to the table. If the list is already linked, claims must begin
+ * with the bytes that were passed last time. */
 void claim_table_link(struct claim_table *table, struct claim_list *list, const struct lock *lock,
                       struct slice claims);
 /* Removes the claims from the table, and empties the list. */

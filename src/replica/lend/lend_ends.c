@@ -67,7 +67,7 @@ static bool read_next_element(struct lend_scratch *scratch, const struct routed 
     run.arguments_count = 3;
     run.reply = &(struct reply){.protocol = REPLY_RESP2};
     lend_identify(scratch, &read);
-    read.id = hash_mix(read.likeness, COMMAND_LINDEX); /* No time and no write changes it. */
+    read.id = hash_mix(read.likeness, COMMAND_LINDEX); /* independent of time and writes */
     return lend_read_as_locked(scratch, key->lender, &read, out);
 }
 
@@ -107,7 +107,8 @@ void lend_refill_end(struct lend_scratch *scratch, struct routed *routed)
         return;
     }
     if (!read_next_element(scratch, routed, &answer)) {
-        /* The size of its replies ends a pass. With this guess, it reads slightly too far. */
+        /* A pass stops at a limit on reply bytes. Guessing a smaller element than the mean makes it
+         * request slightly more elements than it needs. */
         add_element(scratch, routed, slice_of(blank, mean_bytes * 3 / 4));
         routed->id = key->history = hash_mix(routed->id, scratch->passes);
     } else if (answer.bytes.size <= CALL_STOP_BYTES) {

@@ -49,7 +49,8 @@ enum due_state {
     DUE_OVERDUE, /* it has waited for request-timeout */
 };
 enum due_state due_reads_state(struct replica *replica, const struct due_wait *wait);
-/* When DUE_WAITS ends at the latest. Before then, it is enough to ask for the lowest clock_ms. */
+/* The time at which DUE_WAITS ends at the latest. Until then, a caller with several waits needs to
+ * poll due_reads_state only for the wait with the lowest clock_ms. */
 uint64_t due_reads_until_ms(const struct replica *replica, const struct due_wait *wait);
 
 void due_reads_turn(struct replica *replica);

@@ -296,7 +296,7 @@ void loads_end_look(const struct replica *replica, struct load_wait *wait, bool 
     wait->passes_queue |= !is_lone && loads->awaited != NULL && loads->awaited->ticket != 0;
 }
 
-/* A read that got no load looks again when those that are now in flight have made room. */
+/* A read that could not request a load waits for the newest load in flight, and then retries. */
 bool loads_park(struct replica *replica, struct load_wait *wait,
                 void (*wake)(struct replica *replica, struct load_wait *wait))
 {

@@ -21,7 +21,7 @@ struct replica;
 
 enum { LOADS_MAX = 1024, LOADS_LONE_MAX = 4 /* the cold values of a small read */ };
 
-/* A rank that orders nothing, and only adds to loads.counted. */
+/* A rank that loads nothing, and only increments loads.counted. */
 #define LOAD_COUNT_ONLY LOAD_RANKS
 
 struct loads {
@@ -71,9 +71,9 @@ uint64_t loads_room(const struct replica *replica);
 enum load_rank loads_begin_look(struct replica *replica, struct load_wait *wait, bool is_lone);
 void loads_end_look(const struct replica *replica, struct load_wait *wait, bool is_lone);
 
-/* Call this directly after a look that has missed values. wake is called once, when another look is
- * worthwhile, and must only schedule that. False: no load is in flight, so nothing would wake it.
- */
+/* Parks a read that lacks values. Call it directly after loads_end_look. wake is called once, when
+ * the read should check its values again, and must only schedule that check. Returns false if no
+ * load is in flight, because nothing would wake the read. */
 MUST_CHECK bool loads_park(struct replica *replica, struct load_wait *wait,
                            void (*wake)(struct replica *replica, struct load_wait *wait));
 

@@ -27,7 +27,8 @@ enum {
     DISK_DIVISOR = 3,
     DISK_BUDGET_MIN = 2 * 1024 * 1024,
     LOW_DISK_BUDGET = 8 * 1024 * 1024, /* for deletions */
-    /* Of the snapshot interval. A save begins at 4 quarters at the latest, and hurries from 6. */
+    /* The log size at which a save is behind, in quarters of the snapshot interval. A save begins
+     * at 4 quarters at the latest, and speeds up from 6. */
     OVERLONG_QUARTERS = 7,
 };
 

@@ -10,8 +10,8 @@
 enum {
     TRIAL_MS = 5000,
     TRIAL_DOUBLINGS_MAX = 3,
-    /* What a member must store in a trial, relative to the writes. An equal disk reaches 133 with
-     * rests, and 100 without them. */
+    /* The bytes that a member must store during a trial, as a percentage of the log's growth. An
+     * equally fast disk reaches 133 if the leader rests between flushes, and 100 otherwise. */
     GAINING_PERCENT = 110,
     FOLLOWING_PERCENT = 97,
     OFFER_MS = 1000,           /* An idle member accepts a snapshot within this time. */
@@ -35,7 +35,8 @@ static bool reaches_percent(struct catch_up_mark from, struct catch_up_mark to, 
 
 /* ---- Rests ---- */
 
-/* Trials begin and end when the member advances, because a slow disk does so in large steps. */
+/* A trial measures a member's speed. It begins and ends when the member advances, because a slow
+ * disk advances in large steps. */
 static void run_trial(const struct replica *replica, struct log_hold *hold)
 {
     struct catch_up *state = &hold->catch_up;

@@ -13,14 +13,15 @@
  *
  * Writes are never slowed for a learner, which docs/zones.md guarantees.
  *
- * members/lag.h judges who lags, and write/throttle.h delays the writes.
+ * members/lag.h decides which members lag, and write/throttle.h delays the writes.
  */
 #ifndef QUORUM_REPLICA_SNAPSHOT_CATCH_UP_H
 #define QUORUM_REPLICA_SNAPSHOT_CATCH_UP_H
 
 struct replica;
 
-/* Sets log_retention.pace after each review of the holds. Call it once a turn, after the save's. */
+/* Sets log_retention.pace after each review of the holds. Call it once a turn, after
+ * snapshot_save_turn. */
 void catch_up_turn(struct replica *replica);
 
 #endif

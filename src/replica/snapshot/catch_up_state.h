@@ -18,7 +18,7 @@ struct catch_up {
 
     uint64_t stored_bytes;      /* its position in the log at the last review */
     struct catch_up_mark trial; /* the start of the current measurement of its speed */
-    uint32_t failed_trials;     /* with rests */
+    uint32_t failed_trials;     /* trials in which it did not gain despite rests */
     bool gets_rests;
 
     uint64_t offered_ms; /* since when it has left an offered snapshot unused; 0: it has not */
@@ -28,7 +28,7 @@ struct catch_up {
     uint64_t replay_ms;    /* when its replay began */
     uint64_t reviewed_ms;
     uint64_t limited_ms; /* the total time for which the rate was limited for it */
-    uint64_t retry_ms;   /* the rate is not limited for it before this time */
+    uint64_t retry_ms;   /* an overrun before this time starts no new rate limit */
 };
 
 /* How writes should be slowed. All zero: not at all. */

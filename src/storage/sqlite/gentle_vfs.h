@@ -19,8 +19,8 @@ void gentle_vfs_set_flush_bytes(unsigned bytes);
 /* The number of intermediate flushes that this VFS has completed. Any thread may call this. */
 unsigned gentle_vfs_count_flushes(void);
 
-/* For half a second, writers that use gentle_vfs_name_alone rest after each flush, for up to four
- * fifths of their time. Any thread may call this. */
+/* For the next half second, writers that use gentle_vfs_name_alone sleep after each flush, for up
+ * to four fifths of their time. Any thread may call this. */
 void gentle_vfs_yield(void);
 
 /* Registers it, if need be, and returns its name for sqlite3_open_v2. Any thread. */
