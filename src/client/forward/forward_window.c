@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "client/forward/forward_internal.h"
 #include "command/command_slots.h"
+#include "replica/lend/lend.h"
 #include "replica/time/round_trips.h"
 
 /* Runs may fill a window while they wait for a lock or a failed shard. After this time, one more
@@ -185,13 +186,15 @@ bool forward_window_admits_effects(const struct run *run)
 {
     enum { EFFECTS_BYTES_MIN = 32 * 1024 };
     struct forwarding *forwarding = run->session->forwarding;
-    uint64_t bytes = 0;
+    if (!run_is_lent(run) || run->is_read || forwarding->charge.of != NULL) {
+        return true;
+    }
+    uint64_t bytes = run->lent.scratch == NULL ? 0 : lend_hidden_bytes(run->lent.scratch);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         bytes += buf_size(&run->shares[i]->effects);
     }
     /* Commands that compete for a key already take turns, and must not lose their place. */
-    if (bytes < EFFECTS_BYTES_MIN || forwarding->charge.of != NULL || !run_is_lent(run) ||
-        run->is_read || run->queues || run->lent.group.members_count > 0 ||
+    if (bytes < EFFECTS_BYTES_MIN || run->queues || run->lent.group.members_count > 0 ||
         !list_is_empty(&run->lent.group.guests) || forwarding->tries.count > 1 ||
         forward_item_at(forwarding, 0)->was_shown) {
         return true;

@@ -293,8 +293,7 @@ static void allow_time_to_decide(struct run *run)
 static void use_locks(struct run *run)
 {
     const enum run_progress progress = advance(run);
-    if (progress == RUN_BEGINS_AGAIN ||
-        (progress == RUN_IS_READY && !forward_window_admits_effects(run))) {
+    if (progress == RUN_BEGINS_AGAIN || !forward_window_admits_effects(run)) {
         run_unlock_all(run);
         run_enter(run, PHASE_OVER);
     } else if (progress == RUN_NEEDS_SEARCH) {

@@ -152,6 +152,9 @@ struct lend_question {
     bool needs_room;       /* a shard that is out of memory has to refuse it */
 };
 
+/* The size of the values that the shards have hidden, or are to hide in the next round. */
+uint64_t lend_hidden_bytes(const struct lend_scratch *scratch);
+
 /* Appends what a shard is to try or hide in this round, if anything. */
 struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out);
 

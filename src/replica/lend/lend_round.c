@@ -111,6 +111,15 @@ bool lend_round_only_reads(const struct lend_scratch *scratch)
     return buf_size(&scratch->wanted) == 0;
 }
 
+uint64_t lend_hidden_bytes(const struct lend_scratch *scratch)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        bytes += scratch->lenders[i]->hidden_bytes;
+    }
+    return bytes;
+}
+
 struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
 {
     struct lender *lender = lend_find_lender(scratch, shard);

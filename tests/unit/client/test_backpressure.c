@@ -196,13 +196,13 @@ UNIT_TEST(backpressure, reads_and_writes_across_other_shards_pass_a_load_across_
     close_load();
 }
 
-UNIT_TEST(backpressure, values_that_are_copied_between_shards_wait_for_their_turn)
+static void expect_slowed_renames(uint32_t bytes)
 {
     char line[64];
     open_load(3, LOAD_SET, 3);
     for (uint32_t i = 0; i < LOADERS; i++) {
-        (void)snprintf(line, sizeof(line), "SETRANGE {c}%u 99999 x", i);
-        shard_lab_expect(1, line, ":100000");
+        (void)snprintf(line, sizeof(line), "SETRANGE {c}%u %u x", i, bytes);
+        CU_ASSERT_EQUAL(lab_client_ask(shard_lab_client(1), line, 1000)[0], ':');
     }
     for (uint32_t i = 0; i < LOADERS; i++) {
         (void)snprintf(line, sizeof(line), "RENAME {c}%u {a}%u", i, i);
@@ -210,10 +210,16 @@ UNIT_TEST(backpressure, values_that_are_copied_between_shards_wait_for_their_tur
     }
     shard_lab_run(2000);
     CU_ASSERT_EQUAL(bottleneck_of(0), BOTTLENECK_SHARD);
-    CU_ASSERT_STRING_EQUAL(lab_client_ask(shard_lab_client(0), "INCR a", 1500), ":1\r\n");
-    shard_lab_run(15000);
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(shard_lab_client(0), "INCR a", 3000), ":1\r\n");
+    shard_lab_run(2 * LOADERS * bytes / RATE);
     CU_ASSERT_EQUAL(load.acknowledged, LOADERS);
     close_load();
+}
+
+UNIT_TEST(backpressure, values_that_move_between_shards_wait_for_their_turn)
+{
+    expect_slowed_renames(100000);
+    expect_slowed_renames(300000); /* These values are sent before the commit. */
 }
 
 UNIT_TEST(backpressure, writes_across_shards_do_not_fail)
