@@ -102,6 +102,21 @@ def test_a_killed_archiver_leaves_no_pieces(filled, in_s3):
 
 
 @pytest.mark.long
+def test_an_archiver_keeps_the_pieces_of_a_manifest_that_seemed_to_fail(filled, in_s3):
+    pieces = set()
+
+    def refuse(exchange):
+        pieces.update(name for name in in_s3.names("/files/") if last_shard(filled) in name)
+        s3.error(403, "AccessDenied")(exchange)
+    in_s3.s3.inject(refuse, f"PUT .*/{last_shard(filled)}.*/snapshots/")
+    archiver = in_s3.follow(filled)
+    # A refusal stops the archiver only if it has not archived anything yet.
+    wait_until("the archiver has reacted",
+               lambda: archiver.process.poll() is not None or "set of snapshots is complete" in archiver.log())
+    assert pieces and pieces <= set(in_s3.names("/files/"))
+
+
+@pytest.mark.long
 @pytest.mark.parametrize("last_piece", ["before the sweep", "during the sweep"])
 def test_a_late_manifest_finds_all_its_pieces(filled, in_s3, last_piece):
     release, arrived = threading.Event(), threading.Event()

@@ -87,8 +87,8 @@ bool archive_snapshot_put(struct archive *archive, const struct archive_group *g
     return is_put;
 }
 
-bool archive_snapshot_commit(struct archive *archive, const struct archive_group *group,
-                             const struct archive_snapshot *snapshot, uint16_t tag)
+bool archive_snapshot_may_commit(struct archive *archive, const struct archive_group *group,
+                                 const struct archive_snapshot *snapshot, uint16_t tag)
 {
     const struct archive_tree notes = archive_tree_of(archive, ARCHIVE_ABANDONED, group);
     struct archive_cursor cursor;
@@ -100,8 +100,7 @@ bool archive_snapshot_commit(struct archive *archive, const struct archive_group
                                 "another archiver has cancelled the upload of a snapshot");
         }
     }
-    return !cursor.has_failed && archive_snapshot_check_listing(archive, group, snapshot) &&
-           archive_snapshot_put(archive, group, snapshot);
+    return !cursor.has_failed && archive_snapshot_check_listing(archive, group, snapshot);
 }
 
 bool archive_snapshot_load(struct archive *archive, const struct archive_group *group,

@@ -45,10 +45,11 @@ uint32_t archive_snapshot_find_last_new(const struct archive_snapshot *files,
 
 MUST_CHECK bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
                                      const struct archive_snapshot *snapshot);
-/* Writes the manifest after the last piece of the upload with this tag. Fails if a piece is
- * missing, or if another archiver has cancelled the upload (archive_sweep.h). */
-MUST_CHECK bool archive_snapshot_commit(struct archive *archive, const struct archive_group *group,
-                                        const struct archive_snapshot *snapshot, uint16_t tag);
+/* Call this between the last piece of the upload with this tag and its manifest. Fails if a piece
+ * is missing, or if another archiver has cancelled the upload (archive_sweep.h). */
+MUST_CHECK bool archive_snapshot_may_commit(struct archive *archive,
+                                            const struct archive_group *group,
+                                            const struct archive_snapshot *snapshot, uint16_t tag);
 MUST_CHECK bool archive_snapshot_load(struct archive *archive, const struct archive_group *group,
                                       const struct archive_object *object,
                                       struct archive_snapshot *out);

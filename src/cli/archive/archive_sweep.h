@@ -7,8 +7,9 @@
  *     the sweep     writes that note, and deletes the pieces unless it then finds the last one
  *
  * A manifest thus never names a piece that another archiver has swept, however late any request
- * arrives. An archiver sweeps its own failed uploads without a note. The notes expire with their
- * set. Pieces without a tag are never swept, because older archivers ignore the notes.
+ * arrives. An archiver sweeps its own failed uploads without a note, unless it has sent their
+ * manifest. The notes expire with their set. Pieces without a tag are never swept, because older
+ * archivers ignore the notes.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_SWEEP_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_SWEEP_H

@@ -55,6 +55,7 @@ struct upload {
     struct archive_snapshot files; /* as the node has them */
     struct archive_snapshot snapshot;
     uint64_t sent_bytes;
+    bool sends_manifest;
     uint16_t tag;
     bool has_outage;
     /* The position in the node's files, and the piece that begins before it. */
@@ -427,8 +428,10 @@ static bool put_snapshot(struct upload *upload)
                  put_file(upload, file, i == last);
     }
     mem_free(earlier.files);
-    is_put = is_put && check_own_log(upload) &&
-             archive_snapshot_commit(upload->archive, group, snapshot, upload->tag);
+    upload->sends_manifest =
+        is_put && check_own_log(upload) &&
+        archive_snapshot_may_commit(upload->archive, group, snapshot, upload->tag);
+    is_put = upload->sends_manifest && archive_snapshot_put(upload->archive, group, snapshot);
     if (!is_put && upload->archive->outcome == STORE_DAMAGED && upload->sent_bytes > 0) {
         upload->archive->outcome = STORE_UNAVAILABLE; /* A new attempt replaces a lost piece. */
     }
@@ -575,6 +578,9 @@ void *archiver_take_snapshots(void *context)
             struct archive_sweep *own = &sweeper.request;
             own->first_tag = own->first_tag == own->end_tag ? upload.tag : own->first_tag;
             own->end_tag = (uint16_t)(upload.tag + ARCHIVE_TAG_STEP);
+            if (upload.sends_manifest) { /* It may still arrive, so its pieces must stay. */
+                own->first_tag = own->end_tag;
+            }
             sweeper.due_ms = 0;
         }
         object_store_on_outage(archive.store, NULL, NULL);

@@ -216,9 +216,10 @@ static struct archive_object put_piece(uint64_t detail)
 
 static bool commit_piece(struct archive_object *piece, uint64_t index)
 {
-    return archive_snapshot_commit(&archive, &first_group,
-                                   &(struct archive_snapshot){index, 1, 5, piece, 1, 1},
-                                   (uint16_t)piece->detail);
+    const struct archive_snapshot snapshot = {index, 1, 5, piece, 1, 1};
+    return archive_snapshot_may_commit(&archive, &first_group, &snapshot,
+                                       (uint16_t)piece->detail) &&
+           archive_snapshot_put(&archive, &first_group, &snapshot);
 }
 
 static bool can_share_file(void)
