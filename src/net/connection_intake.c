@@ -55,6 +55,22 @@ void intake_end(struct connection *connection)
     }
 }
 
+/* The size of a command with many arguments, or of a chunked body, shows only as it arrives. If it
+ * outgrows the budget, it returns to the front of the queue. The oldest request always continues.
+ */
+static void note_growth(struct connection *connection, uint64_t bytes)
+{
+    struct intake *intake = &connection->transport->intake;
+    intake->arriving_bytes += bytes - connection->intake.bytes;
+    connection->intake.bytes = bytes;
+    if (!has_budget(connection->transport) && connection != first_connection(&intake->arriving)) {
+        stop_counting(connection);
+        connection->intake.bytes = bytes;
+        connection->intake.state = INTAKE_QUEUED;
+        list_push_back(intake->queued.next, &connection->intake.link);
+    }
+}
+
 bool intake_admits(struct connection *connection, uint64_t bytes)
 {
     struct transport *transport = connection->transport;
@@ -69,6 +85,8 @@ bool intake_admits(struct connection *connection, uint64_t bytes)
             entry->state = INTAKE_QUEUED;
             list_push_back(&transport->intake.queued, &entry->link);
         }
+    } else if (entry->state == INTAKE_ADMITTED && entry->bytes != 0 && bytes > entry->bytes) {
+        note_growth(connection, bytes);
     }
     return entry->state != INTAKE_QUEUED;
 }

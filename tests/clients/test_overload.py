@@ -71,7 +71,7 @@ def test_clients_that_hang_up_while_they_wait_do_not_fill_maxclients(build, shar
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("protocol", ["resp", "http"])
+@pytest.mark.parametrize("protocol", ["resp", "resp-arguments", "http"])
 def test_waiting_writes_may_exceed_the_memory_of_the_node(build, shards, protocol):
     cluster, value, start = Cluster(build, shards, 1, PATIENT), b"x" * 1_000_000, threading.Barrier(300)
     slow, origin = cluster.nodes[0], cluster.nodes[-1]
@@ -80,6 +80,8 @@ def test_waiting_writes_may_exceed_the_memory_of_the_node(build, shards, protoco
 
     def write(_):
         start.wait()
+        if protocol == "resp-arguments":
+            return origin.ask("MSET", *[key, value[:10_000]] * 100)
         return origin.ask("SET", key, value) if protocol == "resp" else origin.open("/cmd", body).read()
 
     with cluster, ThreadPoolExecutor(start.parties) as pool:

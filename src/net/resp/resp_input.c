@@ -208,8 +208,11 @@ size_t resp_input_room(struct connection *connection)
 {
     const struct resp_conn *conn = resp_conn_of(connection);
     size_t kept = buf_size(&connection->input);
+    if (connection->intake.state == INTAKE_NONE && intake_is_full(connection->transport)) {
+        return RESP_READ_BYTES_MIN;
+    }
     if (kept == 0) {
-        return intake_is_full(connection->transport) ? RESP_READ_BYTES_MIN : RESP_READ_BYTES;
+        return RESP_READ_BYTES;
     }
     uint64_t least = connection->is_streaming ? RESP_READ_BYTES : RESP_READ_BYTES_MIN;
     uint64_t trusted = max_u64(kept, least);
