@@ -236,7 +236,8 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         if ((is_write || is_call) && fair_share_charge(replica, header, outcome.steps)) {
             if (own != NULL) {
                 backlog_note_applied(replica, own, write_times_note_applied(replica, own));
-                fair_share_requeue(replica, i + 1, client);
+                fair_share_requeue(replica, i + 1, client,
+                                   slice_of(start, (size_t)(reader.at - start)));
             }
             return;
         }
@@ -296,6 +297,7 @@ static void apply_batches(struct replica *replica, struct bytes_reader *reader, 
             sequences_take(&replica->sequences, batch.origin, batch.incarnation, batch.sequence);
         if (verdict == SEQUENCE_NEXT) {
             apply_batch(replica, &batch, commands, prng);
+            backlog_note_work(replica, &batch);
         } else {
             pass_over(replica, &batch, verdict);
         }

@@ -29,6 +29,7 @@ enum {
     ACKNOWLEDGE_BYTES = CALL_WINDOW_BYTES / 8,
     /* Fewer answered bytes are no sign of a full window, and extend no deadline. */
     PROGRESS_BYTES = CALL_WINDOW_BYTES / 16,
+    SMALL_CALL_BYTES = 1024,
 };
 
 /* ---- One call ---- */
@@ -51,6 +52,18 @@ static bool is_doubted(const struct replica *replica, const struct open_call *op
             replica->now_ms - open->to->heard_ms > DOUBT_MS);
 }
 
+static bool is_link_full(const struct call_link *link)
+{
+    return link->knows_incarnation && link->unanswered_bytes >= CALL_WINDOW_BYTES;
+}
+
+/* One large write can fill the window for seconds, and must not stop other clients. */
+static bool passes_full_window(const struct open_call *open, const struct call *call)
+{
+    return is_link_full(open->to) && buf_size(&open->bytes) <= SMALL_CALL_BYTES &&
+           (open->is_read || call->kind == CALL_RUN);
+}
+
 void call_send_queue(struct replica *replica, struct open_call *open, const struct call *call)
 {
     /* Decisions and the calls after them must pass a full window, so that locks always end. */
@@ -59,6 +72,7 @@ void call_send_queue(struct replica *replica, struct open_call *open, const stru
     open->is_plain_read = open->is_read && (call->flags & CALL_SEARCHES) == 0;
     bool is_held = (open->is_read && !call_is_probe(call)) || open->is_lock ||
                    (call->kind == CALL_RUN && !is_decision) || call->kind == CALL_STEP;
+    is_held = is_held && !passes_full_window(open, call);
     struct call_link *link = open->to;
     list_push_back(is_doubted(replica, open) ? &link->doubted
                    : is_held                 ? &link->held
@@ -426,6 +440,11 @@ void call_send_note_progress(struct replica *replica, struct open_call *open,
     const uint64_t now_ms = replica->now_ms;
     const uint64_t took_ms = report->took_us / 1000;
     if (!is_reported(open, report)) {
+        /* An unsent call waits for the writes in the window, which wait in a moving backlog. */
+        if (open->sendings == 0 && is_link_full(open->to) && !report->is_read && took_ms == 0) {
+            open->deadline_ms =
+                max_u64(open->deadline_ms, now_ms + replica->options.request_timeout_ms);
+        }
         return;
     }
     /* The transaction keeps its locks on other shards meanwhile, so their waiters need time. */

@@ -24,6 +24,7 @@
 #include "replica/resources/memory_guard.h"
 #include "replica/shard/definitions.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/write/backlog.h"
 #include "script/script.h"
 
 enum { AWAITED_MS = 1000, FORGET_MS = 60 * 1000, REFUSAL_BYTES = 512 };
@@ -309,12 +310,10 @@ static void report_saving(struct replica *replica, struct caller *caller)
 /* Calls that wait behind those of other origins must not time out while that backlog commits. */
 static void report_backlog(struct replica *replica, struct caller *caller)
 {
-    const struct batch *oldest = batches_first_sent(&replica->batches);
-    oldest = oldest != NULL ? oldest : batches_peek_unsent(&replica->batches);
     const uint64_t interval_ms = replica->options.request_timeout_ms / 4;
-    if (oldest == NULL || keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS ||
+    if (keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS ||
         replica->batches.backlog_ms <
-            max_u64(oldest->opened_ms, caller->backlog_reported_ms) + interval_ms) {
+            max_u64(backlog_find_oldest_ms(replica), caller->backlog_reported_ms) + interval_ms) {
         return;
     }
     caller->backlog_reported_ms = replica->now_ms;

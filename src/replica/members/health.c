@@ -11,6 +11,7 @@
 #include "replica/resources/disk_stall.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
+#include "replica/write/backlog.h"
 
 typedef unsigned long long u64; /* what %llu takes */
 
@@ -174,7 +175,7 @@ void health_describe(const struct health *health, char *out, size_t out_bytes)
 
 /* ---- A node's facts ---- */
 
-/* There is a link to it, and no request that went there has waited for too long. */
+/* There is a link to the leader, and no request has waited too long outside a moving backlog. */
 static bool reaches_leader(const struct replica *replica)
 {
     uint64_t leader = replica->status.leader;
@@ -187,7 +188,8 @@ static bool reaches_leader(const struct replica *replica)
     uint64_t round_ms = read_rounds_oldest_ms(&replica->rounds);
     uint64_t oldest_ms = round_ms == 0 ? replica->now_ms : round_ms;
     oldest_ms = batch != NULL && batch->opened_ms < oldest_ms ? batch->opened_ms : oldest_ms;
-    return link.is_connected && replica->now_ms - oldest_ms <= HEALTH_LEADER_SILENT_MS;
+    return link.is_connected &&
+           (replica->now_ms - oldest_ms <= HEALTH_LEADER_SILENT_MS || backlog_is_moving(replica));
 }
 
 /* A rolling restart stops the next node when this one is ready, and then needs its vote. */

@@ -106,6 +106,18 @@ void lag_on_read_reply(struct replica *replica, const struct raft_message *messa
     }
 }
 
+bool lag_is_leader_answering(const struct replica *replica)
+{
+    const struct lag *lag = replica->lag;
+    for (uint32_t i = 0; i < lag->probes_count; i++) {
+        if (lag->probes[i].index == UINT64_MAX &&
+            replica->now_ms - lag->probes[i].sent_ms > lag_limit_ms(replica)) {
+            return false;
+        }
+    }
+    return replica->status.leader != RAFT_ID_NONE;
+}
+
 void lag_probe_again(struct replica *replica)
 {
     replica->lag->probed_term = 0;

@@ -78,6 +78,9 @@ void lag_on_read_reply(struct replica *replica, const struct raft_message *messa
 /* The link to the leader is new, so the last probe may be lost. */
 void lag_probe_again(struct replica *replica);
 
+/* Whether there is a leader, and no probe has waited half of request-timeout for its answer. */
+bool lag_is_leader_answering(const struct replica *replica);
+
 struct lag_report lag_report(const struct replica *replica);
 
 /* Describes the progress of a node that is behind. */

@@ -3,6 +3,7 @@
 
 #include "base/level.h"
 #include "base/min_max.h"
+#include "replica/members/lag.h"
 #include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
@@ -11,6 +12,7 @@
 #include "replica/snapshot/snapshot.h"
 #include "replica/time/round_trips.h"
 #include "replica/write/commit_time.h"
+#include "replica/write/fair_share.h"
 #include "replica/write/throttle.h"
 #include "replica/write/write_times.h"
 
@@ -32,11 +34,59 @@ void backlog_note_applied(struct replica *replica, const struct batch *batch, ui
         return;
     }
     write_window_adapt(&replica->batches.clients, replica, sample);
-    /* A slow write with few bytes before it is no sign of a backlog. */
-    if (sample.total_bytes >= sample.bytes + find_backlog_bytes(replica) &&
+    /* A slow write with few bytes before it is no sign of a backlog, unless it fills the window. */
+    const bool fills_window =
+        sample.bytes >= max_u64(WRITE_WINDOW_FIRST_BYTES, replica->batches.clients.bytes_max);
+    if ((fills_window || sample.total_bytes >= sample.bytes + find_backlog_bytes(replica)) &&
         took_ms > WRITE_WINDOW_QUEUE_MS + sample.distance_ms) {
         replica->batches.backlog_ms = replica->now_ms;
     }
+}
+
+uint64_t backlog_find_oldest_ms(const struct replica *replica)
+{
+    const struct batches *batches = &replica->batches;
+    const struct batch *first = batches_first_sent(batches);
+    first = first != NULL ? first : batches_peek_unsent(batches);
+    uint64_t oldest_ms = first == NULL ? replica->now_ms : first->opened_ms;
+    for (struct list *link = batches->queued.next;
+         batches->postponed_count > 0 && link != &batches->queued; link = link->next) {
+        oldest_ms = min_u64(oldest_ms, LIST_MEMBER(link, struct batch, link)->opened_ms);
+    }
+    return oldest_ms;
+}
+
+static bool have_writes_queued(const struct replica *replica)
+{
+    return replica->now_ms > backlog_find_oldest_ms(replica) + WRITE_WINDOW_QUEUE_MS +
+                                 round_trips_allowance_ms(replica);
+}
+
+/* The load of other nodes must not keep a write waiting that the leader never gets or takes. */
+static bool may_be_lost(const struct replica *replica)
+{
+    enum { PASSED_TIMEOUTS_MAX = 4 };
+    const struct batch *first = batches_first_sent(&replica->batches);
+    const uint64_t sent_ms =
+        first == NULL ? 0 : minus_u64(replica->batches.now_us, first->sent_us) / 1000;
+    return !lag_is_leader_answering(replica) ||
+           sent_ms / PASSED_TIMEOUTS_MAX > replica->options.request_timeout_ms;
+}
+
+void backlog_note_work(struct replica *replica, const struct batch_header *header)
+{
+    if ((header->commands_bytes >= WRITE_WINDOW_FIRST_BYTES ||
+         replica->share->steps >= FAIR_SHARE_COSTLY_STEPS) &&
+        have_writes_queued(replica) && (header->origin == replica->self || !may_be_lost(replica))) {
+        replica->batches.backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
+    }
+}
+
+bool backlog_is_moving(const struct replica *replica)
+{
+    const uint64_t backlog_ms = replica->batches.backlog_ms;
+    return backlog_ms != 0 && replica->now_ms < backlog_ms + replica->options.request_timeout_ms &&
+           have_writes_queued(replica) && !may_be_lost(replica);
 }
 
 /* Before level 7, a node reports a save as behind even while it hangs. */
@@ -76,7 +126,8 @@ bool backlog_slows_writes(const struct replica *replica)
 {
     const uint64_t backlog_ms = replica->batches.backlog_ms;
     return (backlog_ms != 0 && replica->now_ms < backlog_ms + BACKLOG_REPORTED_MS) ||
-           replica->throttle->is_on || replica->save->retention.pace.write_rate != 0;
+           backlog_is_moving(replica) || replica->throttle->is_on ||
+           replica->save->retention.pace.write_rate != 0;
 }
 
 /* The time before a batch is sent is ignored, because it grows whichever resource is slow. */

@@ -12,10 +12,21 @@
 #include "base/bottleneck.h"
 
 struct batch;
+struct batch_header;
 struct replica;
 
 /* Slowed writes are reported for this long. */
 enum { BACKLOG_REPORTED_MS = 2000 };
+
+/* A batch of any node was applied. If it was large or costly, that is progress for the writes that
+ * still wait here. */
+void backlog_note_work(struct replica *replica, const struct batch_header *header);
+
+/* When the oldest pending write began to wait, or the present time if there is none. */
+uint64_t backlog_find_oldest_ms(const struct replica *replica);
+
+/* Whether writes wait in a backlog that has advanced within request-timeout. */
+bool backlog_is_moving(const struct replica *replica);
 
 /* A batch of this node was applied after this time, which also adapts the write window. */
 void backlog_note_applied(struct replica *replica, const struct batch *batch, uint64_t took_ms);

@@ -65,8 +65,9 @@ static uint32_t count_commands_of(const struct batch *batch, const void *client)
     return count;
 }
 
-/* Moves the client's commands from a queued batch to the open one. */
-static void move_commands(struct batches *batches, struct batch *batch, const void *client)
+/* Moves the selected commands from a queued batch to the open one. */
+static void move_commands(struct batches *batches, struct batch *batch, batch_selector *selects,
+                          void *context)
 {
     struct command_arguments arguments = {0};
     struct buf commands = batch->commands;
@@ -76,7 +77,7 @@ static void move_commands(struct batches *batches, struct batch *batch, const vo
     batch->commands_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct slice command = next_command(&reader, &arguments);
-        if (batch->waiters[i].client == client) {
+        if (selects(context, &batch->waiters[i], command)) {
             batch->arguments_count -= arguments.count;
             batches->bytes -= command.size;
             (void)batches_add_encoded(batches, &batch->waiters[i], command, arguments.count);
@@ -103,6 +104,36 @@ static void mark_postponed(struct batches *batches, struct batch *batch, uint64_
     batch->client_bytes = 0;
 }
 
+static void postpone_from(struct batches *batches, struct batch *batch, uint64_t opened_ms,
+                          batch_selector *selects, void *context)
+{
+    const uint64_t generations = batches->generations;
+    move_commands(batches, batch, selects, context);
+    if (batches->generations != generations) {
+        batches_close_open(batches); /* The last moved command may have closed it already. */
+        mark_postponed(batches, LIST_MEMBER(batches->queued.previous, struct batch, link),
+                       opened_ms);
+    }
+}
+
+void batches_postpone_selected(struct batches *batches, batch_selector *selects, void *context)
+{
+    batches_close_open(batches);
+    const uint64_t last_generation = batches->generations;
+    struct batch *batch = batches_first_unsent(batches);
+    while (batch != NULL && batch->generation <= last_generation) {
+        struct batch *next = batches_next_unsent(batches, batch);
+        postpone_from(batches, batch, batch->opened_ms, selects, context);
+        batch = next;
+    }
+}
+
+static bool is_of_client(void *context, const struct waiter *waiter, struct slice command)
+{
+    (void)command;
+    return waiter->client == *(const void **)context;
+}
+
 void batches_postpone(struct batches *batches, const void *client, uint64_t own_ms)
 {
     batches_close_open(batches);
@@ -123,10 +154,7 @@ void batches_postpone(struct batches *batches, const void *client, uint64_t own_
         if (is_alone) {
             mark_postponed(batches, batch, opened_ms);
         } else if (count_commands_of(batch, client) > 0) {
-            move_commands(batches, batch, client);
-            batches_close_open(batches); /* The last moved command may have closed it already. */
-            mark_postponed(batches, LIST_MEMBER(batches->queued.previous, struct batch, link),
-                           opened_ms);
+            postpone_from(batches, batch, opened_ms, is_of_client, &client);
         }
         batch = next;
     }

@@ -16,6 +16,12 @@ void batches_take_back(struct batches *batches, uint64_t next_sequence);
  * nothing. */
 void batches_postpone(struct batches *batches, const void *client, uint64_t own_ms);
 
+typedef bool batch_selector(void *context, const struct waiter *waiter, struct slice command);
+
+/* Calls selects for each unsent command in order, and moves the selected ones after all others. It
+ * must select all of a client's commands or none, and no owed or watched command. */
+void batches_postpone_selected(struct batches *batches, batch_selector *selects, void *context);
+
 /* Closes the open batch. The timeout of the batches after a generation counts from opened_ms. */
 void batches_backdate(struct batches *batches, uint64_t generation, uint64_t opened_ms);
 

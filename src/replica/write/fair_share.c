@@ -12,6 +12,7 @@
 #include "replica/write/forward.h"
 #include "replica/write/give_up.h"
 #include "replica/write/origin.h"
+#include "replica/write/similar_writes.h"
 
 /* Part of the replicated behaviour. */
 enum { SEQUENCE_JUMP = 1024, UNPACKED_ROOM_DIVISOR = 8 * LIMIT_BATCHES_IN_FLIGHT };
@@ -112,12 +113,16 @@ static void take_back(struct replica *replica, uint64_t sequence)
     forward_applied(replica);
 }
 
-void fair_share_requeue(struct replica *replica, uint32_t done_count, const void *client)
+void fair_share_requeue(struct replica *replica, uint32_t done_count, const void *client,
+                        struct slice command)
 {
     struct batch *batch = batches_first_sent(&replica->batches);
     uint64_t sequence = batch->sequence + SEQUENCE_JUMP;
     batches_drop_done(&replica->batches, batch, done_count);
     take_back(replica, sequence);
+    if (replica->share->steps >= FAIR_SHARE_COSTLY_STEPS) {
+        similar_writes_postpone(&replica->batches, command);
+    }
     /* With maxdata, the rest waits until the changed values are saved. */
     uint64_t own_ms = fair_share_own_ms(replica->share->steps) +
                       keyspace_altered_bytes(replica->keyspace) / SAVED_BYTES_PER_MS;

@@ -9,6 +9,7 @@
  * up the share moves to the end of the queue, with its commands in their order. The origin then
  * sends one batch at a time, and more as they turn out to be cheap. So an expensive pipeline gets
  * one share for each round trip through the log, and the requests of others pass in between.
+ * similar_writes.h does that for the costly writes of many connections.
  *
  * Containers that leave their packs use up the share as well, once they take a small part of the
  * entry's room (metering.h). The leader could not foresee that memory, and has given the same room
@@ -20,8 +21,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/slice.h"
+
 struct batch_header;
 struct replica;
+
+/* An origin's commands in one entry are costly from this many steps on: a few milliseconds. */
+enum { FAIR_SHARE_COSTLY_STEPS = 500 * 1000 };
 
 /* All zero at first. */
 struct fair_share {
@@ -56,8 +62,9 @@ bool fair_share_is_used_up(const struct replica *replica, uint64_t steps);
 bool fair_share_charge(struct replica *replica, const struct batch_header *header, uint64_t steps);
 
 /* On the origin, after that: done_count commands of its first sent batch were applied, the last of
- * them for client. */
-void fair_share_requeue(struct replica *replica, uint32_t done_count, const void *client);
+ * them for client. command has the bytes of that last command in the entry. */
+void fair_share_requeue(struct replica *replica, uint32_t done_count, const void *client,
+                        struct slice command);
 
 /* This node discards its state from an entry on. A jump since then may not happen on the other
  * nodes, so it gives up its writes and continues with a new incarnation. */

@@ -4,6 +4,10 @@
 #include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "lib/unit.h"
+#include "replica/apply/work.h"
+#include "replica/call/calls_internal.h"
+#include "replica/members/health.h"
+#include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
 /* The clients keep ten seconds of work outstanding, which is twice request-timeout. */
@@ -349,5 +353,108 @@ UNIT_TEST(backpressure, a_follower_with_an_equal_disk_catches_up_during_a_bulk_l
     run_load(1500);
     CU_ASSERT(lab_disk_last_index(&follower->disk) >= index);
     expect_steady_load(85);
+    close_load();
+}
+
+/* ---- Writes of which each takes long ---- */
+
+static bool is_leader_reached(const struct lab_node *node)
+{
+    struct health_facts facts;
+    replica_get_health_facts(node->replica, &facts);
+    return facts.reaches_leader;
+}
+
+/* Runs until the load has all its replies. */
+static void expect_acknowledged(uint32_t count)
+{
+    bool is_reached = true;
+    for (uint32_t i = 0; i < 3000 && load.acknowledged + load.failed < count; i++) {
+        shard_lab_run(20);
+        is_reached = is_reached && is_leader_reached(load_node(i));
+    }
+    CU_ASSERT_EQUAL(load.acknowledged, count);
+    CU_ASSERT_TRUE(is_reached);
+}
+
+static void send_script(struct lab_client *client, const char *script)
+{
+    lab_client_send(client,
+                    (struct slice[]){SLICE_LITERAL("EVAL"), slice_of_string(script),
+                                     SLICE_LITERAL("1"), SLICE_LITERAL("a")},
+                    4);
+}
+
+/* Each script uses up a share, and together they take several times request-timeout. */
+static void open_costly_load(uint32_t shards)
+{
+    open_load(shards, LOAD_SET, 3);
+    for (uint32_t i = 0; i < 3; i++) {
+        load_node(i)->replica->options.script_part_steps = 1000 * 1000;
+        load_node(i)->replica->work->looks_max = 4;
+    }
+    for (uint32_t i = 0; i < LOADERS; i++) {
+        send_script(&load.clients[i], "for i = 1, 520000 do end return {ok = 'OK'}");
+    }
+    shard_lab_run(1000);
+}
+
+UNIT_TEST(backpressure, costly_writes_do_not_fail_and_cheap_ones_pass_them)
+{
+    for (uint32_t shards = 1; shards <= 3; shards += 2) {
+        open_costly_load(shards);
+        for (uint32_t i = 0; i < 3; i++) {
+            struct lab_client other;
+            lab_client_open(&other, load_node(i), NULL);
+            i == 0 ? send_script(&other, "return {ok = 'OK'}") : lab_client_say(&other, "SET a 1");
+            CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 2000), "+OK\r\n");
+            lab_client_deinit(&other);
+        }
+        CU_ASSERT(load.acknowledged < LOADERS * 3 / 4);
+        CU_ASSERT_EQUAL(bottleneck_of(shards - 1), BOTTLENECK_EXECUTION);
+        expect_acknowledged(LOADERS);
+        close_load();
+    }
+}
+
+static void send_large_values(uint32_t count, uint32_t bytes)
+{
+    static char value[CALL_WINDOW_BYTES];
+    for (uint32_t i = 0; i < count; i++) {
+        load_node(i)->disk.bytes_per_ms = bytes / 2000;
+        lab_client_send(
+            &load.clients[i],
+            (struct slice[]){SLICE_LITERAL("SET"), SLICE_LITERAL("a"), slice_of(value, bytes)}, 3);
+    }
+}
+
+UNIT_TEST(backpressure, values_that_take_seconds_each_fail_no_write)
+{
+    for (uint32_t shards = 1; shards <= 3; shards += 2) {
+        open_load(shards, LOAD_SET, 3);
+        send_large_values(9, shards == 1 ? LIMIT_TURN_ENTRY_BYTES : CALL_WINDOW_BYTES);
+        for (uint32_t i = 9; i < 15; i++) {
+            shard_lab_run(1000);
+            lab_client_say(&load.clients[i], "SET a 1");
+            CU_ASSERT(i < 12 || bottleneck_of(shards - 1) != BOTTLENECK_NONE);
+        }
+        CU_ASSERT_STRING_EQUAL(lab_client_ask(shard_lab_client(0), "EXISTS {a}none", 200),
+                               ":0\r\n");
+        expect_acknowledged(15);
+        close_load();
+    }
+}
+
+UNIT_TEST(backpressure, the_load_of_others_does_not_keep_a_lost_write_waiting)
+{
+    open_load(1, LOAD_SET, 3);
+    struct lab_node *follower = lab_follower(shard_lab.labs[0]);
+    struct lab_client other;
+    lab_client_open(&other, follower, NULL);
+    lab_network_cut(&follower->lab->network, follower->number, shard_lab_leader(0)->number, true);
+    send_large_values(15, LIMIT_TURN_ENTRY_BYTES);
+    CU_ASSERT(unit_begins(lab_client_ask(&other, "SET a 1", 8000), "-UNKNOWN"));
+    CU_ASSERT_FALSE(is_leader_reached(follower));
+    lab_client_deinit(&other);
     close_load();
 }
