@@ -42,6 +42,7 @@ HEADING = "## Overload and queues\n"
 INTRODUCTION = f"""
 `make bench PHASE=saturation` offers SETs of {BULK_BYTES // 1000} KB from {BULK_CLIENTS} clients to three nodes, and to Redis with
 `appendfsync always`. Each disk stores {DISK_MB} MB a second. The queues have no hash tag, and each of their shards has one node.
+The first two queues of the pops fall into one shard, so those pops need no locks.
 
 ![Acknowledged against offered writes of Quorum and of Redis](saturation.svg)
 

@@ -9,9 +9,9 @@
  * Members announce their lag, and only the excess over the best other voter counts. A load that
  * slows all nodes alike therefore leaves none behind. A node falls behind when the excess stays
  * above half of request-timeout, and has caught up at a quarter. A sudden backlog takes longer to
- * work off than its age shows. Above a quarter, the node therefore falls behind at once if its
- * probes finish too slowly to end the backlog well within request-timeout. After a start or a long
- * interruption, a follower also counts as behind until a probe is done.
+ * work off than its age shows. With an excess above that quarter, the node therefore falls behind
+ * at once if its probes finish too slowly to end the backlog well within request-timeout. After a
+ * start or a long interruption, a follower also counts as behind until a probe is done.
  */
 #ifndef QUORUM_REPLICA_MEMBERS_LAG_H
 #define QUORUM_REPLICA_MEMBERS_LAG_H

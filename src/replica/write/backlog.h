@@ -28,7 +28,7 @@ uint64_t backlog_find_oldest_ms(const struct replica *replica);
 /* Whether writes wait in a backlog that has advanced within request-timeout. */
 bool backlog_is_moving(const struct replica *replica);
 
-/* A batch of this node was applied after this time, which also adapts the write window. */
+/* A batch of this node was applied after took_ms. This also adapts the write window. */
 void backlog_note_applied(struct replica *replica, const struct batch *batch, uint64_t took_ms);
 
 /* Counts the progress of a snapshot as that of the writes that wait for it. Call it once a turn. */

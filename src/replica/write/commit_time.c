@@ -4,7 +4,7 @@
 #include "base/min_max.h"
 #include "replica/replica_internal.h"
 
-/* A very slow disk takes this long for the fixed part of a window, which makes 1 MB a second. */
+/* A very slow disk takes this long for the fixed part of a window, which is 1 MB a second. */
 enum { SLOWEST_WINDOW_MS = 256 };
 
 static void end_measurement(const struct replica *replica, struct commit_time *time)

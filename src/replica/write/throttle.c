@@ -8,7 +8,7 @@
 #include "replica/snapshot/snapshot.h"
 
 enum {
-    RATE_DIVISOR = 4, /* of snapshot-log-bytes, a second */
+    RATE_DIVISOR = 4, /* The rate per second is snapshot-log-bytes divided by this. */
     WAIT_US = 500 * 1000,
     DELAY_US_MAX = 100 * 1000,
     TIMEOUT_DIVISOR = 8,

@@ -9,8 +9,8 @@ enum {
     OVERLAPPING_COMMITS = 4,
 };
 
-/* Queues lengthen round trips, and would keep growing if the window followed them fully. A rise
- * under load therefore explains at most three quarters of a write's time. */
+/* Queues lengthen round trips, and would keep growing if the window followed them fully. Under
+ * load, only three quarters of the round trips count, or of the write's time if that is shorter. */
 static uint64_t estimate_distance_ms(struct write_window *window,
                                      const struct window_sample *sample, uint64_t now_ms)
 {
