@@ -60,8 +60,8 @@ struct waiter;
 struct forward_tries {
     uint64_t since_ms; /* of the first; 0: there was none */
     uint64_t since_us;
-    uint64_t effects_bytes; /* the size of the effects (forward_window_admits_effects) */
-    uint64_t excused_ms;    /* the time that busy links and long commands have cost them */
+    uint64_t late_bytes; /* a charge for its window that has shown only under its locks */
+    uint64_t excused_ms; /* the time that busy links and long commands have cost them */
     uint32_t count;
     uint32_t conflicts;
     bool must_queue;   /* for locks */
@@ -227,6 +227,7 @@ struct forwarder {
     bool lacks_read_keys;
     bool has_read_patterns;
     struct shard_window windows[FORWARD_WINDOWS];
+    uint64_t turn_ms; /* when the last forward_turn with work began */
 };
 
 void forwarder_init(struct forwarder *forwarder);

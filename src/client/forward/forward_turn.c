@@ -528,6 +528,7 @@ bool forward_turn(struct executor *executor)
         return false;
     }
     uint64_t excused_ms;
+    forwarder->turn_ms = executor_now_ms(executor);
     run_kill_turn(executor);
     for (void *owner; (owner = calls_take_answered(executor->replica, &excused_ms)) != NULL;) {
         take_answer(executor, owner, excused_ms);

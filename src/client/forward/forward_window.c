@@ -74,7 +74,7 @@ static struct shard_window *choose_window(const struct forwarding *forwarding)
 /* The size of the writes among the first commands, as far as one run can take them. */
 static uint64_t count_write_bytes(const struct forwarding *forwarding, uint32_t count)
 {
-    uint64_t bytes = forwarding->tries.effects_bytes;
+    uint64_t bytes = forwarding->tries.late_bytes;
     for (size_t at = 0; at < buf_size(&forwarding->items) && count > 0;
          at += forward_item_size(forward_item_at(forwarding, at))) {
         const struct forward_item *item = forward_item_at(forwarding, at);
@@ -126,8 +126,7 @@ bool forward_window_holds(struct session *session)
         backpressure_leave(ticket);
         return false;
     }
-    if (buf_size(&forwarding->items) + forwarding->tries.effects_bytes <=
-        BACKPRESSURE_EXEMPT_BYTES) {
+    if (buf_size(&forwarding->items) + forwarding->tries.late_bytes <= BACKPRESSURE_EXEMPT_BYTES) {
         charge->of = NULL;
         return false;
     }
@@ -169,7 +168,7 @@ void forward_window_abandon(struct session *session)
 void forward_window_charge(const struct run *run)
 {
     struct window_charge *charge = &run->session->forwarding->charge;
-    if (charge->of == NULL || run->is_read) {
+    if (charge->of == NULL || (run->is_read && run_tries(run)->late_bytes == 0)) {
         return;
     }
     charge->sample.bytes = count_write_bytes(run->session->forwarding, run->items_count);
@@ -182,27 +181,53 @@ void forward_window_charge(const struct run *run)
     list_push_back(&charge->of->charges, &charge->link);
 }
 
+/* Commands that compete for a key already take turns, and must not lose their place. */
+static bool may_wait_after_locks(const struct run *run)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    return run_is_lent(run) && forwarding->tries.late_bytes == 0 && !run->queues &&
+           run->lent.group.members_count == 0 && list_is_empty(&run->lent.group.guests) &&
+           forwarding->tries.count == 1 && !forward_item_at(forwarding, 0)->was_shown;
+}
+
+/* Only a first try waits for the window. */
+static void forget_try(const struct run *run)
+{
+    run_tries(run)->count = 0;
+    forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
+}
+
+/* The window adapts to the time that its runs take, so any fixed size can stand for CPU time. */
+bool forward_window_admits_pass(const struct run *run)
+{
+    enum { TURN_MS_MAX = 100, PASS_BYTES = 64 * 1024 };
+    if (replica_now_ms(run->replica) <= run->session->executor->forwarder->turn_ms + TURN_MS_MAX ||
+        !may_wait_after_locks(run) || run->lent.scratch != NULL) {
+        return true;
+    }
+    run_tries(run)->late_bytes = PASS_BYTES;
+    forget_try(run);
+    return false;
+}
+
 bool forward_window_admits_effects(const struct run *run)
 {
     enum { EFFECTS_BYTES_MIN = 32 * 1024 };
     struct forwarding *forwarding = run->session->forwarding;
-    if (!run_is_lent(run) || run->is_read || forwarding->charge.of != NULL) {
+    if (!may_wait_after_locks(run) || run->is_read || forwarding->charge.of != NULL) {
         return true;
     }
     uint64_t bytes = run->lent.scratch == NULL ? 0 : lend_hidden_bytes(run->lent.scratch);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         bytes += buf_size(&run->shares[i]->effects);
     }
-    /* Commands that compete for a key already take turns, and must not lose their place. */
-    if (bytes < EFFECTS_BYTES_MIN || run->queues || run->lent.group.members_count > 0 ||
-        !list_is_empty(&run->lent.group.guests) || forwarding->tries.count > 1 ||
-        forward_item_at(forwarding, 0)->was_shown) {
+    if (bytes < EFFECTS_BYTES_MIN) {
         return true;
     }
-    forwarding->tries.effects_bytes = bytes;
+    forwarding->tries.late_bytes = bytes;
     forwarding->charge.of = choose_window(forwarding);
     if (!is_window_free(forwarding->charge.of)) {
-        forwarding->tries.count = 0; /* Only a first try waits for the window. */
+        forget_try(run);
         return false;
     }
     forward_window_charge(run);

@@ -52,6 +52,10 @@ void forward_window_release(const struct run *run);
  * The run must then unlock, and its next try waits. */
 bool forward_window_admits_effects(const struct run *run);
 
+/* Whether a lent command may run now that it has its keys. False: other scripts have already made
+ * this turn long, so the run must unlock, and its next try is charged to its window. */
+bool forward_window_admits_pass(const struct run *run);
+
 /* Calls start for waiting sessions while their windows have room. */
 void forward_window_turn(struct executor *executor, void (*start)(struct session *session));
 

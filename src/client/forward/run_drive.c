@@ -22,6 +22,9 @@
 
 static enum run_progress advance(struct run *run)
 {
+    if (!forward_window_admits_pass(run)) {
+        return RUN_BEGINS_AGAIN;
+    }
     return run->row->advance == NULL ? RUN_IS_READY : run->row->advance(run);
 }
 

@@ -417,6 +417,26 @@ UNIT_TEST(backpressure, costly_writes_do_not_fail_and_cheap_ones_pass_them)
     }
 }
 
+/* The node of their clients runs these scripts. */
+UNIT_TEST(backpressure, costly_scripts_across_shards_do_not_make_their_node_busy)
+{
+    open_load(3, LOAD_SET, 1);
+    load_node(0)->replica->options.script_part_steps = 1000 * 1000;
+    load_node(0)->replica->work->looks_max = 4;
+    for (uint32_t i = 0; i < LOADERS; i++) {
+        char line[96];
+        (void)snprintf(line, sizeof(line),
+                       "EVAL for\ti=1,520000\tdo\tend\treturn{ok='OK'} 2 {a}%u {c}%u", i, i);
+        lab_client_say(&load.clients[i], line);
+    }
+    shard_lab_run(6000); /* Planning them takes four of these seconds, and running them 13. */
+    CU_ASSERT(load.acknowledged > 0);
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(shard_lab_client(0), "SET b 1", 1500), "+OK\r\n");
+    CU_ASSERT(load.acknowledged < LOADERS / 2);
+    expect_acknowledged(LOADERS);
+    close_load();
+}
+
 static void send_large_values(uint32_t count, uint32_t bytes)
 {
     static char value[CALL_WINDOW_BYTES];
