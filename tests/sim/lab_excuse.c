@@ -17,6 +17,8 @@ static const struct {
     [EXCUSE_OTHER_WORK] = {"late reply: a long command or a busy link held it up", 60},
     [EXCUSE_SLOW_CLIENT] = {"late reply: the client read slowly", 70},
     [EXCUSE_POSTPONED] = {"late reply: the command was postponed", 10},
+    [EXCUSE_BACKLOG] = {"late reply: costly writes before it were being applied", 10},
+    [EXCUSE_DISTANT_SMALL_NODE] = {"late first commit: a small, distant voter was catching up", 10},
     [EXCUSE_SECOND_SHARD] = {"error: the command was taken before the second shard joined", 40},
     [EXCUSE_REMOVED_NODE] = {"error without a fault: the client's shard was removed", 10},
     [EXCUSE_REMOVED_TARGET] = {"error without a fault: a call went to a removed shard", 20},

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "replica/service.h"
+#include "sim/lab_excuse.h"
 
 enum {
     ONE_RUN_OF = 25,
@@ -13,6 +14,7 @@ enum {
     JITTER_MS_MAX = 10,
     /* Split votes are possible, so this allows for several election timeouts of up to 7 s. */
     ELECTION_MS_MAX = 40000,
+    SMALL_NODE_MS_MAX = 3 * ELECTION_MS_MAX,
     KEPT_MS = 8000,
 };
 
@@ -60,6 +62,15 @@ static bool is_election_over(const struct lab *lab, uint64_t term)
     return is_over;
 }
 
+/* A node with a few kilobytes of memory takes only that much of the log in each round trip. The new
+ * leader commits nothing until that node has caught up. */
+static bool awaits_small_node(const struct sim_distances *distances, const struct lab *lab,
+                              uint64_t term)
+{
+    return distances->has_crashed_leader && lab->options.snapshot.node_bytes != 0 &&
+           is_election_over(lab, term) && lab->now_ms <= distances->since_ms + SMALL_NODE_MS_MAX;
+}
+
 bool sim_distances_act(struct sim_distances *distances, struct lab *lab)
 {
     struct lab_node *leader = lab_leader(lab);
@@ -71,7 +82,9 @@ bool sim_distances_act(struct sim_distances *distances, struct lab *lab)
         if (status.raft.own_term_committed && is_election_over(lab, status.raft.term)) {
             distances->term = status.raft.term;
             distances->since_ms = lab->now_ms;
-        } else if (lab->now_ms > distances->since_ms + ELECTION_MS_MAX) {
+        } else if (lab->now_ms > distances->since_ms + ELECTION_MS_MAX &&
+                   !lab_excuse(EXCUSE_DISTANT_SMALL_NODE,
+                               awaits_small_node(distances, lab, status.raft.term))) {
             lab_fail(lab, "no leader is elected on a slow network");
         }
         return true;
