@@ -20,7 +20,8 @@ struct executor;
 struct session;
 
 enum {
-    /* A write of up to this size does not wait, unless its connection has other writes pending. */
+    /* A write of up to this size does not wait, unless its connection has other writes pending.
+     * A few smaller ones may share this allowance. */
     BACKPRESSURE_EXEMPT_BYTES = 1024,
     /* While connections wait, their deadlines are checked this often. */
     BACKPRESSURE_CHECK_MS = 20,

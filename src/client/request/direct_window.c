@@ -37,7 +37,7 @@ static enum window_verdict check_ticket(struct session *session, const struct ad
     const bool has_room = list_is_empty(&executor->write_queue.tickets) && window->bytes < limit;
     const bool has_credit =
         !ticket->is_waiting && bytes <= ticket->bytes && window->bytes < 2 * limit;
-    const bool is_exempt = session->writes_count == 0 && bytes <= BACKPRESSURE_EXEMPT_BYTES;
+    const bool is_exempt = (session->writes_count + 1) * bytes <= BACKPRESSURE_EXEMPT_BYTES;
     if (ticket->is_granted || has_room || has_credit || (is_exempt && !ticket->is_waiting)) {
         backpressure_leave(ticket);
         ticket->bytes = minus_u64(ticket->bytes, bytes);
