@@ -193,6 +193,7 @@ bool snapshot_space_renews_copy(const struct replica *replica, struct snapshot_r
     const uint64_t bytes = keyspace_data_bytes(replica->keyspace);
     const bool has_shrunk = bytes + bytes / SHRUNK_DIVISOR + MARGIN_BYTES < receiver->renewed_bytes;
     if (info == NULL || !info->is_disk_low || receiver->is_away) {
+        receiver->resume_ms = 0; /* An offer stays withdrawn only while it would be declined. */
         return false;
     }
     if (replica->self_info.is_disk_low) {

@@ -309,3 +309,15 @@ UNIT_TEST(replica_snapshot_copy, a_full_leader_withdraws_a_copy_that_a_full_memb
     CU_ASSERT_EQUAL(orders_after(1, REPLICA_ORDER_COPY_MAKE), 1);
     lone_close();
 }
+
+UNIT_TEST(replica_snapshot_copy, a_withdrawn_copy_is_made_again_as_soon_as_the_member_has_space)
+{
+    open_with_copy();
+    lone_receive_info(2, (struct peer_node_info){.is_disk_low = true});
+    replica_set_disk_state(lone, REPLICA_DISK_LOW);
+    CU_ASSERT_EQUAL(offers_after(7999), 1);
+    CU_ASSERT_EQUAL(orders_after(1, REPLICA_ORDER_COPY_DROP), 1);
+    lone_receive_info(2, (struct peer_node_info){.is_disk_low = false});
+    CU_ASSERT_EQUAL(orders_after(1, REPLICA_ORDER_COPY_MAKE), 1);
+    lone_close();
+}
