@@ -33,6 +33,7 @@
 enum {
     FILE_WALS = 4,    /* a file of the log is full with so many times the bytes of wal_bytes_max */
     DENSE_FACTOR = 3, /* a WAL with more bytes than so many times its rows is worth folding */
+    FIRST_WAL_DIVISOR = 4,
     SMALL_COMMIT_BYTES = 32 * 1024,
     /* Commits wait for a fold, and its time follows the bytes of its rows. It also takes three
      * flushes, which so many commits must share. */
@@ -127,34 +128,47 @@ static bool is_larger_than(const struct log_store *store, uint64_t bytes)
     return store->file_bytes + sqlite_file_wal_bytes(&store->db.file) > bytes;
 }
 
+/* Unlike the later files, raft.db needs a checkpoint before it is emptied, and commits wait for
+ * that. A log of large commits therefore leaves it while its WAL is still short. */
+static bool leaves_first_file(const struct log_store *store)
+{
+    return store->db.number == 0 && !is_worth_folding(store) &&
+           sqlite_file_wal_bytes(&store->db.file) > store->wal_bytes_max / FIRST_WAL_DIVISOR;
+}
+
 /* The steps begin when the file is half full. Commits wait for each of them, so they are spread
  * over the file's next quarter. */
 static bool next_is_due(const struct log_store *store)
 {
     uint64_t passed_bytes = store->wal_bytes_max / 100 * raft_db_next_percent(&store->db);
     return !store->is_in_one_file && !raft_db_has_next(&store->db) && !store->is_full &&
-           is_larger_than(store, store->wal_bytes_max * (FILE_WALS / 2) + passed_bytes);
+           (leaves_first_file(store) ||
+            is_larger_than(store, store->wal_bytes_max * (FILE_WALS / 2) + passed_bytes));
 }
 
+/* A few large commits can fill a file, so one step for each of them would not be enough. */
 static enum result prepare_next(struct log_store *store)
 {
-    uint64_t ready_bytes = has_small_commits(store) ? store->wal_bytes_max : 0;
-    return raft_db_prepare_next(&store->db, (uint32_t)store->wal_bytes_max, ready_bytes);
+    const uint64_t ready_bytes = has_small_commits(store) ? store->wal_bytes_max : 0;
+    enum result result;
+    do {
+        result = raft_db_prepare_next(&store->db, (uint32_t)store->wal_bytes_max, ready_bytes);
+    } while (result == RESULT_OK && ready_bytes == 0 && next_is_due(store));
+    return result;
 }
 
 static bool file_is_full(const struct log_store *store)
 {
-    return raft_db_has_next(&store->db) && wal_is_long(store) &&
-           is_larger_than(store, store->wal_bytes_max * FILE_WALS);
+    return raft_db_has_next(&store->db) &&
+           (leaves_first_file(store) ||
+            (wal_is_long(store) && is_larger_than(store, store->wal_bytes_max * FILE_WALS)));
 }
 
-/* A WAL must not keep growing if there is no space for another file. The first file's WAL needs a
- * checkpoint before it is removed. It gets several small ones, because one large checkpoint would
- * stall commits. */
+/* A WAL must not keep growing if there is no space for another file. */
 static bool fold_is_due(const struct log_store *store)
 {
     return wal_is_long(store) && !file_is_full(store) &&
-           (store->is_in_one_file || store->db.number == 0 || is_worth_folding(store) ||
+           (store->is_in_one_file || is_worth_folding(store) ||
             is_larger_than(store, store->wal_bytes_max * (2 * FILE_WALS)));
 }
 
@@ -376,13 +390,12 @@ static bool upkeep_is_due(struct log_store *store)
 static bool keep_up(struct log_store *store)
 {
     flush_end_if_due(store);
+    /* A WAL needs no checkpoint if the next file is ready to take over. */
+    bool goes_on = next_is_due(store) && prepare_next(store) == RESULT_OK;
     checkpoint_if_due(store);
-    bool goes_on = log_kept_tend(store);
+    goes_on = log_kept_tend(store) || goes_on;
     raft_db_uncache_old_file(&store->db);
     goes_on = log_spares_tend(store) || goes_on;
-    if (next_is_due(store)) {
-        goes_on = prepare_next(store) == RESULT_OK || goes_on;
-    }
     if (log_kept_releases_file(store)) {
         enum result result = raft_db_remove_old_file(&store->db);
         ASSERT(result == RESULT_OK || result == RESULT_FULL);

@@ -309,8 +309,8 @@ enum result raft_db_prepare_next(struct raft_db *db, uint32_t wal_bytes_max, uin
         db->next = mem_alloc_zeroed(1, sizeof(*db->next));
         db->next->db.number = db->number + 1;
         db->next->wal_bytes_max = wal_bytes_max;
-        db->next->ready_bytes = ready_bytes;
     }
+    db->next->ready_bytes = ready_bytes;
     enum result result = step(db, db->next);
     if (result != RESULT_OK) {
         drop_next(db, true);

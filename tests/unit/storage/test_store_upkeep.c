@@ -57,7 +57,18 @@ UNIT_TEST(store_upkeep, the_first_file_leaves_no_long_checkpoint_for_its_removal
 {
     struct fixture fixture;
     open_log(&fixture, false);
-    CU_ASSERT(append(&fixture, 7, 56 * KIB).wal_bytes < 2 * WAL_BYTES);
+    CU_ASSERT_EQUAL(append(&fixture, 7, 56 * KIB).checkpoints, 0);
+    CU_ASSERT(fixture_file_size(&fixture, "raft.db-wal") < 2 * WAL_BYTES);
+    fixture_deinit(&fixture);
+}
+
+UNIT_TEST(store_upkeep, commits_as_large_as_a_file_need_no_checkpoint)
+{
+    struct fixture fixture;
+    fixture_init(&fixture);
+    fixture.options.wal_bytes_max = 16 * KIB;
+    fixture_reopen(&fixture);
+    CU_ASSERT_EQUAL(append(&fixture, 12, 60 * KIB).checkpoints, 0);
     fixture_deinit(&fixture);
 }
 

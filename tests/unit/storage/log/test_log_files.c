@@ -382,15 +382,13 @@ UNIT_TEST(log_files, large_entries_are_written_once)
 {
     enum { LARGE_BYTES = 40 * 1024, COUNT = 60, LONG_WAL_BYTES = 4 * WAL_BYTES };
     struct fixture fixture;
-    struct log_store_stats stats, first; /* Only the first file needs checkpoints. */
+    struct log_store_stats stats;
     fixture_init(&fixture);
     fixture.options.wal_bytes_max = LONG_WAL_BYTES;
     CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture), RESULT_OK);
     struct blob *payload = blob_create(LARGE_BYTES);
     memset(payload->bytes, 'l', payload->size);
-    for (uint64_t index = 1, count = 0; count < COUNT && index < 2 * COUNT; index++) {
-        count += count > 0 || fixture_file_size(&fixture, "raft.db.1-wal") > 2 * LARGE_BYTES;
-        log_store_get_stats(fixture.store, count <= 1 ? &first : &stats);
+    for (uint64_t index = 1; index <= COUNT; index++) {
         struct raft_entry entry = {.index = index, .type = RAFT_ENTRY_COMMAND, .payload = payload};
         struct raft_persist persist = {
             .id = ++fixture.persist_id, .entries = &entry, .entries_count = 1};
@@ -399,7 +397,7 @@ UNIT_TEST(log_files, large_entries_are_written_once)
     }
     blob_release(payload);
     log_store_get_stats(fixture.store, &stats);
-    CU_ASSERT_EQUAL(stats.checkpoints - first.checkpoints, 0);
+    CU_ASSERT_EQUAL(stats.checkpoints, 0);
     CU_ASSERT(fixture_file_size(&fixture, "raft.db.1") < LONG_WAL_BYTES);
     CU_ASSERT(fixture_file_size(&fixture, "raft.db.1-wal") > LARGE_BYTES);
     fixture_deinit(&fixture);
