@@ -23,9 +23,16 @@ static uint64_t estimate_distance_ms(struct write_window *window,
     return max_u64(window->distance_ms, min_u64(sample->distance_ms, sample->took_ms) * 3 / 4);
 }
 
-static uint64_t bytes_within(const struct window_sample *sample, uint64_t ms)
+/* A write that is sent just before a group commits takes far less time than the bytes before it
+ * did, and would suggest many times the true rate. So the times are averaged over those bytes. */
+static uint64_t estimate_flight_us(struct write_window *window, const struct window_sample *sample)
 {
-    return sample->total_bytes * ms / max_u64(sample->took_ms, 1);
+    const uint64_t took_us = max_u64(sample->took_ms, 1) * 1000;
+    const uint64_t own_bytes = max_u64(sample->bytes, 1);
+    const uint64_t other_bytes = minus_u64(sample->total_bytes, own_bytes);
+    window->flight_us =
+        (window->flight_us * other_bytes + took_us * own_bytes) / (other_bytes + own_bytes);
+    return max_u64(window->flight_us, took_us);
 }
 
 void write_window_adapt(struct write_window *window, const struct replica *replica,
@@ -38,11 +45,12 @@ void write_window_adapt(struct write_window *window, const struct replica *repli
                            (WRITE_WINDOW_QUEUE_MS + minus_u64(sample.took_ms, target_ms));
     /* A large write overlaps with the next one, however long it takes. */
     const uint64_t useful =
-        max_u64(bytes_within(&sample, target_ms) + share,
+        max_u64(sample.total_bytes * target_ms * 1000 / estimate_flight_us(window, &sample) + share,
                 fixed_bytes / MINIMUM_DIVISOR + (sample.bytes > fixed_bytes ? sample.bytes : 0));
     const uint64_t quarter_ms = replica->options.request_timeout_ms / 4;
     const uint64_t safe_ms = quarter_ms + min_u64(window->distance_ms, quarter_ms);
-    uint64_t safe = fixed_bytes / MINIMUM_DIVISOR + bytes_within(&sample, safe_ms);
+    uint64_t safe =
+        fixed_bytes / MINIMUM_DIVISOR + sample.total_bytes * safe_ms / max_u64(sample.took_ms, 1);
     if (sample.took_ms <= safe_ms) { /* A light load does not show how much the disks can take. */
         safe = max_u64(safe, min_u64(window->bytes_max + sample.bytes, fixed_bytes));
     }

@@ -26,6 +26,7 @@ struct write_window {
     uint64_t bytes_max;   /* WRITE_WINDOW_FIRST_BYTES until the first sample */
     uint64_t bytes;       /* in flight; the owner counts them */
     uint64_t distance_ms; /* of the last sample that had no backlog */
+    uint64_t flight_us;   /* the recent time of a write, weighted by bytes */
     uint64_t progress_ms; /* when a write last committed */
 };
 
