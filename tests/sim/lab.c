@@ -229,6 +229,9 @@ uint64_t lab_heavy_ms(const struct lab_node *node)
 static void note_heavy(struct lab_node *node)
 {
     uint64_t heavy_ms = lab_heavy_ms(node);
+    if (node->applied_before < node->replica->applied_index || replica_is_paused(node->replica)) {
+        node->applied_ms = node->lab->now_ms;
+    }
     node->applied_before = node->replica->applied_index;
     if (heavy_ms > 0) {
         node->busy_until_ms = node->lab->now_ms + heavy_ms;
