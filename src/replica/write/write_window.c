@@ -24,7 +24,8 @@ static uint64_t estimate_distance_ms(struct write_window *window,
 }
 
 /* A write that is sent just before a group commits takes far less time than the bytes before it
- * did, and would suggest many times the true rate. So the times are averaged over those bytes. */
+ * did, and would suggest many times the true rate. So at least half of their average time counts.
+ */
 static uint64_t estimate_flight_us(struct write_window *window, const struct window_sample *sample)
 {
     const uint64_t took_us = max_u64(sample->took_ms, 1) * 1000;
@@ -32,7 +33,7 @@ static uint64_t estimate_flight_us(struct write_window *window, const struct win
     const uint64_t other_bytes = minus_u64(sample->total_bytes, own_bytes);
     window->flight_us =
         (window->flight_us * other_bytes + took_us * own_bytes) / (other_bytes + own_bytes);
-    return max_u64(window->flight_us, took_us);
+    return max_u64(window->flight_us / 2, took_us);
 }
 
 void write_window_adapt(struct write_window *window, const struct replica *replica,

@@ -12,12 +12,12 @@ static uint64_t limit_after(struct write_window *window, uint64_t bytes, uint64_
     return window->bytes_max;
 }
 
-UNIT_TEST(replica_write_window, a_small_write_that_just_catches_a_commit_does_not_widen_the_window)
+UNIT_TEST(replica_write_window, a_write_that_just_catches_a_commit_at_most_doubles_the_window)
 {
     struct write_window window = {.bytes_max = WRITE_WINDOW_FIRST_BYTES};
     lone_open(3);
     const uint64_t usual = limit_after(&window, WINDOW_BYTES, WRITE_WINDOW_QUEUE_MS);
-    CU_ASSERT(limit_after(&window, 100, 2) < usual + usual / 100);
+    CU_ASSERT(limit_after(&window, 100, 2) < 2 * usual);
     CU_ASSERT(limit_after(&window, WINDOW_BYTES, 2) > 10 * usual);
     CU_ASSERT(limit_after(&window, 100, 4 * WRITE_WINDOW_QUEUE_MS) < usual / 2);
     lone_close();
