@@ -201,11 +201,12 @@ void server_disk_guard_files(struct server *server)
  * rate while this node writes a snapshot. If its log fell seconds behind, the next election would
  * wait that long for it to persist its term and vote. A lag beyond request-timeout means that the
  * disk is too slow, and yielding would not help. */
-static void prefer_log(const struct server *server, const struct log_store_stats *stats)
+static void prefer_log(const struct server *server, const struct log_store_stats *stats,
+                       uint64_t lag_ms)
 {
-    enum { QUEUED_MS_MIN = 200 };
+    enum { LAG_MS_MIN = 200 };
     const uint64_t waited_ms = stats->oldest_unit_us / 1000;
-    if (!stats->is_full && waited_ms > QUEUED_MS_MIN &&
+    if (!stats->is_full && min_u64(waited_ms, lag_ms) > LAG_MS_MIN &&
         waited_ms < replica_options(server->loop.replica)->request_timeout_ms) {
         state_store_yield_disk();
     }
@@ -215,12 +216,12 @@ void server_disk_watch_speed(struct server *server)
 {
     uint64_t limit_ms = server->config->slow_disk_ms;
     const struct log_store_stats stats = report_log(server);
-    prefer_log(server, &stats);
     uint64_t waited_ms = stats.oldest_unit_us / 1000;
     uint64_t now_ms = server->loop.now_ms;
     const struct raft_status *status = replica_raft_status(server->loop.replica);
     uint64_t lag_ms =
         slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index, now_ms);
+    prefer_log(server, &stats, lag_ms);
     disk_stall_note_state_progress(server->loop.replica, state_store_progress());
     uint64_t log_ms = stats.is_full ? waited_ms : min_u64(waited_ms, lag_ms);
     uint64_t snapshot_ms = disk_stall_snapshot_ms(server->loop.replica);
