@@ -18,6 +18,7 @@ enum {
     /* A start applies this much more, so that it shows what the node showed before. */
     START_SLACK_BYTES = 64 * 1024 * 1024,
     MIX_BYTES_MIN = 1024 * 1024, /* less data says little about the sizes of later values */
+    QUICK_SNAPSHOT_MS = 500,
     TURN_US = 1000,
     TURN_STEPS_MAX = 256, /* a simulated clock may stand still */
 };
@@ -210,6 +211,15 @@ static uint64_t unsaved_bytes(const struct replica *replica)
 bool cold_limit_wants_snapshot(const struct replica *replica)
 {
     return unsaved_bytes(replica) > replica->cold->values_bytes_max / SNAPSHOT_DIVISOR;
+}
+
+/* A quick snapshot ends before anyone notices the wait, so it is not worth slowing writes for. */
+bool cold_limit_wants_throttle(const struct replica *replica)
+{
+    return cold_limit_holds_apply(replica) ||
+           (unsaved_bytes(replica) > replica->cold->values_bytes_max / 2 &&
+            (replica->save->took_ms > QUICK_SNAPSHOT_MS ||
+             replica->now_ms > replica->save->begun_ms + QUICK_SNAPSHOT_MS));
 }
 
 bool cold_limit_is_exceeded(const struct replica *replica)

@@ -2,8 +2,8 @@
  *
  * Keys, indexes and the values that cannot be dropped are pinned, and may take three quarters of
  * the memory limit. The rest holds the most used values, and those that no snapshot has yet. When
- * the latter take a quarter of it, a snapshot begins. When they take three quarters, applying waits
- * between entries until that snapshot is saved.
+ * the latter take a quarter of it, a snapshot begins. At half, writes are throttled. At three
+ * quarters, applying waits between entries until that snapshot is saved.
  *
  * Unsaved values are never pinned, because evicting other keys would not free them. A leader that
  * lacks disk space lets no more values change (apply/metering.h). A follower that lacks it stops
@@ -68,6 +68,9 @@ bool cold_limit_is_needed(const struct replica *replica);
 bool cold_limit_turn(struct replica *replica);
 
 bool cold_limit_wants_snapshot(const struct replica *replica);
+
+/* Whether writes should slow down for the running snapshot, so that applying need not wait. */
+bool cold_limit_wants_throttle(const struct replica *replica);
 
 /* Whether unsaved values have used up their memory, and whether applying waits for that reason. */
 bool cold_limit_is_exceeded(const struct replica *replica);

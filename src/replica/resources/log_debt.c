@@ -159,7 +159,7 @@ bool log_debt_is_save_behind(const struct replica *replica)
         schedule_running_bytes(&save->schedule, options) / 4 * OVERLONG_QUARTERS;
     return save->log_bytes - save->saved_log_bytes >
                max_u64(overlong_bytes, options->throttle_bytes) ||
-           replica->debt->wants_throttle || cold_limit_holds_apply(replica);
+           replica->debt->wants_throttle || cold_limit_wants_throttle(replica);
 }
 
 bool log_debt_wants_space(const struct replica *replica)

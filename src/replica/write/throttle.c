@@ -13,6 +13,7 @@ enum {
     DELAY_US_MAX = 100 * 1000,
     TIMEOUT_DIVISOR = 8,
     IN_STEP_ENTRIES = 256,
+    BULK_BYTES_MIN = 64 * 1024, /* The rests for a save shrink the write windows to about this. */
     SAVE_REST_FACTOR = 2,
     LAG_REST_DIVISOR = 3,
 };
@@ -95,7 +96,7 @@ void throttle_note_cut(struct replica *replica, uint64_t bytes)
 void throttle_note_flush(struct replica *replica, uint64_t took_us)
 {
     struct throttle *throttle = replica->throttle;
-    if (throttle->cut_bytes < LIMIT_ENTRY_BYTES_SOFT / 2 ||
+    if (throttle->cut_bytes < (throttle->is_on ? BULK_BYTES_MIN : LIMIT_ENTRY_BYTES_SOFT / 2) ||
         !(throttle->is_on || replica->save->retention.pace.wants_rests)) {
         return;
     }

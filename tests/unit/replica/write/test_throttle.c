@@ -106,3 +106,18 @@ UNIT_TEST(replica_throttle, does_not_hold_them_for_a_learner)
     CU_ASSERT_EQUAL(delayed_ms(leader), 0);
     snapshot_lab_close_with(&lab, &client);
 }
+
+UNIT_TEST(replica_throttle, begins_before_unsaved_cold_values_stop_the_node_from_applying)
+{
+    struct lab_node *node = snapshot_lab_open_with(&lab, &client, 1, 1);
+    node->replica->options.memory.value_bytes_max = 1000000;
+    node->state.delay_ms_max = SLOW_MS;
+    for (int i = 0; i < 2; i++) {
+        CU_ASSERT_FALSE(node->replica->throttle->is_on);
+        lab_client_say(&client, i == 0 ? "SETRANGE a 299999 x" : "SETRANGE b 299999 x");
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 1000), ":300000\r\n");
+    }
+    CU_ASSERT_TRUE(node->replica->throttle->is_on);
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&client, "INCR n", 100), ":1\r\n");
+    snapshot_lab_close_with(&lab, &client);
+}
