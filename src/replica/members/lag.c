@@ -206,13 +206,15 @@ static void estimate_time_left(struct replica *replica)
     struct lag *lag = replica->lag;
     const struct snapshot_receive *receive = replica->receive;
     const bool is_snapshot = receive->phase != RECEIVE_NONE;
-    struct lag_backlog now = {replica->now_ms, own_lag_ms(replica), entries_left(replica), 0};
+    struct lag_backlog now = {replica->now_ms, own_lag_ms(replica), entries_left(replica), 0,
+                              receive->phase};
     if (is_snapshot) {
-        now.size = receive->snapshot.bytes - receive->written;
+        now.size = receive->snapshot.bytes - snapshot_receive_progress(replica).bytes;
         now.snapshot_index = receive->snapshot.index;
     }
     struct lag_backlog *from = &lag->backlogs[0];
-    if (now.lag_ms == 0 || from->lag_ms == 0 || from->snapshot_index != now.snapshot_index) {
+    if (now.lag_ms == 0 || from->lag_ms == 0 || from->snapshot_index != now.snapshot_index ||
+        from->phase != now.phase) {
         *from = lag->backlogs[1] = now;
     } else if (now.at_ms - lag->backlogs[1].at_ms >= ESTIMATE_WINDOW_MS) {
         *from = lag->backlogs[1];
@@ -221,8 +223,10 @@ static void estimate_time_left(struct replica *replica)
     const uint64_t elapsed_ms = now.at_ms - from->at_ms;
     /* If the answers wait in the same queue as the entries, only the lag shows the backlog. */
     const bool knows_entries = lag->probes_count > 1 && lag->probes[1].index != UINT64_MAX;
+    /* Some of the work on a snapshot that has arrived reports no progress. */
     if (elapsed_ms < ESTIMATE_AFTER_MS ||
-        (is_snapshot ? now.size == 0 : replica->is_state_missing)) {
+        (is_snapshot ? receive->phase != RECEIVE_FETCHING && now.size >= from->size
+                     : replica->is_state_missing)) {
         lag->seconds_left = LAG_NO_ESTIMATE;
     } else if (is_snapshot || (knows_entries && now.size < from->size)) {
         lag->seconds_left = seconds_to_zero(from->size, now.size, elapsed_ms);
@@ -240,6 +244,9 @@ struct lag_report lag_report(const struct replica *replica)
                                 .entries = entries_left(replica)};
     if (receive->phase != RECEIVE_NONE && receive->snapshot.bytes > 0) {
         report.snapshot_percent = (uint32_t)(receive->written * 100 / receive->snapshot.bytes);
+        const struct receive_progress progress = snapshot_receive_progress(replica);
+        report.step = receive->phase == RECEIVE_FETCHING ? NULL : progress.step;
+        report.step_percent = (uint32_t)(progress.bytes * 100 / receive->snapshot.bytes);
     }
     if (report.is_behind) {
         report.seconds_left = report.ms == 0 ? LAG_NO_ESTIMATE : replica->lag->seconds_left;
@@ -257,10 +264,18 @@ void lag_describe(const struct lag_report *report, char out[LAG_TEXT_BYTES])
         (void)snprintf(outlook, sizeof(outlook), ", and %s",
                        report->is_fetching_state ? "no more is arriving" : "is not gaining");
     }
-    if (report->is_fetching_state) {
+    if (report->step != NULL) {
+        (void)snprintf(
+            out, LAG_TEXT_BYTES,
+            "the state is being fetched from another node: all has arrived, and %u %% is %s%s",
+            report->step_percent, report->step, outlook);
+    } else if (report->is_fetching_state) {
         (void)snprintf(out, LAG_TEXT_BYTES,
                        "the state is being fetched from another node: %u %% has arrived%s",
                        report->snapshot_percent, outlook);
+    } else if (report->entries > 1 && report->ms < PROBE_EVERY_MS) { /* No probe has timed them. */
+        (void)snprintf(out, LAG_TEXT_BYTES, "this node is %llu entries behind",
+                       (unsigned long long)report->entries);
     } else if (report->entries > 1) {
         (void)snprintf(out, LAG_TEXT_BYTES, "this node is %.1f s and %llu entries behind%s",
                        (double)report->ms / 1000, (unsigned long long)report->entries, outlook);

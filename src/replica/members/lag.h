@@ -36,6 +36,7 @@ struct lag_backlog {
     uint64_t lag_ms;
     uint64_t size;
     uint64_t snapshot_index; /* 0: the size counts entries */
+    uint32_t phase;          /* enum receive_phase */
 };
 
 /* Zeroed memory is valid. */
@@ -64,8 +65,10 @@ struct lag_report {
     uint64_t ms;
     uint64_t entries;          /* known to be committed, and not both stored and applied */
     uint32_t snapshot_percent; /* received so far */
-    /* Until the snapshot has arrived, or else until the node has caught up. It is 0 unless the node
-     * is behind, and may be LAG_NOT_GAINING or LAG_NO_ESTIMATE. */
+    const char *step;          /* after that, "verified" or "loaded"; otherwise NULL */
+    uint32_t step_percent;
+    /* Until the snapshot's current step ends, or else until the node has caught up. It is 0 unless
+     * the node is behind, and may be LAG_NOT_GAINING or LAG_NO_ESTIMATE. */
     int64_t seconds_left;
 };
 

@@ -349,6 +349,7 @@ struct snapshot_receive {
     bool is_loaded; /* all rows are there: to be installed as soon as no script is at work */
     enum result load_result; /* then */
     uint64_t turn_bytes;     /* of rows taken in this turn */
+    uint64_t merged_bytes;   /* while VERIFYING */
     uint64_t loaded_bytes;   /* of all rows so far */
     uint64_t reported_ms;    /* when the progress was last logged */
     uint64_t installs;       /* since the start, as is the next */
@@ -385,6 +386,13 @@ bool snapshot_install_drop_data(struct replica *replica, const char *resource);
 
 void snapshot_receive_turn(struct replica *replica);
 uint64_t snapshot_receive_deadline_ms(const struct replica *replica);
+
+/* A snapshot is fetched, verified and loaded. This is the progress of the current step. */
+struct receive_progress {
+    const char *step; /* "fetched", "verified" or "loaded" */
+    uint64_t bytes;   /* at most the size of the snapshot */
+};
+struct receive_progress snapshot_receive_progress(const struct replica *replica);
 
 /* Whether nothing may be applied: there is no state, or another is about to take its place. */
 bool snapshot_receive_holds_apply(const struct replica *replica);

@@ -125,6 +125,9 @@ void replica_note_state_backlog(struct replica *replica, uint64_t bytes);
  * asks for no further pieces. */
 void replica_note_receive_backlog(struct replica *replica, uint64_t bytes);
 
+/* Reports the progress of a RECEIVE_VERIFY that merges several files. */
+void replica_note_merged_bytes(struct replica *replica, uint64_t bytes);
+
 /* A LOG_READ ended; the entries, as they are in the log, are borrowed for the call. None: they were
  * compacted meanwhile. */
 void replica_on_log_read(struct replica *replica, const struct raft_entry *entries,

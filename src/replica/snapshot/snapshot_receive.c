@@ -28,6 +28,7 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
@@ -364,19 +365,34 @@ static uint64_t patience_ms(const struct replica *replica)
     return replica->self_info.is_disk_low ? PATIENCE_MS_WITHOUT_ROOM : SNAPSHOT_PATIENCE_MS;
 }
 
+void replica_note_merged_bytes(struct replica *replica, uint64_t bytes)
+{
+    replica->receive->merged_bytes = bytes;
+}
+
+struct receive_progress snapshot_receive_progress(const struct replica *replica)
+{
+    const struct snapshot_receive *receive = replica->receive;
+    struct receive_progress progress = {"fetched", receive->written};
+    if (receive->phase == RECEIVE_VERIFYING) {
+        progress = (struct receive_progress){"verified", receive->merged_bytes};
+    } else if (receive->phase >= RECEIVE_LOADING) {
+        progress = (struct receive_progress){"loaded", receive->loaded_bytes};
+    }
+    progress.bytes = min_u64(progress.bytes, receive->snapshot.bytes);
+    return progress;
+}
+
 static void report_progress(struct replica *replica)
 {
     struct snapshot_receive *receive = replica->receive;
     if (receive->phase == RECEIVE_NONE || receive->source == RAFT_ID_NONE) {
         receive->reported_ms = replica->now_ms;
     } else if (replica->now_ms >= receive->reported_ms + PROGRESS_MS) {
-        const bool is_loading = receive->phase >= RECEIVE_LOADING;
+        const struct receive_progress progress = snapshot_receive_progress(replica);
         receive->reported_ms = replica->now_ms;
-        logger_log(LOGGER_NOTICE, "snapshot transfer: %s %" PRIu64 " MB of %" PRIu64 " MB%s",
-                   is_loading ? "loaded" : "fetched",
-                   (is_loading ? receive->loaded_bytes : receive->written) >> 20,
-                   receive->snapshot.bytes >> 20,
-                   receive->phase == RECEIVE_VERIFYING ? "; verifying them" : "");
+        logger_log(LOGGER_NOTICE, "snapshot transfer: %s %" PRIu64 " MB of %" PRIu64 " MB",
+                   progress.step, progress.bytes >> 20, receive->snapshot.bytes >> 20);
     }
 }
 

@@ -309,7 +309,8 @@ enum result state_bundle_write_rows(struct state_merge *merge, const char *path,
     return state_db_finish(&db, state_merge_meta(merge), state_merge_built_on(merge));
 }
 
-enum result state_bundle_merge(const char *path, const char *whole_path, bool *is_merged)
+enum result state_bundle_merge(const char *path, const char *whole_path,
+                               struct state_progress progress, bool *is_merged)
 {
     struct state_spans spans = {.count = 0};
     struct state_merge *merge = NULL;
@@ -318,8 +319,7 @@ enum result state_bundle_merge(const char *path, const char *whole_path, bool *i
         result =
             state_merge_open_spans(spans.items, spans.count, STATE_MERGE_NODE_DESCRIPTORS, &merge);
         if (result == RESULT_OK) {
-            result = state_bundle_write_rows(merge, whole_path, file_bytes(path),
-                                             (struct state_progress){NULL, NULL});
+            result = state_bundle_write_rows(merge, whole_path, file_bytes(path), progress);
         }
     }
     *is_merged = result == RESULT_OK && spans.count > 1;

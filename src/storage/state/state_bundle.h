@@ -67,10 +67,16 @@ void state_bundle_close(struct state_bundle *bundle);
 
 /* ---- Receiving ---- */
 
+/* report, unless it is NULL, often gets the bytes that were written since its last call. */
+struct state_progress {
+    void (*report)(void *context, uint64_t bytes);
+    void *context;
+};
+
 /* Merges what a file holds into a state file at whole_path, every row verified on the way; logs why
  * not, and leaves nothing behind then. If it holds no more than one, there is nothing to merge. */
 MUST_CHECK enum result state_bundle_merge(const char *path, const char *whole_path,
-                                          bool *is_merged);
+                                          struct state_progress progress, bool *is_merged);
 
 /* Makes an ordinary backup of the file of base/unmerged_backup.h. Failures are logged, and the
  * caller then removes whole_path. */
@@ -90,12 +96,6 @@ MUST_CHECK enum result state_bundle_find_spans(const char *path, struct state_sp
  * The paths are borrowed until state_merge_close. Failures are logged. */
 MUST_CHECK enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
                                               struct state_merge **out);
-
-/* report, unless it is NULL, often gets the bytes that were written since its last call. */
-struct state_progress {
-    void (*report)(void *context, uint64_t bytes);
-    void *context;
-};
 
 /* Writes all rows of a merge into one state file. Failures are logged, and the caller then removes
  * the file. */

@@ -80,7 +80,8 @@ struct snapshot_files {
     uint64_t unwritten_bytes;      /* of pieces that are not known to be written */
     struct received_file received; /* the thread's, but for its path */
     bool is_merged;                /* the thread's: the rows of that are in merged_path */
-    bool is_closing;               /* under the worker's mutex */
+    _Atomic uint64_t merged_bytes;
+    bool is_closing; /* under the worker's mutex */
 };
 
 /* ---- The thread ---- */
@@ -159,6 +160,11 @@ static enum result read_meta(const char *path, struct verified *out)
     return result;
 }
 
+static void count_merged(void *context, uint64_t bytes)
+{
+    ((struct snapshot_files *)context)->merged_bytes += bytes;
+}
+
 static void verify(struct snapshot_files *files, const struct job *job)
 {
     struct verified *verified = mem_alloc_zeroed(1, sizeof(*verified));
@@ -170,13 +176,15 @@ static void verify(struct snapshot_files *files, const struct job *job)
         received_file_finish(&files->received, job->snapshot.bytes, job->snapshot.hash);
     if (outcome.result == RESULT_OK) {
         outcome.result =
-            state_bundle_merge(files->received.path, files->merged_path, &files->is_merged);
+            state_bundle_merge(files->received.path, files->merged_path,
+                               (struct state_progress){count_merged, files}, &files->is_merged);
     }
     if (outcome.result == RESULT_OK) {
         outcome.result = job->checks_rows ? state_file_verify(whole_path(files), &verified->meta,
                                                               verified->replica_state)
                                           : read_meta(whole_path(files), verified);
     }
+    files->merged_bytes = 0;
     if (outcome.result == RESULT_OK) {
         outcome.meta = &verified->meta;
     }
@@ -465,6 +473,11 @@ void snapshot_files_receive_drop(struct snapshot_files *files)
 uint64_t snapshot_files_backlog(const struct snapshot_files *files)
 {
     return files->unwritten_bytes;
+}
+
+uint64_t snapshot_files_merged_bytes(const struct snapshot_files *files)
+{
+    return files->merged_bytes;
 }
 
 int snapshot_files_descriptor(const struct snapshot_files *files)

@@ -10,6 +10,7 @@
 #include "replica/members/announce.h"
 #include "replica/members/health.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "unit/replica/lone.h"
 #include "unit/replica/snapshot_lab.h"
 #include "unit/replica/three_nodes.h"
@@ -185,6 +186,15 @@ UNIT_TEST(lag, a_snapshot_shows_its_progress)
     EXPECT_TEXT(reasons_of(slow),
                 "...fetched from another node: 5... % has arrived, with about ...");
     CU_ASSERT_TRUE(is_known_as_behind());
+    for (int i = 0; i < 30000 && slow->replica->receive->phase != RECEIVE_VERIFYING; i++) {
+        lab_run_for(&lab, 1);
+    }
+    slow->state.operations[0].due_ms += 10000;
+    for (uint64_t i = 1; i <= 41; i++) {
+        replica_note_merged_bytes(slow->replica, i * 100000);
+        lab_run_for(&lab, 100);
+    }
+    EXPECT_TEXT(reasons_of(slow), "...all has arrived, and 51 % is verified, with about ...");
     snapshot_lab_close_with(&lab, &clients[0]);
 }
 

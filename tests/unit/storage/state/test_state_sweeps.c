@@ -275,8 +275,9 @@ static void make_received_bundle(struct fixture *fixture)
 static enum result merge_bundle(struct fixture *fixture)
 {
     bool is_merged = false;
-    enum result result = state_bundle_merge(small_path(fixture, "received"),
-                                            small_path(fixture, "whole"), &is_merged);
+    enum result result =
+        state_bundle_merge(small_path(fixture, "received"), small_path(fixture, "whole"),
+                           (struct state_progress){0}, &is_merged);
     CU_ASSERT_EQUAL(is_merged, result == RESULT_OK);
     return result;
 }
