@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/min_max.h"
 #include "command/acl/acl_users.h"
 #include "command/search/search_node.h"
 #include "replica/quarantine/quarantine.h"
@@ -29,6 +30,19 @@ static char *add(struct health *health, const char *name)
 
 #define FAIL(reason, ...) ((void)snprintf(reason, HEALTH_REASON_BYTES, __VA_ARGS__))
 
+static uint64_t disk_silent_ms(const struct health_facts *facts)
+{
+    return facts->disk_waited_ms - facts->disk_worked_ms;
+}
+
+/* Overload causes a queue on all nodes alike. A queue that moves therefore counts only on a node
+ * that is behind the others. */
+static bool is_disk_late(const struct health_facts *facts)
+{
+    return (facts->lag.is_behind ? facts->disk_waited_ms : disk_silent_ms(facts)) >
+           HEALTH_DISK_SLOW_MS;
+}
+
 /* ---- Alive ---- */
 
 void health_judge_alive(const struct health_facts *facts, struct health *out)
@@ -37,8 +51,8 @@ void health_judge_alive(const struct health_facts *facts, struct health *out)
     (void)add(out, "loop");
     char *disk = add(out, "disk");
     /* A full disk is none that has failed: it goes on when there is room. */
-    if (!facts->is_disk_full && facts->disk_waited_ms > HEALTH_DISK_DEAD_MS) {
-        FAIL(disk, "the disk has not responded for %llu s", (u64)facts->disk_waited_ms / 1000);
+    if (!facts->is_disk_full && disk_silent_ms(facts) > HEALTH_DISK_DEAD_MS) {
+        FAIL(disk, "the disk has not responded for %llu s", (u64)disk_silent_ms(facts) / 1000);
     }
 }
 
@@ -101,15 +115,20 @@ static void judge_disk(const struct health_facts *facts, char *reason)
 {
     if (facts->is_disk_low || facts->is_disk_full) {
         FAIL(reason, "disk space is low: writes that need space are refused");
-    } else if (facts->disk_waited_ms > HEALTH_DISK_SLOW_MS) {
-        FAIL(reason, "the disk has not responded for %llu s", (u64)facts->disk_waited_ms / 1000);
+    } else if (disk_silent_ms(facts) > max_u64(HEALTH_DISK_SLOW_MS, facts->disk_worked_ms)) {
+        FAIL(reason, "the disk has not responded for %llu s", (u64)disk_silent_ms(facts) / 1000);
+    } else if (is_disk_late(facts)) {
+        FAIL(reason,
+             "the disk is too slow for the load: it is %llu s behind, and last completed a write "
+             "%llu s ago",
+             (u64)facts->disk_waited_ms / 1000, (u64)disk_silent_ms(facts) / 1000);
     }
 }
 
 /* For probes that exclude "disk" so that clients can delete keys. DEL needs a disk that writes. */
 static void judge_stall(const struct health_facts *facts, char *reason)
 {
-    if (facts->disk_waited_ms > HEALTH_DISK_SLOW_MS) {
+    if (is_disk_late(facts)) {
         FAIL(reason, "a write has been waiting for %llu s", (u64)facts->disk_waited_ms / 1000);
     } else if (facts->is_disk_stalled) {
         FAIL(reason, "requests are refused, because the disk makes no progress");
@@ -224,6 +243,9 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     out->is_disk_low = replica->self_info.is_disk_low;
     out->is_disk_full = notes->is_disk_full;
     out->disk_waited_ms = notes->disk_waited_ms;
+    if (replica->stall->log.is_waiting) {
+        out->disk_worked_ms = minus_u64(notes->disk_waited_ms, replica->stall->log.waited_ms);
+    }
     out->is_disk_stalled = disk_stall_effect(replica) != STALL_NONE;
     out->is_stopping = notes->is_stopping;
     out->awaits_users = replica->users->are_awaited;

@@ -48,6 +48,7 @@ struct health_facts {
     bool is_disk_low;          /* too little room for writes that need some */
     bool is_disk_full;         /* the last write found no room */
     uint64_t disk_waited_ms;   /* how long the oldest of what is not on disk yet has waited */
+    uint64_t disk_worked_ms;   /* the part of that wait until the disk last completed a write */
     bool is_disk_stalled;      /* resources/disk_stall.h */
     bool is_stopping;          /* takes no new clients */
     bool awaits_users;         /* those of its configuration are not in force yet */

@@ -6,6 +6,7 @@
 
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/disk_stall.h"
 #include "replica/snapshot/snapshot.h"
 #include "unit/replica/snapshot_lab.h"
 #include "unit/replica/three_nodes.h"
@@ -118,6 +119,30 @@ static bool node_fails(const struct lab_node *node, const char *names)
     struct health_facts facts;
     replica_get_health_facts(node->replica, &facts);
     return ready_fails(facts, names);
+}
+
+UNIT_TEST(health, a_disk_that_works_off_a_long_queue_is_slow_and_not_dead)
+{
+    struct replica *replica = open_three(1)->replica;
+    struct health_facts facts;
+    char text[HEALTH_TEXT_BYTES];
+    replica_note_disk(replica, 90000, false);
+    replica->stall->log = (struct stall_timer){.is_waiting = true, .waited_ms = 1000};
+    replica_get_health_facts(replica, &facts);
+    CU_ASSERT_TRUE(alive_fails(facts, ""));
+    CU_ASSERT_TRUE(ready_fails(facts, ""));
+    replica->lag->is_behind = true;
+    replica_describe_health(replica, text);
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(text, "disk: the disk is too slow for the load: it is 90 s behind"));
+    replica->lag->is_behind = false;
+    replica->stall->log.waited_ms = HEALTH_DISK_SLOW_MS + 1;
+    replica_get_health_facts(replica, &facts);
+    CU_ASSERT_TRUE(ready_fails(facts, "disk stall"));
+    replica->stall->log.waited_ms = 70000;
+    replica_describe_health(replica, text);
+    CU_ASSERT_PTR_NOT_NULL(strstr(text, "disk: the disk has not responded for 70 s"));
+    close_three();
 }
 
 UNIT_TEST(health, a_node_that_is_cut_off_is_not_ready)
