@@ -171,6 +171,14 @@ void connection_read_alone(struct connection *connection)
     connection_received(connection, &transfer);
 }
 
+void connection_fit_input(struct connection *connection)
+{
+    struct buf smaller = {0};
+    buf_append_slice(&smaller, buf_slice(&connection->input));
+    buf_deinit(&connection->input);
+    connection->input = smaller;
+}
+
 void connection_trim(struct connection *connection)
 {
     struct buf *input = &connection->input;
@@ -178,10 +186,7 @@ void connection_trim(struct connection *connection)
     if (kept == 0) {
         buf_clear_and_shrink(input, 0);
     } else if (input->capacity / 4 > kept && input->capacity > INPUT_BYTES_LARGE) {
-        struct buf smaller = {0};
-        buf_append_slice(&smaller, buf_slice(input));
-        buf_deinit(input);
-        *input = smaller;
+        connection_fit_input(connection);
     }
     if (buf_size(connection->output) == 0) {
         buf_clear_and_shrink(connection->output, 0);

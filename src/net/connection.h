@@ -74,14 +74,17 @@ struct connection_traffic {
     uint64_t output_bytes;
 };
 
-enum intake_state { INTAKE_NONE, INTAKE_QUEUED, INTAKE_ADMITTED };
+enum intake_state { INTAKE_NONE, INTAKE_QUEUED, INTAKE_ADMITTED, INTAKE_STATES_COUNT };
 
 /* The current request of one connection (connection_intake.c). */
 struct intake_entry {
-    struct list link; /* It is unlinked if the request is neither queued nor counted. */
+    struct list link;
     enum intake_state state;
-    uint64_t bytes;
-    uint64_t admitted_ms;
+    uint64_t size; /* expected when it is complete */
+    uint64_t held_bytes;
+    uint64_t recent_bytes; /* received lately; each review halves it */
+    uint64_t charge;
+    uint64_t progress_ms;
 };
 
 /* The protocol reads the first part, and writes none of it; of the others only rest and
@@ -175,15 +178,19 @@ bool connection_is_hung_up(const struct connection *connection);
 /* Whether to read on. */
 void connection_want_input(struct connection *connection, bool is_wanted);
 
-/* Whether the connection may read the rest of a request of at least this size. If not, its protocol
- * must stop reading until intake_turn admits the request. Pass 0 if no request is arriving. */
-bool intake_admits(struct connection *connection, uint64_t bytes);
+/* Whether the connection may read more of a request of this expected size, of which held_bytes have
+ * arrived. If not, its protocol must stop reading until intake_turn admits the request. The size is
+ * 0 if no request is arriving. */
+bool intake_admits(struct connection *connection, uint64_t held_bytes, uint64_t size);
 
 /* Ends the connection's request, if it has one. */
 void intake_end(struct connection *connection);
 
-/* Whether requests are queued, so that a connection should begin with a small read. */
-bool intake_is_full(const struct transport *transport);
+/* Shortens a read of this many bytes if the budget may not cover it. */
+size_t intake_limit_read(const struct connection *connection, size_t bytes);
+
+/* Whether other connections have announced so much that the requests may have to take turns. */
+bool intake_is_crowded(const struct connection *connection);
 
 /* Shows the protocol again what was kept. */
 void connection_take_kept(struct connection *connection);

@@ -19,8 +19,12 @@ _Static_assert(SOCKET_BATCH_MAX *CONNECTION_SHARED_READ_BYTES <= CONNECTION_RECO
 
 struct intake {
     struct list queued;
-    struct list arriving; /* the oldest first */
-    uint64_t arriving_bytes;
+    struct list admitted;
+    uint64_t charges[INTAKE_STATES_COUNT]; /* the sum for the requests in each state */
+    uint64_t expected_bytes;               /* the sum of all requests' sizes */
+    const struct intake_entry *largest; /* of the admitted requests at the last review, or NULL */
+    uint64_t reviewed_ms;
+    uint64_t moved_ms; /* when the queue last advanced, was empty, or had no budget at all */
 };
 
 struct transport {
@@ -45,6 +49,9 @@ void connection_read_alone(struct connection *connection);
 /* A read is done, into the scratch buffer, which has what was kept in front of it, or into input if
  * more than a little was kept. The connection may be gone afterwards. */
 void connection_received(struct connection *connection, const struct socket_transfer *transfer);
+
+/* Frees the spare capacity of the input, by copying it. */
+void connection_fit_input(struct connection *connection);
 
 /* Fills the output; returns what is to be sent, which may be nothing. */
 struct socket_transfer connection_sending(struct connection *connection);
@@ -95,7 +102,8 @@ bool connection_tls_greet(struct connection *connection, struct slice bytes);
 void connection_tls_say_end(struct connection *connection);
 void connection_tls_close(struct connection *connection);
 
-/* Admits queued requests while the budget allows. Call it at the end of each turn. */
+/* Admits queued requests while the budget allows, and closes stuck senders that block them. Call it
+ * at the end of each turn. */
 void intake_turn(struct transport *transport);
 
 #endif

@@ -144,7 +144,7 @@ struct transport *transport_create(struct loop *loop)
     list_init(&transport->readers);
     list_init(&transport->openers);
     list_init(&transport->intake.queued);
-    list_init(&transport->intake.arriving);
+    list_init(&transport->intake.admitted);
     for (int lane = 0; lane < TRANSPORT_LANES_COUNT; lane++) {
         list_init(&transport->writers[lane]);
     }

@@ -69,6 +69,12 @@ size_t resp_parser_missing_bytes(const struct resp_parser *parser)
     return parser->missing > 0 ? parser->missing : 1;
 }
 
+uint64_t resp_parser_estimate_bytes(const struct resp_parser *parser)
+{
+    const uint64_t average = parser->offset / (parser->arguments_count + 1);
+    return parser->offset + average * parser->arguments_left;
+}
+
 size_t resp_parser_memory(const struct resp_parser *parser)
 {
     return sizeof(*parser) + parser->arguments_capacity * sizeof(*parser->arguments) +

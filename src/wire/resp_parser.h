@@ -51,6 +51,9 @@ MUST_CHECK enum parse resp_parse(struct resp_parser *parser, struct slice bytes,
  * can be read in one go. Never more than bulk_bytes_max + 2. */
 size_t resp_parser_missing_bytes(const struct resp_parser *parser);
 
+/* After PARSE_MORE: the command's size if its remaining arguments resemble the earlier ones. */
+uint64_t resp_parser_estimate_bytes(const struct resp_parser *parser);
+
 /* Memory held by the parser, in bytes. */
 size_t resp_parser_memory(const struct resp_parser *parser);
 

@@ -8,7 +8,7 @@
 
 static const char *read_json(struct http_json *json, struct slice text, size_t piece_bytes)
 {
-    http_json_init(json, text.size);
+    http_json_init(json);
     while (text.size > 0) {
         struct slice piece = fuzz_copy(fuzz_take(&text, piece_bytes));
         http_json_read(json, piece);

@@ -20,6 +20,7 @@
 #include "base/min_max.h"
 #include "client/auth/audit.h"
 #include "net/http/http_internal.h"
+#include "replica/resources/memory_guard.h"
 
 enum {
     READ_BYTES = 16 * 1024,
@@ -100,6 +101,17 @@ static void answer_expectation(struct http_connection *connection)
     }
 }
 
+static void read_body(struct http_request *request, struct slice bytes)
+{
+    const struct replica *replica = request->server->loop->replica;
+    http_json_read(request->body, bytes);
+    /* The text may be base64, which decodes to three quarters of its size. */
+    if (replica != NULL &&
+        buf_size(&request->body->text) / 4 * 3 > memory_guard_buffer_bytes_max(replica)) {
+        http_reply_error(request, 507, "OOM the request does not fit in this node's memory");
+    }
+}
+
 static void take_step(struct http_connection *connection, const struct http_front_step *step,
                       struct slice bytes)
 {
@@ -113,7 +125,7 @@ static void take_step(struct http_connection *connection, const struct http_fron
         break;
     case HTTP_FRONT_CONTENT:
         if (connection->request != NULL && connection->request->body != NULL) {
-            http_json_read(connection->request->body, taken);
+            read_body(connection->request, taken);
         } else if (connection->request != NULL && taken.size > 0) {
             connection->request->has_ignored_body = true;
         }
@@ -143,7 +155,8 @@ static void take_step(struct http_connection *connection, const struct http_fron
 
 static size_t room(struct connection *socket)
 {
-    return http_front_is_in_body(&of(socket)->front) ? READ_BODY_BYTES : READ_BYTES;
+    return http_front_is_in_body(&of(socket)->front) ? intake_limit_read(socket, READ_BODY_BYTES)
+                                                     : READ_BYTES;
 }
 
 /* Reads on until a request has to wait. */
@@ -218,12 +231,16 @@ static void leave(struct http_connection *connection)
     }
 }
 
-/* A lower bound on the size of the body that is being read into memory, or 0. */
-static uint64_t count_body_bytes(const struct http_connection *connection)
+/* Whether the intake lets the connection read on. Only a body that is kept takes memory. */
+static bool may_read_body(struct http_connection *connection)
 {
-    const bool is_kept =
-        connection->request != NULL && connection->request->body != NULL && !is_held(connection);
-    return is_kept ? max_u64(connection->front.head.length, connection->front.body_bytes) : 0;
+    const struct http_request *request = connection->request;
+    if (request == NULL || request->body == NULL || is_held(connection)) {
+        return intake_admits(&connection->socket, 0, 0);
+    }
+    const uint64_t held_bytes = request->body->bytes_count;
+    const uint64_t size = max_u64(connection->front.head.length, connection->front.body_bytes);
+    return intake_admits(&connection->socket, held_bytes, size);
 }
 
 /* Closes, or waits for what is to come next. */
@@ -243,7 +260,7 @@ static void settle(struct http_connection *connection)
     if (connection->socket.has_ended || connection->is_shut) {
         leave(connection);
     }
-    const bool is_queued = !intake_admits(&connection->socket, count_body_bytes(connection));
+    const bool is_queued = !may_read_body(connection);
     if (is_queued || !http_front_is_amid(&connection->front) || has_waiting_request(connection)) {
         http_pace_end(&connection->asking);
     } else if (!connection->asking.is_on) {

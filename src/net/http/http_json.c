@@ -17,8 +17,7 @@
 #include "net/http/http_text.h"
 
 enum {
-    /* Beyond it text gets room for all that may come: copying a large one to a larger place takes
-     * long, and memory that is not written to yet costs nothing. */
+    /* A longer text grows in smaller steps, because the intake does not count spare capacity. */
     SMALL_TEXT_BYTES = 64 * 1024,
     NAME_SHOWN_BYTES = 40,
 };
@@ -67,10 +66,8 @@ static void keep(struct http_json *json, const void *bytes, size_t size)
         return;
     }
     struct buf *text = &json->text;
-    if (text->capacity - text->tail < size) {
-        uint64_t left = json->text_bytes_max - buf_size(text);
-        bool is_large = buf_size(text) + size > SMALL_TEXT_BYTES && left > size;
-        (void)buf_reserve(text, is_large ? (size_t)left : size);
+    if (text->capacity - text->tail < size && text->capacity >= SMALL_TEXT_BYTES) {
+        (void)buf_reserve_sparingly(text, size);
     }
     buf_append(text, bytes, size);
 }
@@ -515,10 +512,9 @@ static bool read_byte(struct http_json *json, uint8_t byte)
     return false;
 }
 
-void http_json_init(struct http_json *json, uint64_t text_bytes_max)
+void http_json_init(struct http_json *json)
 {
     memset(json, 0, sizeof(*json));
-    json->text_bytes_max = text_bytes_max;
     json->line = 1;
 }
 

@@ -78,20 +78,19 @@ struct http_json {
     uint32_t number_bytes;
     struct http_json_member members[HTTP_JSON_MEMBERS_MAX];
     uint32_t members_count;
-    bool wants_words;        /* an array, in place of an object */
-    struct buf word_ends;    /* of its words in text: a size_t each */
-    struct buf text;         /* of names and values, decoded */
-    uint64_t text_bytes_max; /* more will not come */
-    uint64_t bytes_count;    /* read so far, */
-    uint64_t line_begin;     /* the last line's begin among them, */
-    uint32_t line;           /* and its number, from 1 */
+    bool wants_words;     /* an array, in place of an object */
+    struct buf word_ends; /* of its words in text: a size_t each */
+    struct buf text;      /* of names and values, decoded */
+    uint64_t bytes_count; /* read so far, */
+    uint64_t line_begin;  /* the last line's begin among them, */
+    uint32_t line;        /* and its number, from 1 */
     char error[HTTP_JSON_ERROR_BYTES];
 };
 
-/* text_bytes_max is what the body can have at most. */
-void http_json_init(struct http_json *json, uint64_t text_bytes_max);
+/* Begins to read an object. Its memory grows as the text arrives. */
+void http_json_init(struct http_json *json);
 /* The same for an array of strings and numbers, which are kept as words. */
-void http_json_init_words(struct http_json *json, uint64_t text_bytes_max);
+void http_json_init_words(struct http_json *json);
 void http_json_deinit(struct http_json *json);
 
 /* Reads on. Behind an error nothing is looked at any more. */

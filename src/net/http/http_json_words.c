@@ -1,9 +1,9 @@
 /* http_json_words.c -- the words of an array, where http_json.c has read one. */
 #include "net/http/http_json.h"
 
-void http_json_init_words(struct http_json *json, uint64_t text_bytes_max)
+void http_json_init_words(struct http_json *json)
 {
-    http_json_init(json, text_bytes_max);
+    http_json_init(json);
     json->wants_words = true;
 }
 

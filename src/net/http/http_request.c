@@ -87,14 +87,11 @@ struct http_request *http_request_create(struct http_connection *connection, str
 
 void http_request_read_json(struct http_request *request, enum http_body kind)
 {
-    const struct http_front *front = &request->connection->front;
-    uint64_t bytes_max =
-        front->head.lengths_count > 0 ? front->head.length : front->limits->body_bytes_max;
     request->body = mem_alloc(sizeof(*request->body));
     if (kind == HTTP_BODY_WORDS) {
-        http_json_init_words(request->body, bytes_max);
+        http_json_init_words(request->body);
     } else {
-        http_json_init(request->body, bytes_max);
+        http_json_init(request->body);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "base/min_max.h"
 #include "net/resp/resp_conn_internal.h"
 #include "net/resp/resp_guard.h"
+#include "replica/service.h"
 #include "tls/tls_stream.h"
 
 enum {
@@ -119,13 +120,15 @@ static size_t execute(struct resp_conn *conn, struct slice bytes)
     return conn->is_finished ? bytes.size : done;
 }
 
-/* A command that has only begun to come in counts as large as it says it is, as in Redis: who sends
- * more than maxmemory-clients is closed at once, not when the node holds it all. */
+/* A partly received command counts with its announced size, as in Redis, so that a client above
+ * maxmemory-clients is closed at once. Commands that take turns never need that memory together. */
 static void note_input(struct resp_conn *conn, size_t bytes)
 {
-    uint64_t announced = bytes == 0 || conn->socket.intake.state == INTAKE_QUEUED
-                             ? 0
-                             : bytes + resp_parser_missing_bytes(conn->parser);
+    uint64_t announced = bytes == 0 ? 0 : bytes + resp_parser_missing_bytes(conn->parser);
+    if (announced > bytes + 1 && intake_is_crowded(&conn->socket)) {
+        const uint64_t max = replica_options(conn->common->loop->replica)->clients_bytes_max;
+        announced = max != 0 && announced >= max ? announced : bytes;
+    }
     session_note_input(conn->session, bytes, max_u64(conn->socket.input.capacity, announced));
 }
 
@@ -176,13 +179,14 @@ void resp_input_tick(struct resp_conn *conn)
     }
 }
 
-/* A lower bound on the size of the partly received command that could run next, or 0. */
+/* The expected size of the partly received command that could run next, or 0. */
 static uint64_t count_arriving_bytes(const struct resp_conn *conn)
 {
     const size_t kept = buf_size(&conn->socket.input);
     return kept == 0 || conn->hold != HOLD_NONE || session_is_blocked(conn->session)
                ? 0
-               : kept + resp_parser_missing_bytes(conn->parser);
+               : max_u64(kept + resp_parser_missing_bytes(conn->parser),
+                         resp_parser_estimate_bytes(conn->parser));
 }
 
 void resp_input_update(struct resp_conn *conn)
@@ -195,7 +199,8 @@ void resp_input_update(struct resp_conn *conn)
     bool is_wanted = session_is_blocked(conn->session) ||
                      ((conn->hold == HOLD_NONE || is_watched) && !conn->is_finished);
     is_wanted &= !conn->common->is_draining;
-    if (!intake_admits(&conn->socket, is_wanted ? count_arriving_bytes(conn) : 0)) {
+    if (!intake_admits(&conn->socket, buf_size(&conn->socket.input),
+                       is_wanted ? count_arriving_bytes(conn) : 0)) {
         resp_input_note_buffers(conn);
         is_wanted = false;
     }
@@ -208,16 +213,13 @@ size_t resp_input_room(struct connection *connection)
 {
     const struct resp_conn *conn = resp_conn_of(connection);
     size_t kept = buf_size(&connection->input);
-    if (connection->intake.state == INTAKE_NONE && intake_is_full(connection->transport)) {
-        return RESP_READ_BYTES_MIN;
-    }
     if (kept == 0) {
-        return RESP_READ_BYTES;
+        return intake_limit_read(connection, RESP_READ_BYTES);
     }
     uint64_t least = connection->is_streaming ? RESP_READ_BYTES : RESP_READ_BYTES_MIN;
     uint64_t trusted = max_u64(kept, least);
     uint64_t wanted = max_u64(resp_parser_missing_bytes(conn->parser), least);
-    return (size_t)min_u64(wanted, min_u64(trusted, RESP_READ_BYTES_MAX));
+    return intake_limit_read(connection, min_u64(wanted, min_u64(trusted, RESP_READ_BYTES_MAX)));
 }
 
 /* Holds the input to its limits; answers whether the connection lives. */

@@ -116,7 +116,7 @@ static const char *error_of(struct slice body, bool wants_words)
 {
     static char text[HTTP_JSON_ERROR_BYTES];
     struct http_json json;
-    (wants_words ? http_json_init_words : http_json_init)(&json, body.size);
+    (wants_words ? http_json_init_words : http_json_init)(&json);
     http_json_read(&json, body);
     const char *error = http_json_end(&json);
     (void)snprintf(text, sizeof(text), "%s", error == NULL ? "" : error);

@@ -7,7 +7,7 @@
 /* Reads text in pieces of piece_bytes; returns what is wrong with it. */
 static const char *read_json(struct http_json *json, struct slice text, size_t piece_bytes)
 {
-    http_json_init(json, text.size);
+    http_json_init(json);
     for (size_t at = 0; at < text.size; at += piece_bytes) {
         size_t left = text.size - at;
         http_json_read(json, slice_of(text.bytes + at, left < piece_bytes ? left : piece_bytes));
@@ -199,7 +199,7 @@ UNIT_TEST(http_json, words_are_kept_in_order)
                                   SLICE_LITERAL("7")};
     for (size_t piece = 1; piece < sizeof(TEXT); piece++) {
         struct http_json json;
-        http_json_init_words(&json, sizeof(TEXT));
+        http_json_init_words(&json);
         for (size_t at = 0; at < sizeof(TEXT) - 1; at += piece) {
             size_t left = sizeof(TEXT) - 1 - at;
             http_json_read(&json, slice_of(TEXT + at, left < piece ? left : piece));
@@ -230,7 +230,7 @@ UNIT_TEST(http_json, what_is_no_word_is_an_error)
     };
     for (size_t i = 0; i < sizeof(CASES) / sizeof(CASES[0]); i++) {
         struct http_json json;
-        http_json_init_words(&json, 100);
+        http_json_init_words(&json);
         http_json_read(&json, slice_of_string(CASES[i].text));
         const char *error = http_json_end(&json);
         CU_ASSERT_STRING_EQUAL(error == NULL ? "" : error, CASES[i].error);
@@ -241,7 +241,7 @@ UNIT_TEST(http_json, what_is_no_word_is_an_error)
 UNIT_TEST(http_json, words_are_bounded)
 {
     struct http_json json;
-    http_json_init_words(&json, 1000000);
+    http_json_init_words(&json);
     http_json_read(&json, SLICE_LITERAL("[1"));
     for (int i = 1; i < HTTP_JSON_WORDS_MAX; i++) {
         http_json_read(&json, SLICE_LITERAL(",1"));
