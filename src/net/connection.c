@@ -297,7 +297,7 @@ void connection_sent(struct connection *connection, const struct socket_transfer
         return;
     }
     if (done > 0) {
-        connection_note_sent(connection, (size_t)done);
+        connection_note_sent(connection, transfer->done > 0 ? (size_t)done : 0);
         if (connection->tls == NULL) {
             consume_sent(connection, (size_t)done);
         } else {

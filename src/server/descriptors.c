@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "net/descriptor_ranges.h"
 #include "net/peer/peer_net.h"
 #include "server/config/config.h"
@@ -108,6 +109,12 @@ static uint64_t descriptors_for_clients(const struct config *config, uint64_t li
     uint64_t left = limit - descriptors_reserved(limit);
     uint64_t shards = left / SHARDS_PART < SHARDS_MAX ? left / SHARDS_PART : SHARDS_MAX;
     return config->shard_of[0] == '\0' ? left : left - shards;
+}
+
+uint64_t descriptors_count_spare(const struct config *config)
+{
+    return minus_u64(descriptors_for_clients(config, descriptors_max()),
+                     (uint64_t)config->maxclients + config->http_max_connections);
 }
 
 void descriptors_fit_clients(struct config *config, uint64_t files)

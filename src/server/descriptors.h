@@ -16,6 +16,9 @@ uint64_t descriptors_count_each(void);
 /* So many may be open. */
 uint64_t descriptors_max(void);
 
+/* How many of the clients' descriptors remain at maxclients and http-max-connections. */
+uint64_t descriptors_count_spare(const struct config *config);
+
 /* Lowers maxclients and http-max-connections to what fits into this many open files. */
 void descriptors_fit_clients(struct config *config, uint64_t files);
 

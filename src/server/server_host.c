@@ -322,6 +322,7 @@ struct resp_server_options server_resp_options(const struct config *config)
         .ports = {config->redis, config->tls_port},
         .backlog = config->tcp_backlog,
         .clients_max = config->maxclients,
+        .spare_descriptors = descriptors_count_spare(config),
         .bulk_bytes_max = (uint32_t)config->proto_max_bulk_bytes,
         .query_buffer_bytes_max = config->client_query_buffer_bytes,
         .output_bytes_hard = output->hard_bytes,

@@ -1,8 +1,12 @@
 """A bulk load over RESP and HTTP is slowed down, fails nobody, and is reported."""
 
 import re
+import socket
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+from http.client import HTTPConnection
 
 import pytest
 
@@ -46,6 +50,83 @@ def test_a_bulk_load_is_slowed_and_reported(build, shards, tmp_path):
         for writer in writers:
             writer.result()
         assert int(origin.info()["backpressure_wait_ms"]) > 0
+
+
+def fill_maxclients(node, stack, count):
+    first = stack.enter_context(node.client())
+    wait_until("earlier clients are gone", lambda: first.info()["connected_clients"] == "1")
+    return [first] + [stack.enter_context(node.client()) for _ in range(count - 1)]
+
+
+@pytest.mark.parametrize("files", [4096, 250], ids=["spare-descriptors", "no-spare-descriptors"])
+def test_half_closed_clients_get_their_replies_at_maxclients(build, shards, tmp_path, files):
+    cluster = Cluster(build, shards, 1, [*PATIENT, "--maxclients=10"])
+    slow, origin = cluster.nodes[0], cluster.nodes[-1]
+    slow.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so", "DISK_FAULTS": f"{tmp_path}/"}
+    origin.wrapper = ["prlimit", f"--nofile={files}"]
+    with cluster, ExitStack() as stack:
+        key = cluster.key_in(0)
+        admin, first, *waiting = fill_maxclients(origin, stack, 10)
+        (tmp_path / str(slow.pid)).write_text("HANG")
+        first.send("SET", key, bytes(8_000_000))
+        wait_until("that write fills the window", lambda: int(admin.info()["total_net_input_bytes"]) > 8_000_000)
+        for client in waiting:
+            client.send("SET", key, VALUE[:30_000])
+            client.socket.shutdown(socket.SHUT_WR)
+        wait_until("the writes wait", lambda: int(admin.info()["backpressure_clients"]) >= len(waiting) - 1)
+        with origin.client() as newcomer:
+            assert newcomer("PING") == b"PONG" if files == 4096 else "max number" in newcomer.read()
+        (tmp_path / str(slow.pid)).unlink()
+        assert [client.read() for client in waiting] == [b"OK"] * len(waiting)
+
+
+@pytest.mark.long
+def test_overdue_writes_of_clients_that_hung_up_make_room_with_an_error(build, shards):
+    cluster = Cluster(build, shards, 1, ["--maxclients=60", "--request-timeout=2000"])
+    slow, origin = cluster.nodes[0], cluster.nodes[-1]
+    slow.environment = {"LD_PRELOAD": f"{build}/disk_rate_preload.so", "DISK_RATE": "1"}
+    origin.wrapper = ["prlimit", "--nofile=260"]
+    with cluster, ExitStack() as stack:
+        key = cluster.key_in(0)
+        clients = fill_maxclients(origin, stack, 60)
+        for client in clients:
+            client.socket.sendall(encode("RPUSH", key, VALUE[:60_000]) * 3)
+            client.socket.shutdown(socket.SHUT_WR)
+        with ThreadPoolExecutor(1) as pool:
+            replies = pool.submit(lambda: [c.socket.makefile("rb").read().splitlines() for c in clients])
+            while not replies.done():  # Newcomers keep the node at maxclients.
+                stack.enter_context(origin.client())
+                time.sleep(0.05)
+        stack.close()
+        cut = [lines for lines in replies.result() if sum(line.startswith(b":") for line in lines) < 3]
+        assert any(b"max number" in lines[-1] for lines in cut)
+        assert all(len(lines) >= 3 or b"max number" in lines[-1] for lines in cut)
+        unknown = sum(line.startswith(b"-UNKNOWN") for lines in cut for line in lines)
+        pushed = sum(line.startswith(b":") for lines in replies.result() for line in lines)
+        assert pushed <= eventually("the node accepts a client", lambda: origin.ask("LLEN", key)) <= pushed + unknown
+
+
+@pytest.mark.long
+@pytest.mark.one_topology(3, "only a forwarding node reads the end of a waiting client's input")
+def test_a_long_wait_for_a_turn_fails_no_half_closed_or_http_client(build, tmp_path):
+    cluster = Cluster(build, 3, 1, ["--request-timeout=200000", "--slow-disk-ms=0"])
+    slow, origin = cluster.nodes[0], cluster.nodes[-1]
+    slow.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so", "DISK_FAULTS": f"{tmp_path}/"}
+    with cluster, origin.client() as first, origin.client() as second, origin.client() as client, \
+            closing(HTTPConnection("127.0.0.1", origin.http, timeout=60)) as http:
+        key = cluster.key_in(0)
+        (tmp_path / str(slow.pid)).write_text("HANG")
+        first.send("SET", key, bytes(8_000_000))
+        wait_until("that write fills the window", lambda: int(origin.info()["total_net_input_bytes"]) > 8_000_000)
+        second.send("SET", key, bytes(8_000_000))
+        wait_until("another write follows", lambda: int(origin.info()["total_net_input_bytes"]) > 16_000_000)
+        client.send("SET", key, VALUE[:30_000])
+        client.socket.shutdown(socket.SHUT_WR)
+        http.request("POST", "/cmd", f'["SET", "{key}", "{"x" * 30_000}"]', {"Content-Type": "application/json"})
+        wait_until("both wait", lambda: int(origin.info()["backpressure_clients"]) >= 2)
+        time.sleep(63)  # This exceeds RESP_HALF_CLOSED_MS and HTTP_ANSWER_MS_MAX.
+        (tmp_path / str(slow.pid)).unlink()
+        assert (http.getresponse().status, client.read()) == (200, b"OK")
 
 
 def test_clients_that_hang_up_while_they_wait_do_not_fill_maxclients(build, shards, tmp_path):

@@ -380,6 +380,11 @@ void http_connection_check(struct http_connection *connection)
         http_connection_close(connection);
         return;
     }
+    struct http_request *request = connection->request;
+    if (request != NULL && request->session != NULL && session_awaits_turn(request->session)) {
+        http_request_end_deferral(request); /* Its deadline does not run during backpressure. */
+        http_request_defer(request);
+    }
     uint64_t untaken = connection_untaken_bytes(&connection->socket);
     if (untaken > 0 || http_connection_owes(connection)) {
         if (takes_too_slowly(connection, untaken)) {

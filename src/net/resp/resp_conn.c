@@ -32,6 +32,7 @@
 #include "client/forward/forward_window.h"
 #include "net/resp/resp_conn_internal.h"
 #include "net/resp/resp_guard.h"
+#include "replica/service.h"
 
 enum {
     RESP_STRANGER_MS = 60 * 1000, /* to AUTH within, if that is needed */
@@ -172,6 +173,12 @@ static bool is_late_stranger(struct resp_conn *conn)
     return resp_conn_now_ms(conn) - conn->stranger_since_ms >= RESP_STRANGER_MS;
 }
 
+static bool awaits_turn(const struct resp_conn *conn)
+{
+    return session_awaits_turn(conn->session) || forward_window_is_awaited(conn->session) ||
+           conn->socket.intake.state == INTAKE_QUEUED;
+}
+
 void resp_conn_tick(struct resp_conn *conn)
 {
     if (conn->is_left) {
@@ -192,6 +199,9 @@ void resp_conn_tick(struct resp_conn *conn)
         (void)resp_conn_close_with(conn, "closed, its TLS handshake was not finished in time");
         return;
     }
+    if (conn->socket.has_ended && awaits_turn(conn)) {
+        conn->ended_ms = now;
+    }
     if (conn->socket.has_ended &&
         (now - conn->ended_ms >= RESP_HALF_CLOSED_MS || !resp_probe_tick(conn))) {
         resp_conn_close(conn);
@@ -210,15 +220,28 @@ void resp_conn_tick(struct resp_conn *conn)
     set_output_bounds(conn); /* CONFIG SET may have changed them */
 }
 
-void resp_conn_close_if_abandoned(struct resp_conn *conn)
+void resp_conn_check_leaving(struct resp_conn *conn)
 {
-    if (!conn->is_left &&
-        (session_awaits_turn(conn->session) || forward_window_is_awaited(conn->session) ||
-         conn->socket.intake.state == INTAKE_QUEUED) &&
+    if (!conn->is_leaving && !conn->is_left && awaits_turn(conn) &&
         connection_is_hung_up(&conn->socket)) {
+        conn->is_leaving = true;
+        conn->common->leaving_count++;
+    }
+}
+
+void resp_conn_dismiss_if_overdue(struct resp_conn *conn)
+{
+    const uint64_t timeout_ms = replica_options(conn->common->loop->replica)->request_timeout_ms;
+    if (conn->is_leaving && !conn->is_finished && awaits_turn(conn) &&
+        resp_conn_now_ms(conn) - conn->socket.active_ms >= timeout_ms) {
+        resp_warn(conn->common,
+                  "closed at maxclients, it hung up and its write has waited for request-timeout",
+                  conn->address);
+        conn->is_finished = true;
         forward_window_abandon(conn->session);
-        (void)resp_conn_close_with(conn,
-                                   "closed at maxclients, it hung up while its write was waiting");
+        executor_protocol_error(
+            resp_conn_executor(conn), conn->session,
+            "max number of clients reached; the remaining commands were not executed");
     }
 }
 
@@ -237,6 +260,7 @@ void resp_conn_drain(struct resp_conn *conn)
 
 void resp_conn_close(struct resp_conn *conn)
 {
+    conn->common->leaving_count -= conn->is_leaving;
     list_remove(&conn->link);
     connection_close(&conn->socket);
     session_close(conn->session);

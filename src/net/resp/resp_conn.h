@@ -23,6 +23,7 @@ struct resp_common {
     struct resp_server_stats stats;
     struct connection_traffic traffic;
     struct list conns;
+    uint32_t leaving_count; /* see resp_conn_check_leaving */
     bool is_draining;
     const struct tls_context *tls; /* of those who come by the port for TLS */
     struct client_warnings warnings;
@@ -50,9 +51,13 @@ void resp_conn_open(struct resp_common *common, int descriptor, const struct tls
 /* As resp_server_serve; the connection may be gone afterwards. */
 void resp_conn_serve(struct resp_conn *conn);
 
-/* Closes the connection if its client has hung up while a write waits for its turn. That write is
- * not run. */
-void resp_conn_close_if_abandoned(struct resp_conn *conn);
+/* Counts the connection as leaving if its client has hung up while a write waits for its turn. It
+ * is still served, because the client may have closed only its sending side. */
+void resp_conn_check_leaving(struct resp_conn *conn);
+
+/* If a leaving connection has waited for request-timeout, replies with an error instead of running
+ * its remaining commands. The connection closes after that reply. */
+void resp_conn_dismiss_if_overdue(struct resp_conn *conn);
 
 /* Once a second: time limits, memory to give back. The connection may be gone afterwards. */
 void resp_conn_tick(struct resp_conn *conn);

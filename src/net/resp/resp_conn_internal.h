@@ -24,6 +24,7 @@ struct resp_conn {
     bool is_unchecked;  /* see resp_origin */
     bool is_denied;     /* by protected mode: to be closed at once */
     bool is_left;       /* another process has the client: to be closed in a later turn */
+    bool is_leaving;    /* see resp_conn_check_leaving */
     bool has_had_feed;  /* has run QUORUM CHANGES, so its socket holds little unsent output */
     bool may_be_tls;    /* its first byte will show whether it uses TLS */
     bool is_read_ahead; /* it has stopped reading its replies, perhaps until it has sent all */

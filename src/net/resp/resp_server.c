@@ -10,6 +10,7 @@
 
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/auth/audit.h"
 #include "client/executor.h"
 #include "client/session.h"
@@ -22,7 +23,7 @@ struct resp_server {
     struct listener *listeners[DOORS_COUNT]; /* NULL: no further clients that way */
     uint16_t ports[DOORS_COUNT];
     struct listener *unix_listener;
-    uint64_t sweep_ms; /* the earliest time of the next search for abandoned connections */
+    uint64_t sweep_ms; /* the earliest time of the next search for leaving connections */
 };
 
 void resp_warn(struct resp_common *common, const char *what, const char *address)
@@ -80,19 +81,22 @@ void resp_audit_protected(struct executor *executor, const char *address)
 }
 
 /* Under overload, clients that time out and reconnect would fill maxclients with their old
- * connections. These are closed only at that limit, because they look like half-closed connections
- * whose clients still wait for replies. */
+ * connections. A bounded number of those therefore do not count. */
 static bool has_room_for_client(struct resp_server *server)
 {
-    enum { SWEEP_INTERVAL_MS = 100 };
+    enum { SWEEP_INTERVAL_MS = 100, UNCOUNTED_MAX = 1000 };
     const struct resp_common *common = &server->common;
-    const struct executor *executor = executor_of(common->loop->replica);
-    if (executor_clients_count(executor) >= common->options.clients_max &&
-        common->loop->now_ms >= server->sweep_ms) {
+    const uint64_t count = executor_clients_count(executor_of(common->loop->replica));
+    const uint64_t max = common->options.clients_max;
+    const uint64_t uncounted_max = min_u64(common->options.spare_descriptors / 2, UNCOUNTED_MAX);
+    if (count >= max && common->loop->now_ms >= server->sweep_ms) {
         server->sweep_ms = common->loop->now_ms + SWEEP_INTERVAL_MS;
-        for_each_conn(server, resp_conn_close_if_abandoned);
+        for_each_conn(server, resp_conn_check_leaving);
+        if (count >= max + uncounted_max / 2) { /* They take a while to close. */
+            for_each_conn(server, resp_conn_dismiss_if_overdue);
+        }
     }
-    return executor_clients_count(executor) < common->options.clients_max;
+    return count < max + min_u64(common->leaving_count, uncounted_max);
 }
 
 static void let_in(struct resp_server *server, enum door door, int descriptor,

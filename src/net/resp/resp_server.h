@@ -29,6 +29,7 @@ struct resp_server_options {
     bool is_running;             /* of a listener: as in struct listener_options */
     uint32_t backlog;
     uint32_t clients_max;            /* "ERR max number of clients reached" beyond it */
+    uint64_t spare_descriptors;      /* left for clients beyond the configured limits */
     uint32_t bulk_bytes_max;         /* proto-max-bulk-len */
     uint64_t query_buffer_bytes_max; /* client-query-buffer-limit: closed beyond it */
     uint64_t output_bytes_hard;      /* closed beyond it; 0: no limit */

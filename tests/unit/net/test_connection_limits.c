@@ -576,3 +576,22 @@ UNIT_TEST(connection_limits, a_client_that_speaks_tls_gets_no_plain_text)
     CU_ASSERT_FALSE(connection_shakes_too_long(&first->socket));
     end_tls();
 }
+
+static bool outlives_reset(struct connection *socket)
+{
+    (void)socket;
+    return true;
+}
+
+UNIT_TEST(connection_limits, discarded_output_does_not_count_as_sent)
+{
+    begin(1, TRANSPORT_CLIENTS);
+    lab.protocol.outlives_reset = outlives_reset;
+    CU_ASSERT_EQUAL(shutdown(first->other, SHUT_RD), 0);
+    buf_append(&first->output, zeros, 100);
+    connection_send(&first->socket);
+    turn();
+    CU_ASSERT_EQUAL(buf_size(&first->output), 0);
+    CU_ASSERT_EQUAL(first->socket.sent_bytes + lab.traffic.output_bytes, 0);
+    end();
+}
