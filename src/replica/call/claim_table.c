@@ -51,8 +51,8 @@ static void grow(struct claim_table *table)
     mem_free(old);
 }
 
-/* Returns false for a duplicate. It misses a duplicate if another lock has since added a claim to
- * the same bucket. */
+/* Returns false for a duplicate. Only the claims of the same claim_table_link call can be equal,
+ * and those are at the front of their bucket. */
 static bool add_claim(struct claim_table *table, struct lock_claim *claim)
 {
     if (table->buckets == NULL) {

@@ -24,7 +24,7 @@ struct lock_claim {
 /* The claims of one lock. Zeroed memory is an empty list. */
 struct claim_list {
     struct lock_claim *items;
-    size_t count; /* Duplicates are skipped, but an extension may add some. */
+    size_t count; /* without duplicates */
     size_t capacity;
     size_t linked_bytes; /* of the encoded claims */
 };
@@ -41,7 +41,7 @@ struct claim_table {
 void claim_table_deinit(struct claim_table *table);
 
 /* Adds the encoded claims of a lock to the table. If the list is already linked, claims must begin
- * with the bytes that were passed last time. */
+ * with the bytes that were passed last time, and continue only with claims that the lock lacks. */
 void claim_table_link(struct claim_table *table, struct claim_list *list, const struct lock *lock,
                       struct slice claims);
 /* Removes the claims from the table, and empties the list. */
