@@ -134,8 +134,7 @@ UNIT_TEST(forward_deadlines, a_script_that_needs_wider_locks_is_not_excused_twic
     close_lab();
 }
 
-/* A shard reports progress for a query even while that query waits for a lock. */
-UNIT_TEST(forward_deadlines, a_query_that_waits_for_a_stuck_lock_times_out)
+static void send_query_to_stuck_lock(void)
 {
     open_lab();
     shard_lab_expect(1, "FT.CREATE index SCHEMA title TEXT", "+OK");
@@ -145,6 +144,23 @@ UNIT_TEST(forward_deadlines, a_query_that_waits_for_a_stuck_lock_times_out)
     forward_lab_run_to_lock(2);
     begin_ms = shard_lab.labs[0]->now_ms;
     lab_client_say(&clients[0], "FT.SEARCH index word");
+}
+
+/* That shard's own timeout comes too late, so it must stop reporting progress. */
+UNIT_TEST(forward_deadlines, a_query_times_out_at_a_stuck_lock_of_a_shard_with_a_slow_clock)
+{
+    send_query_to_stuck_lock();
+    struct lab_node *slow = shard_lab_leader(2);
+    slow->clock_per_mille = 450;
+    slow->monotonic_base_ms += slow->lab->now_ms - lab_by_clock_of(slow, slow->lab->now_ms);
+    run_until(200);
+    CU_ASSERT_EQUAL(lab_client_hear(&clients[0], 0)[0], '-');
+    close_lab();
+}
+
+UNIT_TEST(forward_deadlines, a_query_that_waits_for_a_stuck_lock_times_out)
+{
+    send_query_to_stuck_lock();
     run_until(110);
     CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&clients[0], 0), "-TRYAGAIN", 9);
     close_lab();
