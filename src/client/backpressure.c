@@ -29,18 +29,40 @@ static struct list *find_successor(struct list *tickets, uint64_t rank)
     return back->next;
 }
 
-void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, uint64_t bytes)
+/* The rank of a small write, which may have to wait for memory but never for a window. */
+enum { EXEMPT_RANK = 0 };
+
+void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, uint64_t bytes,
+                       uint64_t held_bytes)
 {
     struct executor *executor = ticket->session->executor;
+    if (bytes <= BACKPRESSURE_EXEMPT_BYTES) {
+        ticket->rank = EXEMPT_RANK;
+    } else if (!ticket->is_granted || ticket->rank == EXEMPT_RANK) {
+        ticket->rank = queue->served_rank + min_u64(bytes, RANKED_BYTES_MAX);
+    }
     backpressure_leave(ticket);
     ticket->is_waiting = true;
     ticket->bytes = bytes;
-    ticket->rank = queue->served_rank + min_u64(bytes, RANKED_BYTES_MAX);
+    ticket->held_bytes = held_bytes;
     ticket->since_ms = executor_now_ms(executor);
     list_push_back(find_successor(&queue->tickets, ticket->rank), &ticket->link);
     executor->backpressure.waiting_count++;
-    executor->backpressure.waiting_bytes += bytes;
+    executor->backpressure.waiting_bytes += held_bytes;
     replica_want_turn(executor->replica);
+}
+
+void backpressure_move(struct write_ticket *ticket, const struct write_queue *from,
+                       struct write_queue *to)
+{
+    ticket->rank = to->served_rank + minus_u64(ticket->rank, from->served_rank);
+    list_remove(&ticket->link);
+    list_push_back(find_successor(&to->tickets, ticket->rank), &ticket->link);
+}
+
+bool backpressure_is_next_exempt(const struct write_queue *queue)
+{
+    return ticket_at(queue->tickets.next)->rank == EXEMPT_RANK;
 }
 
 void backpressure_leave(struct write_ticket *ticket)
@@ -48,26 +70,21 @@ void backpressure_leave(struct write_ticket *ticket)
     if (ticket->is_waiting) {
         struct executor *executor = ticket->session->executor;
         executor->backpressure.waiting_count--;
-        executor->backpressure.waiting_bytes -= ticket->bytes;
+        executor->backpressure.waiting_bytes -= ticket->held_bytes;
         executor->backpressure.waited_ms += executor_now_ms(executor) - ticket->since_ms;
     }
     list_remove(&ticket->link);
     ticket->is_waiting = ticket->is_granted = ticket->is_overdue = false;
 }
 
-struct write_ticket *backpressure_grant(struct write_queue *queue, bool is_for_other_shard)
+struct write_ticket *backpressure_grant(struct write_queue *queue)
 {
     struct write_ticket *ticket = ticket_at(queue->tickets.next);
     struct executor *executor = ticket->session->executor;
-    const uint64_t now_ms = executor_now_ms(executor);
     backpressure_leave(ticket);
     ticket->is_granted = true;
     queue->served_rank +=
         min_u64(ticket->bytes, RANKED_BYTES_MAX) / (executor->backpressure.waiting_count + 1) + 1;
-    if (now_ms > ticket->since_ms) {
-        executor->backpressure.recent_until_ms = now_ms + BACKLOG_REPORTED_MS;
-        executor->backpressure.is_for_other_shard = is_for_other_shard;
-    }
     return ticket;
 }
 
@@ -90,6 +107,12 @@ void backpressure_expire(struct executor *executor, struct write_queue *queue, u
             wake(ticket->session);
         }
     }
+}
+
+void backpressure_report(struct executor *executor, bool is_for_other_shard)
+{
+    executor->backpressure.recent_until_ms = executor_now_ms(executor) + BACKLOG_REPORTED_MS;
+    executor->backpressure.is_for_other_shard = is_for_other_shard;
 }
 
 enum bottleneck backpressure_find_bottleneck(const struct executor *executor)

@@ -5,7 +5,7 @@
  * bytes: a small request passes large ones, and a large one still gets its turn.
  *
  * replica/write/write_window.h sizes the windows. request/direct_window.h has the queue for writes
- * without calls, and forward/forward_window.h has one for each shard.
+ * without calls, and forward/forward_window.h has those of the shards.
  */
 #ifndef QUORUM_CLIENT_BACKPRESSURE_H
 #define QUORUM_CLIENT_BACKPRESSURE_H
@@ -32,11 +32,12 @@ struct write_ticket {
     struct list link;
     struct session *session;
     bool is_waiting;
-    bool is_granted;   /* Its turn has come, and it has not used it yet. */
-    bool is_overdue;   /* It has left the queue because nothing committed for request-timeout. */
-    uint64_t bytes;    /* the size of its turn; direct writes use it up as credit */
-    uint64_t rank;     /* served_rank when it joined, plus those bytes */
-    uint64_t since_ms; /* when it began to wait, or was last found overdue */
+    bool is_granted;     /* Its turn has come, and it has not used it yet. */
+    bool is_overdue;     /* It has left the queue because nothing committed for request-timeout. */
+    uint64_t bytes;      /* the size of its turn; direct writes use it up as credit */
+    uint64_t held_bytes; /* the memory that its waiting writes take */
+    uint64_t rank;       /* served_rank when it joined, plus those bytes */
+    uint64_t since_ms;   /* when it began to wait, or was last found overdue */
 };
 
 struct write_queue {
@@ -54,18 +55,31 @@ struct backpressure {
     bool is_for_other_shard;  /* The last wait was for another shard. */
 };
 
-void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, uint64_t bytes);
+/* A turn of up to BACKPRESSURE_EXEMPT_BYTES goes before all larger ones. A ticket that could not
+ * use its turn keeps its rank. */
+void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, uint64_t bytes,
+                       uint64_t held_bytes);
+
+/* Moves a waiting ticket to the corresponding rank of another queue. */
+void backpressure_move(struct write_ticket *ticket, const struct write_queue *from,
+                       struct write_queue *to);
+
+/* Whether the first ticket of a queue that is not empty waits only for memory. */
+bool backpressure_is_next_exempt(const struct write_queue *queue);
 
 /* Ends the wait or the turn of a ticket, if it has one. */
 void backpressure_leave(struct write_ticket *ticket);
 
 /* Removes the first ticket from a queue that is not empty, and gives it its turn. */
-struct write_ticket *backpressure_grant(struct write_queue *queue, bool is_for_other_shard);
+struct write_ticket *backpressure_grant(struct write_queue *queue);
 
 /* Removes the tickets that have waited for request-timeout since progress_ms, and wakes their
  * sessions. */
 void backpressure_expire(struct executor *executor, struct write_queue *queue, uint64_t progress_ms,
                          void (*wake)(struct session *session));
+
+/* Notes for backpressure_find_bottleneck that writes are being slowed now. */
+void backpressure_report(struct executor *executor, bool is_for_other_shard);
 
 /* The resource that has slowed writes on this node in the last seconds. */
 enum bottleneck backpressure_find_bottleneck(const struct executor *executor);

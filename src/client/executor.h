@@ -100,4 +100,9 @@ enum { EXECUTOR_REFUSAL_BYTES = 160 };
 bool executor_allows(const struct executor *executor, struct slice user, enum command_id id,
                      char *error);
 
+/* Whether a session's forwarded commands wait for their turn because of overload. */
+bool forward_window_is_awaited(const struct session *session);
+/* Fails the commands that wait so. They would still run if the session were only closed. */
+void forward_window_abandon(struct session *session);
+
 #endif

@@ -4,9 +4,10 @@
  * returns EXECUTE_STALLED. Its session is then parked on one queue (wait_queue.h). When the queue's
  * event or the deadline wakes it, the network offers the same command again.
  *
- * A command that has not begun needs no state, and is parked without a wait: on QUEUE_CLIENT_PAUSE,
- * QUEUE_SUSPENSION or QUEUE_ROOM. A session with unanswered requests is never parked, because their
+ * A command that has not begun needs no state, and is parked without a wait: on QUEUE_CLIENT_PAUSE
+ * or QUEUE_SUSPENSION. A session with unanswered requests is never parked, because their
  * replies wake it. Clients in BLPOP and similar commands are handled by blocking/blocked.h.
+ * Writes that find no room wait in backpressure.h.
  *
  * Requests that were already taken wait on the same queues, with entries of their own:
  *

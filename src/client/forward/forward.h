@@ -64,6 +64,7 @@ struct forward_tries {
     uint64_t excused_ms; /* the time that busy links and long commands have cost them */
     uint32_t count;
     uint32_t conflicts;
+    bool must_wait;    /* The next try waits for its window, as a first try does. */
     bool must_queue;   /* for locks */
     bool must_share;   /* it takes shared locks even if it reads, or has one shard */
     bool is_separate;  /* from the runs of other clients */
@@ -227,7 +228,9 @@ struct forwarder {
     bool lacks_read_keys;
     bool has_read_patterns;
     struct shard_window windows[FORWARD_WINDOWS];
-    uint64_t turn_ms; /* when the last forward_turn with work began */
+    uint32_t full_windows;
+    uint64_t reviewed_ms; /* when the choice of windows was last reviewed */
+    uint64_t turn_ms;     /* when the last forward_turn with work began */
 };
 
 void forwarder_init(struct forwarder *forwarder);

@@ -7,8 +7,6 @@
 
 /* ---- forward_memory.c ---- */
 
-/* The shard of the keys that the oldest command names, PLACE_ANY or PLACE_SEVERAL. */
-uint32_t forward_find_first_place(const struct forwarding *forwarding);
 /* The size of a large queue, or 0. A queue that may stand still for long does not count. */
 uint64_t forward_large_bytes(const struct forwarding *forwarding);
 /* Large commands take turns, the oldest first, if their copies do not fit into memory together. */
@@ -102,6 +100,11 @@ static inline uint32_t run_join_places(uint32_t a, uint32_t b)
 /* The shard of a command's keys, or one of those two. */
 uint32_t run_place_of(const struct run *run, const struct command *command,
                       const struct command_arguments *arguments);
+/* A bit for each shard of the keys that a queued command names. It is computed once, so a slot may
+ * have moved since. Use it only for estimates. */
+uint64_t forward_item_shards(const struct forwarding *forwarding, size_t at);
+/* The place of the oldest command, according to forward_item_shards. */
+uint32_t forward_find_first_place(const struct forwarding *forwarding);
 bool run_concerns_all_shards(const struct run *run, const struct command *command,
                              const struct command_arguments *arguments);
 /* Where an item without keys runs. */

@@ -25,7 +25,8 @@ uint64_t forward_large_bytes(const struct forwarding *forwarding)
 
 static bool has_turn(const struct forwarding *forwarding)
 {
-    return forwarding->tries.count > 0 && !forwarding->tries.was_unsent;
+    return forwarding->tries.count > 0 && !forwarding->tries.must_wait &&
+           !forwarding->tries.was_unsent;
 }
 
 static bool awaits_shard(struct replica *replica, const struct forwarding *forwarding)

@@ -22,10 +22,12 @@ struct forward_item {
     bool is_unconfirmed; /* as its client's login was, which ends with the connection */
     bool was_shown;      /* at the first try of a command that blocks */
     bool has_escaped;    /* from its shard, so this node runs it on lent values */
-    bool is_confined;   /* a cluster client's: its scripts and keyless commands stay in its shard */
-    bool has_searches;  /* among the commands of its transaction */
-    bool only_reads;    /* If false, a transaction runs its queries under its locks. */
+    bool is_confined;  /* a cluster client's: its scripts and keyless commands stay in its shard */
+    bool has_searches; /* among the commands of its transaction */
+    bool only_reads;   /* If false, a transaction runs its queries under its locks. */
+    bool has_shards;
     uint32_t last_kill; /* its newest entry in forwarding.kills, from 1; 0: it has none */
+    uint64_t shards;    /* forward_item_shards; valid with has_shards */
 
     enum request_state state;
     size_t reply_at; /* in forwarding.replies */

@@ -299,7 +299,7 @@ static void end_run(struct run *run)
         wait_queue_wake(session->executor, QUEUE_MEMORY);
     }
     count_run(run);
-    forward_window_release(run);
+    window_charge_release(run);
     run_release_replies(run);
     if (run->reported.is_over_budget) {
         note_budget(run);
@@ -448,10 +448,10 @@ static void start_run(struct session *session)
     if (gives_way(session) || forward_window_holds(session)) {
         return;
     }
-    if (forwarding->tries.count++ == 0) {
+    if (forwarding->tries.count++ == 0 || forwarding->tries.must_wait) {
         forwarding->tries.since_ms = now_ms;
     }
-    forwarding->tries.was_unsent = false;
+    forwarding->tries.was_unsent = forwarding->tries.must_wait = false;
     mem_reclaim_for_copies(forward_large_bytes(forwarding), 2); /* in the plan and in the call */
     struct run *run = run_create(session);
     run->deadline_ms = run_deadline_ms(run);

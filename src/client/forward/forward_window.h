@@ -1,8 +1,12 @@
 /* forward_window.h -- private: backpressure (client/backpressure.h) for runs that write.
  *
- * Each shard has its own window, so that a slow one does not hold up the others. A run belongs to
- * the shard of its first command. Commands that span shards use one of a few further windows,
- * chosen by their set of shards. With more such windows, their sum would flood a slow shard.
+ * Each shard has two windows: one for runs that need only that shard, and one for runs that span
+ * shards. A spanning run uses the window of its first shard, unless another of its shards is much
+ * slower. It changes windows when that changes, so a slow shard fills only its own windows. One
+ * window for each set of shards would not do, because their sum would flood a slow shard.
+ *
+ * forward_window.c chooses the window and makes runs wait. window_charge.c counts the bytes in
+ * flight.
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_WINDOW_H
 #define QUORUM_CLIENT_FORWARD_FORWARD_WINDOW_H
@@ -13,12 +17,13 @@
 struct forwarder;
 struct run;
 
-enum { SPANNING_WINDOWS = 7, FORWARD_WINDOWS = LIMIT_SHARDS + SPANNING_WINDOWS };
+enum { FORWARD_WINDOWS = 2 * LIMIT_SHARDS };
 
 struct shard_window {
     struct write_window window;
     struct write_queue queue;
     uint64_t charged_ms; /* when the newest run began */
+    bool is_full;
     bool is_failing;     /* A run has timed out or found no shard since the last commit. */
     struct list charges; /* the oldest first */
 };
@@ -26,7 +31,9 @@ struct shard_window {
 /* What a session's run takes of a window. */
 struct window_charge {
     struct list link;
-    struct shard_window *of; /* NULL: the run is too small to count */
+    struct shard_window *of; /* NULL: the run is too small to count, or is not planned yet */
+    uint64_t first_shards;   /* a bit for each shard of the first command */
+    uint64_t shards;         /* a bit for each shard of all its commands */
     struct window_sample sample;
     uint64_t begun_ms;
     bool has_waited;
@@ -37,15 +44,8 @@ void forward_window_init(struct forwarder *forwarder);
 /* Whether the session's next run has to wait. Otherwise the caller must begin that run. */
 bool forward_window_holds(struct session *session);
 
-/* Whether the session's commands are waiting for a window. */
-bool forward_window_is_awaited(const struct session *session);
-
-/* Fails the session's commands if they are waiting for a window. */
-void forward_window_abandon(struct session *session);
-
-/* Charge a planned run to its window before it sends its calls, and release it when it ends. */
+/* Charges a planned run to its window before it sends its calls. */
 void forward_window_charge(const struct run *run);
-void forward_window_release(const struct run *run);
 
 /* Charges a run's effects to its window. A short command such as COPY can send large values, whose
  * size is known only once it holds its locks. Returns false if the window is full or has a queue.
@@ -58,5 +58,17 @@ bool forward_window_admits_pass(const struct run *run);
 
 /* Calls start for waiting sessions while their windows have room. */
 void forward_window_turn(struct executor *executor, void (*start)(struct session *session));
+
+/* ---- window_charge.c ---- */
+
+/* Begins or ends counting charge.sample.bytes against charge.of. Ending twice is harmless. */
+void window_charge_begin(struct forwarder *forwarder, struct window_charge *charge);
+void window_charge_end(struct forwarder *forwarder, struct window_charge *charge);
+
+/* Ends the charge of a run that is over, and adapts its window to the time that it took. */
+void window_charge_release(const struct run *run);
+
+/* Whether a waiting run may begin, because the window has room or a probe is due. */
+bool window_charge_may_begin(const struct replica *replica, const struct shard_window *shard);
 
 #endif

@@ -12,6 +12,32 @@ bool run_concerns_all_shards(const struct run *run, const struct command *comman
            run_split_find_slot(command, arguments) == HASH_SLOTS;
 }
 
+struct key_owners {
+    uint64_t shards;
+    bool is_unknown; /* A slot has no known owner. */
+};
+
+static struct key_owners find_key_owners(struct replica *replica, const struct command *command,
+                                         const struct command_arguments *arguments)
+{
+    struct key_owners owners = {0};
+    struct command_slots walk;
+    command_slots_begin(&walk, command, arguments->slices, arguments->count);
+    for (struct slice key; command_slots_next(&walk, &key);) {
+        const uint32_t owner = calls_find_owner(replica, hash_slot(key));
+        owners.shards |= owner < LIMIT_SHARDS ? UINT64_C(1) << owner : 0;
+        owners.is_unknown |= owner >= LIMIT_SHARDS;
+    }
+    return owners;
+}
+
+static uint32_t place_of_shards(uint64_t shards)
+{
+    return shards == 0                    ? PLACE_ANY
+           : (shards & (shards - 1)) != 0 ? PLACE_SEVERAL
+                                          : (uint32_t)__builtin_ctzll(shards);
+}
+
 uint32_t run_place_of(const struct run *run, const struct command *command,
                       const struct command_arguments *arguments)
 {
@@ -20,13 +46,36 @@ uint32_t run_place_of(const struct run *run, const struct command *command,
                    ? shards_state(run->replica)->number
                    : calls_find_owner(run->replica, run_split_find_slot(command, arguments));
     }
-    uint32_t place = PLACE_ANY;
-    struct command_slots walk;
-    command_slots_begin(&walk, command, arguments->slices, arguments->count);
-    for (struct slice key; place != PLACE_SEVERAL && command_slots_next(&walk, &key);) {
-        place = run_join_places(place, calls_find_owner(run->replica, hash_slot(key)));
+    const struct key_owners owners = find_key_owners(run->replica, command, arguments);
+    return run_join_places(place_of_shards(owners.shards),
+                           owners.is_unknown ? SHARD_NONE : PLACE_ANY);
+}
+
+uint64_t forward_item_shards(const struct forwarding *forwarding, size_t at)
+{
+    struct executor *executor = forwarding->session->executor;
+    struct forward_item *item = forward_item_at(forwarding, at);
+    if (item->has_shards) {
+        return item->shards;
     }
-    return place;
+    const struct command_arguments *arguments =
+        forward_decode(executor, forward_item_command(forwarding, at));
+    item->has_shards = true;
+    if (item->command->id != COMMAND_EXEC) {
+        item->shards = find_key_owners(executor->replica, item->command, arguments).shards;
+        return item->shards;
+    }
+    struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
+    for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
+        item->shards |=
+            find_key_owners(executor->replica, part, &executor->forwarder->parts).shards;
+    }
+    return item->shards;
+}
+
+uint32_t forward_find_first_place(const struct forwarding *forwarding)
+{
+    return place_of_shards(forward_item_shards(forwarding, 0));
 }
 
 /* The number of a write is checked by the shard of its first key, or else always by shard 0. A

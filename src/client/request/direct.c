@@ -100,17 +100,9 @@ static bool admits_write(struct session *session, const struct admitted *write,
     if (error != NULL) {
         return end(result, executor_refuse(session, command, error));
     }
-    if (disk_stall_effect(replica) != STALL_NONE) {
+    if (disk_stall_effect(replica) != STALL_NONE ||
+        (!direct_has_room(replica) && replica_is_stuck(replica))) {
         return end(result, executor_refuse(session, command, refusal_find_reason(replica)));
-    }
-    if (!direct_has_room(replica)) {
-        if (replica_is_stuck(replica)) {
-            return end(result, executor_refuse(session, command, refusal_find_reason(replica)));
-        }
-        /* The window's queue is fair and counts the memory of its writes, so it is preferred. */
-        return end(result, direct_window_check(session, write) == WINDOW_HOLDS
-                               ? EXECUTE_STALLED
-                               : executor_stall(session));
     }
     if (write->may_block) {
         (void)blocked_let_go_first(

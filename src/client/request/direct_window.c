@@ -3,7 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/executor_internal.h"
-#include "client/request/request.h"
+#include "client/request/direct.h"
 #include "client/request/size_limit.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/time/write_time.h"
@@ -38,14 +38,16 @@ static enum window_verdict check_ticket(struct session *session, const struct ad
     const bool has_credit =
         !ticket->is_waiting && bytes <= ticket->bytes && window->bytes < 2 * limit;
     const bool is_exempt = (session->writes_count + 1) * bytes <= BACKPRESSURE_EXEMPT_BYTES;
-    if (ticket->is_granted || has_room || has_credit || (is_exempt && !ticket->is_waiting)) {
+    if (direct_has_room(executor->replica) &&
+        (ticket->is_granted || has_room || has_credit || (is_exempt && !ticket->is_waiting))) {
         backpressure_leave(ticket);
         ticket->bytes = minus_u64(ticket->bytes, bytes);
         return WINDOW_ADMITS;
     }
     if (!ticket->is_waiting) {
+        const bool is_pipeline = session->writes_count > 0 && !is_exempt;
         backpressure_join(&executor->write_queue, ticket,
-                          max_u64(bytes, session->writes_count > 0 ? PIPELINE_TURN_BYTES : 0));
+                          max_u64(bytes, is_pipeline ? PIPELINE_TURN_BYTES : 0), bytes);
     }
     return WINDOW_HOLDS;
 }
@@ -55,7 +57,8 @@ enum window_verdict direct_window_check(struct session *session, const struct ad
     const struct executor *executor = session->executor;
     const bool is_free =
         session->write_ticket.bytes == 0 && list_is_empty(&executor->write_queue.tickets) &&
-        replica_write_window(executor->replica)->bytes < find_window_bytes(executor->replica);
+        replica_write_window(executor->replica)->bytes < find_window_bytes(executor->replica) &&
+        direct_has_room(executor->replica);
     return is_free ? WINDOW_ADMITS : check_ticket(session, write);
 }
 
@@ -91,17 +94,23 @@ bool direct_window_turn(struct executor *executor)
     if (!replica_has_leader(replica)) {
         return false;
     }
-    /* Small writes that have waited for memory get it first. */
+    /* Writes that were admitted earlier and kept after a blocking command get memory first. */
     if (heap_first(&executor->waits->queues[QUEUE_ROOM]) != NULL) {
         return false;
     }
     bool has_woken = false;
-    for (uint64_t bytes = window->bytes + count_promised_bytes(executor);
-         bytes < find_window_bytes(replica) && !list_is_empty(&queue->tickets);) {
-        struct write_ticket *ticket = backpressure_grant(queue, false);
+    for (uint64_t promised = count_promised_bytes(executor); !list_is_empty(&queue->tickets);) {
+        if (replica_unanswered_bytes(replica) + promised >=
+                memory_guard_pending_bytes_max(replica) ||
+            (window->bytes + promised >= find_window_bytes(replica) &&
+             !backpressure_is_next_exempt(queue))) {
+            backpressure_report(executor, false);
+            break;
+        }
+        struct write_ticket *ticket = backpressure_grant(queue);
         list_push_back(&executor->granted_tickets, &ticket->link);
         session_touch(ticket->session);
-        bytes += ticket->bytes;
+        promised += ticket->bytes;
         has_woken = true;
     }
     return has_woken;

@@ -14,7 +14,8 @@ enum window_verdict {
     WINDOW_TIMES_OUT, /* Nothing has committed for request-timeout. */
 };
 
-/* This is the last check of a write, because it uses up the connection's turn. */
+/* Holds a write while the window or the memory for pending writes is full. This is its last check,
+ * because it uses up the connection's turn. */
 enum window_verdict direct_window_check(struct session *session, const struct admitted *write);
 
 /* Wakes as many connections as the window has room for. True: call it again soon, because they may

@@ -29,7 +29,6 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "client/auth/audit.h"
-#include "client/forward/forward_window.h"
 #include "net/resp/resp_conn_internal.h"
 #include "net/resp/resp_guard.h"
 #include "replica/service.h"

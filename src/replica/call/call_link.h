@@ -31,6 +31,7 @@ struct open_call {
     struct clock_offset offset;
     /* For call_send.c. */
     bool is_lock;
+    bool queues;             /* CALL_QUEUES */
     bool is_plain_read;      /* Its progress reports mean a queue for the disk, never a lock. */
     bool is_decision;        /* calls_open_decision */
     struct open_call *probe; /* the empty read of a decision, which owns it; or NULL */
@@ -99,6 +100,8 @@ struct call_link {
     uint64_t sent; /* the number of the last message with calls */
     uint64_t lost; /* the calls of messages up to this number are sent again */
     uint64_t unanswered_bytes;
+    uint64_t write_delay_ms; /* calls_write_delay_ms */
+    uint64_t write_delay_noted_ms;
     uint64_t round_trip_ms; /* without the lag */
     uint64_t lag_ms;        /* shard_lag_ms in this turn; 0 while the link is down */
 };

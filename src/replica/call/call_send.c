@@ -24,6 +24,7 @@ enum {
     ROUND_TRIP_MS_MAX = 2000,
     IDLE_LINK_MS = 1000,
     SLOW_COMMIT_MS = 100,
+    DELAY_KEPT_MS = 10 * TICK_MS,
     LOADED_MS = 1000, /* how long a slow commit is reported */
     /* After this many bytes of answers, the acknowledgement does not wait for a heartbeat. */
     ACKNOWLEDGE_BYTES = CALL_WINDOW_BYTES / 8,
@@ -69,6 +70,7 @@ void call_send_queue(struct replica *replica, struct open_call *open, const stru
     /* Decisions and the calls after them must pass a full window, so that locks always end. */
     const bool is_decision = open->is_decision || (call->flags & CALL_HOLDS_LOCK) != 0;
     open->is_lock = call->kind == CALL_LOCK;
+    open->queues = (call->flags & CALL_QUEUES) != 0;
     open->is_plain_read = open->is_read && (call->flags & CALL_SEARCHES) == 0;
     bool is_held = (open->is_read && !call_is_probe(call)) || open->is_lock ||
                    (call->kind == CALL_RUN && !is_decision) || call->kind == CALL_STEP;
@@ -133,8 +135,30 @@ bool call_send_is_advancing(const struct open_call *open)
     return lowest[open->is_read] != 0 && lowest[open->is_read] < open->number;
 }
 
+/* A smaller delay replaces the noted one before that expires, so that the value has no gaps. */
+static void note_write_delay(const struct replica *replica, const struct open_call *open)
+{
+    struct call_link *link = open->to;
+    const uint64_t delay_ms = replica->now_ms - open->queued_ms;
+    if (!open->is_read && !open->queues && !open->is_unheard &&
+        (delay_ms >= link->write_delay_ms ||
+         replica->now_ms >= link->write_delay_noted_ms + DELAY_KEPT_MS / 2)) {
+        link->write_delay_ms = delay_ms;
+        link->write_delay_noted_ms = replica->now_ms;
+    }
+}
+
+uint64_t calls_write_delay_ms(const struct replica *replica, uint32_t shard)
+{
+    const struct call_link *link = replica->calls->links[shard];
+    return link != NULL && replica->now_ms < link->write_delay_noted_ms + DELAY_KEPT_MS
+               ? link->write_delay_ms
+               : 0;
+}
+
 void call_send_review(struct replica *replica, struct open_call *open)
 {
+    note_write_delay(replica, open);
     struct call_link *link = open->to;
     if (!list_is_empty(&open->link)) {
         return; /* it is queued */

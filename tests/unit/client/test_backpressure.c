@@ -3,6 +3,7 @@
 
 #include "base/min_max.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "lib/unit.h"
 #include "replica/apply/work.h"
 #include "replica/call/calls_internal.h"
@@ -200,30 +201,100 @@ UNIT_TEST(backpressure, reads_and_writes_across_other_shards_pass_a_load_across_
     close_load();
 }
 
-static void expect_slowed_renames(uint32_t bytes)
+/* Returns the simulated time of ten large writes, one after the other. Each letter is a hash tag.
+ */
+static uint32_t time_other_msets(const char *tags)
 {
-    char line[64];
+    static const char value[5 * LOAD_BYTES];
+    struct lab_client *client = shard_lab_client(0);
+    char keys[4][4];
+    struct slice words[9] = {SLICE_LITERAL("MSET")};
+    uint32_t count = 1;
+    uint32_t ms = 0;
+    for (uint32_t i = 0; tags[i] != '\0'; i++) {
+        (void)snprintf(keys[i], sizeof(keys[i]), "{%c}", tags[i]);
+        words[count++] = slice_of_string(keys[i]);
+        words[count++] = slice_of(value, i == 0 ? sizeof(value) : 1);
+    }
+    for (uint32_t i = 0; i < 10; i++) {
+        lab_client_send(client, words, count);
+        for (; buf_size(&client->replies) == 0 && ms < 20000; ms += 20) {
+            run_load(20);
+        }
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "+OK\r\n");
+    }
+    return ms;
+}
+
+UNIT_TEST(backpressure, a_slow_or_hung_shard_of_five_holds_up_only_its_own_writes)
+{
+    for (uint32_t round = 0; round < 4; round++) {
+        open_load(3, round % 2 == 0 ? LOAD_MSET : LOAD_PIPELINE, 1);
+        (void)shard_lab_grow(1);
+        (void)shard_lab_grow(1);
+        CU_ASSERT_EQUAL(shard_lab_move("11298", 3), MOVE_DONE); /* the key d */
+        CU_ASSERT_EQUAL(shard_lab_move("15363", 4), MOVE_DONE); /* the key e */
+        load_node(0)->disk.bytes_per_ms = load_node(1)->disk.bytes_per_ms = 0;
+        load_node(2)->disk.stalls_until_ms = round < 2 ? 0 : shard_lab.labs[0]->now_ms + 4000;
+        for (uint32_t i = 0; i < LOADERS; i++) { /* The pipelines begin with different shards. */
+            load.sent[i] = load.answered[i] = i;
+        }
+        run_load(round < 2 ? 3000 : 200);
+        CU_ASSERT(time_other_msets("c") <= 400);
+        CU_ASSERT(time_other_msets("cd") <= 400);
+        CU_ASSERT(time_other_msets("bcde") <= 400);
+        CU_ASSERT_EQUAL(bottleneck_of(0), BOTTLENECK_SHARD);
+        run_load(6000);
+        CU_ASSERT_EQUAL(load.failed, 0);
+        close_load();
+    }
+}
+
+UNIT_TEST(backpressure, a_few_small_writes_of_one_connection_do_not_wait)
+{
+    for (uint32_t shards = 1; shards <= 3; shards += 2) {
+        open_load(shards, LOAD_SET, 3);
+        run_load(1000);
+        struct lab_client *client = shard_lab_client(0);
+        for (uint32_t i = 0; i < 10; i++) {
+            lab_client_say(client, "INCR {a}visits");
+        }
+        run_load(1500);
+        CU_ASSERT_EQUAL(client->session->requests_count, 0);
+        CU_ASSERT_EQUAL(client->session->write_ticket.since_ms, 0);
+        CU_ASSERT_EQUAL(client->session->forwarding->ticket.since_ms, 0);
+        close_load();
+    }
+}
+
+static void expect_slowed_renames(uint32_t bytes, uint32_t depth)
+{
+    enum { NAME_BYTES = 100 };
+    char line[3 * NAME_BYTES];
     open_load(3, LOAD_SET, 3);
-    for (uint32_t i = 0; i < LOADERS; i++) {
-        (void)snprintf(line, sizeof(line), "SETRANGE {c}%u %u x", i, bytes);
+    for (uint32_t i = 0; i < LOADERS * depth; i++) {
+        (void)snprintf(line, sizeof(line), "SETRANGE {c}%0*u %u x", NAME_BYTES, i, bytes);
         CU_ASSERT_EQUAL(lab_client_ask(shard_lab_client(1), line, 1000)[0], ':');
     }
-    for (uint32_t i = 0; i < LOADERS; i++) {
-        (void)snprintf(line, sizeof(line), "RENAME {c}%u {a}%u", i, i);
-        lab_client_say(&load.clients[i], line);
+    for (uint32_t i = 0; i < LOADERS * depth; i++) {
+        (void)snprintf(line, sizeof(line), "RENAME {c}%0*u {a}%0*u", NAME_BYTES, i, NAME_BYTES, i);
+        lab_client_say(&load.clients[i / depth], line);
     }
     shard_lab_run(2000);
     CU_ASSERT_EQUAL(bottleneck_of(0), BOTTLENECK_SHARD);
+    CU_ASSERT(executor_of(load_node(0)->replica)->backpressure.waiting_bytes <
+              LOADERS * depth * sizeof(line));
     CU_ASSERT_STRING_EQUAL(lab_client_ask(shard_lab_client(0), "INCR a", 3000), ":1\r\n");
-    shard_lab_run(2 * LOADERS * bytes / RATE);
-    CU_ASSERT_EQUAL(load.acknowledged, LOADERS);
+    shard_lab_run(2 * LOADERS * depth * bytes / RATE);
+    CU_ASSERT_EQUAL(load.acknowledged, LOADERS * depth);
     close_load();
 }
 
 UNIT_TEST(backpressure, values_that_move_between_shards_wait_for_their_turn)
 {
-    expect_slowed_renames(100000);
-    expect_slowed_renames(300000); /* These values are sent before the commit. */
+    expect_slowed_renames(100000, 1);
+    expect_slowed_renames(300000, 1); /* These values are sent before the commit. */
+    expect_slowed_renames(20000, 6);
 }
 
 UNIT_TEST(backpressure, writes_across_shards_do_not_fail)
@@ -412,6 +483,7 @@ UNIT_TEST(backpressure, costly_writes_do_not_fail_and_cheap_ones_pass_them)
         }
         CU_ASSERT(load.acknowledged < LOADERS * 3 / 4);
         CU_ASSERT_EQUAL(bottleneck_of(shards - 1), BOTTLENECK_EXECUTION);
+        CU_ASSERT(shards == 1 || bottleneck_of(0) == BOTTLENECK_SHARD);
         expect_acknowledged(LOADERS);
         close_load();
     }
@@ -457,6 +529,7 @@ UNIT_TEST(backpressure, values_that_take_seconds_each_fail_no_write)
             shard_lab_run(1000);
             lab_client_say(&load.clients[i], "SET a 1");
             CU_ASSERT(i < 12 || bottleneck_of(shards - 1) != BOTTLENECK_NONE);
+            CU_ASSERT(i < 12 || bottleneck_of(0) != BOTTLENECK_NONE);
         }
         CU_ASSERT_STRING_EQUAL(lab_client_ask(shard_lab_client(0), "EXISTS {a}none", 200),
                                ":0\r\n");
