@@ -100,7 +100,7 @@ struct replica_host {
     void *context; /* first argument of each */
     uint64_t (*monotonic_us)(void *context);
     uint64_t (*turn_us)(void *context); /* the same, as of the begin of this turn: reads no clock */
-    int64_t (*wall_us)(void *context);  /* Unix time; only for TIME, never for data */
+    int64_t (*wall_us)(void *context);  /* Unix time; never for applying an entry */
     uint64_t (*cpu_us)(void *context);  /* CPU time of the loop thread; NULL: not measured */
     void (*get_facts)(void *context, struct host_facts *facts);
     /* All 0 for a node that there is no link to. */

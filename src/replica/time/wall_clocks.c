@@ -68,16 +68,26 @@ void wall_clocks_saw_date(struct replica *replica, int64_t dated_ms)
     }
 }
 
+/* The time since replica->wall_ms, rounded up. That field was rounded down, which can hide one more
+ * millisecond. The wall clock adds no more than that, because it may have been set meanwhile. */
+static int64_t elapsed_wall_ms(const struct replica *replica)
+{
+    const struct replica_host *host = &replica->host;
+    const uint64_t turn_us = replica_monotonic_us(replica) - host->turn_us(host->context);
+    const int64_t ms = (int64_t)((turn_us + 999) / 1000);
+    const bool is_later =
+        host->wall_us != NULL && host->wall_us(host->context) > (replica->wall_ms + ms) * 1000;
+    return is_later ? ms + 1 : ms;
+}
+
 struct entry_date wall_clocks_date(struct replica *replica, int64_t stamp_ms)
 {
     const int64_t now_ms = wall_clocks_now(replica);
     const int64_t logged_ms = stamp_ms - keyspace_epoch(replica->keyspace);
     const int64_t time_ms = llabs(logged_ms - now_ms) > NOISE_MS ? now_ms : logged_ms;
     const int64_t error_ms = replica->wall_ms - now_ms;
-    const uint64_t turn_us =
-        replica_monotonic_us(replica) - replica->host.turn_us(replica->host.context);
-    const int64_t latest_ms = now_ms + (error_ms > 0 && error_ms <= NOISE_MS ? error_ms : 0) +
-                              (int64_t)((turn_us + 999) / 1000);
+    const int64_t latest_ms =
+        now_ms + (error_ms > 0 && error_ms <= NOISE_MS ? error_ms : 0) + elapsed_wall_ms(replica);
     int64_t lead_ms = replica->wall_clocks->dated_ms - stamp_ms;
     lead_ms = latest_ms - time_ms > lead_ms ? latest_ms - time_ms : lead_ms;
     lead_ms = lead_ms < 0 ? 0 : lead_ms < ENTRY_LEAD_MS_MAX ? lead_ms : ENTRY_LEAD_MS_MAX;

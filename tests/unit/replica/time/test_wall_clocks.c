@@ -3,6 +3,7 @@
 #include "lib/unit_log.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/replicated_state.h"
+#include "replica/time/wall_clocks.h"
 #include "unit/replica/three_nodes.h"
 #include "wire/entry_payload.h"
 
@@ -75,6 +76,37 @@ UNIT_TEST(replica_wall_clocks, slow_links_date_no_write_before_it_was_sent)
     lab_crash(leader);
     lab_run_for(&lab, 3000);
     check_date(0);
+    close_three();
+}
+
+static int64_t exact_wall_us;
+
+static int64_t read_exact_wall(void *context)
+{
+    (void)context;
+    return exact_wall_us;
+}
+
+static uint64_t read_half_ms_into_turn(void *context)
+{
+    const struct lab_node *node = context;
+    return node->replica->host.turn_us(context) + 500;
+}
+
+/* A write can arrive after the iteration has begun, and in the next millisecond. */
+UNIT_TEST(replica_wall_clocks, a_short_iteration_can_reach_into_the_next_millisecond)
+{
+    static const int64_t cases[][2] = {{600, 1}, {1000, 1}, {1400, 2}, {9000000, 2}};
+    struct replica *replica = open_three(1)->replica;
+    const struct replica_host host = replica->host;
+    const int64_t stamp_ms = replica->wall_ms + keyspace_epoch(replica->keyspace);
+    replica->host.wall_us = read_exact_wall;
+    replica->host.monotonic_us = read_half_ms_into_turn;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        exact_wall_us = replica->wall_ms * 1000 + cases[i][0];
+        CU_ASSERT_EQUAL(wall_clocks_date(replica, stamp_ms).lead_ms, cases[i][1]);
+    }
+    replica->host = host;
     close_three();
 }
 
