@@ -27,6 +27,31 @@ class ColdLoad(Load):
         assert replies[-1] == [1, 1, 20_000], replies
 
 
+class ContendedLoad(ColdLoad):
+    """Also competes with the loads of all other nodes for the same counters and queues."""
+
+    SCRIPT = "local n = {} for i, key in ipairs(KEYS) do n[i] = redis.call('INCR', key) end return n"
+
+    def __init__(self, cluster, node):
+        self.counters = [cluster.key_in(shard, "load-counter") for shard in range(3)]
+        self.queues = [cluster.key_in(shard, "load-queue") for shard in range(3)]
+        self.neighbor = cluster.key_in(1, "load-neighbor")
+        self.tickets, self.popped = [], []
+        super().__init__(cluster, node)
+
+    def step(self):
+        super().step()
+        ask, (first, second, third) = self.client.ask, self.queues
+        ticket, *others = ask("EVAL", self.SCRIPT, 3, *self.counters)
+        assert others == [ticket, ticket]
+        self.tickets.append(ticket)
+        # Each load adds to a queue before it takes from it, so no command may find it empty.
+        ask("RPUSH", first, ticket)
+        assert ask("LMOVE", first, second, "LEFT", "RIGHT")
+        assert ask("BLMOVE", second, self.neighbor, "LEFT", "RIGHT", 5)  # It uses one shard, but meets locks.
+        self.popped.append(int(ask("BLPOP", third, self.neighbor, 5)[1]))
+
+
 def fill(cluster):
     with cluster.client() as client:
         eventually("all shards have JSON", lambda: client.ask("JSON.MGET", "a", "b", "c", "$"))
@@ -47,7 +72,8 @@ def lasting(data):
     return {key: value for key, value in data.items() if not key.startswith((b"load-", b"caught-up"))}
 
 
-def upgrade_roll_back_and_upgrade(build, shards, tmp_path):
+def upgrade_roll_back_and_upgrade(build, shards, tmp_path, load_type):
+    """Returns the loads, which have stopped."""
     old = released_build("680aa60e") or pytest.skip("this clone has no history")
     with Cluster(old, shards, 3, OPTIONS) as cluster, Archive(old, tmp_path) as archive:
         first = cluster.running()
@@ -59,7 +85,7 @@ def upgrade_roll_back_and_upgrade(build, shards, tmp_path):
         assert cluster.control("backup", backup).returncode == 0
         archive.catch_up(cluster)
         moment = time_text(time.time())
-        loads = {node: ColdLoad(cluster, node) for node in cluster.nodes}
+        loads = {node: load_type(cluster, node) for node in cluster.nodes}
 
         for version, *options in ((build, "--max-feature-level=6"), (old,), (build,)):
             assert levels(cluster.nodes) == {"6"}
@@ -90,14 +116,19 @@ def upgrade_roll_back_and_upgrade(build, shards, tmp_path):
             assert done.returncode == 0, done
             restored.start([node])
             assert lasting(data_of(node)) == before
+    return loads.values()
 
 
 @pytest.mark.one_topology(1, "the long tier has three shards")
 def test_one_shard_is_upgraded_rolled_back_and_upgraded_under_load(build, tmp_path):
-    upgrade_roll_back_and_upgrade(build, 1, tmp_path)
+    upgrade_roll_back_and_upgrade(build, 1, tmp_path, ColdLoad)
 
 
 @pytest.mark.long
 @pytest.mark.one_topology(3, "the default tier has one shard")
 def test_three_shards_are_upgraded_rolled_back_and_upgraded_under_load(build, tmp_path):
-    upgrade_roll_back_and_upgrade(build, 3, tmp_path)
+    loads = upgrade_roll_back_and_upgrade(build, 3, tmp_path, ContendedLoad)
+    assert not any(load.error for load in loads)
+    tickets = sorted(ticket for load in loads for ticket in load.tickets)
+    assert tickets == list(range(1, len(tickets) + 1))
+    assert sorted(ticket for load in loads for ticket in load.popped) == tickets
