@@ -301,6 +301,26 @@ def test_the_thread_that_delayed_writes_wait_for_has_the_priority_of_the_node(ne
     assert os.getpriority(os.PRIO_PROCESS, int(thread.name)) == os.getpriority(os.PRIO_PROCESS, node.pid)
 
 
+@pytest.mark.long
+@pytest.mark.one_topology(1, "each node frees its own disk")
+def test_deletions_free_space_just_above_the_threshold_and_no_write_is_refused(build):
+    cluster, kind = Cluster(build, options=[*SMALL, "--snapshot-log-bytes=64mb"]), KINDS["large-hashes"]
+    node = cluster.nodes[0]
+    disk = Disk(node, 300)
+    with cluster:
+        for first in range(0, 72, 18):
+            store(node, kind, range(first, first + 18))
+            node.ask("SAVE")
+        node.restart()  # The deletions must also count against a snapshot of an earlier process.
+        disk.fill(11 * MB)
+        node.ask("DEL", *range(0, 72, 3))
+        wait_until("the space is back", lambda: node.ask("SET", "x", 1) and disk.free_bytes() > 22 * MB
+                   and node.info()["disk_has_reserve"] == "1")
+        assert "disk space is low" not in node.log()
+        node.restart()
+        assert_values(node, kind, range(1, 72, 3), 0)
+
+
 @pytest.mark.one_topology(1, "a sharded cluster has no download")
 def test_a_full_disk_serves_a_download(build, tmp_path):
     cluster, kind, path = Cluster(build, options=SMALL), KINDS["medium"], tmp_path / "backup.db"

@@ -513,7 +513,8 @@ void snapshot_save_start_from(struct replica *replica, uint64_t index, uint64_t 
     save->saved_log_bytes = save->log_bytes;
     save->saved_ms = replica->now_ms;
     save->schedule.term = term;
-    schedule_reset_peak(&save->schedule, keyspace_data_bytes(replica->keyspace));
+    save->begun_data_bytes = keyspace_data_bytes(replica->keyspace);
+    schedule_reset_peak(&save->schedule, save->begun_data_bytes);
     schedule_anchor(&save->schedule, point_at(replica, index));
     save->trailing = (struct trail){index, 0};
     log_retention_reset(replica, save->trailing.index);

@@ -2,7 +2,8 @@
  *
  * DESIGN. Low begins when less than the threshold is free, or when somebody needed the reserve; it
  * ends when the reserve is back and a quarter more than the threshold is free, so that a disk at
- * the edge does not make the node change its mind every second.
+ * the edge does not make the node change its mind every second. A reserve that is only lent does
+ * not begin low. Its space then does not count as free, so writes are refused at the same point.
  */
 #include "storage/file/disk_reserve.h"
 
@@ -137,14 +138,18 @@ enum result disk_reserve_open(const struct disk_reserve_options *options, struct
     return RESULT_OK;
 }
 
+static bool remove_file(struct disk_reserve *reserve)
+{
+    const bool is_removed = reserve->has_reserve && unlink(reserve->path) == 0;
+    reserve->has_reserve &= !is_removed;
+    return is_removed;
+}
+
 bool disk_reserve_release(struct disk_reserve *reserve)
 {
     lock(reserve);
     reserve->is_low = true;
-    bool is_given = reserve->has_reserve && unlink(reserve->path) == 0;
-    if (is_given) {
-        reserve->has_reserve = false;
-    }
+    bool is_given = remove_file(reserve);
     uint64_t bytes = reserve->reserve_bytes;
     unlock(reserve);
     if (is_given) {
@@ -156,10 +161,19 @@ bool disk_reserve_release(struct disk_reserve *reserve)
     return is_given;
 }
 
-/* The free space at which low ends. */
+void disk_reserve_lend(struct disk_reserve *reserve, uint64_t bytes)
+{
+    if (reserve != NULL && disk_reserve_room(reserve, reserve->directory).free_bytes < bytes) {
+        lock(reserve);
+        (void)remove_file(reserve);
+        unlock(reserve);
+    }
+}
+
+/* The free space at which low ends, or below which it begins. */
 static uint64_t enough_bytes(const struct disk_reserve *reserve)
 {
-    return reserve->free_bytes_min + reserve->free_bytes_min / 4 +
+    return reserve->free_bytes_min + (reserve->is_low ? reserve->free_bytes_min / 4 : 0) +
            (reserve->has_reserve ? 0 : reserve->reserve_bytes);
 }
 
@@ -168,11 +182,12 @@ struct disk_room disk_reserve_room(struct disk_reserve *reserve, const char *dir
     struct disk_room room = {.is_low = false};
     uint64_t total_bytes = 0;
     if (!measure(directory, &room.free_bytes, &total_bytes) || reserve == NULL) {
-        room.usable_bytes = room.free_bytes;
+        room.usable_bytes = room.all_bytes = room.free_bytes;
         return room;
     }
     lock(reserve);
     const uint64_t all = room.free_bytes + (reserve->has_reserve ? reserve->reserve_bytes : 0);
+    room.all_bytes = all;
     room.is_low = reserve->is_low && room.free_bytes < enough_bytes(reserve);
     room.usable_bytes =
         room.is_low ? all : minus_u64(all, reserve->free_bytes_min + reserve->reserve_bytes);
@@ -199,7 +214,8 @@ void disk_reserve_set_borrowed(struct disk_reserve *reserve, uint64_t bytes)
 
 static void make_anew(struct disk_reserve *reserve, uint64_t *free_bytes)
 {
-    if (reserve->has_reserve || reserve->reserve_bytes == 0 ||
+    const bool is_lent = !reserve->is_low && reserve->borrowed_bytes > 0;
+    if (reserve->has_reserve || reserve->reserve_bytes == 0 || is_lent ||
         *free_bytes < enough_bytes(reserve)) {
         return;
     }
@@ -223,7 +239,7 @@ void disk_reserve_check(struct disk_reserve *reserve, struct disk_space *out)
     }
     bool lacks_reserve = reserve->reserve_bytes > 0 && !reserve->has_reserve;
     uint64_t least = reserve->free_bytes_min;
-    if (is_known && free_bytes + reserve->borrowed_bytes < least) {
+    if (is_known && free_bytes + reserve->borrowed_bytes < enough_bytes(reserve)) {
         reserve->is_low = true;
     } else if (is_known && free_bytes >= least + least / 4 && !lacks_reserve) {
         reserve->is_low = false;

@@ -34,7 +34,8 @@ bool disk_reserve_release(struct disk_reserve *reserve);
 /* The space for work that frees space. It is 0 if the file system cannot be asked. */
 struct disk_room {
     uint64_t free_bytes;
-    uint64_t usable_bytes; /* above the threshold; while is_low, all free space and the reserve */
+    uint64_t all_bytes;    /* the free space and the reserve */
+    uint64_t usable_bytes; /* above the threshold; while is_low, all_bytes */
     bool is_low;           /* writes are refused, and the next check will not change that */
 };
 
@@ -44,6 +45,10 @@ struct disk_room disk_reserve_room(struct disk_reserve *reserve, const char *dir
 /* Releases the reserve if writes are refused already, and less than bytes are free. Accepts NULL.
  */
 void disk_reserve_make_room(struct disk_reserve *reserve, uint64_t bytes);
+
+/* Releases the reserve if less than bytes are free, without refusing writes. The reserve returns
+ * once nothing is borrowed, so call disk_reserve_set_borrowed first. Accepts NULL. */
+void disk_reserve_lend(struct disk_reserve *reserve, uint64_t bytes);
 
 /* Counts this much as free when deciding whether to refuse writes, because it will return shortly.
  * Each call replaces the last. Accepts NULL. */

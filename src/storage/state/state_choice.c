@@ -179,8 +179,8 @@ static struct state_choice choose_pruning(const struct state_tidy *tidy, struct 
             gain > slack_bytes_max(tidy) / TRIFLE_DIVISOR && !is_linked(tidy->files, part)) {
             least = file->kept_bytes;
             choice.from = choice.to = i;
-            choice.lacking_bytes = minus_u64(least + state_choice_margin_bytes(tidy, least),
-                                             max_u64(room.usable_bytes, room.free_bytes));
+            choice.lacking_bytes =
+                minus_u64(least + state_choice_margin_bytes(tidy, least), room.all_bytes);
             choice.kind = choice.lacking_bytes == 0 ? CHOICE_PRUNE : CHOICE_NONE;
         }
     }

@@ -233,6 +233,9 @@ static bool make_room(const struct state_tidy *tidy)
         disk_reserve_make_room(tidy->options->reserve, margin + STATE_TIDY_STEP_BYTES);
     }
     disk_reserve_set_borrowed(tidy->options->reserve, written_bytes(tidy) + 2 * margin);
+    if (tidy->pruned != NULL) {
+        disk_reserve_lend(tidy->options->reserve, margin + STATE_TIDY_STEP_BYTES);
+    }
     return state_choice_room(tidy).free_bytes >= margin;
 }
 

@@ -3,8 +3,8 @@
  *
  * The state store's thread does this in steps, and state_choice.h decides what comes next. One
  * rename completes each rewrite, so the state is whole after a crash at any point. Its output does
- * not count against disk-free-min, and is discarded before the log would run out of space. Once
- * writes are refused, a rewrite may also use the reserve.
+ * not count against disk-free-min, and is discarded before the log would run out of space. Pruning
+ * may also use the reserve. A merge may use it only once writes are refused.
  */
 #ifndef QUORUM_STORAGE_STATE_STATE_TIDY_H
 #define QUORUM_STORAGE_STATE_STATE_TIDY_H

@@ -6,6 +6,7 @@
 
 #include "lib/unit.h"
 #include "storage/file/disk_reserve.h"
+#include "unit/storage/call_faults.h"
 #include "unit/storage/fixture.h"
 
 enum { RESERVE_BYTES = 2 * 1024 * 1024 };
@@ -82,6 +83,28 @@ UNIT_TEST(disk_reserve, does_not_come_back_while_there_is_no_room_for_it)
     CU_ASSERT_TRUE(space_of(reserve).is_low);
     disk_reserve_set_free_bytes_min(reserve, 1);
     CU_ASSERT_TRUE(space_of(reserve).has_reserve);
+    disk_reserve_close(reserve);
+    fixture_deinit(&fixture);
+}
+
+UNIT_TEST(disk_reserve, lending_does_not_move_the_point_at_which_writes_are_refused)
+{
+    enum { THRESHOLD = 1000, BORROWED = 500 };
+    struct fixture fixture;
+    fixture_init(&fixture);
+    struct disk_reserve *reserve = open_reserve(&fixture, RESERVE_BYTES, THRESHOLD);
+    disk_reserve_set_borrowed(reserve, BORROWED);
+    call_faults_set_free_bytes(THRESHOLD);
+    disk_reserve_lend(reserve, THRESHOLD);
+    CU_ASSERT_TRUE(space_of(reserve).has_reserve);
+    disk_reserve_lend(reserve, THRESHOLD + 1);
+    call_faults_set_free_bytes(THRESHOLD + RESERVE_BYTES);
+    CU_ASSERT_FALSE(space_of(reserve).has_reserve);
+    call_faults_set_free_bytes(THRESHOLD + RESERVE_BYTES - BORROWED);
+    CU_ASSERT_FALSE(space_of(reserve).is_low);
+    call_faults_set_free_bytes(THRESHOLD + RESERVE_BYTES - BORROWED - 1);
+    CU_ASSERT_TRUE(space_of(reserve).is_low);
+    call_faults_set_free_bytes(-1);
     disk_reserve_close(reserve);
     fixture_deinit(&fixture);
 }

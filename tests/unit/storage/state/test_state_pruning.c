@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "lib/unit.h"
+#include "storage/file/disk_reserve.h"
 #include "storage/file/file_copy.h"
 #include "storage/state/state_save.h"
 #include "unit/storage/call_faults.h"
@@ -43,7 +44,7 @@ static void end(void)
 
 static uint64_t used_bytes(void)
 {
-    return state_files_bytes(&files, 0, files.count) +
+    return state_files_bytes(&files, 0, files.count) + file_bytes(small_path(&fixture, "reserve")) +
            file_bytes(small_path(&fixture, "state.merged.part"));
 }
 
@@ -175,6 +176,40 @@ UNIT_TEST(state_pruning, the_reported_space_is_enough_to_free_all_removed_rows)
     tidy_all();
     CU_ASSERT(used_bytes() < DATA_BYTES / 2);
     end();
+}
+
+static struct disk_space check_space(void)
+{
+    struct disk_space space;
+    CU_ASSERT_FATAL(used_bytes() <= disk_bytes);
+    call_faults_set_free_bytes((int64_t)(disk_bytes - used_bytes()));
+    disk_reserve_check(options.reserve, &space);
+    call_faults_set_free_bytes((int64_t)(disk_bytes - used_bytes())); /* The reserve may be back. */
+    return space;
+}
+
+/* Pruning a file needs about 130 kB here, which is more than the threshold. */
+UNIT_TEST(state_pruning, removed_rows_are_freed_on_both_sides_of_the_threshold)
+{
+    enum { THRESHOLD = 50000, RESERVE = 150000, STEP = 25000 };
+    for (uint64_t free_bytes = STEP; free_bytes <= RESERVE; free_bytes += STEP) {
+        fill_and_remove(0);
+        call_faults_set_free_bytes(-1);
+        const struct disk_reserve_options sizes = {fixture.directory, RESERVE, THRESHOLD};
+        CU_ASSERT_EQUAL_FATAL(disk_reserve_open(&sizes, &options.reserve), RESULT_OK);
+        disk_bytes += RESERVE + free_bytes;
+        bool has_refused_writes = false;
+        do {
+            has_refused_writes |= check_space().is_low;
+        } while (state_tidy_step(&tidy));
+        CU_ASSERT(used_bytes() - RESERVE < DATA_BYTES / 2);
+        CU_ASSERT_EQUAL(has_refused_writes, free_bytes < THRESHOLD);
+        const struct disk_space space = check_space();
+        CU_ASSERT(space.has_reserve && !space.is_low);
+        check_directory();
+        end();
+        disk_reserve_close(options.reserve);
+    }
 }
 
 UNIT_TEST(state_pruning, a_merge_stops_when_another_program_takes_its_space)
