@@ -112,18 +112,18 @@ def test_a_long_wait_for_a_turn_fails_no_half_closed_or_http_client(build, tmp_p
     cluster = Cluster(build, 3, 1, ["--request-timeout=200000", "--slow-disk-ms=0"])
     slow, origin = cluster.nodes[0], cluster.nodes[-1]
     slow.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so", "DISK_FAULTS": f"{tmp_path}/"}
-    with cluster, origin.client() as first, origin.client() as second, origin.client() as client, \
+    with cluster, origin.client() as first, ExitStack() as stack, origin.client() as client, \
             closing(HTTPConnection("127.0.0.1", origin.http, timeout=60)) as http:
         key = cluster.key_in(0)
         (tmp_path / str(slow.pid)).write_text("HANG")
         first.send("SET", key, bytes(8_000_000))
         wait_until("that write fills the window", lambda: int(origin.info()["total_net_input_bytes"]) > 8_000_000)
-        second.send("SET", key, bytes(8_000_000))
-        wait_until("another write follows", lambda: int(origin.info()["total_net_input_bytes"]) > 16_000_000)
+        for _ in range(20):  # Retries let a few writes leave the queue, so these stay ahead.
+            stack.enter_context(origin.client()).send("SET", key, VALUE[:25_000])
+        wait_until("they wait", lambda: int(origin.info()["backpressure_clients"]) >= 15)
         client.send("SET", key, VALUE[:30_000])
         client.socket.shutdown(socket.SHUT_WR)
         http.request("POST", "/cmd", f'["SET", "{key}", "{"x" * 30_000}"]', {"Content-Type": "application/json"})
-        wait_until("both wait", lambda: int(origin.info()["backpressure_clients"]) >= 2)
         time.sleep(63)  # This exceeds RESP_HALF_CLOSED_MS and HTTP_ANSWER_MS_MAX.
         (tmp_path / str(slow.pid)).unlink()
         assert (http.getresponse().status, client.read()) == (200, b"OK")

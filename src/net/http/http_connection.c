@@ -381,7 +381,8 @@ void http_connection_check(struct http_connection *connection)
         return;
     }
     struct http_request *request = connection->request;
-    if (request != NULL && request->session != NULL && session_awaits_turn(request->session)) {
+    if (request != NULL && request->session != NULL &&
+        (session_awaits_turn(request->session) || forward_window_is_awaited(request->session))) {
         http_request_end_deferral(request); /* Its deadline does not run during backpressure. */
         http_request_defer(request);
     }
