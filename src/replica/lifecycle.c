@@ -234,7 +234,7 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
     acl_users_init(replica->users);
     replica->wall_ms = wall_ms;
     work_init(replica);
-    shards_create(replica);
+    shards_create(replica, now_ms);
     calls_create(replica, start->incarnation, now_ms);
     *out = replica; /* now, for the audience hears of what is applied below */
     init_parts(replica, start);

@@ -118,7 +118,8 @@ void shard_archives_load(struct replica *replica)
     *archives = (struct shard_archives){.count = 0};
     shard_id_decode(&reader, &archives->group);
     while (!reader.bad && bytes_left(&reader) > 0 && archives->count < SHARD_ARCHIVES_MAX) {
-        archives->noticed_ms[archives->count] = replica->now_ms;
+        archives->noticed_ms[archives->count] =
+            max_u64(replica->now_ms, replica->shards->created_ms);
         struct archive_record *record = &archives->records[archives->count++];
         record->archive = bytes_get_varint(&reader);
         record->index = bytes_get_varint(&reader);

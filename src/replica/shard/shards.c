@@ -11,9 +11,10 @@
 #include "replica/settings/settings.h"
 #include "replica/write/propose.h"
 
-void shards_create(struct replica *replica)
+void shards_create(struct replica *replica, uint64_t now_ms)
 {
     replica->shards = mem_alloc_zeroed(1, sizeof(*replica->shards));
+    replica->shards->created_ms = now_ms;
     shard_state_init(&replica->shards->state);
     replica->shards->definitions = definitions_create();
 }

@@ -110,6 +110,7 @@ struct shard_checked {
 };
 
 struct shards {
+    uint64_t created_ms; /* replica.now_ms is still 0 while a starting node loads its snapshot. */
     struct shard_state state;
     struct shard_catalog *catalog;
     uint32_t shards_count; /* in the catalog */

@@ -11,7 +11,7 @@ struct command;
 struct command_context;
 struct replica;
 
-void shards_create(struct replica *replica);
+void shards_create(struct replica *replica, uint64_t now_ms);
 void shards_destroy(struct replica *replica);
 
 /* The keyspace is about to be replaced, and it has been. */

@@ -170,3 +170,17 @@ UNIT_TEST(shard_archives, every_write_lags_until_it_is_archived_whatever_the_clo
     CU_ASSERT(shard_archives_lag_ms(leader()) > 4000);
     shard_lab_close();
 }
+
+UNIT_TEST(shard_archives, a_start_from_a_snapshot_does_not_add_the_uptime_to_the_lag)
+{
+    shard_lab_open(1, 1);
+    shard_lab_run(60000);
+    report(7, 1, false);
+    shard_lab_expect(0, "SAVE", "+OK");
+    struct lab_node *node = shard_lab_leader(0);
+    lab_crash(node);
+    lab_start(node);
+    shard_lab_run(2000);
+    CU_ASSERT(shard_archives_lag_ms(leader()) > 1000 && shard_archives_lag_ms(leader()) < 5000);
+    shard_lab_close();
+}
