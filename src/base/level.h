@@ -198,6 +198,8 @@ enum {
     LEVEL_BOUNDED_CURSORS = 7,
     /* A peer accepts a REMEMBERED frame that names a disk without an acknowledgement. */
     LEVEL_REMEMBERED_DISKS = 7,
+    /* The target of a move queues up to MOVE_WINDOW_MAX chunks. */
+    LEVEL_WIDE_MOVES = 7,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 7,

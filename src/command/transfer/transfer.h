@@ -56,13 +56,14 @@ void transfer_sender_finish(struct transfer_sender *sender);
 void transfer_sender_set_large_bytes(struct transfer_sender *sender, uint64_t bytes);
 
 struct transfer_progress {
-    /* Everything was sent once, large values too. Only changes since then are left. */
+    /* Every value was sent once, or was replaced meanwhile. Only changes are left. */
     bool is_copied;
     /* Nothing is left. It stays so until the next change. */
     bool is_level;
     /* A database was flushed or swapped, or somebody took the recorder. The transfer is useless,
      * and makes no more records. */
     bool is_spoiled;
+    bool is_congested;  /* changes to large values are delaying the first copy */
     bool awaits_values; /* the next step should follow the end of a load (keyspace_cold.h) */
     bool needs_level;   /* it is spoiled because the target's feature level lacks a key's type */
     uint64_t backlog_bytes; /* an estimate of the records for changes that are not sent yet */

@@ -18,6 +18,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "command/value_types.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cold.h"
@@ -81,6 +82,24 @@ static uint64_t bytes_of(const struct value *value)
     return value->container == NULL ? value->string.size : container_data_bytes(value->container);
 }
 
+void sender_weigh_dirty(struct transfer_sender *sender, const struct value *value)
+{
+    const uint64_t bytes = bytes_of(value);
+    sender->dirty_large_bytes += bytes > sender->large_bytes ? bytes : 0;
+}
+
+void sender_weigh_followed(struct transfer_sender *sender, struct followed *followed,
+                           const struct value *value)
+{
+    const uint64_t bytes = bytes_of(value);
+    const uint64_t added_bytes = minus_u64(bytes, followed->value_bytes);
+    followed->value_bytes = bytes;
+    if (followed->state == FOLLOWED_COPYING || followed->state == FOLLOWED_CHANGED) {
+        followed->has_grown |= added_bytes > 0;
+        sender_set_unsent(sender, followed, min_u64(followed->unsent_bytes + added_bytes, bytes));
+    }
+}
+
 static void follow(struct transfer_sender *sender, uint32_t database, struct slice key,
                    const struct value *value)
 {
@@ -90,8 +109,13 @@ static void follow(struct transfer_sender *sender, uint32_t database, struct sli
     followed->value.database = database;
     followed->value.key = slice_of(followed->key, key.size);
     large_value_begin(&followed->value, value);
-    sender_set_unsent(sender, followed, bytes_of(value));
-    enter_state(sender, followed, FOLLOWED_COPYING);
+    followed->value_bytes = bytes_of(value);
+    sender_set_unsent(sender, followed, followed->value_bytes);
+    const bool is_dirty = set_has(set_of(sender->dirty[database]), key);
+    if (is_dirty) {
+        sender->dirty_large_bytes = minus_u64(sender->dirty_large_bytes, followed->value_bytes);
+    }
+    enter_state(sender, followed, is_dirty ? FOLLOWED_CHANGED : FOLLOWED_COPYING);
     (void)hash_table_set(hash_table_of(sender->followed[database]), key,
                          slice_of(&followed, sizeof(struct followed *)), &container_limits_default);
     sender->followed_count++;
@@ -204,7 +228,9 @@ static void send_dirty(struct transfer_sender *sender, bool leaves_half)
                 record_queue_add(queue, RECORD_DELETE, database, key);
             }
             set_remove_at(set_of(dirty), last);
-            sender->dirty_count--;
+            if (--sender->dirty_count == 0) {
+                sender->dirty_large_bytes = 0;
+            }
         }
     }
 }
@@ -218,11 +244,11 @@ static const struct item *item_of(const struct transfer_sender *sender,
     return item;
 }
 
-static void send_pieces(struct transfer_sender *sender)
+static void send_pieces(struct transfer_sender *sender, enum followed_state state)
 {
     struct record_queue *queue = &sender->queue;
     for (uint32_t looks = 0; looks < STEP_WORK_MAX && !record_queue_is_full(queue); looks++) {
-        struct followed *followed = sender->first[FOLLOWED_COPYING];
+        struct followed *followed = sender->first[state];
         if (followed == NULL) {
             return;
         }
@@ -237,7 +263,7 @@ static void send_pieces(struct transfer_sender *sender)
         uint64_t sent = buf_size(&queue->records) - size_before;
         bool has_rest = !is_done && followed->unsent_bytes > sent;
         sender_set_unsent(sender, followed, has_rest ? followed->unsent_bytes - sent : 0);
-        sender_set_state(sender, followed, is_done ? FOLLOWED_COPIED : FOLLOWED_COPYING);
+        sender_set_state(sender, followed, is_done ? FOLLOWED_COPIED : state);
     }
 }
 
@@ -325,12 +351,15 @@ void transfer_sender_step(struct transfer_sender *sender, struct buf *out, size_
     queue->step_bytes = bytes_max;
     sender->awaits_values = false;
     send_dirty(sender, true);
-    send_pieces(sender);
+    send_pieces(sender, FOLLOWED_COPYING);
     send_cold(sender);
     walk(sender);
     if (sender->copied_at == UINT64_MAX && sender->database == KEYSPACE_DATABASES &&
         sender->first[FOLLOWED_COPYING] == NULL && sender->cold_count == 0) {
         sender->copied_at = queue->taken + buf_size(&queue->records);
+    }
+    if (sender->copied_at != UINT64_MAX) {
+        send_pieces(sender, FOLLOWED_CHANGED);
     }
     send_dirty(sender, false);
     if (sender->is_finishing) {
@@ -345,17 +374,20 @@ struct transfer_progress transfer_sender_progress(const struct transfer_sender *
     uint64_t queued = buf_size(&queue->records);
     uint64_t record_bytes =
         sender->whole_count == 0 ? FIRST_RECORD_BYTES : sender->whole_bytes / sender->whole_count;
+    const struct followed *copying = sender->first[FOLLOWED_COPYING];
     struct transfer_progress progress = {
         .is_copied = queue->taken >= sender->copied_at,
         .is_spoiled = is_spoiled(sender),
+        .is_congested = record_queue_is_full(queue) || (copying != NULL && copying->has_grown),
         .needs_level = sender->needs_level,
         .awaits_values = sender->awaits_values && queued == 0,
-        .backlog_bytes = queued + sender->dirty_count * record_bytes + sender->unsent_bytes,
+        .backlog_bytes = queued + sender->dirty_count * record_bytes + sender->dirty_large_bytes +
+                         sender->unsent_bytes,
         .held_bytes = queue->records.capacity + sender->followed_count * sizeof(struct followed),
         .keys = sender->keys,
     };
     progress.is_level = progress.is_copied && !progress.is_spoiled && queued == 0 &&
-                        sender->dirty_count == 0 && sender->first[FOLLOWED_COPYING] == NULL &&
+                        sender->dirty_count == 0 && sender->first[FOLLOWED_CHANGED] == NULL &&
                         (!sender->is_finishing || sender->first[FOLLOWED_COPIED] == NULL);
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         progress.held_bytes +=

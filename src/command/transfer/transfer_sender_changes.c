@@ -72,10 +72,13 @@ static void follow_mutation(struct transfer_sender *sender, struct followed *fol
                           ? mutation->value != NULL
                           : is_open && (kind == MUTATION_APPEND || kind == MUTATION_SET_RANGE);
     if (is_partial) {
+        if (kind == MUTATION_ELEMENTS) {
+            sender_weigh_followed(sender, followed, mutation->value);
+        }
         if (large_value_on_mutation(&followed->value, mutation)) {
             sender_set_unsent(sender, followed, followed->unsent_bytes + mutation->bytes.size);
             if (is_open) {
-                sender_set_state(sender, followed, FOLLOWED_COPYING);
+                sender_set_state(sender, followed, FOLLOWED_CHANGED);
             } else {
                 sender_start_again(sender, followed);
             }
@@ -109,10 +112,14 @@ static void on_mutation(void *context, const struct mutation *mutation)
         return;
     }
     struct followed *followed = sender_find_followed(sender, database, mutation->key);
+    const uint64_t dirty_before = sender->dirty_count;
     if (followed == NULL) {
         sender_mark_dirty(sender, database, mutation->key);
     } else if (!mutation->is_undo) {
         follow_mutation(sender, followed, mutation);
+    }
+    if (sender->dirty_count > dirty_before && mutation->value != NULL) {
+        sender_weigh_dirty(sender, mutation->value);
     }
 }
 

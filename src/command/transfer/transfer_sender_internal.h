@@ -9,6 +9,7 @@
 
 enum followed_state {
     FOLLOWED_COPYING, /* it has pieces to send */
+    FOLLOWED_CHANGED, /* it has pieces to send because of a change; they wait for the first copy */
     FOLLOWED_COPIED,
     FOLLOWED_FINISHED, /* its expiry time was sent too */
     FOLLOWED_STATES,
@@ -19,6 +20,8 @@ struct followed {
     struct followed *previous;
     enum followed_state state;
     uint64_t unsent_bytes; /* an estimate */
+    uint64_t value_bytes;
+    bool has_grown; /* while it had pieces to send */
     struct large_value value;
     uint8_t key[];
 };
@@ -50,6 +53,7 @@ struct transfer_sender {
 
     struct container *dirty[KEYSPACE_DATABASES]; /* sets of keys */
     uint64_t dirty_count;
+    uint64_t dirty_large_bytes; /* an estimate of the large values among them */
     struct buf cold; /* for each such key, oldest first: a varint database, and a slice */
     uint32_t cold_count;
     bool awaits_values;   /* this step has met a cold value */
@@ -80,6 +84,8 @@ struct transfer_sender {
 };
 
 void sender_mark_dirty(struct transfer_sender *sender, uint32_t database, struct slice key);
+/* A key has become dirty, and has this value. */
+void sender_weigh_dirty(struct transfer_sender *sender, const struct value *value);
 
 /* NULL: the key is not followed. */
 struct followed *sender_find_followed(const struct transfer_sender *sender, uint32_t database,
@@ -87,6 +93,10 @@ struct followed *sender_find_followed(const struct transfer_sender *sender, uint
 void sender_set_state(struct transfer_sender *sender, struct followed *followed,
                       enum followed_state state);
 void sender_set_unsent(struct transfer_sender *sender, struct followed *followed, uint64_t bytes);
+
+/* The elements of a followed key have changed, and it has this value. */
+void sender_weigh_followed(struct transfer_sender *sender, struct followed *followed,
+                           const struct value *value);
 
 /* Makes a followed key a dirty one. */
 void sender_start_again(struct transfer_sender *sender, struct followed *followed);

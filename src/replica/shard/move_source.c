@@ -16,7 +16,7 @@
 
 enum {
     /* The slots are frozen when the target lacks no more than this, or when it has tried to catch
-     * up for so long. Clients then wait a little longer. */
+     * up for this time and move_pace.c agrees. Clients then wait a little longer. */
     FREEZE_BYTES = 64 * 1024,
     CATCH_UP_MS = 3000,
     /* A move is given up after so long without progress, or frozen, or with so large a backlog. */
@@ -34,7 +34,7 @@ void move_source_end(struct move_source *source)
         transfer_sender_destroy(source->sender);
     }
     buf_deinit(&source->records);
-    for (uint32_t i = 0; i < MOVE_WINDOW; i++) {
+    for (uint32_t i = 0; i < MOVE_WINDOW_MAX; i++) {
         buf_deinit(&source->chunks[i]);
     }
     *source = (struct move_source){.move = 0};
@@ -46,12 +46,14 @@ static void decide(struct replica *replica, enum shard_step_type type, enum move
     shards_decide(replica, &(struct shard_step){.type = type, .move = move, .outcome = outcome});
 }
 
-/* Whether it is time to send something again. */
+/* Whether it is time to send something again. A wide window is repeated less often. */
 static bool is_resend_due(struct replica *replica)
 {
     struct move_source *source = &replica->shards->source;
     uint64_t lag_ms = shard_lag_ms(replica, replica->shards->state.move_partner, NULL);
-    bool is_due = replica->now_ms >= source->resend_ms + lag_ms;
+    uint64_t extra_ms = minus_u64(source->chunks_sent - source->chunks_applied, MOVE_WINDOW_MIN) *
+                        SHARD_RESEND_MS / MOVE_WINDOW_MIN;
+    bool is_due = replica->now_ms >= source->resend_ms + lag_ms + extra_ms;
     if (is_due) {
         source->resend_ms = replica->now_ms + SHARD_RESEND_MS;
     }
@@ -75,22 +77,21 @@ static void send_chunk(struct replica *replica, uint64_t number)
     const struct move_source *source = &replica->shards->source;
     uint32_t target = replica->shards->state.move_partner;
     shard_send_begin(replica, SHARD_MESSAGE_STEP, target,
-                     buf_slice(&source->chunks[number % MOVE_WINDOW]));
+                     buf_slice(&source->chunks[number % MOVE_WINDOW_MAX]));
     shard_send_to_leader(replica, target, source->attempts);
 }
 
 static void cut_chunk(struct replica *replica, struct shard_step step)
 {
     struct move_source *source = &replica->shards->source;
-    DEBUG_ASSERT(source->chunks_sent - source->chunks_applied < MOVE_WINDOW);
+    DEBUG_ASSERT(source->chunks_sent - source->chunks_applied < MOVE_WINDOW_MAX);
     if (source->chunks_sent == source->chunks_applied) {
         source->resend_ms = replica->now_ms + SHARD_RESEND_MS;
     }
     step.move = source->move;
     step.chunk = ++source->chunks_sent;
     step.bytes = buf_slice(&source->records);
-    struct buf *chunk = &source->chunks[step.chunk % MOVE_WINDOW];
-    buf_clear(chunk);
+    struct buf *chunk = &source->chunks[step.chunk % MOVE_WINDOW_MAX];
     shard_step_encode(&step, chunk);
     buf_clear(&source->records);
     send_chunk(replica, step.chunk);
@@ -100,7 +101,11 @@ static void follow_target(struct replica *replica, uint64_t chunks_applied)
 {
     struct move_source *source = &replica->shards->source;
     if (chunks_applied > source->chunks_applied && chunks_applied <= source->chunks_sent) {
-        source->chunks_applied = chunks_applied;
+        while (source->chunks_applied < chunks_applied) {
+            struct buf *chunk = &source->chunks[++source->chunks_applied % MOVE_WINDOW_MAX];
+            move_pace_note_applied(&source->pace, buf_size(chunk));
+            buf_deinit(chunk);
+        }
         source->progress_ms = replica->now_ms;
         source->resend_ms = replica->now_ms + SHARD_RESEND_MS;
     }
@@ -119,7 +124,7 @@ static uint64_t count_lacking_bytes(const struct move_source *source, uint64_t b
 {
     uint64_t bytes = backlog_bytes + buf_size(&source->records);
     for (uint64_t i = source->chunks_applied + 1; i <= source->chunks_sent; i++) {
-        bytes += buf_size(&source->chunks[i % MOVE_WINDOW]);
+        bytes += buf_size(&source->chunks[i % MOVE_WINDOW_MAX]);
     }
     return bytes;
 }
@@ -157,10 +162,12 @@ static void consider_freezing(struct replica *replica, const struct transfer_pro
     const struct shard_status *target = shards_status(replica, state->move_partner);
     source->copied_ms = source->copied_ms == 0 ? replica->now_ms : source->copied_ms;
     bool is_close = count_lacking_bytes(source, progress->backlog_bytes) <= FREEZE_BYTES ||
-                    replica->now_ms - source->copied_ms >= CATCH_UP_MS;
-    bool is_responsive = source->attempts == 0;
+                    (replica->now_ms - source->copied_ms >= CATCH_UP_MS &&
+                     move_pace_may_freeze(&source->pace, replica->now_ms));
+    bool is_responsive =
+        source->attempts == 0 || replica->now_ms < source->progress_ms + SHARD_RESEND_MS;
     if (is_close && is_responsive && target->definitions >= state->definitions &&
-        !locks_hold_moves(replica)) {
+        !locks_hold_moves(replica) && move_pace_release_writes(replica)) {
         decide(replica, STEP_FREEZE, MOVE_DONE);
     }
 }
@@ -177,6 +184,16 @@ static bool waits_for_transactions(const struct replica *replica)
             slot_set_contains(&state->move_slots, &state->owned));
 }
 
+/* A chunk with one huge element counts as several, once the smallest window is full. */
+static bool is_chunk_window_full(const struct replica *replica)
+{
+    const struct move_source *source = &replica->shards->source;
+    const uint64_t count = source->chunks_sent - source->chunks_applied;
+    return count >= MOVE_WINDOW_MIN &&
+           max_u64(count, count_lacking_bytes(source, 0) / MOVE_CHUNK_BYTES) >=
+               move_pace_window(replica);
+}
+
 /* Returns whether there is more to do at once. */
 static bool send_keys(struct replica *replica)
 {
@@ -189,8 +206,12 @@ static bool send_keys(struct replica *replica)
     if (is_final) {
         transfer_sender_finish(source->sender);
     }
-    if (source->chunks_sent - source->chunks_applied == MOVE_WINDOW ||
-        (source->copied_ms == 0 && !shards_may_walk(replica))) {
+    struct transfer_progress progress = transfer_sender_progress(source->sender);
+    move_pace_turn(replica, &progress, count_lacking_bytes(source, progress.backlog_bytes));
+    if (!is_frozen && progress.is_copied) {
+        consider_freezing(replica, &progress);
+    }
+    if (is_chunk_window_full(replica) || (source->copied_ms == 0 && !shards_may_walk(replica))) {
         return false;
     }
     if (recency_is_shared(replica) && is_target_at_level_5(replica)) {
@@ -199,9 +220,10 @@ static bool send_keys(struct replica *replica)
     }
     transfer_sender_set_target_level(
         source->sender, shards_status(replica, replica->shards->state.move_partner)->level);
-    transfer_sender_step(source->sender, &source->records,
-                         MOVE_CHUNK_BYTES - buf_size(&source->records) / 2);
-    struct transfer_progress progress = transfer_sender_progress(source->sender);
+    const size_t size_before = buf_size(&source->records);
+    transfer_sender_step(source->sender, &source->records, MOVE_CHUNK_BYTES - size_before / 2);
+    progress = transfer_sender_progress(source->sender);
+    move_pace_note_step(&source->pace, &progress, buf_size(&source->records) - size_before);
     source->keys_sent = progress.keys;
     if (is_final && progress.is_level && !progress.is_spoiled) {
         send_accept(replica);
@@ -212,10 +234,8 @@ static bool send_keys(struct replica *replica)
         (progress.is_level && is_idle && buf_size(&source->records) > 0)) {
         cut_chunk(replica, (struct shard_step){.type = STEP_DATA});
     }
-    if (!is_frozen && progress.is_copied) {
-        consider_freezing(replica, &progress);
-    }
-    return !progress.is_level && !progress.awaits_values;
+    return (!progress.is_level && !progress.awaits_values) ||
+           (!is_frozen && progress.is_copied && source->copied_ms == 0);
 }
 
 /* ---- The move ---- */
@@ -257,9 +277,10 @@ static enum move_outcome find_failure(struct replica *replica)
                    shards->state.move_partner);
         return MOVE_MISMATCH;
     }
-    return progress.is_spoiled                    ? MOVE_FLUSHED
-           : progress.held_bytes > HELD_BYTES_MAX ? MOVE_OUTPACED
-                                                  : MOVE_DONE;
+    const bool is_outpaced =
+        progress.held_bytes > HELD_BYTES_MAX ||
+        (shards->state.move.phase == MOVE_EXPORTING && move_pace_is_outpaced(&source->pace));
+    return progress.is_spoiled ? MOVE_FLUSHED : is_outpaced ? MOVE_OUTPACED : MOVE_DONE;
 }
 
 /* Frozen slots wait for the target's answer, which may be that it has already accepted. */
@@ -328,7 +349,8 @@ static bool drive(struct replica *replica)
     } else if (source->failure != MOVE_DONE) {
         roll_back(replica);
     } else if (phase == MOVE_IMPORTING) {
-        return go_on(replica, &target);
+        const bool was_holding = move_pace_holds_writes(replica);
+        return go_on(replica, &target) || (was_holding && !move_pace_holds_writes(replica));
     } else {
         ask_to_import(replica);
     }

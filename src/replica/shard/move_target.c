@@ -5,6 +5,7 @@
 #include "replica/resources/memory_guard.h"
 #include "replica/settings/settings.h"
 #include "replica/shard/shards_internal.h"
+#include "replica/write/commit_time.h"
 #include "replica/write/pace.h"
 #include "replica/write/throttle.h"
 #include "wire/shard/move_room.h"
@@ -33,7 +34,7 @@ static void enqueue(struct replica *replica, const struct shard_message *message
         buf_clear(&target->queue);
     }
     (void)snprintf(target->sender, sizeof(target->sender), "%s", message->address);
-    if (step->chunk == target->chunks_taken + 1 && step->chunk <= move->chunks + MOVE_WINDOW) {
+    if (step->chunk == target->chunks_taken + 1 && step->chunk <= move->chunks + MOVE_WINDOW_MAX) {
         target->chunks_taken++;
         bytes_put_slice(&target->queue, message->body);
     } else if (step->chunk <= move->chunks) {
@@ -121,8 +122,9 @@ static bool may_accept(struct replica *replica, const struct shard_step *step)
            state->definitions >= step->definitions;
 }
 
-/* Returns whether the first chunk of the queue was proposed. */
-static bool propose_first(struct replica *replica)
+/* Returns whether the first chunk of the queue was proposed. The chunks that this turn has
+ * proposed before it, of ahead_bytes, take no memory yet. */
+static bool propose_first(struct replica *replica, uint64_t ahead_bytes)
 {
     struct move_target *target = &replica->shards->target;
     struct bytes_reader queue = bytes_reader_of(buf_slice(&target->queue));
@@ -131,20 +133,32 @@ static bool propose_first(struct replica *replica)
     if (shard_step_decode(&reader, &step) != RESULT_OK) {
         return false;
     }
-    if (require_room(replica, step.bytes.size) != ROOM_ENOUGH) {
+    if (require_room(replica, step.bytes.size) != ROOM_ENOUGH ||
+        (ahead_bytes > 0 && find_room(replica, ahead_bytes + step.bytes.size) != ROOM_ENOUGH)) {
         return false;
     }
     if ((step.type == STEP_ACCEPT && !may_accept(replica, &step)) ||
         !shards_propose(replica, &step)) {
         return false;
     }
-    throttle_note_cut(replica, step.bytes.size);
     buf_consume(&target->queue, buf_size(&target->queue) - bytes_left(&queue));
     return true;
 }
 
-/* Chunks take turns with the clients' writes: one for each write to the disk. The last ones do not
- * wait, because clients wait for them. */
+/* In each write to the disk, chunks get as many bytes as the clients. They get at least one chunk,
+ * and more if a commit is slow whatever its size. */
+static uint64_t find_share_bytes(const struct replica *replica)
+{
+    enum { BYTES_PER_COMMIT_MS = 4096 };
+    if (pace_awaits_disk(replica, replica->shards->turn_index) || shards_is_throttled(replica) ||
+        replica->debt->holds_writes) {
+        return 0;
+    }
+    const uint64_t least_bytes = 1 + replica->commit_time->ms * BYTES_PER_COMMIT_MS;
+    return min_u64(max_u64(replica->shards->turn_bytes, least_bytes), LIMIT_TURN_ENTRY_BYTES);
+}
+
+/* The last chunks do not wait for their share, because clients wait for them. */
 void move_target_turn(struct replica *replica)
 {
     enum { LAST_BYTES = 32 * 1024, LOOK_MS = 2 };
@@ -158,11 +172,15 @@ void move_target_turn(struct replica *replica)
         buf_deinit(&target->queue);
         return;
     }
-    bool has_turn = !pace_awaits_disk(replica, shards->turn_index) && !throttle_holds(replica) &&
-                    !replica->debt->holds_writes;
-    while (buf_size(&target->queue) > 0 && (has_turn || buf_size(&target->queue) <= LAST_BYTES) &&
-           propose_first(replica)) {
-        has_turn = false;
+    const uint64_t queued_bytes = buf_size(&target->queue);
+    const uint64_t share_bytes = find_share_bytes(replica);
+    uint64_t bytes = 0;
+    while (bytes < queued_bytes && (bytes < share_bytes || queued_bytes - bytes <= LAST_BYTES) &&
+           propose_first(replica, bytes)) {
+        bytes = queued_bytes - buf_size(&target->queue);
+    }
+    if (bytes > 0) {
+        throttle_note_cut(replica, bytes);
     }
     if (buf_size(&target->queue) > 0) {
         shards_wake_at(replica, replica->now_ms + LOOK_MS);

@@ -8,7 +8,6 @@
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/keyspace_watcher.h"
-#include "replica/write/throttle.h"
 
 enum { BUCKETS_A_TURN = 1024, ENTRY_BYTES = 24 * 1024 };
 
@@ -84,7 +83,7 @@ bool shard_purge_turn(struct replica *replica)
         return false;
     }
     shards_wake_at(replica, replica->now_ms + SHARD_RESEND_MS);
-    if (replica->applied_index < purge->index || throttle_holds(replica) ||
+    if (replica->applied_index < purge->index || shards_is_throttled(replica) ||
         !shards_may_walk(replica)) {
         return false;
     }

@@ -9,7 +9,9 @@
 #include "replica/call/calls_turn.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/settings/settings.h"
+#include "replica/write/pace.h"
 #include "replica/write/propose.h"
+#include "replica/write/throttle.h"
 
 void shards_create(struct replica *replica, uint64_t now_ms)
 {
@@ -326,10 +328,17 @@ bool shards_may_walk(struct replica *replica)
     return true;
 }
 
+bool shards_is_throttled(const struct replica *replica)
+{
+    return replica->shards->turn_bytes == 0 && throttle_holds(replica);
+}
+
 static bool take_member_turn(struct replica *replica)
 {
     struct shards *shards = replica->shards;
     bool has_more = false;
+    shards->turn_bytes = shards->cut_us == replica->pace->cut_us ? 0 : replica->throttle->cut_bytes;
+    shards->cut_us = replica->pace->cut_us;
     if (shards_is_leading(replica)) {
         move_target_turn(replica);
         has_more = move_source_turn(replica);

@@ -10,6 +10,7 @@
  *     shard_replace.h   new nodes take the place of a lost shard
  *     catalog_apply.c   steps that change the catalog; catalog_drive.c proposes and spreads them
  *     move_apply.c      steps that move slots; move_source.c and move_target.c propose them
+ *     move_pace.c       makes a move catch up with the writes to its slots
  *     shard_purge.c     removes the keys that a move leaves behind
  *     shard_gate.c      keeps applied commands away from slots that the shard does not serve
  *     shard_invariants.c  checks the replicated state after each entry, in test builds

@@ -15,6 +15,7 @@
 #include "wire/shard/shard_replacement.h"
 
 struct definitions;
+struct transfer_progress;
 struct transfer_sender;
 
 enum {
@@ -23,7 +24,8 @@ enum {
     /* The same for a shard that is unreachable. */
     SHARD_RETRY_MS = 2000,
     /* Chunks that the source has sent and the target has not applied. */
-    MOVE_WINDOW = 8,
+    MOVE_WINDOW_MIN = 8,
+    MOVE_WINDOW_MAX = 32,
 };
 
 /* What this node knows about another shard, besides the catalog. */
@@ -66,6 +68,21 @@ struct shard_join {
     uint32_t relays;   /* of other clusters' requests */
 };
 
+/* The measurements of move_pace.c. */
+struct move_pace {
+    uint64_t period_ms;       /* when the current period of measurement began */
+    uint64_t period_bytes[2]; /* applied by the target in this period, and in the one before */
+    uint64_t sent_bytes;
+    uint64_t budget_bytes;  /* The move should have caught up before it has sent this much. */
+    uint64_t backlog_bytes; /* at the last look */
+    uint64_t lacking_bytes; /* the backlog, and the records that are on their way */
+    uint64_t near_ms;       /* when the backlog first was small after the first copy; 0: not yet */
+    uint64_t debt_bytes;
+    uint64_t hold_until_ms; /* the latest time for the next entry */
+    uint64_t held_ms;       /* when writes last had to wait; 0: never */
+    uint64_t released_ms;   /* when they were let through for the freeze; 0: they are not */
+};
+
 /* The leader of a move's source. */
 struct move_source {
     uint64_t move;             /* 0: none */
@@ -73,8 +90,8 @@ struct move_source {
     struct transfer_sender *sender;
     uint64_t keys;
     uint64_t keys_sent;
-    struct buf records;             /* of the next chunk */
-    struct buf chunks[MOVE_WINDOW]; /* encoded steps, by their number modulo the window */
+    struct buf records;                 /* of the next chunk */
+    struct buf chunks[MOVE_WINDOW_MAX]; /* encoded steps, by their number modulo the window */
     uint64_t chunks_sent;
     uint64_t chunks_applied;
     bool is_complete; /* the last chunk is the ACCEPT */
@@ -83,6 +100,7 @@ struct move_source {
     uint64_t frozen_ms; /* 0: not yet */
     uint64_t resend_ms;
     uint32_t attempts; /* without an answer */
+    struct move_pace pace;
 };
 
 /* The leader of a move's target. */
@@ -126,6 +144,8 @@ struct shards {
     uint64_t decision_term;
     uint64_t walked_ms;
     uint64_t turn_index; /* the end of the log after the last turn */
+    uint64_t turn_bytes; /* of the commands that this turn has appended */
+    uint64_t cut_us;     /* when commands were last appended */
     uint64_t due_ms;
     struct shard_contact contacts[LIMIT_SHARDS];
     struct shard_reports reports;
@@ -178,6 +198,10 @@ void shards_wake_at(struct replica *replica, uint64_t time_ms);
 /* Whether a walk over the keys may take a step now. While clients wait for answers, it takes one a
  * millisecond. */
 bool shards_may_walk(struct replica *replica);
+
+/* Whether bulk steps wait for the write throttle. They join each entry of commands that it lets
+ * pass, because busy clients would otherwise take every turn. */
+bool shards_is_throttled(const struct replica *replica);
 
 /* ---- shard_store.c ---- */
 
@@ -279,6 +303,31 @@ void move_source_end(struct move_source *source);
 void move_target_receive(struct replica *replica, const struct shard_message *message,
                          const struct shard_step *step);
 void move_target_turn(struct replica *replica);
+
+/* ---- move_pace.c ---- */
+
+/* Call it once a turn while there is a sender, before the sender's step. */
+void move_pace_turn(struct replica *replica, const struct transfer_progress *progress,
+                    uint64_t lacking_bytes);
+/* The sender's step has produced this many bytes of records. */
+void move_pace_note_step(struct move_pace *pace, const struct transfer_progress *progress,
+                         uint64_t bytes);
+void move_pace_note_applied(struct move_pace *pace, uint64_t bytes);
+
+/* How many chunks may be on their way. */
+uint64_t move_pace_window(const struct replica *replica);
+
+/* Whether the target lacks little enough to freeze the slots. */
+bool move_pace_may_freeze(const struct move_pace *pace, uint64_t now_ms);
+/* Whether the backlog has stayed too large for that, although writes were delayed. */
+bool move_pace_is_outpaced(const struct move_pace *pace);
+
+/* Call it while the slots are ready to be frozen. Delayed writes have too little time left to wait
+ * for a freeze too, so it lets them through. Returns whether they are in the log. */
+bool move_pace_release_writes(struct replica *replica);
+
+/* Whether the leader's next entry of commands has to wait. */
+bool move_pace_holds_writes(const struct replica *replica);
 
 /* ---- definitions*.c ---- */
 

@@ -47,7 +47,7 @@ static struct shard_step sent_accept(void)
     struct shard_step step = {.type = STEP_DATA};
     shard_lab_run(30);
     struct bytes_reader reader =
-        bytes_reader_of(buf_slice(&source->chunks[source->chunks_sent % MOVE_WINDOW]));
+        bytes_reader_of(buf_slice(&source->chunks[source->chunks_sent % MOVE_WINDOW_MAX]));
     CU_ASSERT_EQUAL(shard_step_decode(&reader, &step), RESULT_OK);
     CU_ASSERT_EQUAL_FATAL(step.type, STEP_ACCEPT);
     return step;
@@ -222,7 +222,7 @@ UNIT_TEST(shard_moves, large_values_arrive_over_a_bad_network)
         shard_lab.labs[i]->inbound.reorders = true;
     }
     CU_ASSERT_EQUAL(shard_lab_move(SLOT, 1), MOVE_DONE);
-    CU_ASSERT(shard_lab_state(1)->move.chunks > 2 * MOVE_WINDOW);
+    CU_ASSERT(shard_lab_state(1)->move.chunks > 2 * MOVE_WINDOW_MIN);
     shard_lab_expect(1, "GETRANGE {a}text 1200000 -1", "$3\r\nend\r\n");
     shard_lab_close();
 }
@@ -285,7 +285,7 @@ static void begin_long_copy(void)
     (void)shard_lab_begin_move(SLOT, 1);
     shard_lab_run_to_phase(1, MOVE_IMPORTING);
     shard_lab_run(100);
-    CU_ASSERT_EQUAL(shard_lab_leader(0)->replica->shards->source.chunks_sent, MOVE_WINDOW);
+    CU_ASSERT_EQUAL(shard_lab_leader(0)->replica->shards->source.chunks_sent, MOVE_WINDOW_MIN);
     CU_ASSERT_EQUAL(shard_lab_state(0)->move.phase, MOVE_EXPORTING);
     CU_ASSERT_EQUAL(shard_lab_state(1)->move.phase, MOVE_IMPORTING);
 }

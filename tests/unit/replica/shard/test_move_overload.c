@@ -1,0 +1,152 @@
+/* test_move_overload.c -- a move finishes while bulk clients saturate the disks. */
+#include <stdio.h>
+
+#include "lib/unit.h"
+#include "replica/shard/shards_internal.h"
+#include "unit/replica/shard_lab.h"
+
+enum { CLIENTS = 72, RATE = 3000, MOVED_BYTES = 6 * 1000 * 1000 };
+
+/* The slot of the tag b moves from shard 0 to shard 1. The tags f and c stay on these shards. */
+struct overload {
+    uint32_t nodes_count;
+    const char *command;
+    const char *tags; /* The clients are divided among them. */
+    uint32_t value_bytes;
+    uint32_t keys_count; /* for each tag */
+    uint32_t target_rate;
+};
+
+static struct {
+    struct overload shape;
+    struct lab_client clients[CLIENTS];
+    uint32_t sent[CLIENTS];
+    uint32_t next_key[CLIENTS]; /* for each tag */
+    uint32_t failed;
+} load;
+
+static void count_failure(struct lab_client *client, struct slice reply)
+{
+    (void)client;
+    if (reply.bytes[0] == '-' && load.failed++ == 0) {
+        printf("%.*s", (int)reply.size, reply.bytes);
+    }
+}
+
+static void send_write(struct lab_client *client, uint32_t tag)
+{
+    static const char value[100000];
+    char key[32];
+    (void)snprintf(key, sizeof(key), "{%c}%u", load.shape.tags[tag],
+                   load.next_key[tag]++ % load.shape.keys_count);
+    char other[40];
+    (void)snprintf(other, sizeof(other), "{c}%s", key);
+    const struct slice words[] = {slice_of_string(load.shape.command), slice_of_string(key),
+                                  slice_of(value, load.shape.value_bytes), slice_of_string(other),
+                                  SLICE_LITERAL("1")};
+    lab_client_send(client, words, strcmp(load.shape.command, "MSET") == 0 ? 5 : 3);
+}
+
+static void run_load(uint32_t ms)
+{
+    for (uint32_t at = 0; at < ms; at += 20) {
+        for (uint32_t i = 0; i < CLIENTS; i++) {
+            if (load.sent[i] == load.clients[i].replies_count) {
+                load.sent[i]++;
+                send_write(&load.clients[i], i * (uint32_t)strlen(load.shape.tags) / CLIENTS);
+            }
+        }
+        shard_lab_run(20);
+    }
+}
+
+static void open_load(struct overload shape)
+{
+    memset(&load, 0, sizeof(load));
+    load.shape = shape;
+    shard_lab_open(0, 0);
+    for (uint32_t site = 0; site < 3; site++) {
+        (void)shard_lab_add(&(struct lab_options){.nodes_count = shape.nodes_count, .seed = 1},
+                            site == 0 ? NULL : shard_lab_leader(0));
+        shard_lab_run(1000);
+    }
+    CU_ASSERT_EQUAL(shard_lab_move("5461-10922", 1), MOVE_DONE);
+    for (uint32_t i = 0; i < MOVED_BYTES / shape.value_bytes; i++) {
+        char words[64];
+        (void)snprintf(words, sizeof(words), "SETRANGE {b}%s%u %u x",
+                       strcmp(shape.command, "RPUSH") == 0 ? "text" : "", i, shape.value_bytes);
+        shard_lab_expect(0, words, ":");
+    }
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        struct lab_node *node = &shard_lab.labs[i % 3]->nodes[i / 3 % shape.nodes_count];
+        node->disk.bytes_per_ms = i % 3 == 1 ? shape.target_rate : RATE;
+        lab_client_open(&load.clients[i], node,
+                        &(struct lab_client_hooks){.on_reply = count_failure});
+    }
+    run_load(2000);
+}
+
+/* The limit is a multiple of the time in which the idle target writes MOVED_BYTES. */
+static void expect_move(struct overload shape, uint32_t multiple, enum move_outcome outcome)
+{
+    open_load(shape);
+    lab_client_say(shard_lab_client(0), "QUORUM MOVE-SLOTS " SHARD_LAB_SLOT_B " 1");
+    const struct shard_state *state = shard_lab_state(0);
+    const uint64_t move = state->move.number + 1;
+    bool is_over = false;
+    for (uint32_t ms = 0; !is_over && ms < multiple * MOVED_BYTES / shape.target_rate; ms += 100) {
+        run_load(100);
+        is_over = state->move.number == move && state->move.phase != MOVE_EXPORTING &&
+                  state->move.phase != MOVE_FROZEN && slot_set_count(&state->purging) == 0;
+    }
+    CU_ASSERT(is_over && state->move.outcome == outcome);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        for (uint32_t ms = 0; load.clients[i].replies_count < load.sent[i]; ms += 100) {
+            CU_ASSERT_FATAL(ms < 30000);
+            shard_lab_run(100);
+        }
+        lab_client_deinit(&load.clients[i]);
+    }
+    CU_ASSERT_EQUAL(load.failed, 0);
+    shard_lab_close();
+}
+
+UNIT_TEST(move_overload, both_shards_are_saturated)
+{
+    expect_move((struct overload){1, "SET", "bcfc", 100000, 60, RATE}, 8, MOVE_DONE);
+}
+
+UNIT_TEST(move_overload, all_writes_go_to_the_moving_slot)
+{
+    expect_move((struct overload){1, "SET", "b", 100000, 60, RATE}, 5, MOVE_DONE);
+}
+
+UNIT_TEST_LARGE(move_overload, nine_nodes_saturate_the_moving_slot_and_the_target)
+{
+    expect_move((struct overload){3, "SET", "bc", 100000, 60, RATE}, 15, MOVE_DONE);
+}
+
+UNIT_TEST(move_overload, small_values_change_faster_than_the_target_can_write)
+{
+    expect_move((struct overload){1, "SET", "b", 20000, 300, RATE / 3}, 5, MOVE_DONE);
+}
+
+UNIT_TEST_LARGE(move_overload, transactions_span_both_shards)
+{
+    expect_move((struct overload){3, "MSET", "b", 100000, 120, RATE}, 15, MOVE_DONE);
+}
+
+UNIT_TEST_LARGE(move_overload, clients_add_keys)
+{
+    expect_move((struct overload){1, "SET", "bc", 100000, UINT32_MAX, RATE}, 12, MOVE_DONE);
+}
+
+UNIT_TEST_LARGE(move_overload, clients_extend_large_lists)
+{
+    expect_move((struct overload){1, "RPUSH", "bc", 20000, 3, RATE}, 30, MOVE_DONE);
+}
+
+UNIT_TEST_LARGE(move_overload, a_move_that_cannot_catch_up_ends_without_failing_a_write)
+{
+    expect_move((struct overload){3, "SET", "b", 100000, 60, RATE / 15}, 8, MOVE_OUTPACED);
+}
