@@ -8,12 +8,12 @@
 
 enum { REASON_BYTES = 512 };
 
-/* The name of a learner that responds, or NULL. */
-static const char *find_learner(const struct ctl_survey *survey)
+/* The name of a member with this role that responds, or NULL. */
+static const char *find_with_role(const struct ctl_survey *survey, const char *role)
 {
     for (int i = 0; i < survey->nodes_count; i++) {
         const struct ctl_node *node = &survey->nodes[i];
-        if (node->is_reachable && strcmp(node->member.role, "learner") == 0) {
+        if (node->is_reachable && strcmp(node->member.role, role) == 0) {
             return node->member.id;
         }
     }
@@ -22,8 +22,11 @@ static const char *find_learner(const struct ctl_survey *survey)
 
 static void suggest_more_voters(const struct ctl_survey *survey, struct ctl_findings *out)
 {
-    const char *learner = find_learner(survey);
-    if (learner != NULL) {
+    const char *learner = find_with_role(survey, "learner");
+    const char *joining = find_with_role(survey, "joining");
+    if (joining != NULL && survey->voters == 2) {
+        ctl_findings_remedy(out, "stop no node until %s has caught up and become a voter", joining);
+    } else if (learner != NULL) {
         ctl_findings_remedy(out,
                             "three voters tolerate one failure: promote learners (quorumctl "
                             "promote %s) or add nodes (quorum --join)",

@@ -133,6 +133,18 @@ UNIT_TEST(ctl_verdict, suggests_promoting_a_learner_that_responds)
     }
 }
 
+UNIT_TEST(ctl_verdict, suggests_waiting_for_a_third_voter_that_is_joining)
+{
+    static struct ctl_survey survey;
+    recorded_survey((const char *const[]){LEADS, FOLLOWS, FOLLOWS}, 3, &survey);
+    strcpy(survey.nodes[2].member.role, "joining");
+    ctl_survey_judge(&survey);
+    ctl_verdict(&survey, &findings);
+    EXPECT_TEXT(findings.items[0].remedy, "stop no node until c has caught up...");
+    ctl_survey_release(&survey);
+    ctl_findings_clear(&findings);
+}
+
 #define TRIPS(timeout_ms, b_us, c_us)                                                              \
     "raft_election_timeout_min_ms:" #timeout_ms "\r\nnode0:id=a\r\n"                               \
     "node1:id=b,round_trip_us=" #b_us "\r\nnode2:id=c,round_trip_us=" #c_us "\r\n"
