@@ -101,6 +101,7 @@ struct connection {
     uint64_t received_bytes;
     uint64_t sent_bytes;
     struct intake_entry intake;
+    uint64_t slowed_until_ms; /* see intake_note_slowed */
 
     struct transport *transport;
     const struct connection_protocol *protocol;
@@ -182,6 +183,10 @@ void connection_want_input(struct connection *connection, bool is_wanted);
  * arrived. If not, its protocol must stop reading until intake_turn admits the request. The size is
  * 0 if no request is arriving. */
 bool intake_admits(struct connection *connection, uint64_t held_bytes, uint64_t size);
+
+/* Notes that a write of this connection waits for its window. For a while, the requests of other
+ * connections may pass its own, because they are probably reads or for another shard. */
+void intake_note_slowed(struct connection *connection);
 
 /* Ends the connection's request, if it has one. */
 void intake_end(struct connection *connection);

@@ -2,8 +2,7 @@
  *
  * Backpressure (client/backpressure.h) holds a write only once all of it has arrived. Hundreds of
  * large writes would exhaust a small node that way. While they fill their budget, the node
- * therefore leaves further large requests in their sockets, and reads them later in the order of
- * arrival.
+ * therefore leaves further large requests in their sockets, and reads them later.
  *
  * A request is charged for the bytes that it holds, and for those that it will receive in the next
  * seconds at its recent speed. A steady sender thus reserves what it needs to finish, and a stuck
@@ -25,6 +24,7 @@ enum {
     LOOKAHEAD_REVIEWS = 64,
     STUCK_MS = 10 * 1000,
     BLOCKED_MS = 1000,
+    SLOWED_MS = 60 * 1000,
     /* Slow senders need more memory than waiting writes to keep the node busy. */
     BUDGET_FACTOR = 3,
     /* A request that is still growing is expected to reach this multiple of its known size. */
@@ -124,6 +124,28 @@ static void note_progress(struct connection *connection, uint64_t held_bytes, ui
 
 /* ---- One connection ---- */
 
+void intake_note_slowed(struct connection *connection)
+{
+    connection->slowed_until_ms = connection->transport->loop->now_ms + SLOWED_MS;
+}
+
+static bool is_slowed(const struct connection *connection)
+{
+    return connection->transport->loop->now_ms < connection->slowed_until_ms;
+}
+
+/* Slowed connections and the others alternate in the queue, so that neither kind starves. */
+static struct list *find_queue_successor(const struct connection *connection)
+{
+    struct list *queued = &connection->transport->intake.queued;
+    struct list *first_slowed = queued;
+    while (!is_slowed(connection) && first_slowed->previous != queued &&
+           is_slowed(connection_at(first_slowed->previous))) {
+        first_slowed = first_slowed->previous;
+    }
+    return first_slowed == queued ? queued : first_slowed->next;
+}
+
 void intake_end(struct connection *connection)
 {
     struct intake_entry *entry = &connection->intake;
@@ -147,7 +169,7 @@ bool intake_admits(struct connection *connection, uint64_t held_bytes, uint64_t 
     if (entry->state == INTAKE_NONE && list_is_empty(&intake->queued) && has_budget(connection)) {
         move_request(connection, INTAKE_ADMITTED, &intake->admitted);
     } else if (entry->state == INTAKE_NONE) {
-        move_request(connection, INTAKE_QUEUED, &intake->queued);
+        move_request(connection, INTAKE_QUEUED, find_queue_successor(connection));
     } else if (entry->state == INTAKE_ADMITTED && entry->charge > old_charge &&
                !has_budget(connection)) {
         move_request(connection, INTAKE_QUEUED, intake->queued.next);

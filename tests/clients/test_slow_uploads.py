@@ -15,7 +15,7 @@ pytestmark = pytest.mark.one_topology(1, "a node reads a request before it knows
 
 @pytest.fixture
 def node(build):
-    cluster = Cluster(build, 1, 1, PATIENT)
+    cluster = Cluster(build, 1, 1, [*PATIENT, "--http-max-body=300mb"])
     cluster.nodes[0].wrapper = ["prlimit", f"--data={256 << 20}"]
     with cluster:
         yield cluster.nodes[0]
@@ -55,10 +55,17 @@ def test_paused_uploads_take_memory_only_for_what_has_arrived(node, protocol):
         assert node.info()["evicted_clients"] == "0"
 
 
+@pytest.mark.long
 def test_a_body_that_cannot_fit_is_refused_before_its_end(node):
     with connect(node, "http") as sender:
-        sender.sendall(memoryview(encode_write("http", 60_000_000))[:-1])
+        sender.sendall(memoryview(encode_write("http", 250_000_000))[:-1])
         assert sender.recv(1000).startswith(b"HTTP/1.1 507")
+
+
+def test_a_body_may_take_the_free_memory_as_in_0_5_0(node):
+    with connect(node, "http") as sender:
+        sender.sendall(encode_write("http", 96_000_000).replace(b'"SET", ', b'"MGET",', 1))
+        assert is_acknowledged(sender)
 
 
 @pytest.mark.long

@@ -105,9 +105,7 @@ static void read_body(struct http_request *request, struct slice bytes)
 {
     const struct replica *replica = request->server->loop->replica;
     http_json_read(request->body, bytes);
-    /* The text may be base64, which decodes to three quarters of its size. */
-    if (replica != NULL &&
-        buf_size(&request->body->text) / 4 * 3 > memory_guard_buffer_bytes_max(replica)) {
+    if (replica != NULL && !memory_guard_fits_body(replica, buf_size(&request->body->text))) {
         http_reply_error(request, 507, "OOM the request does not fit in this node's memory");
     }
 }
@@ -385,6 +383,7 @@ void http_connection_check(struct http_connection *connection)
         (session_awaits_turn(request->session) || forward_window_is_awaited(request->session))) {
         http_request_end_deferral(request); /* Its deadline does not run during backpressure. */
         http_request_defer(request);
+        intake_note_slowed(&connection->socket);
     }
     uint64_t untaken = connection_untaken_bytes(&connection->socket);
     if (untaken > 0 || http_connection_owes(connection)) {

@@ -198,6 +198,9 @@ void resp_conn_tick(struct resp_conn *conn)
         (void)resp_conn_close_with(conn, "closed, its TLS handshake was not finished in time");
         return;
     }
+    if (conn->socket.intake.state != INTAKE_QUEUED && awaits_turn(conn)) {
+        intake_note_slowed(&conn->socket);
+    }
     if (conn->socket.has_ended && awaits_turn(conn)) {
         conn->ended_ms = now;
     }

@@ -69,6 +69,24 @@ UNIT_TEST(connection_intake, queued_requests_are_admitted_in_order)
     end();
 }
 
+UNIT_TEST(connection_intake, other_requests_alternate_with_those_of_slowed_connections)
+{
+    static const int ORDER[] = {0, 1, 5, 2, 6, 3, 4};
+    begin();
+    for (int i = 0; i < 7; i++) {
+        if (i < 5) {
+            intake_note_slowed(&senders[i]);
+        }
+        CU_ASSERT_EQUAL(intake_admits(&senders[i], 100 * KB, 4 * MB), i == 0);
+    }
+    for (int i = 0; i < 6; i++) {
+        CU_ASSERT(!is_queued(ORDER[i]) && is_queued(ORDER[i + 1]));
+        intake_end(&senders[ORDER[i]]);
+        pass_time(STEP_MS);
+    }
+    end();
+}
+
 static void upload_slowly(uint64_t step_bytes, bool is_announced)
 {
     uint64_t received[SENDERS] = {0};
