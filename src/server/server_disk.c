@@ -12,6 +12,7 @@
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/service.h"
+#include "replica/shard/shards.h"
 #include "replica/snapshot/snapshot.h"
 #include "server/server_internal.h"
 #include "server/slow_disk.h"
@@ -212,6 +213,16 @@ static void prefer_log(const struct server *server, const struct log_store_stats
     }
 }
 
+/* A new leader would roll back a move that this shard is sending. The followers commit without this
+ * disk meanwhile, so a lag of a few seconds costs less. */
+static uint64_t find_tolerated_lag_ms(const struct replica *replica)
+{
+    const enum move_phase phase = shards_state(replica)->move.phase;
+    return phase == MOVE_EXPORTING || phase == MOVE_FROZEN
+               ? replica_options(replica)->request_timeout_ms
+               : 0;
+}
+
 void server_disk_watch_speed(struct server *server)
 {
     uint64_t limit_ms = server->config->slow_disk_ms;
@@ -222,6 +233,7 @@ void server_disk_watch_speed(struct server *server)
     uint64_t lag_ms =
         slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index, now_ms);
     prefer_log(server, &stats, lag_ms);
+    lag_ms = minus_u64(lag_ms, find_tolerated_lag_ms(server->loop.replica));
     disk_stall_note_state_progress(server->loop.replica, state_store_progress());
     uint64_t log_ms = stats.is_full ? waited_ms : min_u64(waited_ms, lag_ms);
     uint64_t snapshot_ms = disk_stall_snapshot_ms(server->loop.replica);

@@ -21,9 +21,6 @@ bool shard_identity_is_confirmed(const struct replica *replica)
 bool shard_identity_holds_commands(const struct replica *replica)
 {
     const struct shard_identity *identity = &replica->shards->identity;
-    if (move_pace_holds_writes(replica)) {
-        return true;
-    }
     /* After a logged rejection, applying a command refuses it. */
     return identity->is_unconfirmed ? identity->logged.rejection == REJECTION_NONE
                                     : !identity->has_started && !replica->status.own_term_committed;

@@ -326,9 +326,6 @@ bool move_pace_is_outpaced(const struct move_pace *pace);
  * for a freeze too, so it lets them through. Returns whether they are in the log. */
 bool move_pace_release_writes(struct replica *replica);
 
-/* Whether the leader's next entry of commands has to wait. */
-bool move_pace_holds_writes(const struct replica *replica);
-
 /* ---- definitions*.c ---- */
 
 struct definitions *definitions_create(void);
