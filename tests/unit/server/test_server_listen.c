@@ -169,7 +169,7 @@ UNIT_TEST(server_listen, the_sentinel_port_speaks_tls_as_the_redis_ports_do)
         {0, 0, false, false}, {1, 0, false, false}, {0, 2, true, false}, {1, 2, false, true}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         const struct config config = {
-            .redis = cases[i].redis, .tls_port = cases[i].tls_port, .shard_of = ""};
+            .redis = cases[i].redis, .tls_port = cases[i].tls_port, .shard_of = (char[]){""}};
         struct resp_server_options options = server_sentinel_options(&config);
         CU_ASSERT_EQUAL(options.is_tls_alone, cases[i].is_tls_alone);
         CU_ASSERT_EQUAL(options.detects_tls, cases[i].detects_tls);
