@@ -200,6 +200,8 @@ enum {
     LEVEL_REMEMBERED_DISKS = 7,
     /* The target of a move queues up to MOVE_WINDOW_MAX chunks. */
     LEVEL_WIDE_MOVES = 7,
+    /* Pops share their locks, and shared locks can overtake queued ones: replica/call/locks.h. */
+    LEVEL_POP_LOCKS = 7,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 7,

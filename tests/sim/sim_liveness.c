@@ -110,6 +110,7 @@ static enum live_event event_of(enum run_strategy strategy)
     case STRATEGY_FIRST_POP:
         return LIVE_FIRST_POP;
     case STRATEGY_COMPUTED:
+    case STRATEGY_SWEEP:
         return LIVE_COMPUTED;
     case STRATEGY_LENT:
         return LIVE_LENT;

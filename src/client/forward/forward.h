@@ -187,6 +187,15 @@ struct pop_habit {
     uint64_t locked_ms; /* how long its locks took, if it had any */
 };
 
+/* How the pops from a set of keys compete, in whatever order they name them: run_pop.c. */
+struct pop_contention {
+    bool has_rivals;       /* One of them has had a conflict, or has raced with a push. */
+    bool is_crowded;       /* This node has too many busy clients for sweeps. */
+    uint32_t sweeps_count; /* under way */
+    uint32_t streak;       /* how many in a row have found an element */
+    uint64_t replied_ms;   /* when the last one ended */
+};
+
 /* A slot in which a lock has refused a large write: run_conflict.c. */
 struct busy_slot {
     uint32_t slot;
@@ -218,6 +227,7 @@ struct forwarder {
     struct script_habit habits[FORWARD_HABITS];
     struct busy_slot busy_slots[FORWARD_HABITS];
     struct pop_habit pop_habits[FORWARD_HABITS];
+    struct pop_contention pop_contentions[FORWARD_HABITS];
     struct run *hosts[FORWARD_HOSTS];   /* lent runs that take guests, by some of their claims */
     struct command_arguments arguments; /* of an item */
     struct command_arguments parts;     /* of its transaction */

@@ -143,7 +143,7 @@ void run_enter(struct run *run, enum run_phase phase)
         [PHASE_PROBE] = TO(LOCK),
         [PHASE_LOCK] = TO(STEP) | TO(SEARCH) | TO(DECIDE) | TO(RECORD),
         [PHASE_STEP] = TO(STEP) | TO(SEARCH) | TO(DECIDE) | TO(RECORD),
-        [PHASE_DECIDE] = TO(FINISH) | TO(RECORD),
+        [PHASE_DECIDE] = TO(DECIDE) | TO(FINISH) | TO(RECORD),
         [PHASE_FINISH] = TO(KEEP),
         [PHASE_SEARCH] = TO(MERGE),
         [PHASE_MERGE] = TO(STEP) | TO(SEARCH) | TO(DECIDE),

@@ -168,13 +168,16 @@ void run_lock(struct run *run, struct share *share)
         run_add_number(run, &call);
     }
     if ((share->can_amplify || cold_limit_maxdata(run->replica) != 0) && !run->is_read &&
-        !run_is_lent(run)) {
+        !run_is_lent(run) && !run_is_sweep(run)) {
         /* The shares of a command such as LMOVE are not known before its keys are locked. */
         call.effects = buf_size(&share->commands) == 0 && !run->is_exec && !run->is_pipeline
                            ? forward_item_command(run->session->forwarding, 0)
                            : buf_slice(&share->commands);
     }
     call.reply = buf_slice(&share->names);
+    if (run_is_sweep(run)) {
+        call.participants = buf_slice(&run->sweep.names);
+    }
     call.shard = run->shares[0]->shard;
     call.decision = calls_number(run->decision);
     run_clock_add(run, share, &call);

@@ -85,6 +85,9 @@ void run_clock_add(const struct run *run, const struct share *share, struct call
 {
     const struct share *home = run->shares[0];
     const struct call_answer *decision = calls_answer(run->decision);
+    if (run_is_sweep(run)) { /* It depends only on absent keys, which cannot expire. */
+        return;
+    }
     if (call->kind == CALL_LOCK) {
         call->flags |= CALL_HAS_CLOCK | (share->renewed == NULL ? 0 : CALL_HOLDS_LOCK);
         call->lock = share->renewed == NULL ? 0 : calls_number(share->renewed);

@@ -16,10 +16,23 @@ static bool has_work(const struct run *run, const struct share *share)
            (!run->is_read && buf_size(&share->commands) + buf_size(&share->effects) > 0);
 }
 
+/* A late try may have less time left than one slow commit takes, and the next shard may not have
+ * reported its delay yet. */
+static void allow_time_to_lock(struct run *run)
+{
+    const uint64_t least_ms = replica_options(run->replica)->request_timeout_ms / 2;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        if (calls_are_locks_advancing(run->replica, run->shares[i]->shard)) {
+            run->deadline_ms = max_u64(run->deadline_ms, replica_now_ms(run->replica) + least_ms);
+        }
+    }
+}
+
 bool run_commit_lock_next(struct run *run)
 {
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         if (run->positions[shard] != 0 && run_share(run, shard)->first == NULL) {
+            allow_time_to_lock(run);
             run_lock(run, run_share(run, shard));
             return true;
         }
@@ -116,7 +129,7 @@ void run_commit_decide(struct run *run)
     }
     buf_clear_and_shrink(finish, FORWARD_KEEP_BYTES);
     struct call call = run_first_call(run, home, CALL_RUN);
-    if (home->first != NULL) {
+    if (home->first != NULL && !run_is_sweep(run)) {
         call = run_call(run, home, CALL_RUN);
         call.flags |= CALL_HOLDS_LOCK;
         call.lock = calls_number(home->first);
@@ -147,6 +160,10 @@ void run_commit_finish(struct run *run)
 {
     run_enter(run, PHASE_FINISH);
     run_allow_time(run, 2);
+    if (run_is_sweep(run)) {
+        run_unlock_all(run);
+        return;
+    }
     for (uint32_t i = 1; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (has_work(run, share)) {

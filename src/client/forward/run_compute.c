@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/number.h"
 #include "client/forward/run_pop.h"
+#include "client/forward/run_sweep.h"
 #include "command/across/across.h"
 #include "command/command_slots.h"
 #include "replica/apply/run.h"
@@ -101,7 +102,8 @@ static void plan_pop(struct computing *computing, const struct command_context *
     struct run *run = computing->run;
     const struct across_layout keys = across_layout_of(given);
     const struct slice *names = given->arguments + keys.first;
-    if (run_pop_choose(run->session) == POP_FIRST) {
+    const enum pop_plan plan = run_pop_choose(run->session);
+    if (plan == POP_FIRST) {
         run->form = RUN_DIRECT;
         run->strategy = STRATEGY_FIRST_POP;
         struct share *share = run_claim(run, names[0]);
@@ -112,6 +114,10 @@ static void plan_pop(struct computing *computing, const struct command_context *
         }
         pop_from(computing, share, given, 0, end);
         return;
+    }
+    if (plan == POP_SWEEP) {
+        run->strategy = STRATEGY_SWEEP;
+        run_tries(run)->pop_position = 0;
     }
     struct slice expected = names[expected_position(run, given->command)];
     (void)run_share(run, calls_find_owner(run->replica, hash_slot(expected)));
@@ -148,6 +154,16 @@ static void compute_pop(struct computing *computing, const struct command_contex
         return;
     }
     pop_from(computing, share_of(run, position), given, position, position + 1);
+}
+
+void run_compute_pop_at(struct run *run, uint32_t position)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    const struct computing computing = {
+        run, forward_decode(run->session->executor, forward_item_command(forwarding, 0))};
+    const struct command_context given =
+        run_context(forward_item_at(forwarding, 0)->command, computing.arguments, NULL, NULL);
+    pop_from(&computing, run->shares[0], &given, position, position + 1);
 }
 
 /* ---- The commands ---- */

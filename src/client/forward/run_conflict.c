@@ -94,7 +94,7 @@ static void follow_direct(const struct run *run, struct forward_tries *tries)
     } else if (is_large_write(run)) {
         note_busy_slot(run);
         queue_on_shard(run, run->refusing_shard);
-    } else if (has_tried_long(run)) {
+    } else if (has_tried_long(run) || (run->reported.met.bits & CALL_MET_POPS) != 0) {
         queue_on_shard(run, run->refusing_shard);
     }
 }
@@ -123,9 +123,9 @@ static void follow_exclusive(const struct run *run, struct forward_tries *tries)
 {
     struct forwarding *forwarding = run->session->forwarding;
     /* A script holds its keys for several commits, so another prompt try would be refused too. */
-    const uint32_t tries_max = run->form == RUN_VALIDATED ? VALIDATED_TRIES
-                               : run_is_lent(run)         ? 1
-                                                          : LOCKED_TRIES;
+    const uint32_t tries_max = run->form == RUN_VALIDATED              ? VALIDATED_TRIES
+                               : run_is_lent(run) || run_is_sweep(run) ? 1
+                                                                       : LOCKED_TRIES;
     if (run->is_pipeline && !run->has_rounds && !run->queues) {
         forwarding->run_limit = run->items_count / 2;
     } else if (run->is_pipeline && run_is_lent(run) &&
@@ -146,9 +146,17 @@ static void follow_exclusive(const struct run *run, struct forward_tries *tries)
 uint64_t run_note_conflict(const struct run *run)
 {
     struct forward_tries *tries = &run->session->forwarding->tries;
+    const bool will_sweep = run_is_pop(run) && run_pop_note_conflict(run);
+    if (will_sweep && run->refusal == CALL_STALE && run->is_read) { /* No lock has held it up. */
+        forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
+    }
     if (run_is_pop(run) && run_pop_awaits_gap(run)) {
         tries->needs_locks = false;
-        return (replica_now_ms(run->replica) - tries->since_ms) / 2 + 1;
+        return min_u64((replica_now_ms(run->replica) - tries->since_ms) / 2 + 1, QUEUE_AFTER_MS);
+    }
+    if (will_sweep && run->refusal == CALL_STALE) { /* Locks that queue are taken one by one. */
+        tries->needs_locks = true;
+        return 0;
     }
     if (lets_queue_drain(run)) {
         const uint64_t now_ms = replica_now_ms(run->replica);

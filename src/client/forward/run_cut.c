@@ -315,6 +315,7 @@ static bool wants_group(const struct run *run, const struct cut_item *first)
  * A large one does not, because the group would hold its locks while it logs those bytes. */
 static bool joins_workers(const struct run *run, const struct cut_item *first)
 {
+    enum { JOINING_MS_MAX = 100 };
     const struct forward_tries *tries = run_tries(run);
     if (tries->count == 1 || tries->must_host || tries->group_max != 0 || first->is_read ||
         !first->can_run_unlent || run->session->forwarding->count > JOINING_COMMANDS_MAX ||
@@ -323,7 +324,9 @@ static bool joins_workers(const struct run *run, const struct cut_item *first)
     }
     const struct run *host =
         run_group_first_host(run, buf_slice(&run->session->executor->forwarder->claims));
-    return host != NULL && run_is_pop(host);
+    /* A lock of its own overtakes the groups of other nodes, for which the host has to wait. */
+    const bool is_slow = replica_now_ms(run->replica) >= tries->since_ms + JOINING_MS_MAX;
+    return host != NULL && run_is_pop(host) && !is_slow;
 }
 
 void run_cut(struct run *run, struct cut *cut)

@@ -19,6 +19,7 @@
 #include "client/forward/run_commit.h"
 #include "client/forward/run_lend.h"
 #include "client/forward/run_search.h"
+#include "wire/reply_reader.h"
 
 static enum run_progress advance(struct run *run)
 {
@@ -384,6 +385,12 @@ static void after_decision(struct run *run)
         return;
     }
     if (run->is_read && !are_confirmed(run)) {
+        return;
+    }
+    if (run_is_sweep(run) && run->sweep.untried != 0 && reply_is_null(answer->replies)) {
+        forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
+        run->deadline_ms = max_u64(run->deadline_ms, run_deadline_ms(run));
+        use_locks(run);
         return;
     }
     run->session->executor->forwarder->figures.transactions++;

@@ -227,7 +227,12 @@ void run_group_stop_waiting(struct run *guest)
     /* A further host would only lengthen a queue for the locks that is moving. */
     if (calls_are_locks_advancing(guest->replica, find_awaited_shard(guest->lent.group.host))) {
         excuse_wait(guest);
-        forward_delay(guest->session, find_wait_ms(guest));
+        if (guest->is_pipeline && !guest->lent.has_spanning && run_is_pop(guest->lent.group.host)) {
+            list_remove(&guest->link); /* A push can overtake that queue with a lock of its own. */
+            run_enter(guest, PHASE_OVER);
+        } else {
+            forward_delay(guest->session, find_wait_ms(guest));
+        }
         return;
     }
     list_remove(&guest->link);

@@ -68,7 +68,7 @@ bool run_lend_recovers(struct run *run, const struct call_answer *answer)
     const bool is_fault =
         outcome == CALL_UNSENT || outcome == CALL_UNKNOWN || outcome == CALL_REFUSED;
     const bool is_stuck = outcome == CALL_LOCKED && (answer->met & CALL_MET_OLD) != 0;
-    if (outcome == CALL_REFUSED && run->phase == PHASE_LOCK) {
+    if (outcome == CALL_REFUSED && run->phase == PHASE_LOCK && run_is_lent(run)) {
         run_group_share_refusal(run);
     }
     if (outcome == CALL_TOO_LARGE && !run->is_pipeline) {
@@ -153,7 +153,9 @@ static enum run_progress take_result(struct run *run)
         each->reported.is_cut |= each->lent.is_cut;
     }
     if (run->lent.is_poll && has_effects) {
-        if (run_is_pop(run) && run_tries(run)->has_tried_first) {
+        if (run_is_pop(run) && run_pop_defers_locks(run)) {
+            run_refuse(run, CALL_STALE, run->shares[0]->shard);
+        } else if (run_is_pop(run) && run_tries(run)->has_tried_first) {
             run_pop_note_reply(run); /* The element's shard becomes the home of the next try. */
         }
         return begin_again_with_locks(run);

@@ -56,7 +56,7 @@ static bool accepts_guess(const struct run *run, struct slice key)
 bool run_lend_drop_guesses(struct run *run)
 {
     struct forward_tries *tries = run_tries(run);
-    if (!run_is_lent(run) || !tries->has_guessed_shard) {
+    if ((!run_is_lent(run) && !run_is_sweep(run)) || !tries->has_guessed_shard) {
         return false;
     }
     tries->has_guessed_shard = tries->has_reach = false;

@@ -1,6 +1,7 @@
 /* run_plan.c -- divides the oldest commands of a session into shares. */
 #include "client/forward/forward_internal.h"
 
+#include "base/level.h"
 #include "base/min_max.h"
 #include "client/auth/login.h"
 #include "client/forward/run_lend.h"
@@ -132,11 +133,18 @@ void run_plan(struct run *run)
         return;
     }
     note_levels(run);
-    const bool blocks_in_group = forward_item_at(run->session->forwarding, 0)->waiter.may_block &&
-                                 run_pop_choose(run->session) == POP_GROUP;
-    if (blocks_in_group || (!run_search_plan(run) && !run_pipeline_plan(run))) {
+    const enum pop_plan plan = forward_item_at(run->session->forwarding, 0)->waiter.may_block
+                                   ? run_pop_choose(run->session)
+                                   : POP_ALONE;
+    if (plan == POP_GROUP || plan == POP_SWEEP ||
+        (!run_search_plan(run) && !run_pipeline_plan(run))) {
         plan_alone(run);
         run_catalog_review(run);
+    }
+    if (run->form == RUN_DIRECT && run->items_count == 1 && run->shares_count == 1 &&
+        forward_item_at(run->session->forwarding, 0)->command->across == ACROSS_POP &&
+        shards_level(run->replica, run->shares[0]->shard) >= LEVEL_POP_LOCKS) {
+        run->shares[0]->flags |= CALL_ONLY_POPS;
     }
     if (size_of_shares(run) > CALL_BYTES_MAX) {
         forward_item_fail(run->session->forwarding, 0, REQUEST_REFUSED, ERROR_TOO_LARGE);

@@ -2,18 +2,26 @@
 #include "client/forward/run_pop.h"
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "client/forward/run_lend.h"
 #include "command/command_slots.h"
 #include "wire/reply_reader.h"
 
+/* Each sweep has its own calls, so groups are cheaper for more busy clients of one node. */
+enum { SWEEPS_MAX = 32 };
+/* A queue has a backlog once this many pops in a row have found an element. */
+enum { BUSY_STREAK = 3 };
+
 struct pop_survey {
     uint64_t shards; /* a bit for each shard of a key */
     uint32_t first_shard;
+    uint32_t keys_count;
     bool is_spread;
     bool leads; /* POP_FIRST would try the key that was asked about. */
     bool has_host;
     struct pop_habit *place; /* in forwarder.pop_habits; another command may be using it */
     struct pop_habit habit;
+    struct pop_contention *contention;
 };
 
 /* Each worker may have its own destination, so only the source identifies the habit of a move. */
@@ -27,6 +35,7 @@ static struct pop_survey survey_pop(const struct session *session, const struct 
     uint64_t hash = hash_mix(command->id, arguments->database);
     struct command_slots walk;
     bool is_first = true;
+    uint64_t claims_sum = 0;
     command_slots_begin(&walk, command, arguments->slices, arguments->count);
     for (struct slice key; command_slots_next(&walk, &key); is_first = false) {
         const uint32_t claim = claim_of_key(key);
@@ -34,13 +43,53 @@ static struct pop_survey survey_pop(const struct session *session, const struct 
         hash = is_first || command->across == ACROSS_POP ? hash_mix(hash, claim) : hash;
         survey.shards |= shard < LIMIT_SHARDS ? (uint64_t)1 << shard : 0;
         survey.first_shard = is_first ? shard : survey.first_shard;
+        survey.keys_count++;
+        claims_sum += is_first || command->across == ACROSS_POP ? claim : 0;
         survey.is_spread |= shard != survey.first_shard;
         survey.leads |= asked != NULL && !survey.is_spread && slice_equals(key, *asked);
         survey.has_host |= run_group_host_of(executor->forwarder, claim) != NULL;
     }
     survey.place = &executor->forwarder->pop_habits[hash % FORWARD_HABITS];
     survey.habit = survey.place->hash == hash ? *survey.place : (struct pop_habit){.hash = hash};
+    survey.contention =
+        &executor->forwarder->pop_contentions[hash_mix(0, claims_sum) % FORWARD_HABITS];
     return survey;
+}
+
+static bool are_sweeps_full(const struct pop_survey *survey)
+{
+    return survey->contention->sweeps_count >= SWEEPS_MAX;
+}
+
+static bool can_sweep(const struct session *session, const struct pop_survey *survey)
+{
+    return forward_item_at(session->forwarding, 0)->command->across == ACROSS_POP &&
+           survey->keys_count <= SWEEP_KEYS_MAX &&
+           shards_are_at_level(session->executor->replica, LEVEL_POP_LOCKS);
+}
+
+/* The groups of different nodes take turns, whereas sweeps run at the same time. */
+static bool prefers_sweep(const struct session *session, const struct pop_survey *survey)
+{
+    return survey->contention->has_rivals && !survey->contention->is_crowded && survey->is_spread &&
+           can_sweep(session, survey);
+}
+
+/* Whether the workers of several nodes keep the queue nearly empty. */
+static bool is_kept_short(const struct session *session, const struct pop_survey *survey)
+{
+    return survey->contention->streak < BUSY_STREAK && prefers_sweep(session, survey);
+}
+
+/* A woken client expects an element, unless another client has locked the queue first. */
+static bool expects_nothing(const struct session *session, const struct pop_survey *survey)
+{
+    const struct forward_tries *tries = &session->forwarding->tries;
+    if (forward_item_at(session->forwarding, 0)->was_shown) {
+        return tries->count > 1;
+    }
+    return survey->habit.is_idle || (tries->has_tried_first && !survey->habit.wants_group) ||
+           is_kept_short(session, survey);
 }
 
 static enum pop_plan choose_pop_plan(const struct session *session, const struct pop_survey *survey)
@@ -56,23 +105,26 @@ static enum pop_plan choose_pop_plan(const struct session *session, const struct
         return POP_ALONE;
     }
     if (!survey->is_spread) { /* A command that cannot block may take a shared lock instead. */
-        return may_lend && item->waiter.may_block && is_contended ? POP_GROUP : POP_ALONE;
+        return !may_lend || !item->waiter.may_block || !is_contended ? POP_ALONE
+               : item->was_shown && can_sweep(session, survey) && !are_sweeps_full(survey)
+                   ? POP_SWEEP
+                   : POP_GROUP;
     }
     if (!may_lend || (may_try_first && tries->needs_certain_shards)) {
         return may_try_first ? POP_FIRST : POP_ALONE;
     }
-    /* A woken client expects an element, unless another client has locked the queue first. */
-    const bool expects_nothing =
-        item->was_shown
-            ? tries->count > 1
-            : survey->habit.is_idle || (tries->has_tried_first && !survey->habit.wants_group);
-    if (expects_nothing && !tries->needs_locks && !is_contended) {
+    if (expects_nothing(session, survey) && !tries->needs_locks && !is_contended) {
         return POP_POLL;
     }
-    if (is_contended || survey->habit.wants_group) {
-        return POP_GROUP;
+    const bool needs_locks = is_contended || survey->habit.wants_group;
+    if (may_try_first &&
+        (!needs_locks || (are_sweeps_full(survey) && !survey->contention->is_crowded))) {
+        return POP_FIRST;
     }
-    return may_try_first ? POP_FIRST : tries->count > 1 ? POP_GROUP : POP_ALONE;
+    if (prefers_sweep(session, survey)) {
+        return are_sweeps_full(survey) ? POP_WAIT : POP_SWEEP;
+    }
+    return needs_locks || tries->count > 1 ? POP_GROUP : POP_ALONE;
 }
 
 enum pop_plan run_pop_choose(const struct session *session)
@@ -84,12 +136,34 @@ enum pop_plan run_pop_choose(const struct session *session)
     return choose_pop_plan(session, &survey);
 }
 
+/* request-timeout does not run while the sweeps ahead are advancing. */
+static void wait_for_sweeps(struct run *run, const struct pop_survey *survey)
+{
+    uint64_t progress_ms = survey->contention->replied_ms;
+    for (uint64_t left = survey->shards; left != 0; left &= left - 1) {
+        if (calls_are_locks_advancing(run->replica, (uint32_t)__builtin_ctzll(left))) {
+            progress_ms = replica_now_ms(run->replica);
+        }
+    }
+    forward_restart_timeout(run->session->forwarding, progress_ms);
+    run_tries(run)->must_queue = false;
+    run_refuse(run, CALL_STALE, survey->first_shard);
+}
+
 bool run_pop_lend(struct run *run, const struct command *command,
                   const struct command_arguments *arguments)
 {
     const struct pop_survey survey = survey_pop(run->session, NULL);
     const enum pop_plan plan = choose_pop_plan(run->session, &survey);
     struct forward_tries *tries = run_tries(run);
+    /* A pop does not depend on the shards of its later keys while the first one has elements. */
+    tries->has_guessed_shard |= plan != POP_ALONE && plan != POP_FIRST &&
+                                command->across == ACROSS_POP && survey.is_spread &&
+                                !tries->has_tried_first && !tries->needs_certain_shards;
+    if (plan == POP_WAIT) {
+        wait_for_sweeps(run, &survey);
+        return true;
+    }
     if (plan != POP_POLL && plan != POP_GROUP) {
         return false;
     }
@@ -97,13 +171,30 @@ bool run_pop_lend(struct run *run, const struct command *command,
     if (survey.habit.wants_group && (survey.shards >> survey.habit.shard & 1) != 0) {
         (void)run_share(run, survey.habit.shard);
     }
-    /* A pop does not depend on the shards of its later keys while the first one has elements. */
-    tries->has_guessed_shard |= command->across == ACROSS_POP && survey.is_spread &&
-                                !tries->has_tried_first && !tries->needs_certain_shards;
     run_lend_begin(run);
     run_lend_plan(run, command, arguments);
     run_lend_widen(run);
     return true;
+}
+
+struct pop_contention *run_pop_contention(const struct run *run)
+{
+    return survey_pop(run->session, NULL).contention;
+}
+
+/* host is that of the run's group, or NULL. */
+static void note_contention(const struct run *run, const struct run *host,
+                            const struct pop_survey *survey)
+{
+    struct pop_contention *contention = survey->contention;
+    const bool is_small_group = host != NULL && host->lent.group.members_count < SWEEPS_MAX / 8;
+    contention->replied_ms = replica_now_ms(run->replica);
+    contention->streak = reply_is_null(buf_slice(&run->reply))
+                             ? 0
+                             : (uint32_t)min_u64(contention->streak + !run->is_read, SWEEPS_MAX);
+    contention->is_crowded =
+        contention->streak == SWEEPS_MAX &&
+        (are_sweeps_full(survey) || (contention->is_crowded && !is_small_group));
 }
 
 void run_pop_note_reply(const struct run *run)
@@ -122,9 +213,11 @@ void run_pop_note_reply(const struct run *run)
                                                                     : run->lent.group.host;
     struct pop_habit habit = {
         .hash = survey.habit.hash, .is_idle = reply_is_null(reply), .shard = survey.first_shard};
-    if (habit.is_idle) {
-        habit.locked_ms =
-            host == NULL ? 0 : replica_now_ms(run->replica) - host->lent.group.since_ms;
+    note_contention(run, host, &survey);
+    habit.locked_ms = is_kept_short(run->session, &survey) ? survey.habit.locked_ms : 0;
+    if (habit.is_idle && (host != NULL || run_is_sweep(run))) {
+        habit.locked_ms = replica_now_ms(run->replica) -
+                          (host != NULL ? host->lent.group.since_ms : run->sweep.since_ms);
     } else if (names_key) {
         habit.shard = calls_find_owner(run->replica, hash_slot(key));
         habit.wants_group = !survey.leads;
@@ -135,6 +228,24 @@ void run_pop_note_reply(const struct run *run)
     *survey.place = habit;
 }
 
+bool run_pop_note_conflict(const struct run *run)
+{
+    const struct pop_survey survey = survey_pop(run->session, NULL);
+    survey.contention->has_rivals |= run->refusal == CALL_LOCKED
+                                         ? run->form == RUN_LOCKED || !survey.has_host
+                                         : survey.habit.is_idle || run_tries(run)->conflicts > 0;
+    return prefers_sweep(run->session, &survey);
+}
+
+bool run_pop_defers_locks(const struct run *run)
+{
+    const struct pop_survey survey = survey_pop(run->session, NULL);
+    survey.contention->has_rivals |= survey.habit.is_idle;
+    return forward_item_at(run->session->forwarding, 0)->waiter.may_block &&
+           prefers_sweep(run->session, &survey) && run_pop_awaits_gap(run) &&
+           replica_now_ms(run->replica) < run_tries(run)->since_ms + survey.habit.locked_ms;
+}
+
 /* Idle workers retry instead of queueing for each other's locks, or the keys would stay locked. */
 bool run_pop_awaits_gap(const struct run *run)
 {
@@ -142,6 +253,9 @@ bool run_pop_awaits_gap(const struct run *run)
     const struct pop_survey survey = survey_pop(run->session, NULL);
     const uint64_t patience_ms = min_u64(PATIENCE_MS + 2 * survey.habit.locked_ms,
                                          replica_options(run->replica)->request_timeout_ms / 4);
+    if (run->shares_count == 0) { /* POP_WAIT */
+        return true;
+    }
     return survey.is_spread && run_is_lent(run) && !run->queues &&
            (run->lent.is_poll || survey.habit.is_idle ||
             forward_item_at(run->session->forwarding, 0)->was_shown) &&

@@ -13,6 +13,8 @@ enum pop_plan {
     POP_ALONE, /* Its only shard runs it, or it takes its own locks (run_compute.c). */
     POP_FIRST, /* The shard of the first key tries its leading keys, without locks. */
     POP_POLL,  /* A read without locks confirms that there is no element (run_lend.h). */
+    POP_SWEEP, /* It takes locks that the pops of other nodes can share (run_sweep.h). */
+    POP_WAIT,  /* The node has too many sweeps under way, so it tries again later. */
     POP_GROUP, /* It runs on lent values, together with other clients' commands (run_group.c). */
 };
 
@@ -32,12 +34,22 @@ static inline bool run_is_pop(const struct run *run)
 /* Returns the plan for the next try of the oldest command, and POP_ALONE for any other command. */
 enum pop_plan run_pop_choose(const struct session *session);
 
-/* Plans a run with POP_POLL or POP_GROUP. False: it has another plan, and nothing was done. */
+/* Plans a run with POP_POLL, POP_WAIT or POP_GROUP. False: it has another plan, and nothing was
+ * done. */
 bool run_pop_lend(struct run *run, const struct command *command,
                   const struct command_arguments *arguments);
 
+struct pop_contention *run_pop_contention(const struct run *run);
+
 /* Updates the habit from run.reply. */
 void run_pop_note_reply(const struct run *run);
+
+/* After a conflict: remembers it, and returns whether the next locks would be those of a sweep. */
+bool run_pop_note_conflict(const struct run *run);
+
+/* A poll has seen an element. True: it polls again, because a waiting client will probably take
+ * that element, and locks would delay the producers for nothing. */
+bool run_pop_defers_locks(const struct run *run);
 
 /* After a conflict: whether the queue is probably empty, so that the next try is a poll. */
 bool run_pop_awaits_gap(const struct run *run);

@@ -91,6 +91,7 @@ enum run_strategy {
     STRATEGY_JOINT,     /* pieces that travel with those of other clients: forward_joint.h */
     STRATEGY_FIRST_POP, /* a pop from several keys tries the first shard alone: run_compute.c */
     STRATEGY_COMPUTED,  /* the pieces follow from a look at the locked keys: run_compute.c */
+    STRATEGY_SWEEP,     /* a pop from several keys that shares its locks: run_sweep.h */
     STRATEGY_LENT,      /* this node runs the commands on lent values: run_lend.h */
     STRATEGY_SEARCH,    /* only a search round, so its shares have no calls: run_search.h */
 };
@@ -157,6 +158,17 @@ struct joint_state {
     uint32_t home;
     uint64_t shards; /* a bit for each share */
     size_t bytes;    /* of their commands */
+};
+
+enum { SWEEP_KEYS_MAX = 16 };
+
+struct sweep_state {
+    struct pop_contention *contention;           /* counts it; NULL: it has not started */
+    struct open_call *decisions[SWEEP_KEYS_MAX]; /* by key, until each becomes run.decision */
+    struct buf names;                            /* of those decisions, for call.participants */
+    uint64_t since_ms;
+    uint32_t keys_count;
+    uint32_t untried; /* a bit for each further key that may have elements */
 };
 
 /* ---- A run ---- */
@@ -235,6 +247,7 @@ struct run {
     union { /* by its strategy */
         struct lent_state lent;
         struct joint_state merged;
+        struct sweep_state sweep;
     };
 
     /* The calls. */
@@ -271,6 +284,11 @@ static inline struct share *run_number_share(const struct run *run)
 static inline bool run_is_lent(const struct run *run)
 {
     return run->strategy == STRATEGY_LENT;
+}
+
+static inline bool run_is_sweep(const struct run *run)
+{
+    return run->strategy == STRATEGY_SWEEP;
 }
 
 static inline bool run_is_confined(const struct run *run)
@@ -314,7 +332,7 @@ static inline uint64_t run_shown_index(const struct run *run, const struct call_
 static inline bool run_traces_misses(const struct run *run)
 {
     return (run->session->executor->notify_classes & NOTIFY_KEY_MISS) != 0 &&
-           run->strategy != STRATEGY_COMPUTED;
+           run->strategy != STRATEGY_COMPUTED && !run_is_sweep(run);
 }
 
 static inline uint32_t run_steps_count(const struct run *run)

@@ -16,6 +16,7 @@ struct waiting_read {
     uint64_t since_ms;
     struct due_wait due;
     struct query_call *query; /* with CALL_SEARCHES, once the round is done */
+    bool is_committing;       /* It is a LOCK that this node has not applied yet. */
     bool has_run;             /* that query, at the last look at it */
     struct load_wait loads;
     uint64_t cold_ms;  /* when it began to wait for values; 0: it has not */

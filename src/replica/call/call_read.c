@@ -393,10 +393,15 @@ static bool serve_lock(struct replica *replica, struct waiting_read *read)
 {
     const struct call_name name = {read->origin, read->call.number};
     const struct lock *lock = locks_find(replica, &name);
+    const bool is_applied = lock != NULL || call_origins_is_used(replica, &name);
+    if (is_applied && read->is_committing) {
+        locks_note_commit(replica, replica->now_ms - read->since_ms);
+    }
+    read->is_committing = !is_applied;
     if (lock != NULL && lock->granted_ms != 0) {
         return !call_loads_park(replica, read) && answer_read(replica, read, lock);
     }
-    if (lock != NULL || !call_origins_is_used(replica, &name)) {
+    if (lock != NULL || !is_applied) {
         return replica->now_ms - read->since_ms > FORGET_MS;
     }
     struct call_answer refusal;

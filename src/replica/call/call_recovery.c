@@ -81,11 +81,19 @@ static bool recover_lock(struct replica *replica, struct lock *lock)
     if (!may_ask(replica, lock->call.shard, lock->call.catalog)) {
         return false;
     }
-    ask(replica, begin(replica, &lock->record, true), lock->call.shard,
-        &(struct call){.kind = CALL_RESOLVE,
-                       .subject = lock->record.name.origin,
-                       .decision = lock->call.decision,
-                       .shard = replica->shards->state.number});
+    struct recovery *recovery = begin(replica, &lock->record, true);
+    struct call resolve = {.kind = CALL_RESOLVE,
+                           .subject = lock->record.name.origin,
+                           .decision = lock->call.decision,
+                           .shard = replica->shards->state.number};
+    ask(replica, recovery, lock->call.shard, &resolve);
+    struct bytes_reader further = bytes_reader_of(lock->call.participants);
+    while (bytes_left(&further) > 0 && !further.bad) {
+        const uint32_t shard = (uint32_t)(bytes_get_varint(&further) % LIMIT_SHARDS);
+        resolve.decision = bytes_get_varint(&further);
+        recovery->must_repeat |= !may_ask(replica, shard, lock->call.catalog);
+        ask(replica, recovery, shard, &resolve);
+    }
     return true;
 }
 

@@ -461,6 +461,8 @@ static void take_call(struct replica *replica, struct caller *caller,
     struct call call;
     if (!call_decode(bytes, &call) ||
         (call.kind == CALL_STEP && keyspace_level(replica->keyspace) < LEVEL_UNDO) ||
+        ((call.flags & CALL_ONLY_POPS) != 0 &&
+         keyspace_level(replica->keyspace) < LEVEL_POP_LOCKS) ||
         ((call.flags & (CALL_IS_SHARED | CALL_CHECKS_INDEX)) != 0 &&
          keyspace_level(replica->keyspace) < LEVEL_SHARED_LOCKS)) {
         return;

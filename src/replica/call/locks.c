@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "base/sort.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
@@ -12,213 +13,12 @@
 #include "replica/call/calls_internal.h"
 #include "replica/call/lock_limits.h"
 
-/* A lock that is held longer is probably waiting for a shard that is down. Replicated behaviour. */
-enum { OLD_MS = 1000 };
-
-static struct lock *next_lock(const struct locks *locks, const struct lock *lock)
-{
-    return (struct lock *)call_table_next(&locks->table, lock == NULL ? NULL : &lock->record);
-}
-
-static bool claims_all(const struct call *call)
-{
-    return (call->flags & CALL_CLAIMS_ALL) != 0;
-}
+/* Bounds the work of yield_to_shared. Replicated behaviour. */
+enum { YIELDED_CLAIMS_MAX = 64 };
 
 struct lock *locks_find(const struct replica *replica, const struct call_name *name)
 {
     return (struct lock *)call_table_find(&replica->calls->locks.table, name);
-}
-
-/* ---- Conflicts ---- */
-
-/* Who asks for keys. */
-struct asker {
-    const struct call *lock; /* NULL: a command, which only granted locks hold up */
-    uint64_t place;          /* of that lock; it may not overtake earlier ones */
-    bool is_read;
-};
-
-static bool holds_up(const struct lock *lock, const void *context)
-{
-    const struct asker *asker = context;
-    if (asker->lock == NULL) {
-        return lock->granted_ms != 0 && !lock->is_transparent &&
-               !(asker->is_read && lock_only_reads(lock));
-    }
-    const bool is_compatible = (asker->lock->flags & lock->call.flags & CALL_IS_SHARED) != 0 &&
-                               asker->lock->shard == lock->call.shard;
-    return !is_compatible && (lock->granted_ms != 0 || lock->place < asker->place);
-}
-
-static const struct asker any_command = {.lock = NULL};
-
-static bool is_same(const struct lock *lock, const void *other)
-{
-    return lock == other;
-}
-
-/* Finds a lock on all keys, or with takes_any, any lock. */
-static const struct lock *find_wide(const struct locks *locks, bool takes_any,
-                                    const struct asker *asker)
-{
-    if (!takes_any && locks->claims_all_count == 0) {
-        return NULL;
-    }
-    const struct lock *lock = next_lock(locks, NULL);
-    while (lock != NULL && !((takes_any || claims_all(&lock->call)) && holds_up(lock, asker))) {
-        lock = next_lock(locks, lock);
-    }
-    return lock;
-}
-
-/* claim gets the one of the call that the result overlaps. */
-static const struct lock *find_conflict(const struct locks *locks, const struct call *call,
-                                        const struct asker *asker, uint32_t *claim)
-{
-    if (locks->table.count == 0 || (call->claims.size == 0 && !claims_all(call))) {
-        return NULL;
-    }
-    const struct lock *lock = find_wide(locks, claims_all(call), asker);
-    *claim = call->claims.size == 0 ? 0 : bytes_read_u32(call->claims.bytes);
-    /* Under load, all locks are usually shared ones of one home. */
-    if (asker->lock != NULL && (call->flags & CALL_IS_SHARED) != 0 &&
-        locks->shared_counts[call->shard] == locks->table.count) {
-        return NULL;
-    }
-    for (size_t at = 0; at < call->claims.size && lock == NULL; at += CLAIM_BYTES) {
-        *claim = bytes_read_u32(call->claims.bytes + at);
-        lock = claim_table_find(&locks->claims, *claim, holds_up, asker);
-    }
-    return lock;
-}
-
-static bool is_old(const struct replica *replica, const struct lock *lock)
-{
-    return replica->now_ms >= lock->held_since_ms + OLD_MS;
-}
-
-static bool spans_shards(const struct lock *lock, const void *met)
-{
-    return lock_is_shared(lock) == lock_is_shared(met) && (lock->call.flags & CALL_ONLY_JOINS) == 0;
-}
-
-bool locks_conflict(const struct replica *replica, const struct call *call,
-                    struct call_answer *answer)
-{
-    const struct locks *locks = &replica->calls->locks;
-    const struct asker asker = {call->kind == CALL_LOCK ? call : NULL, UINT64_MAX,
-                                call->kind == CALL_READ};
-    uint32_t claim = 0;
-    const struct lock *lock = find_conflict(locks, call, &asker, &claim);
-    if (lock == NULL) {
-        return false;
-    }
-    answer->slot = claim_slot(claim);
-    answer->met = is_old(replica, lock) ? CALL_MET_OLD : 0;
-    if (!spans_shards(lock, lock) &&
-        claim_table_find(&locks->claims, claim, spans_shards, lock) == NULL) {
-        answer->met |= CALL_MET_JOINERS;
-    }
-    if (lock_is_shared(lock)) {
-        answer->met |= CALL_MET_SHARED;
-        answer->owner = lock->call.shard;
-    }
-    return true;
-}
-
-bool locks_are_advancing(const struct replica *replica)
-{
-    const struct locks *locks = &replica->calls->locks;
-    bool is_advancing = locks->granted_count < locks->table.count;
-    for (const struct lock *lock = NULL; is_advancing && (lock = next_lock(locks, lock)) != NULL;) {
-        is_advancing = lock->granted_ms == 0 || !is_old(replica, lock);
-    }
-    return is_advancing;
-}
-
-bool locks_touch(const struct replica *replica, const struct slot_set *slots)
-{
-    const struct locks *locks = &replica->calls->locks;
-    for (uint32_t slot = 0; slot < HASH_SLOTS && locks->table.count > 0; slot++) {
-        if (claim_table_has_slot(&locks->claims, slot) && slot_set_has(slots, slot)) {
-            return true;
-        }
-    }
-    return locks->claims_all_count > 0;
-}
-
-bool locks_cover_all(const struct replica *replica)
-{
-    return find_wide(&replica->calls->locks, false, &any_command) != NULL;
-}
-
-bool locks_hold_moves(const struct replica *replica)
-{
-    const struct lock *lock = find_wide(&replica->calls->locks, false, &any_command);
-    return lock != NULL && (lock->call.flags & CALL_SPARES_MOVES) == 0;
-}
-
-bool locks_include(const struct replica *replica, const struct lock *lock, uint32_t claim)
-{
-    return claims_all(&lock->call) ||
-           claim_table_find(&replica->calls->locks.claims, claim, is_same, lock) != NULL;
-}
-
-bool locks_may_extend(const struct replica *replica, const struct lock *lock, struct slice claims)
-{
-    const struct asker asker = {.lock = &lock->call, .place = lock->place};
-    /* A lock without claims is granted even beside a lock on all keys. */
-    if (claims.size > 0 && !claims_all(&lock->call) &&
-        find_wide(&replica->calls->locks, false, &asker) != NULL) {
-        return false;
-    }
-    for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
-        if (claim_table_find(&replica->calls->locks.claims, bytes_read_u32(claims.bytes + at),
-                             holds_up, &asker) != NULL) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool guard_key(const void *context, struct slice key, bool is_served)
-{
-    const struct locks *locks = context;
-    const uint32_t claim = claim_of_key(key);
-    if (locks->holder != NULL &&
-        claim_table_find(&locks->claims, claim, is_same, locks->holder) != NULL) {
-        return true;
-    }
-    if (claim_table_find(&locks->claims, claim, holds_up,
-                         &(struct asker){.is_read = locks->is_reading}) != NULL) {
-        return false;
-    }
-    const struct lock *lock = find_wide(locks, false, &any_command);
-    return is_served && (lock == NULL ? !locks->is_confined : lock == locks->holder);
-}
-
-bool calls_is_locked(const struct replica *replica, struct slice key)
-{
-    const struct locks *locks = &replica->calls->locks;
-    return locks->granted_count > 0 && (key.bytes == NULL || !guard_key(locks, key, true));
-}
-
-bool calls_was_locked(const struct replica *replica, uint32_t slot)
-{
-    const struct recent_slots *recent = &replica->calls->locks.recent;
-    return slot == HASH_SLOTS ? !recent_slots_are_empty(recent, replica->now_ms)
-                              : recent_slots_have(recent, slot, replica->now_ms);
-}
-
-bool calls_is_locked_shared(const struct replica *replica, struct slice key)
-{
-    const struct locks *locks = &replica->calls->locks;
-    const struct lock *lock =
-        locks->granted_count == 0
-            ? NULL
-            : claim_table_find(&locks->claims, claim_of_key(key), holds_up, &any_command);
-    return lock != NULL && lock_is_shared(lock);
 }
 
 /* ---- Adding and releasing ---- */
@@ -229,7 +29,8 @@ static void put_in_force(struct replica *replica)
     replica->metering->reserved_bytes = locks->reserved_bytes;
     replica->has_locks = locks->granted_count > 0;
     replica_signal(replica, SIGNAL_LOCKS);
-    keyspace_set_guard(replica->keyspace, replica->has_locks ? guard_key : NULL, locks);
+    keyspace_set_guard(replica->keyspace, replica->has_locks ? locks_guard_key : NULL,
+                       replica->calls);
 }
 
 static struct lock *create(const struct replica *replica, const struct call_name *name,
@@ -255,7 +56,7 @@ static void link_lock(struct locks *locks, struct lock *lock)
     locks->granted_count += lock->granted_ms != 0;
     locks->reserved_bytes += lock_limits_reserved_bytes(lock);
     lock_limits_raise_bounds(locks, lock);
-    locks->claims_all_count += claims_all(&lock->call);
+    locks->claims_all_count += call_claims_all(&lock->call);
     locks->shared_counts[lock->call.shard] += lock_is_shared(lock);
 }
 
@@ -266,7 +67,7 @@ static void free_lock(struct locks *locks, struct lock *lock)
     call_table_remove(&locks->table, &lock->record);
     locks->granted_count -= lock->granted_ms != 0;
     locks->reserved_bytes -= lock_limits_reserved_bytes(lock);
-    locks->claims_all_count -= claims_all(&lock->call);
+    locks->claims_all_count -= call_claims_all(&lock->call);
     locks->shared_counts[lock->call.shard] -= lock_is_shared(lock);
     buf_deinit(&lock->extended);
     mem_free(lock);
@@ -294,13 +95,12 @@ static bool store_or_refuse(struct replica *replica, struct lock *lock)
     return false;
 }
 
-/* If this returns true, the lock has been stored or freed. */
-static bool grant_if_free(struct replica *replica, struct lock *lock)
+/* If this returns true, the lock has been stored or freed. It waits for queued locks before place.
+ */
+static bool grant_if_free(struct replica *replica, struct lock *lock, uint64_t place)
 {
     struct locks *locks = &replica->calls->locks;
-    const struct asker asker = {.lock = &lock->call, .place = lock->place};
-    if (lock->granted_ms != 0 ||
-        find_conflict(locks, &lock->call, &asker, &(uint32_t){0}) != NULL) {
+    if (lock->granted_ms != 0 || !locks_may_grant(locks, lock, place)) {
         return false;
     }
     int64_t clock_ms = keyspace_clock(replica->keyspace);
@@ -315,18 +115,37 @@ static bool grant_if_free(struct replica *replica, struct lock *lock)
 static void grant_waiting(struct replica *replica)
 {
     struct locks *locks = &replica->calls->locks;
-    for (struct lock *lock = next_lock(locks, NULL), *next;
+    for (struct lock *lock = locks_next(locks, NULL), *next;
          lock != NULL && locks->granted_count < locks->table.count; lock = next) {
-        next = next_lock(locks, lock);
-        (void)grant_if_free(replica, lock);
+        next = locks_next(locks, lock);
+        (void)grant_if_free(replica, lock, lock->place);
     }
     put_in_force(replica);
+}
+
+/* Frees a granted lock that is not shared, and lets the shared locks on its first keys go next. */
+static void yield_to_shared(struct replica *replica, struct lock *holder)
+{
+    struct locks *locks = &replica->calls->locks;
+    uint8_t claims[YIELDED_CLAIMS_MAX * CLAIM_BYTES];
+    const struct slice released =
+        slice_of(claims, min_u64(holder->call.claims.size, sizeof(claims)));
+    memcpy(claims, holder->call.claims.bytes, released.size);
+    locks->hold_ms = (7 * locks->hold_ms + replica->now_ms - holder->held_since_ms) / 8;
+    free_lock(locks, holder);
+    for (struct lock *lock = locks_next(locks, NULL), *next;
+         lock != NULL && locks->granted_count < locks->table.count; lock = next) {
+        next = locks_next(locks, lock);
+        if (locks_may_overtake(locks, lock, released)) {
+            (void)grant_if_free(replica, lock, 0);
+        }
+    }
 }
 
 static void note_slots(struct replica *replica, const struct call *call)
 {
     struct recent_slots *recent = &replica->calls->locks.recent;
-    if (claims_all(call)) {
+    if (call_claims_all(call)) {
         recent_slots_add(recent, (struct slot_range){0, HASH_SLOTS - 1}, replica->now_ms);
     }
     for (size_t at = 0; at < call->claims.size; at += CLAIM_BYTES) {
@@ -345,7 +164,7 @@ void locks_add(struct replica *replica, const struct call_name *name, struct sli
     }
     link_lock(locks, lock);
     note_slots(replica, &lock->call);
-    if (!grant_if_free(replica, lock)) {
+    if (!grant_if_free(replica, lock, lock->place)) {
         locks_store(replica, lock);
     }
     put_in_force(replica);
@@ -391,7 +210,7 @@ bool calls_are_hiding_string(const struct replica *replica)
 {
     const struct locks *locks = &replica->calls->locks;
     for (const struct lock *lock = NULL;
-         locks->hiding_count > 0 && (lock = next_lock(locks, lock)) != NULL;) {
+         locks->hiding_count > 0 && (lock = locks_next(locks, lock)) != NULL;) {
         uint8_t name[CALL_HIDDEN_KEY_BYTES];
         const struct item *item =
             lock->call.token == 0
@@ -410,8 +229,8 @@ bool calls_are_hiding_string(const struct replica *replica)
 static bool keeps_own_keys(const struct lock *lock, const void *context)
 {
     const struct replica *replica = context;
-    return holds_up(lock, &any_command) && !claims_all(&lock->call) &&
-           lock->granted_ms + OLD_MS <= replica->calls->locks.clock_ms &&
+    return lock_holds_up_commands(lock) && !call_claims_all(&lock->call) &&
+           lock->granted_ms + LOCK_OLD_MS <= replica->calls->locks.clock_ms &&
            keyspace_level(replica->keyspace) >= LEVEL_SHARED_LOCKS;
 }
 
@@ -455,7 +274,17 @@ void locks_release(struct replica *replica, struct lock *lock)
                               call_row_name_hidden(&lock->record.name, i, name));
     }
     call_row_delete(replica->keyspace, CALL_ROW_LOCK, &lock->record.name);
-    free_lock(locks, lock);
+    if (lock_is_redundant(locks, lock)) {
+        free_lock(locks, lock);
+        put_in_force(replica);
+        return;
+    }
+    if (lock->granted_ms != 0 && !lock_is_shared(lock) && lock->call.claims.size > 0 &&
+        keyspace_level(replica->keyspace) >= LEVEL_POP_LOCKS) {
+        yield_to_shared(replica, lock);
+    } else {
+        free_lock(locks, lock);
+    }
     grant_waiting(replica);
 }
 
@@ -511,10 +340,10 @@ uint32_t locks_remove_due(struct replica *replica, uint32_t count_max)
     if (keyspace_next_expiry(replica->keyspace) > due_ms) {
         return 0;
     }
-    for (const struct lock *lock = NULL; (lock = next_lock(locks, lock)) != NULL;) {
+    for (const struct lock *lock = NULL; (lock = locks_next(locks, lock)) != NULL;) {
         if (keeps_own_keys(lock, replica)) {
             has_old = true;
-        } else if (holds_up(lock, &any_command) && lock->granted_ms < due_ms) {
+        } else if (lock_holds_up_commands(lock) && lock->granted_ms < due_ms) {
             due_ms = lock->granted_ms;
         }
     }
@@ -558,7 +387,7 @@ static int compare_places(const void *a, const void *b)
 
 void locks_deinit(struct locks *locks)
 {
-    for (struct lock *lock; (lock = next_lock(locks, NULL)) != NULL;) {
+    for (struct lock *lock; (lock = locks_next(locks, NULL)) != NULL;) {
         free_lock(locks, lock);
     }
     claim_table_deinit(&locks->claims);

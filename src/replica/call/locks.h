@@ -9,6 +9,12 @@
  * locks: it has read nothing, and its commands run in the entry that decides it. One that only
  * reads does not hold up a CALL_READ, or readers would keep driving each other into locks.
  *
+ * A pop lock only keeps absent keys absent. It holds up neither reads, nor pops, nor other pop
+ * locks.
+ *
+ * When another kind of lock ends, the shared locks that wait for its keys go first. A plain write
+ * therefore waits for one holder, however many are queued, and each holder for one set of writes.
+ *
  * Row CALL_ROW_LOCK: u64 place in the order, u64 log clock at the grant or 0, and the CALL_LOCK.
  * A CALL_STEP adds its claims to that call, sets its token to the number of hidden values, and
  * counts the extensions in its request. The call also holds the share's limits (lock_limits.h).
@@ -48,6 +54,10 @@ struct locks {
     int64_t reserving_ms_max;     /* of the grants of the locks that reserve memory */
     struct claim_table claims;
     struct recent_slots recent;
+    /* Moving averages of this node, by which it tells a slow lock from a stuck one. */
+    uint64_t commit_ms;        /* from the arrival of a LOCK until it is applied */
+    uint64_t committed_ms;     /* when commit_ms was last updated */
+    uint64_t hold_ms;          /* from the grant of a lock that is not shared until its release */
     const struct lock *holder; /* between locks_enter and locks_leave */
     bool is_reading;           /* a CALL_READ is running */
     bool is_confined;          /* the holder may use nothing but its claims */
@@ -74,7 +84,9 @@ static inline bool lock_only_reads(const struct lock *lock)
  * lock in the answer. */
 bool locks_conflict(const struct replica *replica, const struct call *call,
                     struct call_answer *answer);
-/* Whether locks are queued, and none of the granted ones is old. */
+/* Notes how long a LOCK has taken to commit. */
+void locks_note_commit(struct replica *replica, uint64_t took_ms);
+/* Whether locks are queued or are committing slowly, and none of the granted ones is old. */
 bool locks_are_advancing(const struct replica *replica);
 
 /* Whether a lock, granted or not, has a key in these slots. */
@@ -119,5 +131,34 @@ void locks_leave(struct replica *replica);
 
 /* As keyspace_remove_due, but keeps the keys that were alive when a lock was granted. */
 uint32_t locks_remove_due(struct replica *replica, uint32_t count_max);
+
+/* ---- Private to locks.c and lock_conflicts.c ---- */
+
+/* A lock that is held longer is probably waiting for a shard that is down. Replicated behaviour. */
+enum { LOCK_OLD_MS = 1000 };
+
+static inline struct lock *locks_next(const struct locks *locks, const struct lock *lock)
+{
+    return (struct lock *)call_table_next(&locks->table, lock == NULL ? NULL : &lock->record);
+}
+
+static inline bool call_claims_all(const struct call *call)
+{
+    return (call->flags & CALL_CLAIMS_ALL) != 0;
+}
+
+bool lock_holds_up_commands(const struct lock *lock);
+
+/* Whether a lock conflicts with no granted lock, and with no queued one before place. */
+bool locks_may_grant(const struct locks *locks, const struct lock *lock, uint64_t place);
+
+/* Whether this is a queued shared lock that waits for nothing but the released claims. */
+bool locks_may_overtake(const struct locks *locks, const struct lock *lock, struct slice released);
+
+/* Whether other pop locks hold all keys of this one, so that its release can grant nothing. */
+bool lock_is_redundant(const struct locks *locks, const struct lock *lock);
+
+/* For keyspace_set_guard. The context is the struct calls. */
+bool locks_guard_key(const void *context, struct slice key, bool is_served);
 
 #endif

@@ -50,9 +50,11 @@ static void check_catalog(const struct shard_catalog *catalog)
 
 /* ---- Locks and decisions ---- */
 
+enum { POP_LOCKS = LIMIT_SHARDS + 1 }; /* They may overlap only each other. */
+
 struct granted_claims {
     uint32_t claims[CLAIMS_CHECKED];
-    uint32_t homes[CLAIMS_CHECKED]; /* of a shared lock; else SHARD_NONE */
+    uint32_t homes[CLAIMS_CHECKED]; /* of a shared lock; else POP_LOCKS or SHARD_NONE */
     uint32_t count;
 };
 
@@ -60,7 +62,9 @@ struct granted_claims {
 static void check_claims(const struct shard_state *state, const struct lock *lock,
                          struct granted_claims *granted)
 {
-    const uint32_t home = lock_is_shared(lock) ? lock->call.shard : SHARD_NONE;
+    const uint32_t home = lock_is_shared(lock)                       ? lock->call.shard
+                          : (lock->call.flags & CALL_ONLY_POPS) != 0 ? POP_LOCKS
+                                                                     : SHARD_NONE;
     uint32_t earlier = granted->count;
     for (size_t at = 0; at < lock->call.claims.size && granted->count < CLAIMS_CHECKED;
          at += CLAIM_BYTES) {
@@ -113,7 +117,7 @@ static void check_locks(struct replica *replica)
     ASSERT(record != NULL ||
            (count == locks->table.count && granted_count == locks->granted_count &&
             wide_count == locks->claims_all_count));
-    ASSERT(count == 0 || granted_count > 0); /* the oldest lock waits for nothing */
+    ASSERT(count == 0 || locks->granted_count > 0); /* The holder may be a later lock. */
     ASSERT(replica->has_locks == (locks->granted_count > 0));
     ASSERT(locks->holder == NULL);
 }

@@ -176,6 +176,9 @@ enum {
      */
     CALL_IS_PERMITTED = 1 << 30,
 };
+/* From LEVEL_POP_LOCKS on. LOCK: it is a pop lock (replica/call/locks.h). RUN: its commands create
+ * no key, so it passes pop locks. The value does not fit into an enum. */
+#define CALL_ONLY_POPS (UINT32_C(1) << 31)
 
 struct call {
     enum call_kind kind;
@@ -208,7 +211,8 @@ struct call {
     /* replica/lend/lend.h; applied before the commands. An exclusive LOCK: the commands that will
      * follow, if the shard has to weigh or measure them (exec_values.h, lock_limits.h). */
     struct slice effects;
-    /* RUN: for each other shard of the transaction, a varint shard and a slice with its FINISH. */
+    /* RUN: for each other shard of the transaction, a varint shard and a slice with its FINISH.
+     * A pop lock: a varint shard and a varint number for each of its further decisions. */
     struct slice participants;
     /* The number of a numbered write whose commands do not carry it. It is set in RUN, KEEP, and a
      * home's LOCK that lends values. From LEVEL_LIMITS_AT_LOCK on, a participant may check it at
@@ -269,7 +273,8 @@ enum call_outcome {
 enum {
     CALL_MET_SHARED = 1 << 0,  /* owner is the home of that lock */
     CALL_MET_JOINERS = 1 << 1, /* no transaction of several shards holds the key */
-    CALL_MET_OLD = 1 << 2,     /* the lock is over a second old, and has a key in slot */
+    CALL_MET_OLD = 1 << 2,     /* the lock seems to be stuck, and has a key in slot */
+    CALL_MET_POPS = 1 << 3,    /* It is a pop lock. */
 };
 
 struct call_answer {

@@ -279,6 +279,51 @@ UNIT_TEST(forward_queues, the_leading_keys_need_no_locks_and_no_other_shard)
     }
 }
 
+/* A pop that finds an element in an idle queue makes the node use sweeps. */
+static void begin_sweeps(struct lab_client *client, const char *pop)
+{
+    forward_lab_expect(client, pop, "*-1");
+    fill_queue("a", "'RPUSH','a'", 2);
+    CU_ASSERT_EQUAL(job_in(forward_lab_ask(client, pop)), 1);
+    forward_lab_expect_idle();
+}
+
+UNIT_TEST(forward_queues, pop_locks_hold_up_pushes_but_no_reads_or_pops)
+{
+    open_workers(3);
+    begin_sweeps(&workers[0], "LMPOP 3 c a b LEFT");
+    fill_queue("b", "'RPUSH','b'", 1);
+    forward_lab_lose_calls(0, 1u << CALL_RUN);
+    EXPECT_TEXT(lab_client_ask(&workers[0], "LMPOP 3 c a b LEFT", 100), "");
+    EXPECT_TEXT(lab_client_ask(&workers[1], "RPUSH c late", 100), "");
+    EXPECT_TEXT(lab_client_ask(&workers[2], "EXISTS a c", 100), ":1\r\n");
+    CU_ASSERT_EQUAL(job_in(lab_client_ask(&workers[2], "BLPOP a 0", 100)), 2);
+    forward_lab_heal();
+    CU_ASSERT_EQUAL(job_in(lab_client_hear(&workers[0], 1000)), 1);
+    EXPECT_TEXT(lab_client_hear(&workers[1], 0), ":1\r\n");
+    close_workers();
+}
+
+static bool avoids_site_0(struct lab_node *from, struct lab_node *to, struct slice bytes)
+{
+    (void)bytes;
+    return from->lab->options.site != 0 && to->lab->options.site != 0;
+}
+
+UNIT_TEST(forward_queues, a_sweep_that_has_lost_its_locks_does_not_skip_an_earlier_key)
+{
+    open_workers(3);
+    begin_sweeps(&workers[0], "LMPOP 2 c a LEFT");
+    forward_lab_lose_calls(0, 1u << CALL_RUN);
+    EXPECT_TEXT(lab_client_ask(&workers[0], "LMPOP 2 c a LEFT", 100), "");
+    shard_lab.filter = avoids_site_0;
+    EXPECT_TEXT(lab_client_ask(&workers[1], "RPUSH c job7", 2000), ":1\r\n");
+    forward_lab_expect(&workers[1], "LLEN a", ":1");
+    shard_lab.filter = NULL;
+    CU_ASSERT_EQUAL(job_in(lab_client_hear(&workers[0], 2000)), 7);
+    close_workers();
+}
+
 UNIT_TEST(forward_queues, a_full_shard_is_drained_in_groups)
 {
     static const char *const takes[] = {"BLPOP a c 0", "EVAL return(redis.call('LPOP','c')) 2 a c"};
