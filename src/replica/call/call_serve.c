@@ -329,6 +329,28 @@ static void report_backlog(struct replica *replica, struct caller *caller)
     }
 }
 
+/* The home of a merged transaction sends its FINISH, which queues in the backlog like any write.
+ * The origin waits for that, but not without end, because the home may have failed. */
+static void report_awaited_finishes(struct replica *replica, struct caller *caller)
+{
+    enum { TIMEOUTS_MAX = 3 };
+    const uint64_t timeout_ms = replica->options.request_timeout_ms;
+    const struct list *reads = &replica->calls->lock_reads;
+    if (keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS || !backlog_is_moving(replica)) {
+        return;
+    }
+    for (struct list *link = reads->next; link != reads; link = link->next) {
+        const struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
+        if ((read->call.flags & CALL_AWAITS) != 0 &&
+            call_origin_equals(&read->origin, &caller->origin) &&
+            replica->now_ms < read->since_ms + TIMEOUTS_MAX * timeout_ms) {
+            const struct running_call call = {.name.number = read->call.number,
+                                              .since_ms = replica->now_ms};
+            call_serve_put_progress(replica, &call, &caller->message);
+        }
+    }
+}
+
 /* Tells the origin of a long call to keep waiting, unless the call is stuck. */
 static void report_progress(struct replica *replica, struct caller *caller)
 {
@@ -337,6 +359,7 @@ static void report_progress(struct replica *replica, struct caller *caller)
         call_read_report_queries(replica, &caller->origin, &caller->message);
         report_saving(replica, caller);
         report_backlog(replica, caller);
+        report_awaited_finishes(replica, caller);
     }
     if (running->name.number == 0 || !call_origin_equals(&running->name.origin, &caller->origin) ||
         caller->reported_pauses == replica->work->pauses || replica_is_cut_off(replica) ||

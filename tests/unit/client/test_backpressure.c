@@ -4,7 +4,7 @@
 #include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "replica/apply/work.h"
 #include "replica/call/calls_internal.h"
 #include "replica/members/health.h"
@@ -147,6 +147,20 @@ UNIT_TEST(backpressure, the_queue_before_a_small_write_stays_short_after_a_stall
         }
         close_load();
     }
+}
+
+/* Each commit takes 3 to 7 seconds. */
+UNIT_TEST(backpressure, a_transaction_outlasts_several_commits_in_a_long_backlog)
+{
+    open_load(3, LOAD_SET, 3);
+    struct lab_client *client = shard_lab_client(1);
+    for (uint32_t rate = RATE / 5; rate >= RATE / 12; rate -= rate / 5) {
+        load_node(2)->disk.bytes_per_ms = rate;
+        lab_client_say(client, "MSET b 1 {a}own 1");
+        run_load(20000);
+        EXPECT_TEXT(lab_client_hear(client, 0), "+OK\r\n");
+    }
+    close_load();
 }
 
 UNIT_TEST(backpressure, slow_followers_are_reported_as_replication)
