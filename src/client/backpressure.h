@@ -36,7 +36,7 @@ struct write_ticket {
     bool is_overdue;     /* It has left the queue because nothing committed for request-timeout. */
     uint64_t bytes;      /* the size of its turn; direct writes use it up as credit */
     uint64_t held_bytes; /* the memory that its waiting writes take */
-    uint64_t rank;       /* served_rank when it joined, plus those bytes */
+    uint64_t rank;       /* served_rank when it joined, plus its turn's size; 0: exempt */
     uint64_t since_ms;   /* when it began to wait, or was last found overdue */
 };
 

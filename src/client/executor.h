@@ -102,7 +102,8 @@ bool executor_allows(const struct executor *executor, struct slice user, enum co
 
 /* Whether a session's forwarded commands wait for their turn because of overload. */
 bool forward_window_is_awaited(const struct session *session);
-/* Fails the commands that wait so. They would still run if the session were only closed. */
+/* Fails the forwarded commands that wait for their turn. Closing the session would not stop
+ * them. */
 void forward_window_abandon(struct session *session);
 
 #endif

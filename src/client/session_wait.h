@@ -7,7 +7,7 @@
  * A command that has not begun needs no state, and is parked without a wait: on QUEUE_CLIENT_PAUSE
  * or QUEUE_SUSPENSION. A session with unanswered requests is never parked, because their
  * replies wake it. Clients in BLPOP and similar commands are handled by blocking/blocked.h.
- * Writes that find no room wait in backpressure.h.
+ * Writes that wait for a window or for memory are handled by backpressure.h.
  *
  * Requests that were already taken wait on the same queues, with entries of their own:
  *

@@ -194,7 +194,7 @@ void intake_end(struct connection *connection);
 /* Shortens a read of this many bytes if the budget may not cover it. */
 size_t intake_limit_read(const struct connection *connection, size_t bytes);
 
-/* Whether other connections have announced so much that the requests may have to take turns. */
+/* Whether other connections have announced enough bytes that requests may have to queue. */
 bool intake_is_crowded(const struct connection *connection);
 
 /* Shows the protocol again what was kept. */

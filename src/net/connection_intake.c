@@ -29,7 +29,7 @@ enum {
     BUDGET_FACTOR = 3,
     /* A request that is still growing is expected to reach this multiple of its known size. */
     GROWTH_FACTOR = 4,
-    SMALL_PART = 8, /* A request counts as small up to this part of the budget. */
+    SMALL_PART = 8, /* A request counts as small up to the budget divided by this. */
     ADMITTED_PART = 16,
 };
 
@@ -202,7 +202,7 @@ static bool is_stuck(const struct connection *connection)
            connection->transport->loop->now_ms - connection->intake.progress_ms >= STUCK_MS;
 }
 
-/* Lowers the charges of senders that have slowed down. Returns those of the stuck ones. */
+/* Lowers the charges of senders that have slowed down. Returns the stuck senders' total charge. */
 static uint64_t review_charges(struct intake *intake)
 {
     uint64_t stuck_bytes = 0;

@@ -214,7 +214,7 @@ static void prefer_log(const struct server *server, const struct log_store_stats
 }
 
 /* A new leader would roll back a move that this shard is sending. The followers commit without this
- * disk meanwhile, so a lag of a few seconds costs less. */
+ * disk meanwhile, so a lag of a few seconds costs less than a leadership transfer. */
 static uint64_t find_tolerated_lag_ms(const struct replica *replica)
 {
     const enum move_phase phase = shards_state(replica)->move.phase;

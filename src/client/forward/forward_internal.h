@@ -103,7 +103,7 @@ uint32_t run_place_of(const struct run *run, const struct command *command,
 /* A bit for each shard of the keys that a queued command names. It is computed once, so a slot may
  * have moved since. Use it only for estimates. */
 uint64_t forward_item_shards(const struct forwarding *forwarding, size_t at);
-/* The place of the oldest command, according to forward_item_shards. */
+/* The oldest command's shard according to forward_item_shards, or PLACE_ANY or PLACE_SEVERAL. */
 uint32_t forward_find_first_place(const struct forwarding *forwarding);
 bool run_concerns_all_shards(const struct run *run, const struct command *command,
                              const struct command_arguments *arguments);

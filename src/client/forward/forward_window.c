@@ -118,7 +118,7 @@ bool forward_window_holds(struct session *session)
         backpressure_leave(ticket);
         return false;
     }
-    /* A further try keeps its window. It does not wait again, because its timeout is running. */
+    /* A retry keeps its window. It does not wait again, because its timeout is running. */
     if (tries->count > 0 && !tries->must_wait) {
         return false;
     }

@@ -1,4 +1,4 @@
-/* window_charge.c -- the bytes that runs take of their windows: see forward_window.h. */
+/* window_charge.c -- counts the bytes in flight in each window: see forward_window.h. */
 #include "client/forward/forward_internal.h"
 
 #include "replica/time/round_trips.h"
@@ -106,7 +106,7 @@ void window_charge_release(const struct run *run)
     charge->sample.bytes = 0;
 }
 
-/* The interval grows with the age of the oldest run, so that probes do not flood a slow shard. */
+/* The probe interval grows with the oldest run's age, so that probes do not flood a slow shard. */
 bool window_charge_may_begin(const struct replica *replica, const struct shard_window *shard)
 {
     if (!shard->is_full) {

@@ -98,11 +98,11 @@ static void write_lag(struct metrics *metrics)
     metric_text_gauge(text, "quorum_raft_catch_up_snapshot_ratio",
                       "How much of the snapshot that this node is fetching has arrived.",
                       (int64_t)lag.snapshot_percent * 10, METRIC_MILLI);
-    metric_text_gauge(
-        text, "quorum_raft_catch_up_remaining_seconds",
-        "Estimated time until the snapshot's current step ends, or else until this node has "
-        "caught up; -1 if it is not gaining, and -2 without an estimate.",
-        lag.seconds_left, METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_raft_catch_up_remaining_seconds",
+                      "Estimated time until the snapshot is fetched, verified or loaded, or else "
+                      "until this node has "
+                      "caught up; -1 if it is not gaining, and -2 without an estimate.",
+                      lag.seconds_left, METRIC_WHOLE);
 }
 
 static void write_proposals(struct metrics *metrics)

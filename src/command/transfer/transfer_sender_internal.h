@@ -53,7 +53,7 @@ struct transfer_sender {
 
     struct container *dirty[KEYSPACE_DATABASES]; /* sets of keys */
     uint64_t dirty_count;
-    uint64_t dirty_large_bytes; /* an estimate of the large values among them */
+    uint64_t dirty_large_bytes; /* the estimated size of the dirty keys' large values */
     struct buf cold; /* for each such key, oldest first: a varint database, and a slice */
     uint32_t cold_count;
     bool awaits_values;   /* this step has met a cold value */
@@ -84,7 +84,7 @@ struct transfer_sender {
 };
 
 void sender_mark_dirty(struct transfer_sender *sender, uint32_t database, struct slice key);
-/* A key has become dirty, and has this value. */
+/* Adds the value of a newly dirty key to dirty_large_bytes, if it is large. */
 void sender_weigh_dirty(struct transfer_sender *sender, const struct value *value);
 
 /* NULL: the key is not followed. */
@@ -94,7 +94,7 @@ void sender_set_state(struct transfer_sender *sender, struct followed *followed,
                       enum followed_state state);
 void sender_set_unsent(struct transfer_sender *sender, struct followed *followed, uint64_t bytes);
 
-/* The elements of a followed key have changed, and it has this value. */
+/* Updates the size estimates of a followed key after its elements have changed. */
 void sender_weigh_followed(struct transfer_sender *sender, struct followed *followed,
                            const struct value *value);
 

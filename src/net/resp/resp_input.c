@@ -121,7 +121,8 @@ static size_t execute(struct resp_conn *conn, struct slice bytes)
 }
 
 /* A partly received command counts with its announced size, as in Redis, so that a client above
- * maxmemory-clients is closed at once. Commands that take turns never need that memory together. */
+ * maxmemory-clients is closed at once. While requests may have to queue (intake_is_crowded), a
+ * command below that limit counts only with its buffer, because they do not all arrive at once. */
 static void note_input(struct resp_conn *conn, size_t bytes)
 {
     uint64_t announced = bytes == 0 ? 0 : bytes + resp_parser_missing_bytes(conn->parser);

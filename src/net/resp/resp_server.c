@@ -92,7 +92,7 @@ static bool has_room_for_client(struct resp_server *server)
     if (count >= max && common->loop->now_ms >= server->sweep_ms) {
         server->sweep_ms = common->loop->now_ms + SWEEP_INTERVAL_MS;
         for_each_conn(server, resp_conn_check_leaving);
-        if (count >= max + uncounted_max / 2) { /* They take a while to close. */
+        if (count >= max + uncounted_max / 2) { /* Start early: closing takes a while. */
             for_each_conn(server, resp_conn_dismiss_if_overdue);
         }
     }

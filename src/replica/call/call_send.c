@@ -135,7 +135,7 @@ bool call_send_is_advancing(const struct open_call *open)
     return lowest[open->is_read] != 0 && lowest[open->is_read] < open->number;
 }
 
-/* A smaller delay replaces the noted one before that expires, so that the value has no gaps. */
+/* A smaller delay replaces the recorded one before it expires, so a busy link never reports 0. */
 static void note_write_delay(const struct replica *replica, const struct open_call *open)
 {
     struct call_link *link = open->to;

@@ -35,8 +35,8 @@ static uint64_t disk_silent_ms(const struct health_facts *facts)
     return facts->disk_waited_ms - facts->disk_worked_ms;
 }
 
-/* Overload causes a queue on all nodes alike. A queue that moves therefore counts only on a node
- * that is behind the others. */
+/* Overload queues disk writes on all nodes alike. A disk that still completes writes is therefore
+ * late only if its node is behind the others. */
 static bool is_disk_late(const struct health_facts *facts)
 {
     return (facts->lag.is_behind ? facts->disk_waited_ms : disk_silent_ms(facts)) >

@@ -65,7 +65,7 @@ struct lag_report {
     uint64_t ms;
     uint64_t entries;          /* known to be committed, and not both stored and applied */
     uint32_t snapshot_percent; /* received so far */
-    const char *step;          /* after that, "verified" or "loaded"; otherwise NULL */
+    const char *step;          /* once all has arrived, "verified" or "loaded"; otherwise NULL */
     uint32_t step_percent;
     /* Until the snapshot's current step ends, or else until the node has caught up. It is 0 unless
      * the node is behind, and may be LAG_NOT_GAINING or LAG_NO_ESTIMATE. */

@@ -17,17 +17,17 @@ enum {
     SHORT_FREEZE_MS = 500,
     LONG_FREEZE_MS = 4000,
     DRAIN_MS = 10000,  /* After this time, a freeze no longer waits for the chunks in flight. */
-    BUDGET_FACTOR = 4, /* times the first copy and the backlog at its end */
+    BUDGET_FACTOR = 4, /* budget_bytes is this multiple of the bytes sent plus the backlog. */
 };
 
-/* What the target applies in that time at its recent rate, and at least the smallest window. */
+/* Bytes that the target applies in `ms` at its recent rate, and at least the smallest window. */
 static uint64_t target_bytes_in(const struct move_pace *pace, uint64_t ms)
 {
     return max_u64(max_u64(pace->period_bytes[0], pace->period_bytes[1]) * ms / PERIOD_MS,
                    MOVE_WINDOW_MIN * MOVE_CHUNK_BYTES);
 }
 
-/* The longest delay of the queued writes. It doubles if the move is about to fail. */
+/* The longest delay of the queued writes. It doubles once half of budget_bytes is sent. */
 static uint64_t find_write_delay_ms(const struct replica *replica, const struct move_pace *pace)
 {
     const bool is_late = pace->budget_bytes != 0 && pace->sent_bytes > pace->budget_bytes / 2;
@@ -73,7 +73,7 @@ void move_pace_turn(struct replica *replica, const struct transfer_progress *pro
 }
 
 /* The backlog shrinks if clients get half of the move's rate. It need not shrink during the first
- * copy, unless the changes take that copy's place. */
+ * copy, unless the changes are delaying that copy. */
 void move_pace_note_step(struct move_pace *pace, const struct transfer_progress *progress,
                          uint64_t bytes)
 {

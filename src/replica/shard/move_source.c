@@ -46,7 +46,7 @@ static void decide(struct replica *replica, enum shard_step_type type, enum move
     shards_decide(replica, &(struct shard_step){.type = type, .move = move, .outcome = outcome});
 }
 
-/* Whether it is time to send something again. A wide window is repeated less often. */
+/* Whether it is time to send something again. The interval grows with the chunks in flight. */
 static bool is_resend_due(struct replica *replica)
 {
     struct move_source *source = &replica->shards->source;

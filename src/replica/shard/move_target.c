@@ -122,8 +122,8 @@ static bool may_accept(struct replica *replica, const struct shard_step *step)
            state->definitions >= step->definitions;
 }
 
-/* Returns whether the first chunk of the queue was proposed. The chunks that this turn has
- * proposed before it, of ahead_bytes, take no memory yet. */
+/* Returns whether the first chunk of the queue was proposed. ahead_bytes is the size of the chunks
+ * that this turn has already proposed, which take no memory yet. */
 static bool propose_first(struct replica *replica, uint64_t ahead_bytes)
 {
     struct move_target *target = &replica->shards->target;

@@ -35,8 +35,7 @@ enum shard_rejection shard_identity_rejection(const struct replica *replica);
 bool shard_identity_is_confirmed(const struct replica *replica);
 
 /* Whether a leader must keep commands out of its log for now. They may have arrived before the
- * node had applied enough of that log to know that it is a shard, or a move may have to catch up
- * with them (move_pace.c). */
+ * node had applied enough of that log to know that it is a shard. */
 bool shard_identity_holds_commands(const struct replica *replica);
 
 /* Whether this group may be a copy. Its log must then keep the original's addresses, because they

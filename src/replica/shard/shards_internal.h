@@ -80,7 +80,7 @@ struct move_pace {
     uint64_t debt_bytes;
     uint64_t hold_until_ms; /* the latest time for the next entry */
     uint64_t held_ms;       /* when writes last had to wait; 0: never */
-    uint64_t released_ms;   /* when they were let through for the freeze; 0: they are not */
+    uint64_t released_ms;   /* when delayed writes were released for the freeze, or 0 */
 };
 
 /* The leader of a move's source. */
@@ -91,7 +91,7 @@ struct move_source {
     uint64_t keys;
     uint64_t keys_sent;
     struct buf records;                 /* of the next chunk */
-    struct buf chunks[MOVE_WINDOW_MAX]; /* encoded steps, by their number modulo the window */
+    struct buf chunks[MOVE_WINDOW_MAX]; /* encoded steps, by number modulo MOVE_WINDOW_MAX */
     uint64_t chunks_sent;
     uint64_t chunks_applied;
     bool is_complete; /* the last chunk is the ACCEPT */
@@ -199,8 +199,8 @@ void shards_wake_at(struct replica *replica, uint64_t time_ms);
  * millisecond. */
 bool shards_may_walk(struct replica *replica);
 
-/* Whether bulk steps wait for the write throttle. They join each entry of commands that it lets
- * pass, because busy clients would otherwise take every turn. */
+/* Whether move chunks and purges wait for the write throttle. They pass whenever an entry of
+ * commands does, because busy clients would otherwise take every turn. */
 bool shards_is_throttled(const struct replica *replica);
 
 /* ---- shard_store.c ---- */
@@ -319,7 +319,7 @@ uint64_t move_pace_window(const struct replica *replica);
 
 /* Whether the target lacks little enough to freeze the slots. */
 bool move_pace_may_freeze(const struct move_pace *pace, uint64_t now_ms);
-/* Whether the backlog has stayed too large for that, although writes were delayed. */
+/* Whether the backlog has stayed too large for a freeze, although writes were delayed. */
 bool move_pace_is_outpaced(const struct move_pace *pace);
 
 /* Call it while the slots are ready to be frozen. Delayed writes have too little time left to wait

@@ -13,7 +13,7 @@ enum {
     DELAY_US_MAX = 100 * 1000,
     TIMEOUT_DIVISOR = 8,
     IN_STEP_ENTRIES = 256,
-    BULK_BYTES_MIN = 64 * 1024, /* The rests for a save shrink the write windows to about this. */
+    BULK_BYTES_MIN = 64 * 1024, /* Pauses for a snapshot shrink the write windows to about this. */
     SAVE_REST_FACTOR = 2,
     LAG_REST_DIVISOR = 3,
 };

@@ -2,8 +2,8 @@
  *
  * DESIGN. Low begins when less than the threshold is free, or when somebody needed the reserve; it
  * ends when the reserve is back and a quarter more than the threshold is free, so that a disk at
- * the edge does not make the node change its mind every second. A reserve that is only lent does
- * not begin low. Its space then does not count as free, so writes are refused at the same point.
+ * the edge does not make the node change its mind every second. disk_reserve_lend does not set
+ * is_low. The lent space does not count as free, so writes are refused at the same point.
  */
 #include "storage/file/disk_reserve.h"
 
@@ -170,7 +170,7 @@ void disk_reserve_lend(struct disk_reserve *reserve, uint64_t bytes)
     }
 }
 
-/* The free space at which low ends, or below which it begins. */
+/* The free space at which is_low is cleared, or below which it is set. */
 static uint64_t enough_bytes(const struct disk_reserve *reserve)
 {
     return reserve->free_bytes_min + (reserve->is_low ? reserve->free_bytes_min / 4 : 0) +

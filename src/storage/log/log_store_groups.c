@@ -129,7 +129,7 @@ static bool is_larger_than(const struct log_store *store, uint64_t bytes)
 }
 
 /* Unlike the later files, raft.db needs a checkpoint before it is emptied, and commits wait for
- * that. A log of large commits therefore leaves it while its WAL is still short. */
+ * that. With large commits, the log therefore switches files while raft.db's WAL is still short. */
 static bool leaves_first_file(const struct log_store *store)
 {
     return store->db.number == 0 && !is_worth_folding(store) &&
@@ -146,7 +146,7 @@ static bool next_is_due(const struct log_store *store)
             is_larger_than(store, store->wal_bytes_max * (FILE_WALS / 2) + passed_bytes));
 }
 
-/* A few large commits can fill a file, so one step for each of them would not be enough. */
+/* A few large commits can fill a file, so one preparation step per commit would not be enough. */
 static enum result prepare_next(struct log_store *store)
 {
     const uint64_t ready_bytes = has_small_commits(store) ? store->wal_bytes_max : 0;

@@ -67,7 +67,7 @@ void state_bundle_close(struct state_bundle *bundle);
 
 /* ---- Receiving ---- */
 
-/* report, unless it is NULL, often gets the bytes that were written since its last call. */
+/* report, unless it is NULL, is called often with the byte count written since its last call. */
 struct state_progress {
     void (*report)(void *context, uint64_t bytes);
     void *context;
