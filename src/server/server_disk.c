@@ -12,8 +12,8 @@
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/service.h"
-#include "replica/shard/shards.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/write/backlog.h"
 #include "server/server_internal.h"
 #include "server/slow_disk.h"
 
@@ -213,14 +213,11 @@ static void prefer_log(const struct server *server, const struct log_store_stats
     }
 }
 
-/* A new leader would roll back a move that this shard is sending. The followers commit without this
- * disk meanwhile, so a lag of a few seconds costs less than a leadership transfer. */
+/* Under overload, equal disks take turns to lag by a few seconds. A new leader would do no better,
+ * and would roll back a slot move. The followers commit without this disk meanwhile. */
 static uint64_t find_tolerated_lag_ms(const struct replica *replica)
 {
-    const enum move_phase phase = shards_state(replica)->move.phase;
-    return phase == MOVE_EXPORTING || phase == MOVE_FROZEN
-               ? replica_options(replica)->request_timeout_ms
-               : 0;
+    return backlog_slows_writes(replica) ? replica_options(replica)->request_timeout_ms : 0;
 }
 
 void server_disk_watch_speed(struct server *server)

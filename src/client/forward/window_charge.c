@@ -23,7 +23,13 @@ void window_charge_begin(struct forwarder *forwarder, struct window_charge *char
     charge->of->window.bytes += charge->sample.bytes;
     charge->sample.total_bytes = charge->of->window.bytes;
     charge->of->charged_ms = max_u64(charge->of->charged_ms, charge->begun_ms);
-    list_push_back(&charge->of->charges, &charge->link);
+    struct list *successor = &charge->of->charges; /* A run from another window may be older. */
+    while (successor->previous != &charge->of->charges &&
+           LIST_MEMBER(successor->previous, struct window_charge, link)->begun_ms >
+               charge->begun_ms) {
+        successor = successor->previous;
+    }
+    list_push_back(successor, &charge->link);
     note_fullness(forwarder, charge->of);
 }
 
