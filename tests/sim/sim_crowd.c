@@ -31,11 +31,20 @@ static void draw_recorders(struct sim_crowd *crowd)
     record->transaction_per_mille = below(crowd, 2) * below(crowd, 600);
     record->retry_per_mille = below(crowd, 2) * below(crowd, 1000);
     record->hangup_per_mille = below(crowd, 2) * below(crowd, 30);
+    if (crowd->world->has_rival_pops) {
+        record->favours_queues = true;
+        record->keys_count = 2;
+        record->recorders_count = 4;
+        record->pace_ms /= 4;
+        record->container_per_mille = 500;
+        record->transaction_per_mille /= 4;
+    }
     for (uint32_t i = 0; i < record->recorders_count; i++) {
         struct sim_recorder *recorder = &crowd->recorders[i];
         *recorder = (struct sim_recorder){.record = record, .number = i, .only_reads = i == 2};
         recorder->tag = (uint32_t)below(crowd, SIM_TAGS);
-        recorder->client.is_plain = sim_route_draw_plain(crowd->sim);
+        recorder->client.is_plain =
+            sim_route_draw_plain(crowd->sim) || (record->favours_queues && i > 0);
     }
 }
 

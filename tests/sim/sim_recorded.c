@@ -179,9 +179,39 @@ static void draw_joint(struct sim_record *record, bool only_reads, struct sim_re
     }
 }
 
+/* A pop needs locks only if its first queue is empty and its second is not, so most jobs go to the
+ * key with the number 1. */
+static void draw_queue_command(struct sim_record *record, bool only_reads,
+                               struct sim_recorded *request)
+{
+    request->is_read = only_reads;
+    if (only_reads) {
+        put(request, "LLEN");
+        put_any_key(record, request, 'l');
+    } else if (below(record, 5) < 2) {
+        const bool is_urgent = below(record, 4) == 0;
+        put(request, "RPUSH");
+        put_key(record, request, 'l', !is_urgent);
+        for (uint32_t i = 0; i < (is_urgent ? 1 : 3); i++) {
+            put_value(record, request);
+        }
+    } else {
+        const bool blocks = below(record, 3) == 0;
+        put(request, blocks ? "BLPOP" : "LMPOP");
+        if (!blocks) {
+            put(request, "2");
+        }
+        put_key(record, request, 'l', 0);
+        put_key(record, request, 'l', 1);
+        put(request, blocks ? "0.01" : "LEFT");
+    }
+}
+
 static void draw_command(struct sim_record *record, bool only_reads, struct sim_recorded *request)
 {
-    if (below(record, 1000) < record->joint_per_mille) {
+    if (record->favours_queues && record->is_scattered && below(record, 8) > 0) {
+        draw_queue_command(record, only_reads, request);
+    } else if (below(record, 1000) < record->joint_per_mille) {
         if (!only_reads && below(record, MOVE_ONE_IN) == 0) {
             draw_move(record, request);
         } else if (!only_reads && record->is_scattered &&

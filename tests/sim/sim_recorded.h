@@ -16,13 +16,14 @@ enum {
 struct sim_record {
     struct sim *sim;
     struct history history;
-    uint64_t time;     /* counts events */
-    uint64_t values;   /* given out */
-    uint64_t epoch;    /* of the keys */
-    uint64_t ends_ms;  /* when that is over */
-    uint32_t unknown;  /* outcomes in this epoch */
-    uint32_t tag;      /* of the keys that are drawn next: sim_route.h */
-    bool is_scattered; /* the next request draws a tag for each of its keys instead */
+    uint64_t time;       /* counts events */
+    uint64_t values;     /* given out */
+    uint64_t epoch;      /* of the keys */
+    uint64_t ends_ms;    /* when that is over */
+    uint32_t unknown;    /* outcomes in this epoch */
+    uint32_t tag;        /* of the keys that are drawn next: sim_route.h */
+    bool favours_queues; /* Most commands with scattered keys are pushes and pops. */
+    bool is_scattered;   /* the next request draws a tag for each of its keys instead */
     /* Drawn by the seed. */
     uint32_t keys_count;
     uint32_t recorders_count;

@@ -20,6 +20,7 @@ enum sim_shard_count {
     SIM_REMOVED,
     SIM_REDIRECTS,
     SIM_TOKENS,
+    SIM_POP_LOCKS,
     SIM_POPS,
     SIM_NUMBERED,
     SIM_FAULTLESS_RUNS,

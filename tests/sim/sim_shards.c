@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/scripting/remote_scripts.h"
 #include "replica/call/call_link.h"
 #include "replica/call/calls_internal.h"
@@ -25,6 +26,7 @@ enum {
     FAULTLESS_ONE_IN = 8,
     REPLACED_ONE_IN = 2,
     POPULAR_ONE_IN = 3,
+    RIVAL_POPS_ONE_IN = 5,
     LARGE_ONE_IN = 6,
     ARCHIVED_ONE_IN = 8,
     UNSPREAD_ONE_IN = 2, /* its clients begin on a single shard */
@@ -156,6 +158,7 @@ static void draw(uint64_t seed)
     lab_rows_are_quick = sim->is_faultless;
     sim->request_timeout_ms = sim->is_faultless ? 2000 : 500 + below(1500);
     sim->has_popular_node = seed % POPULAR_ONE_IN == 1;
+    run.world.has_rival_pops = seed % RIVAL_POPS_ONE_IN == 2;
     run.world.has_large_values = below(LARGE_ONE_IN) == 0;
     run.world.has_upgrade = !sim->is_faultless && below(7) < UPGRADES_IN_SEVEN;
     sim->has_old_shards = run.world.has_upgrade;
@@ -306,6 +309,25 @@ static void excuse_waiting(const struct replica *runner)
     }
 }
 
+/* A run is too short for a node to learn that its pops compete with those of other nodes. */
+static void report_rival_pops(struct replica *replica)
+{
+    for (uint32_t i = 0; i < FORWARD_HABITS; i++) {
+        executor_of(replica)->forwarder->pop_contentions[i].has_rivals = true;
+    }
+}
+
+/* Counts those that a leader has granted in the last ms, and still holds. */
+static void count_pop_locks(const struct lab_node *leader, uint64_t ms)
+{
+    for (const struct lock *lock = NULL;
+         leader != NULL && (lock = locks_next(&leader->replica->calls->locks, lock)) != NULL;) {
+        run.world.counts[SIM_POP_LOCKS] +=
+            (lock->call.flags & CALL_ONLY_POPS) != 0 && lock->granted_ms != 0 &&
+            lock->held_since_ms + ms > replica_now_ms(leader->replica);
+    }
+}
+
 static void run_sites(uint64_t ms)
 {
     lab_run_for(&sim->lab, ms);
@@ -317,9 +339,13 @@ static void run_sites(uint64_t ms)
                 node->working_ms = sim->lab.now_ms;
                 excuse_waiting(node->replica);
             }
+            if (node->replica != NULL && run.world.has_rival_pops) {
+                report_rival_pops(node->replica);
+            }
             sim_world_observe(&run.world, node);
             sim_world_count(&run.world, node);
         }
+        count_pop_locks(lab_leader(&site->sim.lab), ms);
         if (!site->is_stopped) {
             sim_chaos_operate(&site->chaos);
             sim_damage_tend(&site->chaos);

@@ -63,6 +63,7 @@ struct sim_sickness {
 struct sim_world {
     uint64_t seed;
     bool has_large_values; /* too large to be lent to another shard */
+    bool has_rival_pops;   /* Pops from several queues are frequent, and take pop locks. */
     bool has_upgrade;      /* shard 0 and perhaps others begin with version 0.3.0 */
     struct lab_shards labs;
     struct sim_site sites[SIM_SITES_MAX];

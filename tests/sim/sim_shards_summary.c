@@ -32,6 +32,7 @@ static const struct {
     {SIM_REDIRECTS, "MOVED replies", {5000, 51600, 126}},
     {SIM_TOKENS, "fencing tokens compared", {5000, 69900, 106}},
     {SIM_POPS, "jobs taken by blocking pops", {500, 5480, 11}},
+    {SIM_POP_LOCKS, "sightings of new pop locks", {500, 2800, 50}},
     {SIM_NUMBERED, "numbered writes", {2500, 38500, 151}},
     {SIM_APPENDS, "transactions on lists", {5000, 147000, 284}},
     {SIM_WATCHED, "transactions on lists after WATCH", {250, 5910, 16}},
