@@ -463,9 +463,10 @@ void call_send_note_progress(struct replica *replica, struct open_call *open,
 {
     const uint64_t now_ms = replica->now_ms;
     const uint64_t took_ms = report->took_us / 1000;
+    const bool is_in_backlog = !report->is_read && took_ms == 0;
     if (!is_reported(open, report)) {
         /* An unsent call waits for the writes in the window, which wait in a moving backlog. */
-        if (open->sendings == 0 && is_link_full(open->to) && !report->is_read && took_ms == 0) {
+        if (open->sendings == 0 && is_link_full(open->to) && is_in_backlog) {
             open->deadline_ms =
                 max_u64(open->deadline_ms, now_ms + replica->options.request_timeout_ms);
         }
@@ -482,5 +483,8 @@ void call_send_note_progress(struct replica *replica, struct open_call *open,
             max_u64(open->deadline_ms, now_ms + replica->options.request_timeout_ms);
         open->waiting_ms = now_ms;
         open->excused_ms = max_u64(open->excused_ms, open->is_plain_read ? took_ms : 0);
+        if (is_in_backlog) { /* If the call is then refused, its next try needs that time. */
+            open->excused_ms = max_u64(open->excused_ms, now_ms - open->queued_ms);
+        }
     }
 }

@@ -310,7 +310,8 @@ static void report_saving(struct replica *replica, struct caller *caller)
 /* Calls that wait behind those of other origins must not time out while that backlog commits. */
 static void report_backlog(struct replica *replica, struct caller *caller)
 {
-    const uint64_t interval_ms = replica->options.request_timeout_ms / 4;
+    /* A late try may have only a quarter of request-timeout. */
+    const uint64_t interval_ms = replica->options.request_timeout_ms / 16;
     if (keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS ||
         replica->batches.backlog_ms <
             max_u64(backlog_find_oldest_ms(replica), caller->backlog_reported_ms) + interval_ms) {

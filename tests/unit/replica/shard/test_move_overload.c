@@ -5,7 +5,7 @@
 #include "replica/shard/shards_internal.h"
 #include "unit/replica/shard_lab.h"
 
-enum { CLIENTS = 72, RATE = 3000, MOVED_BYTES = 6 * 1000 * 1000 };
+enum { CLIENTS = 250, RATE = 3000, MOVED_BYTES = 6 * 1000 * 1000 };
 
 /* The slot of the tag b moves from shard 0 to shard 1. The tags f and c stay on these shards. */
 struct overload {
