@@ -47,15 +47,19 @@ void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, u
     ticket->held_bytes = held_bytes;
     ticket->since_ms = executor_now_ms(executor);
     list_push_back(find_successor(&queue->tickets, ticket->rank), &ticket->link);
+    ticket->queue = queue;
+    queue->count++;
     executor->backpressure.waiting_count++;
     executor->backpressure.waiting_bytes += held_bytes;
     replica_want_turn(executor->replica);
 }
 
-void backpressure_move(struct write_ticket *ticket, const struct write_queue *from,
-                       struct write_queue *to)
+void backpressure_move(struct write_ticket *ticket, struct write_queue *to)
 {
-    ticket->rank = to->served_rank + minus_u64(ticket->rank, from->served_rank);
+    ticket->rank = to->served_rank + minus_u64(ticket->rank, ticket->queue->served_rank);
+    ticket->queue->count--;
+    ticket->queue = to;
+    to->count++;
     list_remove(&ticket->link);
     list_push_back(find_successor(&to->tickets, ticket->rank), &ticket->link);
 }
@@ -69,6 +73,7 @@ void backpressure_leave(struct write_ticket *ticket)
 {
     if (ticket->is_waiting) {
         struct executor *executor = ticket->session->executor;
+        ticket->queue->count--;
         executor->backpressure.waiting_count--;
         executor->backpressure.waiting_bytes -= ticket->held_bytes;
         executor->backpressure.waited_ms += executor_now_ms(executor) - ticket->since_ms;
@@ -80,11 +85,9 @@ void backpressure_leave(struct write_ticket *ticket)
 struct write_ticket *backpressure_grant(struct write_queue *queue)
 {
     struct write_ticket *ticket = ticket_at(queue->tickets.next);
-    struct executor *executor = ticket->session->executor;
     backpressure_leave(ticket);
     ticket->is_granted = true;
-    queue->served_rank +=
-        min_u64(ticket->bytes, RANKED_BYTES_MAX) / (executor->backpressure.waiting_count + 1) + 1;
+    queue->served_rank += min_u64(ticket->bytes, RANKED_BYTES_MAX) / (queue->count + 1) + 1;
     return ticket;
 }
 

@@ -31,6 +31,7 @@ enum {
 struct write_ticket {
     struct list link;
     struct session *session;
+    struct write_queue *queue; /* in which it waits or last waited */
     bool is_waiting;
     bool is_granted;     /* Its turn has come, and it has not used it yet. */
     bool is_overdue;     /* It has left the queue because nothing committed for request-timeout. */
@@ -44,6 +45,7 @@ struct write_queue {
     struct list tickets;  /* by rising rank */
     uint64_t served_rank; /* the bytes that each connection would have got with equal shares */
     uint64_t checked_ms;
+    uint32_t count;
 };
 
 /* The statistics of all queues of a node. */
@@ -61,8 +63,7 @@ void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, u
                        uint64_t held_bytes);
 
 /* Moves a waiting ticket to the corresponding rank of another queue. */
-void backpressure_move(struct write_ticket *ticket, const struct write_queue *from,
-                       struct write_queue *to);
+void backpressure_move(struct write_ticket *ticket, struct write_queue *to);
 
 /* Whether the first ticket of a queue that is not empty waits only for memory. */
 bool backpressure_is_next_exempt(const struct write_queue *queue);

@@ -248,7 +248,7 @@ static void review_choice(struct executor *executor, struct forwarding *forwardi
     charge->of = to;
     to->window.progress_ms = max_u64(to->window.progress_ms, from->window.progress_ms);
     if (is_waiting) {
-        backpressure_move(&forwarding->ticket, &from->queue, &to->queue);
+        backpressure_move(&forwarding->ticket, &to->queue);
     } else {
         window_charge_begin(executor->forwarder, charge);
     }

@@ -163,6 +163,26 @@ UNIT_TEST(backpressure, a_transaction_outlasts_several_commits_in_a_long_backlog
     close_load();
 }
 
+UNIT_TEST(backpressure, other_queues_do_not_let_smaller_writes_starve_a_larger_one)
+{
+    open_load(1, LOAD_SET, 1);
+    run_load(500);
+    struct write_queue queue = {0};
+    struct write_ticket large = {.session = load.clients[0].session}, small = large;
+    list_init(&queue.tickets);
+    list_init(&large.link);
+    list_init(&small.link);
+    backpressure_join(&queue, &large, 100000, 0);
+    for (uint32_t i = 0; i < 4 && large.is_waiting; i++) {
+        backpressure_join(&queue, &small, 50000, 0);
+        backpressure_leave(backpressure_grant(&queue));
+    }
+    CU_ASSERT_FALSE(large.is_waiting);
+    backpressure_leave(&large);
+    backpressure_leave(&small);
+    close_load();
+}
+
 UNIT_TEST(backpressure, slow_followers_are_reported_as_replication)
 {
     open_load(1, LOAD_SET, 1);
