@@ -189,11 +189,12 @@ struct pop_habit {
 
 /* How the pops from a set of keys compete, in whatever order they name them: run_pop.c. */
 struct pop_contention {
-    bool has_rivals;       /* One of them has had a conflict, or has raced with a push. */
-    bool is_crowded;       /* This node has too many busy clients for sweeps. */
-    uint32_t sweeps_count; /* under way */
-    uint32_t streak;       /* how many in a row have found an element */
-    uint64_t replied_ms;   /* when the last one ended */
+    bool has_rivals;            /* One of them has had a conflict, or has raced with a push. */
+    bool is_crowded;            /* This node has too many busy clients for sweeps. */
+    uint32_t sweeps_count;      /* under way */
+    uint32_t streak;            /* how many in a row have found an element */
+    uint64_t replied_ms;        /* when the last one ended */
+    uint64_t own_jobs_until_ms; /* Until then, sweeps expect jobs in this node's shard. */
 };
 
 /* A slot in which a lock has refused a large write: run_conflict.c. */

@@ -11,6 +11,8 @@
 enum { SWEEPS_MAX = 32 };
 /* A queue has a backlog once this many pops in a row have found an element. */
 enum { BUSY_STREAK = 3 };
+/* For so long after a job in the node's own shard, sweeps expect further ones there. */
+enum { OWN_JOBS_MS = 30000 };
 
 struct pop_survey {
     uint64_t shards; /* a bit for each shard of a key */
@@ -182,6 +184,13 @@ struct pop_contention *run_pop_contention(const struct run *run)
     return survey_pop(run->session, NULL).contention;
 }
 
+void run_pop_note_job(const struct run *run, struct pop_contention *contention, uint32_t shard)
+{
+    if (shard == shards_state(run->replica)->number) {
+        contention->own_jobs_until_ms = replica_now_ms(run->replica) + OWN_JOBS_MS;
+    }
+}
+
 /* host is that of the run's group, or NULL. */
 static void note_contention(const struct run *run, const struct run *host,
                             const struct pop_survey *survey)
@@ -221,6 +230,7 @@ void run_pop_note_reply(const struct run *run)
     } else if (names_key) {
         habit.shard = calls_find_owner(run->replica, hash_slot(key));
         habit.wants_group = !survey.leads;
+        run_pop_note_job(run, survey.contention, habit.shard);
     } else {
         habit.wants_group = host != NULL && run_has_members(host);
     }

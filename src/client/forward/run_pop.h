@@ -41,6 +41,9 @@ bool run_pop_lend(struct run *run, const struct command *command,
 
 struct pop_contention *run_pop_contention(const struct run *run);
 
+/* Notes that a queue in this shard has had an element. */
+void run_pop_note_job(const struct run *run, struct pop_contention *contention, uint32_t shard);
+
 /* Updates the habit from run.reply. */
 void run_pop_note_reply(const struct run *run);
 

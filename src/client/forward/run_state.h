@@ -168,7 +168,9 @@ struct sweep_state {
     struct buf names;                            /* of those decisions, for call.participants */
     uint64_t since_ms;
     uint32_t keys_count;
-    uint32_t untried; /* a bit for each further key that may have elements */
+    uint8_t shards[SWEEP_KEYS_MAX]; /* by key */
+    uint32_t first;                 /* the first key that has a decision */
+    uint32_t untried;               /* a bit for each further key that may have elements */
 };
 
 /* ---- A run ---- */

@@ -4,7 +4,7 @@
  * then pops from the other keys in order, until one has an element. Each of those pops is a
  * decision of its own, and the locks name them all. Recovery aborts every decision before it
  * releases a lock. A pop that runs therefore proves that all earlier keys are empty at that
- * instant. If all keys are empty, a pop from the first one gives that proof.
+ * instant. If all keys are empty, a pop from any of them gives that proof.
  */
 #ifndef QUORUM_CLIENT_FORWARD_RUN_SWEEP_H
 #define QUORUM_CLIENT_FORWARD_RUN_SWEEP_H

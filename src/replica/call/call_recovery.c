@@ -88,9 +88,7 @@ static bool recover_lock(struct replica *replica, struct lock *lock)
                            .shard = replica->shards->state.number};
     ask(replica, recovery, lock->call.shard, &resolve);
     struct bytes_reader further = bytes_reader_of(lock->call.participants);
-    while (bytes_left(&further) > 0 && !further.bad) {
-        const uint32_t shard = (uint32_t)(bytes_get_varint(&further) % LIMIT_SHARDS);
-        resolve.decision = bytes_get_varint(&further);
+    for (uint32_t shard; lock_next_decision(&further, &shard, &resolve.decision);) {
         recovery->must_repeat |= !may_ask(replica, shard, lock->call.catalog);
         ask(replica, recovery, shard, &resolve);
     }

@@ -16,7 +16,7 @@ void calls_list_waiting(struct replica *replica, uint32_t shard, struct replacem
     while ((record = call_table_next(&calls->locks.table, record)) != NULL) {
         const struct lock *lock = (const struct lock *)record;
         if (lock->call.shard == shard && lock->granted_ms != 0 &&
-            (lock->call.flags & CALL_ONLY_READS) == 0) {
+            (lock->call.flags & (CALL_ONLY_READS | CALL_ONLY_POPS)) == 0) {
             replacement_name_put(&report->awaited, &record->name.origin, lock->call.decision);
             if (lock_is_shared(lock) && keyspace_level(replica->keyspace) >= LEVEL_RECEIPTS) {
                 replacement_name_put(&report->shared_locks, &record->name.origin,

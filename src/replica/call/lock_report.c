@@ -107,13 +107,32 @@ static const struct lock *next_lock(const struct replica *replica, const struct 
                                                 lock == NULL ? NULL : &lock->record);
 }
 
+static uint64_t find_absence_ms(const struct replica *replica, uint32_t shard)
+{
+    if (calls_is_shard_stalled(replica, shard)) {
+        return UINT64_MAX;
+    }
+    return shard == replica->shards->state.number ? 0 : shards_silent_ms(replica, shard);
+}
+
+/* A pop lock has several homes, and waits for the one that does not answer. */
+static uint32_t find_awaited_home(const struct replica *replica, const struct lock *lock)
+{
+    uint32_t home = lock->call.shard;
+    struct bytes_reader further = bytes_reader_of(lock->call.participants);
+    for (uint32_t shard; lock_next_decision(&further, &shard, &(uint64_t){0});) {
+        home = find_absence_ms(replica, shard) > find_absence_ms(replica, home) ? shard : home;
+    }
+    return home;
+}
+
 bool lock_report_make(const struct replica *replica, uint32_t home, struct lock_report *out)
 {
     struct buf claims = {0};
     *out = (struct lock_report){0};
     for (const struct lock *lock = NULL; (lock = next_lock(replica, lock)) != NULL;) {
         uint64_t age_ms = replica->now_ms - lock->held_since_ms;
-        if (lock->call.shard != home || lock->granted_ms == 0 || age_ms < OLD_MS) {
+        if (lock->granted_ms == 0 || age_ms < OLD_MS || find_awaited_home(replica, lock) != home) {
             continue;
         }
         out->transactions++;
@@ -130,7 +149,7 @@ bool lock_report_make(const struct replica *replica, uint32_t home, struct lock_
 uint32_t lock_report_oldest_home(const struct replica *replica)
 {
     const struct lock *oldest = next_lock(replica, NULL);
-    return oldest == NULL ? SHARD_NONE : oldest->call.shard;
+    return oldest == NULL ? SHARD_NONE : find_awaited_home(replica, oldest);
 }
 
 struct slice lock_report_find_commands(const struct replica *replica,

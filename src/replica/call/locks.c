@@ -21,6 +21,13 @@ struct lock *locks_find(const struct replica *replica, const struct call_name *n
     return (struct lock *)call_table_find(&replica->calls->locks.table, name);
 }
 
+bool lock_next_decision(struct bytes_reader *further, uint32_t *shard, uint64_t *number)
+{
+    *shard = (uint32_t)(bytes_get_varint(further) % LIMIT_SHARDS);
+    *number = bytes_get_varint(further);
+    return !further->bad;
+}
+
 /* ---- Adding and releasing ---- */
 
 static void put_in_force(struct replica *replica)

@@ -80,6 +80,10 @@ static inline bool lock_only_reads(const struct lock *lock)
     return lock_is_shared(lock) && (lock->call.flags & CALL_ONLY_READS) != 0;
 }
 
+/* Reads the next of a pop lock's further decisions from its call.participants. False at their end.
+ */
+MUST_CHECK bool lock_next_decision(struct bytes_reader *further, uint32_t *shard, uint64_t *number);
+
 /* Whether a call meets a granted lock, or a CALL_LOCK meets any lock. If so, this describes that
  * lock in the answer. */
 bool locks_conflict(const struct replica *replica, const struct call *call,

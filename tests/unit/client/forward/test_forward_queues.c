@@ -291,6 +291,8 @@ static void begin_sweeps(struct lab_client *client, const char *pop)
 UNIT_TEST(forward_queues, pop_locks_hold_up_pushes_but_no_reads_or_pops)
 {
     open_workers(3);
+    fill_queue("b", "'RPUSH','b'", 1); /* The node learns that its own shard gets jobs. */
+    CU_ASSERT_EQUAL(job_in(forward_lab_ask(&workers[0], "LMPOP 3 c a b LEFT")), 1);
     begin_sweeps(&workers[0], "LMPOP 3 c a b LEFT");
     fill_queue("b", "'RPUSH','b'", 1);
     forward_lab_lose_calls(0, 1u << CALL_RUN);
