@@ -167,6 +167,14 @@ static bool deserves_queueing(const struct run *run)
            replica_now_ms(run->replica) < run_limit_ms(run);
 }
 
+/* A freeze lasts for several commits, which can exceed request-timeout under overload. */
+static bool awaits_slow_move(const struct run *run)
+{
+    return (run->refusal == CALL_FROZEN || run->refusal == CALL_MOVED) &&
+           replica_now_ms(run->replica) < run_limit_ms(run) &&
+           backpressure_find_bottleneck(run->session->executor) != BOTTLENECK_NONE;
+}
+
 /* Returns how long the next try waits. */
 static uint64_t follow_refusal(const struct run *run)
 {
@@ -184,7 +192,8 @@ static uint64_t follow_refusal(const struct run *run)
         tries->is_alone = tries->is_separate = true;
         return 0;
     }
-    if ((now_ms >= run_deadline_ms(run) && !deserves_queueing(run)) || is_stalled(run)) {
+    if ((now_ms >= run_deadline_ms(run) && !deserves_queueing(run) && !awaits_slow_move(run)) ||
+        is_stalled(run)) {
         time_out(run);
         return 0;
     }

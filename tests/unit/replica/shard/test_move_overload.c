@@ -150,3 +150,27 @@ UNIT_TEST_LARGE(move_overload, a_move_that_cannot_catch_up_ends_without_failing_
 {
     expect_move((struct overload){3, "SET", "b", 100000, 60, RATE / 15}, 8, MOVE_OUTPACED);
 }
+
+UNIT_TEST(move_overload, clients_wait_for_a_freeze_that_slow_commits_prolong)
+{
+    open_load((struct overload){1, "SET", "f", 100000, 60, RATE});
+    lab_client_say(shard_lab_client(0), "QUORUM MOVE-SLOTS " SHARD_LAB_SLOT_B " 1");
+    const struct move_source *source = &shard_lab_leader(0)->replica->shards->source;
+    struct lab_disk *disk = &shard_lab_leader(1)->disk;
+    for (uint32_t ms = 0; shard_lab_state(0)->move.phase != MOVE_FROZEN; ms++) {
+        CU_ASSERT_FATAL(ms < 20000);
+        if (source->copied_ms != 0 && source->chunks_applied == source->chunks_sent) {
+            disk->delay_ms_min = 6000; /* This delays only the acceptance. */
+        }
+        shard_lab_run(1);
+    }
+    lab_client_say(shard_lab_client(2), "EXISTS {b}0");
+    run_load(1000);
+    disk->delay_ms_min = 0;
+    run_load(11000);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(2), 0), ":1\r\n");
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        lab_client_deinit(&load.clients[i]);
+    }
+    shard_lab_close();
+}
