@@ -187,12 +187,12 @@ struct pop_habit {
     uint64_t locked_ms; /* how long its locks took, if it had any */
 };
 
-/* How the pops from a set of keys compete, in whatever order they name them: run_pop.c. */
+/* Contention among the pops that name the same keys, in any order: run_pop.c. */
 struct pop_contention {
-    bool has_rivals;            /* One of them has had a conflict, or has raced with a push. */
-    bool is_crowded;            /* This node has too many busy clients for sweeps. */
+    bool has_rivals;            /* A pop has had a conflict, or has raced with a push. */
+    bool is_crowded;            /* This node has too many busy clients for sweeps (run_sweep.h). */
     uint32_t sweeps_count;      /* under way */
-    uint32_t streak;            /* how many in a row have found an element */
+    uint32_t streak;            /* how many pops in a row have found an element */
     uint64_t replied_ms;        /* when the last one ended */
     uint64_t own_jobs_until_ms; /* Until then, sweeps expect jobs in this node's shard. */
 };

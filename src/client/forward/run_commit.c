@@ -16,7 +16,7 @@ static bool has_work(const struct run *run, const struct share *share)
            (!run->is_read && buf_size(&share->commands) + buf_size(&share->effects) > 0);
 }
 
-/* A late try may have less time left than one slow commit takes, and the next shard may not have
+/* A retry may have less time left than one slow commit takes, and the next shard may not have
  * reported its delay yet. */
 static void allow_time_to_lock(struct run *run)
 {

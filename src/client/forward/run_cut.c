@@ -324,7 +324,7 @@ static bool joins_workers(const struct run *run, const struct cut_item *first)
     }
     const struct run *host =
         run_group_first_host(run, buf_slice(&run->session->executor->forwarder->claims));
-    /* A lock of its own overtakes the groups of other nodes, for which the host has to wait. */
+    /* With its own lock, the write overtakes other nodes' groups. The host must wait for them. */
     const bool is_slow = replica_now_ms(run->replica) >= tries->since_ms + JOINING_MS_MAX;
     return host != NULL && run_is_pop(host) && !is_slow;
 }

@@ -228,7 +228,7 @@ void run_group_stop_waiting(struct run *guest)
     if (calls_are_locks_advancing(guest->replica, find_awaited_shard(guest->lent.group.host))) {
         excuse_wait(guest);
         if (guest->is_pipeline && !guest->lent.has_spanning && run_is_pop(guest->lent.group.host)) {
-            list_remove(&guest->link); /* A push can overtake that queue with a lock of its own. */
+            list_remove(&guest->link); /* With its own lock, a push overtakes the queued locks. */
             run_enter(guest, PHASE_OVER);
         } else {
             forward_delay(guest->session, find_wait_ms(guest));

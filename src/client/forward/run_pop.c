@@ -7,7 +7,7 @@
 #include "command/command_slots.h"
 #include "wire/reply_reader.h"
 
-/* Each sweep has its own calls, so groups are cheaper for more busy clients of one node. */
+/* Each sweep has its own calls, so groups are cheaper above this many busy clients per node. */
 enum { SWEEPS_MAX = 32 };
 /* A queue has a backlog once this many pops in a row have found an element. */
 enum { BUSY_STREAK = 3 };
@@ -191,7 +191,7 @@ void run_pop_note_job(const struct run *run, struct pop_contention *contention, 
     }
 }
 
-/* host is that of the run's group, or NULL. */
+/* host is the run that leads this run's group, or NULL. */
 static void note_contention(const struct run *run, const struct run *host,
                             const struct pop_survey *survey)
 {

@@ -163,7 +163,7 @@ struct joint_state {
 enum { SWEEP_KEYS_MAX = 16 };
 
 struct sweep_state {
-    struct pop_contention *contention;           /* counts it; NULL: it has not started */
+    struct pop_contention *contention;           /* counts this sweep; NULL: not started */
     struct open_call *decisions[SWEEP_KEYS_MAX]; /* by key, until each becomes run.decision */
     struct buf names;                            /* of those decisions, for call.participants */
     uint64_t since_ms;

@@ -13,7 +13,7 @@
 #include "replica/call/calls_internal.h"
 #include "replica/call/lock_limits.h"
 
-/* Bounds the work of yield_to_shared. Replicated behaviour. */
+/* Bounds the work of yield_to_shared. All nodes must use the same value. */
 enum { YIELDED_CLAIMS_MAX = 64 };
 
 struct lock *locks_find(const struct replica *replica, const struct call_name *name)
@@ -102,8 +102,8 @@ static bool store_or_refuse(struct replica *replica, struct lock *lock)
     return false;
 }
 
-/* If this returns true, the lock has been stored or freed. It waits for queued locks before place.
- */
+/* If this returns true, the lock has been stored or freed. Conflicting locks that are queued
+ * before the position `place` prevent the grant. */
 static bool grant_if_free(struct replica *replica, struct lock *lock, uint64_t place)
 {
     struct locks *locks = &replica->calls->locks;

@@ -12,8 +12,9 @@
  * A pop lock only keeps absent keys absent. It holds up neither reads, nor pops, nor other pop
  * locks.
  *
- * When another kind of lock ends, the shared locks that wait for its keys go first. A plain write
- * therefore waits for one holder, however many are queued, and each holder for one set of writes.
+ * When a pop lock or an exclusive lock ends, the shared locks that wait for its keys go first. A
+ * plain write therefore waits for one holder, however many are queued. Each holder waits for one
+ * set of writes.
  *
  * Row CALL_ROW_LOCK: u64 place in the order, u64 log clock at the grant or 0, and the CALL_LOCK.
  * A CALL_STEP adds its claims to that call, sets its token to the number of hidden values, and
@@ -54,7 +55,7 @@ struct locks {
     int64_t reserving_ms_max;     /* of the grants of the locks that reserve memory */
     struct claim_table claims;
     struct recent_slots recent;
-    /* Moving averages of this node, by which it tells a slow lock from a stuck one. */
+    /* Node-local moving averages that distinguish a slow lock from a stuck one. */
     uint64_t commit_ms;        /* from the arrival of a LOCK until it is applied */
     uint64_t committed_ms;     /* when commit_ms was last updated */
     uint64_t hold_ms;          /* from the grant of a lock that is not shared until its release */

@@ -50,7 +50,7 @@ static void check_catalog(const struct shard_catalog *catalog)
 
 /* ---- Locks and decisions ---- */
 
-enum { POP_LOCKS = LIMIT_SHARDS + 1 }; /* They may overlap only each other. */
+enum { POP_LOCKS = LIMIT_SHARDS + 1 }; /* Pop locks may overlap only each other. */
 
 struct granted_claims {
     uint32_t claims[CLAIMS_CHECKED];
