@@ -265,9 +265,10 @@ void lag_describe(const struct lag_report *report, char out[LAG_TEXT_BYTES])
                        report->is_fetching_state ? "no more is arriving" : "is not gaining");
     }
     if (report->step != NULL) {
-        (void)snprintf(out, LAG_TEXT_BYTES,
-                       "the state has been fetched from another node: %u %% is %s%s",
-                       report->step_percent, report->step, outlook);
+        (void)snprintf(
+            out, LAG_TEXT_BYTES,
+            "the state is being fetched from another node: 100 %% has arrived, and %u %% is %s%s",
+            report->step_percent, report->step, outlook);
     } else if (report->is_fetching_state) {
         (void)snprintf(out, LAG_TEXT_BYTES,
                        "the state is being fetched from another node: %u %% has arrived%s",

@@ -194,8 +194,7 @@ UNIT_TEST(lag, a_snapshot_shows_its_progress)
         replica_note_merged_bytes(slow->replica, i * 100000);
         lab_run_for(&lab, 100);
     }
-    EXPECT_TEXT(reasons_of(slow),
-                "...has been fetched from another node: 51 % is verified, with about ...");
+    EXPECT_TEXT(reasons_of(slow), "...100 % has arrived, and 51 % is verified, with about ...");
     snapshot_lab_close_with(&lab, &clients[0]);
 }
 
