@@ -25,6 +25,7 @@ enum {
     STRING_COPIES = 3,
     /* The unsaved log may take this part of the free disk space, and at least the minimum. */
     DISK_DIVISOR = 3,
+    LOW_DISK_DIVISOR = 12,
     DISK_BUDGET_MIN = 2 * 1024 * 1024,
     LOW_DISK_BUDGET = 8 * 1024 * 1024, /* for deletions */
     /* The log size at which a save is behind, in quarters of the snapshot interval. A save begins
@@ -77,6 +78,14 @@ static uint64_t disk_budget_bytes(const struct replica *replica)
     const struct schedule_resources *resources = &replica->save->schedule.resources;
     if (resources->memory_bytes == 0) {
         return UINT64_MAX; /* The disk was not measured yet. */
+    }
+    /* A low disk refuses scripts and messages once the files have taken a third of its free space.
+     * They wait for a slow snapshot well before that. A nearly full disk keeps the whole budget for
+     * deletions. */
+    const uint64_t free_bytes = replica->receive->space.free_bytes;
+    if (replica->self_info.is_disk_low && free_bytes > 3 * LOW_DISK_BUDGET / 2 &&
+        free_bytes / LOW_DISK_DIVISOR < LOW_DISK_BUDGET) {
+        return free_bytes / LOW_DISK_DIVISOR;
     }
     return max_u64(resources->disk_free_bytes / DISK_DIVISOR,
                    replica->self_info.is_disk_low ? LOW_DISK_BUDGET : DISK_BUDGET_MIN);

@@ -146,3 +146,19 @@ UNIT_TEST(log_debt, a_follower_holds_few_entries_that_its_disk_has_not_taken)
     CU_ASSERT(snapshot_lab_converge(&lab, 30000));
     snapshot_lab_close_with(&lab, &client);
 }
+
+UNIT_TEST(log_debt, a_low_disk_keeps_the_log_short_until_only_deletions_fit)
+{
+    enum { MB = 1024 * 1024 };
+    struct replica *replica = open_cluster(1, 1)->replica;
+    SET_OPTION(replica, snapshot.node_bytes, 1000 * MB);
+    snapshot_save_set_resources(replica, (struct schedule_resources){.memory_bytes = MB});
+    replica->self_info.is_disk_low = true;
+    replica->save->log_bytes += 2 * MB;
+    for (uint64_t free_mb = 8; free_mb <= 24; free_mb += 16) {
+        snapshot_space_note_disk(replica, free_mb * MB, 0);
+        log_debt_turn(replica);
+        CU_ASSERT_EQUAL(replica->debt->wants_snapshot, free_mb == 24);
+    }
+    snapshot_lab_close_with(&lab, &client);
+}
