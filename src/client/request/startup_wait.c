@@ -5,6 +5,7 @@
 #include "client/admin/node_quarantine.h"
 #include "client/auth/identity.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/numbering.h"
 #include "command/admin/cluster_options.h"
 #include "command/command_secret.h"
@@ -97,6 +98,16 @@ bool startup_wait_is_on(const struct session *session)
     return session_waits_for(session, WAIT_STARTUP);
 }
 
+static bool awaits_data(const struct session *session, const struct command *command,
+                        const struct slice *arguments, uint32_t arguments_count)
+{
+    const struct replica *replica = session->executor->replica;
+    return startup_wait_is_local_read(session, command, arguments, arguments_count) &&
+           (replica_is_resuming(replica) ||
+            (session->least_index != 0 && replica_is_loading(replica) &&
+             !forward_takes(session, command, arguments, arguments_count)));
+}
+
 /* A node that lacks its state or is quarantined has an answer at once. */
 static bool has_reason(const struct session *session, const struct command *command,
                        const struct slice *arguments, uint32_t arguments_count)
@@ -108,8 +119,7 @@ static bool has_reason(const struct session *session, const struct command *comm
     }
     return startup_wait_lacks_login(session, command, arguments, arguments_count) ||
            chooses_password(session, command, arguments, arguments_count) ||
-           (replica_is_resuming(replica) &&
-            startup_wait_is_local_read(session, command, arguments, arguments_count)) ||
+           awaits_data(session, command, arguments, arguments_count) ||
            command_level_is_expected(replica,
                                      needed_level(session, command, arguments, arguments_count));
 }

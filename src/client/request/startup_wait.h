@@ -3,7 +3,8 @@
  * A new cluster chooses its feature level just after its first election. A node that starts empty
  * learns the level and the users from the log. A command that depends on either waits for up to
  * request-timeout, as a write waits for a leader, and is refused if the wait was in vain. A local
- * read waits briefly on a node that has restarted with its data (replica/read/currency.h).
+ * read waits briefly on a node that has restarted with its data (replica/read/currency.h). One that
+ * names an index waits on any node that is loading.
  */
 #ifndef QUORUM_CLIENT_REQUEST_STARTUP_WAIT_H
 #define QUORUM_CLIENT_REQUEST_STARTUP_WAIT_H

@@ -40,6 +40,7 @@ static uint64_t read_status(const struct executor *executor)
                               replica_is_cut_off(replica),
                               resting_is_busy(executor),
                               replica_is_resuming(replica),
+                              replica_is_loading(replica),
                               replica_expects_data(replica),
                               settings_is_new_cluster(replica),
                               level,

@@ -68,6 +68,19 @@ UNIT_TEST(unready_node, a_new_node_answers_local_commands_at_once)
     four_close();
 }
 
+UNIT_TEST(unready_node, a_local_read_with_an_index_waits_for_the_first_data)
+{
+    node_states_open_new();
+    EXPECT_TEXT(lab_client_ask(CLIENT(1), "SET a 1", 500), OK);
+    EXPECT(0, "READONLY", OK);
+    node_states_say(0, "CLIENT INDEX %u", (unsigned)session_answered_index(CLIENT(1)->session));
+    node_states_say(0, "GET a");
+    EXPECT_LATER(0, 100, OK);
+    lab_network_heal(&four.lab.network);
+    EXPECT_LATER(0, 1500, "$1\r\n1\r\n");
+    four_close();
+}
+
 UNIT_TEST(unready_node, a_pipeline_waits_for_the_first_leader_only_once_within_a_second)
 {
     for (uint64_t pause_ms = 999; pause_ms <= 1000; pause_ms++) {
