@@ -17,6 +17,7 @@ enum { OWN_JOBS_MS = 30000 };
 struct pop_survey {
     uint64_t shards; /* a bit for each shard of a key */
     uint32_t first_shard;
+    uint32_t last_shard;
     uint32_t keys_count;
     bool is_spread;
     bool leads; /* POP_FIRST would try the key that was asked about. */
@@ -45,6 +46,7 @@ static struct pop_survey survey_pop(const struct session *session, const struct 
         hash = is_first || command->across == ACROSS_POP ? hash_mix(hash, claim) : hash;
         survey.shards |= shard < LIMIT_SHARDS ? (uint64_t)1 << shard : 0;
         survey.first_shard = is_first ? shard : survey.first_shard;
+        survey.last_shard = shard;
         survey.keys_count++;
         claims_sum += is_first || command->across == ACROSS_POP ? claim : 0;
         survey.is_spread |= shard != survey.first_shard;
@@ -169,8 +171,11 @@ bool run_pop_lend(struct run *run, const struct command *command,
     if (plan != POP_POLL && plan != POP_GROUP) {
         return false;
     }
-    /* If only the home changes, the reply needs no FINISH. */
-    if (survey.habit.wants_group && (survey.shards >> survey.habit.shard & 1) != 0) {
+    /* The home logs the effects of all shards, so any other home would log a moved element twice.
+     * If a pop changes only the home, its reply needs no FINISH. */
+    if (command->across == ACROSS_LIST_MOVE) {
+        (void)run_share(run, survey.last_shard);
+    } else if (survey.habit.wants_group && (survey.shards >> survey.habit.shard & 1) != 0) {
         (void)run_share(run, survey.habit.shard);
     }
     run_lend_begin(run);
