@@ -77,12 +77,17 @@ struct forward_tries {
     uint8_t copies; /* how many copies of a large command this node holds; 0: not counted yet */
     uint32_t unsent_shard;
     uint64_t unsent_ms;
-    uint32_t home;         /* of a shared lock that it has met */
-    uint32_t old_slot;     /* has a lock that is not about to end */
-    bool is_alone;         /* a shard has refused a run, perhaps for another command's sake */
-    bool has_tried_first;  /* a pop from several keys has found the first one empty */
-    bool has_given_way;    /* The blocked clients of this node have had their tries first. */
-    uint32_t pop_position; /* of the key whose shard is the home of a blocking pop */
+    uint32_t home;            /* of a shared lock that it has met */
+    uint32_t old_slot;        /* has a lock that is not about to end */
+    bool is_alone;            /* a shard has refused a run, perhaps for another command's sake */
+    bool has_tried_first;     /* a pop from several keys has found the first one empty */
+    bool has_given_way;       /* The blocked clients of this node have had their tries first. */
+    uint32_t pop_position;    /* of the key whose shard is the home of a blocking pop */
+    struct source_check {     /* POP_SOURCE in run_pop.h */
+        uint64_t index;       /* of the first answer of the source's shard; 0: none yet */
+        uint64_t map_changes; /* The index is valid only while this stays the same. */
+        uint32_t found_count; /* of the checks that have found an element */
+    } source;
     /* Of a lent command. What they have shown of its keys is in forwarding.reach. */
     bool has_reach;
     bool needs_locks; /* although it only reads */

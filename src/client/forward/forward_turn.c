@@ -392,8 +392,7 @@ static bool gives_way(struct session *session)
         return true;
     }
     /* A poll takes no element, so it overtakes no client. */
-    if (!item->waiter.may_block || forwarding->tries.has_given_way ||
-        run_pop_choose(session) == POP_POLL) {
+    if (!item->waiter.may_block || forwarding->tries.has_given_way || run_pop_only_reads(session)) {
         return false;
     }
     const struct command_arguments *arguments =

@@ -55,6 +55,7 @@ struct call run_first_call(const struct run *run, const struct share *share, enu
     bool is_weighed =
         (run->items_count > 1 || must_be_small) && !run->may_stop && !run_is_lent(run);
     call.flags |= is_weighed ? CALL_IS_WEIGHED : 0;
+    call.token = (share->flags & CALL_FOLLOWS_LOCKS) != 0 ? run_tries(run)->source.index : 0;
     call.claims = buf_slice(&share->claims);
     call.watches = buf_slice(&share->watches);
     call.keys = buf_slice(&share->keys);

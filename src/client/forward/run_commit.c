@@ -47,7 +47,8 @@ void run_commit_lock(struct run *run)
                             run->shares_count == 1 || run_clock_needs_home(run);
     run_enter(run, PHASE_LOCK);
     run->decision = calls_open_decision(run->replica, run->shares[0]->shard, locks_home, run);
-    if (run->queues) {
+    run->locks_in_order |= run->queues;
+    if (run->locks_in_order) {
         (void)run_commit_lock_next(run);
         return;
     }

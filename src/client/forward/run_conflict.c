@@ -143,6 +143,12 @@ static void follow_exclusive(const struct run *run, struct forward_tries *tries)
     }
 }
 
+static uint64_t find_backoff_ms(const struct run *run)
+{
+    return min_u64((replica_now_ms(run->replica) - run_tries(run)->since_ms) / 2 + 1,
+                   QUEUE_AFTER_MS);
+}
+
 uint64_t run_note_conflict(const struct run *run)
 {
     struct forward_tries *tries = &run->session->forwarding->tries;
@@ -150,18 +156,20 @@ uint64_t run_note_conflict(const struct run *run)
     if (will_sweep && run->refusal == CALL_STALE && run->is_read) { /* No lock has held it up. */
         forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
     }
+    if (run_is_pop(run) && run_pop_avoids_queue(run)) {
+        return run->is_read && run->refusal == CALL_LOCKED ? find_backoff_ms(run) : 0;
+    }
     if (run_is_pop(run) && run_pop_awaits_gap(run)) {
         tries->needs_locks = false;
-        return min_u64((replica_now_ms(run->replica) - tries->since_ms) / 2 + 1, QUEUE_AFTER_MS);
+        return find_backoff_ms(run);
     }
     if (will_sweep && run->refusal == CALL_STALE) { /* Locks that queue are taken one by one. */
         tries->needs_locks = true;
         return 0;
     }
     if (lets_queue_drain(run)) {
-        const uint64_t now_ms = replica_now_ms(run->replica);
-        forward_restart_timeout(run->session->forwarding, now_ms);
-        return min_u64((now_ms - tries->since_ms) / 2 + 1, QUEUE_AFTER_MS);
+        forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
+        return find_backoff_ms(run);
     }
     if (run->items_count > 1 && (run->reported.met.bits & CALL_MET_OLD) != 0) {
         tries->has_old_slot = true; /* the commands before that key need not wait for it */

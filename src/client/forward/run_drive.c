@@ -312,7 +312,8 @@ static void use_locks(struct run *run)
 
 static void after_locks(struct run *run)
 {
-    if (!keeps_locks(run, take_first_answers(run)) || (run->queues && run_commit_lock_next(run))) {
+    if (!keeps_locks(run, take_first_answers(run)) ||
+        (run->locks_in_order && run_commit_lock_next(run))) {
         return;
     }
     if (has_missed_slots(run)) {

@@ -4,7 +4,9 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "client/forward/run_lend.h"
+#include "command/across/across.h"
 #include "command/command_slots.h"
+#include "replica/apply/run.h"
 #include "wire/reply_reader.h"
 
 /* Each sweep has its own calls, so groups are cheaper above this many busy clients per node. */
@@ -13,6 +15,8 @@ enum { SWEEPS_MAX = 32 };
 enum { BUSY_STREAK = 3 };
 /* For so long after a job in the node's own shard, sweeps expect further ones there. */
 enum { OWN_JOBS_MS = 30000 };
+/* A move queues for its locks once it has found its source non-empty this often. */
+enum { SOURCE_FINDS_MAX = 3 };
 
 struct pop_survey {
     uint64_t shards; /* a bit for each shard of a key */
@@ -96,6 +100,15 @@ static bool expects_nothing(const struct session *session, const struct pop_surv
            is_kept_short(session, survey);
 }
 
+static bool may_check_source(const struct session *session, const struct pop_survey *survey)
+{
+    const struct forward_item *item = forward_item_at(session->forwarding, 0);
+    return item->command->across == ACROSS_LIST_MOVE && item->number == 0 && !item->is_confined &&
+           survey->is_spread && survey->contention->has_rivals &&
+           survey->contention->streak < BUSY_STREAK && !session->forwarding->tries.must_queue &&
+           shards_are_at_level(session->executor->replica, LEVEL_POP_LOCKS);
+}
+
 static enum pop_plan choose_pop_plan(const struct session *session, const struct pop_survey *survey)
 {
     const struct forward_item *item = forward_item_at(session->forwarding, 0);
@@ -113,6 +126,9 @@ static enum pop_plan choose_pop_plan(const struct session *session, const struct
                : item->was_shown && can_sweep(session, survey) && !are_sweeps_full(survey)
                    ? POP_SWEEP
                    : POP_GROUP;
+    }
+    if (tries->count > 1 && !tries->needs_locks && may_check_source(session, survey)) {
+        return POP_SOURCE;
     }
     if (!may_lend || (may_try_first && tries->needs_certain_shards)) {
         return may_try_first ? POP_FIRST : POP_ALONE;
@@ -154,6 +170,27 @@ static void wait_for_sweeps(struct run *run, const struct pop_survey *survey)
     run_refuse(run, CALL_STALE, survey->first_shard);
 }
 
+static void plan_source_check(struct run *run, const struct command *command,
+                              const struct command_arguments *arguments)
+{
+    struct source_check *check = &run_tries(run)->source;
+    struct reply reply = {.out = &run->reply, .protocol = run->session->reply.protocol};
+    const struct command_context given = run_context(command, arguments, NULL, &reply);
+    struct share *share = run_claim(run, arguments->slices[1]);
+    run->has_reply = !across_find_layout(&given, &(struct across_layout){0});
+    run->is_read = true;
+    run->form = RUN_DIRECT;
+    check->index = check->map_changes == run->map_changes ? check->index : 0;
+    check->map_changes = run->map_changes;
+    share->flags |= CALL_FOLLOWS_LOCKS;
+    call_key_put(&share->keys,
+                 &(struct call_key){.database = arguments->database, .name = arguments->slices[1]});
+    if (!run->has_reply) {
+        reply_null(&reply);
+        run_add_local_step(run, buf_slice(&run->reply));
+    }
+}
+
 bool run_pop_lend(struct run *run, const struct command *command,
                   const struct command_arguments *arguments)
 {
@@ -168,6 +205,12 @@ bool run_pop_lend(struct run *run, const struct command *command,
         wait_for_sweeps(run, &survey);
         return true;
     }
+    if (plan == POP_SOURCE) {
+        plan_source_check(run, command, arguments);
+        return true;
+    }
+    /* A push wakes workers on all nodes. If two of them got one lock each, both would fail. */
+    run->locks_in_order = may_check_source(run->session, &survey);
     if (plan != POP_POLL && plan != POP_GROUP) {
         return false;
     }
@@ -250,6 +293,27 @@ bool run_pop_note_conflict(const struct run *run)
                                          ? run->form == RUN_LOCKED || !survey.has_host
                                          : survey.habit.is_idle || run_tries(run)->conflicts > 0;
     return prefers_sweep(run->session, &survey);
+}
+
+bool run_pop_avoids_queue(const struct run *run)
+{
+    const struct pop_survey survey = survey_pop(run->session, NULL);
+    struct forward_tries *tries = run_tries(run);
+    if (!may_check_source(run->session, &survey) ||
+        (run->refusal != CALL_STALE && !run_has_met_young_lock(run))) {
+        return false;
+    }
+    const struct share *share = run->shares[0];
+    const bool has_checked = (share->flags & CALL_FOLLOWS_LOCKS) != 0;
+    tries->needs_locks = has_checked && run->refusal == CALL_STALE;
+    if (tries->needs_locks) {
+        tries->source.index = 0;
+        tries->must_queue = ++tries->source.found_count >= SOURCE_FINDS_MAX;
+    } else if (has_checked && tries->source.index == 0) {
+        tries->source.index = share->answer->index;
+    }
+    forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
+    return true;
 }
 
 bool run_pop_defers_locks(const struct run *run)

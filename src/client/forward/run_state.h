@@ -237,6 +237,7 @@ struct run {
     bool has_rounds;       /* all shards that have reported are at feature level 5 */
     bool expects_rounds;   /* they are, or this node has yet to learn that of a new shard */
     bool queues;
+    bool locks_in_order; /* It takes its locks one by one, even if it does not queue. */
     bool claims_all;
     bool checks_users; /* this node has checked permissions, and the shards do not */
     bool is_unmetered;

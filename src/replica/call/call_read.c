@@ -258,8 +258,7 @@ static void give_answer(struct replica *replica, const struct waiting_read *read
 static bool admits_read(struct replica *replica, const struct call *call,
                         struct call_answer *answer)
 {
-    if (call_gate_admits(replica, call, answer) && (call->flags & CALL_CHECKS_INDEX) != 0 &&
-        call_is_stale(replica, call)) {
+    if (call_gate_admits(replica, call, answer) && call_is_stale(replica, call)) {
         answer->outcome = CALL_STALE;
     }
     return answer->outcome == CALL_DONE;

@@ -1,9 +1,10 @@
-/* call_stale.c -- finds out whether the keys of a read have changed since a known index. */
+/* call_stale.c -- finds out whether the keys of a read are as its origin expects. */
 #include "replica/call/calls_internal.h"
 
 #include "command/command_slots.h"
 #include "command/command_support.h"
 #include "kv/keyspace/keyspace_history.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "replica/apply/prefetch.h"
 
 static bool names_changed_key(struct replica *replica, const struct command_arguments *arguments,
@@ -23,8 +24,23 @@ static bool names_changed_key(struct replica *replica, const struct command_argu
     return false;
 }
 
+/* The holder of a lock may still see a key that is due, so that key counts too. */
+static bool stores_any(struct keyspace *keyspace, struct slice keys)
+{
+    struct bytes_reader reader = bytes_reader_of(keys);
+    for (struct call_key key; call_key_next(&reader, &key);) {
+        if (keyspace_peek_stored(keyspace, key.database, key.name) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool call_is_stale(struct replica *replica, const struct call *call)
 {
+    if ((call->flags & CALL_CHECKS_INDEX) == 0) {
+        return call_checks_absence(call) && stores_any(replica->keyspace, call->keys);
+    }
     const uint64_t index = call->token;
     if (index >= replica->applied_index &&
         keyspace_next_expiry(replica->keyspace) > keyspace_clock(replica->keyspace)) {

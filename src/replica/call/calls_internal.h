@@ -214,7 +214,7 @@ void call_read_report_queries(struct replica *replica, const struct call_origin 
                               struct buf *message);
 void call_read_destroy(struct calls *calls);
 
-/* Whether the keys of a read may differ from what they were at the index that its origin knew. */
+/* Whether a read fails the condition that CALL_CHECKS_INDEX or CALL_FOLLOWS_LOCKS sets. */
 bool call_is_stale(struct replica *replica, const struct call *call);
 
 /* ---- call_step.c ---- */

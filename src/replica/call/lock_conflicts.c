@@ -15,6 +15,7 @@ struct asker {
     uint64_t place;          /* of that lock; it may not overtake earlier ones */
     bool is_read;
     bool only_pops;
+    uint64_t last_index; /* If it is not 0, later grants do not hold up the command. */
 };
 
 static bool holds_up(const struct lock *lock, const void *context)
@@ -25,7 +26,8 @@ static bool holds_up(const struct lock *lock, const void *context)
     }
     if (asker->lock == NULL) {
         return lock->granted_ms != 0 && !lock->is_transparent &&
-               !(asker->is_read && lock_only_reads(lock));
+               !(asker->is_read && lock_only_reads(lock)) &&
+               (asker->last_index == 0 || lock->granted_index <= asker->last_index);
     }
     const bool is_compatible = (asker->lock->flags & lock->call.flags & CALL_IS_SHARED) != 0 &&
                                asker->lock->shard == lock->call.shard;
@@ -102,7 +104,8 @@ bool locks_conflict(const struct replica *replica, const struct call *call,
 {
     const struct locks *locks = &replica->calls->locks;
     const struct asker asker = {call->kind == CALL_LOCK ? call : NULL, UINT64_MAX,
-                                call->kind == CALL_READ, only_pops(call)};
+                                call->kind == CALL_READ, only_pops(call),
+                                call_checks_absence(call) ? call->token : 0};
     uint32_t claim = 0;
     const struct lock *lock = find_conflict(locks, call, &asker, &claim);
     if (lock == NULL) {

@@ -113,6 +113,7 @@ static bool grant_if_free(struct replica *replica, struct lock *lock, uint64_t p
     int64_t clock_ms = keyspace_clock(replica->keyspace);
     lock->granted_ms = clock_ms > 0 ? clock_ms : 1;
     lock->held_since_ms = replica->now_ms;
+    lock->granted_index = replica->applied_index;
     locks->granted_count++;
     replica->metering->reserved_bytes = locks->reserved_bytes;
     (void)store_or_refuse(replica, lock);

@@ -36,6 +36,7 @@ struct lock {
     uint64_t place;
     int64_t granted_ms;     /* 0: it waits */
     uint64_t held_since_ms; /* of this node alone: when it saw the grant, or else the lock */
+    uint64_t granted_index; /* The grant is not before this entry. It is not stored. */
     bool is_transparent;    /* it is shared, and this shard is its home */
     struct call call;       /* borrows from bytes */
     struct slice bytes;
@@ -79,6 +80,12 @@ static inline bool lock_is_shared(const struct lock *lock)
 static inline bool lock_only_reads(const struct lock *lock)
 {
     return lock_is_shared(lock) && (lock->call.flags & CALL_ONLY_READS) != 0;
+}
+
+static inline bool call_checks_absence(const struct call *call)
+{
+    return call->kind == CALL_READ &&
+           (call->flags & (CALL_FOLLOWS_LOCKS | CALL_SEARCHES)) == CALL_FOLLOWS_LOCKS;
 }
 
 /* Reads the next of a pop lock's further decisions from its call.participants. False at their end.

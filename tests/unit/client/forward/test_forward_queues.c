@@ -421,3 +421,17 @@ UNIT_TEST(forward_queues, the_job_of_a_worker_that_left_returns_while_the_others
     }
     close_workers();
 }
+
+/* Only the shard that has not committed the group needs a FINISH. */
+UNIT_TEST(forward_queues, a_group_of_moves_commits_in_the_shard_of_its_destination)
+{
+    open_workers(1);
+    fill_queue("a", "'RPUSH','a'", 2 * WORKERS);
+    send_from_all("LMOVE a c LEFT LEFT");
+    expect_first_jobs(WORKERS);
+    forward_lab_lose_calls(0, 1u << CALL_FINISH);
+    send_from_all("LMOVE a c LEFT LEFT");
+    shard_lab_run(100);
+    EXPECT_TEXT(lab_client_ask(shard_lab_client(1), "LLEN c", 100), ":24\r\n");
+    close_workers();
+}

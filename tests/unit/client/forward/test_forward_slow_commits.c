@@ -136,3 +136,15 @@ UNIT_TEST(forward_slow_commits, nobody_fails_while_the_locks_advance)
         CU_ASSERT(workers.replies > 0);
     }
 }
+
+UNIT_TEST(forward_slow_commits, a_push_does_not_make_idle_moves_take_turns)
+{
+    static const char *const commands[] = {"BLMOVE c b LEFT LEFT 2", "BRPOPLPUSH c a 2"};
+    for (size_t i = 0; i < 2; i++) {
+        plan_crowds(commands[i], 2 * NODES);
+        producers = (struct crowd){.command = "LPUSH c job", .count = 1, .interval_ms = 3000};
+        run_crowds(250, 0, 30000);
+        CU_ASSERT_EQUAL(workers.jobs, 9);
+        CU_ASSERT(workers.longest_ms <= 5000);
+    }
+}

@@ -154,3 +154,16 @@ UNIT_TEST(forward_sweeps, the_report_of_a_stuck_lock_names_the_failed_shard)
     lab_client_deinit(&worker);
     shard_lab_close();
 }
+
+/* The push has committed in shard 2, but the source stays absent until its FINISH arrives. */
+UNIT_TEST(forward_sweeps, a_move_does_not_pass_an_earlier_lock_on_its_empty_source)
+{
+    open_with("RPUSH a job");
+    struct lab_client *producer = forward_lab_exclusive_client(2);
+    forward_lab_lose_calls(2, 1u << CALL_FINISH);
+    EXPECT_TEXT(lab_client_ask(producer, "LMOVE a c LEFT LEFT", 100), "");
+    forward_lab_expect(&worker, "LLEN a", ":0");
+    EXPECT_TEXT(lab_client_ask(&worker, "LMOVE c b LEFT LEFT", 500), "");
+    expect_in_reply("job");
+    close_all();
+}
