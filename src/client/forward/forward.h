@@ -64,14 +64,15 @@ struct forward_tries {
     uint64_t excused_ms; /* the time that busy links and long commands have cost them */
     uint32_t count;
     uint32_t conflicts;
-    bool must_wait;    /* The next try waits for its window, as a first try does. */
-    bool must_queue;   /* for locks */
-    bool must_share;   /* it takes shared locks even if it reads, or has one shard */
-    bool is_separate;  /* from the runs of other clients */
-    bool was_deferred; /* with shared locks: see cut_item.needs_own_commit */
-    bool is_heavy;     /* This command alone is too costly for a shared lock or a group. */
-    bool was_unsent;   /* the last try could not reach unsent_shard, and no other has begun */
-    bool was_frozen;   /* The last try has met a frozen slot. */
+    bool must_wait;       /* The next try waits for its window, as a first try does. */
+    bool must_queue;      /* for locks */
+    bool must_share;      /* it takes shared locks even if it reads, or has one shard */
+    bool is_separate;     /* from the runs of other clients */
+    bool was_deferred;    /* with shared locks: see cut_item.needs_own_commit */
+    bool is_heavy;        /* This command alone is too costly for a shared lock or a group. */
+    bool was_unsent;      /* the last try could not reach unsent_shard, and no other has begun */
+    bool was_frozen;      /* The last try has met a frozen slot. */
+    bool has_left_window; /* It has waited for a frozen slot, and was not charged meanwhile. */
     bool has_home;
     bool has_old_slot;
     uint8_t copies; /* how many copies of a large command this node holds; 0: not counted yet */

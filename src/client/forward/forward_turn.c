@@ -167,14 +167,6 @@ static bool deserves_queueing(const struct run *run)
            replica_now_ms(run->replica) < run_limit_ms(run);
 }
 
-/* A freeze lasts for several commits, which can exceed request-timeout under overload. */
-static bool awaits_slow_move(const struct run *run)
-{
-    return (run->refusal == CALL_FROZEN || run->refusal == CALL_MOVED) &&
-           replica_now_ms(run->replica) < run_limit_ms(run) &&
-           backpressure_find_bottleneck(run->session->executor) != BOTTLENECK_NONE;
-}
-
 /* Returns how long the next try waits. */
 static uint64_t follow_refusal(const struct run *run)
 {
@@ -188,12 +180,15 @@ static uint64_t follow_refusal(const struct run *run)
                            (!run->reported.is_over_budget || run->shares_count == 1);
     tries->is_heavy |= run->refusal == CALL_LATER && run->form == RUN_SHARED && !run->is_read &&
                        run->reported.is_over_budget && run->items_count == 1;
+    if (run->refusal == CALL_FROZEN || run->refusal == CALL_MOVED) {
+        forward_restart_timeout(run->session->forwarding,
+                                shards_handover_progress_ms(run->replica, run->refusing_shard));
+    }
     if (deserves_own_try(run)) {
         tries->is_alone = tries->is_separate = true;
         return 0;
     }
-    if ((now_ms >= run_deadline_ms(run) && !deserves_queueing(run) && !awaits_slow_move(run)) ||
-        is_stalled(run)) {
+    if ((now_ms >= run_deadline_ms(run) && !deserves_queueing(run)) || is_stalled(run)) {
         time_out(run);
         return 0;
     }
@@ -425,6 +420,19 @@ static void count_locks(const struct run *run)
         has_all || (run->shares_count > 0 && (run->shares[0]->flags & CALL_CLAIMS_ALL) != 0);
 }
 
+static void start_planned_run(struct run *run)
+{
+    if (!forward_window_charge(run)) {
+        run_enter(run, PHASE_OVER);
+        return;
+    }
+    count_locks(run);
+    run->row->start(run);
+    if (run->phase == PHASE_SEARCH && run->awaited == 0) {
+        run_continue_search(run);
+    }
+}
+
 static void start_run(struct session *session)
 {
     struct forwarding *forwarding = session->forwarding;
@@ -473,12 +481,7 @@ static void start_run(struct session *session)
     if (run->refusal != CALL_DONE || forward_item_at(forwarding, 0)->state != REQUEST_PENDING) {
         run_enter(run, PHASE_OVER);
     } else if (!run_check_frozen(run)) {
-        count_locks(run);
-        forward_window_charge(run);
-        run->row->start(run);
-        if (run->phase == PHASE_SEARCH && run->awaited == 0) {
-            run_continue_search(run);
-        }
+        start_planned_run(run);
     }
     if (run->phase == PHASE_OVER) {
         end_run(run);

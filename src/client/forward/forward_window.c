@@ -163,20 +163,39 @@ void forward_window_abandon(struct session *session)
     forward_make_ready(session);
 }
 
-void forward_window_charge(const struct run *run)
+static void wait_before_next_try(const struct run *run)
+{
+    run_tries(run)->must_wait = true;
+    forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
+}
+
+/* The writes that have waited for a moving slot, or in the queue of its previous owner, would
+ * otherwise reach the new owner all at once. */
+bool forward_window_charge(const struct run *run)
 {
     struct forwarding *forwarding = run->session->forwarding;
     struct window_charge *charge = &forwarding->charge;
     if (is_small(forwarding) || (run->is_read && forwarding->tries.late_bytes == 0)) {
-        return;
+        return true;
     }
-    charge->sample.bytes =
+    const uint64_t bytes =
         forwarding->tries.late_bytes + count_write_bytes(forwarding, run->items_count, NULL);
-    if (charge->sample.bytes > 0) {
-        choose_window_of_run(run);
-        charge->begun_ms = replica_now_ms(run->replica);
-        window_charge_begin(run->session->executor->forwarder, charge);
+    if (bytes == 0) {
+        return true;
     }
+    const uint64_t expected_shards = charge->of == NULL ? 0 : charge->first_shards;
+    choose_window_of_run(run);
+    const bool has_lost_turn =
+        forwarding->tries.has_left_window || (expected_shards & ~charge->shards) != 0;
+    forwarding->tries.has_left_window = false;
+    if (has_lost_turn && !is_window_free(charge->of)) {
+        wait_before_next_try(run);
+        return false;
+    }
+    charge->sample.bytes = bytes;
+    charge->begun_ms = replica_now_ms(run->replica);
+    window_charge_begin(run->session->executor->forwarder, charge);
+    return true;
 }
 
 /* Commands that compete for a key already take turns, and must not lose their place. */
@@ -186,12 +205,6 @@ static bool may_wait_after_locks(const struct run *run)
     return run_is_lent(run) && forwarding->tries.late_bytes == 0 && !run->queues &&
            run->lent.group.members_count == 0 && list_is_empty(&run->lent.group.guests) &&
            forwarding->tries.count == 1 && !forward_item_at(forwarding, 0)->was_shown;
-}
-
-static void wait_before_next_try(const struct run *run)
-{
-    run_tries(run)->must_wait = true;
-    forward_restart_timeout(run->session->forwarding, replica_now_ms(run->replica));
 }
 
 /* The window adapts to the time that its runs take, so any fixed size can stand for CPU time. */
@@ -229,8 +242,7 @@ bool forward_window_admits_effects(const struct run *run)
         wait_before_next_try(run);
         return false;
     }
-    forward_window_charge(run);
-    return true;
+    return forward_window_charge(run);
 }
 
 /* Moves a waiting or running write to the window of the shard that now delays it. */

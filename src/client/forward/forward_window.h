@@ -44,8 +44,9 @@ void forward_window_init(struct forwarder *forwarder);
 /* Whether the session's next run has to wait. Otherwise the caller must begin that run. */
 bool forward_window_holds(struct session *session);
 
-/* Charges a planned run to its window before it sends its calls. */
-void forward_window_charge(const struct run *run);
+/* Charges a planned run to its window before it sends its calls. Returns false if a slot move has
+ * cost the run its turn. The run must then end, and its next try waits. */
+bool forward_window_charge(const struct run *run);
 
 /* Charges a run's effects to its window. A short command such as COPY can send large values, whose
  * size is known only once it holds its locks. Returns false if the window is full or has a queue.

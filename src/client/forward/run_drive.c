@@ -415,6 +415,7 @@ bool run_check_frozen(struct run *run)
         (run->form == RUN_DIRECT && run->shares_count > 1)) {
         return false;
     }
+    run_tries(run)->has_left_window = true;
     run_enter(run, PHASE_FROZEN);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];

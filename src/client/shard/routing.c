@@ -5,6 +5,7 @@
 
 #include "base/address.h"
 #include "base/hash.h"
+#include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/node_commands.h"
@@ -201,6 +202,12 @@ static enum routing_verdict judge(struct session *session, enum slot_route route
     const struct replica *replica = session->executor->replica;
     const struct replica_options *options = replica_options(replica);
     route = route == SLOT_FROZEN && has_target_accepted(replica) ? SLOT_FOREIGN : route;
+    if (route == SLOT_FROZEN && session_waits_for(session, WAIT_SLOT)) {
+        const uint64_t progress_ms =
+            shards_handover_progress_ms(replica, shards_state(replica)->number);
+        session->wait.until_ms =
+            max_u64(session->wait.until_ms, progress_ms + options->request_timeout_ms);
+    }
     if (route == SLOT_FROZEN || route == SLOT_UNREGISTERED) {
         if (shards_join_problem(replica) == NULL && waits(session)) {
             return ROUTING_HOLD;

@@ -56,7 +56,8 @@ uint64_t calls_map_changes(struct replica *replica);
 /* False while none of a shard's nodes responds. Asking makes this node try to reach one. */
 bool calls_can_reach(struct replica *replica, uint32_t shard);
 /* The longest time that a write of this node has recently waited for a shard's answer. Calls that
- * queue for a lock do not count, because another shard may be the cause. */
+ * queue for a lock do not count, because another shard may be the cause. Unlike locks.commit_ms,
+ * which the serving node averages over all origins, it includes this node's link and its queue. */
 uint64_t calls_write_delay_ms(const struct replica *replica, uint32_t shard);
 /* Whether a shard has last reported that its locks wait only for work that makes progress. */
 bool calls_are_locks_advancing(struct replica *replica, uint32_t shard);

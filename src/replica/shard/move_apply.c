@@ -17,6 +17,8 @@
 #include "kv/keyspace/keyspace_history.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/locks.h"
+#include "replica/write/backlog.h"
+#include "wire/shard/move_room.h"
 
 static bool is_in(const struct shard_state *state, uint64_t move, enum move_phase phase)
 {
@@ -188,6 +190,9 @@ static void take_chunk(struct replica *replica, const struct shard_step *step)
                                            .shift_ms = state->move_shift_ms};
     enum move_outcome outcome = MOVE_FLUSHED;
     state->move.chunks++;
+    if (step->bytes.size >= MOVE_CHUNK_BYTES / 2) {
+        backlog_note_bulk(replica, false);
+    }
     /* The source may have been flushed or swapped already, and this shard is about to be. */
     if (import_mark_is_set(replica->keyspace) && !locks_hold_moves(replica)) {
         outcome = transfer_apply(&target, step->bytes) == RESULT_OK ? MOVE_DONE : MOVE_MISMATCH;

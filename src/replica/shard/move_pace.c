@@ -2,12 +2,13 @@
  *
  * Slots may be frozen only when the rest of their changes can be sent in a moment. That moment
  * never comes if clients change them faster than the target stores the changes. The source's leader
- * therefore counts the changes as a debt, which the chunks repay, and delays its next entry while
- * the debt is high. That delay is bounded, and shrinks the write windows (write/write_window.h).
+ * therefore counts the changes as a debt, which the chunks repay, and write/throttle.h delays its
+ * next entry while the debt is high.
  */
 #include "replica/shard/shards_internal.h"
 
 #include "base/level.h"
+#include "base/logger.h"
 #include "command/transfer/transfer.h"
 #include "replica/write/pace.h"
 #include "wire/shard/move_room.h"
@@ -15,7 +16,7 @@
 enum {
     PERIOD_MS = 2000,
     SHORT_FREEZE_MS = 500,
-    LONG_FREEZE_MS = 4000,
+    LONG_FREEZE_MS = 5000,
     DRAIN_MS = 10000,  /* After this time, a freeze no longer waits for the chunks in flight. */
     BUDGET_FACTOR = 4, /* budget_bytes is this multiple of the bytes sent plus the backlog. */
 };
@@ -27,11 +28,9 @@ static uint64_t target_bytes_in(const struct move_pace *pace, uint64_t ms)
                    MOVE_WINDOW_MIN * MOVE_CHUNK_BYTES);
 }
 
-/* The longest delay of the queued writes. It doubles once half of budget_bytes is sent. */
-static uint64_t find_write_delay_ms(const struct replica *replica, const struct move_pace *pace)
+static bool is_budget_spent(const struct move_pace *pace)
 {
-    const bool is_late = pace->budget_bytes != 0 && pace->sent_bytes > pace->budget_bytes / 2;
-    return replica->options.request_timeout_ms / (is_late ? 2 : 4);
+    return pace->budget_bytes != 0 && pace->sent_bytes > pace->budget_bytes;
 }
 
 void move_pace_turn(struct replica *replica, const struct transfer_progress *progress,
@@ -59,16 +58,8 @@ void move_pace_turn(struct replica *replica, const struct transfer_progress *pro
     }
     pace->lacking_bytes = lacking_bytes;
     pace->backlog_bytes = progress->backlog_bytes;
-    const uint64_t cut_bytes = replica->shards->turn_bytes;
-    if (cut_bytes > 0) {
-        const uint64_t wait_ms = find_write_delay_ms(replica, pace);
-        const uint64_t queued_bytes = replica->batches.bytes + replica->inbox.bytes;
-        pace->hold_until_ms =
-            replica->now_ms + wait_ms * cut_bytes / max_u64(queued_bytes, cut_bytes);
-    }
-    if (move_pace_holds_writes(replica)) {
+    if (move_pace_write_wait_ms(replica) > 0) {
         pace->held_ms = replica->now_ms;
-        shards_wake_at(replica, pace->hold_until_ms);
     }
 }
 
@@ -80,7 +71,17 @@ void move_pace_note_step(struct move_pace *pace, const struct transfer_progress 
     const bool must_shrink = progress->is_copied || progress->is_congested;
     pace->debt_bytes = minus_u64(pace->debt_bytes, must_shrink ? bytes / 2 : bytes);
     pace->backlog_bytes = progress->backlog_bytes;
+    const bool was_spent = is_budget_spent(pace);
     pace->sent_bytes += bytes;
+    pace->is_late |= pace->budget_bytes != 0 && pace->sent_bytes > pace->budget_bytes / 2;
+    if (!was_spent && is_budget_spent(pace)) {
+        logger_log(LOGGER_WARNING,
+                   "clients change the moving slots faster than the target stores them. The move "
+                   "continues, but may not finish until that load falls");
+    }
+    if (!progress->is_copied) {
+        pace->copied_backlog_bytes = pace->backlog_bytes;
+    }
     if (!progress->is_copied || pace->backlog_bytes <= target_bytes_in(pace, SHORT_FREEZE_MS)) {
         pace->budget_bytes = 0;
     } else if (pace->budget_bytes == 0) {
@@ -105,25 +106,18 @@ uint64_t move_pace_window(const struct replica *replica)
                    MOVE_WINDOW_MAX);
 }
 
-static bool is_budget_spent(const struct move_pace *pace)
-{
-    return pace->budget_bytes != 0 && pace->sent_bytes > pace->budget_bytes;
-}
-
+/* If the backlog does not shrink, a long freeze is the only way to finish under this load. */
 bool move_pace_may_freeze(const struct move_pace *pace, uint64_t now_ms)
 {
-    if (pace->released_ms != 0 || is_budget_spent(pace)) {
-        return !move_pace_is_outpaced(pace);
+    const uint64_t short_bytes = target_bytes_in(pace, SHORT_FREEZE_MS);
+    const bool has_grown = pace->backlog_bytes > pace->copied_backlog_bytes + short_bytes;
+    if (pace->released_ms != 0 || ((has_grown || is_budget_spent(pace)) &&
+                                   pace->lacking_bytes <= target_bytes_in(pace, LONG_FREEZE_MS))) {
+        return true;
     }
     const bool is_overdue = pace->near_ms != 0 && now_ms >= pace->near_ms + DRAIN_MS;
-    const uint64_t short_bytes = target_bytes_in(pace, SHORT_FREEZE_MS);
     return pace->backlog_bytes <= short_bytes &&
            (is_overdue || pace->lacking_bytes <= 2 * short_bytes);
-}
-
-bool move_pace_is_outpaced(const struct move_pace *pace)
-{
-    return is_budget_spent(pace) && pace->backlog_bytes > target_bytes_in(pace, LONG_FREEZE_MS);
 }
 
 bool move_pace_release_writes(struct replica *replica)
@@ -138,12 +132,16 @@ bool move_pace_release_writes(struct replica *replica)
            replica->now_ms >= pace->released_ms + RELEASE_MS;
 }
 
-/* A target that has stopped must not slow this shard down. */
-bool move_pace_holds_writes(const struct replica *replica)
+/* The wait doubles once half of budget_bytes is sent. It ends when it cannot help, because the
+ * target has stopped or the budget is spent. The move then continues until the load falls. */
+uint64_t move_pace_write_wait_ms(const struct replica *replica)
 {
     const struct move_source *source = &replica->shards->source;
-    return source->sender != NULL && replica->shards->state.move.phase == MOVE_EXPORTING &&
-           source->pace.released_ms == 0 &&
-           source->pace.debt_bytes > target_bytes_in(&source->pace, SHORT_FREEZE_MS) &&
-           replica->now_ms < min_u64(source->pace.hold_until_ms, source->progress_ms + PERIOD_MS);
+    const struct move_pace *pace = &source->pace;
+    if (source->sender == NULL || replica->shards->state.move.phase != MOVE_EXPORTING ||
+        pace->released_ms != 0 || pace->debt_bytes <= target_bytes_in(pace, SHORT_FREEZE_MS) ||
+        replica->now_ms >= source->progress_ms + PERIOD_MS || is_budget_spent(pace)) {
+        return 0;
+    }
+    return replica->options.request_timeout_ms / (pace->is_late ? 2 : 4);
 }

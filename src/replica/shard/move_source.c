@@ -19,9 +19,10 @@ enum {
      * up for this time and move_pace.c agrees. Clients then wait a little longer. */
     FREEZE_BYTES = 64 * 1024,
     CATCH_UP_MS = 3000,
-    /* A move is given up after so long without progress, or frozen, or with so large a backlog. */
+    /* A move rolls back if it exceeds one of these limits. */
     STALLED_MS = 10000,
-    FROZEN_MS = 5000,
+    FROZEN_STALLED_MS = 5000,
+    FROZEN_MS_MAX = 20000,
     HELD_BYTES_MAX = 128 * 1024 * 1024,
 };
 
@@ -240,6 +241,17 @@ static bool send_keys(struct replica *replica)
 
 /* ---- The move ---- */
 
+/* Clients keep waiting while the target applies chunks (shards_handover_progress_ms). */
+static bool is_freeze_overdue(const struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    const uint64_t frozen_ms = shards->source.frozen_ms;
+    const uint64_t step_ms =
+        max_u64(frozen_ms, shards->contacts[shards->state.move_partner].move_step_ms);
+    return frozen_ms != 0 &&
+           replica->now_ms > min_u64(step_ms + FROZEN_STALLED_MS, frozen_ms + FROZEN_MS_MAX);
+}
+
 static enum move_outcome find_failure(struct replica *replica)
 {
     const struct shards *shards = replica->shards;
@@ -264,7 +276,7 @@ static enum move_outcome find_failure(struct replica *replica)
     }
     if (replica->now_ms - source->progress_ms >
             STALLED_MS + shard_lag_ms(replica, shards->state.move_partner, NULL) ||
-        (source->frozen_ms != 0 && replica->now_ms - source->frozen_ms > FROZEN_MS)) {
+        is_freeze_overdue(replica)) {
         return MOVE_TIMED_OUT;
     }
     if (keyspace_paused_ms(replica->keyspace) > 0) {
@@ -277,9 +289,7 @@ static enum move_outcome find_failure(struct replica *replica)
                    shards->state.move_partner);
         return MOVE_MISMATCH;
     }
-    const bool is_outpaced =
-        progress.held_bytes > HELD_BYTES_MAX ||
-        (shards->state.move.phase == MOVE_EXPORTING && move_pace_is_outpaced(&source->pace));
+    const bool is_outpaced = progress.held_bytes > HELD_BYTES_MAX;
     return progress.is_spoiled ? MOVE_FLUSHED : is_outpaced ? MOVE_OUTPACED : MOVE_DONE;
 }
 
@@ -349,8 +359,7 @@ static bool drive(struct replica *replica)
     } else if (source->failure != MOVE_DONE) {
         roll_back(replica);
     } else if (phase == MOVE_IMPORTING) {
-        const bool was_holding = move_pace_holds_writes(replica);
-        return go_on(replica, &target) || (was_holding && !move_pace_holds_writes(replica));
+        return go_on(replica, &target);
     } else {
         ask_to_import(replica);
     }

@@ -30,7 +30,7 @@ static void enqueue(struct replica *replica, const struct shard_message *message
     if (target->move != move->number || target->term != replica->status.term) {
         target->move = move->number;
         target->term = replica->status.term;
-        target->chunks_taken = move->chunks;
+        target->chunks_taken = target->chunks_proposed = move->chunks;
         buf_clear(&target->queue);
     }
     (void)snprintf(target->sender, sizeof(target->sender), "%s", message->address);
@@ -141,6 +141,7 @@ static bool propose_first(struct replica *replica, uint64_t ahead_bytes)
         !shards_propose(replica, &step)) {
         return false;
     }
+    target->chunks_proposed = step.chunk;
     buf_consume(&target->queue, buf_size(&target->queue) - bytes_left(&queue));
     return true;
 }
@@ -154,8 +155,15 @@ static uint64_t find_share_bytes(const struct replica *replica)
         replica->debt->holds_writes) {
         return 0;
     }
+    /* This disk does not pace the chunks while it is ahead of the followers' disks or behind them.
+     * The whole window would then enter the log at once, and delay every commit by seconds. */
+    const struct shards *shards = replica->shards;
+    if (shards->target.chunks_proposed >= shards->state.move.chunks + MOVE_WINDOW_MIN &&
+        shards->turn_bytes < MOVE_CHUNK_BYTES) {
+        return 0;
+    }
     const uint64_t least_bytes = 1 + replica->commit_time->ms * BYTES_PER_COMMIT_MS;
-    return min_u64(max_u64(replica->shards->turn_bytes, least_bytes), LIMIT_TURN_ENTRY_BYTES);
+    return min_u64(max_u64(shards->turn_bytes, least_bytes), LIMIT_TURN_ENTRY_BYTES);
 }
 
 /* The last chunks do not wait for their share, because clients wait for them. */

@@ -19,6 +19,7 @@
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/settings/access.h"
+#include "replica/write/backlog.h"
 #include "replica/write/commit_time.h"
 
 enum {
@@ -126,6 +127,16 @@ void shards_count_own_keys(const struct replica *replica, struct shard_keys *out
     }
 }
 
+/* Whether the target is still applying a large rest well after the freeze began. */
+static bool is_draining_slowly(const struct replica *replica)
+{
+    enum { LARGE_REST_BYTES = 256 * 1024 };
+    const struct shards *shards = replica->shards;
+    return shards->source.frozen_ms != 0 && shards->source.pace.lacking_bytes >= LARGE_REST_BYTES &&
+           shards->contacts[shards->state.move_partner].move_step_ms >
+               shards->source.frozen_ms + replica->options.request_timeout_ms / 8;
+}
+
 void shards_own_status(const struct replica *replica, struct shard_status *out)
 {
     const struct shards *shards = replica->shards;
@@ -155,6 +166,7 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
         .operations = reported->operations,
         .words_fingerprint = replica->self_info.words_fingerprint,
         .commit_ms = (uint32_t)replica->commit_time->ms,
+        .is_busy = backlog_is_moving(replica) || is_draining_slowly(replica),
         .has_access = true,
         .access = replica->access->members.rules,
         .is_access_complete = replica->access->members.is_complete};
@@ -179,6 +191,31 @@ struct move_report shard_status_move(const struct replica *replica, uint32_t sha
     return status == NULL ? (struct move_report){.number = 0} : status->move;
 }
 
+/* A handover takes several commits, and waits for transactions on any shard. It counts as advancing
+ * while a shard is busy and both leaders report, for up to request-timeout after its last step.
+ * Without load, only a fault delays it, and commands must fail on time. */
+uint64_t shards_handover_progress_ms(const struct replica *replica, uint32_t shard)
+{
+    const struct shard_catalog *catalog = replica->shards->catalog;
+    const struct catalog_move *move =
+        catalog == NULL ? NULL : shard_catalog_move_of(catalog, shard);
+    if (move == NULL || shard_status_move(replica, move->from).phase == MOVE_EXPORTING) {
+        return 0;
+    }
+    const struct shard_contact *source = &replica->shards->contacts[move->from];
+    const struct shard_contact *target = &replica->shards->contacts[move->to];
+    const uint64_t heard_ms = min_u64(source->heard_ms, target->heard_ms);
+    const uint64_t step_ms = max_u64(source->move_step_ms, target->move_step_ms);
+    return min_u64(min_u64(heard_ms, replica->shards->reports.busy_ms),
+                   step_ms + replica->options.request_timeout_ms);
+}
+
+static bool has_move_advanced(const struct move_report *move, const struct move_report *last)
+{
+    return move->number != last->number || move->phase != last->phase ||
+           move->chunks != last->chunks;
+}
+
 /* ---- Receiving ---- */
 
 /* Takes the status over. */
@@ -186,8 +223,14 @@ static void keep(struct replica *replica, uint32_t shard, const struct shard_id 
                  const struct shard_status *status)
 {
     struct shard_contact *contact = &replica->shards->contacts[shard];
+    if (has_move_advanced(&status->move, &contact->status.move)) {
+        contact->move_step_ms = replica->now_ms;
+    }
     shard_roster_deinit(&contact->status.roster);
     contact->status = *status;
+    if (status->is_busy) {
+        replica->shards->reports.busy_ms = replica->now_ms;
+    }
     if (shard == SHARD_FIRST && replica->shards->state.number != SHARD_FIRST) {
         replica->eviction->is_refused_by_first = status->refuses_safe_eviction;
     }
@@ -332,10 +375,9 @@ static void report_if_due(struct replica *replica)
     bool is_due = replica->now_ms >= shards->reports.sent_ms + every_ms ||
                   shards->reports.generation != identity_position(replica).generation.number;
     if (is_due || replica->now_ms >= shards->reports.look_at_ms ||
-        shards->reports.term != replica->status.term || last->move.number != state->move.number ||
-        last->move.phase != state->move.phase || last->move.chunks != state->move.chunks ||
-        last->is_purging != shards->is_purging || has_access_news(replica, last) ||
-        last->obstacle != find_own_obstacle(replica) ||
+        shards->reports.term != replica->status.term ||
+        has_move_advanced(&state->move, &last->move) || last->is_purging != shards->is_purging ||
+        has_access_news(replica, last) || last->obstacle != find_own_obstacle(replica) ||
         last->catalog_version != shards->catalog->version ||
         last->definitions != state->definitions ||
         last->definitions_staged != state->definitions_staged) {

@@ -373,7 +373,8 @@ bool shards_turn(struct replica *replica)
     if (wants_to_join) {
         shard_join_turn(replica);
     }
-    return is_member && take_member_turn(replica);
+    const bool has_more = is_member && take_member_turn(replica);
+    return throttle_set_move_wait(replica, move_pace_write_wait_ms(replica)) || has_more;
 }
 
 uint64_t shards_deadline_ms(const struct replica *replica)

@@ -53,8 +53,9 @@ bool shards_is_excluded(const struct replica *replica);
 /* The moves of this shard that have ended with that outcome since this node started. */
 uint64_t shards_ended_moves(const struct replica *replica, enum move_outcome outcome);
 
-/* Whether the leader's next entry of commands waits for a move to catch up. */
-bool move_pace_holds_writes(const struct replica *replica);
+/* When the handover of frozen slots from or to this shard was last known to advance, or 0. The
+ * request-timeout of a command that waits for those slots begins again at that time. */
+uint64_t shards_handover_progress_ms(const struct replica *replica, uint32_t shard);
 
 /* The fencing token for an index of this shard's log. A key's token never falls when it moves. */
 uint64_t shards_token(const struct replica *replica, uint64_t index);

@@ -32,7 +32,8 @@ enum {
 struct shard_contact {
     bool is_heard;
     uint64_t heard_ms;
-    struct shard_id id; /* of the shard that has sent the status */
+    uint64_t move_step_ms; /* when its status last showed a new phase or chunk of a move */
+    struct shard_id id;    /* of the shard that has sent the status */
     struct shard_status status;
     uint64_t replaced; /* the generation of the replacement that all this concerns */
     uint32_t asks;
@@ -56,6 +57,7 @@ struct shard_reports {
     /* Any node asks for the reports that it lacks. */
     uint64_t ask_at_ms;
     uint64_t asked_version; /* of the catalog */
+    uint64_t busy_ms;       /* when any shard last reported is_busy */
     uint64_t stalled;       /* a bit for each shard that has reported OBSTACLE_DISK_HANGS */
 };
 
@@ -77,10 +79,11 @@ struct move_pace {
     uint64_t backlog_bytes; /* at the last look */
     uint64_t lacking_bytes; /* the backlog, and the records that are on their way */
     uint64_t near_ms;       /* when the backlog first was small after the first copy; 0: not yet */
+    bool is_late; /* Half of a budget was spent. A brief dip of the backlog does not undo that. */
     uint64_t debt_bytes;
-    uint64_t hold_until_ms; /* the latest time for the next entry */
-    uint64_t held_ms;       /* when writes last had to wait; 0: never */
-    uint64_t released_ms;   /* when delayed writes were released for the freeze, or 0 */
+    uint64_t copied_backlog_bytes; /* the backlog at the end of the first copy */
+    uint64_t held_ms;              /* when writes last had to wait; 0: never */
+    uint64_t released_ms;          /* when delayed writes were released for the freeze, or 0 */
 };
 
 /* The leader of a move's source. */
@@ -107,6 +110,7 @@ struct move_source {
 struct move_target {
     uint64_t move;
     uint64_t term;
+    uint64_t chunks_proposed;
     uint64_t chunks_taken; /* proposed or queued */
     struct buf queue;      /* encoded steps, each as a slice */
     char sender[LIMIT_ADDRESS_BYTES];
@@ -319,12 +323,14 @@ uint64_t move_pace_window(const struct replica *replica);
 
 /* Whether the target lacks little enough to freeze the slots. */
 bool move_pace_may_freeze(const struct move_pace *pace, uint64_t now_ms);
-/* Whether the backlog has stayed too large for a freeze, although writes were delayed. */
-bool move_pace_is_outpaced(const struct move_pace *pace);
 
 /* Call it while the slots are ready to be frozen. Delayed writes have too little time left to wait
  * for a freeze too, so it lets them through. Returns whether they are in the log. */
 bool move_pace_release_writes(struct replica *replica);
+
+/* The longest time for which the leader's queued writes should now wait, so that a move catches up.
+ * It is 0 if they need not wait. */
+uint64_t move_pace_write_wait_ms(const struct replica *replica);
 
 /* ---- definitions*.c ---- */
 

@@ -73,12 +73,18 @@ static bool may_be_lost(const struct replica *replica)
            sent_ms / PASSED_TIMEOUTS_MAX > replica->options.request_timeout_ms;
 }
 
+void backlog_note_bulk(struct replica *replica, bool is_own)
+{
+    if (have_writes_queued(replica) && (is_own || !may_be_lost(replica))) {
+        replica->batches.backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
+    }
+}
+
 void backlog_note_work(struct replica *replica, const struct batch_header *header)
 {
-    if ((header->commands_bytes >= WRITE_WINDOW_FIRST_BYTES ||
-         replica->share->steps >= FAIR_SHARE_COSTLY_STEPS) &&
-        have_writes_queued(replica) && (header->origin == replica->self || !may_be_lost(replica))) {
-        replica->batches.backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
+    if (header->commands_bytes >= WRITE_WINDOW_FIRST_BYTES ||
+        replica->share->steps >= FAIR_SHARE_COSTLY_STEPS) {
+        backlog_note_bulk(replica, header->origin == replica->self);
     }
 }
 

@@ -22,6 +22,9 @@ enum { BACKLOG_REPORTED_MS = 2000 };
  * still wait here. */
 void backlog_note_work(struct replica *replica, const struct batch_header *header);
 
+/* Counts applied bulk work, such as a chunk of a slot move, as progress for the waiting writes. */
+void backlog_note_bulk(struct replica *replica, bool is_own);
+
 /* When the oldest pending write began to wait, or the present time if there is none. */
 uint64_t backlog_find_oldest_ms(const struct replica *replica);
 

@@ -20,7 +20,6 @@
 #include "replica/shard/shard_cut.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shard_marks.h"
-#include "replica/shard/shards.h"
 #include "replica/step.h"
 #include "replica/time/expiry_pace.h"
 #include "replica/time/wall_clocks.h"
@@ -366,8 +365,8 @@ void propose_entries(struct replica *replica)
         return; /* likewise */
     }
     if (settings_hold_commands(replica) || pace_holds(replica) || throttle_holds(replica) ||
-        replica->debt->holds_writes || move_pace_holds_writes(replica) ||
-        shard_identity_holds_commands(replica) || !shard_marks_admit(replica)) {
+        replica->debt->holds_writes || shard_identity_holds_commands(replica) ||
+        !shard_marks_admit(replica)) {
         return;
     }
     uint64_t last_index = replica->status.last_index;

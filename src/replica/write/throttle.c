@@ -44,16 +44,34 @@ void throttle_turn(struct replica *replica)
         replica->status.role == RAFT_LEADER && (is_behind || is_follower_behind(replica));
 }
 
-bool throttle_holds(const struct replica *replica)
+/* The last entries' share of a wait that is spread over all queued writes. */
+static uint64_t share_of_wait(const struct throttle *throttle, uint64_t wait)
 {
-    const struct catch_up_pace *pace = &replica->save->retention.pace;
-    return replica->throttle->next_us / 1000 > replica->now_ms &&
-           (replica->throttle->is_on || pace->write_rate != 0 || pace->wants_rests);
+    return throttle->cut_bytes * wait / max_u64(throttle->queued_bytes, 1);
 }
 
+/* A move learns only after the cut whether the entries have changed its slots. */
 uint64_t throttle_deadline_ms(const struct replica *replica)
 {
-    return throttle_holds(replica) ? replica->throttle->next_us / 1000 : UINT64_MAX;
+    const struct throttle *throttle = replica->throttle;
+    const struct catch_up_pace *pace = &replica->save->retention.pace;
+    const bool is_spacing = throttle->is_on || pace->write_rate != 0 || pace->wants_rests;
+    const uint64_t next_ms =
+        max_u64(is_spacing ? throttle->next_us / 1000 : 0,
+                throttle->cut_ms + share_of_wait(throttle, throttle->move_wait_ms));
+    return next_ms > replica->now_ms ? next_ms : UINT64_MAX;
+}
+
+bool throttle_holds(const struct replica *replica)
+{
+    return throttle_deadline_ms(replica) != UINT64_MAX;
+}
+
+bool throttle_set_move_wait(struct replica *replica, uint64_t wait_ms)
+{
+    const bool was_holding = throttle_holds(replica);
+    replica->throttle->move_wait_ms = wait_ms;
+    return was_holding && !throttle_holds(replica);
 }
 
 static uint64_t timeout_us(const struct replica *replica)
@@ -61,36 +79,36 @@ static uint64_t timeout_us(const struct replica *replica)
     return (uint64_t)replica->options.request_timeout_ms * 1000;
 }
 
-/* The time that bytes take at a rate, or less if the queued writes would wait beyond wait_us. */
-static uint64_t delay_at_us(const struct replica *replica, uint64_t bytes, uint64_t rate,
-                            uint64_t wait_us)
+/* The last entries' time at a rate, or less if the queued writes would wait beyond wait_us. */
+static uint64_t delay_at_us(const struct throttle *throttle, uint64_t rate, uint64_t wait_us)
 {
-    const uint64_t queued_bytes = max_u64(replica->batches.bytes + replica->inbox.bytes, bytes);
-    return min_u64(bytes * 1000000 / rate, bytes * wait_us / max_u64(queued_bytes, 1));
+    return min_u64(throttle->cut_bytes * 1000000 / rate, share_of_wait(throttle, wait_us));
 }
 
-static uint64_t delay_for_saves_us(const struct replica *replica, uint64_t bytes)
+static uint64_t delay_for_saves_us(const struct replica *replica)
 {
     const struct replica_snapshot_options *options = &replica->options.snapshot;
     const uint64_t rate = max_u64(options->log_bytes / RATE_DIVISOR, options->throttle_bytes);
-    return min_u64(delay_at_us(replica, bytes, rate, WAIT_US), DELAY_US_MAX);
+    return min_u64(delay_at_us(replica->throttle, rate, WAIT_US), DELAY_US_MAX);
 }
 
-static uint64_t delay_for_transfer_us(const struct replica *replica, uint64_t bytes)
+static uint64_t delay_for_transfer_us(const struct replica *replica)
 {
     const uint64_t rate = replica->save->retention.pace.write_rate;
     const uint64_t wait_us = min_u64(timeout_us(replica) / TIMEOUT_DIVISOR, WAIT_US);
-    return rate == 0 ? 0 : delay_at_us(replica, bytes, rate, wait_us);
+    return rate == 0 ? 0 : delay_at_us(replica->throttle, rate, wait_us);
 }
 
 void throttle_note_cut(struct replica *replica, uint64_t bytes)
 {
     struct throttle *throttle = replica->throttle;
-    const uint64_t saves_us = throttle->is_on ? delay_for_saves_us(replica, bytes) : 0;
-    throttle->next_us = max_u64(throttle->next_us, replica->now_ms * 1000) +
-                        max_u64(saves_us, delay_for_transfer_us(replica, bytes));
-    throttle->delayed_us += saves_us;
     throttle->cut_bytes = bytes;
+    throttle->cut_ms = replica->now_ms;
+    throttle->queued_bytes = max_u64(replica->batches.bytes + replica->inbox.bytes, bytes);
+    const uint64_t saves_us = throttle->is_on ? delay_for_saves_us(replica) : 0;
+    throttle->next_us = max_u64(throttle->next_us, replica->now_ms * 1000) +
+                        max_u64(saves_us, delay_for_transfer_us(replica));
+    throttle->delayed_us += saves_us;
 }
 
 void throttle_note_flush(struct replica *replica, uint64_t took_us)

@@ -3,7 +3,8 @@
  * The log is compacted only after a save. If a disk takes entries faster than rows, each save has
  * more to write than the one before. A node therefore announces that its save is behind
  * (resources/log_debt.h). While the leader or an up-to-date voter does so, entries are spaced out,
- * like the delayed writes of RocksDB. snapshot/catch_up.h asks for the same for a lagging member.
+ * like the delayed writes of RocksDB. snapshot/catch_up.h asks for the same for a lagging member,
+ * and shard/move_pace.c for a slot move, which sets its own limit for the wait.
  *
  * No write is refused. The rate rises with the queue, so that a write waits for about half a second
  * at most. That wait shrinks the write windows, and with them the queue (write_window.h).
@@ -18,8 +19,11 @@ struct replica;
 
 /* All zero at first. */
 struct throttle {
-    bool is_on;          /* a save is behind */
-    uint64_t cut_bytes;  /* of the last entries */
+    bool is_on;            /* a save is behind */
+    uint64_t cut_bytes;    /* of the last entries */
+    uint64_t cut_ms;       /* when they were cut */
+    uint64_t queued_bytes; /* of all pending writes at that time */
+    uint64_t move_wait_ms;
     uint64_t next_us;    /* when the next entry may be cut */
     uint64_t delayed_us; /* the total delay for saves since the start */
 };
@@ -29,6 +33,9 @@ void throttle_turn(struct replica *replica);
 
 /* Whether what has gathered is to wait, until throttle_deadline_ms at most. */
 bool throttle_holds(const struct replica *replica);
+
+/* Sets how long the queued writes wait for a slot move. Returns whether that has released them. */
+bool throttle_set_move_wait(struct replica *replica, uint64_t wait_ms);
 
 /* Entries of so many bytes were cut. */
 void throttle_note_cut(struct replica *replica, uint64_t bytes);

@@ -152,6 +152,7 @@ void shard_status_encode(const struct shard_status *status, struct buf *out)
         bytes_put_varint(out, status->needs_maxdata);
         bytes_put_varint(out, status->words_fingerprint);
         bytes_put_varint(out, status->commit_ms);
+        bytes_put_varint(out, status->is_busy);
     }
 }
 
@@ -200,6 +201,7 @@ bool shard_status_decode(struct slice bytes, struct shard_status *out)
         out->needs_maxdata = bytes_left(&reader) > 0 && bytes_get_varint(&reader) != 0;
         out->words_fingerprint = bytes_left(&reader) > 0 ? (uint32_t)bytes_get_varint(&reader) : 0;
         out->commit_ms = bytes_left(&reader) > 0 ? (uint32_t)bytes_get_varint(&reader) : 0;
+        out->is_busy = bytes_left(&reader) > 0 && bytes_get_varint(&reader) != 0;
     }
     if (reader.bad) {
         shard_roster_deinit(&out->roster);

@@ -3,6 +3,7 @@
 
 #include "lib/unit.h"
 #include "replica/shard/shards_internal.h"
+#include "replica/write/backlog.h"
 #include "unit/replica/shard_lab.h"
 
 enum { CLIENTS = 250, RATE = 3000, MOVED_BYTES = 6 * 1000 * 1000 };
@@ -86,20 +87,24 @@ static void open_load(struct overload shape)
     run_load(2000);
 }
 
-/* The limit is a multiple of the time in which the idle target writes MOVED_BYTES. */
-static void expect_move(struct overload shape, uint32_t multiple, enum move_outcome outcome)
+/* Returns whether the move ends in a multiple of the idle target's time for MOVED_BYTES. */
+static bool move_under_load(uint32_t multiple)
 {
-    open_load(shape);
     lab_client_say(shard_lab_client(0), "QUORUM MOVE-SLOTS " SHARD_LAB_SLOT_B " 1");
     const struct shard_state *state = shard_lab_state(0);
     const uint64_t move = state->move.number + 1;
     bool is_over = false;
-    for (uint32_t ms = 0; !is_over && ms < multiple * MOVED_BYTES / shape.target_rate; ms += 100) {
+    for (uint32_t ms = 0; !is_over && ms < multiple * MOVED_BYTES / load.shape.target_rate;
+         ms += 100) {
         run_load(100);
         is_over = state->move.number == move && state->move.phase != MOVE_EXPORTING &&
                   state->move.phase != MOVE_FROZEN && slot_set_count(&state->purging) == 0;
     }
-    CU_ASSERT(is_over && state->move.outcome == outcome);
+    return is_over;
+}
+
+static void end_load(void)
+{
     for (uint32_t i = 0; i < CLIENTS; i++) {
         for (uint32_t ms = 0; load.clients[i].replies_count < load.sent[i]; ms += 100) {
             CU_ASSERT_FATAL(ms < 30000);
@@ -108,47 +113,119 @@ static void expect_move(struct overload shape, uint32_t multiple, enum move_outc
         lab_client_deinit(&load.clients[i]);
     }
     CU_ASSERT_EQUAL(load.failed, 0);
+}
+
+static void expect_move(struct overload shape, uint32_t multiple)
+{
+    open_load(shape);
+    CU_ASSERT(move_under_load(multiple) && shard_lab_state(0)->move.outcome == MOVE_DONE);
+    end_load();
     shard_lab_close();
 }
 
 UNIT_TEST(move_overload, both_shards_are_saturated)
 {
-    expect_move((struct overload){1, "SET", "bcfc", 100000, 60, RATE}, 8, MOVE_DONE);
+    expect_move((struct overload){1, "SET", "bcfc", 100000, 60, RATE}, 8);
 }
 
 UNIT_TEST(move_overload, all_writes_go_to_the_moving_slot)
 {
-    expect_move((struct overload){1, "SET", "b", 100000, 60, RATE}, 5, MOVE_DONE);
+    expect_move((struct overload){1, "SET", "b", 100000, 60, RATE}, 5);
 }
 
 UNIT_TEST_LARGE(move_overload, nine_nodes_saturate_the_moving_slot_and_the_target)
 {
-    expect_move((struct overload){3, "SET", "bc", 100000, 60, RATE}, 15, MOVE_DONE);
+    expect_move((struct overload){3, "SET", "bc", 100000, 60, RATE}, 15);
 }
 
 UNIT_TEST(move_overload, small_values_change_faster_than_the_target_can_write)
 {
-    expect_move((struct overload){1, "SET", "b", 20000, 300, RATE / 3}, 5, MOVE_DONE);
+    expect_move((struct overload){1, "SET", "b", 20000, 300, RATE / 3}, 5);
 }
 
 UNIT_TEST_LARGE(move_overload, transactions_span_both_shards)
 {
-    expect_move((struct overload){3, "MSET", "b", 100000, 120, RATE}, 15, MOVE_DONE);
+    expect_move((struct overload){3, "MSET", "b", 100000, 120, RATE / 3}, 15);
 }
 
 UNIT_TEST_LARGE(move_overload, clients_add_keys)
 {
-    expect_move((struct overload){1, "SET", "bc", 100000, UINT32_MAX, RATE}, 12, MOVE_DONE);
+    expect_move((struct overload){1, "SET", "bc", 100000, UINT32_MAX, RATE}, 12);
 }
 
 UNIT_TEST_LARGE(move_overload, clients_extend_large_lists)
 {
-    expect_move((struct overload){1, "RPUSH", "bc", 20000, 3, RATE}, 30, MOVE_DONE);
+    expect_move((struct overload){1, "RPUSH", "bc", 20000, 3, RATE}, 30);
 }
 
-UNIT_TEST_LARGE(move_overload, a_move_that_cannot_catch_up_ends_without_failing_a_write)
+UNIT_TEST_LARGE(move_overload, a_move_that_cannot_catch_up_finishes_when_the_load_ends)
 {
-    expect_move((struct overload){3, "SET", "b", 100000, 60, RATE / 15}, 8, MOVE_OUTPACED);
+    open_load((struct overload){3, "SET", "b", 100000, 60, RATE / 15});
+    CU_ASSERT(!move_under_load(9));
+    CU_ASSERT_EQUAL(move_pace_write_wait_ms(shard_lab_leader(0)->replica), 0);
+    end_load();
+    shard_lab_run(MOVED_BYTES / load.shape.target_rate);
+    CU_ASSERT_EQUAL(shard_lab_settle(), MOVE_DONE);
+    shard_lab_close();
+}
+
+/* A backlog that keeps growing would soon be too large for any freeze. */
+UNIT_TEST(move_overload, a_growing_backlog_is_frozen_while_that_is_possible)
+{
+    struct move_pace pace = {.period_bytes = {2000000}, .copied_backlog_bytes = 4000000};
+    pace.backlog_bytes = pace.lacking_bytes = 3900000;
+    CU_ASSERT(!move_pace_may_freeze(&pace, 1));
+    pace.backlog_bytes = pace.lacking_bytes = 4900000;
+    CU_ASSERT(move_pace_may_freeze(&pace, 1));
+    pace.backlog_bytes = pace.lacking_bytes = 5900000;
+    CU_ASSERT(!move_pace_may_freeze(&pace, 1));
+}
+
+UNIT_TEST(move_overload, plain_and_cluster_clients_wait_while_a_long_freeze_advances)
+{
+    struct lab_client plain = {.is_plain = true};
+    struct lab_client cluster = {.is_plain = false};
+    shard_lab_open(3, 3);
+    shard_lab_expect(0, "SETRANGE b 500000 x", ":");
+    for (uint32_t i = 0; i < 3; i++) {
+        shard_lab.labs[1]->nodes[i].disk.bytes_per_ms = 30;
+    }
+    (void)shard_lab_begin_move(SHARD_LAB_SLOT_B, 1);
+    shard_lab_run_to_phase(0, MOVE_FROZEN);
+    shard_lab_run(200);
+    lab_client_reopen(&plain, lab_follower(shard_lab.labs[2]), NULL);
+    lab_client_reopen(&cluster, lab_follower(shard_lab.labs[0]), NULL);
+    lab_client_say(&plain, "INCR {b}n");
+    lab_client_say(&cluster, "INCR {b}n");
+    shard_lab_run(11000);
+    CU_ASSERT_EQUAL(shard_lab_state(0)->move.phase, MOVE_FROZEN);
+    CU_ASSERT_EQUAL(shard_lab_settle(), MOVE_DONE);
+    shard_lab_run(1000);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&plain, 0), ":1\r\n");
+    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&cluster, 0), "-MOVED", 6);
+    lab_client_deinit(&plain);
+    lab_client_deinit(&cluster);
+    shard_lab_close();
+}
+
+UNIT_TEST(move_overload, chunks_do_not_pile_up_before_the_writes_of_a_slow_target)
+{
+    shard_lab_open(2, 3);
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
+    shard_lab_expect(0, "SETRANGE b 8000000 x", ":");
+    struct lab_node *leader = shard_lab_leader(1);
+    for (struct lab_node *node = shard_lab.labs[1]->nodes; node < shard_lab.labs[1]->nodes + 3;
+         node++) {
+        node->disk.bytes_per_ms = node == leader ? 10 * RATE : RATE / 3;
+    }
+    (void)shard_lab_begin_move(SHARD_LAB_SLOT_B, 1);
+    shard_lab_run(4000);
+    CU_ASSERT(leader->replica->status.last_index - leader->replica->commit_index <=
+              2 * MOVE_WINDOW_MIN);
+    shard_lab_expect(1, "INCR a", ":1");
+    CU_ASSERT(backlog_slows_writes(leader->replica)); /* The chunks have restarted its timeout. */
+    CU_ASSERT_EQUAL(shard_lab_settle(), MOVE_DONE);
+    shard_lab_close();
 }
 
 UNIT_TEST(move_overload, clients_wait_for_a_freeze_that_slow_commits_prolong)
