@@ -2,8 +2,8 @@
  *
  * A snapshot after a long interval frees many files at once, and the next interval needs as many.
  * So the store keeps one extra WAL for each file that it began recently. A new file takes a spare
- * WAL first, so the spares never raise the log's peak size. They are removed when the load ends or
- * disk space is short. After much data was deleted, even the usual ones go.
+ * WAL first, so the spares never raise the log's peak size. The extra ones are removed when the
+ * load ends. All go when disk space is short, or after much data was deleted.
  */
 #include "storage/log/log_store_internal.h"
 
@@ -26,7 +26,9 @@ void log_spares_tick(struct log_store *store, bool is_room_short)
     spares->oldest = (spares->oldest + 1) % SPARES_WINDOW;
     bool has_too_many = spares->count > RAFT_DB_SPARE_WALS + spares->extra;
     worker_unlock(store->worker);
-    if (has_too_many) {
+    if (is_room_short) {
+        log_store_drop_spares(store);
+    } else if (has_too_many) {
         worker_rouse(store->worker);
     }
 }

@@ -298,7 +298,7 @@ UNIT_TEST(log_files, spare_wals_go_when_the_load_ends_or_space_is_short_or_data_
 {
     enum { LOAD_ENDS, IS_SHORT, IS_DELETED };
     for (int cause = LOAD_ENDS; cause <= IS_DELETED; cause++) {
-        int kept = cause == IS_DELETED ? 0 : RAFT_DB_SPARE_WALS;
+        int kept = cause == LOAD_ENDS ? RAFT_DB_SPARE_WALS : 0;
         struct fixture fixture;
         open_filled(&fixture);
         write_from(&fixture, ENTRIES + 1, 2 * ENTRIES);
