@@ -355,6 +355,8 @@ static bool take_later_try(struct blocked_client *client, const struct completio
         }
         return false;
     }
+    client->was_refused =
+        done->state == REQUEST_NOT_RUN && client->command->across == ACROSS_LIST_MOVE;
     /* The client's other keys may have elements. If its wait has ended, blocked_turn answers. */
     end_try(client);
     for (uint32_t i = 0; i < client->places_count; i++) {

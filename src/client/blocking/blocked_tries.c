@@ -311,14 +311,19 @@ static void try_key(struct executor *executor, struct blocked_key *key)
         supply_of(key, type)->count = count;
     }
     const uint64_t elements = max_u64(key->supplies[0].count, key->supplies[1].count);
-    for (struct list *link = key->places.next; link != &key->places && key->tries < elements;
+    uint32_t doubtful = 0; /* tries that will probably be refused again */
+    for (struct list *link = key->places.next; link != &key->places && elements > 0;
          link = link->next) {
         struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
         const enum value_type type = place->client->wait.type;
+        if (place->client->state == BLOCKED_PARKED && key->tries - doubtful >= elements) {
+            break;
+        }
         if (place->client->state == BLOCKED_PARKED && type != VALUE_TYPE_STREAM &&
-            key->tries < supply_of(key, type)->count) {
+            key->tries - doubtful < supply_of(key, type)->count) {
             blocked_try(place);
         }
+        doubtful += place->client->tried == place && place->client->was_refused;
     }
     if (key->has_readers) {
         blocked_streams_try(executor, key);

@@ -73,11 +73,17 @@ bool forward_take_over_wait(struct blocked_client *client)
 /* ---- Trying again ---- */
 
 /* The forward queue itself waits for locks and follows moves. */
+/* A move to a shard that is down would keep the element from the clients behind it. */
 static bool is_held_up(const struct blocked_client *client, const struct blocked_key *key)
 {
-    (void)client;
-    (void)key;
-    return false;
+    struct replica *replica = client->session->executor->replica;
+    if (client->command->across != ACROSS_LIST_MOVE || client->state != BLOCKED_PARKED) {
+        return false;
+    }
+    const uint32_t shard = calls_find_owner(replica, hash_slot(client->arguments[2]));
+    return shard < LIMIT_SHARDS &&
+           shard != calls_find_owner(replica, hash_slot(blocked_key_name(key))) &&
+           calls_is_shard_down(replica, shard);
 }
 
 static void try_again(const struct blocked_client *client, const struct slice *arguments,

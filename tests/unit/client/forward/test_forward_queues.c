@@ -435,3 +435,30 @@ UNIT_TEST(forward_queues, a_group_of_moves_commits_in_the_shard_of_its_destinati
     EXPECT_TEXT(lab_client_ask(shard_lab_client(1), "LLEN c", 100), ":24\r\n");
     close_workers();
 }
+
+/* The first two workers cannot use their destination, because its shard is down or it stays locked.
+ * A try takes request-timeout to find that out. */
+UNIT_TEST(forward_queues, moves_that_cannot_run_leave_the_job_to_a_later_worker)
+{
+    for (int is_locked = 0; is_locked < 2; is_locked++) {
+        open_workers(1);
+        for (uint32_t i = 0; i < 3; i++) {
+            lab_client_say(&workers[i], i == 2      ? "BLMOVE c b LEFT LEFT 0"
+                                        : is_locked ? "BLMOVE c {b}2 LEFT LEFT 0"
+                                                    : "BLMOVE c a LEFT LEFT 0");
+            shard_lab_run(100);
+        }
+        if (is_locked) {
+            lab_client_say(forward_lab_exclusive_client(2), "MSET a 1 {b}2 1");
+            forward_lab_run_to_lock(0);
+        }
+        lab_crash(shard_lab_leader(2));
+        shard_lab_run(3000);
+        shard_lab_expect(1, "RPUSH c job1", ":1");
+        CU_ASSERT_EQUAL(job_in(lab_client_hear(&workers[2], is_locked ? 11000 : 6000)), 1);
+        for (uint32_t i = 0; i < WORKERS; i++) {
+            lab_client_deinit(&workers[i]);
+        }
+        shard_lab_close();
+    }
+}
