@@ -13,7 +13,6 @@
 #include "replica/resources/disk_stall.h"
 #include "replica/service.h"
 #include "replica/snapshot/snapshot.h"
-#include "replica/write/backlog.h"
 #include "server/server_internal.h"
 #include "server/slow_disk.h"
 
@@ -213,13 +212,6 @@ static void prefer_log(const struct server *server, const struct log_store_stats
     }
 }
 
-/* Under overload, equal disks take turns to lag by a few seconds. A new leader would do no better,
- * and would roll back a slot move. The followers commit without this disk meanwhile. */
-static uint64_t find_tolerated_lag_ms(const struct replica *replica)
-{
-    return backlog_slows_writes(replica) ? replica_options(replica)->request_timeout_ms : 0;
-}
-
 void server_disk_watch_speed(struct server *server)
 {
     uint64_t limit_ms = server->config->slow_disk_ms;
@@ -230,7 +222,6 @@ void server_disk_watch_speed(struct server *server)
     uint64_t lag_ms =
         slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index, now_ms);
     prefer_log(server, &stats, lag_ms);
-    lag_ms = minus_u64(lag_ms, find_tolerated_lag_ms(server->loop.replica));
     disk_stall_note_state_progress(server->loop.replica, state_store_progress());
     uint64_t log_ms = stats.is_full ? waited_ms : min_u64(waited_ms, lag_ms);
     uint64_t snapshot_ms = disk_stall_snapshot_ms(server->loop.replica);
