@@ -24,8 +24,8 @@ function names(members) {
 
 const MARK = {isTolerance: true};
 
-/** whole: what these voters form. heard: the voters that respond. */
-function judgeTolerance(whole, voters, heard, add) {
+/** whole: what these voters form. heard: the voters that respond. joining: a future voter, if any. */
+function judgeTolerance(whole, voters, heard, joining, add) {
   const behind = heard.filter((member) => member.behind).length;
   const spare = heard.length - behind - (Math.floor(voters / 2) + 1);
   if (spare > 0) {
@@ -33,6 +33,9 @@ function judgeTolerance(whole, voters, heard, add) {
   } else if (voters === 1) {
     add(HINT, `${whole} cannot tolerate a failure: it has only one voter`,
       'add two voters to tolerate one failure (quorum --join)', MARK);
+  } else if (voters === 2 && joining) {
+    add(WARNING, `one more node failure will stop ${whole}`,
+      `stop no node until ${joining.id} has caught up and become a voter`, MARK);
   } else if (spare + behind > 0) {
     add(WARNING, `one more node failure will stop ${whole}`,
       'stop no node until the voters that are behind have caught up', MARK);
@@ -168,7 +171,8 @@ export function judge({members, info, shards}) {
   const heard = voters.filter(isHeard);
   const isWell = hasLeader(members, info);
   if (isWell) {
-    judgeTolerance(info.shard_number ? `shard ${info.shard_number}` : 'the cluster', voters.length, heard, add);
+    judgeTolerance(info.shard_number ? `shard ${info.shard_number}` : 'the cluster', voters.length, heard,
+      members.find((member) => member.role === 'joining' && isHeard(member)), add);
   } else {
     const alone = heard.length === 1 ? 'no other voter' : names(heard.filter((member) =>
       member.id !== info.raft_node_id));
