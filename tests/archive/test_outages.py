@@ -61,6 +61,21 @@ def test_a_snapshot_continues_after_an_outage(filled, in_s3, fault):
 
 
 @pytest.mark.long
+@pytest.mark.one_topology(3, "one shard's upload must hang while another's succeeds")
+@pytest.mark.parametrize("hung", [0, 2])
+def test_a_hung_upload_is_not_blamed_on_its_shard(new_cluster, in_s3, hung):
+    cluster = new_cluster(1, PATIENT)
+    archiver = in_s3.follow(cluster)
+    archiver.wait_for_set()
+    outage = in_s3.s3.inject(s3.stall, f"PUT .*/shard-{hung:02}.*/log/", s3.ALWAYS)
+    cluster.running().ask("SET", cluster.key_in(hung), 1)
+    wait_until("the upload hangs", lambda: outage.hits)
+    cluster.running().ask("SET", cluster.key_in(1), 1)
+    wait_until("the archiver reports it", lambda: re.search("waited for a point|keeps trying", archiver.log()))
+    assert "holds it up" not in archiver.log()
+
+
+@pytest.mark.long
 def test_a_restart_of_the_node_leaves_no_pieces(filled, in_s3):
     # The archiver must need the node for a third piece.
     filled.running(2).ask("SET", filled.key_in(2, "more"), os.urandom(4 * MB))

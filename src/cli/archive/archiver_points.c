@@ -158,6 +158,14 @@ static void note_time(struct archiver *archiver)
     absence_note_time(&session->tracks, now_ms, archiver_upload_ms(archiver), is_excused);
 }
 
+/* With the lock held. A request that hangs counts as an outage only after all its attempts. */
+static bool awaits_store(const struct archiver_session *session, uint32_t shard)
+{
+    const struct follower *follower = session->followers[shard];
+    const uint64_t since_ms = follower == NULL ? 0 : follower->store_since_ms;
+    return since_ms != 0 && archiver_now_ms() > (double)since_ms + ARCHIVER_TICK_MS;
+}
+
 /* With the lock held, while no point can be made. */
 static void note_delay(struct archiver *archiver)
 {
@@ -169,6 +177,15 @@ static void note_delay(struct archiver *archiver)
         const double interval_ms = (double)archiver_upload_ms(archiver) - ARCHIVER_TICK_MS;
         const double begun_ms = session->point_complaint.begun_ms;
         session->is_held_up = begun_ms != 0 && now_ms > begun_ms + interval_ms + STALL_MS;
+        if (awaits_store(session, shard) || awaits_store(session, SHARD_FIRST) ||
+            archiver_outage_ms(archiver) > 0) {
+            archiver_complain(
+                &session->point_complaint, interval_ms + ARCHIVE_GAP_MS,
+                "changes have waited for a point for over %d s, because the archive's storage is "
+                "slow or does not respond. Check it, and the network path to it",
+                ARCHIVE_GAP_MS / 1000);
+            return;
+        }
         archiver_complain(&session->point_complaint, interval_ms + ARCHIVE_GAP_MS,
                           "changes have waited for a point for over %d s, because shard %u holds "
                           "it up. That shard may be running a long script, be down, or have no "

@@ -31,6 +31,7 @@ bool follower_take_handle(struct follower *follower)
 {
     struct archiver *archiver = follower->archiver;
     struct archiver_session *session = &archiver->session;
+    follower->store_since_ms = (uint64_t)archiver_now_ms();
     archiver_lock(archiver);
     while (follower->handle == NULL && !archiver_is_stopping()) {
         uint32_t at = 0;
@@ -52,6 +53,7 @@ bool follower_take_handle(struct follower *follower)
 void follower_release_handle(struct follower *follower)
 {
     struct archiver *archiver = follower->archiver;
+    follower->store_since_ms = 0;
     if (follower->handle != NULL && !follower->keeps_handle) {
         archiver_lock(archiver);
         archiver->session.is_taken[follower->handle - archiver->session.handles] = false;
@@ -76,6 +78,7 @@ static bool fetch(struct reading *reading, uint64_t index, uint64_t offset)
 {
     struct follower *follower = reading->follower;
     const uint64_t numbers[] = {index, offset};
+    follower->store_since_ms = 0;
     reading->index = index;
     reading->offset = offset;
     log_piece_release(&reading->piece);
@@ -88,9 +91,13 @@ static bool fetch(struct reading *reading, uint64_t index, uint64_t offset)
             return link_fail(reading->link, "timed out waiting for a reply");
         }
     }
-    return follower_take_handle(follower)
-               ? link_receive_log(reading->link, follower->timeout_ms, &reading->piece)
-               : link_fail(reading->link, "the archiver is stopping");
+    if (!follower_take_handle(follower)) {
+        return link_fail(reading->link, "the archiver is stopping");
+    }
+    follower->store_since_ms = 0;
+    const bool is_received = link_receive_log(reading->link, follower->timeout_ms, &reading->piece);
+    follower->store_since_ms = (uint64_t)archiver_now_ms();
+    return is_received;
 }
 
 static bool fetch_next_piece(struct reading *reading)
