@@ -7,7 +7,6 @@
 
 #include "base/logger.h"
 #include "base/min_max.h"
-#include "kv/keyspace/keyspace_cold.h"
 #include "replica/members/health.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
@@ -19,6 +18,7 @@
 enum {
     DATA_COPIES = 3, /* the state, the output of a merge, and the writes in between */
     WARN_AGAIN_MS = 10 * 60 * 1000,
+    ADVICE_EXTRA_DIVISOR = 8,
     FULL_WARN_AGAIN_MS = 60 * 1000,
     /* The disk is checked whenever the log has taken this part of the spare space. */
     CHECK_DIVISOR = 8,
@@ -53,11 +53,15 @@ static void warn_of_shortfall(struct server *server)
 {
     const struct disk_space *disk = &server->disk_space;
     const struct state_space *state = &server->state_space;
-    if (server->loop.now_ms < server->disk_warn_at_ms) {
+    if (server->loop.now_ms < server->disk_warn_at_ms &&
+        disk->missing_bytes <= server->disk_advised_bytes) {
         return;
     }
     if (disk->is_low) {
         server->disk_warn_at_ms = server->loop.now_ms + FULL_WARN_AGAIN_MS;
+        /* A follower's need grows with the others' writes. The extra keeps corrections rare. */
+        server->disk_advised_bytes =
+            megabytes(disk->missing_bytes + disk->missing_bytes / ADVICE_EXTRA_DIVISOR) << 20;
         const uint64_t keys_bytes =
             max_u64(state->lacking_bytes != 0 ? state->lacking_bytes : disk->missing_bytes,
                     snapshot_space_missing_bytes(server->loop.replica));
@@ -70,7 +74,7 @@ static void warn_of_shortfall(struct server *server)
         logger_log(LOGGER_WARNING,
                    "disk: merging can free no more space in %s. To resume writes, add %llu MB to "
                    "the file system%s",
-                   server->config->data, megabytes(disk->missing_bytes), other);
+                   server->config->data, megabytes(server->disk_advised_bytes), other);
     } else if (server->disk_shortfall_bytes > 0) {
         server->disk_warn_at_ms = server->loop.now_ms + WARN_AGAIN_MS;
         logger_log(LOGGER_WARNING,
@@ -114,12 +118,10 @@ static void add_needs_of_snapshots(struct server *server, bool is_log_full)
     const uint64_t bytes = max_u64(disk_full_missing_bytes(server->loop.replica),
                                    is_log_full ? server->config->wal_max_bytes : 0);
     disk->is_low |= bytes > 0;
-    disk->missing_bytes = max_u64(disk->missing_bytes, bytes);
-    if (disk->is_low && snapshot_save_state(server->loop.replica)->has_failed) {
-        /* The log keeps growing until a snapshot fits. */
-        const struct keyspace *keyspace = replica_keyspace(server->loop.replica);
-        disk->missing_bytes += minus_u64(keyspace_cold_figures(keyspace).unsaved_bytes, bytes);
+    if (disk->is_low) {
+        disk->missing_bytes += max_u64(bytes, snapshot_space_pending_bytes(server->loop.replica));
     }
+    disk_full_set_advice(server->loop.replica, disk->missing_bytes);
 }
 
 /* If other programs have filled the disk, commands are admitted until the node's files have grown
@@ -175,7 +177,7 @@ void server_disk_watch_growth(struct server *server)
     const struct snapshot_save *save = snapshot_save_state(server->loop.replica);
     const uint64_t grown_bytes = save->log_bytes - server->disk_checked_log_bytes;
     const bool has_new_need =
-        server->disk_space.missing_bytes == 0 && disk_full_missing_bytes(server->loop.replica) > 0;
+        disk_full_missing_bytes(server->loop.replica) > server->disk_space.missing_bytes;
     if (has_new_need ||
         grown_bytes > max_u64(find_spare_bytes(server) / CHECK_DIVISOR, CHECK_BYTES_MIN)) {
         server_disk_watch_room(server);

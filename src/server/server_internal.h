@@ -114,6 +114,7 @@ struct server {
     uint64_t disk_checked_log_bytes; /* the log's total growth at the last check */
     uint64_t disk_ample_files_bytes; /* the files' smallest size since the disk became low */
     uint64_t disk_shortfall_bytes;   /* as in INFO */
+    uint64_t disk_advised_bytes;     /* the space that the last warning asked for */
     uint64_t disk_warn_at_ms;        /* the earliest time for the next warning about space */
     struct log_store *store;
     struct state_store *state;

@@ -173,7 +173,8 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *     1784    8  is_disk_critical
  *     1792    8  retained_index
  *     1800    8  is_behind
- *     1808    8  lag_ms */
+ *     1808    8  lag_ms
+ *     1816    8  data_bytes */
 MESSAGE_FRAME(NODE_INFO, 14, 944, 4096, URGENT, LEVEL_FIRST,
               struct peer_node_info, node_info, 0)
 

@@ -119,6 +119,7 @@ struct peer_node_info {
     uint64_t retained_index; /* the first entry that it keeps for a member to catch up; 0: none */
     bool is_behind;          /* replica/members/lag.h */
     uint64_t lag_ms;         /* 0: little, or not reported */
+    uint64_t data_bytes;     /* roughly the size of a merged snapshot; 0: not reported */
 };
 
 /* A snapshot is told from any other by all four together. */

@@ -471,6 +471,30 @@ def test_deletions_bring_back_a_full_follower_within_reach_of_the_log(build, fre
         assert_values(follower, kind, range(7500, 9700), 0)
 
 
+@pytest.mark.long
+@pytest.mark.one_topology(1, "the shards do not matter to a follower")
+@pytest.mark.parametrize("source", ["log", "error"])
+def test_the_space_that_a_full_follower_asks_for_is_enough(build, source):
+    cluster, kind = Cluster(build, 1, 3, SMALL), KINDS["medium"]
+    follower = cluster.nodes[2]
+    disk = Disk(follower, 200)
+    with cluster:
+        follower.stop()
+        store(cluster.leader(), kind, range(9000))
+        cluster.leader().ask("SAVE")
+        filler = disk.fill(3 * MB)
+        follower.start()
+        follower.wait_for_log("has no disk space for the snapshot")
+
+        def find_advice():
+            text = follower.log() if source == "log" else follower.text("DEL", "x")
+            return [int(number) for number in re.findall(r"add (\d+) MB", text) if int(number) > 30]
+        wait_until("the advice covers the snapshot", find_advice)
+        os.truncate(filler, filler.stat().st_size - find_advice()[-1] * MB)
+        eventually("the follower has caught up", lambda: follower.ask("DBSIZE") == 9000)
+        await_writes(cluster)
+
+
 def has_pruned_file(disk):
     """A pruned file has a user_version in its SQLite header. A merge can cause FileNotFoundError."""
     return any(any(it.read_bytes()[60:64]) for it in disk.path.iterdir() if re.fullmatch(r"state\.db[-.\d]*", it.name))

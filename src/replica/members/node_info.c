@@ -2,6 +2,7 @@
 #include "replica/members/node_info.h"
 
 #include "base/min_max.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "replica/replica_internal.h"
 #include "replica/time/round_trips.h"
 
@@ -18,6 +19,7 @@ void announce_to(struct replica *replica, uint64_t peer)
         replica->is_state_missing
             ? 0
             : min_u64(replica->applied_index, replica->status.persisted_index);
+    message.node_info.data_bytes = keyspace_data_bytes(replica->keyspace);
     round_trips_stamp(replica, peer, &message.node_info.echo);
     outbox_add_message(&replica->outbox, &message);
 }

@@ -55,6 +55,11 @@ uint64_t disk_full_missing_bytes(const struct replica *replica)
     return max_u64(fetch_bytes, save_bytes + MEGABYTE);
 }
 
+void disk_full_set_advice(struct replica *replica, uint64_t bytes)
+{
+    replica->receive->space.advised_bytes = bytes;
+}
+
 /* Whether this node applies no entries for lack of space. If so, text is an error with that code.
  */
 static bool has_stopped(const struct replica *replica, const char *code,
@@ -63,13 +68,15 @@ static bool has_stopped(const struct replica *replica, const char *code,
     if (!cold_limit_awaits_space(replica) && snapshot_space_missing_bytes(replica) == 0) {
         return false;
     }
+    const uint64_t bytes =
+        max_u64(disk_full_missing_bytes(replica), replica->receive->space.advised_bytes);
     (void)snprintf(
         text, DISK_REFUSAL_BYTES,
         "%s the disk of this node, %s, has no space for a snapshot, so the node has "
         "stopped applying writes. The command was not run; add %llu MB there, or delete keys "
         "through another node",
         code, replica_node_name(replica, replica->self),
-        (unsigned long long)(disk_full_missing_bytes(replica) + MEGABYTE - 1) / MEGABYTE);
+        (unsigned long long)(bytes + MEGABYTE - 1) / MEGABYTE);
     return true;
 }
 

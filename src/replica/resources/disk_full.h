@@ -43,6 +43,9 @@ const char *disk_full_check_call(const struct replica *replica, const struct cal
  * The host then reports the disk as low. */
 uint64_t disk_full_missing_bytes(const struct replica *replica);
 
+/* Sets the space that errors ask for. It includes disk-free-min and the reserve. */
+void disk_full_set_advice(struct replica *replica, uint64_t bytes);
+
 /* Whether reads wait because this node's disk is full: it follows a leader, but does not get what
  * they have to see. Then text is the error reply of one that waited for too long. */
 bool disk_full_holds_reads(const struct replica *replica, char text[DISK_REFUSAL_BYTES]);

@@ -5,6 +5,7 @@
 
 #include "base/logger.h"
 #include "base/min_max.h"
+#include "kv/keyspace/keyspace_cold.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
@@ -19,7 +20,8 @@ enum {
     STUCK_MS = 10 * 1000, /* the reserve and pruning get this long to free space */
     UNUSED_MS = 10 * 1000,
     WITHDRAWN_MS = 20 * 1000,
-    SHRUNK_DIVISOR = 32, /* a new merge is worthwhile once 1/32 of the data is gone */
+    OVERHEAD_DIVISOR = 8, /* a file is larger than its data by about this part */
+    SHRUNK_DIVISOR = 32,  /* a new merge is worthwhile once 1/32 of the data is gone */
 };
 
 void snapshot_space_note_disk(struct replica *replica, uint64_t free_bytes, uint64_t files_bytes)
@@ -174,6 +176,25 @@ uint64_t snapshot_space_missing_bytes(const struct replica *replica)
     const uint64_t bytes = minus_u64(space->needed_bytes, space->free_bytes);
     return bytes > space->files_bytes && majority_has_state(replica, 0) ? bytes - space->files_bytes
                                                                         : bytes;
+}
+
+uint64_t snapshot_space_pending_bytes(const struct replica *replica)
+{
+    const bool has_declined = snapshot_space_missing_bytes(replica) > 0;
+    if (!has_declined && !replica->health.is_disk_full && !replica->save->has_failed &&
+        !cold_limit_cannot_save(replica)) {
+        return 0;
+    }
+    uint64_t fetch_bytes = has_declined ? replica->receive->space.needed_bytes : 0;
+    const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
+    if (leader != NULL &&
+        (has_declined || snapshot_space_has_stopped(replica) ||
+         (replica->health.is_disk_full && leader->state_index > replica->status.last_index))) {
+        /* The data may have grown since the last offer. */
+        fetch_bytes = max_u64(fetch_bytes, leader->data_bytes);
+    }
+    const uint64_t bytes = fetch_bytes + keyspace_cold_figures(replica->keyspace).unsaved_bytes;
+    return bytes + bytes / OVERHEAD_DIVISOR + unwritten_log_bytes(replica);
 }
 
 /* The hard links of an unused copy would keep a full leader from freeing its own disk. */

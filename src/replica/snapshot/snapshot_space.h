@@ -25,6 +25,7 @@ struct snapshot_space {
     uint64_t low_since_us;   /* when this node announced that its disk is low */
     uint64_t declined_index; /* of the last offer, if it did not fit; else 0 */
     uint64_t needed_bytes;   /* for that offer */
+    uint64_t advised_bytes;  /* see disk_full_set_advice */
     uint32_t overruns;       /* transfers that have run out of space since the last install */
 };
 
@@ -49,6 +50,10 @@ bool snapshot_space_holds_appends(const struct replica *replica);
 
 /* The space that must become free for the snapshot that this node needs; 0: none. */
 uint64_t snapshot_space_missing_bytes(const struct replica *replica);
+
+/* What a node with a full disk will write as soon as it gets space: its waiting log entries, its
+ * unsaved changes, and the leader's snapshot if it needs one. All of them can exist at once. */
+uint64_t snapshot_space_pending_bytes(const struct replica *replica);
 
 /* Whether the leader should replace its idle copy for the sake of this receiver. If so, this notes
  * in the receiver which state the next copy must have, or when it may be made. */
