@@ -1,6 +1,7 @@
 /* client_memory.c -- the sum of what clients take, and closing the largest. */
 #include "client/client_memory.h"
 
+#include "base/min_max.h"
 #include "client/blocking/blocked_client.h"
 #include "client/blocking/followers.h"
 #include "client/executor_internal.h"
@@ -35,9 +36,14 @@ size_t client_memory_of(const struct session *session)
            (session->blocked == NULL ? 0 : session->blocked->bytes);
 }
 
+static uint64_t ranked_bytes(const struct session *session)
+{
+    return max_u64(session->memory->bytes, session->memory->announced_bytes);
+}
+
 static uint32_t class_of(const struct session *session)
 {
-    unsigned long long bytes = session->memory->bytes | (ORDERED_BYTES_MIN - 1);
+    unsigned long long bytes = ranked_bytes(session) | (ORDERED_BYTES_MIN - 1);
     return session->is_no_evict ? 0 : 64 - (uint32_t)__builtin_clzll(bytes);
 }
 
@@ -86,7 +92,7 @@ static struct session *largest_of(const struct list *class)
     for (struct list *link = class->next; link != class && compared < COMPARED_MAX;
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session_memory, link)->session;
-        if (largest == NULL || session->memory->bytes > largest->memory->bytes) {
+        if (largest == NULL || ranked_bytes(session) > ranked_bytes(largest)) {
             largest = session;
         }
         compared++;
@@ -112,7 +118,7 @@ void executor_evict_clients(struct executor *executor)
                          : executor_clients_are_too_large(executor)) {
         /* Idle connections are not the cause of a lack of memory. */
         struct session *largest = find_largest(memory);
-        if (largest == NULL || (bytes_max == 0 && largest->memory->bytes < SPARED_BYTES_MAX)) {
+        if (largest == NULL || (bytes_max == 0 && ranked_bytes(largest) < SPARED_BYTES_MAX)) {
             return;
         }
         largest->is_evicted = true;
@@ -126,6 +132,11 @@ void session_note_input(struct session *session, uint64_t buffered_bytes, uint64
     session->input_buffered_bytes = buffered_bytes;
     session->input_capacity_bytes = capacity_bytes;
     client_memory_note(session);
+}
+
+void session_note_announced(struct session *session, uint64_t bytes)
+{
+    session->memory->announced_bytes = bytes;
 }
 
 void session_kill(struct session *session)

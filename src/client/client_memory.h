@@ -32,10 +32,11 @@ struct client_memory {
 /* Of one session. */
 struct session_memory {
     struct session *session;
-    size_t fixed_bytes;  /* of the session itself, with its parts */
-    struct list link;    /* in its class; unlinked: it does not count */
-    uint64_t bytes;      /* its part of the sum */
-    uint32_t class_bits; /* of the class it is in */
+    size_t fixed_bytes;       /* of the session itself, with its parts */
+    struct list link;         /* in its class; unlinked: it does not count */
+    uint64_t bytes;           /* its part of the sum */
+    uint64_t announced_bytes; /* see session_note_announced */
+    uint32_t class_bits;      /* of the class it is in */
 };
 
 void client_memory_init(struct client_memory *memory);

@@ -68,7 +68,7 @@ bool session_is_put_off(const struct session *session)
 
 bool session_awaits_turn(const struct session *session)
 {
-    return session->write_ticket.is_waiting;
+    return session->write_ticket.is_waiting || forward_window_is_awaited(session);
 }
 
 bool session_may_be_slowed(const struct session *session)

@@ -98,7 +98,7 @@ uint64_t session_answered_index(const struct session *session);
  * slow query). */
 bool session_is_put_off(const struct session *session);
 
-/* Whether its next direct write waits for its turn because of overload (backpressure.h). */
+/* Whether its next write, direct or forwarded, waits for its turn (backpressure.h). */
 bool session_awaits_turn(const struct session *session);
 /* Whether backpressure has ever held one of its direct writes, or now holds any client's write. */
 bool session_may_be_slowed(const struct session *session);
@@ -133,6 +133,9 @@ bool session_is_listener(const struct session *session);
 /* The network reports the sizes that CLIENT LIST shows, whenever it has read from a connection or
  * written to it: what the client takes is then counted anew. */
 void session_note_input(struct session *session, uint64_t buffered_bytes, uint64_t capacity_bytes);
+/* Sets the full size of a partly received command, before session_note_input. When clients must be
+ * closed for memory, this one ranks as at least that large. */
+void session_note_announced(struct session *session, uint64_t bytes);
 
 /* The most input for which the node has memory. */
 uint64_t session_input_bytes_max(const struct session *session);

@@ -74,7 +74,14 @@ struct connection_traffic {
     uint64_t output_bytes;
 };
 
-enum intake_state { INTAKE_NONE, INTAKE_QUEUED, INTAKE_ADMITTED, INTAKE_STATES_COUNT };
+enum intake_state {
+    INTAKE_NONE,
+    INTAKE_SHORT, /* needs no turn, but its memory counts */
+    INTAKE_QUEUED,
+    INTAKE_ADMITTED,
+    INTAKE_PAUSED,
+    INTAKE_STATES_COUNT
+};
 
 /* The current request of one connection (connection_intake.c). */
 struct intake_entry {
@@ -84,6 +91,7 @@ struct intake_entry {
     uint64_t held_bytes;
     uint64_t recent_bytes; /* received lately; each review halves it */
     uint64_t charge;
+    uint64_t begun_ms;
     uint64_t progress_ms;
 };
 

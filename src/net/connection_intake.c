@@ -9,6 +9,10 @@
  * one reserves nothing. A charge may rise only while the other requests are within the budget.
  * Otherwise the request returns to the front of the queue. The budget can therefore be exceeded by
  * one request, which lets a request of any size finish.
+ *
+ * Waiting for a paused sender is useless, so its bytes do not count against the budget. They count
+ * against the limit for all clients (client/client_memory.h). That limit spares some clients, so
+ * paused senders are closed here if the process is about to run out of memory.
  */
 #include <errno.h>
 
@@ -16,14 +20,20 @@
 #include "base/min_max.h"
 #include "client/executor.h"
 #include "net/connection_internal.h"
+#include "replica/resources/memory_guard.h"
 
 enum {
     FREE_BYTES = 64 * 1024, /* Every connection may read this much without a turn. */
+    COUNTED_BYTES_MIN = 4096,
     READ_BYTES_MIN = 16 * 1024,
     REVIEW_MS = 100,
     LOOKAHEAD_REVIEWS = 64,
-    STUCK_MS = 10 * 1000,
-    BLOCKED_MS = 1000,
+    PAUSED_MS = 1000,
+    RECENT_PAUSE_MS = 10 * 1000,
+    TRICKLE_PART = 4096, /* Recent bytes below this part of the held ones are no progress. */
+    MEASURED_EVERY_BYTES = 1024 * 1024,
+    RESERVE_BYTES_MAX = 256 * 1024 * 1024,
+    WARN_AGAIN_MS = 10 * 1000,
     SLOWED_MS = 60 * 1000,
     /* Slow senders need more memory than waiting writes to keep the node busy. */
     BUDGET_FACTOR = 3,
@@ -55,18 +65,33 @@ static uint64_t find_admitted_budget(const struct transport *transport)
                    (budget + ADMITTED_PART - 1) / ADMITTED_PART);
 }
 
+static bool may_be_favored(const struct connection *connection)
+{
+    const struct transport *transport = connection->transport;
+    return transport->intake.lacking_bytes == 0 ||
+           connection->intake.size <= find_budget(transport) / SMALL_PART;
+}
+
 static bool has_budget(const struct connection *connection)
 {
     const struct intake *intake = &connection->transport->intake;
     const struct intake_entry *entry = &connection->intake;
     const uint64_t budget = find_admitted_budget(connection->transport);
+    if (intake->favored == entry && may_be_favored(connection)) {
+        return true;
+    }
     uint64_t others = intake->charges[INTAKE_ADMITTED];
     others -= entry->state == INTAKE_ADMITTED ? entry->charge : 0;
     /* One huge request must not keep out the small ones for as long as it takes. */
     if (intake->largest != NULL && intake->largest != entry && entry->size <= budget / SMALL_PART) {
         others -= intake->largest->charge;
     }
-    return others < budget;
+    /* Only reading shows whether a queued sender has paused. Each one that has lets another request
+     * pass the budget, so that a long queue of them drains ever faster. */
+    const uint64_t others_count =
+        intake->counts[INTAKE_ADMITTED] - (entry->state == INTAKE_ADMITTED);
+    return others < budget ||
+           (others_count < intake->recent_pauses && intake->lacking_bytes == 0 && budget > 0);
 }
 
 static void update_charge(struct connection *connection)
@@ -85,10 +110,14 @@ static void unlink_request(struct connection *connection)
     struct intake *intake = &connection->transport->intake;
     struct intake_entry *entry = &connection->intake;
     intake->charges[entry->state] -= entry->charge;
+    intake->counts[entry->state] -= entry->state != INTAKE_NONE;
     entry->charge = 0;
     list_remove(&entry->link);
     if (intake->largest == entry) {
         intake->largest = NULL;
+    }
+    if (intake->favored == entry) {
+        intake->favored = NULL;
     }
 }
 
@@ -98,6 +127,7 @@ static void move_request(struct connection *connection, enum intake_state state,
     unlink_request(connection);
     list_push_back(successor, &connection->intake.link);
     connection->intake.state = state;
+    connection->transport->intake.counts[state]++;
     connection->intake.progress_ms = connection->transport->loop->now_ms;
     update_charge(connection);
     if (state == INTAKE_QUEUED &&
@@ -109,15 +139,23 @@ static void move_request(struct connection *connection, enum intake_state state,
 static void note_progress(struct connection *connection, uint64_t held_bytes, uint64_t size)
 {
     struct intake_entry *entry = &connection->intake;
+    struct intake *intake = &connection->transport->intake;
     if (size > entry->size) {
+        entry->begun_ms = entry->size == 0 ? connection->transport->loop->now_ms : entry->begun_ms;
         size *= entry->size == 0 ? 1 : GROWTH_FACTOR;
-        connection->transport->intake.expected_bytes += size - entry->size;
+        intake->expected_bytes += size - entry->size;
         entry->size = size;
     }
     if (held_bytes > entry->held_bytes) {
         entry->recent_bytes += held_bytes - entry->held_bytes;
+        intake->held_bytes += held_bytes - entry->held_bytes;
         entry->held_bytes = held_bytes;
-        entry->progress_ms = connection->transport->loop->now_ms;
+        if (entry->recent_bytes >= held_bytes / TRICKLE_PART) {
+            entry->progress_ms = connection->transport->loop->now_ms;
+            if (entry->state == INTAKE_PAUSED) {
+                move_request(connection, INTAKE_ADMITTED, &intake->admitted);
+            }
+        }
     }
     update_charge(connection);
 }
@@ -152,19 +190,26 @@ void intake_end(struct connection *connection)
     if (entry->state != INTAKE_NONE) {
         unlink_request(connection);
         connection->transport->intake.expected_bytes -= entry->size;
+        connection->transport->intake.held_bytes -= entry->held_bytes;
         *entry = (struct intake_entry){.link = entry->link};
     }
 }
 
 bool intake_admits(struct connection *connection, uint64_t held_bytes, uint64_t size)
 {
-    if (size < FREE_BYTES) {
-        intake_end(connection);
-        return true;
-    }
     struct intake *intake = &connection->transport->intake;
     const struct intake_entry *entry = &connection->intake;
-    const uint64_t old_charge = entry->charge;
+    if (size < FREE_BYTES || entry->state == INTAKE_SHORT) {
+        intake_end(connection);
+    }
+    if (size < FREE_BYTES) {
+        if (size > 0 && held_bytes >= COUNTED_BYTES_MIN) {
+            note_progress(connection, held_bytes, 0);
+            move_request(connection, INTAKE_SHORT, &intake->short_requests);
+        }
+        return true;
+    }
+    const uint64_t old_charge = intake->lacking_bytes > 0 ? 0 : entry->charge;
     note_progress(connection, held_bytes, size);
     if (entry->state == INTAKE_NONE && list_is_empty(&intake->queued) && has_budget(connection)) {
         move_request(connection, INTAKE_ADMITTED, &intake->admitted);
@@ -180,9 +225,8 @@ bool intake_admits(struct connection *connection, uint64_t held_bytes, uint64_t 
 size_t intake_limit_read(const struct connection *connection, size_t bytes)
 {
     const struct intake_entry *entry = &connection->intake;
-    const bool is_covered = entry->state == INTAKE_NONE
-                                ? list_is_empty(&connection->transport->intake.queued)
-                                : entry->charge + FREE_BYTES == entry->size;
+    const bool is_covered = entry->size == 0 ? list_is_empty(&connection->transport->intake.queued)
+                                             : entry->charge + FREE_BYTES == entry->size;
     return is_covered ? bytes : min_u64(bytes, max_u64(entry->recent_bytes, READ_BYTES_MIN));
 }
 
@@ -196,41 +240,102 @@ bool intake_is_crowded(const struct connection *connection)
 
 /* ---- The turn ---- */
 
-static bool is_stuck(const struct connection *connection)
+/* Lowers the charges of senders that have slowed down, and finds those that have paused. */
+static void review_charges(struct intake *intake, uint64_t now_ms)
 {
-    return connection->intake.charge > 0 &&
-           connection->transport->loop->now_ms - connection->intake.progress_ms >= STUCK_MS;
-}
-
-/* Lowers the charges of senders that have slowed down. Returns the stuck senders' total charge. */
-static uint64_t review_charges(struct intake *intake)
-{
-    uint64_t stuck_bytes = 0;
-    for (struct list *link = intake->admitted.next; link != &intake->admitted; link = link->next) {
+    for (struct list *link = intake->admitted.next; link != &intake->admitted;) {
         struct connection *connection = connection_at(link);
         struct intake_entry *entry = &connection->intake;
-        entry->recent_bytes = is_stuck(connection) ? 0 : entry->recent_bytes / 2;
+        link = link->next;
+        entry->recent_bytes /= 2;
         update_charge(connection);
-        stuck_bytes += is_stuck(connection) ? entry->charge : 0;
-        if (intake->largest == NULL || entry->charge > intake->largest->charge) {
+        if (now_ms - entry->progress_ms >= PAUSED_MS) {
+            move_request(connection, INTAKE_PAUSED, &intake->paused);
+            intake->favors_until_ms = now_ms + RECENT_PAUSE_MS;
+        } else if (intake->largest == NULL || entry->charge > intake->largest->charge) {
             intake->largest = entry;
         }
     }
-    return stuck_bytes;
+    intake->recent_pauses = 0;
+    for (struct list *link = intake->paused.previous;
+         link != &intake->paused &&
+         now_ms - connection_at(link)->intake.progress_ms < RECENT_PAUSE_MS;
+         link = link->previous) {
+        intake->recent_pauses++;
+    }
 }
 
-static void close_stuck_senders(struct intake *intake)
+/* Measuring reads several files, so it is done only while the requests hold much memory. */
+static uint64_t measure_lacking_bytes(const struct transport *transport)
 {
-    logger_log(LOGGER_WARNING,
-               "closing clients that stopped in the middle of a large request at least %d s ago, "
-               "because other requests need their memory",
-               STUCK_MS / 1000);
-    for (struct list *link = intake->admitted.next; link != &intake->admitted;) {
-        struct connection *connection = connection_at(link);
-        link = link->next;
-        if (is_stuck(connection)) {
-            connection->protocol->on_broken(connection, ETIMEDOUT);
+    const struct loop *loop = transport->loop;
+    if (loop->replica == NULL ||
+        transport->intake.held_bytes < memory_guard_clients_bytes_max(loop->replica) / 4 * 3) {
+        return 0;
+    }
+    const uint64_t reserve = memory_guard_buffer_bytes_max(loop->replica) / 2;
+    return minus_u64(min_u64(reserve, RESERVE_BYTES_MAX), loop_free_bytes(loop));
+}
+
+/* Closes the first senders of the list until they have freed this many bytes. */
+static void close_senders(struct intake *intake, struct list *senders, uint64_t bytes)
+{
+    const uint64_t target_bytes = minus_u64(intake->held_bytes, bytes);
+    while (intake->held_bytes > target_bytes && !list_is_empty(senders)) {
+        struct connection *connection = connection_at(senders->next);
+        const uint64_t now_ms = connection->transport->loop->now_ms;
+        if (now_ms >= intake->warn_at_ms) {
+            intake->warn_at_ms = now_ms + WARN_AGAIN_MS;
+            logger_log(LOGGER_WARNING, "closing clients that stopped in the middle of a request, "
+                                       "because the node is running out of memory");
         }
+        connection->protocol->on_broken(connection, ETIMEDOUT);
+    }
+}
+
+static void protect_memory(struct transport *transport)
+{
+    struct intake *intake = &transport->intake;
+    intake->lacking_bytes = measure_lacking_bytes(transport);
+    if (intake->held_bytes > intake->charges[INTAKE_PAUSED]) { /* Another request is arriving. */
+        close_senders(intake, &intake->paused, intake->lacking_bytes);
+    }
+    /* A few short requests are not the cause. */
+    const uint64_t excess =
+        minus_u64(intake->charges[INTAKE_SHORT], intake->held_bytes / SMALL_PART);
+    close_senders(intake, &intake->short_requests, min_u64(intake->lacking_bytes, excess));
+    intake->measured_bytes = intake->held_bytes;
+}
+
+static void admit(struct connection *connection)
+{
+    struct transport *transport = connection->transport;
+    move_request(connection, INTAKE_ADMITTED, &transport->intake.admitted);
+    connection->active_ms = transport->loop->now_ms; /* The wait is not the client's idle time. */
+    connection_want_input(connection, true);
+}
+
+/* Senders often pause together, so the queue may be full of them. New requests pass it one by one.
+ */
+static void favor_newest(struct transport *transport, bool searches)
+{
+    struct intake *intake = &transport->intake;
+    const uint64_t now_ms = transport->loop->now_ms;
+    if (now_ms >= intake->favors_until_ms || intake->favored != NULL ||
+        list_is_empty(&intake->queued) || find_budget(transport) == 0) {
+        return;
+    }
+    struct connection *newest = connection_at(intake->queued.previous);
+    /* The newest request is not the last one if it has returned to the queue. */
+    for (struct list *link = intake->queued.next; searches && link != &intake->queued;
+         link = link->next) {
+        if (connection_at(link)->intake.begun_ms > newest->intake.begun_ms) {
+            newest = connection_at(link);
+        }
+    }
+    if (now_ms - newest->intake.begun_ms < RECENT_PAUSE_MS && may_be_favored(newest)) {
+        admit(newest);
+        intake->favored = &newest->intake;
     }
 }
 
@@ -238,23 +343,16 @@ void intake_turn(struct transport *transport)
 {
     struct intake *intake = &transport->intake;
     const uint64_t now_ms = transport->loop->now_ms;
-    uint64_t stuck_bytes = 0;
-    if (now_ms - intake->reviewed_ms >= REVIEW_MS) {
+    const bool is_review_due = now_ms - intake->reviewed_ms >= REVIEW_MS;
+    if (is_review_due) {
         intake->reviewed_ms = now_ms;
-        stuck_bytes = review_charges(intake);
+        review_charges(intake, now_ms);
     }
-    if (list_is_empty(&intake->queued) || find_budget(transport) == 0) {
-        intake->moved_ms = now_ms;
+    if (is_review_due || intake->held_bytes >= intake->measured_bytes + MEASURED_EVERY_BYTES) {
+        protect_memory(transport);
     }
     while (!list_is_empty(&intake->queued) && has_budget(connection_at(intake->queued.next))) {
-        struct connection *connection = connection_at(intake->queued.next);
-        move_request(connection, INTAKE_ADMITTED, &intake->admitted);
-        intake->moved_ms = now_ms;
-        connection->active_ms = now_ms; /* The wait is not the client's idle time. */
-        connection_want_input(connection, true);
+        admit(connection_at(intake->queued.next));
     }
-    /* Waiting writes shrink the budget, but only briefly as long as they commit. */
-    if (now_ms - intake->moved_ms >= BLOCKED_MS && stuck_bytes >= find_admitted_budget(transport)) {
-        close_stuck_senders(intake);
-    }
+    favor_newest(transport, is_review_due);
 }

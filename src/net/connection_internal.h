@@ -18,13 +18,22 @@ _Static_assert(SOCKET_BATCH_MAX *CONNECTION_SHARED_READ_BYTES <= CONNECTION_RECO
                "the second half is free while they are read together");
 
 struct intake {
+    struct list short_requests; /* the longest silent first */
     struct list queued;
     struct list admitted;
+    struct list paused; /* oldest first */
+    uint32_t counts[INTAKE_STATES_COUNT];
+    uint32_t recent_pauses;
     uint64_t charges[INTAKE_STATES_COUNT]; /* the sum for the requests in each state */
     uint64_t expected_bytes;               /* the sum of all requests' sizes */
     const struct intake_entry *largest; /* of the admitted requests at the last review, or NULL */
+    const struct intake_entry *favored; /* admitted ahead of the queue, or NULL */
+    uint64_t favors_until_ms;
     uint64_t reviewed_ms;
-    uint64_t moved_ms; /* when the queue last advanced, was empty, or had no budget at all */
+    uint64_t warn_at_ms;
+    uint64_t held_bytes;
+    uint64_t measured_bytes; /* held_bytes when the free memory was last measured */
+    uint64_t lacking_bytes;  /* how far that was below the reserve */
 };
 
 struct transport {

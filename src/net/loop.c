@@ -64,6 +64,11 @@ void loop_sleep(struct loop *loop)
     loop->is_awake = false;
 }
 
+uint64_t loop_free_bytes(const struct loop *loop)
+{
+    return loop->measure_free_bytes == NULL ? UINT64_MAX : loop->measure_free_bytes();
+}
+
 uint64_t loop_monotonic_us(void)
 {
     /* Unlike CLOCK_MONOTONIC it does not stand still while the machine sleeps and the others elect

@@ -27,6 +27,7 @@ struct loop {
     bool is_stopping;  /* an orderly stop has begun */
     struct turn_share share;
     struct turn_share shakes; /* the same of those who begin to speak TLS, which takes far longer */
+    uint64_t (*measure_free_bytes)(void); /* for loop_free_bytes; may be NULL */
 };
 
 /* Makes base and transport of a loop that is all zero; false: the system has no base. */
@@ -44,6 +45,9 @@ void loop_wake(struct loop *loop);
 
 /* The end of a turn; the next loop_wake begins another. */
 void loop_sleep(struct loop *loop);
+
+/* Measures the memory that the process can still get, which is slow. UINT64_MAX: it is unknown. */
+uint64_t loop_free_bytes(const struct loop *loop);
 
 /* Monotonic microseconds, read now. */
 uint64_t loop_monotonic_us(void);

@@ -145,6 +145,8 @@ struct transport *transport_create(struct loop *loop)
     list_init(&transport->openers);
     list_init(&transport->intake.queued);
     list_init(&transport->intake.admitted);
+    list_init(&transport->intake.paused);
+    list_init(&transport->intake.short_requests);
     for (int lane = 0; lane < TRANSPORT_LANES_COUNT; lane++) {
         list_init(&transport->writers[lane]);
     }

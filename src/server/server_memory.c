@@ -91,8 +91,16 @@ void server_memory_trim_heap(const struct server *server)
     (void)malloc_trim(0);
 }
 
+static uint64_t measure_free_bytes(void)
+{
+    const struct memory_limit_sources sources = memory_limit_own_sources();
+    struct memory_measurement now;
+    return memory_limit_measure(&sources, &now) ? now.free_bytes : UINT64_MAX;
+}
+
 void server_memory_begin(struct server *server)
 {
+    server->loop.measure_free_bytes = measure_free_bytes;
     server->heap_begin = sbrk(0);
     mem_reclaim_in_this_thread(true);
     slab_allow_huge_pages(!server->config->avoids_huge_pages);

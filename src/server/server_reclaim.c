@@ -15,10 +15,8 @@ enum { RESERVE_DIVISOR = 16, RESERVE_BYTES_MAX = 64 * 1024 * 1024 };
 static uint64_t measure_free_bytes(void *context)
 {
     const struct server *server = context;
-    const struct memory_limit_sources sources = memory_limit_own_sources();
-    struct memory_measurement now;
-    return minus_u64(memory_limit_measure(&sources, &now) ? now.free_bytes
-                                                          : server->memory.free_bytes,
+    const uint64_t bytes = loop_free_bytes(&server->loop);
+    return minus_u64(bytes != UINT64_MAX ? bytes : server->memory.free_bytes,
                      2 * memory_guard_of(server->loop.replica)->longest_string_bytes);
 }
 

@@ -1,9 +1,11 @@
 """Large requests that arrive slowly, or stop arriving, neither exhaust a small node nor block other clients."""
 
+import resource
 import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, closing, suppress
+from http.client import HTTPConnection
 
 import pytest
 
@@ -15,7 +17,7 @@ pytestmark = pytest.mark.one_topology(1, "a node reads a request before it knows
 
 @pytest.fixture
 def node(build):
-    cluster = Cluster(build, 1, 1, [*PATIENT, "--http-max-body=300mb"])
+    cluster = Cluster(build, 1, 1, [*PATIENT, "--http-max-body=300mb", "--http-max-connections=4000"])
     cluster.nodes[0].wrapper = ["prlimit", f"--data={256 << 20}"]
     with cluster:
         yield cluster.nodes[0]
@@ -62,10 +64,44 @@ def test_a_body_that_cannot_fit_is_refused_before_its_end(node):
         assert sender.recv(1000).startswith(b"HTTP/1.1 507")
 
 
-def test_a_body_may_take_the_free_memory_as_in_0_5_0(node):
-    with connect(node, "http") as sender:
-        sender.sendall(encode_write("http", 96_000_000).replace(b'"SET", ', b'"MGET",', 1))
-        assert is_acknowledged(sender)
+@pytest.mark.parametrize(("command", "megabytes", "status"), [
+    (b'"MGET",', 96, 200),
+    pytest.param(b'"COMMAND", "GETKEYS", "SET",', 180, 200, marks=pytest.mark.long),
+    pytest.param(b'"MGET",', 125, 507, marks=pytest.mark.long)])
+def test_a_body_and_its_copy_may_take_the_free_memory(node, command, megabytes, status):
+    with closing(HTTPConnection("127.0.0.1", node.http, PATIENCE_SECONDS)) as sender:
+        sender.request("POST", "/cmd", b'[%s "key", "%s"]' % (command, b"x" * megabytes * 1_000_000))
+        assert sender.getresponse().status == status
+
+
+@pytest.mark.long
+def test_paused_senders_can_finish_after_others_have_passed_them(node):
+    request = encode("EXISTS", bytes(25_000_000))
+    with connect(node, "resp") as first, connect(node, "resp") as second:
+        for sender in first, second:
+            sender.sendall(request[:-1])
+        assert node.ask("SET", "other", bytes(6_000_000)) == b"OK"
+        for sender in first, second:
+            sender.sendall(request[-1:])
+            assert sender.recv(100) == b":0\r\n"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("protocol", "size", "sent"), [
+    ("resp", 1_000_000, 30_000), ("http", 1_000_000, 100_000), ("resp", 60_000, 50_000)])
+def test_thousands_of_partial_requests_block_no_other_client(node, protocol, size, sent):
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    part = encode_write(protocol, size)[:sent]
+    with ExitStack() as stack:
+        for _ in range(3000):
+            with suppress(ConnectionError):  # Together they exceed the memory, so the node closes some.
+                stack.enter_context(connect(node, protocol)).sendall(part)
+        assert node.ask("SET", "small", 1) == b"OK"
+        other = "resp" if size > 300_000 else "http"  # The largest RESP client would be evicted.
+        with connect(node, other) as sender:
+            sender.sendall(encode_write(other, 300_000))
+            assert is_acknowledged(sender)
 
 
 @pytest.mark.long

@@ -205,12 +205,21 @@ static uint32_t count_words(const struct http_request *request)
     return (uint32_t)(buf_size(&request->words) / sizeof(struct slice));
 }
 
+/* Whether the node may copy the arguments, to let the command wait or as a part of its reply. */
+static bool may_copy(const struct command *command)
+{
+    return command != NULL && command->id != COMMAND_COMMAND_GETKEYS &&
+           command->id != COMMAND_COMMAND_GETKEYSANDFLAGS;
+}
+
 static void execute(struct http_request *request)
 {
     uint32_t bytes_max = executor_bulk_bytes_max(executor_of(request->server->loop->replica));
     uint32_t count = count_words(request);
     const struct slice *words = (const void *)buf_slice(&request->words).bytes;
+    size_t size = 0;
     for (uint32_t i = 0; i < count; i++) {
+        size += words[i].size;
         if (words[i].size > bytes_max) {
             http_reply_too_large(request, "value too large", "proto-max-bulk-len", bytes_max);
             return;
@@ -221,6 +230,9 @@ static void execute(struct http_request *request)
     refusal = refusal != NULL ? refusal : read_skipped_shards(request, command);
     if (refusal != NULL) {
         http_reply_error(request, 400, refusal);
+        return;
+    }
+    if (may_copy(command) && !http_body_may_allocate(request, size)) {
         return;
     }
     request->on_output = on_output;
@@ -260,8 +272,12 @@ static size_t decode(struct http_request *request)
 
 static void begin_base64(struct http_request *request)
 {
+    const size_t size = buf_size(&request->body->text) / 4 * 3 + 1;
+    if (!http_body_may_allocate(request, size)) {
+        return;
+    }
     /* Once and for all: the words point into it. */
-    (void)buf_reserve(&request->decoded, buf_size(&request->body->text) / 4 * 3 + 1);
+    (void)buf_reserve(&request->decoded, size);
     if (decode(request) > 0) {
         http_request_work(request, decode);
     }

@@ -20,7 +20,6 @@
 #include "base/min_max.h"
 #include "client/auth/audit.h"
 #include "net/http/http_internal.h"
-#include "replica/resources/memory_guard.h"
 
 enum {
     READ_BYTES = 16 * 1024,
@@ -101,15 +100,6 @@ static void answer_expectation(struct http_connection *connection)
     }
 }
 
-static void read_body(struct http_request *request, struct slice bytes)
-{
-    const struct replica *replica = request->server->loop->replica;
-    http_json_read(request->body, bytes);
-    if (replica != NULL && !memory_guard_fits_body(replica, buf_size(&request->body->text))) {
-        http_reply_error(request, 507, "OOM the request does not fit in this node's memory");
-    }
-}
-
 static void take_step(struct http_connection *connection, const struct http_front_step *step,
                       struct slice bytes)
 {
@@ -123,7 +113,7 @@ static void take_step(struct http_connection *connection, const struct http_fron
         break;
     case HTTP_FRONT_CONTENT:
         if (connection->request != NULL && connection->request->body != NULL) {
-            read_body(connection->request, taken);
+            http_body_read(connection->request, taken);
         } else if (connection->request != NULL && taken.size > 0) {
             connection->request->has_ignored_body = true;
         }
@@ -229,12 +219,15 @@ static void leave(struct http_connection *connection)
     }
 }
 
-/* Whether the intake lets the connection read on. Only a body that is kept takes memory. */
+/* Whether the intake lets the connection read on. A body takes memory only if it is kept. */
 static bool may_read_body(struct http_connection *connection)
 {
     const struct http_request *request = connection->request;
     if (request == NULL || request->body == NULL || is_held(connection)) {
-        return intake_admits(&connection->socket, 0, 0);
+        const bool is_in_head =
+            request == NULL && !is_held(connection) && !http_front_is_in_body(&connection->front);
+        const size_t bytes = is_in_head ? buf_size(&connection->socket.input) : 0;
+        return intake_admits(&connection->socket, bytes, bytes);
     }
     const uint64_t held_bytes = request->body->bytes_count;
     const uint64_t size = max_u64(connection->front.head.length, connection->front.body_bytes);
@@ -379,8 +372,7 @@ void http_connection_check(struct http_connection *connection)
         return;
     }
     struct http_request *request = connection->request;
-    if (request != NULL && request->session != NULL &&
-        (session_awaits_turn(request->session) || forward_window_is_awaited(request->session))) {
+    if (request != NULL && request->session != NULL && session_awaits_turn(request->session)) {
         http_request_end_deferral(request); /* Its deadline does not run during backpressure. */
         http_request_defer(request);
         intake_note_slowed(&connection->socket);

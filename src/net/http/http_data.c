@@ -158,8 +158,12 @@ static size_t decode(struct http_request *request)
 
 static void put_base64(struct http_request *request, struct slice text)
 {
+    const size_t size = text.size / 4 * 3 + 1;
+    if (!http_body_may_allocate(request, size)) {
+        return;
+    }
     request->encoded = text;
-    (void)buf_reserve(&request->decoded, text.size / 4 * 3 + 1);
+    (void)buf_reserve(&request->decoded, size);
     if (text.size <= HTTP_PIECE_BYTES) {
         (void)decode(request);
     } else {

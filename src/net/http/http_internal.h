@@ -299,6 +299,10 @@ bool http_request_read_encoding(struct http_request *request);
  * after having answered 400. */
 bool http_request_read_least_index(struct http_request *request);
 bool http_request_read_retry_key(struct http_request *request);
+/* Parses a further piece of the body, or ends the request with 507 (http_body.c). */
+void http_body_read(struct http_request *request, struct slice bytes);
+/* Whether size more bytes fit in memory beside the body. If not, it ends the request with 507. */
+bool http_body_may_allocate(struct http_request *request, size_t size);
 /* Appends what a further piece of request->encoded means to request->decoded; false: it is no
  * base64. */
 bool http_request_decode(struct http_request *request);

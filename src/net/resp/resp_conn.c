@@ -174,8 +174,7 @@ static bool is_late_stranger(struct resp_conn *conn)
 
 static bool awaits_turn(const struct resp_conn *conn)
 {
-    return session_awaits_turn(conn->session) || forward_window_is_awaited(conn->session) ||
-           conn->socket.intake.state == INTAKE_QUEUED;
+    return session_awaits_turn(conn->session) || conn->socket.intake.state == INTAKE_QUEUED;
 }
 
 void resp_conn_tick(struct resp_conn *conn)

@@ -126,6 +126,7 @@ static size_t execute(struct resp_conn *conn, struct slice bytes)
 static void note_input(struct resp_conn *conn, size_t bytes)
 {
     uint64_t announced = bytes == 0 ? 0 : bytes + resp_parser_missing_bytes(conn->parser);
+    session_note_announced(conn->session, announced);
     if (announced > bytes + 1 && intake_is_crowded(&conn->socket)) {
         const uint64_t max = replica_options(conn->common->loop->replica)->clients_bytes_max;
         announced = max != 0 && announced >= max ? announced : bytes;

@@ -440,14 +440,6 @@ uint64_t memory_guard_buffer_bytes_max(const struct replica *replica)
     return capacity == 0 ? UINT64_MAX : capacity / 4;
 }
 
-bool memory_guard_fits_body(const struct replica *replica, uint64_t bytes)
-{
-    const uint64_t limit = replica->self_info.memory.limit_bytes;
-    return limit == 0 ||
-           bytes <= max_u64(minus_u64(limit, memory_guard_of(replica)->resident_bytes) / 2,
-                            memory_guard_buffer_bytes_max(replica));
-}
-
 uint64_t memory_guard_clients_bytes_max(const struct replica *replica)
 {
     uint64_t capacity = capacity_of(replica, &replica->self_info.memory);

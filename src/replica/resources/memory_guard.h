@@ -125,10 +125,6 @@ const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t byt
 /* What one buffer of this node may take, such as a reply; UINT64_MAX: no limit is known. */
 uint64_t memory_guard_buffer_bytes_max(const struct replica *replica);
 
-/* Whether an HTTP body of this size, whose buffer grows by a quarter at a time, leaves the node
- * enough memory to run. */
-bool memory_guard_fits_body(const struct replica *replica, uint64_t bytes);
-
 /* What the buffers of all clients of this node may take; UINT64_MAX: no limit is known. */
 uint64_t memory_guard_clients_bytes_max(const struct replica *replica);
 

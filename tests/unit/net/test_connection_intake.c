@@ -36,6 +36,8 @@ static void end(void)
     const struct intake *intake = &lab.loop.transport->intake;
     CU_ASSERT_EQUAL(intake->charges[INTAKE_QUEUED], 0);
     CU_ASSERT_EQUAL(intake->charges[INTAKE_ADMITTED], 0);
+    CU_ASSERT_EQUAL(intake->counts[INTAKE_ADMITTED], 0);
+    CU_ASSERT_EQUAL(intake->held_bytes, 0);
     CU_ASSERT_EQUAL(intake->expected_bytes, 0);
     resp_lab_end(&lab);
 }
@@ -135,18 +137,55 @@ UNIT_TEST(connection_intake, a_paused_sender_loses_its_reservation_but_not_its_c
     end();
 }
 
-UNIT_TEST(connection_intake, a_stuck_sender_is_closed_only_if_it_blocks_others)
+UNIT_TEST(connection_intake, a_sender_that_pauses_or_trickles_blocks_nobody)
+{
+    for (uint64_t step_bytes = 0; step_bytes <= 1; step_bytes++) {
+        begin();
+        CU_ASSERT_TRUE(intake_admits(&senders[0], 4 * MB, 5 * MB));
+        CU_ASSERT_FALSE(intake_admits(&senders[1], KB, 5 * MB));
+        for (uint64_t step = 0; step < 30; step++) {
+            CU_ASSERT_TRUE(intake_admits(&senders[0], 4 * MB + step * step_bytes, 5 * MB));
+            pass_time(STEP_MS);
+        }
+        CU_ASSERT_FALSE(is_queued(1));
+        pass_time(60000);
+        CU_ASSERT(senders[0].descriptor >= 0);
+        CU_ASSERT_TRUE(intake_admits(&senders[0], 4 * MB + 500 * KB, 5 * MB));
+        CU_ASSERT_FALSE(intake_admits(&senders[2], KB, 5 * MB));
+        end();
+    }
+}
+
+UNIT_TEST(connection_intake, a_queue_of_paused_senders_drains_in_a_few_rounds)
 {
     begin();
-    CU_ASSERT_TRUE(intake_admits(&senders[0], 4 * MB, 5 * MB));
+    for (int i = 0; i < SENDERS; i++) {
+        CU_ASSERT_EQUAL(intake_admits(&senders[i], MB, 5 * MB), i == 0);
+    }
+    pass_time(1000);
+    CU_ASSERT_FALSE(is_queued(SENDERS - 1));
+    pass_time(6000);
+    CU_ASSERT(list_is_empty(&lab.loop.transport->intake.queued));
+    end();
+}
+
+static uint64_t measure_no_free_bytes(void)
+{
+    return 0;
+}
+
+UNIT_TEST(connection_intake, a_paused_sender_is_closed_only_if_another_lacks_memory)
+{
+    begin();
+    lab.replica->self_info.memory.capacity_bytes = 8 * MB;
+    CU_ASSERT_TRUE(intake_admits(&senders[0], 6 * MB, 7 * MB));
+    CU_ASSERT_FALSE(intake_admits(&senders[1], MB, 7 * MB));
+    pass_time(5000);
+    lab.loop.measure_free_bytes = measure_no_free_bytes;
     pass_time(60000);
-    CU_ASSERT_TRUE(intake_admits(&senders[1], KB, 200 * KB));
-    CU_ASSERT_TRUE(intake_admits(&senders[0], 4 * MB + 1, 5 * MB));
-    CU_ASSERT_FALSE(intake_admits(&senders[2], KB, 5 * MB));
-    pass_time(9000);
     CU_ASSERT(senders[0].descriptor >= 0);
-    pass_time(2000);
+    CU_ASSERT_TRUE(intake_admits(&senders[2], KB, MB));
+    pass_time(500);
     CU_ASSERT(senders[0].descriptor < 0 && senders[1].descriptor >= 0);
-    CU_ASSERT_FALSE(is_queued(2));
     end();
 }
