@@ -52,6 +52,35 @@ def test_a_bulk_load_is_slowed_and_reported(build, shards, tmp_path):
         assert int(origin.info()["backpressure_wait_ms"]) > 0
 
 
+@pytest.mark.long
+@pytest.mark.one_topology(1, "each leader watches its own disk")
+def test_overload_does_not_keep_a_leader_whose_disk_lags(build, tmp_path):
+    cluster, stop = Cluster(build, 1, 3, [*PATIENT, "--request-timeout=200000"]), threading.Event()
+    for node in cluster.nodes:
+        node.environment = {"LD_PRELOAD": f"{build}/disk_faults_preload.so", "DISK_FAULTS": f"{tmp_path}/"}
+
+    def write():
+        with leader.client() as client:
+            while not stop.is_set():
+                client.pipeline([("SET", "key", VALUE)] * 2)
+
+    with cluster, ThreadPoolExecutor(WRITERS) as pool:
+        leader = cluster.leader()
+        for node in cluster.nodes:
+            (tmp_path / str(node.pid)).write_text("100")
+        for _ in range(WRITERS):
+            pool.submit(write)
+        try:
+            wait_until("connections wait", lambda: leader.info()["backpressure_clients"] != "0")
+            leader.ask("CONFIG", "SET", "slow-disk-ms", 300)
+            (tmp_path / str(leader.pid)).write_text("1000")
+            leader.wait_for_log("(slow-disk-ms is 300)")
+        finally:
+            stop.set()
+            for node in cluster.nodes:
+                (tmp_path / str(node.pid)).unlink()
+
+
 def fill_maxclients(node, stack, count):
     first = stack.enter_context(node.client())
     wait_until("earlier clients are gone", lambda: first.info()["connected_clients"] == "1")
