@@ -62,12 +62,12 @@ static void warn_of_shortfall(struct server *server)
         /* A follower's need grows with the others' writes. The extra keeps corrections rare. */
         server->disk_advised_bytes =
             megabytes(disk->missing_bytes + disk->missing_bytes / ADVICE_EXTRA_DIVISOR) << 20;
-        const uint64_t keys_bytes =
-            max_u64(state->lacking_bytes != 0 ? state->lacking_bytes : disk->missing_bytes,
-                    snapshot_space_missing_bytes(server->loop.replica));
+        const uint64_t fetch_bytes = snapshot_space_missing_bytes(server->loop.replica);
+        const uint64_t own_bytes =
+            state->lacking_bytes != 0 ? state->lacking_bytes : disk->missing_bytes;
+        const uint64_t keys_bytes = fetch_bytes > 0 ? fetch_bytes + disk->margin_bytes : own_bytes;
         char other[64] = "";
-        if (keys_bytes <= state->files_bytes ||
-            snapshot_space_missing_bytes(server->loop.replica) > 0) {
+        if (keys_bytes <= state->files_bytes || fetch_bytes > 0) {
             (void)snprintf(other, sizeof(other), ", or delete at least %llu MB of keys",
                            megabytes(keys_bytes));
         }
