@@ -188,6 +188,10 @@ void archiver_set_stopping(struct archiver *archiver, bool is_stopping);
 MUST_CHECK bool archiver_open(struct archiver *archiver, struct archive *archive);
 pthread_t archiver_start_thread(void *(*run)(void *), void *argument);
 
+/* Waits for a store handle unless the follower has one. False: the session is ending. */
+MUST_CHECK bool follower_take_handle(struct follower *follower);
+void follower_release_handle(struct follower *follower);
+
 /* These write a line with the time: news to standard output, and problems to standard error. */
 void archiver_say(const char *format, ...) PRINTF_LIKE(1, 2);
 void archiver_warn(const char *format, ...) PRINTF_LIKE(1, 2);
@@ -222,10 +226,6 @@ int archiver_targets(const struct archiver *archiver, uint32_t shard,
                      struct ctl_target out[ARCHIVER_TARGETS_MAX]);
 
 /* ---- archiver_ship.c ---- */
-
-/* Waits for a store handle unless the follower has one. False: the session is ending. */
-MUST_CHECK bool follower_take_handle(struct follower *follower);
-void follower_release_handle(struct follower *follower);
 
 #define FOLLOWER_DIFFERS                                                                           \
     "its log differs from the archived log, so the cluster was rolled back, or is a "              \

@@ -25,43 +25,6 @@ enum {
 
 #define ERROR_DISORDER "the node sent other log entries than were requested"
 
-/* ---- Store handles ---- */
-
-bool follower_take_handle(struct follower *follower)
-{
-    struct archiver *archiver = follower->archiver;
-    struct archiver_session *session = &archiver->session;
-    follower->store_since_ms = (uint64_t)archiver_now_ms();
-    archiver_lock(archiver);
-    while (follower->handle == NULL && !archiver_is_stopping()) {
-        uint32_t at = 0;
-        while (at < ARCHIVER_HANDLES && session->is_taken[at]) {
-            at++;
-        }
-        if (at < ARCHIVER_HANDLES) {
-            session->is_taken[at] = true;
-            follower->handle = &session->handles[at];
-        } else {
-            (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
-        }
-    }
-    archiver_unlock(archiver);
-    return follower->handle != NULL &&
-           (follower->handle->store != NULL || archiver_open(archiver, follower->handle));
-}
-
-void follower_release_handle(struct follower *follower)
-{
-    struct archiver *archiver = follower->archiver;
-    follower->store_since_ms = 0;
-    if (follower->handle != NULL && !follower->keeps_handle) {
-        archiver_lock(archiver);
-        archiver->session.is_taken[follower->handle - archiver->session.handles] = false;
-        follower->handle = NULL;
-        archiver_unlock_changed(archiver);
-    }
-}
-
 /* ---- Reading from a node ---- */
 
 struct reading {
