@@ -139,6 +139,11 @@ void session_note_announced(struct session *session, uint64_t bytes)
     session->memory->announced_bytes = bytes;
 }
 
+bool session_is_no_evict(const struct session *session)
+{
+    return session->is_no_evict;
+}
+
 void session_kill(struct session *session)
 {
     session->is_killed = true;

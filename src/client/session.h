@@ -137,6 +137,9 @@ void session_note_input(struct session *session, uint64_t buffered_bytes, uint64
  * closed for memory, this one ranks as at least that large. */
 void session_note_announced(struct session *session, uint64_t bytes);
 
+/* Whether CLIENT NO-EVICT forbids closing it for memory. */
+bool session_is_no_evict(const struct session *session);
+
 /* The most input for which the node has memory. */
 uint64_t session_input_bytes_max(const struct session *session);
 

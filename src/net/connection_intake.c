@@ -281,8 +281,12 @@ static uint64_t measure_lacking_bytes(const struct transport *transport)
 static void close_senders(struct intake *intake, struct list *senders, uint64_t bytes)
 {
     const uint64_t target_bytes = minus_u64(intake->held_bytes, bytes);
-    while (intake->held_bytes > target_bytes && !list_is_empty(senders)) {
-        struct connection *connection = connection_at(senders->next);
+    for (struct list *link = senders->next; link != senders && intake->held_bytes > target_bytes;) {
+        struct connection *connection = connection_at(link);
+        link = link->next;
+        if (connection->intake.is_no_evict) {
+            continue;
+        }
         const uint64_t now_ms = connection->transport->loop->now_ms;
         if (now_ms >= intake->warn_at_ms) {
             intake->warn_at_ms = now_ms + WARN_AGAIN_MS;

@@ -206,6 +206,8 @@ void resp_input_update(struct resp_conn *conn)
         resp_input_note_buffers(conn);
         is_wanted = false;
     }
+    conn->socket.intake.is_no_evict =
+        conn->socket.intake.state != INTAKE_NONE && session_is_no_evict(conn->session);
     connection_want_input(&conn->socket, is_wanted);
 }
 

@@ -185,6 +185,10 @@ UNIT_TEST(connection_intake, a_paused_sender_is_closed_only_if_another_lacks_mem
     pass_time(60000);
     CU_ASSERT(senders[0].descriptor >= 0);
     CU_ASSERT_TRUE(intake_admits(&senders[2], KB, MB));
+    senders[0].intake.is_no_evict = senders[1].intake.is_no_evict = true;
+    pass_time(200);
+    CU_ASSERT(senders[0].descriptor >= 0);
+    senders[0].intake.is_no_evict = senders[1].intake.is_no_evict = false;
     pass_time(500);
     CU_ASSERT(senders[0].descriptor < 0 && senders[1].descriptor >= 0);
     end();
