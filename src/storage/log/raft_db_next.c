@@ -19,6 +19,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "storage/file/data_dir.h"
 #include "storage/file/file_copy.h"
 #include "storage/file/file_ownership.h"
@@ -321,9 +322,13 @@ enum result raft_db_prepare_next(struct raft_db *db, uint32_t wal_bytes_max, uin
 uint32_t raft_db_next_percent(const struct raft_db *db)
 {
     const struct raft_db_next *next = db->next;
-    return next == NULL
-               ? 0
-               : next->steps * 100 / (uint32_t)(STAGE_READY + 1 + next->ready_bytes / FILL_BYTES);
+    if (next == NULL) {
+        return 0;
+    }
+    /* Steps that filled more of the WAL than is wanted now do not count. */
+    const uint64_t steps = STAGE_READY + 1 + next->ready_bytes / FILL_BYTES;
+    return (uint32_t)(min_u64(next->steps, next->stage + next->ready_bytes / FILL_BYTES) * 100 /
+                      steps);
 }
 
 bool raft_db_has_next(const struct raft_db *db)

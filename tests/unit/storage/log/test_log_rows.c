@@ -367,3 +367,17 @@ UNIT_TEST(log_rows, a_log_without_any_row_still_needs_its_state_row)
     CU_ASSERT(small_exists(&fixture, "raft.db-wal")); /* Reading leaves an empty one there. */
     fixture_deinit(&fixture);
 }
+
+UNIT_TEST(log_rows, the_next_file_is_never_more_than_prepared_when_its_wal_may_be_shorter)
+{
+    fixture_init(&fixture);
+    small_log(&fixture, "a");
+    CU_ASSERT_EQUAL_FATAL(small_log_open(&fixture, &db), RESULT_OK);
+    for (int step = 0; !raft_db_has_next(&db); step++) {
+        CU_ASSERT(raft_db_next_percent(&db) < 100);
+        const uint64_t ready_bytes = step < 8 ? SMALL_WAL_BYTES : 0;
+        CU_ASSERT_EQUAL_FATAL(raft_db_prepare_next(&db, SMALL_WAL_BYTES, ready_bytes), RESULT_OK);
+    }
+    raft_db_close(&db, true);
+    fixture_deinit(&fixture);
+}
