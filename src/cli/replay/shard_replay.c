@@ -107,8 +107,7 @@ static enum result copy_snapshot(const struct shard_replay *source, const struct
                                  const char *path)
 {
     bool is_merged;
-    enum result result =
-        state_bundle_merge(source->snapshot_path, path, (struct state_progress){0}, &is_merged);
+    enum result result = state_bundle_merge(source->snapshot_path, path, &is_merged);
     result = result == RESULT_OK && !is_merged ? file_copy(source->snapshot_path, path) : result;
     replay_file_note_progress(source, 2 * file_bytes(path)); /* as if loaded and written */
     return result == RESULT_OK ? replay_file_change_meta(path, put_idle_state, state) : result;

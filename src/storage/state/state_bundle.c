@@ -222,11 +222,8 @@ enum result state_bundle_link(const struct state_files *files, const char *path)
 
 /* ---- Receiving ---- */
 
-enum { HEAD_BYTES = 32 };
-
-/* The length of the SQLite file that begins so; 0: none does. Source: sqlite.org/fileformat.html,
- * 1.3. */
-static uint64_t length_of(const uint8_t head[HEAD_BYTES])
+/* Source: sqlite.org/fileformat.html, 1.3. */
+uint64_t state_bundle_file_bytes(const uint8_t head[STATE_BUNDLE_HEAD_BYTES])
 {
     static const char magic[] = "SQLite format 3";
     if (memcmp(head, magic, sizeof(magic)) != 0) {
@@ -245,13 +242,14 @@ static void add_span(struct state_spans *spans, const char *path, struct still_s
 static enum result find_spans_from(const char *path, uint64_t offset, struct state_spans *spans)
 {
     uint64_t bytes;
-    uint8_t head[HEAD_BYTES];
+    uint8_t head[STATE_BUNDLE_HEAD_BYTES];
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (descriptor < 0) {
         return failed("open", path);
     }
     errno = ENODATA;
-    while (file_read_at(descriptor, offset, head, sizeof(head)) && (bytes = length_of(head)) > 0) {
+    while (file_read_at(descriptor, offset, head, sizeof(head)) &&
+           (bytes = state_bundle_file_bytes(head)) > 0) {
         add_span(spans, path, (struct still_span){offset, bytes});
         offset += bytes;
         errno = ENODATA;
@@ -267,6 +265,35 @@ static enum result find_spans_from(const char *path, uint64_t offset, struct sta
 enum result state_bundle_find_spans(const char *path, struct state_spans *spans)
 {
     return find_spans_from(path, 0, spans);
+}
+
+enum result state_chain_find(struct state_chain *chain, const char *path)
+{
+    char other[PATH_MAX];
+    struct stat status;
+    uint32_t capacity = 0;
+    *chain = (struct state_chain){.paths = NULL};
+    for (const char *name = path;; name = state_bundle_path(path, chain->paths_count, other)) {
+        if (name != path && stat(name, &status) != 0) {
+            return errno == ENOENT ? RESULT_OK : failed("examine", name);
+        }
+        chain->paths = mem_grow(chain->paths, chain->paths_count, &capacity, sizeof(*chain->paths));
+        chain->paths[chain->paths_count] = mem_copy_string(name);
+        const enum result result =
+            state_bundle_find_spans(chain->paths[chain->paths_count++], &chain->spans);
+        if (result != RESULT_OK) {
+            return result;
+        }
+    }
+}
+
+void state_chain_deinit(struct state_chain *chain)
+{
+    for (uint32_t i = 0; i < chain->paths_count; i++) {
+        mem_free(chain->paths[i]);
+    }
+    mem_free(chain->paths);
+    mem_free(chain->spans.items);
 }
 
 enum result state_bundle_open_rows(const char *const *paths, uint32_t count,
@@ -309,17 +336,18 @@ enum result state_bundle_write_rows(struct state_merge *merge, const char *path,
     return state_db_finish(&db, state_merge_meta(merge), state_merge_built_on(merge));
 }
 
-enum result state_bundle_merge(const char *path, const char *whole_path,
-                               struct state_progress progress, bool *is_merged)
+enum result state_bundle_merge(const char *path, const char *whole_path, bool *is_merged)
 {
-    struct state_spans spans = {.count = 0};
+    struct state_chain chain;
     struct state_merge *merge = NULL;
-    enum result result = state_bundle_find_spans(path, &spans);
+    enum result result = state_chain_find(&chain, path);
+    const struct state_spans spans = chain.spans;
     if (result == RESULT_OK && spans.count > 1) {
         result =
             state_merge_open_spans(spans.items, spans.count, STATE_MERGE_NODE_DESCRIPTORS, &merge);
         if (result == RESULT_OK) {
-            result = state_bundle_write_rows(merge, whole_path, file_bytes(path), progress);
+            result = state_bundle_write_rows(merge, whole_path, state_bundle_bytes(path),
+                                             (struct state_progress){NULL, NULL});
         }
     }
     *is_merged = result == RESULT_OK && spans.count > 1;
@@ -327,7 +355,7 @@ enum result state_bundle_merge(const char *path, const char *whole_path,
         (void)state_file_remove(whole_path);
     }
     state_merge_close(merge);
-    mem_free(spans.items);
+    state_chain_deinit(&chain);
     return result;
 }
 

@@ -2,9 +2,10 @@
  * storage).
  *
  * Who sends it gives each file a second name (PATH, PATH.1, PATH.2, ...: the base, then its
- * changes) and reads them as if they were one; so it writes nothing. Who has received them, in one
- * file, merges them. Nothing stands between them, for an SQLite file begins by saying how long it
- * is; and a bundle of one is a state file as every version reads it.
+ * changes) and reads them as if they were one; so it writes nothing. A node that receives them
+ * stores them under such names again, and a tool keeps them in one file. Nothing stands between
+ * them, for an SQLite file begins by saying how long it is; and a bundle of one is a state file as
+ * every version reads it.
  */
 #ifndef QUORUM_STORAGE_STATE_STATE_BUNDLE_H
 #define QUORUM_STORAGE_STATE_STATE_BUNDLE_H
@@ -34,6 +35,9 @@ struct state_copy {
 MUST_CHECK enum result state_copy_begin(struct state_copy *copy, const struct state_files *files,
                                         const char *path, bool verifies);
 MUST_CHECK enum result state_copy_step(struct state_copy *copy);
+
+/* Reads all files of a bundle at once for its size and its XXH3. Failures are logged. */
+MUST_CHECK enum result state_bundle_hash(const char *path, uint64_t *bytes, uint64_t *hash);
 
 /* The second name of the file at that position: first itself, or out. */
 const char *state_bundle_path(const char *first, uint32_t number, char out[PATH_MAX]);
@@ -67,16 +71,21 @@ void state_bundle_close(struct state_bundle *bundle);
 
 /* ---- Receiving ---- */
 
+enum { STATE_BUNDLE_HEAD_BYTES = 32 };
+
+/* The length of the state file that begins with these bytes; 0: they begin no such file. */
+uint64_t state_bundle_file_bytes(const uint8_t head[STATE_BUNDLE_HEAD_BYTES]);
+
 /* report, unless it is NULL, is called often with the byte count written since its last call. */
 struct state_progress {
     void (*report)(void *context, uint64_t bytes);
     void *context;
 };
 
-/* Merges what a file holds into a state file at whole_path, every row verified on the way; logs why
+/* Merges a bundle into a state file at whole_path, every row verified on the way; logs why
  * not, and leaves nothing behind then. If it holds no more than one, there is nothing to merge. */
 MUST_CHECK enum result state_bundle_merge(const char *path, const char *whole_path,
-                                          struct state_progress progress, bool *is_merged);
+                                          bool *is_merged);
 
 /* Makes an ordinary backup of the file of base/unmerged_backup.h. Failures are logged, and the
  * caller then removes whole_path. */
@@ -91,6 +100,21 @@ struct state_spans {
 /* Appends the state files that lie in a received bundle, whose path is borrowed. If it begins with
  * something else, reading that span reports it. */
 MUST_CHECK enum result state_bundle_find_spans(const char *path, struct state_spans *spans);
+
+/* The state files of a bundle that lies under one name or several. */
+struct state_chain {
+    struct state_spans spans;
+    char **paths;
+    uint32_t paths_count;
+};
+
+/* Failures are logged. The caller calls state_chain_deinit in any case. */
+MUST_CHECK enum result state_chain_find(struct state_chain *chain, const char *path);
+void state_chain_deinit(struct state_chain *chain);
+
+/* As state_file_install, for a bundle. After a failure, the directory has either state. */
+MUST_CHECK enum result state_bundle_install(const struct state_store_options *options,
+                                            const char *path);
 
 /* For tools: reads received bundles, each built on the one before, as one state without writing it.
  * The paths are borrowed until state_merge_close. Failures are logged. */

@@ -79,3 +79,16 @@ enum result state_copy_step(struct state_copy *copy)
     bool goes_on = result == RESULT_OK && copy->hashed_bytes < copy->bytes;
     return goes_on ? RESULT_BUSY : end(copy, result);
 }
+
+enum result state_bundle_hash(const char *path, uint64_t *bytes, uint64_t *hash)
+{
+    struct state_copy copy = {
+        .path = path, .stream = hash_stream_create(0), .bytes = state_bundle_bytes(path)};
+    enum result result;
+    do {
+        result = hash_some(&copy);
+    } while (result == RESULT_OK && copy.hashed_bytes < copy.bytes);
+    *bytes = copy.bytes;
+    *hash = hash_stream_finish(copy.stream);
+    return result;
+}

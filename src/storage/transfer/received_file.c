@@ -5,13 +5,17 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/hash.h"
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/min_max.h"
+#include "storage/file/data_dir.h"
 #include "storage/file/file_copy.h"
+#include "storage/state/state_bundle.h"
 #include "storage/state/state_db.h"
 #include "storage/transfer/snapshot_note.h"
 
@@ -57,12 +61,18 @@ static bool take_up(struct received_file *file)
 {
     file->kept = snapshot_note_read(file->note_path);
     uint64_t have = file->kept.have;
-    if (file->kept.index == 0 || have > file->kept.bytes || file_bytes(file->path) < have) {
+    if (file->kept.index == 0 || have > file->kept.bytes || state_bundle_bytes(file->path) < have) {
         return false;
     }
-    file->descriptor = open(file->path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+    char other[PATH_MAX];
+    const char *path = file->path;
+    for (uint64_t bytes; (bytes = file_bytes(path)) > 0 && file->begin + bytes < have;) {
+        file->begin += bytes;
+        path = state_bundle_path(file->path, ++file->number, other);
+    }
+    file->descriptor = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
     file->written = have;
-    return file->descriptor >= 0 && ftruncate(file->descriptor, (off_t)have) == 0;
+    return file->descriptor >= 0 && ftruncate(file->descriptor, (off_t)(have - file->begin)) == 0;
 }
 
 void received_file_open(struct received_file *file, const char *directory)
@@ -90,6 +100,7 @@ void received_file_drop(struct received_file *file)
     char journal[PATH_MAX];
     (void)snprintf(journal, sizeof(journal), "%s-journal", file->path);
     (void)unlink(journal);
+    state_bundle_unlink_changes(file->path);
     (void)unlink(file->path);
 }
 
@@ -99,7 +110,8 @@ void received_file_begin(struct received_file *file, const struct snapshot_kept 
     int flags = O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW;
     file->descriptor = open(file->path, flags, FILE_MODE);
     file->write_result = file->descriptor >= 0 ? RESULT_OK : failed("create", file->path);
-    file->written = 0;
+    file->written = file->begin = file->end = 0;
+    file->number = 0;
     file->hash = hash_stream_create(0);
     file->kept = *name;
     file->kept.have = 0;
@@ -117,19 +129,69 @@ static void flush(struct received_file *file)
     }
 }
 
+/* The bundle stays in one file if an earlier version began to store it that way, or if a numbered
+ * name would be too long for SQLite. */
+static void find_end(struct received_file *file)
+{
+    enum { NUMBERED_PATH_BYTES_MAX = 480 };
+    uint8_t head[STATE_BUNDLE_HEAD_BYTES];
+    char path[PATH_MAX];
+    if (!file_read_at(file->descriptor, 0, head, sizeof(head))) {
+        file->write_result = failed("read", file->path);
+        return;
+    }
+    file->end = file->begin + state_bundle_file_bytes(head);
+    if (file->end < file->written || realpath(file->path, path) == NULL ||
+        strlen(path) > NUMBERED_PATH_BYTES_MAX) {
+        file->end = UINT64_MAX;
+    }
+}
+
+/* After a restart, the next file may exist with bytes that were never flushed. */
+static void begin_next_file(struct received_file *file)
+{
+    char other[PATH_MAX];
+    if (fsync(file->descriptor) != 0) {
+        file->write_result = failed("flush", file->path);
+        return;
+    }
+    (void)close(file->descriptor);
+    const char *path = state_bundle_path(file->path, ++file->number, other);
+    (void)unlink(path);
+    file->descriptor = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, FILE_MODE);
+    file->write_result =
+        file->descriptor >= 0 ? data_dir_sync_parent(path) : failed("create", path);
+    file->begin = file->written;
+    file->end = 0;
+}
+
+/* Returns how many of the bytes it has written. It stops after a file's header and at its end. */
+static size_t write_some(struct received_file *file, const uint8_t *bytes, size_t size)
+{
+    const uint64_t stop = file->end == 0 ? file->begin + STATE_BUNDLE_HEAD_BYTES : file->end;
+    if (file->written >= stop) {
+        if (file->end == 0) {
+            find_end(file);
+        } else {
+            begin_next_file(file);
+        }
+        return 0;
+    }
+    const ssize_t put = pwrite(file->descriptor, bytes, min_u64(size, stop - file->written),
+                               (off_t)(file->written - file->begin));
+    if (put < 0) {
+        file->write_result = errno == EINTR ? RESULT_OK : failed("write", file->path);
+        return 0;
+    }
+    file->written += (uint64_t)put;
+    return (size_t)put;
+}
+
 void received_file_write(struct received_file *file, struct slice bytes)
 {
-    size_t done = 0;
-    while (done < bytes.size && file->write_result == RESULT_OK) {
-        ssize_t put = pwrite(file->descriptor, bytes.bytes + done, bytes.size - done,
-                             (off_t)(file->written + done));
-        if (put >= 0) {
-            done += (size_t)put;
-        } else if (errno != EINTR) {
-            file->write_result = failed("write", file->path);
-        }
+    for (size_t done = 0; done < bytes.size && file->write_result == RESULT_OK;) {
+        done += write_some(file, bytes.bytes + done, bytes.size - done);
     }
-    file->written += done;
     if (file->hash != NULL) {
         hash_stream_add(file->hash, bytes);
     }
@@ -151,7 +213,7 @@ enum result received_file_finish(struct received_file *file, uint64_t bytes, uin
     close_descriptor(file);
     enum result result = file->write_result;
     if (result == RESULT_OK && reads_back) {
-        result = state_file_hash(file->path, &found_bytes, &found_hash);
+        result = state_bundle_hash(file->path, &found_bytes, &found_hash);
     }
     if (result == RESULT_OK && (found_bytes != bytes || found_hash != hash)) {
         logger_log(LOGGER_WARNING,

@@ -1,6 +1,9 @@
 /* received_file.h -- the snapshot that is being received (private to storage): written piece by
  * piece, flushed and noted now and then, so that a node that was restarted has what came before.
  *
+ * Each state file of the bundle gets a name of its own (state_bundle.h), so that installing the
+ * snapshot need not write it again.
+ *
  * What a restart costs is an eighth of the snapshot at most, and no more than 32 MiB.
  */
 #ifndef QUORUM_STORAGE_TRANSFER_RECEIVED_FILE_H
@@ -15,6 +18,9 @@ struct received_file {
     int descriptor;            /* -1: nothing is being written */
     enum result write_result;  /* the first failure */
     uint64_t written;          /* bytes */
+    uint32_t number;           /* of the file that is being written */
+    uint64_t begin;            /* its offset in the bundle */
+    uint64_t end;              /* 0: not known yet; UINT64_MAX: it takes all the rest */
     struct hash_stream *hash;  /* of all written bytes; NULL: the file has to be read for that */
     struct snapshot_kept kept; /* which one, and how much of it was flushed; index 0: none */
 };

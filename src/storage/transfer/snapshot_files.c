@@ -8,8 +8,8 @@
  * the name is free for the next copy at once, and a read that was queued before reads what it was
  * meant to, or fails. Only removing it, which takes long for a large file, is the thread's.
  *
- * Several files that were received as one (state_bundle.h) are merged when they are verified. What
- * came stays as it is until the rows are loaded: a restart before that need not fetch it again.
+ * Several files that were received as one (state_bundle.h) are read together, as at a start. They
+ * stay as they are until the rows are loaded: a restart before that need not fetch them again.
  */
 #include "storage/transfer/snapshot_files.h"
 
@@ -69,7 +69,6 @@ struct snapshot_files {
     char *copy_path;
     char *copy_note_path;
     char *dropped_path;
-    char *merged_path;
     struct snapshot_kept kept_copy; /* when it was opened, as is the next */
     struct snapshot_kept kept_received;
     struct worker *worker;
@@ -79,7 +78,6 @@ struct snapshot_files {
     struct verified *verified;     /* of the outcome taken last */
     uint64_t unwritten_bytes;      /* of pieces that are not known to be written */
     struct received_file received; /* the thread's, but for its path */
-    bool is_merged;                /* the thread's: the rows of that are in merged_path */
     _Atomic uint64_t merged_bytes;
     bool is_closing; /* under the worker's mutex */
 };
@@ -132,37 +130,40 @@ static void drop_copy(struct snapshot_files *files, const struct job *job)
     state_bundle_remove(files->dropped_path);
 }
 
-/* The state file that what was received comes to. */
-static const char *whole_path(const struct snapshot_files *files)
+/* Copies the meta of the received state to verified, and passes its rows to on_row. Either may be
+ * NULL. */
+static enum result read_received(const struct snapshot_files *files, struct verified *verified,
+                                 enum result (*on_row)(const struct state_row *, void *),
+                                 void *context)
 {
-    return files->is_merged ? files->merged_path : files->received.path;
-}
-
-static void drop_merged(struct snapshot_files *files)
-{
-    if (files->is_merged) {
-        files->is_merged = false;
-        (void)state_file_remove(files->merged_path);
-    }
-}
-
-static enum result read_meta(const char *path, struct verified *out)
-{
-    struct state_db db;
-    enum result result = state_db_open_still(&db, path);
-    if (result == RESULT_OK && db.holds_changes) {
-        result = sqlite_file_corrupt(&db.file, "it is not a full snapshot");
-    }
+    struct state_chain chain;
+    struct state_merge *merge = NULL;
+    enum result result = state_chain_find(&chain, files->received.path);
     if (result == RESULT_OK) {
-        state_meta_copy(&db.meta, &out->meta, out->replica_state);
+        result = state_merge_open_spans(chain.spans.items, chain.spans.count,
+                                        STATE_MERGE_NODE_DESCRIPTORS, &merge);
     }
-    state_db_close(&db, true);
+    if (result == RESULT_OK && state_merge_built_on(merge) != NULL) {
+        logger_log(LOGGER_ERROR, "%s is not a full snapshot; discarding it", files->received.path);
+        result = RESULT_CORRUPT;
+    }
+    if (result == RESULT_OK && verified != NULL) {
+        state_meta_copy(state_merge_meta(merge), &verified->meta, verified->replica_state);
+    }
+    const struct state_row *row = NULL;
+    while (result == RESULT_OK && on_row != NULL &&
+           (result = state_merge_next(merge, &row)) == RESULT_OK && row != NULL) {
+        result = on_row(row, context);
+    }
+    state_merge_close(merge);
+    state_chain_deinit(&chain);
     return result;
 }
 
-static void count_merged(void *context, uint64_t bytes)
+static enum result count_verified(const struct state_row *row, void *context)
 {
-    ((struct snapshot_files *)context)->merged_bytes += bytes;
+    ((struct snapshot_files *)context)->merged_bytes += row->key.size + row->value.size;
+    return RESULT_OK;
 }
 
 static void verify(struct snapshot_files *files, const struct job *job)
@@ -176,13 +177,7 @@ static void verify(struct snapshot_files *files, const struct job *job)
         received_file_finish(&files->received, job->snapshot.bytes, job->snapshot.hash);
     if (outcome.result == RESULT_OK) {
         outcome.result =
-            state_bundle_merge(files->received.path, files->merged_path,
-                               (struct state_progress){count_merged, files}, &files->is_merged);
-    }
-    if (outcome.result == RESULT_OK) {
-        outcome.result = job->checks_rows ? state_file_verify(whole_path(files), &verified->meta,
-                                                              verified->replica_state)
-                                          : read_meta(whole_path(files), verified);
+            read_received(files, verified, job->checks_rows ? count_verified : NULL, files);
     }
     files->merged_bytes = 0;
     if (outcome.result == RESULT_OK) {
@@ -215,21 +210,12 @@ static enum result load_row(const struct state_row *row, void *context)
 static void load(struct snapshot_files *files)
 {
     struct load load = {.files = files};
-    struct state_db db;
-    enum result result = state_db_open_still(&db, whole_path(files));
-    if (result == RESULT_OK) {
-        result = state_db_load(&db, load_row, &load);
-    }
-    state_db_close(&db, true);
+    enum result result = read_received(files, NULL, load_row, &load);
     if (result == RESULT_OK && buf_size(&load.rows) > 0) {
         result = report_rows(&load);
     }
     if (result == RESULT_OK) {
         received_file_let_go(&files->received); /* Next it becomes this node's own. */
-    }
-    if (result == RESULT_OK && files->is_merged) {
-        result = state_file_put_in_place(files->merged_path, files->received.path);
-        drop_merged(files);
     }
     buf_deinit(&load.rows);
     struct snapshot_files_outcome end = {
@@ -253,7 +239,6 @@ static void run_job(struct snapshot_files *files, const struct job *job)
         state_bundle_close(job->copy);
         break;
     case JOB_BEGIN:
-        drop_merged(files);
         received_file_begin(&files->received, &job->snapshot);
         break;
     case JOB_WRITE:
@@ -266,7 +251,6 @@ static void run_job(struct snapshot_files *files, const struct job *job)
         load(files);
         break;
     case JOB_DROP:
-        drop_merged(files);
         received_file_drop(&files->received);
         bounded_queue_resume(files->outcomes);
         break;
@@ -307,12 +291,10 @@ static void destroy(struct snapshot_files *files)
     worker_destroy(files->worker);
     bounded_queue_destroy(files->outcomes);
     mem_free(files->verified);
-    drop_merged(files);
     received_file_close(&files->received);
     mem_free(files->copy_path);
     mem_free(files->copy_note_path);
     mem_free(files->dropped_path);
-    mem_free(files->merged_path);
     mem_free(files);
 }
 
@@ -341,7 +323,6 @@ enum result snapshot_files_open(const char *directory, struct snapshot_files **o
         path_in(directory, STATE_FILE_SNAPSHOT "copy.note" STATE_FILE_TEMPORARY);
     files->dropped_path =
         path_in(directory, STATE_FILE_SNAPSHOT "copy.dropped" STATE_FILE_TEMPORARY);
-    files->merged_path = path_in(directory, "state.received" STATE_FILE_TEMPORARY);
     files->outcomes = bounded_queue_create(OUTCOMES_MAX);
     find_copy(files);
     received_file_open(&files->received, directory);

@@ -74,7 +74,7 @@ void snapshot_files_receive_drop(struct snapshot_files *files);
 /* Bytes given to be written and not written yet: whoever receives holds back when it is much. */
 uint64_t snapshot_files_backlog(const struct snapshot_files *files);
 
-/* How many bytes of the received files the running verification has merged into one file. */
+/* How many bytes of rows the running verification has read from the received files. */
 uint64_t snapshot_files_merged_bytes(const struct snapshot_files *files);
 
 /* Readable when there is an outcome (an eventfd). */

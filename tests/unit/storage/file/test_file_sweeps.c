@@ -192,7 +192,7 @@ UNIT_TEST(file_sweeps, a_snapshot_that_cannot_be_written_is_not_kept)
 {
     struct sweep sweep = {.run = receive,
                           .is_right = notes_only_what_is_flushed,
-                          .optional = "unlink",
+                          .optional = "opendir unlink",
                           .otherwise = RESULT_CLOSED}; /* only the note has failed */
     sweep_all(&sweep);
     sweep_calls(&sweep, "pwrite fsync", ENOSPC);

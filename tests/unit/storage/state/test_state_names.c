@@ -252,9 +252,7 @@ UNIT_TEST(state_names, a_bundle_of_one_state_file_needs_no_merge)
     CU_ASSERT_EQUAL(fclose(file), 0);
     small_write_text(&fixture, "whole", "left over");
     call_faults_arm((struct call_fault){.calls = CALLS_OF_SQLITE, .error = EIO});
-    CU_ASSERT_EQUAL(
-        state_bundle_merge(at("one"), at("whole"), (struct state_progress){0}, &is_merged),
-        RESULT_OK);
+    CU_ASSERT_EQUAL(state_bundle_merge(at("one"), at("whole"), &is_merged), RESULT_OK);
     (void)call_faults_off();
     CU_ASSERT(!is_merged && !small_exists(&fixture, "whole"));
     fixture_deinit(&fixture);

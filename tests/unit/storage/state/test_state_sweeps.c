@@ -272,12 +272,75 @@ static void make_received_bundle(struct fixture *fixture)
     CU_ASSERT_EQUAL(fclose(out), 0);
 }
 
+/* The indexes of the old base and of the received one. */
+static uint64_t old_base;
+static uint64_t new_base;
+
+static void write_base(struct fixture *fixture, const char *name, uint64_t index)
+{
+    small_state(fixture, name, index, index == 0 ? "" : "a1", 0);
+}
+
+static void write_first_changes(struct fixture *fixture, const char *name, uint64_t index,
+                                uint64_t base)
+{
+    const struct state_store_options owner = small_owner(fixture);
+    const struct state_meta before = small_meta(fixture, base);
+    const struct state_meta after = small_meta(fixture, index);
+    const uint64_t stamp = state_meta_stamp(&before);
+    struct state_db db;
+    CU_ASSERT_EQUAL_FATAL(state_db_create(&db, small_path(fixture, name), &owner, after.layout, 0),
+                          RESULT_OK);
+    CU_ASSERT_EQUAL(state_db_finish(&db, &after, &stamp), RESULT_OK);
+}
+
+static void make_two_chains(struct fixture *fixture)
+{
+    write_base(fixture, "state.db", old_base);
+    write_first_changes(fixture, "state.db.1-1", 2, old_base);
+    small_state(fixture, "state.db.2-2", 3, "a3b3", 2);
+    write_base(fixture, "new", new_base);
+    write_first_changes(fixture, "new.1", 6, new_base);
+    small_state(fixture, "new.2", 7, "a7c7", 6);
+}
+
+static enum result install_bundle(struct fixture *fixture)
+{
+    const struct state_store_options owner = small_owner(fixture);
+    return state_bundle_install(&owner, small_path(fixture, "new"));
+}
+
+static bool has_either_chain(struct fixture *fixture, bool has_succeeded)
+{
+    const bool is_merged = new_base == 3; /* Its changes would also fit the old state. */
+    if (!small_exists(fixture, "new") || (new_base == 0 && !small_exists(fixture, "new.1"))) {
+        return small_state_is(fixture, NULL, "7:a7c7") &&
+               small_exists(fixture, "state.db.4-4") != is_merged &&
+               !(has_succeeded && small_exists(fixture, "state.db.2-2"));
+    }
+    return !has_succeeded && small_state_is(fixture, NULL, "3:a3b3");
+}
+
+UNIT_TEST(state_sweeps, an_installed_bundle_never_mixes_with_the_old_files)
+{
+    static const uint64_t bases[][2] = {{1, 5}, {0, 0}, {1, 3}};
+    const struct sweep sweep = {.prepare = make_two_chains,
+                                .run = install_bundle,
+                                .is_right = has_either_chain,
+                                .optional = "unlink",
+                                .fails_every_call = true};
+    for (size_t i = 0; i < sizeof(bases) / sizeof(bases[0]); i++) {
+        old_base = bases[i][0];
+        new_base = bases[i][1];
+        sweep_calls(&sweep, "rename fsync unlink", EIO);
+    }
+}
+
 static enum result merge_bundle(struct fixture *fixture)
 {
     bool is_merged = false;
-    enum result result =
-        state_bundle_merge(small_path(fixture, "received"), small_path(fixture, "whole"),
-                           (struct state_progress){0}, &is_merged);
+    enum result result = state_bundle_merge(small_path(fixture, "received"),
+                                            small_path(fixture, "whole"), &is_merged);
     CU_ASSERT_EQUAL(is_merged, result == RESULT_OK);
     return result;
 }

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "lib/unit.h"
 #include "storage/offline/offline.h"
+#include "storage/state/state_bundle.h"
 #include "storage/state/state_db.h"
 #include "storage/transfer/snapshot_files.h"
 #include "unit/storage/state/state_fixture.h"
@@ -372,7 +373,7 @@ static bool is_same_file(struct transfer *transfer, const char *name, const char
            one.st_ino == other.st_ino;
 }
 
-UNIT_TEST(snapshot_files, several_files_are_sent_as_they_are_and_merged_by_who_gets_them)
+UNIT_TEST(snapshot_files, several_files_are_sent_and_installed_as_they_are)
 {
     struct transfer transfer;
     prepare_bundle(&transfer);
@@ -384,8 +385,17 @@ UNIT_TEST(snapshot_files, several_files_are_sent_as_they_are_and_merged_by_who_g
     struct state_store_outcome bundled = transfer.state.outcome;
     CU_ASSERT_EQUAL(state_fixture_copy(&transfer.state, "merged"), RESULT_OK);
     CU_ASSERT_EQUAL(fixture_file_size(&transfer.state.base, "state.db.4-4"), -1);
+    const struct snapshot_kept name = {.index = 4, .bytes = bundled.copy_bytes};
+    const uint64_t base_bytes = (uint64_t)fixture_file_size(&transfer.state.base, "snapshot.copy");
+    const uint64_t stops[] = {0, base_bytes, base_bytes + 7, name.bytes - 1, name.bytes};
+    snapshot_files_note_copy(transfer.files, &name);
+    snapshot_files_receive_begin(transfer.files, &name);
+    for (size_t i = 1; i < sizeof(stops) / sizeof(stops[0]); i++) {
+        send(&transfer, stops[i - 1], stops[i]);
+        reopen(&transfer);
+        CU_ASSERT_EQUAL(snapshot_files_kept_received(transfer.files)->have, stops[i]);
+    }
     transfer.state.outcome = bundled;
-    send_all(&transfer);
     verify(&transfer);
     CU_ASSERT_EQUAL_FATAL(transfer.outcome.result, RESULT_OK);
     CU_ASSERT_EQUAL(transfer.outcome.meta->index, 4);
@@ -393,8 +403,9 @@ UNIT_TEST(snapshot_files, several_files_are_sent_as_they_are_and_merged_by_who_g
     CU_ASSERT_EQUAL(transfer.outcome.result, RESULT_OK);
     state_fixture_close(&transfer.state);
     CU_ASSERT_EQUAL(
-        state_file_install(&transfer.state.options, snapshot_files_received_path(transfer.files)),
+        state_bundle_install(&transfer.state.options, snapshot_files_received_path(transfer.files)),
         RESULT_OK);
+    CU_ASSERT(fixture_file_size(&transfer.state.base, "state.db.3-3") > 0);
     CU_ASSERT_EQUAL_FATAL(state_fixture_open(&transfer.state), RESULT_OK);
     CU_ASSERT_EQUAL(state_fixture_load(&transfer.state), RESULT_OK);
     CU_ASSERT(state_fixture_worked(&transfer.state, 4));
