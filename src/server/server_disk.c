@@ -128,7 +128,7 @@ static void add_needs_of_snapshots(struct server *server, bool is_log_full)
  * by a third of the space that was left. */
 static void protect_last_space(struct server *server, uint64_t files_bytes, bool was_low)
 {
-    enum { GROWN_DIVISOR = 2, ENOUGH_BYTES = 32 * 1024 * 1024, START_WALS = 8 };
+    enum { ENOUGH_BYTES = 32 * 1024 * 1024, START_WALS = 8 };
     /* This suffices for deletions and a restart, however high disk-free-min is. */
     const uint64_t enough_bytes = max_u64(ENOUGH_BYTES, START_WALS * server->config->wal_max_bytes);
     const struct disk_space *disk = &server->disk_space;
@@ -138,7 +138,7 @@ static void protect_last_space(struct server *server, uint64_t files_bytes, bool
     const uint64_t grown_bytes = files_bytes - server->disk_ample_files_bytes;
     disk_full_set_critical(server->loop.replica,
                            disk->left_bytes < min_u64(disk->margin_bytes / 2, enough_bytes) &&
-                               grown_bytes > disk->left_bytes / GROWN_DIVISOR);
+                               grown_bytes > disk->left_bytes / (DISK_CRITICAL_DIVISOR - 1));
 }
 
 /* What is only kept of the log's past goes before anything is refused. */
@@ -199,21 +199,6 @@ void server_disk_guard_files(struct server *server)
     log_store_flush_end(server->store);
 }
 
-/* Gives the Raft log priority over snapshots and merges. The other members commit at their full
- * rate while this node writes a snapshot. If its log fell seconds behind, the next election would
- * wait that long for it to persist its term and vote. A lag beyond request-timeout means that the
- * disk is too slow, and yielding would not help. */
-static void prefer_log(const struct server *server, const struct log_store_stats *stats,
-                       uint64_t lag_ms)
-{
-    enum { LAG_MS_MIN = 200 };
-    const uint64_t waited_ms = stats->oldest_unit_us / 1000;
-    if (!stats->is_full && min_u64(waited_ms, lag_ms) > LAG_MS_MIN &&
-        waited_ms < replica_options(server->loop.replica)->request_timeout_ms) {
-        state_store_yield_disk();
-    }
-}
-
 void server_disk_watch_speed(struct server *server)
 {
     uint64_t limit_ms = server->config->slow_disk_ms;
@@ -221,11 +206,17 @@ void server_disk_watch_speed(struct server *server)
     uint64_t waited_ms = stats.oldest_unit_us / 1000;
     uint64_t now_ms = server->loop.now_ms;
     const struct raft_status *status = replica_raft_status(server->loop.replica);
-    uint64_t lag_ms =
-        slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index, now_ms);
-    prefer_log(server, &stats, lag_ms);
+    const struct slow_disk_log log = {
+        .waited_ms = waited_ms,
+        .lag_ms = slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index,
+                                   now_ms),
+        .timeout_ms = replica_options(server->loop.replica)->request_timeout_ms,
+        .is_full = stats.is_full};
+    if (slow_disk_prefers_log(log)) {
+        state_store_yield_disk();
+    }
     disk_stall_note_state_progress(server->loop.replica, state_store_progress());
-    uint64_t log_ms = stats.is_full ? waited_ms : min_u64(waited_ms, lag_ms);
+    uint64_t log_ms = slow_disk_counted_ms(log);
     uint64_t snapshot_ms = disk_stall_snapshot_ms(server->loop.replica);
     const uint64_t row_ms = replica_row_waited_ms(server->loop.replica);
     const uint64_t write_ms = max_u64(log_ms, snapshot_ms);

@@ -1,6 +1,8 @@
 /* slow_disk.c -- see slow_disk.h. */
 #include "server/slow_disk.h"
 
+#include "base/min_max.h"
+
 bool slow_disk_hands_over(uint64_t waited_ms, uint64_t limit_ms, uint64_t handed_over_ms,
                           uint64_t now_ms)
 {
@@ -15,4 +17,16 @@ uint64_t slow_disk_lag_ms(struct slow_disk_lag *lag, uint64_t persisted_index,
         *lag = (struct slow_disk_lag){commit_index, now_ms};
     }
     return now_ms - lag->since_ms;
+}
+
+bool slow_disk_prefers_log(struct slow_disk_log log)
+{
+    enum { LAG_MS_MIN = 200 };
+    return !log.is_full && min_u64(log.waited_ms, log.lag_ms) > LAG_MS_MIN &&
+           log.waited_ms < log.timeout_ms;
+}
+
+uint64_t slow_disk_counted_ms(struct slow_disk_log log)
+{
+    return log.is_full ? log.waited_ms : min_u64(log.waited_ms, log.lag_ms);
 }

@@ -18,6 +18,22 @@ struct slow_disk_lag {
 uint64_t slow_disk_lag_ms(struct slow_disk_lag *lag, uint64_t persisted_index,
                           uint64_t commit_index, uint64_t now_ms);
 
+struct slow_disk_log {
+    uint64_t waited_ms;  /* of the oldest write that is not on disk yet */
+    uint64_t lag_ms;     /* slow_disk_lag_ms */
+    uint64_t timeout_ms; /* request-timeout */
+    bool is_full;
+};
+
+/* Whether the Raft log gets priority over snapshots and merges. The other members commit at their
+ * full rate while this node writes a snapshot. If its log fell seconds behind, the next election
+ * would wait that long for it to persist its term and vote. A lag beyond request-timeout means that
+ * the disk is too slow, and yielding would not help. */
+bool slow_disk_prefers_log(struct slow_disk_log log);
+
+/* The part of the wait that counts against slow-disk-ms. */
+uint64_t slow_disk_counted_ms(struct slow_disk_log log);
+
 /* waited_ms: how long the oldest of what is not on disk yet has waited; limit_ms: slow-disk-ms, 0
  * for never; handed_over_ms: when this node gave up last for its disk, 0 for never. */
 bool slow_disk_hands_over(uint64_t waited_ms, uint64_t limit_ms, uint64_t handed_over_ms,

@@ -27,3 +27,26 @@ UNIT_TEST(slow_disk, only_the_time_behind_the_other_members_counts)
     CU_ASSERT_EQUAL(slow_disk_lag_ms(&lag, 5, 90, 10400), 1200);
     CU_ASSERT_EQUAL(slow_disk_lag_ms(&lag, 6, 99, 10600), 0);
 }
+
+static struct slow_disk_log log_of(uint64_t waited_ms, uint64_t lag_ms, bool is_full)
+{
+    return (struct slow_disk_log){waited_ms, lag_ms, 5000, is_full};
+}
+
+UNIT_TEST(slow_disk, a_wait_counts_only_as_far_as_the_log_lags_unless_the_disk_is_full)
+{
+    CU_ASSERT_EQUAL(slow_disk_counted_ms(log_of(4000, 3000, false)), 3000);
+    CU_ASSERT_EQUAL(slow_disk_counted_ms(log_of(4000, 0, false)), 0);
+    CU_ASSERT_EQUAL(slow_disk_counted_ms(log_of(100, 7000, false)), 100);
+    CU_ASSERT_EQUAL(slow_disk_counted_ms(log_of(4000, 0, true)), 4000);
+}
+
+UNIT_TEST(slow_disk, snapshots_yield_only_while_that_helps_the_log_to_catch_up)
+{
+    CU_ASSERT_TRUE(slow_disk_prefers_log(log_of(201, 201, false)));
+    CU_ASSERT_TRUE(slow_disk_prefers_log(log_of(4999, 9000, false)));
+    CU_ASSERT_FALSE(slow_disk_prefers_log(log_of(3000, 200, false))); /* All disks are slow. */
+    CU_ASSERT_FALSE(slow_disk_prefers_log(log_of(200, 3000, false)));
+    CU_ASSERT_FALSE(slow_disk_prefers_log(log_of(5000, 3000, false)));
+    CU_ASSERT_FALSE(slow_disk_prefers_log(log_of(3000, 3000, true)));
+}
