@@ -64,9 +64,9 @@ void backpressure_move(struct write_ticket *ticket, struct write_queue *to)
     list_push_back(find_successor(&to->tickets, ticket->rank), &ticket->link);
 }
 
-bool backpressure_is_next_exempt(const struct write_queue *queue)
+bool backpressure_is_exempt(const struct write_ticket *ticket)
 {
-    return ticket_at(queue->tickets.next)->rank == EXEMPT_RANK;
+    return ticket->rank == EXEMPT_RANK;
 }
 
 void backpressure_leave(struct write_ticket *ticket)
@@ -82,12 +82,18 @@ void backpressure_leave(struct write_ticket *ticket)
     ticket->is_waiting = ticket->is_granted = ticket->is_overdue = false;
 }
 
-struct write_ticket *backpressure_grant(struct write_queue *queue)
+void backpressure_grant_ticket(struct write_ticket *ticket)
 {
-    struct write_ticket *ticket = ticket_at(queue->tickets.next);
+    struct write_queue *queue = ticket->queue;
     backpressure_leave(ticket);
     ticket->is_granted = true;
     queue->served_rank += min_u64(ticket->bytes, RANKED_BYTES_MAX) / (queue->count + 1) + 1;
+}
+
+struct write_ticket *backpressure_grant(struct write_queue *queue)
+{
+    struct write_ticket *ticket = ticket_at(queue->tickets.next);
+    backpressure_grant_ticket(ticket);
     return ticket;
 }
 

@@ -37,6 +37,7 @@ struct write_ticket {
     bool is_overdue;     /* It has left the queue because nothing committed for request-timeout. */
     uint64_t bytes;      /* the size of its turn; direct writes use it up as credit */
     uint64_t held_bytes; /* the memory that its waiting writes take */
+    uint64_t weight;     /* of its direct write, for replica/write/value_gate.h */
     uint64_t rank;       /* served_rank when it joined, plus its turn's size; 0: exempt */
     uint64_t since_ms;   /* when it began to wait, or was last found overdue */
 };
@@ -65,14 +66,17 @@ void backpressure_join(struct write_queue *queue, struct write_ticket *ticket, u
 /* Moves a waiting ticket to the corresponding rank of another queue. */
 void backpressure_move(struct write_ticket *ticket, struct write_queue *to);
 
-/* Whether the first ticket of a queue that is not empty waits only for memory. */
-bool backpressure_is_next_exempt(const struct write_queue *queue);
+/* Whether a ticket waits only for memory. */
+bool backpressure_is_exempt(const struct write_ticket *ticket);
 
 /* Ends the wait or the turn of a ticket, if it has one. */
 void backpressure_leave(struct write_ticket *ticket);
 
 /* Removes the first ticket from a queue that is not empty, and gives it its turn. */
 struct write_ticket *backpressure_grant(struct write_queue *queue);
+
+/* The same for any waiting ticket. */
+void backpressure_grant_ticket(struct write_ticket *ticket);
 
 /* Removes the tickets that have waited for request-timeout since progress_ms, and wakes their
  * sessions. */

@@ -4,6 +4,8 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/mem.h"
+#include "base/min_max.h"
+#include "base/number.h"
 #include "command/command_keys.h"
 #include "command/command_modules.h"
 #include "command/meter.h"
@@ -166,6 +168,41 @@ uint64_t command_weigh_values(const struct command_context *context, struct buf 
         }
     }
     return bytes;
+}
+
+/* The length to which a command pads a shorter string, if such a string can be dropped. */
+static uint64_t find_padded_bytes(const struct command_context *context)
+{
+    const bool is_bit = context->command->id == COMMAND_SETBIT;
+    uint64_t offset = 0;
+    if ((!is_bit && context->command->id != COMMAND_SETRANGE) ||
+        !number_parse_uint64(context->arguments[2], &offset)) {
+        return 0;
+    }
+    offset /= is_bit ? 8 : 1;
+    return offset <= COLD_VALUE_BYTES_MAX ? offset : 0;
+}
+
+uint64_t command_estimate_unsaved(const struct command_context *context, bool is_paused)
+{
+    if (!command_may_change_values(context) && !command_runs_script(context->command)) {
+        return 0;
+    }
+    uint64_t bytes = 0;
+    uint64_t padding = find_padded_bytes(context);
+    struct value_walk walk;
+    walk_begin(&walk, context);
+    for (const struct item *item; (item = walk_next(&walk)) != NULL;) {
+        if (is_paused && !keyspace_item_is_cold(item)) {
+            padding = 0;
+            continue;
+        }
+        padding = minus_u64(padding, keyspace_item_facts(item).bytes);
+        /* A write that only reads a value usually stores a copy of it. */
+        bytes += walk.is_read_only ? keyspace_item_weight(context->keyspace, item)
+                                   : keyspace_item_saved_bytes(context->keyspace, item);
+    }
+    return bytes + padding;
 }
 
 bool command_changes_droppable(const struct command_context *context)

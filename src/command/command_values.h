@@ -42,6 +42,10 @@ bool command_changes_droppable(const struct command_context *context);
  * command_want_values does. */
 uint64_t command_weigh_values(const struct command_context *context, struct buf *changed);
 
+/* Estimates the unsaved values that a write adds on this node, beyond the size of its arguments.
+ * is_paused: another command may be changing a value in memory, so only cold ones are examined. */
+uint64_t command_estimate_unsaved(const struct command_context *context, bool is_paused);
+
 /* Whether a write can add much more data than its arguments have: one with may_amplify, or one that
  * copies values or adds to a document or sketch. This is part of the replicated behaviour. */
 bool command_may_amplify(const struct command *command);

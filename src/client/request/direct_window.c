@@ -5,8 +5,10 @@
 #include "client/executor_internal.h"
 #include "client/request/direct.h"
 #include "client/request/size_limit.h"
+#include "client/transaction.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/time/write_time.h"
+#include "replica/write/value_gate.h"
 
 enum {
     /* A pipeline gets at least this much at a time, so that small commands do not queue singly. */
@@ -22,13 +24,24 @@ static uint64_t find_window_bytes(const struct replica *replica)
                    memory_guard_pending_bytes_max(replica) / 4 * 3);
 }
 
+static uint64_t weigh_write(const struct session *session, const struct admitted *write)
+{
+    const struct replica *replica = session->executor->replica;
+    return write->command->id == COMMAND_EXEC
+               ? value_gate_weigh_batch(replica, buf_slice(&session->transaction->commands))
+               : value_gate_weigh(replica, session->database, write->arguments,
+                                  write->arguments_count);
+}
+
 static enum window_verdict check_ticket(struct session *session, const struct admitted *write)
 {
     struct executor *executor = session->executor;
     const struct write_window *window = replica_write_window(executor->replica);
     struct write_ticket *ticket = &session->write_ticket;
-    const uint64_t bytes =
+    const uint64_t own_bytes =
         size_limit_count_bytes(session, write->command, write->arguments, write->arguments_count);
+    ticket->weight = weigh_write(session, write);
+    const uint64_t bytes = max_u64(own_bytes, ticket->weight);
     if (ticket->is_overdue && window->progress_ms < ticket->since_ms &&
         executor_now_ms(executor) < ticket->since_ms + SAME_PIPELINE_MS) {
         return WINDOW_TIMES_OUT;
@@ -39,7 +52,9 @@ static enum window_verdict check_ticket(struct session *session, const struct ad
         !ticket->is_waiting && bytes <= ticket->bytes && window->bytes < 2 * limit;
     const bool is_exempt = (session->writes_count + 1) * bytes <= BACKPRESSURE_EXEMPT_BYTES;
     if (direct_has_room(executor->replica) &&
-        (ticket->is_granted || has_room || has_credit || (is_exempt && !ticket->is_waiting))) {
+        (ticket->is_granted || has_room || has_credit || (is_exempt && !ticket->is_waiting)) &&
+        (is_exempt || value_gate_admits(executor->replica, GATE_CLIENTS, ticket->weight, 0))) {
+        value_gate_charge(executor->replica, GATE_CLIENTS, ticket->weight);
         backpressure_leave(ticket);
         ticket->bytes = minus_u64(ticket->bytes, bytes);
         return WINDOW_ADMITS;
@@ -47,7 +62,7 @@ static enum window_verdict check_ticket(struct session *session, const struct ad
     if (!ticket->is_waiting) {
         const bool is_pipeline = session->writes_count > 0 && !is_exempt;
         backpressure_join(&executor->write_queue, ticket,
-                          max_u64(bytes, is_pipeline ? PIPELINE_TURN_BYTES : 0), bytes);
+                          max_u64(bytes, is_pipeline ? PIPELINE_TURN_BYTES : 0), own_bytes);
     }
     return WINDOW_HOLDS;
 }
@@ -58,12 +73,12 @@ enum window_verdict direct_window_check(struct session *session, const struct ad
     const bool is_free =
         session->write_ticket.bytes == 0 && list_is_empty(&executor->write_queue.tickets) &&
         replica_write_window(executor->replica)->bytes < find_window_bytes(executor->replica) &&
-        direct_has_room(executor->replica);
+        direct_has_room(executor->replica) && !value_gate_is_on(executor->replica);
     return is_free ? WINDOW_ADMITS : check_ticket(session, write);
 }
 
 /* The network may take several iterations to serve all sessions that were woken. */
-static uint64_t count_promised_bytes(struct executor *executor)
+static uint64_t count_promised_bytes(struct executor *executor, uint64_t *weight)
 {
     uint64_t bytes = 0;
     for (struct list *link = executor->granted_tickets.next; link != &executor->granted_tickets;) {
@@ -73,6 +88,7 @@ static uint64_t count_promised_bytes(struct executor *executor)
             backpressure_leave(ticket); /* Something else holds its write, such as a pause. */
         } else {
             bytes += ticket->bytes;
+            *weight += ticket->weight;
         }
     }
     return bytes;
@@ -81,7 +97,7 @@ static uint64_t count_promised_bytes(struct executor *executor)
 bool direct_window_turn(struct executor *executor)
 {
     struct write_queue *queue = &executor->write_queue;
-    const struct replica *replica = executor->replica;
+    struct replica *replica = executor->replica;
     if (list_is_empty(&queue->tickets)) {
         return false;
     }
@@ -99,15 +115,25 @@ bool direct_window_turn(struct executor *executor)
         return false;
     }
     bool has_woken = false;
-    for (uint64_t promised = count_promised_bytes(executor); !list_is_empty(&queue->tickets);) {
+    uint64_t weight = 0;
+    uint64_t promised = count_promised_bytes(executor, &weight);
+    for (struct list *link = queue->tickets.next; link != &queue->tickets;) {
+        struct write_ticket *ticket = LIST_MEMBER(link, struct write_ticket, link);
+        link = link->next;
         if (replica_unanswered_bytes(replica) + promised >=
                 memory_guard_pending_bytes_max(replica) ||
             (window->bytes + promised >= find_window_bytes(replica) &&
-             !backpressure_is_next_exempt(queue))) {
+             !backpressure_is_exempt(ticket))) {
             backpressure_report(executor, false);
             break;
         }
-        struct write_ticket *ticket = backpressure_grant(queue);
+        if (!backpressure_is_exempt(ticket) &&
+            !value_gate_admits(replica, GATE_CLIENTS, ticket->weight, weight)) {
+            backpressure_report(executor, false);
+            continue; /* Lighter writes may still pass. */
+        }
+        backpressure_grant_ticket(ticket);
+        weight += ticket->weight;
         list_push_back(&executor->granted_tickets, &ticket->link);
         session_touch(ticket->session);
         promised += ticket->bytes;

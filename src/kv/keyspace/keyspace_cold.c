@@ -196,6 +196,17 @@ uint64_t keyspace_item_loadable_bytes(const struct item *item)
                : 0;
 }
 
+uint64_t keyspace_item_saved_bytes(const struct keyspace *keyspace, const struct item *item)
+{
+    if (item_is_stub(item)) {
+        return item_dropped_memory(item);
+    }
+    return item->is_boxed && item_has_flag(item, ITEM_IS_LOOSE) &&
+                   item->modified_index < keyspace->snapshot.fresh_index
+               ? item_value_memory(item)
+               : 0;
+}
+
 /* All of these figures are part of the replicated behaviour. */
 uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item *item)
 {

@@ -153,6 +153,9 @@ uint64_t keyspace_item_pinned_bytes(const struct item *item);
 /* The data bytes of an item's value, if any node may have dropped it; otherwise 0. */
 uint64_t keyspace_item_loadable_bytes(const struct item *item);
 
+/* The memory that a change of this value would add to the unsaved values. */
+uint64_t keyspace_item_saved_bytes(const struct keyspace *keyspace, const struct item *item);
+
 /* An estimate of a value's memory that is equal on all nodes; 0 if no node can drop the value.
  * Below LEVEL_DATA_SIZES it is keyspace_item_loadable_bytes. */
 uint64_t keyspace_item_weight(const struct keyspace *keyspace, const struct item *item);

@@ -23,6 +23,8 @@ enum {
      * of the leader's memory for values, and at least SHARE_BYTES_MIN, the remaining commands of a
      * batch therefore wait for a later entry (replica/write/fair_share.h). */
     SHARE_DIVISOR = 8,
+    /* A call passes write/value_gate.h whole, and each member may pass one at the same time. */
+    SAVING_SHARE_DIVISOR = 32,
     SHARE_BYTES_MIN = 1024 * 1024,
     /* A few seconds. */
     UNSAVED_STEPS_MAX = 500 * 1000 * 1000,
@@ -77,8 +79,9 @@ static uint64_t find_values_rule(const struct replica *replica)
     if (!exceeds_memory(replica)) {
         return VALUES_FIT;
     }
-    const uint64_t share =
-        max_u64(replica->cold->values_bytes_max / SHARE_DIVISOR, SHARE_BYTES_MIN);
+    const uint64_t divisor =
+        cold_limit_wants_snapshot(replica) ? SAVING_SHARE_DIVISOR : SHARE_DIVISOR;
+    const uint64_t share = max_u64(replica->cold->values_bytes_max / divisor, SHARE_BYTES_MIN);
     return cold_limit_keeps_values(replica)
                ? VALUES_KEPT
                : min_u64((uint64_t)(63 - __builtin_clzll(share)), ENTRY_VALUES_RULE_MAX);

@@ -13,6 +13,7 @@
 #include "replica/apply/entry_values.h"
 #include "replica/apply/work.h"
 #include "replica/call/call_loads.h"
+#include "replica/call/held_calls.h"
 #include "replica/call/number_set.h"
 #include "replica/members/replicas_up.h"
 #include "replica/quarantine/divergence.h"
@@ -55,6 +56,7 @@ struct caller {
     uint64_t reported_pauses; /* work.pauses at the last progress report */
     struct number_set proposed;
     uint64_t proposed_end; /* above all numbers in that set */
+    struct list held;      /* the calls of that set that still wait (held_calls.h) */
     uint64_t backlog_reported_ms;
     uint64_t proposed_term;
     uint64_t dropped_batches; /* batches.dropped_count when that set was last emptied */
@@ -73,6 +75,7 @@ struct caller {
 static void free_caller(struct caller *caller)
 {
     list_remove(&caller->link);
+    held_calls_clear(&caller->held);
     number_set_deinit(&caller->proposed);
     for (uint32_t i = 0; i < 2; i++) {
         number_set_deinit(&caller->queued[i]);
@@ -312,9 +315,10 @@ static void report_backlog(struct replica *replica, struct caller *caller)
 {
     /* A late try may have only a quarter of request-timeout. */
     const uint64_t interval_ms = replica->options.request_timeout_ms / 16;
+    const uint64_t since_ms = list_is_empty(&caller->held) ? backlog_find_oldest_ms(replica) : 0;
     if (keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS ||
         replica->batches.backlog_ms <
-            max_u64(backlog_find_oldest_ms(replica), caller->backlog_reported_ms) + interval_ms) {
+            max_u64(since_ms, caller->backlog_reported_ms) + interval_ms) {
         return;
     }
     caller->backlog_reported_ms = replica->now_ms;
@@ -464,7 +468,27 @@ static void propose_once(struct replica *replica, struct caller *caller,
     if (replica_unanswered_bytes(replica) < memory_guard_pending_bytes_max(replica) &&
         number_set_add(&caller->proposed, call->number)) {
         caller->proposed_end = max_u64(caller->proposed_end, call->number + 1);
-        propose(replica, header, call, bytes);
+        if (!held_calls_add(replica, &caller->held, header, call, bytes)) {
+            propose(replica, header, call, bytes);
+        }
+    }
+}
+
+/* The first origin that is served moves to the end, so that the origins take turns. */
+void call_serve_release_held(struct replica *replica)
+{
+    struct list *callers = &replica->calls->callers;
+    struct list *served = NULL;
+    for (struct list *link = callers->next; link != callers; link = link->next) {
+        struct caller *caller = LIST_MEMBER(link, struct caller, link);
+        if (!list_is_empty(&caller->held) && call_serve_is_ready(replica) &&
+            held_calls_release(replica, &caller->held, caller->floor, propose) && served == NULL) {
+            served = link;
+        }
+    }
+    if (served != NULL) {
+        list_remove(served);
+        list_push_back(callers, served);
     }
 }
 
@@ -532,6 +556,7 @@ void call_serve_receive(struct replica *replica, const struct shard_message *mes
     if (caller == NULL) {
         caller = mem_alloc_zeroed(1, sizeof(*caller));
         caller->origin = header.origin;
+        list_init(&caller->held);
         list_push_back(&replica->calls->callers, &caller->link);
     }
     if (strcmp(caller->address, message->address) != 0) {
@@ -542,6 +567,7 @@ void call_serve_receive(struct replica *replica, const struct shard_message *mes
         caller->proposed_term = replica->status.term;
         caller->dropped_batches = replica->batches.dropped_count;
         number_set_deinit(&caller->proposed);
+        held_calls_clear(&caller->held);
         caller->flow.lost = caller->flow.acknowledged;
     }
     note_message(replica, caller, message, bytes_left(&reader) > 0);

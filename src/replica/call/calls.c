@@ -121,6 +121,7 @@ bool calls_turn(struct replica *replica)
     calls->due_ms = UINT64_MAX;
     calls->has_news = false;
     call_answers_expire(replica);
+    call_serve_release_held(replica);
     call_recovery_turn(replica);
     sequencer_turn(replica);
     call_links_turn(replica);

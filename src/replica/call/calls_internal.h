@@ -176,6 +176,8 @@ bool call_serve_is_awaited(const struct replica *replica, const struct call_name
 /* Whether an origin is alive, and the link between it and this node is busy. */
 bool call_serve_is_lagging(const struct replica *replica, const struct call_origin *origin);
 void call_serve_destroy(struct calls *calls);
+/* Proposes the calls that need not wait any longer (held_calls.h). */
+void call_serve_release_held(struct replica *replica);
 
 /* ---- call_gate.c ---- */
 

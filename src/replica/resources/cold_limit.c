@@ -213,13 +213,19 @@ bool cold_limit_wants_snapshot(const struct replica *replica)
     return unsaved_bytes(replica) > replica->cold->values_bytes_max / SNAPSHOT_DIVISOR;
 }
 
+bool cold_limit_is_save_slow(const struct replica *replica)
+{
+    const struct snapshot_save *save = replica->save;
+    return save->took_ms > QUICK_SNAPSHOT_MS ||
+           (save->phase != SAVE_IDLE && replica->now_ms > save->begun_ms + QUICK_SNAPSHOT_MS);
+}
+
 /* A quick snapshot ends before anyone notices the wait, so it is not worth slowing writes for. */
 bool cold_limit_wants_throttle(const struct replica *replica)
 {
     return cold_limit_holds_apply(replica) ||
            (unsaved_bytes(replica) > replica->cold->values_bytes_max / 2 &&
-            (replica->save->took_ms > QUICK_SNAPSHOT_MS ||
-             replica->now_ms > replica->save->begun_ms + QUICK_SNAPSHOT_MS));
+            cold_limit_is_save_slow(replica));
 }
 
 bool cold_limit_is_exceeded(const struct replica *replica)

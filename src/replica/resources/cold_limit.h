@@ -2,8 +2,9 @@
  *
  * Keys, indexes and the values that cannot be dropped are pinned, and may take three quarters of
  * the memory limit. The rest holds the most used values, and those that no snapshot has yet. When
- * the latter take a quarter of it, a snapshot begins. At half, writes are throttled. At three
- * quarters, applying waits between entries until that snapshot is saved.
+ * the latter take a quarter of it, a snapshot begins. At half, heavy writes wait
+ * (write/value_gate.h). At three quarters, applying waits between entries until that snapshot is
+ * saved.
  *
  * Unsaved values are never pinned, because evicting other keys would not free them. A leader that
  * lacks disk space lets no more values change (apply/metering.h). A follower that lacks it stops
@@ -17,6 +18,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "replica/write/value_gate.h"
+
 struct item;
 struct keyspace;
 struct replica;
@@ -28,6 +31,7 @@ struct cold_limit {
     uint64_t memory_bytes_max; /* for the data and its indexes; UINT64_MAX: no limit is known */
     uint64_t values_bytes_max; /* what the pinned data leaves of that */
     uint64_t values_bytes_cap; /* set by a replay, which has no member's limit; 0: none */
+    struct value_gate gate;
 };
 
 /* maxdata; 0: it is not set. */
@@ -68,6 +72,9 @@ bool cold_limit_is_needed(const struct replica *replica);
 bool cold_limit_turn(struct replica *replica);
 
 bool cold_limit_wants_snapshot(const struct replica *replica);
+
+/* Whether the last snapshot or the running one has taken long enough for clients to notice. */
+bool cold_limit_is_save_slow(const struct replica *replica);
 
 /* Whether writes should slow down for the running snapshot, so that applying need not wait. */
 bool cold_limit_wants_throttle(const struct replica *replica);

@@ -6,6 +6,7 @@
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
+#include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/snapshot/snapshot.h"
@@ -25,8 +26,9 @@ enum {
     STRING_COPIES = 3,
     /* The unsaved log may take this part of the free disk space, and at least the minimum. */
     DISK_DIVISOR = 3,
-    LOW_DISK_DIVISOR = 12,
     DISK_BUDGET_MIN = 2 * 1024 * 1024,
+    /* Writes wait for a slow snapshot well before a low disk refuses scripts and messages. */
+    LOW_DISK_DIVISOR = 4 * DISK_CRITICAL_DIVISOR,
     LOW_DISK_BUDGET = 8 * 1024 * 1024, /* for deletions */
     /* The log size at which a save is behind, in quarters of the snapshot interval. A save begins
      * at 4 quarters at the latest, and speeds up from 6. */
@@ -79,11 +81,11 @@ static uint64_t disk_budget_bytes(const struct replica *replica)
     if (resources->memory_bytes == 0) {
         return UINT64_MAX; /* The disk was not measured yet. */
     }
-    /* A low disk refuses scripts and messages once the files have taken a third of its free space.
-     * They wait for a slow snapshot well before that. A nearly full disk keeps the whole budget for
-     * deletions. */
+    /* The whole budget for deletions applies if a critical disk would have no more than that left.
+     */
     const uint64_t free_bytes = replica->receive->space.free_bytes;
-    if (replica->self_info.is_disk_low && free_bytes > 3 * LOW_DISK_BUDGET / 2 &&
+    if (replica->self_info.is_disk_low &&
+        free_bytes > LOW_DISK_BUDGET * DISK_CRITICAL_DIVISOR / (DISK_CRITICAL_DIVISOR - 1) &&
         free_bytes / LOW_DISK_DIVISOR < LOW_DISK_BUDGET) {
         return free_bytes / LOW_DISK_DIVISOR;
     }
@@ -154,14 +156,19 @@ void log_debt_turn(struct replica *replica)
                           snapshot_space_holds_appends(replica);
 }
 
+/* Writes wait for a save that is behind, but must time out if it hangs. */
+bool log_debt_is_save_advancing(const struct replica *replica)
+{
+    return has_begun_save(replica) &&
+           max_u64(replica->stall->snapshot.waited_ms, replica->stall->log.waited_ms) <
+               replica->options.request_timeout_ms / 2;
+}
+
 bool log_debt_is_save_behind(const struct replica *replica)
 {
     const struct snapshot_save *save = replica->save;
     const struct replica_snapshot_options *options = &replica->options.snapshot;
-    /* Writes wait for a save that is behind, but must time out if it hangs. */
-    const bool hangs = max_u64(replica->stall->snapshot.waited_ms, replica->stall->log.waited_ms) >=
-                       replica->options.request_timeout_ms / 2;
-    if (hangs || !has_begun_save(replica)) {
+    if (!log_debt_is_save_advancing(replica)) {
         return false;
     }
     const uint64_t overlong_bytes =

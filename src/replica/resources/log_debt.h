@@ -39,6 +39,9 @@ struct log_debt {
 /* Reviews the debt: once a turn, after entries are applied and before the snapshot's turn. */
 void log_debt_turn(struct replica *replica);
 
+/* Whether a save is running, and has neither failed nor hung. */
+bool log_debt_is_save_advancing(const struct replica *replica);
+
 /* Whether writes should be slowed until this node's running save has ended. */
 bool log_debt_is_save_behind(const struct replica *replica);
 

@@ -122,8 +122,9 @@ static bool is_held_by_snapshot(const struct replica *replica)
 void backlog_turn(struct replica *replica)
 {
     const struct disk_stall *stall = replica->stall;
-    if (replica->batches.bytes > 0 && replica->status.leader != RAFT_ID_NONE &&
-        stall->snapshot.waited_ms == 0 && is_held_by_snapshot(replica)) {
+    const bool is_gate_moving = value_gate_turn(replica) && !may_be_lost(replica);
+    if (replica->status.leader != RAFT_ID_NONE && stall->snapshot.waited_ms == 0 &&
+        (is_gate_moving || (replica->batches.bytes > 0 && is_held_by_snapshot(replica)))) {
         replica->batches.backlog_ms = replica->batches.clients.progress_ms = replica->now_ms;
     }
 }

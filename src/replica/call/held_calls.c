@@ -1,0 +1,75 @@
+/* held_calls.c -- see held_calls.h. */
+#include "replica/call/held_calls.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "replica/write/value_gate.h"
+
+struct held_call {
+    struct list link;
+    struct call_header header;
+    struct call call; /* borrows from bytes */
+    uint64_t weight;
+    size_t size;
+    uint8_t bytes[];
+};
+
+/* A transaction waits before it gets its lock, so that it does not keep others from these keys. */
+static uint64_t weigh_call(const struct replica *replica, const struct call *call)
+{
+    if (call->kind == CALL_LOCK) {
+        const bool is_shared = (call->flags & CALL_IS_SHARED) != 0;
+        return value_gate_weigh_batch(replica, is_shared ? call->commands : call->effects);
+    }
+    return call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) == 0
+               ? value_gate_weigh_batch(replica, call->commands)
+               : 0;
+}
+
+bool held_calls_add(struct replica *replica, struct list *queue, const struct call_header *header,
+                    const struct call *call, struct slice bytes)
+{
+    const uint64_t weight = weigh_call(replica, call);
+    if (weight <= VALUE_GATE_EXEMPT_BYTES || value_gate_admits(replica, GATE_CALLS, weight, 0)) {
+        value_gate_charge(replica, GATE_CALLS, weight);
+        return false;
+    }
+    struct held_call *held = mem_alloc(sizeof(*held) + bytes.size);
+    *held = (struct held_call){.header = *header, .weight = weight, .size = bytes.size};
+    memcpy(held->bytes, bytes.bytes, bytes.size);
+    const bool is_decoded = call_decode(slice_of(held->bytes, held->size), &held->call);
+    ASSERT(is_decoded);
+    list_init(&held->link);
+    list_push_back(queue, &held->link);
+    return true;
+}
+
+bool held_calls_release(struct replica *replica, struct list *queue, uint64_t floor,
+                        held_call_proposer *propose)
+{
+    bool has_proposed = false;
+    for (struct list *link = queue->next; link != queue;) {
+        struct held_call *held = LIST_MEMBER(link, struct held_call, link);
+        link = link->next;
+        if (held->call.number >= floor) {
+            if (!value_gate_admits(replica, GATE_CALLS, held->weight, 0)) {
+                continue;
+            }
+            value_gate_charge(replica, GATE_CALLS, held->weight);
+            propose(replica, &held->header, &held->call, slice_of(held->bytes, held->size));
+            has_proposed = true;
+        }
+        list_remove(&held->link);
+        mem_free(held);
+    }
+    return has_proposed;
+}
+
+void held_calls_clear(struct list *queue)
+{
+    for (struct list *link; (link = list_pop_front(queue)) != NULL;) {
+        mem_free(LIST_MEMBER(link, struct held_call, link));
+    }
+}

@@ -1,0 +1,62 @@
+/* value_gate.h -- private: with maxdata, heavy writes wait before they are sent to the log.
+ *
+ * A changed value stays in memory until a snapshot has it, and too many such values stop a node
+ * from applying any entry (resources/cold_limit.h). The size of a command does not show that cost,
+ * because a short APPEND changes a whole value. So a write is weighed by the values that it names.
+ *
+ * An open gate limits the weight in flight. The gate closes while this node or another voter waits
+ * for its snapshot. A small credit then still lets the lighter writes pass.
+ */
+#ifndef QUORUM_REPLICA_WRITE_VALUE_GATE_H
+#define QUORUM_REPLICA_WRITE_VALUE_GATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
+
+struct replica;
+
+/* A lone write of up to this weight never waits. */
+enum { VALUE_GATE_EXEMPT_BYTES = 1024 };
+
+/* Clients and calls wait in different queues, so each kind has its own allowance. */
+enum gate_lane { GATE_CLIENTS, GATE_CALLS, GATE_LANES };
+
+struct gate_allowance {
+    uint64_t older_bytes; /* in flight, in the batches up to value_gate.generation */
+    uint64_t newer_bytes;
+    uint64_t credit_bytes;
+};
+
+/* All zero at first. */
+struct value_gate {
+    bool is_on; /* The values are large enough in total to stop this node. */
+    bool is_closed;
+    bool awaits_slow_save;
+    bool has_held; /* A write had to wait since the last turn. */
+    uint64_t flight_bytes_max;
+    uint64_t generation;
+    uint64_t credited_ms;
+    uint64_t peers_ready_ms; /* when no other voter's snapshot was last behind */
+    struct gate_allowance lanes[GATE_LANES];
+};
+
+bool value_gate_is_on(const struct replica *replica);
+
+/* The weight of one command, or of commands as batch_put_command wrote them. */
+uint64_t value_gate_weigh(const struct replica *replica, uint32_t database,
+                          const struct slice *arguments, uint32_t count);
+uint64_t value_gate_weigh_batch(const struct replica *replica, struct slice commands);
+
+/* Whether a write may be sent after others that weigh promised_bytes and are not charged yet. */
+bool value_gate_admits(struct replica *replica, enum gate_lane lane, uint64_t bytes,
+                       uint64_t promised_bytes);
+
+/* Counts a write that is about to be added to this node's batches. */
+void value_gate_charge(struct replica *replica, enum gate_lane lane, uint64_t bytes);
+
+/* Call it once a turn. Returns whether writes wait here for work that is advancing. */
+bool value_gate_turn(struct replica *replica);
+
+#endif

@@ -1,0 +1,91 @@
+/* test_forward_unsaved.c -- short writes change large values faster than shard 1 can save them. */
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/unit_text.h"
+#include "replica/replica_internal.h"
+#include "unit/client/forward/forward_lab.h"
+
+/* Saving all values takes twice as long as request-timeout. */
+enum { WRITERS = 100, MEMORY_BYTES = 4 << 20, BYTES_PER_MS = 1000, PROMPT_MS = 200 };
+
+static struct lab_client writers[WRITERS];
+
+static struct lab_node *find_follower(void)
+{
+    struct lab_node *leader = shard_lab_leader(1);
+    return &leader->lab->nodes[leader == &leader->lab->nodes[0]];
+}
+
+/* create: the arguments of redis.call that make key k. */
+static void store_values(const char *create)
+{
+    char line[200];
+    forward_lab_open(3);
+    shard_lab_expect(0, "QUORUM SET maxdata 1000000000", "+OK");
+    shard_lab_run(1000);
+    (void)snprintf(line, sizeof(line),
+                   "EVAL for\ti=0,%d\tdo\tlocal\tk,v='{c}'..i,('x'):rep(1e5)redis.call(%s)end 1 c",
+                   WRITERS, create);
+    shard_lab_expect(1, line, "$-1");
+    struct lab_node *nodes = shard_lab_leader(1)->lab->nodes;
+    for (uint32_t i = 0; i < 3; i++) {
+        nodes[i].replica->options.memory.value_bytes_max = MEMORY_BYTES;
+    }
+    shard_lab_run(2000);
+    for (uint32_t i = 0; i < 3; i++) {
+        nodes[i].state.bytes_per_ms = BYTES_PER_MS;
+    }
+}
+
+/* Each writer's number goes between the two parts of its commands. */
+static void expect_only_writers_wait(struct lab_node *node, const char *before, const char *after,
+                                     const char *reply)
+{
+    struct lab_client light;
+    lab_client_open(&light, node, NULL);
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        char line[128];
+        lab_client_open(&writers[i], node, NULL);
+        (void)snprintf(line, sizeof(line), "%s%u %s", before, i, after);
+        (void)forward_lab_say(&writers[i], line);
+    }
+    for (uint32_t ms = 0; ms < 15000; ms += PROMPT_MS) {
+        (void)forward_lab_say(&light, "SETRANGE c 1999 x;STRLEN c");
+        shard_lab_run(PROMPT_MS);
+        EXPECT_TEXT(lab_client_hear(&light, 0), ":2000\r\n:2000\r\n");
+    }
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        EXPECT_TEXT(lab_client_hear(&writers[i], 0), reply);
+        lab_client_deinit(&writers[i]);
+    }
+    lab_client_deinit(&light);
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_unsaved, appends_on_the_leader_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    expect_only_writers_wait(shard_lab_leader(1), "APPEND {c}", "x", ":100001\r\n");
+}
+
+UNIT_TEST(forward_unsaved, transactions_on_a_follower_pause_no_other_client)
+{
+    store_values("'HSET',k,'f',v");
+    expect_only_writers_wait(find_follower(), "MULTI;HSET {c}", "g x;EXEC",
+                             "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n");
+}
+
+UNIT_TEST(forward_unsaved, scripts_from_another_shard_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    expect_only_writers_wait(shard_lab_leader(0),
+                             "EVAL return\tredis.call('APPEND',KEYS[1],ARGV[1]) 1 {c}", "x",
+                             ":100001\r\n");
+}
+
+UNIT_TEST(forward_unsaved, new_bitmaps_from_another_shard_pause_no_other_client)
+{
+    store_values("'SET',k,v");
+    expect_only_writers_wait(shard_lab_leader(0), "SETBIT {c}new", "800000 1", ":0\r\n");
+}
