@@ -10,6 +10,7 @@
 #include "replica/members/health.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
+#include "replica/resources/log_debt.h"
 #include "replica/service.h"
 #include "replica/snapshot/snapshot.h"
 #include "server/server_internal.h"

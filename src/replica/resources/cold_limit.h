@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "replica/write/value_gate.h"
+#include "replica/write/gate_state.h"
 
 struct item;
 struct keyspace;

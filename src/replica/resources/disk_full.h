@@ -24,9 +24,6 @@ bool disk_full_refuses(const struct replica *replica, uint32_t flags,
  * leader also stays for as long as it can serve writes. */
 bool disk_full_keeps_leadership(const struct replica *replica);
 
-/* The node's files may take this part of a low disk's free space before it can become critical. */
-enum { DISK_CRITICAL_DIVISOR = 3 };
-
 /* A low disk becomes critical when the commands that are still admitted, such as scripts and
  * PUBLISH, are about to use up the space that deletions need. */
 void disk_full_set_critical(struct replica *replica, bool is_critical);

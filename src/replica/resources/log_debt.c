@@ -6,7 +6,6 @@
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/cold_limit.h"
-#include "replica/resources/disk_full.h"
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/memory_guard.h"
 #include "replica/snapshot/snapshot.h"

@@ -24,6 +24,10 @@
 struct raft_message;
 struct replica;
 
+/* The node's files may take this part of a low disk's free space before it can become critical
+ * (disk_full.h). */
+enum { DISK_CRITICAL_DIVISOR = 3 };
+
 /* The result of the last review. All zero at first, and while the node's memory is not known. */
 struct log_debt {
     /* The committed entries that are not applied or not durable: (waiting_from, waiting_to]. */

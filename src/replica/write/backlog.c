@@ -14,6 +14,7 @@
 #include "replica/write/commit_time.h"
 #include "replica/write/fair_share.h"
 #include "replica/write/throttle.h"
+#include "replica/write/value_gate.h"
 #include "replica/write/write_times.h"
 
 /* Fewer waiting bytes than this are no backlog. */

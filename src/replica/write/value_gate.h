@@ -14,33 +14,12 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "replica/write/gate_state.h"
 
 struct replica;
 
 /* A lone write of up to this weight never waits. */
 enum { VALUE_GATE_EXEMPT_BYTES = 1024 };
-
-/* Clients and calls wait in different queues, so each kind has its own allowance. */
-enum gate_lane { GATE_CLIENTS, GATE_CALLS, GATE_LANES };
-
-struct gate_allowance {
-    uint64_t older_bytes; /* in flight, in the batches up to value_gate.generation */
-    uint64_t newer_bytes;
-    uint64_t credit_bytes;
-};
-
-/* All zero at first. */
-struct value_gate {
-    bool is_on; /* The values are large enough in total to stop this node. */
-    bool is_closed;
-    bool awaits_slow_save;
-    bool has_held; /* A write had to wait since the last turn. */
-    uint64_t flight_bytes_max;
-    uint64_t generation;
-    uint64_t credited_ms;
-    uint64_t peers_ready_ms; /* when no other voter's snapshot was last behind */
-    struct gate_allowance lanes[GATE_LANES];
-};
 
 bool value_gate_is_on(const struct replica *replica);
 
