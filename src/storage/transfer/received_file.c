@@ -141,8 +141,8 @@ static void find_end(struct received_file *file)
         return;
     }
     file->end = file->begin + state_bundle_file_bytes(head);
-    if (file->end < file->written || realpath(file->path, path) == NULL ||
-        strlen(path) > NUMBERED_PATH_BYTES_MAX) {
+    const char *resolved = realpath(file->path, path) != NULL ? path : file->path;
+    if (file->end < file->written || strlen(resolved) > NUMBERED_PATH_BYTES_MAX) {
         file->end = UINT64_MAX;
     }
 }
