@@ -336,11 +336,13 @@ static void install(struct state_store *store, const struct state_job *job)
     state_tidy_stop(&store->tidy);
     (void)pthread_rwlock_wrlock(state_reader_lock(store->reader));
     const uint64_t old_index = store->files.meta.index;
+    const bool may_be_older = store->files.is_damaged;
     state_jobs_close(store);
     enum result result = state_bundle_install(&store->options, job->path);
     bool is_moved = file_bytes(job->path) == 0;
     if ((result != RESULT_OK && is_moved) || state_jobs_open(store) != RESULT_OK ||
-        (result != RESULT_OK && store->files.meta.index > old_index)) {
+        (result != RESULT_OK && store->files.meta.index != old_index &&
+         !(may_be_older && store->files.meta.index < old_index))) {
         storage_fatal("open the installed", job->path, "see the previous message",
                       "restart the node, and it will continue with the existing file");
     }
