@@ -12,7 +12,9 @@
 #include "replica/resources/disk_stall.h"
 #include "replica/resources/log_debt.h"
 #include "replica/service.h"
+#include "replica/shard/shards.h"
 #include "replica/snapshot/snapshot.h"
+#include "replica/write/backlog.h"
 #include "server/server_internal.h"
 #include "server/slow_disk.h"
 
@@ -200,6 +202,12 @@ void server_disk_guard_files(struct server *server)
     log_store_flush_end(server->store);
 }
 
+static bool is_exporting_under_overload(const struct replica *replica)
+{
+    const enum move_phase phase = shards_state(replica)->move.phase;
+    return (phase == MOVE_EXPORTING || phase == MOVE_FROZEN) && backlog_slows_writes(replica);
+}
+
 void server_disk_watch_speed(struct server *server)
 {
     uint64_t limit_ms = server->config->slow_disk_ms;
@@ -212,7 +220,8 @@ void server_disk_watch_speed(struct server *server)
         .lag_ms = slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index,
                                    now_ms),
         .timeout_ms = replica_options(server->loop.replica)->request_timeout_ms,
-        .is_full = stats.is_full};
+        .is_full = stats.is_full,
+        .protects_move = is_exporting_under_overload(server->loop.replica)};
     if (slow_disk_prefers_log(log)) {
         state_store_yield_disk();
     }

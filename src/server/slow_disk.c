@@ -26,7 +26,10 @@ bool slow_disk_prefers_log(struct slow_disk_log log)
            log.waited_ms < log.timeout_ms;
 }
 
+/* Under overload, equal disks take turns to lag by a few seconds. Each new leader of a source rolls
+ * its move back, so a long move would never finish. */
 uint64_t slow_disk_counted_ms(struct slow_disk_log log)
 {
-    return log.is_full ? log.waited_ms : min_u64(log.waited_ms, log.lag_ms);
+    const uint64_t lag_ms = minus_u64(log.lag_ms, log.protects_move ? log.timeout_ms : 0);
+    return log.is_full ? log.waited_ms : min_u64(log.waited_ms, lag_ms);
 }

@@ -23,6 +23,7 @@ struct slow_disk_log {
     uint64_t lag_ms;     /* slow_disk_lag_ms */
     uint64_t timeout_ms; /* request-timeout */
     bool is_full;
+    bool protects_move; /* This shard is moving slots away under overload. */
 };
 
 /* Whether the Raft log gets priority over snapshots and merges. The other members commit at their

@@ -50,3 +50,12 @@ UNIT_TEST(slow_disk, snapshots_yield_only_while_that_helps_the_log_to_catch_up)
     CU_ASSERT_FALSE(slow_disk_prefers_log(log_of(5000, 3000, false)));
     CU_ASSERT_FALSE(slow_disk_prefers_log(log_of(3000, 3000, true)));
 }
+
+UNIT_TEST(slow_disk, a_move_under_overload_tolerates_a_lag_of_one_timeout)
+{
+    struct slow_disk_log log = {
+        .waited_ms = 6000, .lag_ms = 5500, .timeout_ms = 5000, .protects_move = true};
+    CU_ASSERT_EQUAL(slow_disk_counted_ms(log), 500);
+    log.is_full = true;
+    CU_ASSERT_EQUAL(slow_disk_counted_ms(log), 6000);
+}
