@@ -54,7 +54,7 @@ static enum window_verdict check_ticket(struct session *session, const struct ad
     if (direct_has_room(executor->replica) &&
         (ticket->is_granted || has_room || has_credit || (is_exempt && !ticket->is_waiting)) &&
         (is_exempt || value_gate_admits(executor->replica, GATE_CLIENTS, ticket->weight, 0))) {
-        value_gate_charge(executor->replica, GATE_CLIENTS, ticket->weight);
+        (void)value_gate_charge(executor->replica, GATE_CLIENTS, ticket->weight);
         backpressure_leave(ticket);
         ticket->bytes = minus_u64(ticket->bytes, bytes);
         return WINDOW_ADMITS;

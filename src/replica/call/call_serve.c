@@ -474,7 +474,7 @@ static void propose_once(struct replica *replica, struct caller *caller,
     }
 }
 
-/* The first origin that is served moves to the end, so that the origins take turns. */
+/* The first origin that sends a heavy call moves to the end, so that the origins take turns. */
 void call_serve_release_held(struct replica *replica)
 {
     struct list *callers = &replica->calls->callers;

@@ -33,7 +33,7 @@ bool held_calls_add(struct replica *replica, struct list *queue, const struct ca
 {
     const uint64_t weight = weigh_call(replica, call);
     if (weight <= VALUE_GATE_EXEMPT_BYTES || value_gate_admits(replica, GATE_CALLS, weight, 0)) {
-        value_gate_charge(replica, GATE_CALLS, weight);
+        (void)value_gate_charge(replica, GATE_CALLS, weight);
         return false;
     }
     struct held_call *held = mem_alloc(sizeof(*held) + bytes.size);
@@ -49,7 +49,7 @@ bool held_calls_add(struct replica *replica, struct list *queue, const struct ca
 bool held_calls_release(struct replica *replica, struct list *queue, uint64_t floor,
                         held_call_proposer *propose)
 {
-    bool has_proposed = false;
+    bool has_used_turn = false;
     for (struct list *link = queue->next; link != queue;) {
         struct held_call *held = LIST_MEMBER(link, struct held_call, link);
         link = link->next;
@@ -57,14 +57,13 @@ bool held_calls_release(struct replica *replica, struct list *queue, uint64_t fl
             if (!value_gate_admits(replica, GATE_CALLS, held->weight, 0)) {
                 continue;
             }
-            value_gate_charge(replica, GATE_CALLS, held->weight);
+            has_used_turn |= !value_gate_charge(replica, GATE_CALLS, held->weight);
             propose(replica, &held->header, &held->call, slice_of(held->bytes, held->size));
-            has_proposed = true;
         }
         list_remove(&held->link);
         mem_free(held);
     }
-    return has_proposed;
+    return has_used_turn;
 }
 
 void held_calls_clear(struct list *queue)

@@ -15,8 +15,8 @@ bool held_calls_add(struct replica *replica, struct list *queue, const struct ca
 typedef void held_call_proposer(struct replica *replica, const struct call_header *header,
                                 const struct call *call, struct slice bytes);
 
-/* Proposes the calls that may pass now, and returns whether there were any. Calls below floor are
- * dropped, because their origin has given them up. */
+/* Proposes the calls that may pass now, and returns whether one exceeded the gate's credit. Calls
+ * below floor are dropped, because their origin has abandoned them. */
 bool held_calls_release(struct replica *replica, struct list *queue, uint64_t floor,
                         held_call_proposer *propose);
 

@@ -86,11 +86,13 @@ bool value_gate_admits(struct replica *replica, enum gate_lane lane, uint64_t by
     return admits;
 }
 
-void value_gate_charge(struct replica *replica, enum gate_lane lane, uint64_t bytes)
+bool value_gate_charge(struct replica *replica, enum gate_lane lane, uint64_t bytes)
 {
     struct gate_allowance *allowance = &replica->cold->gate.lanes[lane];
     allowance->newer_bytes += bytes;
-    allowance->credit_bytes -= bytes <= allowance->credit_bytes ? bytes : 0;
+    const bool is_covered = bytes <= allowance->credit_bytes;
+    allowance->credit_bytes -= is_covered ? bytes : 0;
+    return is_covered;
 }
 
 /* Returns whether any weight has left the batches. */

@@ -32,8 +32,9 @@ uint64_t value_gate_weigh_batch(const struct replica *replica, struct slice comm
 bool value_gate_admits(struct replica *replica, enum gate_lane lane, uint64_t bytes,
                        uint64_t promised_bytes);
 
-/* Counts a write that is about to be added to this node's batches. */
-void value_gate_charge(struct replica *replica, enum gate_lane lane, uint64_t bytes);
+/* Counts a write that is about to be added to this node's batches. Returns whether the credit has
+ * covered it. */
+bool value_gate_charge(struct replica *replica, enum gate_lane lane, uint64_t bytes);
 
 /* Call it once a turn. Returns whether writes wait here for work that is advancing. */
 bool value_gate_turn(struct replica *replica);
