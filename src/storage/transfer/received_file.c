@@ -70,6 +70,9 @@ static bool take_up(struct received_file *file)
         file->begin += bytes;
         path = state_bundle_path(file->path, ++file->number, other);
     }
+    if (file->number == 0) { /* Version 0.5.0 does not remove those of an earlier transfer. */
+        state_bundle_unlink_changes(file->path);
+    }
     file->descriptor = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
     file->written = have;
     return file->descriptor >= 0 && ftruncate(file->descriptor, (off_t)(have - file->begin)) == 0;
