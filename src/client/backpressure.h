@@ -75,7 +75,7 @@ void backpressure_leave(struct write_ticket *ticket);
 /* Removes the first ticket from a queue that is not empty, and gives it its turn. */
 struct write_ticket *backpressure_grant(struct write_queue *queue);
 
-/* The same for any waiting ticket. */
+/* Removes a waiting ticket from any position in its queue, and gives it its turn. */
 void backpressure_grant_ticket(struct write_ticket *ticket);
 
 /* Removes the tickets that have waited for request-timeout since progress_ms, and wakes their

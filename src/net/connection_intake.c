@@ -30,7 +30,7 @@ enum {
     LOOKAHEAD_REVIEWS = 64,
     PAUSED_MS = 1000,
     RECENT_PAUSE_MS = 10 * 1000,
-    TRICKLE_PART = 4096, /* Recent bytes below this part of the held ones are no progress. */
+    TRICKLE_PART = 4096, /* Progress means recent_bytes >= held_bytes / TRICKLE_PART. */
     MEASURED_EVERY_BYTES = 1024 * 1024,
     RESERVE_BYTES_MAX = 256 * 1024 * 1024,
     WARN_AGAIN_MS = 10 * 1000,
@@ -86,8 +86,8 @@ static bool has_budget(const struct connection *connection)
     if (intake->largest != NULL && intake->largest != entry && entry->size <= budget / SMALL_PART) {
         others -= intake->largest->charge;
     }
-    /* Only reading shows whether a queued sender has paused. Each one that has lets another request
-     * pass the budget, so that a long queue of them drains ever faster. */
+    /* Only reading shows whether a queued sender has paused. Each recent pause lets one more
+     * request exceed the budget, so that a long queue of paused senders drains ever faster. */
     const uint64_t others_count =
         intake->counts[INTAKE_ADMITTED] - (entry->state == INTAKE_ADMITTED);
     return others < budget ||

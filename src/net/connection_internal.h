@@ -33,7 +33,7 @@ struct intake {
     uint64_t warn_at_ms;
     uint64_t held_bytes;
     uint64_t measured_bytes; /* held_bytes when the free memory was last measured */
-    uint64_t lacking_bytes;  /* how far that was below the reserve */
+    uint64_t lacking_bytes;  /* how far the free memory was below the reserve */
 };
 
 struct transport {

@@ -53,7 +53,7 @@ struct follower {
     struct archiver *archiver;
     uint32_t number;
     pthread_t thread;
-    _Atomic uint64_t store_since_ms; /* since when it has waited for the store; 0: it does not */
+    _Atomic uint64_t store_since_ms; /* when it began to wait for the store; 0: not waiting */
     /* Under the lock. */
     bool is_done;
     bool is_drained;      /* it has uploaded what was committed when the signal came, */

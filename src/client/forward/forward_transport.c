@@ -72,8 +72,8 @@ bool forward_take_over_wait(struct blocked_client *client)
 
 /* ---- Trying again ---- */
 
-/* The forward queue itself waits for locks and follows moves. */
-/* A move to a shard that is down would keep the element from the clients behind it. */
+/* The forward queue itself waits for locks and follows slot moves. A list move to a shard that is
+ * down is held up here, because its try would keep the element from later clients. */
 static bool is_held_up(const struct blocked_client *client, const struct blocked_key *key)
 {
     struct replica *replica = client->session->executor->replica;

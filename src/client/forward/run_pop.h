@@ -4,9 +4,9 @@
  * (struct pop_habit), and begins with the plan that would have been cheapest then. Every plan gives
  * the right result, so a wrong habit only costs another try.
  *
- * The locks of moves can follow each other without a gap for a poll. POP_SOURCE therefore waits
- * only for the locks that its first read has met. Any later holder commits after the command has
- * begun, so the command can be ordered before it.
+ * List moves such as LMOVE can keep a key locked without a gap for a poll. POP_SOURCE therefore
+ * waits only for the locks that its first read has met. Any later holder commits after the command
+ * has begun, so the command can be ordered before it.
  */
 #ifndef QUORUM_CLIENT_FORWARD_RUN_POP_H
 #define QUORUM_CLIENT_FORWARD_RUN_POP_H
@@ -46,7 +46,7 @@ static inline bool run_pop_only_reads(const struct session *session)
 }
 
 /* Plans a run with POP_POLL, POP_SOURCE, POP_WAIT or POP_GROUP. False: it has another plan, and
- * nothing was done. */
+ * only locks_in_order and has_guessed_shard may have changed. */
 bool run_pop_lend(struct run *run, const struct command *command,
                   const struct command_arguments *arguments);
 

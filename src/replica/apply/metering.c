@@ -23,7 +23,7 @@ enum {
      * of the leader's memory for values, and at least SHARE_BYTES_MIN, the remaining commands of a
      * batch therefore wait for a later entry (replica/write/fair_share.h). */
     SHARE_DIVISOR = 8,
-    /* A call passes write/value_gate.h whole, and each member may pass one at the same time. */
+    /* Used while a snapshot is due, because each member's value gate admits whole calls. */
     SAVING_SHARE_DIVISOR = 32,
     SHARE_BYTES_MIN = 1024 * 1024,
     /* A few seconds. */

@@ -24,7 +24,7 @@ static bool names_changed_key(struct replica *replica, const struct command_argu
     return false;
 }
 
-/* The holder of a lock may still see a key that is due, so that key counts too. */
+/* The holder of a lock may still see an expired key, so that key counts too. */
 static bool stores_any(struct keyspace *keyspace, struct slice keys)
 {
     struct bytes_reader reader = bytes_reader_of(keys);

@@ -36,7 +36,7 @@ struct lock {
     uint64_t place;
     int64_t granted_ms;     /* 0: it waits */
     uint64_t held_since_ms; /* of this node alone: when it saw the grant, or else the lock */
-    uint64_t granted_index; /* The grant is not before this entry. It is not stored. */
+    uint64_t granted_index; /* applied_index at the grant; 0 if loaded from a snapshot */
     bool is_transparent;    /* it is shared, and this shard is its home */
     struct call call;       /* borrows from bytes */
     struct slice bytes;

@@ -80,8 +80,8 @@ static uint64_t disk_budget_bytes(const struct replica *replica)
     if (resources->memory_bytes == 0) {
         return UINT64_MAX; /* The disk was not measured yet. */
     }
-    /* The whole budget for deletions applies if a critical disk would have no more than that left.
-     */
+    /* A low disk gets a smaller budget. Deletions keep all of LOW_DISK_BUDGET if the disk would
+     * have no more than that left when it becomes critical. */
     const uint64_t free_bytes = replica->receive->space.free_bytes;
     if (replica->self_info.is_disk_low &&
         free_bytes > LOW_DISK_BUDGET * DISK_CRITICAL_DIVISOR / (DISK_CRITICAL_DIVISOR - 1) &&

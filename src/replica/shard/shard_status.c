@@ -127,7 +127,7 @@ void shards_count_own_keys(const struct replica *replica, struct shard_keys *out
     }
 }
 
-/* Whether the target is still applying a large rest well after the freeze began. */
+/* Whether the target is still applying a large backlog well after the freeze began. */
 static bool is_draining_slowly(const struct replica *replica)
 {
     enum { LARGE_REST_BYTES = 256 * 1024 };

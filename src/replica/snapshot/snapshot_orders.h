@@ -104,7 +104,7 @@ struct replica_order {
         } read;           /* COPY_READ */
         /* STATE_BEGIN: the snapshot has all rows, and not only the changed ones.
          * COPY_MAKE: the state files are first merged into one. If this is false, the copy is a
-         * bundle of the existing files, which its receiver has to merge. */
+         * bundle of the existing files, which a node usually installs without merging them. */
         bool is_whole;
         struct slice bytes;            /* RECEIVE_WRITE */
         struct peer_snapshot snapshot; /* RECEIVE_BEGIN; RECEIVE_VERIFY: what it must be */

@@ -23,7 +23,7 @@ struct value_gate {
     uint64_t flight_bytes_max;
     uint64_t generation;
     uint64_t credited_ms;
-    uint64_t peers_ready_ms; /* when no other voter's snapshot was last behind */
+    uint64_t peers_ready_ms; /* the last time at which no other voter's snapshot lagged */
     struct gate_allowance lanes[GATE_LANES];
 };
 

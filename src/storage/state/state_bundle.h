@@ -101,7 +101,7 @@ struct state_spans {
  * something else, reading that span reports it. */
 MUST_CHECK enum result state_bundle_find_spans(const char *path, struct state_spans *spans);
 
-/* The state files of a bundle that lies under one name or several. */
+/* The state files of a bundle that is stored under one name or several. */
 struct state_chain {
     struct state_spans spans;
     char **paths;
@@ -112,7 +112,7 @@ struct state_chain {
 MUST_CHECK enum result state_chain_find(struct state_chain *chain, const char *path);
 void state_chain_deinit(struct state_chain *chain);
 
-/* As state_file_install, for a bundle. After a failure, the directory has either state. */
+/* Makes a bundle the directory's state. A failure leaves the old state or the whole new one. */
 MUST_CHECK enum result state_bundle_install(const struct state_store_options *options,
                                             const char *path);
 

@@ -1,10 +1,12 @@
 /* state_install.c -- state files from elsewhere become the state of a directory.
  *
  * A bundle keeps its files, and the ordinary merges join them later. A crash must leave the old
- * state or the whole new one. So the changes are put in place first, where they fit no old file,
- * and renaming the base commits them. The first of them is named like a merge of all old changes,
- * which hides those from the new base. It is placed after the others, because it is what commits
- * them if both bases are empty.
+ * state or the whole new one. So the incremental files are renamed first. A restart ignores them,
+ * because they build on no old file, until renaming the base commits them. The first incremental
+ * file is named like a merge of all old ones, which hides those from the new base. It is renamed
+ * after the others, because that rename is the commit if both states have the same empty base.
+ * This relies on every merge of a base covering all its files (state_choice.c).
+ * A bundle that check_chain rejects is merged into one file first.
  */
 #include <errno.h>
 #include <fcntl.h>

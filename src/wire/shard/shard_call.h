@@ -165,7 +165,7 @@ enum {
     CALL_SEARCHES = 1 << 26,
     /* With CALL_SEARCHES: it first waits for the end of the granted locks that may write.
      * Any other READ, from LEVEL_POP_LOCKS on: it succeeds only if its keys are absent, and ignores
-     * the locks that were granted after the index in token. */
+     * the locks that were granted after the index in token, unless token is 0. */
     CALL_FOLLOWS_LOCKS = 1 << 27,
     /* Counts from LEVEL_ONE_CLOCK on. LOCK, STEP: the answer has has_clock. RUN: the home sets
      * time_ms in each FINISH among the participants that has this flag too. */

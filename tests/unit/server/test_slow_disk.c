@@ -30,7 +30,7 @@ UNIT_TEST(slow_disk, only_the_time_behind_the_other_members_counts)
 
 static struct slow_disk_log log_of(uint64_t waited_ms, uint64_t lag_ms, bool is_full)
 {
-    return (struct slow_disk_log){waited_ms, lag_ms, 5000, is_full};
+    return (struct slow_disk_log){waited_ms, lag_ms, 5000, is_full, false};
 }
 
 UNIT_TEST(slow_disk, a_wait_counts_only_as_far_as_the_log_lags_unless_the_disk_is_full)
