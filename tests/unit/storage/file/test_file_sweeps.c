@@ -229,8 +229,10 @@ static enum result take_up(struct fixture *fixture)
 
 UNIT_TEST(file_sweeps, a_transfer_that_cannot_be_taken_up_starts_over)
 {
-    sweep_all(
-        &(struct sweep){.prepare = receive_half, .run = take_up, .otherwise = RESULT_NOT_FOUND});
+    sweep_all(&(struct sweep){.prepare = receive_half,
+                              .run = take_up,
+                              .optional = "opendir",
+                              .otherwise = RESULT_NOT_FOUND});
 }
 
 UNIT_TEST(file_sweeps, an_interrupted_or_short_write_of_a_snapshot_goes_on)
