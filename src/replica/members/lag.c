@@ -173,11 +173,12 @@ static void finish_probes(struct replica *replica)
         lag->done_ms = lag->probes[0].sent_ms;
         lag->took_ms = replica->now_ms - lag->advanced_ms;
         lag->advanced_ms = replica->now_ms;
-        lag->is_measured = true;
+        lag->is_measured |= lag->done_ms >= lag->interrupted_ms;
         remove_probe(lag, 0);
     }
     /* A node that has missed little is ready as soon as it serves reads. */
-    if (!lag->is_measured && lag->probes_count > 0) {
+    if (!lag->is_measured && lag->probes_count > 0 &&
+        lag->probes[0].sent_ms >= lag->interrupted_ms) {
         lag->is_measured = is_nearly_done(replica, lag->probes[0].index);
     }
 }
@@ -189,7 +190,10 @@ static void interrupt_probes(struct replica *replica)
     if (lag->is_behind || replica->now_ms - lag->done_ms > lag_limit_ms(replica) + GRACE_MS) {
         lag->is_measured = false;
     }
-    lag->probes_count = 0;
+    lag->interrupted_ms = replica->now_ms;
+    if (!lag->is_behind) { /* Otherwise a brief loss of the leader would hide a known lag. */
+        lag->probes_count = 0;
+    }
     lag->probed_term = 0;
     lag->behind_at_ms = 0;
 }

@@ -44,14 +44,15 @@ struct lag {
     struct lag_probe probes[LAG_PROBES_MAX]; /* oldest first */
     uint32_t probes_count;
     uint64_t probed_ms;
-    uint64_t probed_term;  /* 0: the next probe is due at once */
-    uint64_t done_ms;      /* when the newest probe that is done was sent */
-    uint64_t advanced_ms;  /* since when the node has been working on the oldest probe */
-    uint64_t took_ms;      /* how long it worked on the previous probe */
-    uint64_t last_index;   /* of the log */
-    uint64_t appended_ms;  /* when that index last changed */
-    uint64_t leader_index; /* the newest answer */
-    uint64_t behind_at_ms; /* when the excess will have lasted too long; 0: there is none */
+    uint64_t probed_term;    /* 0: the next probe is due at once */
+    uint64_t interrupted_ms; /* Earlier probes do not show that the node has caught up. */
+    uint64_t done_ms;        /* when the newest probe that is done was sent */
+    uint64_t advanced_ms;    /* since when the node has been working on the oldest probe */
+    uint64_t took_ms;        /* how long it worked on the previous probe */
+    uint64_t last_index;     /* of the log */
+    uint64_t appended_ms;    /* when that index last changed */
+    uint64_t leader_index;   /* the newest answer */
+    uint64_t behind_at_ms;   /* when the excess will have lasted too long; 0: there is none */
     uint64_t log_at_ms;
     bool is_measured; /* a probe was done since the start or the last long interruption */
     bool is_behind;
