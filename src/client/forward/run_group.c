@@ -435,6 +435,7 @@ static void copy_index(struct run *member, const struct run *host, const struct 
 static void complete(struct run *member, const struct run *host)
 {
     member->token = host->token;
+    member->queues = host->queues; /* Its write window discounts that wait. */
     for (uint32_t i = 0; i < host->shares_count; i++) {
         run_note_write(member, host->shares[i]);
         copy_index(member, host, host->shares[i]);

@@ -80,8 +80,9 @@ static struct window_sample discount_lock_wait(const struct run *run, struct win
     enum { AWAITED_COMMITS = 8 };
     const uint64_t late_ms = forward_item_at(run->session->forwarding, 0)->taken_ms +
                              replica_options(run->replica)->request_timeout_ms / 2;
-    if (run->queues && run->form == RUN_SHARED && run->shares_count == 1 &&
-        run_tries(run)->since_ms > late_ms) {
+    const bool shares_turn =
+        run_is_lent(run) || (run->form == RUN_SHARED && run->shares_count == 1);
+    if (run->queues && shares_turn && run_tries(run)->since_ms > late_ms) {
         sample.took_ms /= AWAITED_COMMITS;
     }
     return sample;
