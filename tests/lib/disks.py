@@ -34,7 +34,13 @@ class Disk:
         return shutil.disk_usage(self.path).free
 
     def fill(self, left_bytes: int) -> Path:
-        """Takes the free space as another program would, and returns the file."""
+        """Takes the free space as another program would, and returns the file.
+
+        That includes the space of spare WALs, which the node would free as soon as it finds the disk low.
+        """
+        numbers = [int(file.suffix[1:]) for file in self.path.glob("raft.db.*") if file.suffix[1:].isdigit()]
+        for number in range(1, min(numbers, default=0)):
+            (self.path / f"raft.db.{number}-wal").unlink(missing_ok=True)
         with (self.path / "filler").open("ab") as filler:
             # The node's files may grow meanwhile, so each step measures again and takes only half.
             while (excess := self.free_bytes() - left_bytes) > 0:
