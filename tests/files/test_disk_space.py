@@ -105,7 +105,10 @@ def fill(cluster, kind):
                     break
         for node in cluster.nodes:
             eventually("a snapshot fits", lambda it=node: it.ask("SAVE"))
-        return any(all(map(is_low, shard)) for shard in cluster.shards)
+        # With maxdata, a full majority already stops the writes, so the other disks may never fill.
+        has_maxdata = cluster.leader().ask("CONFIG", "GET", "maxdata")[1] != b"0"
+        return any(sum(map(is_low, shard)) > (len(shard) // 2 if has_maxdata else len(shard) - 1)
+                   for shard in cluster.shards)
     wait_until("the disks are full", write_until_refused, seconds=200)
     return written
 
