@@ -98,8 +98,9 @@ static void answer(struct raft *raft, const struct raft_pending_read *read, bool
             raft->commit_index < peer->match_index ? raft->commit_index : peer->match_index;
         reply.read_reply.commit_index = told;
         peer->commit_told = told > peer->commit_told ? told : peer->commit_told;
-        if (index > told) {
-            raft_announce_commit(raft, peer->id, index);
+        if (index > told && index > peer->announce_index) {
+            peer->announce_index =
+                index; /* raft_announce_commit would count a probe as a client. */
         }
     }
     raft_send(raft, &reply);

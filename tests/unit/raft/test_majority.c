@@ -95,6 +95,20 @@ UNIT_TEST(raft_majority, nodes_with_clients_get_entries_at_once)
     cluster_deinit(&cluster);
 }
 
+UNIT_TEST(raft_majority, a_lag_probe_does_not_count_as_a_client)
+{
+    struct cluster cluster;
+    start_leader(&cluster, 3, 5);
+    CU_ASSERT_EQUAL(cluster_propose(&cluster, 1, "x"), RESULT_OK);
+    cluster_deliver_all(&cluster);
+    cluster_read(&cluster, 3, RAFT_READ_PROBE | 7);
+    cluster_deliver_all(&cluster);
+    CU_ASSERT_EQUAL(cluster_status(&cluster, 3).commit_index, last_index(&cluster, 1));
+    CU_ASSERT_EQUAL(cluster_propose(&cluster, 1, "y"), RESULT_OK);
+    CU_ASSERT_FALSE(is_sent_to(&cluster, 3));
+    cluster_deinit(&cluster);
+}
+
 /* The one that was relied on says nothing: the other makes the majority. */
 UNIT_TEST(raft_majority, the_others_are_asked_when_a_commit_is_late)
 {
