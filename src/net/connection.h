@@ -93,7 +93,7 @@ struct intake_entry {
     uint64_t charge;
     uint64_t begun_ms;
     uint64_t progress_ms;
-    bool is_no_evict; /* The protocol sets it after intake_admits. */
+    bool is_no_evict; /* The connection is never closed for memory. The protocol sets this. */
 };
 
 /* The protocol reads the first part, and writes none of it; of the others only rest and

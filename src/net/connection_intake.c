@@ -11,8 +11,9 @@
  * one request, which lets a request of any size finish.
  *
  * Waiting for a paused sender is useless, so its bytes do not count against the budget. They count
- * against the limit for all clients (client/client_memory.h). That limit spares some clients, so
- * paused senders are closed here if the process is about to run out of memory.
+ * against the limit for all clients (client/client_memory.h). If the process is still about to run
+ * out of memory, paused senders are closed here. HTTP and NO-EVICT clients are never closed for
+ * memory, so further requests wait until those senders finish or time out.
  */
 #include <errno.h>
 
@@ -41,6 +42,7 @@ enum {
     GROWTH_FACTOR = 4,
     SMALL_PART = 8, /* A request counts as small up to the budget divided by this. */
     ADMITTED_PART = 16,
+    FREE_PART = 4, /* A favored request may take this part of the free memory. */
 };
 
 static struct connection *connection_at(struct list *link)
@@ -68,6 +70,9 @@ static uint64_t find_admitted_budget(const struct transport *transport)
 static bool may_be_favored(const struct connection *connection)
 {
     const struct transport *transport = connection->transport;
+    if (transport->intake.awaits_memory) {
+        return connection->intake.size <= transport->intake.free_bytes / FREE_PART;
+    }
     return transport->intake.lacking_bytes == 0 ||
            connection->intake.size <= find_budget(transport) / SMALL_PART;
 }
@@ -79,6 +84,9 @@ static bool has_budget(const struct connection *connection)
     const uint64_t budget = find_admitted_budget(connection->transport);
     if (intake->favored == entry && may_be_favored(connection)) {
         return true;
+    }
+    if (intake->awaits_memory) {
+        return false;
     }
     uint64_t others = intake->charges[INTAKE_ADMITTED];
     others -= entry->state == INTAKE_ADMITTED ? entry->charge : 0;
@@ -191,7 +199,7 @@ void intake_end(struct connection *connection)
         unlink_request(connection);
         connection->transport->intake.expected_bytes -= entry->size;
         connection->transport->intake.held_bytes -= entry->held_bytes;
-        *entry = (struct intake_entry){.link = entry->link};
+        *entry = (struct intake_entry){.link = entry->link, .is_no_evict = entry->is_no_evict};
     }
 }
 
@@ -199,6 +207,10 @@ bool intake_admits(struct connection *connection, uint64_t held_bytes, uint64_t 
 {
     struct intake *intake = &connection->transport->intake;
     const struct intake_entry *entry = &connection->intake;
+    if (size > 0 && held_bytes >= COUNTED_BYTES_MIN && entry->is_no_evict &&
+        intake->awaits_memory) {
+        size = max_u64(size, FREE_BYTES); /* Even a short request must wait for its turn. */
+    }
     if (size < FREE_BYTES || entry->state == INTAKE_SHORT) {
         intake_end(connection);
     }
@@ -209,7 +221,8 @@ bool intake_admits(struct connection *connection, uint64_t held_bytes, uint64_t 
         }
         return true;
     }
-    const uint64_t old_charge = intake->lacking_bytes > 0 ? 0 : entry->charge;
+    const uint64_t old_charge =
+        intake->lacking_bytes > 0 || intake->awaits_memory ? 0 : entry->charge;
     note_progress(connection, held_bytes, size);
     if (entry->state == INTAKE_NONE && list_is_empty(&intake->queued) && has_budget(connection)) {
         move_request(connection, INTAKE_ADMITTED, &intake->admitted);
@@ -265,16 +278,31 @@ static void review_charges(struct intake *intake, uint64_t now_ms)
     }
 }
 
-/* Measuring reads several files, so it is done only while the requests hold much memory. */
-static uint64_t measure_lacking_bytes(const struct transport *transport)
+static uint64_t count_no_evict_bytes(struct list *senders)
 {
-    const struct loop *loop = transport->loop;
+    uint64_t bytes = 0;
+    for (struct list *link = senders->next; link != senders; link = link->next) {
+        const struct intake_entry *entry = &connection_at(link)->intake;
+        bytes += entry->is_no_evict ? entry->held_bytes : 0;
+    }
+    return bytes;
+}
+
+/* Measuring reads several files, so it is done only while the requests hold much memory. */
+static void measure_memory(struct intake *intake, const struct loop *loop)
+{
+    intake->lacking_bytes = 0;
+    intake->awaits_memory = false;
     if (loop->replica == NULL ||
-        transport->intake.held_bytes < memory_guard_clients_bytes_max(loop->replica) / 4 * 3) {
-        return 0;
+        intake->held_bytes < memory_guard_clients_bytes_max(loop->replica) / 4 * 3) {
+        return;
     }
     const uint64_t reserve = memory_guard_buffer_bytes_max(loop->replica) / 2;
-    return minus_u64(min_u64(reserve, RESERVE_BYTES_MAX), loop_free_bytes(loop));
+    const uint64_t kept_bytes =
+        count_no_evict_bytes(&intake->paused) + count_no_evict_bytes(&intake->short_requests);
+    intake->free_bytes = loop_free_bytes(loop);
+    intake->lacking_bytes = minus_u64(min_u64(reserve, RESERVE_BYTES_MAX), intake->free_bytes);
+    intake->awaits_memory = intake->free_bytes < kept_bytes; /* A complete request is copied. */
 }
 
 /* Closes the first senders of the list until they have freed this many bytes. */
@@ -300,7 +328,7 @@ static void close_senders(struct intake *intake, struct list *senders, uint64_t 
 static void protect_memory(struct transport *transport)
 {
     struct intake *intake = &transport->intake;
-    intake->lacking_bytes = measure_lacking_bytes(transport);
+    measure_memory(intake, transport->loop);
     if (intake->held_bytes > intake->charges[INTAKE_PAUSED]) { /* Another request is arriving. */
         close_senders(intake, &intake->paused, intake->lacking_bytes);
     }
@@ -325,7 +353,7 @@ static void favor_newest(struct transport *transport, bool searches)
 {
     struct intake *intake = &transport->intake;
     const uint64_t now_ms = transport->loop->now_ms;
-    if (now_ms >= intake->favors_until_ms || intake->favored != NULL ||
+    if ((now_ms >= intake->favors_until_ms && !intake->awaits_memory) || intake->favored != NULL ||
         list_is_empty(&intake->queued) || find_budget(transport) == 0) {
         return;
     }
@@ -337,7 +365,8 @@ static void favor_newest(struct transport *transport, bool searches)
             newest = connection_at(link);
         }
     }
-    if (now_ms - newest->intake.begun_ms < RECENT_PAUSE_MS && may_be_favored(newest)) {
+    if ((now_ms - newest->intake.begun_ms < RECENT_PAUSE_MS || intake->awaits_memory) &&
+        may_be_favored(newest)) {
         admit(newest);
         intake->favored = &newest->intake;
     }

@@ -34,6 +34,8 @@ struct intake {
     uint64_t held_bytes;
     uint64_t measured_bytes; /* held_bytes when the free memory was last measured */
     uint64_t lacking_bytes;  /* how far the free memory was below the reserve */
+    uint64_t free_bytes;     /* of the process, when it was last measured */
+    bool awaits_memory;      /* Paused senders that may not be closed leave too little free. */
 };
 
 struct transport {

@@ -87,8 +87,24 @@ def test_paused_senders_can_finish_after_others_have_passed_them(node):
 
 
 @pytest.mark.long
+def test_paused_http_senders_get_a_reply_although_they_exceed_the_memory(node):
+    request = memoryview(encode_write("http", 1_000_000))
+    resume_at = time.monotonic() + 9
+
+    def upload(_):
+        with connect(node, "http") as sender:
+            sender.sendall(request[:-1])
+            time.sleep(max(0, resume_at - time.monotonic()))
+            sender.sendall(request[-1:])
+            return sender.recv(12)
+
+    with ThreadPoolExecutor(400) as pool:
+        assert set(pool.map(upload, range(400))) == {b"HTTP/1.1 200"}
+
+
+@pytest.mark.long
 @pytest.mark.parametrize(("protocol", "size", "sent"), [
-    ("resp", 1_000_000, 30_000), ("http", 1_000_000, 100_000), ("resp", 60_000, 50_000)])
+    ("resp", 1_000_000, 30_000), ("http", 1_000_000, 100_000), ("resp", 60_000, 50_000), ("http", 60_000, 50_000)])
 def test_thousands_of_partial_requests_block_no_other_client(node, protocol, size, sent):
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))

@@ -223,6 +223,7 @@ static void leave(struct http_connection *connection)
 static bool may_read_body(struct http_connection *connection)
 {
     const struct http_request *request = connection->request;
+    connection->socket.intake.is_no_evict = true;
     if (request == NULL || request->body == NULL || is_held(connection)) {
         const bool is_in_head =
             request == NULL && !is_held(connection) && !http_front_is_in_body(&connection->front);
